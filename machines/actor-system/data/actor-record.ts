@@ -3,8 +3,8 @@ import type { JournalKey, JournalView, JournalWrite } from '../../../actors/stor
 import { PAUSED_RESTART_MS } from '../legacy/paused-actors.ts';
 import type { ActorKey, Revision, Watcher } from '../messages/addresses.ts';
 import { WATCHER } from '../messages/addresses.ts';
-import type { Reservation } from '../messages/executor-messages.ts';
-import { RESERVATIONS } from '../messages/executor-messages.ts';
+import type { Capacity, Reservation } from '../messages/executor-messages.ts';
+import { CAPACITY, RESERVATIONS } from '../messages/executor-messages.ts';
 import type { Encoded, Format } from '../messages/format.ts';
 import type { History, Step } from '../messages/history.ts';
 import { STEPS } from '../messages/history.ts';
@@ -47,6 +47,8 @@ export interface ActorRecord {
    * actor never resumes from it.
    */
   failedStart?: Uint8Array | undefined;
+  /** Set if the actor is a function, unless an earlier release has saved it. */
+  capacity?: Capacity | undefined;
 
   // The remaining fields are stored as separate records.
 
@@ -102,11 +104,13 @@ type PackedRecord = [
   failedStart?: Uint8Array | undefined,
   hasEmitted?: boolean,
   restartMsIfPaused?: number,
+  capacity?: Encoded<Capacity>,
 ];
 
 const ERROR = 4;
 const HAS_EMITTED = 14;
 const RESTART_MS_IF_PAUSED = 15;
+const CAPACITY_FIELD = 16;
 
 export function actorWrite([machine, id]: ActorKey, record: ActorRecord): JournalWrite {
   const { incarnation, snapshot, steps, dueMs, error, restarts, restartMs, lastChild, watchers } = record;
@@ -129,6 +133,7 @@ export function actorWrite([machine, id]: ActorKey, record: ActorRecord): Journa
   ];
   if (record.emitted !== undefined) fields[HAS_EMITTED] = true;
   if (record.isPaused) fields[RESTART_MS_IF_PAUSED] = restartMs;
+  if (record.capacity !== undefined) fields[CAPACITY_FIELD] = CAPACITY.encode(record.capacity);
   // Wrapping the fields in a second array reserves one byte for the format marker, which avoids a copy.
   const value = packPooled([fields]);
   value[0] = FORMAT_5;
@@ -148,7 +153,8 @@ export function readActor(journal: JournalView, key: ActorKey, bytes: Uint8Array
     Array.from({ length }, (_, index) => readValue(journal.get([table, ...key, index]), format)!);
   const [incarnation, snapshot, steps, dueMs, error, restarts, restartMs, lastChild, count, ...later] =
     readValue<PackedRecord>(bytes.subarray(1))!;
-  const [reservations, history, held, restartCauses, failedStart, hasEmitted, restartMsIfPaused] = later;
+  const [reservations, history, held, restartCauses, failedStart, hasEmitted, restartMsIfPaused, capacity] =
+    later;
   const watchers = list(TABLES.watcher, count, WATCHER);
   const record: ActorRecord = {
     incarnation,
@@ -167,6 +173,7 @@ export function readActor(journal: JournalView, key: ActorKey, bytes: Uint8Array
   if (restartCauses) record.restartCauses = restartCauses;
   if (history) record.history = { end: history[0], chunks: history[1], tail: [...STEPS.decode(history[2])] };
   if (failedStart) record.failedStart = failedStart;
+  if (capacity) record.capacity = CAPACITY.decode(capacity);
   if (hasEmitted) record.emitted = readLog(journal, key);
   if (held)
     record.heldResponses = list(TABLES.heldResponse, held, operationFormat<EventOperation | EndOperation>());

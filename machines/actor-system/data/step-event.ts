@@ -1,6 +1,7 @@
 import type { EventObject } from 'xstate';
 import { storedWaitOf } from '../api/responses.ts';
 import { DUE, FAILURE, labelOf } from '../api/steps/definition.ts';
+import type { DueEvent } from '../api/steps/step-children.ts';
 import type { StepsContext, StoredStep } from '../api/steps/types.ts';
 import { isInvocationPath } from '../messages/addresses.ts';
 import { isOutcome } from '../messages/child-events.ts';
@@ -59,18 +60,10 @@ function stepOf(
       return withChild(key);
   if (event === undefined || !isSame(path, target)) return undefined;
   if (isOutcome(event)) return withChild(event.actorId);
-  const { child } = event as { readonly child?: string };
   if (event.type !== DUE) return undefined;
-  if (child !== FAILURE) return withChild(child);
-  // The function has thrown after its latest result.
-  const isLater = (one: StoredStep, other: StoredStep): number =>
-    (one.endedAt ?? 0) - (other.endedAt ?? 0) || (one.order ?? 0) - (other.order ?? 0);
-  return (
-    steps
-      .filter(({ order }) => order !== undefined)
-      .sort(isLater)
-      .at(-1) ?? steps.at(-1)
-  );
+  // Earlier releases did not store which step a failure has followed.
+  const { child, after = -1 } = event as DueEvent;
+  return child === FAILURE ? steps.at(after) : withChild(child);
 }
 
 function isSame(path: readonly string[], other: readonly string[]): boolean {

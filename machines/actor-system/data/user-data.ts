@@ -22,12 +22,13 @@ export const DATA_BYTES_MAX = 15 * 1024 * 1024;
 /** The size limit for a packed error, which is stored in the same record as its actor's snapshot. */
 const ERROR_BYTES_MAX = 512 * 1024;
 const STACK_CHARACTERS_MAX = 10_000;
-/** Limits the warnings about one kind of loss in one kind of value, because paths may contain ids. */
-const WARNINGS_MAX = 10;
+/** Limit the warnings about one kind of loss in one value, and in all values of its kind, because paths may contain ids. */
+const WARNINGS_MAX = { value: 10, kind: 100 };
 /** Beyond this many kinds, warnings may be repeated. */
 const KINDS_MAX = 10_000;
 
 type Path = DataLoss['path'];
+type Warn = (path: Path, loss: Pick<DataLoss, 'what' | 'becomes'>) => void;
 
 interface UserDataOptions {
   readonly codecs: CodecSource | undefined;
@@ -74,7 +75,11 @@ export class UserData {
    */
   pack(actor: ActorKey, value: unknown, options: PackOptions): Uint8Array {
     const { bytesMax = DATA_BYTES_MAX, patches } = options;
-    const onLoss = (loss: DataLoss): void => this.#report(actor, loss, options);
+    let warn: Warn | undefined;
+    const onLoss = (loss: DataLoss): void => {
+      warn ??= this.#warnerFor(actor);
+      this.#report(actor, loss, options, warn);
+    };
     let bytes: Uint8Array;
     try {
       bytes =
@@ -110,8 +115,9 @@ export class UserData {
 
   /** Returns a copy of as much of a thrown value as fits, and warns about the rest. Never throws. */
   copyThrown(actor: ActorKey, thrown: unknown, subject: string, bytesMax: number): unknown {
+    const warn = this.#warnerFor(actor);
     return withOutgoing(this.#options.outgoing, () =>
-      salvage(thrown, this.#codec, bytesMax, (loss) => this.#warn(actor, [subject, ...loss.path], loss)),
+      salvage(thrown, this.#codec, bytesMax, (loss) => warn([subject, ...loss.path], loss)),
     );
   }
 
@@ -141,25 +147,31 @@ export class UserData {
     return withOutgoing(this.#options.outgoing, () => endEventOf(operation, data));
   }
 
-  #report(actor: ActorKey, loss: DataLoss, { pathOf, isTolerant, onLoss }: PackOptions): void {
+  #report(actor: ActorKey, loss: DataLoss, { pathOf, isTolerant, onLoss }: PackOptions, warn: Warn): void {
     const path = pathOf(loss.path);
     if (this.#options.strictData || !(loss.wasAccepted || isTolerant))
       throw new DataLossError(ownerOf(actor), formatPath(path), `is ${loss.what}, which cannot be stored`);
     onLoss?.();
-    this.#warn(actor, path, loss);
+    warn(path, loss);
   }
 
-  #warn(actor: ActorKey, path: Path, { what, becomes }: Pick<DataLoss, 'what' | 'becomes'>): void {
-    const kind = `${actor[0]} ${path[0]} ${what}`;
-    const paths = this.#warned.get(kind) ?? new Set();
-    if (paths.size >= WARNINGS_MAX) return;
-    const withoutIndexes = path.filter((part) => typeof part === 'string').join('.');
-    if (paths.has(withoutIndexes)) return;
-    if (this.#warned.size >= KINDS_MAX) this.#warned.clear();
-    this.#warned.set(kind, paths.add(withoutIndexes));
-    const last = paths.size < WARNINGS_MAX ? '' : ` (further such parts of ${path[0]} are not reported)`;
-    const problem = `is ${what}, which comes back as ${becomes}${last}`;
-    this.#options.warn(new DataLossError(ownerOf(actor), formatPath(path), problem));
+  /** Returns the function that reports the losses of one value. */
+  #warnerFor(actor: ActorKey): Warn {
+    const counts = new Map<string, number>();
+    return (path, { what, becomes }) => {
+      const kind = `${actor[0]} ${path[0]} ${what}`;
+      const [paths, count] = [this.#warned.get(kind) ?? new Set<string>(), (counts.get(kind) ?? 0) + 1];
+      if (paths.size >= WARNINGS_MAX.kind || count > WARNINGS_MAX.value) return;
+      const withoutIndexes = path.filter((part) => typeof part === 'string').join('.');
+      if (paths.has(withoutIndexes)) return;
+      if (this.#warned.size >= KINDS_MAX) this.#warned.clear();
+      this.#warned.set(kind, paths.add(withoutIndexes));
+      counts.set(kind, count);
+      const isLast = count === WARNINGS_MAX.value || paths.size === WARNINGS_MAX.kind;
+      const further = isLast ? ` (further such parts of ${path[0]} are not reported)` : '';
+      const problem = `is ${what}, which comes back as ${becomes}${further}`;
+      this.#options.warn(new DataLossError(ownerOf(actor), formatPath(path), problem));
+    };
   }
 }
 

@@ -2,7 +2,7 @@ import { pack, unpack } from '../../../actors/encoding/codec.ts';
 import type { InputOperation } from '../operations/input/definition.ts';
 import { PACKED_EMIT } from './emitted-events.ts';
 import {
-  type Capacity,
+  CAPACITY,
   type Claim,
   type Load,
   type MachineHistory,
@@ -79,7 +79,7 @@ const STATE = tupleOf<State>({
   terms: PLAIN,
   hasPromises: PLAIN,
   json: PLAIN,
-  capacity: tupleOf<Capacity>({ events: PLAIN, bytes: PLAIN, awaited: PLAIN }),
+  capacity: CAPACITY,
   isFull: PLAIN,
 });
 const OF_ACTOR = { activation: PLAIN } as const;

@@ -212,12 +212,22 @@ export interface StateNotification {
   readonly data: Uint8Array | undefined;
 }
 
-/** How many more unreceived events a function keeps. It accepts an event of an `awaited` type beyond that. */
+/** What decides whether a function has room for a further event. It is stored with the actor. */
 export interface Capacity {
-  readonly events: number;
+  readonly unreceived: number;
+  /** How many more bytes of events it keeps, and how large an event of an `awaited` type can be. */
   readonly bytes: number;
+  readonly awaitedBytes: number;
+  /** The types of event that it is waiting for. It accepts one even if it keeps no further events. */
   readonly awaited: readonly string[];
 }
+
+export const CAPACITY: Format<Capacity> = tupleOf<Capacity>({
+  unreceived: PLAIN,
+  bytes: PLAIN,
+  awaitedBytes: PLAIN,
+  awaited: PLAIN,
+});
 
 /** The state of an actor after a load or a step. */
 export interface State {

@@ -243,6 +243,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     monitor,
     clock,
     durability,
+    mailboxMax,
   });
   const stranded = new StrandedActors({ records, transaction, clock, nonce, place });
   index.onRemoved = (key) => {

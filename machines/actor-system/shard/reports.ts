@@ -126,7 +126,7 @@ export class Reports {
     record.dueMs = dueMs;
     actor.hasLosses = hasLosses;
     actor.hasPromises = state.hasPromises === true;
-    actor.capacity = state.capacity;
+    record.capacity = state.capacity;
     const published = updateSnapshot(record, state, streams.formsFor(actor.name));
     const status = output === undefined ? 'active' : 'done';
     const operation = kind === 'stepped' ? (actor.mailbox.at(0)!.operation as MachineOperation) : undefined;

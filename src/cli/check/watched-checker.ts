@@ -1,10 +1,13 @@
 import { Piscina } from 'piscina';
 import type { WorkerEnd } from '../../../actors/core/worker.ts';
-import { unpackError } from '../../../actors/platform/thread-errors.ts';
+import { messageOf, unpackError } from '../../../actors/platform/thread-errors.ts';
 import { poolOptions, threadFile } from '../../../actors/platform/worker-threads.ts';
 import { LoadHazards } from '../../../machines/actor-system/shard/activations/load-hazards.ts';
 import type { CheckedActor, Verdict } from '../../actor-system/stored/actor-checker.ts';
+import { UsageError } from '../../support/exit-status.ts';
 import type { Opened, OpenTask } from './check-thread.ts';
+
+const OPEN_MS = 60_000;
 
 /** Checks actors on a thread of their own. As in a system, code that hangs or ends the thread strands its actor. */
 export class WatchedChecker implements AsyncDisposable {
@@ -25,7 +28,13 @@ export class WatchedChecker implements AsyncDisposable {
     this.#pool = new Piscina({ ...options, minThreads: 1, maxThreads: 1, atomics: 'disabled' });
     // An uncaught error between tasks also rejects the next one.
     this.#pool.on('error', () => {});
-    const opened = await this.#pool.run(this.#task, { name: 'open' });
+    const signal = AbortSignal.timeout(Math.max(OPEN_MS, this.#hungMs));
+    const opened = await this.#pool.run(this.#task, { name: 'open', signal }).catch((error) => {
+      const problem = signal.aborted
+        ? 'did not finish loading. Look for an endless loop, or a top-level await or a provide that never settles'
+        : `ended its thread: ${messageOf(error)}`;
+      throw new UsageError(`the machines module ${problem}`);
+    });
     if ('message' in opened) throw unpackError(opened);
     return opened;
   }

@@ -193,7 +193,7 @@ export class Attempt {
   }
 }
 
-function describeError(error: unknown): AttemptError {
+export function describeError(error: unknown): AttemptError {
   const message = describeThrown(error);
   try {
     const { name, code } = Object(error) as { readonly name?: unknown; readonly code?: unknown };

@@ -15,7 +15,8 @@ import type { StoredStep } from './types.ts';
  * @throws StepsChangedError if the function breaks the rule.
  */
 export function* checkPath(standstill: Standstill): Generator<void, readonly Call[]> {
-  const { execution, log, isStrict, isLoading, noteChange } = standstill;
+  const { execution, log, isLoading, noteChange } = standstill;
+  const { isStrict } = standstill.environment;
   const { ahead, end, newCalls } = execution;
   const undeclared = newCalls.filter((call) => !isAdded(call));
   if (undeclared.length === 0 && isRollback(standstill)) detachAnswers(execution, log);
@@ -23,7 +24,11 @@ export function* checkPath(standstill: Standstill): Generator<void, readonly Cal
   const aborted = pendingCalls(standstill, ({ status }) => status === 'aborted');
   if (ahead.size === 0) {
     if (isStrict && end === undefined && !execution.isBehind && aborted.length > 0)
-      throw new StepsChangedError(log.entry(aborted[0]!.key), { kind: 'restarts' });
+      throw errorFor(standstill, [aborted[0]!.key], { kind: 'restarts' });
+    // The new step belongs before that result, which may have decided a race.
+    const overtaken = isStrict && isLoading && end === undefined ? execution.unreceivedKey : undefined;
+    if (overtaken !== undefined && undeclared.length > 0 && runningInsertions(standstill).length === 0)
+      throw errorFor(standstill, [overtaken], deviationOf(end, undeclared[0]));
     if (isLoading && log.size > 0)
       for (const { step } of newCalls)
         noteChange({ kind: 'added', text: `runs the new ${describeCall(step)}` });
@@ -38,12 +43,22 @@ export function* checkPath(standstill: Standstill): Generator<void, readonly Cal
   const deviation = deviationOf(end, undeclared[0]);
   const missed = isStrict ? [...ahead] : yield* guessAtDeploy(standstill, deviation);
   if (missed.length === 0) return execution.isBehind ? aborted : [];
+  throw errorFor(standstill, missed, deviation);
+}
+
+function errorFor(
+  { name, log }: Standstill,
+  missed: readonly string[],
+  deviation: Deviation,
+): StepsChangedError {
   const entries = missed.map((key) => log.entry(key));
-  throw new StepsChangedError(
-    entries[0]!,
-    deviation,
-    entries.find(({ kind }) => kind === 'patched'),
-  );
+  const countIn = (all: readonly Entry[]): number =>
+    all.filter((entry) => entry.name === entries[0]!.name).length;
+  return new StepsChangedError(name, entries, deviation, countIn(entries) >= countIn(log.steps));
+}
+
+function runningInsertions(standstill: Standstill): Call[] {
+  return pendingCalls(standstill, (step) => step.status === 'running' && isInserted(step));
 }
 
 /** Returns the pending calls that have started, and whose stored steps satisfy a condition. */
@@ -53,12 +68,12 @@ function pendingCalls({ execution, log }: Standstill, isWanted: (step: StoredSte
 
 /** Returns an inserted step whose result may still lead to the stored steps, and for which the undeclared ones can wait. */
 function awaitedInsertion(standstill: Standstill, undeclared: readonly Call[]): Call | undefined {
-  const { execution, isStrict, isLoading } = standstill;
-  const running = pendingCalls(standstill, (step) => step.status === 'running' && isInserted(step));
+  const { execution, environment, isLoading } = standstill;
+  const running = runningInsertions(standstill);
   const added = execution.newCalls.filter(isAdded);
   if (undeclared.length === 0) return running[0] ?? added[0];
   // A guess about one undeclared step says nothing about the next.
-  const declared = running.find((call) => isStrict || isAdded(call));
+  const declared = running.find((call) => environment.isStrict || isAdded(call));
   // A deploy that has an undeclared step is refused before its declared ones run.
   return declared ?? (isLoading ? undefined : added[0]);
 }
@@ -103,9 +118,7 @@ function isAdded({ request }: Call): boolean {
   return request.options?.added === true;
 }
 
-/** Steps that have started after the added one show that it has not always ended the function. */
-function endsOnAddedStep({ last, ahead }: Execution, log: StepLog): boolean {
-  return (
-    last !== undefined && isAdded(last) && [...ahead].every((key) => log.indexOf(key) < log.indexOf(last.key))
-  );
+/** An added step with which the function has caught up before is a step like any other. */
+function endsOnAddedStep({ last }: Execution, log: StepLog): boolean {
+  return last !== undefined && isAdded(last) && isInserted(log.get(last.key));
 }

@@ -19,7 +19,7 @@ export class FunctionTooLargeError extends SynodError {
   constructor(problem: string) {
     super(
       'SYNOD_RECORD_TOO_LARGE',
-      `${problem}, because the function's stored results would exceed the size limit of an actor. Store large data elsewhere, and return its key`,
+      `${problem}, because the function's results and unreceived events would exceed the size limit of an actor. Store large data elsewhere, and return its key`,
     );
   }
 }
@@ -32,18 +32,22 @@ export type Deviation =
 
 /** The function does not reach a stored step. Whether the step was renamed, removed or only preceded is unknown. */
 export class StepsChangedError extends SynodError {
-  /** @param answer An answer of `patched` that the function has not asked for either. */
-  constructor(missed: Entry, deviation: Deviation, answer?: Entry) {
-    const stored = `the stored ${describeCall(missed)} (${missed.status ?? 'false'})`;
+  /** @param isWholeName Whether the function misses all stored steps with the name of the first one that it misses. */
+  constructor(name: string, missed: readonly Entry[], deviation: Deviation, isWholeName: boolean) {
+    const first = missed[0]!;
+    const stored = `the stored ${describeCall(first)} (${first.status ?? 'false'})`;
+    const answer = missed.find(({ kind }) => kind === 'patched');
     const remedies = [
+      deviation.kind === 'throws' && 'Correct the code',
       answer && `This run has received false from patched(${JSON.stringify(answer.name)}), so keep that call`,
-      missed !== answer && remedyFor(missed, deviation),
+      deviation.kind === 'starts' && declarationsFor(deviation.step),
+      deviation.kind !== 'throws' && first !== answer && migrationsFor(first, deviation, isWholeName),
       'To keep the old code for this run, raise the version and list the old function in `previous`',
       'If the code has not changed, its path depends on something outside its steps',
     ];
     super(
       'SYNOD_STEPS_CHANGED',
-      `the function ${problemOf(deviation, stored)}. ${remedies.filter(Boolean).join('. ')}`,
+      `the function '${name}' ${problemOf(deviation, stored)}. ${remedies.filter(Boolean).join('. ')}`,
       deviation.kind === 'throws' ? { cause: deviation.error } : undefined,
     );
   }
@@ -62,20 +66,26 @@ function problemOf(deviation: Deviation, stored: string): string {
   }
 }
 
-function remedyFor({ kind, name, id }: Entry, deviation: Deviation): string {
-  const old = JSON.stringify(name);
-  const migration = 'raise the version, and let a migration set context.steps to';
-  const drop = `steps.filter((s) => s.name !== ${old})`;
-  if (deviation.kind !== 'starts') return `To forget the stored step, ${migration} ${drop}`;
+function declarationsFor({ name }: StepName): string {
+  return `If the new step was inserted, pass it { added: true } to run it now, or skip it with if (patched(${JSON.stringify(name)}))`;
+}
+
+/** The conditions must spare the steps that the function still reaches, or these would run again. */
+function migrationsFor(
+  { kind, name, id, number = 1 }: Entry,
+  deviation: Deviation,
+  isWholeName: boolean,
+): string {
+  const conditions = [`s.name === ${JSON.stringify(name)}`];
+  if (!isWholeName) conditions.push(`s.id === ${JSON.stringify(id)}`);
+  if (!isWholeName && number > 1) conditions.push(`s.number >= ${number}`);
+  const matches = conditions.join(' && ');
+  const removal = `If the stored step was removed, raise the version, export the function, and let its migration set context.steps to steps.filter((s) => !(${matches}))`;
+  if (deviation.kind !== 'starts' || deviation.step.kind !== kind) return removal;
   const { step } = deviation;
-  const now = JSON.stringify(step.name);
-  const renaming = step.id === id ? `name: ${now}` : `name: ${now}, id: ${JSON.stringify(step.id)}`;
-  const rename = `steps.map((s) => s.name === ${old} ? { ...s, ${renaming} } : s)`;
-  const migrations =
-    step.kind === kind
-      ? `renamed or removed, ${migration} ${rename} or ${drop}`
-      : `removed, ${migration} ${drop}`;
-  return `If the new step was inserted, pass it { added: true } to run it now, or skip it with if (patched(${now})). If the stored step was ${migrations}`;
+  return isWholeName && step.id === id && (step.number ?? 1) === number
+    ? `${removal}, or if it was renamed, to steps.map((s) => ${matches} ? { ...s, name: ${JSON.stringify(step.name)} } : s)`
+    : `${removal}. If it was renamed, give each stored step its new name, id and number instead`;
 }
 
 /** Warns that a function continues after a deploy that `strictDeploys` would refuse, or that it has to wait. */

@@ -10,6 +10,7 @@ import type { NameOptions, StepName, Steps, StoredAnswer, StoredStep } from './t
 /** All that an execution needs besides the stored steps. */
 export interface Environment extends Pick<Steps, 'input' | 'self' | 'actorOf'>, Pick<StepsHost, 'copy'> {
   readonly definition: StepsDefinition;
+  readonly isStrict: boolean;
 }
 
 /** An execution that can make no further progress with the stored results. */
@@ -17,7 +18,8 @@ export interface Standstill {
   readonly execution: Execution;
   readonly environment: Environment;
   readonly log: StepLog;
-  readonly isStrict: boolean;
+  /** The name of the function in messages. */
+  readonly name: string;
   /** Whether the function has just run from its start. */
   readonly isLoading: boolean;
   noteChange(change: Change): void;
@@ -66,12 +68,19 @@ export class Execution {
     this.#log = log;
     this.#onStray = onStray;
     this.ahead = log.requiredKeys();
-    this.insertions = new Insertions(log, this.ahead);
+    this.insertions = new Insertions(log, this.ahead, environment.isStrict);
   }
 
   /** Whether the function has yet to ask for a stored step, or to receive a stored result. */
   get isBehind(): boolean {
     return this.ahead.size > 0 || this.#ready.length > 0;
+  }
+
+  /** The key of a result from before this execution that the function has asked for, but has not received. */
+  get unreceivedKey(): string | undefined {
+    return this.#ready.find(
+      (key) => this.waiting.has(key) && this.#orderOf(key) <= this.insertions.orderAtStart,
+    );
   }
 
   /** The pending calls that have not started. */
@@ -107,7 +116,10 @@ export class Execution {
       this.end = end;
     };
     this.#hasStarted = true;
-    new Promise((resolve) => resolve(scope.run('body', definition.run, steps))).then(
+    // In a context of its own, the function cannot pass a store on to the executor with `enterWith`.
+    const call = (): unknown =>
+      captureContext().runInAsyncScope(() => scope.run('body', definition.run, steps));
+    new Promise((resolve) => resolve(call())).then(
       (output) => end({ status: 'done', output }),
       (error) => end({ status: 'error', error }),
     );
@@ -151,7 +163,7 @@ export class Execution {
     const call = this.#nameOf('patched', name, options);
     const stored = this.#log.answers.get(keyOf(call));
     this.ahead.delete(keyOf(call));
-    const isPatched = stored?.isPatched ?? this.ahead.size === 0;
+    const isPatched = stored?.isPatched ?? (this.ahead.size === 0 && this.unreceivedKey === undefined);
     if (stored === undefined || stored.isDetached) this.answers.push({ ...call, isPatched });
     return isPatched;
   }

@@ -6,7 +6,7 @@ import type { StoredStep } from './types.ts';
 /** An inserted result uses this share of the gap before the next one. The rest is left for further insertions. */
 const GAP_SHARE = 2 ** -10;
 
-/** Returns whether a step was started before the function had caught up with its stored steps. */
+/** Returns whether a step was started before stored ones, with which the function has not caught up yet. */
 export function isInserted(step: StoredStep | undefined): boolean {
   return step?.insertedAtOrder !== undefined || isInsertedByEarlierRelease(step);
 }
@@ -25,13 +25,15 @@ export class Insertions {
   readonly orderAtStart: number;
   readonly #log: StepLog;
   readonly #ahead: ReadonlySet<string>;
+  readonly #isStrict: boolean;
   /** The pending calls that are inserted, each with the order that its result must exceed. */
   readonly #pending = new Map<Call, number>();
   /** The keys of the results that lay ahead when this was first needed, latest first. */
   #byOrder: string[] | undefined;
 
   /** @param ahead The stored entries that the function has yet to ask for. */
-  constructor(log: StepLog, ahead: ReadonlySet<string>) {
+  constructor(log: StepLog, ahead: ReadonlySet<string>, isStrict: boolean) {
+    this.#isStrict = isStrict;
     this.#log = log;
     this.#ahead = ahead;
     this.orderAtStart = log.lastOrder;
@@ -39,7 +41,10 @@ export class Insertions {
 
   /** @param lastOrder The order of the result that has led to the call. */
   add(call: Call, lastOrder: number): void {
-    this.#pending.set(call, lastOrder);
+    // An undeclared step waits for the inserted ones that are running, so their results cannot wait for it.
+    const isRunning = (): boolean =>
+      [...this.#log.running.values()].some((key) => isInserted(this.#log.get(key)));
+    if (!(this.#isUndeclared(call) && isRunning())) this.#pending.set(call, lastOrder);
   }
 
   delete(call: Call): void {
@@ -61,11 +66,9 @@ export class Insertions {
     if (this.#pending.size === 0) return false;
     const result = this.#log.get(ready.key)!;
     const order = result.order ?? 0;
-    const isInserting = [...this.#log.running.values()].some((key) => isInserted(this.#log.get(key)));
     for (const call of this.#pending.keys()) {
-      // A wait could hold the others back forever, and so could a step that itself waits for an inserted one.
-      const isDeferred = isInserting && this.#log.isNew(call.key) && !call.request.options?.added;
-      if (isWait(call.step.kind) || isDeferred) continue;
+      // A wait could hold the others back forever, unless it is about to strand the actor.
+      if (isWait(call.step.kind) && !(this.#isStrict && this.#isUndeclared(call))) continue;
       const stored = this.#log.get(call.key);
       if (isInsertedByEarlierRelease(stored)) {
         if (stored!.order! < order) return true;
@@ -94,6 +97,10 @@ export class Insertions {
       Infinity,
     );
     return Number.isFinite(next) ? lastOrder + (next - lastOrder) * GAP_SHARE : undefined;
+  }
+
+  #isUndeclared({ key, request }: Call): boolean {
+    return this.#log.isNew(key) && !request.options?.added;
   }
 
   get #firstOrderAhead(): number {

@@ -38,7 +38,7 @@ export interface Request {
   readonly input?: (message: unknown) => object;
   /** When the step ends by itself. */
   readonly until?: number | Date | CronDelay | undefined;
-  /** The types of event that a `receive` waits for, and its whole condition. */
+  /** The types of event that a `receive` waits for, and its condition for them. */
   readonly types?: readonly string[];
   readonly accepts?: (event: EventObject) => boolean;
   /** Sends something as part of the actor's step, and returns the result. */
@@ -139,13 +139,12 @@ export function methodsFor(
       checkOption(NAME, name, 'name');
       checkOptions(RECEIVE_OPTIONS, options);
       const { type, where = () => true, timeoutMs } = options;
-      const wanted = [type].flat();
       const accepts = (event: EventObject): boolean => {
-        const verdict: unknown = wanted.includes(event.type) && where(event);
+        const verdict: unknown = where(event);
         checkOption(VERDICT, verdict, 'the result of where');
         return Boolean(verdict);
       };
-      return ask(name, { kind: 'receive', options, until: timeoutMs, types: wanted, accepts });
+      return ask(name, { kind: 'receive', options, until: timeoutMs, types: [type].flat(), accepts });
     },
     send(name, to, event, options) {
       checkOption(NAME, name, 'name');

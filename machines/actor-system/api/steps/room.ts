@@ -1,3 +1,4 @@
+import { isSynodError } from '../../../../actors/support/errors.ts';
 import { describeCall, labelOf } from './definition.ts';
 import { FunctionTooLargeError } from './errors.ts';
 import type { StepsHost } from './host.ts';
@@ -6,6 +7,8 @@ import type { StepName } from './types.ts';
 
 /** Results leave this much of an actor's size limit free, so that the steps of a compensation can still run. */
 export const HEADROOM_BYTES: number = 256 * 1024;
+/** Unreceived events leave at most this much free for results. */
+const RESULTS_BYTES = 4 * 1024 * 1024;
 /** Steps leave this much free, for what the estimates miss. */
 const MARGIN_BYTES = 16 * 1024;
 /** The size of a short result or error, which each running step reserves. */
@@ -33,9 +36,12 @@ export class Room {
     return this.#freeBytes - HEADROOM_BYTES;
   }
 
-  /** How large an event can be that the function does not receive yet. Such events leave room for results. */
-  get eventBytes(): number {
-    return this.resultBytes - HEADROOM_BYTES;
+  /**
+   * Returns how large an event can be that the function does not receive yet. Such events leave as much room for results as
+   * they take, so that callers cannot make a step fail.
+   */
+  eventBytes(unreceivedBytes: number): number {
+    return Math.floor(Math.max(this.resultBytes - RESULTS_BYTES, (this.resultBytes - unreceivedBytes) / 2));
   }
 
   /** Notes that the function has grown, or shrunk if `bytes` is negative. */
@@ -53,8 +59,10 @@ export class Room {
   /** Returns a result that fits: the given one, a part of its error, or a rejection. */
   addResult({ kind, name }: StepName, result: Result): Result {
     const host = this.#host;
-    const bytesMax = Math.max(SHORT_BYTES, this.resultBytes);
     const bytes = host.sizeOf(result.status === 'error' ? result.error : result.output);
+    let bytesMax = Math.max(SHORT_BYTES, this.resultBytes);
+    if (bytes > bytesMax && this.#isCompensating)
+      bytesMax = Math.max(bytesMax, (this.#freeBytes - MARGIN_BYTES) / 2);
     if (bytes <= bytesMax) {
       this.use(bytes);
       return result;
@@ -68,6 +76,13 @@ export class Room {
     error = host.copyThrown(error, `the error of ${kind} '${name}'`, bytesMax);
     this.use(host.sizeOf(error));
     return { status: 'error', error, output: undefined };
+  }
+
+  /** Whether a result has been rejected, after which results may use the headroom. */
+  get #isCompensating(): boolean {
+    return this.#log.steps.some(
+      ({ error }) => isSynodError(error) && error.code === 'SYNOD_RECORD_TOO_LARGE',
+    );
   }
 
   get #freeBytes(): number {

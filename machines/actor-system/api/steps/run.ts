@@ -19,6 +19,7 @@ import {
 import { StepsChangedError, TooManyStepsError, UnrepeatableStepError } from './errors.ts';
 import { type Environment, Execution } from './execution.ts';
 import type { HostedRun, StepsHost } from './host.ts';
+import { isInserted } from './insertions.ts';
 import { PLAIN_HOST } from './plain-host.ts';
 import { Room } from './room.ts';
 import { BadStepError } from './scope.ts';
@@ -70,6 +71,8 @@ export class Run implements HostedRun {
   readonly #earlierCode: string | undefined;
   /** Set until the function has caught up with its stored steps. */
   #needsCheck: boolean;
+  /** The operator's retry, until the function has come to the failure that it concerns. */
+  #retry: StepsHost['retry'];
   /** Set while the function is catching up. */
   #work: Generator<void, void> | undefined;
   /** An error that ends the actor, and that the function cannot catch. */
@@ -88,6 +91,7 @@ export class Run implements HostedRun {
     this.#host = host;
     this.#environment = {
       definition,
+      isStrict: host.strictDeploys,
       input: context.input,
       self: reference as Steps['self'],
       actorOf: (machine, id) => actorOf(self, machine, id),
@@ -103,6 +107,7 @@ export class Run implements HostedRun {
       this.#environment,
     );
     this.#earlierCode = snapshot.signature;
+    this.#retry = host.retry;
     this.#execution = this.#newExecution();
     this.#needsCheck = this.#execution.isBehind;
     Object.assign(self, { [RUN]: this });
@@ -209,13 +214,28 @@ export class Run implements HostedRun {
     } else if (event.type === DUE) {
       const { child, isEarly } = event as DueEvent;
       if (child === FAILURE) this.#cause = 'failure';
-      if (isEarly || child === FAILURE) this.#children.stop(child);
+      if (isEarly || child === FAILURE || this.#postpones(child)) this.#children.stop(child);
       else this.#end(child, { status: 'done' });
     } else {
       this.#cause = 'event';
       this.#events.add(event);
     }
     if (this.#work === undefined && !this.#isOver) this.#begin(this.#continue());
+  }
+
+  /**
+   * Returns whether a timer must not end its wait yet. An event may have arrived in time for a `receive` that an inserted
+   * step keeps the function from reaching. The timer starts again afterwards.
+   */
+  #postpones(child: string): boolean {
+    if (!this.#needsCheck || this.#events.list.length === 0) return false;
+    const [log, { ahead }] = [this.#log, this.#execution];
+    const key = log.running.get(child) ?? '';
+    if (!isWait(log.get(key)?.kind ?? 'step') || isInserted(log.get(key))) return false;
+    const running = [...log.running.values()].map((other) => log.get(other)!);
+    // An inserted wait may never end, so it postpones no timer of another branch.
+    const isBlocked = ahead.has(key) || running.some((step) => isInserted(step) && !isWait(step.kind));
+    return isBlocked && running.some((step) => step.kind === 'receive' && ahead.has(keyOf(step)));
   }
 
   #failureOf(step: StepName | undefined, error: unknown): Result {
@@ -283,7 +303,6 @@ export class Run implements HostedRun {
 
   /** Brings the function up to date with the stored steps, which other code may have written. */
   *#load(): Generator<void, void> {
-    const { self } = this.#scope;
     const { signature } = this.#environment.definition;
     // After a failure that was not the function's, `retry({ skip: true })` has ended these children without a result.
     for (const [id, child] of Object.entries(this.#children.listed)) {
@@ -291,11 +310,22 @@ export class Run implements HostedRun {
       if (status === 'done' && !hasResult) this.#end(id, { status });
     }
     if (this.#earlierCode !== signature) yield* this.#adapt();
-    yield* this.#execution.catchUp();
-    const hasFailed = this.#host.retry !== undefined && this.#execution.end?.status === 'error';
-    if (hasFailed && undoFailure(this.#execution, this.#log, this.#host, self))
-      this.#execution = this.#newExecution();
     yield* this.#continue(true);
+  }
+
+  /** Passes the function its results. A retry withdraws those with which it fails, even if added steps have come first. */
+  *#catchUp(isLoading: boolean): Generator<void, Execution> {
+    const [execution, retry] = [this.#execution, this.#retry];
+    yield* execution.catchUp();
+    if (retry === undefined || (execution.end === undefined && execution.isBehind)) return execution;
+    this.#retry = undefined;
+    const isOld = (step: StoredStep) => !isInserted(step) && step.order! <= execution.insertions.orderAtStart;
+    const isOldFailure = isLoading || (execution.failures.length > 0 && execution.failures.every(isOld));
+    if (execution.end?.status !== 'error' || !isOldFailure) return execution;
+    if (!undoFailure(execution, retry.isSkipping, this.#log, this.#host, this.#scope.self)) return execution;
+    this.#execution = this.#newExecution();
+    yield* this.#execution.catchUp();
+    return this.#execution;
   }
 
   *#adapt(): Generator<void, void> {
@@ -305,10 +335,9 @@ export class Run implements HostedRun {
   }
 
   *#continue(isLoading = false): Generator<void, void> {
-    const execution = this.#execution;
     // One event at a time, because the winner of a race may abort another `receive`.
     do {
-      yield* execution.catchUp();
+      const execution = yield* this.#catchUp(isLoading);
       const held = this.#needsCheck ? new Set(yield* this.#check(isLoading)) : undefined;
       const { calls } = execution;
       execution.calls = held === undefined ? [] : calls.filter((call) => held.has(call));
@@ -318,31 +347,31 @@ export class Run implements HostedRun {
         this.#log.answers.set(keyOf(answer), { ...answer, ...(earlierCode && { earlierCode }) });
       }
       if (!execution.isBehind) this.#noteCaughtUp();
-    } while (execution.end === undefined && this.#passEvent());
+    } while (this.#execution.end === undefined && this.#passEvent());
   }
 
   *#check(isLoading: boolean): Generator<void, readonly Call[]> {
-    const host = this.#host;
+    const [host, { self }] = [this.#host, this.#scope];
     return yield* checkPath({
       execution: this.#execution,
       environment: this.#environment,
       log: this.#log,
-      isStrict: host.strictDeploys,
+      get name() {
+        return host.nameOf(self) || self.id;
+      },
       isLoading,
-      noteChange: (change) => host.noteChange(this.#scope.self, change),
+      noteChange: (change) => host.noteChange(self, change),
       adapt: () => this.#adapt(),
     });
   }
 
-  /** The inserted steps that still run are now steps like any other, for which no result waits. */
+  /** The inserted steps are now steps like any other, for which no result waits. */
   #noteCaughtUp(): void {
     this.#execution.insertions.clear();
     if (!this.#needsCheck) return;
     this.#needsCheck = false;
-    for (const key of this.#log.running.values()) {
-      const { insertedAtOrder, ...step } = this.#log.get(key)!;
-      if (insertedAtOrder !== undefined) this.#log.set(key, step);
-    }
+    const inserted = this.#log.steps.filter(({ insertedAtOrder }) => insertedAtOrder !== undefined);
+    for (const { insertedAtOrder, ...step } of inserted) this.#log.set(keyOf(step), step);
   }
 
   /** Adds a step to the log, unless the function has only asked for it again. */
@@ -379,10 +408,13 @@ export class Run implements HostedRun {
 
   /** Updates a stored step that the function has asked for again. */
   #reattach({ key, request: { until } }: Call, stored: StoredStep): void {
-    const gainsTimeout = isOpenEnded(stored) && stored.status === 'running' && Number.isFinite(until);
-    if (!(gainsTimeout || stored.isDetached || stored.isAhead)) return;
-    const { isDetached, isAhead, ...step } = stored;
-    this.#log.set(key, gainsTimeout ? { ...step, dueAt: stored.startedAt + (until as number) } : step);
+    const isReceiving = stored.kind === 'receive' && stored.status === 'running';
+    const changesTimeout = isReceiving && Number.isFinite(until) === isOpenEnded(stored);
+    if (!(changesTimeout || stored.isDetached || stored.isAhead)) return;
+    const { isDetached, isAhead, dueAt, ...step } = stored;
+    const newDueAt = changesTimeout ? stored.startedAt + (until as number) : dueAt;
+    if (changesTimeout) this.#children.stop(stored.child!);
+    this.#log.set(key, Number.isFinite(newDueAt) ? { ...step, dueAt: newDueAt! } : step);
   }
 
   /** Completes the `receive` that matches the oldest event, if any. */
@@ -418,13 +450,16 @@ export class Run implements HostedRun {
   #failOnceStored(error: unknown): void {
     if (this.#children.has(FAILURE)) return;
     if (this.#cause !== 'result') this.#fail(error);
-    this.#children.schedule(FAILURE, this.#nowMs);
+    this.#children.schedule(FAILURE, this.#nowMs, {
+      after: this.#log.indexOf(this.#execution.last?.key ?? ''),
+    });
   }
 
   /** Starts the registered steps in the order of their calls. Returns whether a message could not be sent. */
   #startSteps(): boolean {
     const { end, waiting } = this.#execution;
     let hasFailure = false;
+    const timers: [child: string, dueAt: number][] = [];
     for (const [child, key] of this.#log.running) {
       const call = waiting.get(key);
       if (call === undefined || this.#children.has(child)) continue;
@@ -433,9 +468,12 @@ export class Run implements HostedRun {
       // A function that has returned still sends the messages that it has not awaited.
       if (effect !== undefined && dueAt === undefined) hasFailure = !this.#send(child, call) || hasFailure;
       else if (end !== undefined) continue;
-      else if (dueAt !== undefined) this.#children.schedule(child, dueAt);
+      else if (dueAt !== undefined) timers.push([child, dueAt]);
       else if (attempts ?? input) this.#children.spawn(child, call);
     }
+    // Postponed timers are all overdue, and fire in the order in which they start.
+    for (const [child, dueAt] of timers.sort(([, one], [, other]) => one - other))
+      if (dueAt > this.#nowMs || !this.#postpones(child)) this.#children.schedule(child, dueAt);
     return hasFailure;
   }
 

@@ -1,11 +1,11 @@
 import { types } from 'node:util';
 import type { AnyActorLogic, AnyActorRef, AnyActorScope, EventObject } from 'xstate';
 import { currentDateMs } from '../../../../actors/platform/real-time.ts';
-import { isSynodError } from '../../../../actors/support/errors.ts';
 import { cancelTimer, parentOf, scheduledEventsOf, scheduleTimer } from '../../../../actors/xstate/actors.ts';
 import { createActor } from '../../../../actors/xstate/library.ts';
 import { gates, idempotencyKey } from '../gated-machine.ts';
 import { fromOutput, fromRequest } from '../remote-invocation.ts';
+import { describeError } from '../retry/attempt.ts';
 import { DELAY_MS_MAX, PlainHost } from '../retry/plain-host.ts';
 import { attemptOf, type Retried, retryingLogic } from '../retry/with-retry.ts';
 import type { Call } from './call.ts';
@@ -20,6 +20,8 @@ export interface DueEvent extends EventObject {
   readonly child: string;
   /** Set if the delay is too long for one timer of plain XState. */
   readonly isEarly?: true;
+  /** For the timer of a failure: the index of the step after whose result the function has thrown. */
+  readonly after?: number;
 }
 
 const NONE = Symbol();
@@ -107,11 +109,11 @@ export class StepChildren {
     return gates.has(system) ? until.getTime() : nowMs + until.getTime() - currentDateMs();
   }
 
-  schedule(id: string, dueAt: number): void {
+  schedule(id: string, dueAt: number, details?: Pick<DueEvent, 'after'>): void {
     const { self, system } = this.#scope;
     const delayMs = Math.max(0, dueAt - this.#host.timeMs(self));
     const isEarly = delayMs > DELAY_MS_MAX && !gates.has(system);
-    const event: DueEvent = { type: DUE, child: id, ...(isEarly && { isEarly }) };
+    const event: DueEvent = { type: DUE, child: id, ...details, ...(isEarly && { isEarly }) };
     this.#timers.add(id);
     scheduleTimer(self, self, event, isEarly ? DELAY_MS_MAX : delayMs, id);
   }
@@ -187,7 +189,7 @@ export class StepChildren {
         key: policy.key && (() => policy.key!({ input })),
         retryIf: (error, attempt) =>
           error !== unstorable &&
-          !(isSynodError(error) && error.code === 'SYNOD_BAD_STEP') &&
+          describeError(error).code !== 'SYNOD_BAD_STEP' &&
           policy.retryIf(error, attempt),
       },
       toStored: (error) => this.#host.copyThrown(error, `the error of step '${name}'`),

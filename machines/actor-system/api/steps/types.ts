@@ -260,7 +260,7 @@ export interface StoredStep extends StepName {
   readonly child?: string;
   /** The position of the result among all results. That of an inserted step lies between two others. */
   readonly order?: number;
-  /** Set if a deploy has inserted the step before stored ones: the highest `order` that was stored at that time. */
+  /** Set for a step that a deploy has inserted, until the function has caught up: the highest `order` at the deploy. */
   readonly insertedAtOrder?: number;
   /** The result with which the step resolves when the function runs again. */
   readonly output?: unknown;

@@ -10,11 +10,11 @@ import { keyOf, type StepLog } from './step-log.ts';
  */
 export function undoFailure(
   { failures, handled, last, end }: Execution,
+  isSkipping: boolean,
   log: StepLog,
   host: StepsHost,
   self: AnyActorRef,
 ): boolean {
-  const { isSkipping } = host.retry!;
   const endedAt = Math.floor(host.timeMs(self));
   const withdraw = (key: string): void => {
     log.end(key, { status: 'aborted', endedAt });

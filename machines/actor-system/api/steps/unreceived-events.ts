@@ -1,5 +1,6 @@
 import type { AnyActorRef, EventObject } from 'xstate';
 import { SynodError } from '../../../../actors/support/errors.ts';
+import { parentOf } from '../../../../actors/xstate/actors.ts';
 import type { DeadLetterReason } from '../../messages/dead-letters.ts';
 import type { Capacity } from '../../messages/executor-messages.ts';
 import { replyWithError } from '../responses.ts';
@@ -12,6 +13,7 @@ import type { Result } from './step-log.ts';
 export class UnreceivedEvents {
   /** Oldest first. The array is replaced when it changes. */
   list: readonly EventObject[];
+  #bytes: number;
   readonly #self: AnyActorRef;
   readonly #host: StepsHost;
   readonly #room: Room;
@@ -20,15 +22,20 @@ export class UnreceivedEvents {
 
   constructor(list: readonly EventObject[], self: AnyActorRef, host: StepsHost, room: Room) {
     this.list = list;
+    this.#bytes = list.reduce((sum, event) => sum + host.sizeOf(event), 0);
     this.#self = self;
     this.#host = host;
     this.#room = room;
   }
 
-  /** Returns how many more events the function keeps, and the types that it would receive regardless. */
   capacityFor(receivers: readonly Call[]): Capacity {
     const awaited = [...new Set(receivers.flatMap(({ request }) => request.types!))];
-    return { events: this.#host.eventsMax - this.list.length, bytes: this.#room.eventBytes, awaited };
+    return {
+      unreceived: this.list.length,
+      bytes: this.#room.eventBytes(this.#bytes),
+      awaitedBytes: this.#room.resultBytes,
+      awaited,
+    };
   }
 
   add(given: EventObject): void {
@@ -39,16 +46,19 @@ export class UnreceivedEvents {
       this.#refuse(event);
       return;
     }
-    const isExcess = this.list.length >= host.eventsMax || bytes > room.eventBytes;
-    if (isExcess && !host.isAcknowledged) this.#excess.add(event);
+    const isExcess = this.list.length >= host.eventsMax || bytes > room.eventBytes(this.#bytes);
+    if (isExcess && !(host.isAcknowledged && parentOf(this.#self) === undefined)) this.#excess.add(event);
     room.use(bytes);
-    this.list = [...this.list, event];
+    this.#bytes += bytes;
+    // Later snapshots need not read a frozen copy again.
+    this.list = [...this.list, event === given ? event : Object.freeze(event)];
   }
 
   /** Removes the oldest event that one of the calls accepts, and returns the result for that call. */
   take(receivers: readonly Call[]): { readonly call: Call; readonly result: Result } | undefined {
     for (const [index, event] of receivers.length === 0 ? [] : this.list.entries()) {
       for (const call of receivers) {
+        if (!call.request.types!.includes(event.type)) continue;
         let result: Result = { status: 'done', output: event };
         try {
           if (!call.request.accepts!(event)) continue;
@@ -61,6 +71,7 @@ export class UnreceivedEvents {
           };
         }
         this.list = this.list.toSpliced(index, 1);
+        this.#bytes -= this.#host.sizeOf(event);
         this.#excess.delete(event);
         return { call, result };
       }
@@ -71,7 +82,10 @@ export class UnreceivedEvents {
   refuseExcess(): void {
     if (this.#excess.size === 0) return;
     this.list = this.list.filter((event) => !this.#excess.has(event));
-    for (const event of this.#excess) this.#refuse(event);
+    for (const event of this.#excess) {
+      this.#bytes -= this.#host.sizeOf(event);
+      this.#refuse(event);
+    }
     this.#excess.clear();
   }
 

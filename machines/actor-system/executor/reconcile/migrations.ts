@@ -116,7 +116,7 @@ export function childVersioningOf(
       historyName === undefined
         ? compareNumbers(past.version, version) > 0 && !isMigratedByParent
         : versions.ageOf(historyName, past.version, version) === 'newer';
-    if (isNewer) return kept;
+    if (isNewer) return past.isFunction ? { migrate: undefined, label } : kept;
   }
   if (name === undefined) return { migrate: undefined, label };
   // A child that may be up to date is migrated only if it cannot continue otherwise.

@@ -82,7 +82,8 @@ export function reconcile(stored: StoredSnapshot, options: ReconcileOptions): Re
   const { version } = stored;
   const past = stored.snapshot as SavedMachine;
   const isNewVersion = version !== machine.version;
-  const age = keepsCode(machine, past, version) ? 'current' : versions.ageOf(name, version, machine.version);
+  const isKept = keepsCode(machine, past, version);
+  const age = isKept ? 'current' : versions.ageOf(name, version, machine.version);
   const migrate = age === 'older' ? code.migrations.get(name) : undefined;
   const plan = new Plan(stored, nowMs, deployedMs);
   const snapshot = reconcileMachine(
@@ -93,7 +94,8 @@ export function reconcile(stored: StoredSnapshot, options: ReconcileOptions): Re
   const { timers, lastTimer, lastChild, catchUps, changes, lostDelays } = plan;
   // Storing a snapshot under a new version would keep a migration that is added later from running.
   const isLegacy = plan.isLegacy && !isNewVersion;
-  const savedVersion = age === 'older' ? machine.version : version;
+  // The version of a function names the code that runs it, because `previous` selects by it.
+  const savedVersion = age === 'older' || (past.isFunction && !isKept) ? machine.version : version;
   return {
     version: savedVersion,
     saved: {

@@ -37,7 +37,7 @@ export const event: Handler<'send' | 'ask' | 'post' | 'done' | 'error'> = {
     const isUnknown =
       (state === 'evicted' || state === 'loading') &&
       (record?.snapshot !== undefined || actor!.bytes + bytesOf(operation) > UNCHECKED_BYTES_MAX);
-    const waitsForStep = parts.durability.waitsForStep || actor!.exceedsCapacity(operation);
+    const waitsForStep = parts.durability.waitsForStep || actor!.exceedsCapacity(parts.mailboxMax, operation);
     const needsReply = kind === 'ask' || isUnknown || (waitsForStep && !(stops === 0 && actor!.isBlocked));
     const waiting = needsReply && (kind === 'send' || kind === 'ask') ? caller : undefined;
     return parts.intake.enqueue(actor!, operation, waiting, undefined, caller !== undefined);
@@ -67,13 +67,19 @@ export function rejectEvent(
   const isProcessing = state === 'running' && head !== undefined && head.sequence <= executors.durable;
   const queued = actor.events - (isProcessing && isEvent(head.operation) ? 1 : 0);
   const parked = waiting === undefined || state === 'paused' ? (actor.parked?.length ?? 0) : 0;
-  if (caller !== undefined && (queued + parked >= mailboxMax || isFullFunction(actor, operation)))
+  if (caller !== undefined && (queued + parked >= mailboxMax || isFullFunction(actor, operation, mailboxMax)))
     return waiting === undefined ? intake.reject(actor, operation, 'full') : 'full';
   return undefined;
 }
 
 /** A function that is waiting for such an event may receive it at once, which only its step shows. */
-function isFullFunction(actor: ManagedActor, operation: EventOperation | EndOperation): boolean {
-  if (!actor.exceedsCapacity(operation) || operation.path.length > 0) return false;
-  return !actor.capacity!.awaited.includes(eventTypeOf(operation));
+function isFullFunction(
+  actor: ManagedActor,
+  operation: EventOperation | EndOperation,
+  mailboxMax: number,
+): boolean {
+  if (!actor.exceedsCapacity(mailboxMax, operation)) return false;
+  const { awaited, awaitedBytes } = actor.record!.capacity!;
+  const isNext = actor.events === 0 && actor.parked === undefined;
+  return !(isNext && bytesOf(operation) <= awaitedBytes && awaited.includes(eventTypeOf(operation)));
 }

@@ -51,6 +51,7 @@ export interface RunnerOptions {
   readonly monitor: Monitor;
   readonly clock: ShardClock;
   readonly durability: Durability;
+  readonly mailboxMax: number;
 }
 
 /**
@@ -180,7 +181,7 @@ export class Runner {
     while (actor.mailbox.length > 0 && this.#handle(actor, nextEntryOf(actor)));
     if (actor.state === 'loading' || actor.state === 'running') activations.dispatch(actor);
     else if (actor.state === 'absent' && actor.stops === 0 && !durability.evicts) directory.forget(actor);
-    else mailboxes.park(actor);
+    else mailboxes.park(actor, () => directory.noteChanged(actor));
   }
 
   /** Handles the next entry of the mailbox if possible. Returns whether the mailbox or the actor's state changed. */
@@ -257,7 +258,8 @@ export class Runner {
         this.releaseCallers(actor);
         return;
       case 'acknowledgeLoaded':
-        if (!durability.waitsForStep && !actor.exceedsCapacity()) mailboxes.acknowledgeSends(actor);
+        if (!durability.waitsForStep && !actor.exceedsCapacity(this.#options.mailboxMax))
+          mailboxes.acknowledgeSends(actor);
         return;
       case 'acknowledgeSends':
         mailboxes.acknowledgeSends(actor);
@@ -281,7 +283,6 @@ export class Runner {
         watchers.announceRemoval(actor);
         streams.publish(actor.name, { kind: 'stopped' });
         monitor.noteStopped(actor);
-        actor.capacity = undefined;
         directory.remove(actor);
         return;
       default:

@@ -112,8 +112,9 @@ export class Mailboxes {
   /**
    * Moves the entries of an unreadable or paused actor out of memory once they are on disk. Other actors can send to
    * such an actor for as long as it stays so, and therefore only the sequence numbers are kept.
+   * @param noteChanged Called if the record has changed, which keeps track of the room that the entries take in a function.
    */
-  park(actor: ManagedActor): void {
+  park(actor: ManagedActor, noteChanged: () => void): void {
     const { durability, entries, transaction } = this.#options;
     if (!durability.stores || !isParkable(actor) || actor.mailbox.length === 0 || this.#parking.has(actor))
       return;
@@ -122,11 +123,16 @@ export class Mailboxes {
     transaction.afterDurable(() => {
       this.#parking.delete(actor);
       if (!isParkable(actor) || actor.isUnparking) return;
+      const { bytes, record } = actor;
       while (actor.mailbox.length > 0 && actor.mailbox.at(0)!.sequence <= last) {
         actor.parked ??= [];
         actor.parked.push(actor.shift().sequence);
       }
-      this.park(actor);
+      if (record?.capacity !== undefined) {
+        record.capacity = { ...record.capacity, bytes: record.capacity.bytes - (bytes - actor.bytes) };
+        noteChanged();
+      }
+      this.park(actor, noteChanged);
     });
   }
 

@@ -11,7 +11,6 @@ import {
   WATCHER,
   type Watcher,
 } from '../../messages/addresses.ts';
-import type { Capacity } from '../../messages/executor-messages.ts';
 import { bytesOf, isEvent, OPERATION, type Operation, roleOf } from '../../messages/operations.ts';
 import type { Summary } from '../../messages/summary.ts';
 import type { LifecycleState } from './actor-lifecycle.ts';
@@ -46,8 +45,6 @@ export class ManagedActor {
   controls = 0;
   /** The size of all entries in the mailbox. */
   bytes = 0;
-  /** Set if the actor is a function, once it has been loaded. */
-  capacity: Capacity | undefined;
   /** Whether the executor has reported that it is trying new code on the actor. */
   isAdapting = false;
   /** Whether the current activation was instructed to start no attempts, and whether it has responded. */
@@ -114,13 +111,12 @@ export class ManagedActor {
   }
 
   /** Returns whether the actor is a function that may have no room for the events in its mailbox, and a further one. */
-  exceedsCapacity(further?: Operation): boolean {
-    const { capacity } = this;
-    if (capacity === undefined || this.stops > 0) return false;
-    const events = this.events + (this.parked?.length ?? 0) + (further === undefined ? 0 : 1);
-    return (
-      events > capacity.events || this.bytes + (further === undefined ? 0 : bytesOf(further)) > capacity.bytes
-    );
+  exceedsCapacity(mailboxMax: number, further?: Operation): boolean {
+    const capacity = this.stops > 0 ? undefined : this.record?.capacity;
+    if (capacity === undefined) return false;
+    const queued = this.events + (this.parked?.length ?? 0) + (further === undefined ? 0 : 1);
+    const bytes = this.bytes + (further === undefined ? 0 : bytesOf(further));
+    return capacity.unreceived + queued > mailboxMax || bytes > capacity.bytes;
   }
 
   push(entry: Entry): void {

@@ -128,7 +128,7 @@ export class Supervisor {
       record.reservations = record.reservations?.filter(({ cause }) => cause !== EVENT_CAUSE);
     const error = new PoisonousEventError(
       actor.key.join('/'),
-      operation && this.#describe(operation),
+      operation && this.#describe(withStepEvent(operation, record.snapshot)),
       reason,
     );
     this.#options.monitor.noteCrashed(actor, error);

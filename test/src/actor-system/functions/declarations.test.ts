@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { createActor, createMachine, toPromise } from 'xstate';
-import { fromSteps, type StepsContext } from '../../../../machines/actor-system/index.ts';
+import { fromSteps, type Steps, type StepsContext } from '../../../../machines/actor-system/index.ts';
 import { errorOf } from '../operating/systems.ts';
 import { type Body, fails, hangs, recorder, started } from './harness.ts';
 
@@ -84,6 +84,33 @@ describe('`strictDeploys`', () => {
     await deploy(racing(false));
     expect(await whyStranded()).to.contain("would start the stored step 'charge' (aborted) again");
     expect(ran).to.deep.equal(['charge']);
+  });
+
+  it('strands a run whose decided race an undeclared wait would reverse', async () => {
+    const racing =
+      (pauses: boolean): Body =>
+      async ({ step, sleep, receive }) => {
+        const wait = receive('wait', GO);
+        const pay = step('pay', () => {}).then(() => pauses && sleep('pause', 5000));
+        await Promise.race([pay, sleep('limit', 100)]);
+        await wait;
+      };
+    const { system, deploy, whyStranded } = await started(racing(false), strict);
+    await system.advance(100);
+    await deploy(racing(true));
+    expect(await whyStranded()).to.contain("would start the sleep 'pause'");
+  });
+
+  it('suggests a migration that spares the steps that the function still reaches', async () => {
+    const shipping =
+      (...ids: string[]): Body =>
+      async ({ step, receive }) => {
+        for (const id of ids) await step('ship', () => {}, { id });
+        await receive('wait', GO);
+      };
+    const { deploy, whyStranded } = await started(shipping('x', 'y'), strict);
+    await deploy(shipping('x'));
+    expect(await whyStranded()).to.contain('steps.filter((s) => !(s.name === "ship" && s.id === "y"))');
   });
 
   it('runs no `onError` of a statechart whose function is stranded', async () => {
@@ -249,6 +276,68 @@ for (const isStrict of [true, false])
         expect(await output()).to.equal('refused');
       });
 
+      it('excuses no ending that a later deploy puts behind it', async () => {
+        const { deploy, withCode, whyStranded } = await waiting(isStrict);
+        const auditing = (ending?: string) =>
+          withCode(({ step }) => step('audit', () => {}, { added: true }).then(() => ending));
+        await deploy(auditing());
+        await deploy(auditing('invalid'));
+        expect(await whyStranded()).to.contain('ends without having reached');
+      });
+
+      const waits: Record<string, (steps: Steps, added: Promise<unknown> | undefined) => Promise<unknown>> = {
+        'its timeout': async ({ receive }, added) => {
+          await added;
+          return receive('wait', { ...GO, timeoutMs: 1000 });
+        },
+        'a sleep of another branch': async ({ receive, sleep }, added) =>
+          Promise.race([Promise.resolve(added).then(() => receive('wait', GO)), sleep('limit', 1000)]),
+      };
+      for (const [rival, wait] of Object.entries(waits))
+        for (const [sentMs, expected] of [
+          [500, GO],
+          [1500, undefined],
+        ] as const)
+          it(`lets an event ${expected ? 'win against' : 'lose to'} ${rival} as it would have without the step`, async () => {
+            const { system, actor, deploy, output } = await started((steps) => wait(steps, undefined), mode);
+            const slow = ({ attempt }) => (attempt < 3 ? fails('busy')() : undefined);
+            await deploy((steps) => wait(steps, steps.step('audit', slow, { added: true, backOffMs: 2000 })));
+            await system.advance(sentMs);
+            await actor.send(GO);
+            await system.advance(1000 - (sentMs % 1000));
+            await system.crash();
+            expect(await output()).to.deep.equal(expected);
+          });
+
+      it('continues after a crash while another branch waits to start its next step', async () => {
+        const branches =
+          (pauses: boolean): Body =>
+          ({ sleep, step }) =>
+            Promise.all([
+              sleep('first', 100).then(() => step('ship', () => 'shipped')),
+              Promise.resolve(pauses && sleep('pause', 1000, { added: true })).then(() =>
+                sleep('second', 200),
+              ),
+            ]);
+        const { system, deploy, output } = await started(branches(false), mode);
+        await deploy(branches(true));
+        await system.advance(500);
+        await system.crash();
+        expect(await output()).to.deep.equal(['shipped', undefined]);
+      });
+
+      it('lets one retry repeat the failed step behind it', async () => {
+        const { actor, deploy, output } = await started(
+          ({ step }) => step('ship', fails('down'), { attemptsMax: 1 }),
+          mode,
+        );
+        await deploy(({ step }) =>
+          step('audit', () => {}, { added: true }).then(() => step('ship', () => 'shipped')),
+        );
+        await actor.retry();
+        expect(await output()).to.equal('shipped');
+      });
+
       it('lets the function fail on its error, and be retried', async () => {
         const { actor, deploy, withCode, finish } = await waiting(isStrict);
         let isDown = true;
@@ -357,6 +446,25 @@ for (const isStrict of [true, false])
           },
         });
         expect(await whyStranded()).to.contain("stored receive 'wait first'");
+      });
+
+      it('keeps the code with which a run has continued during a rollback', async () => {
+        const codeOf = (name: string, options: object) =>
+          fromSteps(
+            ({ receive }) =>
+              receive('first', GO)
+                .then(() => receive(name, GO))
+                .then(() => name),
+            options,
+          );
+        const first = codeOf('old', { version: '1' });
+        const second = codeOf('new', { version: '2', previous: [first] });
+        const { system, actor, output } = await started(() => 1, { machines: { run: second } });
+        for (const run of [first, second]) {
+          await system.deploy({ machines: { run, strictDeploys: isStrict } });
+          await actor.ask(GO);
+        }
+        expect(await output()).to.equal('old');
       });
 
       it('applies to an invoked function', async () => {

@@ -212,6 +212,15 @@ describe('a deploy that changes a durable function', () => {
     expect(await value()).to.equal('done');
   });
 
+  it('cancels a timeout that it removes', async () => {
+    const { system, deploy, value } = await started(({ receive }) =>
+      receive('wait', { type: 'go', timeoutMs: 5000 }),
+    );
+    await deploy(({ receive }) => receive('wait', { type: 'go' }));
+    await system.advance(60_000);
+    expect(await value()).to.equal('wait');
+  });
+
   it('keeps the end of a sleep that has started', async () => {
     const { system, deploy, value } = await started(({ sleep }) => sleep('rest', 5000));
     await deploy(({ sleep }) => sleep('rest', 60_000));

@@ -130,6 +130,16 @@ describe('faulty durable functions on threads', () => {
     expect((await trip.describe()).failedEvent).to.deep.equal({ type: 'step hotel', step: 'hotel' });
   });
 
+  it('passes the store that a function has entered to no other actor', async () => {
+    using orders = new Orders();
+    await using system = await orders.open('none');
+    const inputs = ['north', undefined, 'south', undefined];
+    const reports = await Promise.all(
+      inputs.map((input, id) => system.start('report', { id: `${id}`, input })),
+    );
+    expect(await Promise.all(reports.map((report) => report.output()))).to.deep.equal(inputs);
+  });
+
   it('blames no code for missing services in a check', async () => {
     using orders = new Orders();
     await orders.fill();

@@ -1,3 +1,4 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { fromSteps, type Provide, type Steps } from '../../../../machines/actor-system/index.ts';
 
 /** The edit that a deploy has made to `order`. */
@@ -27,6 +28,13 @@ export const trip = fromSteps(async ({ step, receive }) => {
   const hotel = book();
   await receive('wait', { type: 'go' });
   await hotel;
+});
+
+const tenant = new AsyncLocalStorage<string>();
+
+export const report = fromSteps(({ input, step }: Steps<string | undefined>) => {
+  if (input !== undefined) tenant.enterWith(input);
+  return step('read', () => tenant.getStore());
 });
 
 export const provide: Provide<{ order: typeof order }, { edit: Edit }> = (services) => ({

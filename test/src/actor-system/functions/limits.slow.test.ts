@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { createMachine, forwardTo } from 'xstate';
 import { fromSteps } from '../../../../machines/actor-system/index.ts';
-import { type Body, recorder, started } from './harness.ts';
+import { type Body, fails, recorder, started } from './harness.ts';
 
 const MIB = 1024 * 1024;
 
@@ -86,6 +86,26 @@ describe('the error of a step', () => {
       expect((await caught(thrown)).lost).to.have.length(1);
     });
 
+  it('keeps the rest of a large response, and the getters of its class', async () => {
+    class HttpError extends Error {
+      readonly response = { data: 'd'.repeat(16 * MIB), status: 500, error: this };
+      get isRetryable() {
+        return true;
+      }
+    }
+    const { error } = await caught(() => new HttpError('failed'));
+    expect([error.response, error.isRetryable]).to.deep.equal([{ status: 500 }, true]);
+    expect((await caught(() => new Response('', { status: 503 }))).error.status).to.equal(503);
+  });
+
+  it('is retried, and arrives, although its `code` throws', async () => {
+    const { ran, does } = recorder();
+    const error = Object.defineProperty(new Error('down'), 'code', { get: fails('no response') });
+    const call = () => Promise.reject(does('call', error)());
+    const { output } = await started(({ step }) => step('call', call, { attemptsMax: 2 }).catch(String));
+    expect([await output(), ran]).to.deep.equal(['Error: down', ['call', 'call']]);
+  });
+
   it('stays what it is if it is plain data', async () => {
     for (const thrown of [undefined, null, 'down', { status: 503 }, [1, 2]])
       expect(await caught(() => thrown)).to.deep.equal({ error: thrown, lost: [] });
@@ -123,6 +143,18 @@ describe('a function at the size limit of its actor', () => {
     expect(await output()).to.deep.equal(['ok', 'ok', 'ok', TOO_LARGE, TOO_LARGE, 'cleaned']);
   });
 
+  it('keeps the results of a compensation after small results have filled it', async () => {
+    const body: Body = async ({ step }) => {
+      try {
+        for (;;) await step('page', () => 'p'.repeat(20_000));
+      } catch {
+        return (await step('refund', () => 'r'.repeat(50_000))).length;
+      }
+    };
+    const { output } = await started(body, { input: 'i'.repeat(14.6 * MIB) });
+    expect(await output()).to.equal(50_000);
+  });
+
   it('starts no step whose rejection would not fit', async () => {
     const { ran, does } = recorder();
     const { failures } = await started(({ step }) => step('mail', does('mail')), {
@@ -158,7 +190,7 @@ describe('the unreceived events of a function', () => {
   for (const [situation, prepare] of Object.entries(situations))
     for (const [limit, options, body] of [
       ['mailboxMax', { mailboxMax: 3 }, ''],
-      ['the size limit', {}, 'b'.repeat(4 * MIB)],
+      ['the size limit', {}, 'b'.repeat(3 * MIB)],
     ] as const)
       it(`are rejected beyond ${limit} while it is ${situation}, and all accepted ones arrive`, async () => {
         const run = await started(collector, { ...options, idleMs: 1000 });
@@ -172,6 +204,35 @@ describe('the unreceived events of a function', () => {
         await actor.send({ type: 'begin' });
         expect([await output(), letters]).to.deep.equal([[0, 1, 2], []]);
       });
+
+  for (const [situation, prepare] of Object.entries(situations))
+    it(`lose no event that was accepted with a key, one at a time and after crashes, while it is ${situation}`, async () => {
+      const run = await started(collector, { idleMs: 1000 });
+      const { system, actor, output, letters } = run;
+      const outcomes = [];
+      for (const number of [0, 1, 2, 3, 4]) {
+        await prepare(run);
+        await system.crash();
+        const event = { type: 'item', number, body: 'b'.repeat(3 * MIB) };
+        outcomes.push(await outcomeOf(actor.send(event, { idempotencyKey: `key ${number}` })));
+        await system.advance(0);
+      }
+      expect(outcomes).to.deep.equal(['ok', 'ok', 'ok', FULL, FULL]);
+      await actor.resume();
+      await actor.getSnapshot();
+      await actor.send({ type: 'begin' });
+      expect([await output(), letters]).to.deep.equal([[0, 1, 2], []]);
+    });
+
+  it('leave room for the results of steps', async () => {
+    const body: Body = async ({ sleep, step }) => {
+      await sleep('busy', 1000);
+      return (await step('report', () => 'r'.repeat(2 * MIB))).length;
+    };
+    const { actor, output } = await started(body);
+    while ((await outcomeOf(actor.send({ type: 'item', body: 'b'.repeat(MIB) }))) === 'ok');
+    expect(await output()).to.equal(2 * MIB);
+  });
 
   it('are rejected for every kind of call, even if only `where` does not match', async () => {
     const { actor, output } = await started(
