@@ -382,6 +382,8 @@ export class Executor implements WorkerProgram, ActivationHost {
     const results = activation.hasFinished ? this.#reports.splice(firstReport) : undefined;
     for (const report of sent.take()) this.#reports.push(report);
     if (results !== undefined) for (const report of results) this.#reports.push(report);
+    if (activation.instance?.functions?.refusal !== undefined)
+      this.#context.runAs(activation.number, NO_ENTRY, () => activation.strandAfterStep());
     return true;
   }
 

@@ -35,7 +35,7 @@ export class FunctionText {
   }
 
   /**
-   * Returns whether the result of a new step may decide if the function goes on to a stored one.
+   * Returns whether the result of a new step may decide if the function continues to a stored one.
    * @param isInSameBlock Whether the block of the new step must also contain the stored one.
    */
   decides(added: CallName, stored: CallName, isInSameBlock: boolean): boolean {

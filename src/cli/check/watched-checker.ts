@@ -7,7 +7,8 @@ import type { CheckedActor, Verdict } from '../../actor-system/stored/actor-chec
 import { UsageError } from '../../support/exit-status.ts';
 import type { Opened, OpenTask } from './check-thread.ts';
 
-const OPEN_MS = 60_000;
+/** The least time for loading the module and for its `provide`. */
+const OPEN_MS = 30_000;
 
 /** Checks actors on a thread of their own. As in a system, code that hangs or ends the thread strands its actor. */
 export class WatchedChecker implements AsyncDisposable {
@@ -31,7 +32,7 @@ export class WatchedChecker implements AsyncDisposable {
     const signal = AbortSignal.timeout(Math.max(OPEN_MS, this.#hungMs));
     const opened = await this.#pool.run(this.#task, { name: 'open', signal }).catch((error) => {
       const problem = signal.aborted
-        ? 'did not finish loading. Look for an endless loop, or a top-level await or a provide that never settles'
+        ? 'did not finish loading. Look for an endless loop, or a top-level await or a provide that never settles, or raise --hung-ms'
         : `ended its thread: ${messageOf(error)}`;
       throw new UsageError(`the machines module ${problem}`);
     });

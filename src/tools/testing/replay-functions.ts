@@ -1,6 +1,7 @@
 import { promiseJobs } from '../../../actors/platform/real-time.ts';
 import { labelOf } from '../../../machines/actor-system/api/steps/definition.ts';
-import { type Difference, type Run, runOf } from '../../../machines/actor-system/api/steps/run.ts';
+import type { Difference } from '../../../machines/actor-system/api/steps/progress.ts';
+import { type Run, runOf } from '../../../machines/actor-system/api/steps/run.ts';
 import { scope } from '../../../machines/actor-system/api/steps/scope.ts';
 import type { Deed } from './activity.ts';
 import { runIn } from './machine-scope.ts';

@@ -42,6 +42,7 @@ export class Execution {
   /** The calls and the answers that the log has yet to take note of. */
   calls: Call[] = [];
   readonly answers: StoredAnswer[] = [];
+  hasStarted = false;
   /** How many results the function has received. */
   turn = 0;
   /** Set once the function has returned or thrown. */
@@ -58,7 +59,6 @@ export class Execution {
   readonly #counts = new Map<string, number>();
   /** The keys of the waiting calls that have a result. */
   readonly #ready: string[] = [];
-  #hasStarted = false;
   /** False while the function can only be waiting for its steps. */
   #isAwake = false;
 
@@ -91,7 +91,7 @@ export class Execution {
   /** Runs the function until it waits only for steps that have no result. Yields whenever promise jobs must run. */
   *catchUp(): Generator<void, void> {
     this.#isAwake = true;
-    if (!this.#hasStarted) yield this.#start();
+    if (!this.hasStarted) yield this.#start();
     while (this.end === undefined && this.#passResult()) yield;
     this.#isAwake = false;
   }
@@ -115,7 +115,7 @@ export class Execution {
       this.#checkAwake();
       this.end = end;
     };
-    this.#hasStarted = true;
+    this.hasStarted = true;
     // In a context of its own, the function cannot pass a store on to the executor with `enterWith`.
     const call = (): unknown =>
       captureContext().runInAsyncScope(() => scope.run('body', definition.run, steps));

@@ -35,7 +35,7 @@ export interface StepsHost {
   readonly space: Space;
   /** How many unreceived events a function keeps. */
   readonly eventsMax: number;
-  /** Whether the sender of the current event has been told that it was accepted. */
+  /** Whether the current event has already been acknowledged to its sender. */
   readonly isAcknowledged: boolean;
   timeMs(actor: AnyActorRef): number;
   /**

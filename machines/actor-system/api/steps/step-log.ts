@@ -1,4 +1,4 @@
-import type { CallName } from './definition.ts';
+import { type CallName, isWait } from './definition.ts';
 import type { StepsContext, StoredAnswer, StoredStep } from './types.ts';
 
 /** How a step has ended. */
@@ -14,6 +14,11 @@ export function keyOf({ kind, name, id, number = 1 }: CallName): string {
 
 export function hasResult(step: StoredStep | undefined): step is StoredStep {
   return step?.status === 'done' || step?.status === 'error';
+}
+
+/** Returns whether a running step needs neither a child nor a timer. */
+export function isOpenEnded({ kind, dueAt }: StoredStep): boolean {
+  return dueAt === undefined && isWait(kind);
 }
 
 const STATUSES: readonly unknown[] = ['running', 'done', 'error', 'aborted'];

@@ -140,7 +140,7 @@ export class Activation implements InstanceOptions {
     return this.#isOver;
   }
 
-  /** Whether the actor is over although its last step has succeeded: it has reached a final state, or is stranded. */
+  /** Whether the machine has reached a final state. */
   get hasFinished(): boolean {
     return this.#hasFinished;
   }
@@ -271,6 +271,14 @@ export class Activation implements InstanceOptions {
   setPaused(isPaused: boolean): void {
     this.#isPaused = isPaused;
     this.#reportPause();
+  }
+
+  /**
+   * Strands an actor whose last step has led a function away from its stored steps. Call it between steps: within one,
+   * stopping the actor would cancel its requests, and discard its unreceived events.
+   */
+  strandAfterStep(): void {
+    this.#strand(this.#instance!.functions!.refusal!.error);
   }
 
   /** Handles an uncaught exception or an unhandled rejection of the actor's code. */
@@ -598,9 +606,6 @@ export class Activation implements InstanceOptions {
     if (emitted !== undefined) this.#host.report({ kind: 'emitted', activation: this.number, ...emitted });
     this.#host.report({ kind, activation: this.number, state });
     this.#instance?.postQueued();
-    if (refusal === undefined || this.#isOver) return;
-    this.#hasFinished = true;
-    this.#strand(refusal.error);
   }
 
   #warnOfChanges({ changes }: InstanceFunctions): void {

@@ -367,6 +367,28 @@ for (const isStrict of [true, false])
         expect([await output(), ran]).to.deep.equal(['shipped', ['screen']]);
       });
 
+      it('keeps the requests and the unreceived events of a run that it strands', async () => {
+        const other = fromSteps(({ receive }) => receive('wait', GO).then(() => 'finished'));
+        const awaiting =
+          (edit?: 'audits' | 'leaves'): Body =>
+          async ({ output, step, receive, actorOf }) => {
+            const result = output('other', actorOf('other', 'o'));
+            if (edit) await step('audit', () => {}, { added: true });
+            if (edit === 'leaves') await step('leave', () => {}).then(fails('left'));
+            return [await receive('first', GO), await receive('second', { type: 'later' }), await result];
+          };
+        const run = await started(() => 1, { machines: { other, strictDeploys: isStrict } });
+        await run.system.start('other', { id: 'o' });
+        await run.deploy(awaiting());
+        const actor = await run.system.start('run', { id: '2' });
+        await actor.ask({ type: 'later' });
+        await run.deploy(awaiting('leaves'));
+        expect((await actor.describe()).isStranded).to.equal(true);
+        await run.deploy(awaiting('audits'));
+        await Promise.all([actor.send(GO), run.system.get('other', 'o').send(GO)]);
+        expect([await actor.output(), run.letters]).to.deep.equal([[GO, { type: 'later' }, 'finished'], []]);
+      });
+
       it('makes the next step of another branch wait until the stored steps are reached', async () => {
         const { ran, does } = recorder();
         const items =

@@ -1,0 +1,232 @@
+import type { AnyActorRef } from 'xstate';
+import type { Call } from './call.ts';
+import { checkPath } from './changes.ts';
+import { isWait } from './definition.ts';
+import { TooManyStepsError } from './errors.ts';
+import { type Environment, Execution } from './execution.ts';
+import type { StepsHost } from './host.ts';
+import { isInserted } from './insertions.ts';
+import type { Room } from './room.ts';
+import type { StepChildren } from './step-children.ts';
+import { type Entry, isOpenEnded, keyOf, type StepLog } from './step-log.ts';
+import type { StepName, StoredStep } from './types.ts';
+import { undoFailure } from './undo-failure.ts';
+
+/** Each load runs through all steps, and each snapshot walks them. */
+const STEPS_MAX = 10_000;
+
+/** The stored entries that a replay has not reached, and the steps that it would start. */
+export interface Difference {
+  readonly missed: readonly Entry[];
+  readonly added: readonly StepName[];
+}
+
+interface ProgressListener {
+  /** Something other than a step has woken the function. */
+  strayed(): void;
+  /** The host does not let the function's new code run. */
+  stranded(): void;
+}
+
+interface ProgressOptions {
+  readonly self: AnyActorRef;
+  readonly host: StepsHost;
+  readonly environment: Environment;
+  readonly log: StepLog;
+  readonly room: Room;
+  readonly children: StepChildren;
+  /** The signature of the code that ran the function before this load. */
+  readonly earlierCode: string | undefined;
+}
+
+/** Moves a function forward on the results in its log, and adds the steps that it may start. It starts none itself. */
+export class Progress {
+  execution: Execution;
+  readonly #self: AnyActorRef;
+  readonly #host: StepsHost;
+  readonly #environment: Environment;
+  readonly #log: StepLog;
+  readonly #room: Room;
+  readonly #children: StepChildren;
+  readonly #listener: ProgressListener;
+  readonly #earlierCode: string | undefined;
+  /** Set until the function has caught up with its stored steps. */
+  #needsCheck: boolean;
+  /** The operator's retry, until the function has reached the failure that it concerns. */
+  #retry: StepsHost['retry'];
+
+  constructor(
+    { self, host, environment, log, room, children, earlierCode }: ProgressOptions,
+    listener: ProgressListener,
+  ) {
+    this.#self = self;
+    this.#host = host;
+    this.#environment = environment;
+    this.#log = log;
+    this.#room = room;
+    this.#children = children;
+    this.#listener = listener;
+    this.#earlierCode = earlierCode;
+    this.#retry = host.retry;
+    this.execution = this.#newExecution();
+    this.#needsCheck = this.execution.isBehind;
+  }
+
+  /**
+   * Runs the function as far as its results allow. Yields whenever promise jobs must run.
+   * @throws StepsChangedError if it does not fit its stored steps.
+   */
+  *continue(isLoading: boolean): Generator<void, void> {
+    const isNewCode = this.#earlierCode !== this.#environment.definition.signature;
+    if (isLoading && isNewCode && !this.execution.hasStarted) yield* this.#adapt();
+    const execution = yield* this.#catchUp(isLoading);
+    const held = this.#needsCheck ? new Set(yield* this.#check(isLoading)) : undefined;
+    const { calls } = execution;
+    execution.calls = held === undefined ? [] : calls.filter((call) => held.has(call));
+    for (const call of calls) if (!held?.has(call)) this.#register(call);
+    for (const answer of execution.answers.splice(0)) {
+      const earlierCode = answer.isPatched ? undefined : this.#earlierCode;
+      this.#log.answers.set(keyOf(answer), { ...answer, ...(earlierCode && { earlierCode }) });
+    }
+    if (!execution.isBehind) this.#noteCaughtUp();
+  }
+
+  /** Runs the function once more without any effect, and returns how it differs. Returns undefined during a deploy. */
+  *replay(): Generator<void, Difference | undefined> {
+    if (this.#needsCheck) return undefined;
+    const execution = new Execution(this.#environment, this.#log);
+    yield* execution.catchUp();
+    const missed = [...execution.ahead].map((key) => this.#log.entry(key));
+    return { missed, added: execution.newCalls.map(({ step }) => step) };
+  }
+
+  /** The name of the oldest running step that the function is waiting for. */
+  get currentName(): string | undefined {
+    const log = this.#log;
+    let [oldest, index] = ['', Number.POSITIVE_INFINITY];
+    for (const key of log.running.values())
+      if (log.indexOf(key) < index && !this.isUnreached(key)) [oldest, index] = [key, log.indexOf(key)];
+    return log.get(oldest)?.name;
+  }
+
+  isUnreached(key: string): boolean {
+    return this.execution.ahead.has(key) || this.#log.get(key)!.isDetached === true;
+  }
+
+  /** The calls of `receive` that have started. */
+  get receivers(): Call[] {
+    const isReceiving = ({ key, request }: Call) =>
+      request.accepts && this.#log.get(key)?.status === 'running';
+    return [...this.execution.waiting.values()].filter(isReceiving);
+  }
+
+  /**
+   * Returns whether a timer must not end its wait while there are unreceived events. One may have arrived in time for a `receive` that an inserted
+   * step keeps the function from reaching. The timer starts again afterwards.
+   */
+  postpones(child: string): boolean {
+    if (!this.#needsCheck) return false;
+    const [log, { ahead }] = [this.#log, this.execution];
+    const key = log.running.get(child) ?? '';
+    if (!isWait(log.get(key)?.kind ?? 'step') || isInserted(log.get(key))) return false;
+    const running = [...log.running.values()].map((other) => log.get(other)!);
+    // An inserted wait may never end, so it postpones no timer of another branch.
+    const isBlocked = ahead.has(key) || running.some((step) => isInserted(step) && !isWait(step.kind));
+    return isBlocked && running.some((step) => step.kind === 'receive' && ahead.has(keyOf(step)));
+  }
+
+  #newExecution(): Execution {
+    const execution = new Execution(this.#environment, this.#log, () => {
+      if (execution === this.execution) this.#listener.strayed();
+    });
+    return execution;
+  }
+
+  /** Passes the function its results. A retry withdraws those with which it fails, even if added steps have come first. */
+  *#catchUp(isLoading: boolean): Generator<void, Execution> {
+    const [execution, retry] = [this.execution, this.#retry];
+    yield* execution.catchUp();
+    if (retry === undefined || (execution.end === undefined && execution.isBehind)) return execution;
+    this.#retry = undefined;
+    const isOld = (step: StoredStep) => !isInserted(step) && step.order! <= execution.insertions.orderAtStart;
+    const isOldFailure = isLoading || (execution.failures.length > 0 && execution.failures.every(isOld));
+    if (execution.end?.status !== 'error' || !isOldFailure) return execution;
+    if (!undoFailure(execution, retry.isSkipping, this.#log, this.#host, this.#self)) return execution;
+    this.execution = this.#newExecution();
+    yield* this.execution.catchUp();
+    return this.execution;
+  }
+
+  *#adapt(): Generator<void, void> {
+    if (!this.#host.beginAdapting()) this.#listener.stranded();
+    // The host reports that before the code runs.
+    yield;
+  }
+
+  *#check(isLoading: boolean): Generator<void, readonly Call[]> {
+    const [host, self] = [this.#host, this.#self];
+    return yield* checkPath({
+      execution: this.execution,
+      environment: this.#environment,
+      log: this.#log,
+      get name() {
+        return host.nameOf(self) || self.id;
+      },
+      isLoading,
+      noteChange: (change) => host.noteChange(self, change),
+      adapt: () => this.#adapt(),
+    });
+  }
+
+  /** The inserted steps are now steps like any other, for which no result waits. */
+  #noteCaughtUp(): void {
+    this.execution.insertions.clear();
+    if (!this.#needsCheck) return;
+    this.#needsCheck = false;
+    const inserted = this.#log.steps.filter(({ insertedAtOrder }) => insertedAtOrder !== undefined);
+    for (const { insertedAtOrder, ...step } of inserted) this.#log.set(keyOf(step), step);
+  }
+
+  /** Adds a step to the log, unless the function has only asked for it again. */
+  #register(call: Call): void {
+    const { key, step, turn } = call;
+    const [log, execution] = [this.#log, this.execution];
+    const stored = log.get(key);
+    const isPending = execution.waiting.has(key);
+    if (stored !== undefined && (stored.status !== 'aborted' || !isPending)) {
+      this.#reattach(call, stored);
+      return;
+    }
+    // A call that a later result has aborted must be stored, or a replay would take it for an inserted step.
+    if (!isPending && turn === execution.turn) return;
+    if (stored === undefined && log.size >= STEPS_MAX) throw new TooManyStepsError(STEPS_MAX);
+    this.#room.addStep(step);
+    const { until } = call.request;
+    const startedAt = Math.floor(this.#host.timeMs(this.#self));
+    if (!isPending) {
+      log.set(key, { ...step, status: 'aborted', startedAt, endedAt: startedAt });
+      return;
+    }
+    const dueAt = until === undefined ? Number.POSITIVE_INFINITY : this.#children.dueAtOf(until);
+    log.set(key, {
+      ...step,
+      status: 'running',
+      startedAt,
+      child: this.#children.unusedIdFor(step, log.running),
+      ...(execution.isBehind && { insertedAtOrder: execution.insertions.orderAtStart }),
+      ...(stored?.idempotencyKey !== undefined && { idempotencyKey: stored.idempotencyKey }),
+      ...(dueAt < Number.POSITIVE_INFINITY && { dueAt }),
+    });
+  }
+
+  /** Updates a stored step that the function has asked for again. */
+  #reattach({ key, request: { until } }: Call, stored: StoredStep): void {
+    const isReceiving = stored.kind === 'receive' && stored.status === 'running';
+    const changesTimeout = isReceiving && Number.isFinite(until) === isOpenEnded(stored);
+    if (!(changesTimeout || stored.isDetached || stored.isAhead)) return;
+    const { isDetached, isAhead, dueAt, ...step } = stored;
+    const newDueAt = changesTimeout ? stored.startedAt + (until as number) : dueAt;
+    if (changesTimeout) this.#children.stop(stored.child!);
+    this.#log.set(key, Number.isFinite(newDueAt) ? { ...step, dueAt: newDueAt! } : step);
+  }
+}
