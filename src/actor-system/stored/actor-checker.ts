@@ -32,7 +32,11 @@ export interface Cause {
   readonly cause: string;
 }
 
-export type Verdict = DryLoad | Cause;
+export interface Verdict {
+  readonly outcome: DryLoad | Cause;
+  /** The entries of `previous` that the actor needs. */
+  readonly previous: readonly PreviousCode[];
+}
 
 /** An entry of a function's `previous`. */
 export interface PreviousCode {
@@ -40,6 +44,8 @@ export interface PreviousCode {
   readonly machine: string;
   readonly version: string | null;
 }
+
+type Needed = Parameters<DryRun['load']>[4];
 
 /** Determines what loading a stored actor with new code would do. It starts nothing and runs no action. */
 export class ActorChecker {
@@ -68,24 +74,30 @@ export class ActorChecker {
     if (this.#current?.part !== part)
       this.#current = { part, dryRun: new DryRun(this.#code, histories, this.#nowMs) };
     const { dryRun } = this.#current;
-    const verdict = await this.#load(dryRun, actor);
-    if (snapshot !== undefined && refusal === undefined && (hasFailed || !('cause' in verdict)))
+    const needed: Needed = [];
+    const outcome = await this.#load(dryRun, actor, needed);
+    if (snapshot !== undefined && refusal === undefined && (hasFailed || !('cause' in outcome)))
       dryRun.index(key, snapshot, this.#attributes);
-    return verdict;
+    const codes = needed.map(({ name, version = null }) => ({ machine: name, version }));
+    return { outcome, previous: [...new Map(codes.map((code) => [JSON.stringify(code), code])).values()] };
   }
 
-  async #load(dryRun: DryRun, { key, incarnation, snapshot, refusal }: CheckedActor): Promise<Verdict> {
+  async #load(
+    dryRun: DryRun,
+    { key, incarnation, snapshot, refusal }: CheckedActor,
+    needed: Needed,
+  ): Promise<Verdict['outcome']> {
     const [name] = key;
     const machine = this.#code.machines.get(name);
     let stored: StoredSnapshot | undefined;
     let state: unknown = null;
     try {
       if (machine === undefined) throw new NotExportedError(name);
-      if (snapshot === undefined) return { changes: [], isUndecided: false, previous: [] };
+      if (snapshot === undefined) return { changes: [], isUndecided: false };
       if (refusal?.of === 'decoding') throw new RefusedLoadError(refusal);
       stored = dryRun.unpack(key, snapshot);
       state = (stored.snapshot as SavedMachine).value;
-      return await dryRun.load(key, incarnation, stored, refusal);
+      return await dryRun.load(key, incarnation, stored, refusal, needed);
     } catch (error) {
       const [version = null, newVersion = null] = [stored?.version, machine?.version];
       return { machine: name, state, version, newVersion, cause: describeThrown(error) };

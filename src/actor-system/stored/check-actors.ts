@@ -5,6 +5,8 @@ import type { StoredShard } from './stored-actors.ts';
 
 /** How long the check runs before it reports its progress and lets signals be handled. */
 const SLICE_MS = 50;
+/** Passing each actor to another thread on its own would take longer than checking it. */
+const BATCH = { actorsMax: 100, bytesMax: 256 * 1024 };
 
 export interface Change {
   readonly machine: string;
@@ -28,7 +30,7 @@ export interface ActorsReport {
 }
 
 export interface CheckActorsOptions {
-  check(actor: CheckedActor): Promise<Verdict>;
+  check(actors: readonly CheckedActor[]): Promise<Verdict[]>;
   /** The entries of `previous` to report even if no actor needs them. */
   readonly previous?: readonly PreviousCode[];
   readonly signal?: AbortSignal;
@@ -64,21 +66,11 @@ export async function checkParts(
   const changes = new ActorGroups<Change>();
   const slices = new Slices(options);
   const previous = new ActorGroups<PreviousCode>();
-  let part = 0;
-  for await (const shard of parts) {
-    const common = { application: shard.application, part: part++, histories: shard.histories() };
-    for (const key of shard.keys()) {
+  for await (const batch of batchesOf(parts)) {
+    for (const [index, { outcome: verdict, previous: needed }] of (await options.check(batch)).entries()) {
+      const { key, hasFailed } = batch[index]!;
       const [machine, id] = key;
-      const { incarnation, snapshot, error } = shard.record(key)!;
-      const hasFailed = error !== undefined;
-      // A view would take its whole buffer to another thread.
-      const bytes = snapshot && new Uint8Array(snapshot.bytes);
-      const verdict = await options.check({ ...common, key, incarnation, snapshot: bytes, hasFailed });
-      const needed = 'cause' in verdict ? [] : verdict.previous;
-      for (const code of new Map(needed.map((entry) => [JSON.stringify(entry), entry])).values()) {
-        const traits = { machine: code.name, version: code.version ?? null };
-        previous.add(id, traits, traits);
-      }
+      for (const code of needed) previous.add(id, code, code);
       const addChange = (change: string) =>
         changes.add(id, { machine, change }, { machine, change: 'other changes' });
       if (hasFailed) {
@@ -95,8 +87,8 @@ export async function checkParts(
         for (const change of new Set(verdict.changes)) addChange(change);
       }
       counts.actors += 1;
-      if (slices.isOver) await slices.pause(counts.actors, total);
     }
+    if (slices.isOver) await slices.pause(counts.actors, total);
   }
   const needed = previous.list();
   const unused = (options.previous ?? [])
@@ -105,6 +97,28 @@ export async function checkParts(
     )
     .map((code) => ({ ...code, count: 0, examples: [] }));
   return { ...counts, causes: causes.list(), changes: changes.list(), previous: [...needed, ...unused] };
+}
+
+async function* batchesOf(
+  parts: AsyncIterable<StoredShard> | Iterable<StoredShard>,
+): AsyncGenerator<CheckedActor[]> {
+  let part = 0;
+  for await (const shard of parts) {
+    const common = { application: shard.application, part: part++, histories: shard.histories() };
+    const batch: CheckedActor[] = [];
+    let bytes = 0;
+    for (const key of shard.keys()) {
+      const { incarnation, snapshot: log, error } = shard.record(key)!;
+      // A view would take its whole buffer to another thread.
+      const snapshot = log && new Uint8Array(log.bytes);
+      batch.push({ ...common, key, incarnation, snapshot, hasFailed: error !== undefined });
+      bytes += snapshot?.byteLength ?? 0;
+      if (batch.length < BATCH.actorsMax && bytes < BATCH.bytesMax) continue;
+      yield batch.splice(0);
+      bytes = 0;
+    }
+    if (batch.length > 0) yield batch;
+  }
 }
 
 /** Divides synchronous work into slices of {@link SLICE_MS}. */

@@ -68,7 +68,13 @@ export async function open({ url, config, provides, nowMs }: OpenTask): Promise<
   };
 }
 
-export async function check(actor: CheckedActor): Promise<Verdict> {
+export async function check(actors: readonly CheckedActor[]): Promise<Verdict[]> {
+  const verdicts: Verdict[] = [];
+  for (const actor of actors) verdicts.push(await verdictOf(actor));
+  return verdicts;
+}
+
+async function verdictOf(actor: CheckedActor): Promise<Verdict> {
   hasReadServices = false;
   rejection = undefined;
   if (!checkers.has(actor.application))
@@ -76,9 +82,10 @@ export async function check(actor: CheckedActor): Promise<Verdict> {
   const verdict = await checkers.get(actor.application)!.check(actor);
   // Node.js reports a rejection only after all promise jobs.
   await nextTurn();
-  if (hasReadServices) return { changes: [NEEDS_SERVICES], isUndecided: true, previous: [] };
-  if (rejection === undefined || 'cause' in verdict) return verdict;
-  return { machine: actor.key[0], state: null, version: null, newVersion: null, cause: messageOf(rejection) };
+  if (hasReadServices) return { ...verdict, outcome: { changes: [NEEDS_SERVICES], isUndecided: true } };
+  if (rejection === undefined || 'cause' in verdict.outcome) return verdict;
+  const unknown = { state: null, version: null, newVersion: null };
+  return { ...verdict, outcome: { machine: actor.key[0], ...unknown, cause: messageOf(rejection) } };
 }
 
 export async function close(): Promise<void> {

@@ -40,28 +40,35 @@ export class WatchedChecker implements AsyncDisposable {
     return opened;
   }
 
-  async check(actor: CheckedActor): Promise<Verdict> {
-    const identity = { key: actor.key, record: actor };
-    const refusal = this.#hazards.refusalFor(identity);
+  async check(actors: readonly CheckedActor[]): Promise<Verdict[]> {
+    const tasks = actors.map((actor) => ({ ...actor, refusal: this.#hazards.refusalFor(identityOf(actor)) }));
     const controller = new AbortController();
     const timer = setTimeout(() => controller.abort(), this.#hungMs);
     try {
-      return await this.#pool!.run({ ...actor, refusal }, { name: 'check', signal: controller.signal });
+      return await this.#pool!.run(tasks, { name: 'check', signal: controller.signal });
     } catch (error) {
-      if (refusal?.of === 'decoding') throw error;
-      this.#hazards.add(identity, controller.signal.aborted ? 'hung' : reasonOf(error));
+      if (tasks.length === 1 && tasks[0]!.refusal?.of === 'decoding') throw error;
+      if (tasks.length === 1)
+        this.#hazards.add(identityOf(tasks[0]!), controller.signal.aborted ? 'hung' : reasonOf(error));
     } finally {
       clearTimeout(timer);
     }
     await this.#pool!.destroy();
     await this.open();
-    return this.check(actor);
+    // Only an actor that is checked alone can be blamed.
+    const verdicts: Verdict[] = [];
+    for (const actor of actors) verdicts.push(...(await this.check([actor])));
+    return verdicts;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#pool?.run(undefined, { name: 'close' }).catch(() => {});
     await this.#pool?.destroy();
   }
+}
+
+function identityOf({ key, incarnation }: CheckedActor): Parameters<LoadHazards['add']>[0] {
+  return { key, record: { incarnation } };
 }
 
 function reasonOf(error: unknown): WorkerEnd['reason'] {

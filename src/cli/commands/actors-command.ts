@@ -84,7 +84,7 @@ async function check(options: CheckArguments, { env }: Terminal): Promise<number
     throw new UsageError(`${options.machines} exports no XState machines and no fromMachine applications`);
   return await interruptible(async (signal) => {
     const report = await checkSource(source, applications, {
-      check: (actor) => checker.check(actor),
+      check: (actors) => checker.check(actors),
       previous,
       signal,
     });

@@ -10,7 +10,9 @@ import type { StoredShard } from '../../../src/actor-system/stored/stored-actors
 
 function check(shard: object, module: Record<string, unknown>, warnings: string[] = []) {
   const checker = new ActorChecker(userCodeOf(module), 0, ({ message }) => warnings.push(message));
-  return checkActors([shard as StoredShard], { check: (actor) => checker.check(actor) });
+  return checkActors([shard as StoredShard], {
+    check: (actors) => Promise.all(actors.map((actor) => checker.check(actor))),
+  });
 }
 
 /** Checks an actor in the state `open` against a new definition of that state, and returns why it is stranded. */

@@ -36,8 +36,6 @@ export interface DryLoad {
   readonly changes: readonly string[];
   /** Whether only the result of a new step can show that a durable function still reaches its stored steps. */
   readonly isUndecided: boolean;
-  /** The functions that keep the code of an entry of their `previous`. */
-  readonly previous: InstanceFunctions['previous'];
 }
 
 /** Loads stored actors as an executor would, but without side effects. */
@@ -65,13 +63,15 @@ export class DryRun {
   /**
    * Computes the step with which an actor resumes, and describes its changes. Machines take part with only XState's
    * built-in actions, and durable functions without their steps. Timers never fire, and nothing is sent.
+   * @param previous Receives the functions that keep the code of an earlier version, even if the load then fails.
    * @throws The error that would strand the actor.
    */
   async load(
     key: ActorKey,
     incarnation: string,
     stored: StoredSnapshot,
-    refusal?: Refusal,
+    refusal: Refusal | undefined,
+    previous: InstanceFunctions['previous'],
   ): Promise<DryLoad> {
     const { code, logic, data, versions, timeMs } = this.#services;
     const snapshots = new Snapshots(key, this.#services);
@@ -80,7 +80,7 @@ export class DryRun {
       if (refusal !== undefined) throw beginAdapting();
     };
     const { saved, changes, hasFunctions } = snapshots.reconcile(stored, { beforeAdapting });
-    if (changes.length === 0 && !hasFunctions) return { changes, isUndecided: false, previous: [] };
+    if (changes.length === 0 && !hasFunctions) return { changes, isUndecided: false };
     const machine = code.machines.get(machineOf(key))!;
     const functions = {
       data,
@@ -92,11 +92,12 @@ export class DryRun {
       { ...WITHOUT_EFFECTS, ...functions, key, incarnation, machine, logic, timeMs },
       { saved },
     );
+    previous.push(...(instance.functions?.previous ?? []));
     while (instance.isStepOpen) {
       await Promise.resolve().then(promiseJobs);
       instance.continueStep();
     }
-    const { refusal: refused, changes: ofFunctions = [], previous = [] } = instance.functions ?? {};
+    const { refusal: refused, changes: ofFunctions = [] } = instance.functions ?? {};
     const { status, error } = instance.snapshot;
     if (refused !== undefined || status === 'error') throw refused === undefined ? error : refused.error;
     // A migration or the step may have added a value that cannot be stored.
@@ -108,7 +109,6 @@ export class DryRun {
     return {
       changes: [...changes, ...texts],
       isUndecided: ofFunctions.some(({ kind }) => isUndecided(kind)),
-      previous,
     };
   }
 }

@@ -156,5 +156,10 @@ describe('faulty durable functions on threads', () => {
       .to.contain('order: 2 actors\n    still needs version none')
       .and.contain('order: no actor needs version 2')
       .and.contain('0 stranded, 0 changed, 2 unchanged');
+    const withoutServices = await orders.check(
+      undefined,
+      moduleBeside('./versioned-machines', import.meta.url),
+    );
+    expect(withoutServices.stdout).to.contain('order: 2 actors\n    still needs version none');
   });
 });
