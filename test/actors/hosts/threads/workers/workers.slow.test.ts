@@ -62,7 +62,7 @@ describe('ThreadWorker', () => {
         owned("for (;;) new AsyncResource('x').runInAsyncScope(() => block(50))"),
         'hung',
         OWNER,
-        0,
+        7,
       ],
       ['an endless loop without an owner', 'for (;;);', 'hung', 0, 0],
       ['process.exit()', owned('process.exit(1)'), 'exited', OWNER, 7],
