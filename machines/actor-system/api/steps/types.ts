@@ -90,8 +90,8 @@ export interface Steps<Input = unknown, Event extends EventObject = any, Service
    *
    * @example
    * export const fulfil = fromSteps(async ({ step, patched }: Steps) => {
-   *   if (patched('fraud')) await step('fraud', checkFraud);
-   *   await step('charge', charge);
+   *   if (patched('fraud')) await step('fraud', () => console.log('checking'));
+   *   await step('charge', () => console.log('charging'));
    * });
    */
   readonly patched: (name: string, options?: Pick<NameOptions, 'id'>) => boolean;
