@@ -65,7 +65,7 @@ class Salvager {
     }
   }
 
-  /** Adds the properties that a copy lacks, because they are hidden or inherited, or because it is only beginning. */
+  /** Adds the properties that a copy lacks, because they are hidden or inherited. Without `whole`, it adds all of them. */
   #complete(source: object, whole: Copy | undefined, path: Path, bytesMax: number): Copy | undefined {
     if (whole === undefined && (this.#split.has(source) || this.#split.size >= SPLITS_MAX)) return undefined;
     this.#split.add(source);

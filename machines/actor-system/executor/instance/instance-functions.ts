@@ -19,7 +19,7 @@ export interface InstanceFunctionsOptions
   readonly key: ActorKey;
   readonly logic: LogicLocator;
   readonly timeMs: () => number;
-  /** These are absent where no value is stored. */
+  /** Absent where no value is stored. */
   readonly data?: UserData;
   readonly space?: Space;
   readonly strictDeploys?: boolean;

@@ -72,7 +72,7 @@ export function rejectEvent(
   return undefined;
 }
 
-/** A function that is waiting for such an event may receive it at once, which only its step shows. */
+/** A function that is waiting for such an event may receive it immediately, which only its step shows. */
 function isFullFunction(
   actor: ManagedActor,
   operation: EventOperation | EndOperation,
