@@ -30,7 +30,7 @@ describe('the migration of a PostgreSQL schema to version 4', () => {
 
   beforeEach(() => server().query(`DROP SCHEMA IF EXISTS synod CASCADE; ${released(3)}`));
 
-  for (const version of [1, 3])
+  for (const version of [1, 3, 4])
     it(`turns version ${version} into a new schema, apart from the procedure that its processes still call`, async () => {
       const dumpOf = async (sql: string): Promise<string[]> => {
         await server().query(`DROP SCHEMA synod CASCADE; ${sql}`);

@@ -5,7 +5,8 @@ import { PostgresError } from '../errors.ts';
 import { DEFAULT_SHARDS, type PostgresSettings } from '../options.ts';
 import { Connection } from './connection.ts';
 import { explain } from './explain.ts';
-import { migrationSql, quoted, SCHEMA_VERSION, schemaSql } from './schema.ts';
+import { reviseSchema } from './revise-schema.ts';
+import { quoted, SCHEMA_VERSION, schemaSql, versionSql } from './schema.ts';
 
 /** The default timeout of a statement outside a member. */
 export const STATEMENT_MS = 30_000;
@@ -36,6 +37,8 @@ export async function openSchema(
   const shards = found ?? (await createSchema(connection, settings));
   if (runsActors) await migrateSchema(connection, settings);
   await assertKeysFit(connection, settings, mayAddKey);
+  // If this fails, the member warns and tries again.
+  if (runsActors) await reviseSchema(connection, settings.schema);
   if (runsActors && settings.actorTable) await enableActorTable(connection, settings.schema);
   return shards;
 }
@@ -69,7 +72,7 @@ export async function migrateSchema(
   try {
     // At a higher isolation level, the update would fail in all but one of the processes that start together.
     await connection.query(
-      `SET TRANSACTION ISOLATION LEVEL READ COMMITTED; ${migrationSql(schema)} ${keySql('admit_key', settings)}`,
+      `SET TRANSACTION ISOLATION LEVEL READ COMMITTED; ${versionSql(schema)} ${keySql('admit_key', settings)}`,
     );
   } catch (error) {
     if ((error as { code?: string }).code !== 'SYNOD_POSTGRES_PRIVILEGE') throw error;

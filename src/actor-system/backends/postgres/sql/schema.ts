@@ -2,10 +2,14 @@ import { actorRoutines, actorTables, writeActors } from '../actor-table/schema.t
 import { keyRoutines, keyTables } from '../encryption/schema.ts';
 
 /*
- * The tables and routines of the schema. They are stored data: a change needs a new version and a migration.
+ * The tables and routines of the schema. They are stored data: a change needs a new version or a new revision.
  * Version 2 has those of version 1, and only says that the records may have data format 8. Version 3 adds idempotency
  * keys. Version 4 adds encryption, the table of actors and the view of processes. No version changes a table or drops a
  * routine, so a migration keeps all privileges, blocks no transaction, and lets running processes continue.
+ *
+ * A release rejects a later version, but ignores a later revision. So a change that only adds is a revision, and must
+ * keep the routines' signatures and their results for earlier callers. Processes must also run without it, because their
+ * role may not own the schema. Revision 1 adds the time of each inbox row, and makes `write` check its deletions.
  *
  * Every write is a call of a procedure that commits by itself. The server therefore never waits for a client while it
  * holds a lock, not even for the last message of the extended protocol. Nothing relies on the state of a session, which
@@ -13,6 +17,10 @@ import { keyRoutines, keyTables } from '../encryption/schema.ts';
  */
 
 export const SCHEMA_VERSION = 4;
+export const SCHEMA_REVISION = 1;
+
+/** While a revision waits for the lock on a table, all other users of that table wait behind it. */
+const REVISION_LOCK_TIMEOUT = '500ms';
 
 /** The size limit of the JSON that `send` and `start` accept. Its packed form then fits into a record. */
 const JSON_BYTES_MAX = 4 * 1024 * 1024;
@@ -41,6 +49,14 @@ export function quoted(schema: string): string {
   return `"${schema}"`;
 }
 
+/** Returns the inbox as a subquery. Before revision 1, the name `written_at` refers to the outer column. */
+export function inboxRows(s: string): string {
+  return `(SELECT i.* FROM (SELECT NULL::timestamptz AS written_at) missing, LATERAL (
+            SELECT shard, id, operation, kind, machine, actor, json_text,
+              CASE WHEN isfinite(written_at) THEN extract(epoch FROM written_at)::float8 * 1000 END AS written_ms
+            FROM ${s}.inbox) i) inbox`;
+}
+
 /** Returns the SQL that creates the schema. Run it in one transaction. */
 export function schemaSql(schema: string, shards: number): string {
   const name = quoted(schema);
@@ -49,11 +65,16 @@ export function schemaSql(schema: string, shards: number): string {
 -- Unlike IF NOT EXISTS, this needs no privilege on the database if the schema exists.
 DO $$ BEGIN IF to_regnamespace('${name}') IS NULL THEN CREATE SCHEMA ${name}; END IF; END $$;
 
-${[tables(name, shards), forApplications(name), forMembers(name), additions(name)].join('\n')}`;
+${[tables(name, shards), forApplications(name), forMembers(name), additions(name), revisions(name)].join('\n')}`;
+}
+
+/** Returns the SQL that brings a schema to the current version and revision. It does nothing to a later one. */
+export function migrationSql(schema: string): string {
+  return `${versionSql(schema)}\n${revisionSql(schema)}`;
 }
 
 /** Returns the SQL that migrates a schema of an earlier version. It does nothing otherwise. */
-export function migrationSql(schema: string): string {
+export function versionSql(schema: string): string {
   const name = quoted(schema);
   return `-- Migrates Synod's schema to version ${SCHEMA_VERSION}.
 DO $migration$ DECLARE command text; BEGIN
@@ -63,6 +84,41 @@ IF NOT FOUND THEN RETURN; END IF;
 ${additions(name)}
 ${inheritPrivileges(name)}
 END $migration$;
+`;
+}
+
+/** Returns the SQL that applies the missing revisions. If a table stays in use, it only warns, and changes nothing. */
+export function revisionSql(schema: string): string {
+  const name = quoted(schema);
+  return `-- Adds revision ${SCHEMA_REVISION} to Synod's schema. Earlier releases can still use the schema afterwards.
+DO $revision$ DECLARE usual_timeout text := current_setting('lock_timeout'); BEGIN
+PERFORM set_config('lock_timeout', '${REVISION_LOCK_TIMEOUT}', true);
+-- This mode excludes another migration, but no reader or writer.
+LOCK ${name}.settings IN SHARE UPDATE EXCLUSIVE MODE;
+IF ${lacksRevision(schema)} THEN
+
+${revisions(name)}
+${replaceable(name)}
+END IF;
+PERFORM set_config('lock_timeout', usual_timeout, true);
+EXCEPTION WHEN lock_not_available THEN
+  RAISE WARNING 'revision ${SCHEMA_REVISION} was not added, because an open transaction uses the schema ${schema}. Run this again';
+END $revision$;
+`;
+}
+
+/** Returns an SQL condition. The revision is in a comment, which needs no grant to read and blocks nobody to write. */
+export function lacksRevision(schema: string): string {
+  const comment = `obj_description('${quoted(schema)}.settings'::regclass, 'pg_class')`;
+  return `coalesce(substring(${comment} FROM '^revision ([0-9]+)$')::integer, 0) < ${SCHEMA_REVISION}`;
+}
+
+/** Returns the changes of all revisions, other than those to routines. Each can be repeated. */
+function revisions(s: string): string {
+  return `-- A default in the first statement would rewrite the table, and give its rows a wrong time.
+ALTER TABLE ${s}.inbox ADD COLUMN IF NOT EXISTS written_at timestamptz;
+ALTER TABLE ${s}.inbox ALTER COLUMN written_at SET DEFAULT clock_timestamp();
+COMMENT ON TABLE ${s}.settings IS 'revision ${SCHEMA_REVISION}';
 `;
 }
 
@@ -265,6 +321,12 @@ END $$;
 function replaceable(s: string): string {
   // Rows are found with subqueries. A join would scan a whole table that was nearly empty when it was last analyzed.
   const inboxRow = `(SELECT ctid FROM ${s}.inbox i WHERE i.shard = d.shard AND i.id = d.id)`;
+  // A policy, a trigger or a rule can keep a row without an error. Its event would be repeated, or its data not erased.
+  const deleteTargets = (table: string): string => `DELETE FROM ${s}.${table} WHERE ctid = ANY (targets);
+    GET DIAGNOSTICS deleted = ROW_COUNT;
+    IF deleted < cardinality(array_remove(targets, NULL)) THEN
+      RAISE insufficient_privilege USING MESSAGE = 'a row-level security policy, a trigger or a rule prevents deletions from ${s}.${table}';
+    END IF;`;
   return `-- For applications: sends an event, unless the actor has accepted one with this key. NULL is no key.
 CREATE OR REPLACE FUNCTION ${s}.send(machine text, id text, event jsonb, idempotency_key text) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
@@ -376,6 +438,8 @@ CREATE OR REPLACE PROCEDURE ${s}.write(
 DECLARE
   without_rows integer[] := '{}';
   filled integer;
+  targets tid[];
+  deleted integer;
 BEGIN
   ${begin(s, true)}
   -- A crash can undo an asynchronous commit of the application after a shard has read its rows.
@@ -400,9 +464,10 @@ BEGIN
   ) INTO accepted;
 
   IF cardinality(deleted_keys) > 0 THEN
-    DELETE FROM ${s}.records WHERE ctid = ANY (array(
+    targets := array(
       SELECT (SELECT ctid FROM ${s}.records r WHERE r.shard = d.shard AND r.key = d.key)
-      FROM unnest(deleted_shards, deleted_keys) d (shard, key) WHERE d.shard = ANY (accepted)));
+      FROM unnest(deleted_shards, deleted_keys) d (shard, key) WHERE d.shard = ANY (accepted));
+    ${deleteTargets('records')}
   END IF;
   IF cardinality(put_keys) > 0 THEN
     INSERT INTO ${s}.records
@@ -410,9 +475,10 @@ BEGIN
     ON CONFLICT (shard, key) DO UPDATE SET value = excluded.value;
   END IF;
   IF cardinality(delivered_ids) > 0 THEN
-    DELETE FROM ${s}.inbox WHERE ctid = ANY (array(
-      SELECT ${inboxRow}
-      FROM unnest(delivered_shards, delivered_ids) d (shard, id) WHERE d.shard = ANY (accepted)));
+    targets := array(
+      SELECT DISTINCT ${inboxRow}
+      FROM unnest(delivered_shards, delivered_ids) d (shard, id) WHERE d.shard = ANY (accepted));
+    ${deleteTargets('inbox')}
   END IF;
   ${writeActors(s)}
   COMMIT;
@@ -428,6 +494,7 @@ CREATE OR REPLACE PROCEDURE ${s}.exchange(
 DECLARE
   knows_keys boolean := inbox_rows IS NOT NULL;
   knows_deletions boolean := knows_keys AND inbox_rows <> 'knows keys';
+  read_at timestamptz := clock_timestamp();
 BEGIN
   inbox_rows := NULL;
   ${begin(s, false)}
@@ -454,7 +521,8 @@ BEGIN
 
   IF cardinality(inbox_shards) > 0 THEN
     SELECT coalesce(json_agg(i ORDER BY id), '[]') INTO inbox_rows FROM (
-      SELECT id, shard, size, encode(operation, 'base64') AS operation, machine, actor, json_text AS "json", CASE
+      SELECT id, shard, size, encode(operation, 'base64') AS operation, machine, actor, json_text AS "json",
+        written_ms AS "writtenMs", extract(epoch FROM read_at) * 1000 AS "readMs", CASE
         WHEN kind = 'delete' AND NOT knows_deletions THEN kind
         WHEN operation IS NOT NULL THEN 'packed'
         WHEN kind = 'start' AND NOT EXISTS (
@@ -466,7 +534,7 @@ BEGIN
         SELECT *, sum(size) OVER earlier - size AS size_before, bool_or(kind = 'keyed' AND NOT knows_keys) OVER earlier AS is_withheld
         FROM unnest(inbox_shards) wanted, LATERAL (
           SELECT *, coalesce(length(operation), octet_length(json_text), 0) AS size
-          FROM ${s}.inbox WHERE shard = wanted ORDER BY id LIMIT ${INBOX.countMax}
+          FROM ${inboxRows(s)} WHERE shard = wanted ORDER BY id LIMIT ${INBOX.countMax}
         ) i
         WINDOW earlier AS (PARTITION BY shard ORDER BY id)
       ) i

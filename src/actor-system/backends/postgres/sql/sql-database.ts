@@ -1,5 +1,6 @@
 import { hostname } from 'node:os';
 import type { Client } from 'pg';
+import { realClock } from '../../../../../actors/platform/real-time.ts';
 import { transitMs } from '../../../../../machines/actor-system/messages/client-messages.ts';
 import { Keyring } from '../../../../support/keyring.ts';
 import {
@@ -22,6 +23,7 @@ import { warnOfRejectedRows } from '../actor-table/rejected-rows.ts';
 import type { PostgresSettings } from '../options.ts';
 import { byteaArray } from './bytea-array.ts';
 import { Connection } from './connection.ts';
+import { reviseSchema } from './revise-schema.ts';
 import { INBOX, quoted } from './schema.ts';
 
 /** Longer than the routines wait for a lock. */
@@ -29,6 +31,8 @@ const STATEMENT_MS = 3000;
 const LIMIT_MAX = 2 ** 31 - 1;
 /** The owner of shard 0 looks for rows of no shard in one of this many reads of its inbox. */
 const READS_PER_SWEEP = 25;
+/** The pause between attempts to add a missing revision. It grows, because each attempt may delay the inbox's users. */
+const REVISION_PAUSE = { msMin: 2000, msMax: 600_000 };
 const SAFE_IDS = `${Number.MIN_SAFE_INTEGER} AND ${Number.MAX_SAFE_INTEGER}`;
 const READ_CLOCK = 'SELECT (extract(epoch FROM clock_timestamp()) * 1000)::float8 AS ms';
 
@@ -44,6 +48,9 @@ export class SqlDatabase implements Database {
   readonly #renewals: Connection;
   readonly #journals: Connection;
   readonly #exchanges: Connection;
+  readonly #revise: () => Promise<Error | undefined>;
+  readonly #warn: (warning: Error) => void;
+  #revision = { dueMs: 0, pauseMs: 0 };
   #reads = 0;
   #listener: { readonly member: string; readonly wake: () => void } | undefined;
 
@@ -61,6 +68,8 @@ export class SqlDatabase implements Database {
     const { verifiers, current = '' } = new Keyring(encryption);
     this.#details = JSON.stringify({ host: hostname(), pid: process.pid, verifiers, current, actorTable });
     this.#shards = shards;
+    this.#warn = warn;
+    this.#revise = () => reviseSchema(this.#exchanges, schema);
     this.#schema = quoted(schema);
     // A renewal that gets no response must leave time for another. With the default lease, it outwaits a lock.
     this.#renewals = new Connection(client, { timeoutMs: 0.4 * leaseMs, isLasting: true });
@@ -180,6 +189,7 @@ export class SqlDatabase implements Database {
       inboxes.length === 0 ? null : 'knows deletions',
     ];
     const exchange = async (): Promise<Exchanged> => {
+      if (inboxes.includes(0) && realClock.now() >= this.#revision.dueMs) await this.#checkRevision();
       if (inboxes.includes(0) && ++this.#reads % READS_PER_SWEEP === 0)
         await this.#repairInbox('shard = 0, id = DEFAULT', `shard < 0`, `shard >= ${this.#shards}`);
       const [row] = await this.#run<Row>(this.#exchanges, 'CALL', 'exchange', values);
@@ -205,6 +215,14 @@ export class SqlDatabase implements Database {
   close(): void {
     this.#listener = undefined;
     for (const connection of [this.#renewals, this.#journals, this.#exchanges]) void connection.close();
+  }
+
+  async #checkRevision(): Promise<void> {
+    const warning = await this.#revise();
+    if (warning !== undefined && this.#revision.pauseMs === 0) this.#warn(warning);
+    const { msMin, msMax } = REVISION_PAUSE;
+    const pauseMs = Math.min(Math.max(2 * this.#revision.pauseMs, msMin), msMax);
+    this.#revision = { dueMs: warning ? realClock.now() + pauseMs : Number.POSITIVE_INFINITY, pauseMs };
   }
 
   /** Makes the rows that only a direct `INSERT` can have written readable. */

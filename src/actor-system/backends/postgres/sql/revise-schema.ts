@@ -1,0 +1,30 @@
+import { PostgresError } from '../errors.ts';
+import type { Connection } from './connection.ts';
+import { lacksRevision, revisionSql, SCHEMA_REVISION } from './schema.ts';
+
+/**
+ * Adds the missing revisions to a schema of the current version. Returns a warning if that is not possible now. A process
+ * runs nevertheless, as the previous release has.
+ */
+export async function reviseSchema(
+  connection: Pick<Connection, 'query'>,
+  schema: string,
+): Promise<PostgresError | undefined> {
+  const isMissing = async (): Promise<boolean> =>
+    (await connection.query(`SELECT WHERE ${lacksRevision(schema)}`)).length > 0;
+  if (!(await isMissing())) return undefined;
+  let obstacle = 'An open transaction uses its inbox. Synod tries again by itself';
+  try {
+    // At a higher isolation level, the revision that another process has just added would not be visible.
+    await connection.query(`SET TRANSACTION ISOLATION LEVEL READ COMMITTED; ${revisionSql(schema)}`);
+  } catch (error) {
+    const { code, message } = error as PostgresError;
+    const cause = code === 'SYNOD_POSTGRES_PRIVILEGE' ? 'This role may not change it' : message;
+    obstacle = `${cause}. As the owner of its tables, run the output of: npx synod postgres schema --migrate --schema ${schema}`;
+  }
+  if (!(await isMissing())) return undefined;
+  return new PostgresError(
+    'SYNOD_POSTGRES_SCHEMA',
+    `the schema ${schema} lacks revision ${SCHEMA_REVISION}, so a timer can overtake an event that a transaction has committed before it was due. ${obstacle}`,
+  );
+}

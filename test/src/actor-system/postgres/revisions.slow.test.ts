@@ -1,0 +1,77 @@
+import { readFileSync } from 'node:fs';
+import { expect } from 'chai';
+import { createActorSystem } from 'synod';
+import { lacksRevision, migrationSql } from '../../../../src/actor-system/backends/postgres/sql/schema.ts';
+import { moduleBeside, ROOT } from '../../../files.ts';
+import { usePostgres } from '../../../postgres-server.ts';
+import { PATIENT, STEADY_LEASE, until } from '../harness.ts';
+
+type Machines = typeof import('../upgrades/released-data-machines.ts');
+
+const machines = moduleBeside('../upgrades/released-data-machines', import.meta.url);
+const released = (version: number): string =>
+  readFileSync(new URL(`test/src/actor-system/upgrades/released-data/postgres-${version}.sql`, ROOT), 'utf8');
+const SEND = `SELECT synod.send('recorder', 'inbox', '{"type": "record", "text": "later"}')`;
+
+describe('a revision of the PostgreSQL schema', () => {
+  const server = usePostgres();
+  let warnings: string[] = [];
+  const rowsOf = async (text: string) => (await server().query(text)).rows;
+  const isRevised = async () => (await rowsOf(`SELECT WHERE ${lacksRevision('synod')}`)).length === 0;
+  const untilDelivered = () => until(async () => (await rowsOf('SELECT FROM synod.inbox')).length === 0);
+  const open = (user = 'postgres') =>
+    createActorSystem<Machines>({
+      machines,
+      postgres: { connectionString: server().url.replace('//postgres', `//${user}`), ...STEADY_LEASE },
+      onActorFailed() {},
+      onWarning: ({ message }) => void warnings.push(message),
+    });
+
+  beforeEach(() => {
+    warnings = [];
+    return server().query(`DROP SCHEMA IF EXISTS synod CASCADE; ${released(4)}`);
+  });
+
+  it('keeps the version, and gives a time only to later rows', async () => {
+    await server().query(`${migrationSql('synod')} ${SEND}`);
+    expect(await rowsOf('SELECT version FROM synod.settings')).to.deep.equal([{ version: 4 }]);
+    const rows = await rowsOf('SELECT written_at FROM synod.inbox ORDER BY id');
+    expect(rows.map(({ written_at }) => written_at !== null)).to.deep.equal([false, false, true]);
+  });
+
+  it('is not applied to a schema with a later one', async () => {
+    await server().query(`COMMENT ON TABLE synod.settings IS 'revision 1000'; ${migrationSql('synod')}`);
+    expect((await rowsOf('SELECT * FROM synod.inbox'))[0]).not.to.have.property('written_at');
+  });
+
+  it('is added by the first process that runs actors', async () => {
+    await using _system = await open();
+    expect(await isRevised()).to.equal(true);
+  });
+
+  it('is not needed by a role that may not add it, which gets a warning', async () => {
+    await server().query(`CREATE ROLE shop LOGIN; GRANT USAGE ON SCHEMA synod TO shop;
+      GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA synod TO shop`);
+    await using _system = await open('shop');
+    await untilDelivered();
+    await until(() => warnings.some((message) => message.includes('synod postgres schema --migrate')));
+    await server().query(`${migrationSql('synod')} ${SEND}`);
+    await untilDelivered();
+    expect(await isRevised()).to.equal(true);
+  });
+
+  for (const version of [3, 4])
+    it(`is added to version ${version} after an open transaction, for which no start waits`, async () => {
+      await server().query(`DROP SCHEMA synod CASCADE; ${released(version)}`);
+      await using transaction = await server().connect();
+      await transaction.query(`BEGIN; ${SEND}`);
+      await using system = await open();
+      await untilDelivered();
+      await until(() => warnings.some((message) => message.includes('An open transaction')));
+      await transaction.query('COMMIT');
+      await until(isRevised);
+      await system
+        .get('recorder', 'inbox')
+        .waitFor(({ context }) => JSON.stringify(context).includes('later'), PATIENT);
+    });
+});
