@@ -49,6 +49,11 @@ export interface ProgramContext {
   readonly processId?: string | undefined;
   /** Starts timers that follow {@link timeMs}. Provided by every host. */
   readonly alarm?: Alarm;
+  /**
+   * Makes the releases that do not know a format refuse to start on this node's data. It takes effect on each disk before
+   * any later commit does. Undefined if no other release can open the data.
+   */
+  readonly raiseFormat?: ((format: number) => void) | undefined;
   /** Starts a worker. Call it only while the program loads. Provided by every host. */
   readonly startWorker?: StartWorker;
   /**

@@ -46,7 +46,7 @@ export const program: LoadProgram = async (world, options) => {
   const records = loadAcceptorRecords(journal);
   const readBatch = batchReader(journal.settled ?? journal);
   const applications = await loadApplications(references);
-  const state = new ReplicatedState(store, applications);
+  const state = new ReplicatedState(store, applications, world.raiseFormat);
   const programs = await programsOf(
     applications,
     () => nodes,

@@ -37,7 +37,7 @@ export const program: LoadProgram = async (world, options) => {
     overrides,
   );
   const applications = await loadApplications(references);
-  const state = new ReplicatedState(store, applications);
+  const state = new ReplicatedState(store, applications, world.raiseFormat);
   const records = loadServerRecords(journal, state, nodes);
   // An empty journal does not prove that the node is new: an earlier incarnation may have supported a
   // leader's lease (section 6.4.1).

@@ -1,4 +1,6 @@
 import { SHOWN } from '../../actors/core/inspection/inspection.ts';
+import type { ProgramContext } from '../../actors/core/program.ts';
+import { unpack } from '../../actors/encoding/codec.ts';
 import { estimateBytes } from '../../actors/encoding/plain-data.ts';
 import type { Journal, JournalWrite } from '../../actors/storage/journal.ts';
 import { listResults } from '../shared/refusal.ts';
@@ -6,6 +8,7 @@ import type { Application, ReadableState } from './application/application.ts';
 import { Applications } from './application/applications.ts';
 import type { DirectAccess } from './application/direct-access.ts';
 import { BadChunkError } from './errors.ts';
+import { FORMAT, formatOf } from './primary/journal-operations.ts';
 import type { ReplicaDigests } from './replica-digests.ts';
 import { bytesOf } from './sessions/batch.ts';
 import type { Outcome } from './sessions/client-messages.ts';
@@ -40,6 +43,9 @@ const SLOT_RESULT_BYTES_MAX = 256 * 1024 * 1024;
 export class ReplicatedState {
   readonly #journal: Journal;
   readonly #applications: Applications;
+  /** The applications that have a program, and may therefore raise the format of this node's data. */
+  readonly #programs: readonly string[];
+  readonly #raiseFormat: ProgramContext['raiseFormat'];
   #sessions = new SessionTable();
   #generation = 0;
   #applied = 0;
@@ -62,7 +68,13 @@ export class ReplicatedState {
    * Loads the durable state.
    * @throws CorruptRecordError or TypeError if a record is corrupt.
    */
-  constructor(journal: Journal, applications: readonly Application[]) {
+  constructor(
+    journal: Journal,
+    applications: readonly Application[],
+    raiseFormat?: ProgramContext['raiseFormat'],
+  ) {
+    this.#programs = applications.flatMap(({ name, program }) => (program === undefined ? [] : name));
+    this.#raiseFormat = raiseFormat;
     this.#journal = journal;
     this.#applications = new Applications(journal, applications);
     this.#load();
@@ -126,6 +138,7 @@ export class ReplicatedState {
     this.#resultBytes = 0;
     const outcomes = chunks.map((chunk) => this.#applyChunk(chunk));
     this.digests.endSlot(index);
+    for (const name of this.#programs) this.#raiseFormat?.(formatOf(this.reader(name).get(FORMAT)));
     return outcomes;
   }
 
@@ -256,6 +269,9 @@ export class ReplicatedState {
     const install = this.#currentInstall();
     const writes = install.take(chunk);
     if (writes.length > 0) this.#outdated.delete(install.generation);
+    for (const write of writes)
+      if ('key' in write && write.key[3] === FORMAT && this.#programs.includes(String(write.key[2])))
+        this.#raiseFormat?.(formatOf(unpack(write.value!)));
     return writes;
   }
 

@@ -510,6 +510,7 @@ export class ThreadHost implements Host {
         },
         idle: (isIdle) => this.#idlePause.noteIdle(incarnation, isIdle),
         warn: (error) => this.#handlers.warn(error),
+        raiseFormat: (format) => this.#storage!.raiseFormat?.(format),
         inspection: (event) => this.#listener?.(event),
       },
     );

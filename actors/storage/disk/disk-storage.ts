@@ -176,6 +176,10 @@ export class DiskStorage implements NodeStorage {
     this.#folder.noteRan(names);
   }
 
+  raiseFormat(format: number): void {
+    this.#folder.raiseFormat(format);
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all([...new Set(Object.values(this.#disks))].map((disk) => disk.close()));
     await Promise.all(this.#open);

@@ -47,6 +47,8 @@ export interface NodeStorage extends AsyncDisposable {
   ): Promise<PreparedNode[]>;
   /** Records that the given nodes have run. Must be called before any of them starts. */
   begin(names: readonly string[]): void;
+  /** Durably raises the format of the data folder, if there is one. */
+  raiseFormat?(format: number): void;
 }
 
 /** Closes the ports of a prepared incarnation that will not be started. */

@@ -15,10 +15,18 @@ import { pathExists } from './files.ts';
  */
 const FORMAT_VERSION = 8;
 
+/**
+ * The further versions that this release reads. A folder gets one only when an actor system stores data that earlier
+ * releases would misread, and it is the feature level of that data.
+ */
+export const RAISED_FORMATS: readonly number[] = [11];
+
 const FILE = 'cluster.json';
 
 /** The content of a data folder's `cluster.json`. */
 export interface ClusterFile {
+  /** Set if a program has raised it. */
+  readonly formatVersion?: number;
   /** The protocol that the nodes run. */
   readonly protocol: string;
   /** The initial members. */
@@ -49,11 +57,12 @@ export function readClusterFile(path: string): ClusterFile | undefined {
   if (file === undefined) return undefined;
   const { content, checksum } = file;
   if (!('formatVersion' in content)) throw new CorruptFolderError(path, `its ${FILE} is not a Synod file`);
-  const { formatVersion } = content;
-  if (![1, 2, 3, 4, 5, 6, 7, FORMAT_VERSION].includes(formatVersion as number)) {
+  const formatVersion = content.formatVersion as number;
+  if (![1, 2, 3, 4, 5, 6, 7, FORMAT_VERSION, ...RAISED_FORMATS].includes(formatVersion)) {
     throw new WrongFolderError(
       path,
-      `its format is ${JSON.stringify(formatVersion)}, but this version writes ${FORMAT_VERSION}`,
+      `its format is ${JSON.stringify(formatVersion)}, which this release cannot read`,
+      'open it with the release of Synod that has written it, or a later one',
     );
   }
   const completed = {
@@ -63,10 +72,11 @@ export function readClusterFile(path: string): ClusterFile | undefined {
     ...content,
   };
   if (!isClusterFile(completed)) throw new CorruptFolderError(path, `its ${FILE} is incomplete`);
-  if (checksum === 'invalid' || (checksum === 'missing' && (formatVersion as number) >= 6))
+  if (checksum === 'invalid' || (checksum === 'missing' && formatVersion >= 6))
     throw checksumError(join(path, FILE));
   const { protocol, nodes, cluster, members, former, ran, lost, incarnations } = completed;
-  return { protocol, nodes, cluster, members, former, ran, lost, incarnations };
+  const raised = formatVersion > FORMAT_VERSION && { formatVersion };
+  return { ...raised, protocol, nodes, cluster, members, former, ran, lost, incarnations };
 }
 
 /**

@@ -144,6 +144,11 @@ export class DataFolder implements AsyncDisposable {
     this.#write({ ...this.#known, lost: [...lost] });
   }
 
+  /** Durably makes the releases that do not know a format reject the folder. */
+  raiseFormat(format: number): void {
+    if (format > (this.#known.formatVersion ?? 0)) this.#write({ ...this.#known, formatVersion: format });
+  }
+
   /** Releases the lock on the folder. */
   async [Symbol.asyncDispose](): Promise<void> {
     if (!this.#released) this.#claim.release();

@@ -6,10 +6,12 @@ import type { StoredRecord } from '../data/backup-pages.ts';
 import { KEPT_TABLES } from '../data/backup-tables.ts';
 import { readOffsetFloor } from '../data/event-log.ts';
 import { KEY_RECORD, keyWrites, placementOf } from '../data/key-record.ts';
+import { neededLevelWrite, readNeededLevel } from '../data/needed-level.ts';
 import { fitsJournal, put, readTable, readValue, TABLES } from '../data/records.ts';
 import { entryWrite, readEntry } from '../data/stored-entry.ts';
 import { type ActorKey, keyOf } from '../messages/addresses.ts';
 import { actorOfNotice, isDeadLetter, NOTICE, type Notice } from '../messages/dead-letters.ts';
+import { OPEN_LEVEL } from '../messages/features.ts';
 import { OPERATION } from '../messages/operations.ts';
 import { placeActor } from '../messages/placement.ts';
 import { SUMMARY } from '../messages/summary.ts';
@@ -102,7 +104,9 @@ export class Reshard {
     const machines = mergeMachines(sources.map(readMachineRecords));
     const indexes = sources.map(readProgress);
     const offsetFloor = Math.max(...sources.map(readOffsetFloor));
+    const level = Math.max(...sources.map(readNeededLevel));
     for (const { writes, index } of this.#targets) {
+      if (level > OPEN_LEVEL) writes.push(neededLevelWrite(level));
       if (offsetFloor > 0) writes.push(put([TABLES.offsetFloor], offsetFloor));
       for (const [machine, record] of machines) writes.push(machineWrite(machine, record));
       for (const write of index.finish(indexes, sourceRun, this.#run)) writes.push(write);

@@ -43,7 +43,7 @@ export const TABLES = {
   term: 'has',
   /** `[machine, id]`: the run of the shard that last failed to load the actor. */
   stranded: 'unfit',
-  /** `[machine]`: the versions of the machine that have run, and the fingerprint of the last one. */
+  /** `[machine]`: the versions of the machine that have run, and the fingerprint of the last one. See also `NEEDED_LEVEL`. */
   machine: 'machine',
   /** `[sequence]`: an operation that its actor has not processed yet. */
   mailbox: 'mailbox',

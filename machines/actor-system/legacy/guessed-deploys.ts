@@ -35,7 +35,7 @@ export function* guessAtDeploy(standstill: Standstill, deviation: Deviation): Ge
     noteChange({ kind: 'guessed', text });
     for (const key of required) {
       const step = log.get(key);
-      if (step !== undefined && !step.isAhead) log.set(key, { ...step, isAhead: true });
+      if (step !== undefined && !step.isAhead) log.set(key, { ...step, isAhead: true, isDetached: true });
     }
     return [];
   }

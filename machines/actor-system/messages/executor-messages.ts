@@ -3,6 +3,7 @@ import type { InputOperation } from '../operations/input/definition.ts';
 import type { ActorKey } from './addresses.ts';
 import type { DeadLetterReason } from './dead-letters.ts';
 import type { EmitBatch, Recording } from './emitted-events.ts';
+import type { StoredFeature } from './features.ts';
 import { type Format, listOf, PLAIN, tupleOf } from './format.ts';
 import type { Total } from './measurements.ts';
 import type { MachineOperation, Operation } from './operations.ts';
@@ -183,6 +184,8 @@ export type TaskFrame =
       readonly epoch: number;
       readonly durable: number;
       readonly tasks: readonly Task[];
+      /** The features that no actor may begin to use. */
+      readonly withheld?: readonly StoredFeature[];
     }
   /** Stops the activations of this epoch too, and makes the executor ignore its later frames. */
   | { readonly kind: 'stop'; readonly epoch: number };
@@ -312,6 +315,12 @@ export type Report =
   | (ForActivation & { readonly kind: 'pinned' })
   /** Until its next report, the actor runs code that counts as {@link ADAPTING}, also in promise jobs. */
   | (ForActivation & { readonly kind: 'adapting' })
+  /** The actor's next state uses a feature. If that is withheld, the actor is reported as `unreadable` instead. */
+  | (ForActivation & {
+      readonly kind: 'feature';
+      readonly feature: StoredFeature;
+      readonly isWithheld: boolean;
+    })
   /** The events of a step directly precede its {@link StateReport}, so one transaction stores both. */
   | (ForActivation & EmitBatch & { readonly kind: 'emitted' })
   /** The attempt of a {@link Claim} with a rate has started. */

@@ -8,9 +8,32 @@ export const FEATURES = {
   pause: 9,
   erase: 10,
   actorTable: 10,
+  patched: 11,
+  added: 11,
+  manyEvents: 11,
 } as const;
 
 export type Feature = keyof typeof FEATURES;
 
 /** The level that this release announces. */
 export const FEATURE_LEVEL: number = Math.max(...Object.values(FEATURES));
+
+/**
+ * The features whose data an earlier release would misread, each with its description in a warning. The first use of one
+ * makes its level the format of the data folder or the schema, and of backups. See `DataLevel`.
+ */
+export const STORED_FEATURES = {
+  patched: 'calls `patched`',
+  added: 'inserts a step with `added`',
+  manyEvents: 'has 1,000 events that it has not received',
+} as const satisfies Partial<Record<Feature, string>>;
+
+export type StoredFeature = keyof typeof STORED_FEATURES;
+
+/** Data that uses none of these features needs no higher level than this. */
+export const OPEN_LEVEL: number = 10;
+
+/** Returns whether a format stands for a level of {@link STORED_FEATURES} that this release has. */
+export function isStoredLevel(format: number): boolean {
+  return format > OPEN_LEVEL && format <= FEATURE_LEVEL;
+}

@@ -50,6 +50,7 @@ import { EventLogs } from './state/event-logs.ts';
 import { Histories } from './state/histories.ts';
 import { MailboxEntries } from './state/mailbox-entries.ts';
 import { ActorRecords } from './storage/actor-records.ts';
+import { DataLevel } from './storage/data-level.ts';
 import { KeyRecords, keysInMemory } from './storage/key-records.ts';
 import { MachineRecords } from './storage/machine-records.ts';
 import type { Reads, ShardJournal } from './storage/reads.ts';
@@ -62,7 +63,10 @@ import { startRetention } from './timers/retention.ts';
 import { WakeUps } from './timers/wake-ups.ts';
 
 export interface ShardOptions
-  extends Pick<ProgramContext, 'node' | 'nodes' | 'clock' | 'random' | 'tracer' | 'workerPool'>,
+  extends Pick<
+      ProgramContext,
+      'node' | 'nodes' | 'clock' | 'random' | 'tracer' | 'workerPool' | 'raiseFormat'
+    >,
     Required<Pick<ProgramContext, 'timeMs' | 'alarm'>> {
   readonly journal: ShardJournal;
   readonly backend: ShardBackend;
@@ -104,6 +108,15 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
   const durability = isDurable ? durable(transaction) : IN_MEMORY;
   const records = new ActorRecords(journal);
   const machines = new MachineRecords(journal, transaction);
+  const { raiseFormat } = options;
+  const level = new DataLevel({
+    journal,
+    transaction,
+    clock,
+    supports,
+    raiseFormat,
+    resume: () => deploys.repeat(),
+  });
   const keyRecords = isDurable ? new KeyRecords({ journal, records, transaction, clock }) : keysInMemory();
 
   // responses/
@@ -166,6 +179,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
       channel: workers[0]?.channel,
       durable: isDurable ? entries.last : Number.POSITIVE_INFINITY,
       partitions,
+      level,
     },
     listener,
     defer,
@@ -274,6 +288,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     timeMs,
   });
   const reports = new Reports({
+    level,
     directory,
     activations,
     runner,
@@ -296,7 +311,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     transaction,
     clock,
   });
-  const deploys = new Deploys({
+  const deploys: Deploys = new Deploys({
     directory,
     loads,
     runner,
@@ -474,6 +489,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     outbox,
     limiter,
     machines,
+    level,
     stranded,
     suspects,
     keyRecords,

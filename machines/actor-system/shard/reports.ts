@@ -18,6 +18,7 @@ import { snapshotReplyOf } from './responses/stored-replies.ts';
 import type { Streams } from './responses/streams.ts';
 import type { Directory } from './state/directory.ts';
 import type { ManagedActor } from './state/managed-actor.ts';
+import type { DataLevel } from './storage/data-level.ts';
 import type { Transaction } from './storage/transaction.ts';
 import type { Supervisor } from './supervision/supervisor.ts';
 
@@ -35,6 +36,7 @@ export interface ReportsOptions {
   readonly monitor: Monitor;
   readonly transaction: Transaction;
   readonly durability: Durability;
+  readonly level: DataLevel;
   readonly timeMs: () => number;
 }
 
@@ -62,6 +64,9 @@ export class Reports {
       runner.advance(actor);
     } else if (report.kind === 'adapting') {
       if (actor !== undefined) actor.isAdapting = true;
+    } else if (report.kind === 'feature') {
+      if (!report.isWithheld) this.#options.level.noteUsed(report.feature);
+      else if (actor !== undefined) actor.awaitedFeature = report.feature;
     } else if (report.kind === 'started') {
       if (actor !== undefined) this.#options.limiter.noteStarted(actor, report.ticket);
     } else if (actor?.state === 'loading' || actor?.state === 'running') {
@@ -101,6 +106,7 @@ export class Reports {
       });
     } else if (report.kind === 'unreadable') {
       supervisor.strand(actor, new Uint8Array(report.error));
+      if (actor.awaitsUpgrade) this.#options.level.noteAwaited(actor.awaitedFeature!);
     }
   }
 

@@ -11,9 +11,11 @@ import { isRecordKey, journalKeyOf, recordKeyOf } from './record-keys.ts';
  *   run              the current run number, and how many parts of its next transaction are staged
  *   part NUMBER      a staged part
  *   version          the version of the journal that all members read; see `upgrade-check.ts`
+ *   format           the format that the data folder of each replica must have, if the program has raised it
  *   (record keys)    the records of the journal
  */
 export const RUN = 'run';
+export const FORMAT = 'format';
 const PART = 'part ';
 
 export type RunRecord = readonly [run: number, parts: number];
@@ -60,6 +62,16 @@ export function applyToJournal(operation: JournalOperation, state: ApplicationSt
   if (parts > 0) state.put(RUN, [run, 0]);
   write(writes, state);
   return true;
+}
+
+/** Returns the operation with which a program raises the format of all replicas. */
+export function formatOperation(run: number, format: number): JournalOperation {
+  return ['write', run, true, [[FORMAT, Uint8Array.of(format)]]];
+}
+
+/** Decodes the value of {@link FORMAT}. Returns 0 if there is none. */
+export function formatOf(value: unknown): number {
+  return (value as Uint8Array | undefined)?.[0] ?? 0;
 }
 
 /** Returns the number of the latest run. */

@@ -14,7 +14,15 @@ import { sizeMark } from '../../shared/limits.ts';
 import type { Application } from '../application/application.ts';
 import type { ConfirmRead, ReadConfirmed } from '../replica-messages.ts';
 import type { Reply } from '../sessions/client-messages.ts';
-import { type JournalOperation, operationsOf, ReplicatedJournal, runIn } from './journal-operations.ts';
+import {
+  FORMAT,
+  formatOf,
+  formatOperation,
+  type JournalOperation,
+  operationsOf,
+  ReplicatedJournal,
+  runIn,
+} from './journal-operations.ts';
 import { LeasedWorkers, type LeaseSettings } from './leases/leased-workers.ts';
 import type { LeaseMessage, WorkerOffered } from './leases/messages.ts';
 import { type FromProgram, HOSTED, type ToProgram, type VersionReport } from './messages.ts';
@@ -122,7 +130,10 @@ export class ProgramRun {
       nodes: [HOSTED],
       on: node,
       run,
-      program: (context) => program(context, (version) => this.#upgrade!.isUpgraded(version)),
+      program: (context) =>
+        program({ ...context, raiseFormat: (format) => this.#raiseFormat(format) }, (version) =>
+          this.#upgrade!.isUpgraded(version),
+        ),
       services,
       workers,
       workerPool: this.#leased?.poolOf(run),
@@ -265,6 +276,15 @@ export class ProgramRun {
 
   get #hasWork(): boolean {
     return this.#written.length > 0 || this.#hosted?.hasTurn === true;
+  }
+
+  /** The entries with the data follow the commit of this operation, so a replica applies it when it receives them. */
+  #raiseFormat(format: number): void {
+    const { application, state } = this.#options;
+    if (format <= formatOf(state().get(FORMAT))) return;
+    this.#proposals.addBarrier([application, formatOperation(this.#run!, format)], (result) => {
+      if (result !== true) this.#isSuperseded = true;
+    });
   }
 
   #commit(operations: readonly JournalOperation[], durable: () => void): void {

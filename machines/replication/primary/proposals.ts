@@ -29,6 +29,8 @@ export class Proposals {
   readonly #window = new RetransmissionWindow<Proposal>();
   /** The oldest unanswered sequence number at the last {@link retry}. */
   #firstAtRetry = 0;
+  /** The proposals that wait for the result of a barrier. */
+  #held: Proposal[] | undefined;
 
   /** `nonce` must be unique in the cluster. */
   constructor(replica: Address, nonce: string) {
@@ -42,7 +44,18 @@ export class Proposals {
   }
 
   add(operation: NamedOperation, applied: (result: unknown) => void): void {
-    this.#window.push({ operation, bytes: estimateBytes(operation), applied });
+    (this.#held ?? this.#window).push({ operation, bytes: estimateBytes(operation), applied });
+  }
+
+  /** Like {@link add}, but later operations are sent only once this one has been applied. */
+  addBarrier(operation: NamedOperation, applied: (result: unknown) => void): void {
+    const held: Proposal[] = [];
+    this.add(operation, (result) => {
+      if (this.#held === held) this.#held = undefined;
+      for (const proposal of held) this.#window.push(proposal);
+      applied(result);
+    });
+    this.#held = held;
   }
 
   /** Sends the unsent operations, up to the in-flight limit. */

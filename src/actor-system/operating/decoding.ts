@@ -116,7 +116,8 @@ function functionOf(
 
 function stepsOf({ context, children = {} }: SavedMachine, waits: Waits): StepDescription[] {
   return (context as StepsContext).steps.map(
-    ({ child, order, insertedAtOrder, isAhead, idempotencyKey, ...step }) => {
+    ({ child, order, insertedAtOrder, isAhead, isDetached, idempotencyKey, ...rest }) => {
+      const step = isDetached && !isAhead ? { ...rest, isDetached } : rest;
       const snapshot = child === undefined ? {} : (children[child]?.snapshot ?? {});
       if (step.kind !== 'step') return { ...step, ...waitsForOf(snapshot, waits) };
       const { retry } = snapshot as { retry?: RetryProgress };

@@ -1,4 +1,5 @@
 import { createHash, type Hash, randomUUID } from 'node:crypto';
+import { createReadStream } from 'node:fs';
 import { type FileHandle, open, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { pack, unpack } from '../../../actors/encoding/codec.ts';
@@ -7,6 +8,8 @@ import { FolderNotWritableError } from '../../../actors/platform/thread-errors.t
 import { diskErrorOf } from '../../../actors/storage/disk/disk-errors.ts';
 import { flushFolder, renameWithRetry } from '../../../actors/storage/folder/files.ts';
 import { isError } from '../../../actors/support/realms.ts';
+import { neededLevelIn } from '../../../machines/actor-system/data/needed-level.ts';
+import { isStoredLevel, OPEN_LEVEL } from '../../../machines/actor-system/messages/features.ts';
 import type { SnapshotChunk } from '../../../machines/replication/snapshots/snapshot.ts';
 import { BadBackupError, BadOptionError } from '../../errors.ts';
 import type { Keyring } from '../../support/keyring.ts';
@@ -24,9 +27,12 @@ import { type Progress, throwIfAborted } from './progress.ts';
  * Format 1 has the same layout. Format 2 may hold the records of data format 8, which the restore of an earlier release
  * would drop. Format 3 is written only for encrypted data. Each frame after its header is encrypted, and bound to the
  * header and its position. The last of them is empty, so that missing frames are detected.
+ *
+ * If earlier releases would misread the data, the format is the feature level that it needs, with either layout. Its
+ * second digit replaces the line break.
  */
 const SIGNATURE = /^synod backup (\d+)/;
-const signatureOf = (format: number): string => `synod backup ${format}\n`;
+const signatureOf = (format: number): string => `synod backup ${String(format).padEnd(2, '\n')}`;
 const FORMATS = { plain: 2, encrypted: 3 };
 const LENGTH_BYTES = 4;
 const DIGEST_BYTES = 32;
@@ -100,10 +106,15 @@ export async function writeBackup(
     let position = 0;
     const writePiece = (bytes: Uint8Array) =>
       writeFrame(keyring?.encrypt(bytes, contextOf(header, position++)) ?? bytes);
-    for await (const piece of pieces) await writePiece(pack(piece));
+    let level = OPEN_LEVEL;
+    for await (const piece of pieces) {
+      const bytes = pack(piece);
+      level = Math.max(level, neededLevelIn(bytes));
+      await writePiece(bytes);
+    }
     if (keyring) await writePiece(new Uint8Array());
     await write(lengthOf(new Uint8Array()));
-    await file.appendFile(hash.digest());
+    await file.appendFile(level > OPEN_LEVEL ? await changeFormat(draft, file, level) : hash.digest());
     await file.sync();
     await file.close();
     throwIfAborted(signal, 'backup');
@@ -115,6 +126,14 @@ export async function writeBackup(
     await rm(draft, { force: true });
     throw fileError(path, error, 'write');
   }
+}
+
+/** Replaces the signature, which is written before the data is known. Returns the new digest. */
+async function changeFormat(draft: string, file: FileHandle, format: number): Promise<Buffer> {
+  await file.write(signatureOf(format), 0);
+  const hash = createHash('sha256');
+  for await (const bytes of createReadStream(draft)) hash.update(bytes);
+  return hash.digest();
 }
 
 function contextOf(header: Buffer, position: number): string {
@@ -133,6 +152,12 @@ async function openDraft(path: string): Promise<{ readonly draft: string; readon
   }
 }
 
+export interface Checked {
+  readonly digest: string;
+  /** Set if the restored data must shut out the releases below a feature level. */
+  readonly neededLevel: number | undefined;
+}
+
 /**
  * Reads a whole backup, and returns its header and a digest of its content.
  * @throws BadBackupError if the backup is incomplete or corrupt.
@@ -140,15 +165,15 @@ async function openDraft(path: string): Promise<{ readonly draft: string; readon
 export async function checkBackup(
   path: string,
   progress: Progress,
-): Promise<{ readonly header: BackupHeader; readonly digest: string }> {
+): Promise<{ readonly header: BackupHeader } & Checked> {
   let first: Uint8Array | undefined;
-  let digest = '';
-  const frames = framesOf(path, progress, (checked) => {
-    digest = checked;
+  let checked: Checked | undefined;
+  const frames = framesOf(path, progress, (result) => {
+    checked = result;
   });
   for await (const frame of frames) first ??= frame;
   // The header is parsed last, because only the checksum shows that it is intact.
-  return { header: JSON.parse(Buffer.from(first!).toString()), digest };
+  return { header: JSON.parse(Buffer.from(first!).toString()), ...checked! };
 }
 
 /**
@@ -184,7 +209,7 @@ export async function* piecesOf<Kind extends Piece>({
 async function* framesOf(
   path: string,
   { signal, onProgress }: Progress,
-  onDigest?: (digest: string) => void,
+  onChecked?: (checked: Checked) => void,
 ): AsyncGenerator<Uint8Array> {
   const file = await open(path).catch((error: unknown) => Promise.reject(fileError(path, error, 'read')));
   try {
@@ -193,8 +218,12 @@ async function* framesOf(
     const [, format] =
       SIGNATURE.exec(Buffer.from(await reader.read(signatureOf(FORMATS.plain).length)).toString()) ?? [];
     if (format === undefined) throw new BadBackupError(path, 'it does not start with a backup header');
-    if (!['1', '2', '3'].includes(format))
-      throw new BadBackupError(path, `it has format ${format}, but this version only reads formats 1 to 3`);
+    const neededLevel = isStoredLevel(Number(format)) ? Number(format) : undefined;
+    if (neededLevel === undefined && !['1', '2', '3'].includes(format))
+      throw new BadBackupError(
+        path,
+        `it has format ${format}, which this release cannot read. Upgrade Synod`,
+      );
     for (let readBytes = 0; ; ) {
       throwIfAborted(signal, 'restore');
       onProgress?.(readBytes / size);
@@ -205,7 +234,7 @@ async function* framesOf(
       readBytes += LENGTH_BYTES + length;
     }
     const digest = await reader.checkDigest();
-    onDigest?.(digest);
+    onChecked?.({ digest, neededLevel });
   } catch (error) {
     throw fileError(path, error, 'read');
   } finally {

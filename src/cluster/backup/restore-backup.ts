@@ -39,7 +39,13 @@ import { NODES_MAX } from '../cluster-options.ts';
 import { ANY_MEMBERS, type Members, namesOf } from '../network/network-options.ts';
 import { type LogBeginning, PROTOCOL_NAMES, PROTOCOLS, type ProtocolName } from '../protocols.ts';
 import { defaultThreadCount } from '../start-on-threads.ts';
-import { type BackupDescription, type BackupHeader, checkBackup, piecesOf } from './backup-file.ts';
+import {
+  type BackupDescription,
+  type BackupHeader,
+  type Checked,
+  checkBackup,
+  piecesOf,
+} from './backup-file.ts';
 import { type Progress, phaseOf, throwIfAborted } from './progress.ts';
 import { FIRST_POSITION, type Source, shardWritesOf, threadsToReplica } from './restore-actors.ts';
 
@@ -121,7 +127,7 @@ export async function restoreBackup(options: RestoreOptions): Promise<RestoredBa
   if (members !== undefined && !all.includes(String(node)))
     throw new BadOptionError('node', node, `one of members (${all})`);
   const source = await openSource(options, checkedEncryption(options.encryption, 'encryption'));
-  const { header, digest } = source;
+  const { header, digest, neededLevel } = source;
   const { time } = header;
   const description: BackupDescription =
     'threads' in header
@@ -132,7 +138,9 @@ export async function restoreBackup(options: RestoreOptions): Promise<RestoredBa
   if (threads !== undefined) {
     const names = numbered(threads);
     await createFolder(folder, names, options.signal, (draft) =>
-      writeNodes(draft, { protocol: ACTORS, nodes: names }, ({ journals }) => fillThreads(source, journals)),
+      writeNodes(draft, { protocol: ACTORS, nodes: names }, neededLevel, ({ journals }) =>
+        fillThreads(source, journals),
+      ),
     );
     return { ...description, threads };
   }
@@ -140,7 +148,9 @@ export async function restoreBackup(options: RestoreOptions): Promise<RestoredBa
   const own = node === undefined ? all : [String(node)];
   await createFolder(folder, own, options.signal, async (draft) => {
     const beginning = PROTOCOLS[protocol].beginAfter(description.position, all);
-    await writeNodes(draft, { protocol, nodes: own }, (writers) => fillReplicas(source, beginning, writers));
+    await writeNodes(draft, { protocol, nodes: own }, neededLevel, (writers) =>
+      fillReplicas(source, beginning, writers),
+    );
     if (node !== undefined)
       memberFileIn(join(draft, folderNameOf(String(node)))).write(
         restoredRecord(protocol, all, digest, 'threads' in header ? undefined : header.source),
@@ -153,7 +163,7 @@ export async function restoreBackup(options: RestoreOptions): Promise<RestoredBa
 export async function openSource(
   options: Progress & { readonly file: string },
   encryption?: EncryptionOptions,
-): Promise<Source & { readonly digest: string }> {
+): Promise<Source & Checked> {
   const { file } = options;
   const checked = await checkBackup(file, phaseOf(options, 0, CHECK_PART));
   return { ...checked, file, keyring: new Keyring(encryption), progress: phaseOf(options, CHECK_PART, 1) };
@@ -234,6 +244,7 @@ async function createFolder(
 async function writeNodes(
   folder: string,
   identity: { readonly protocol: string; readonly nodes: readonly string[] },
+  format: number | undefined,
   fill: (writers: Writers) => Promise<void>,
 ): Promise<void> {
   const warnings: Error[] = [];
@@ -241,6 +252,7 @@ async function writeNodes(
     warnings.push(warning),
   );
   try {
+    if (format !== undefined) storage.raiseFormat(format);
     const prepared = await storage.prepare(identity.nodes, () => undefined);
     const disks = prepared.flatMap(({ disks }) => disks ?? []);
     try {

@@ -19,6 +19,8 @@ import type { NodeThread } from './node-threads.ts';
 export interface NodeIncarnationHandlers {
   frame(frame: Uint8Array): void;
   warn(error: Error): void;
+  /** @throws a disk error. */
+  raiseFormat(format: number): void;
   /** Called when the node becomes idle or busy. */
   idle(isIdle: boolean): void;
   inspection(event: InspectionEvent): void;
@@ -215,6 +217,16 @@ export class NodeIncarnation {
     this.#stopLimit = this.#thread.limitLoading(overdue, { isWaiting: () => this.#startingWorkers > 0 });
   }
 
+  #raiseFormat(format: number, flag: Int32Array): void {
+    try {
+      this.#handlers.raiseFormat(format);
+      Atomics.store(flag, 0, 1);
+      Atomics.notify(flag, 0);
+    } catch (error) {
+      this.#receive({ type: 'failed', error: packError(error) });
+    }
+  }
+
   #receive(message: NodeMessage): void {
     switch (message.type) {
       case 'opened':
@@ -234,6 +246,9 @@ export class NodeIncarnation {
         );
         return;
       }
+      case 'raiseFormat':
+        this.#raiseFormat(message.format, message.flag);
+        return;
       case 'drained':
         this.#drained.resolve();
         return;

@@ -96,6 +96,8 @@ export type NodeMessage =
   | { readonly type: 'loaded'; readonly graceMs: number | undefined }
   /** Asks whether a debugger has paused the thread of a worker that seems to hang. */
   | { readonly type: 'probeDebugger'; readonly threadId: number }
+  /** The node blocks until the host has raised the format of the data folder, and has set and notified `flag`. */
+  | { readonly type: 'raiseFormat'; readonly format: number; readonly flag: Int32Array }
   | { readonly type: 'drained' }
   | { readonly type: 'running' }
   /** The node became idle or busy. */

@@ -58,6 +58,8 @@ export class ThreadWorld implements World {
   #trace: ThreadTrace | undefined;
   #journal: Journal | undefined;
   #store: Journal | undefined;
+  /** The data folder is known to have at least this format. */
+  #format = 0;
 
   constructor(task: NodeThreadTask) {
     this.#task = task;
@@ -131,6 +133,7 @@ export class ThreadWorld implements World {
       alarm,
       startWorker,
       processId: PROCESS_ID,
+      raiseFormat: disks && ((format) => this.#raiseFormat(format)),
     });
     this.#program = loaded;
     this.#node.load(loaded);
@@ -174,6 +177,15 @@ export class ThreadWorld implements World {
       this.#network = network;
       network.open().catch(reject);
     });
+  }
+
+  /** Only the host writes `cluster.json`. If it cannot, it terminates this thread. */
+  #raiseFormat(format: number): void {
+    if (format <= this.#format) return;
+    const flag = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
+    this.sendToHost({ type: 'raiseFormat', format, flag });
+    Atomics.wait(flag, 0, 0);
+    this.#format = format;
   }
 
   /** Sends a message to the host. */

@@ -114,7 +114,7 @@ function detachAnswers({ ahead }: Execution, log: StepLog): void {
   }
 }
 
-function isAdded({ request }: Call): boolean {
+export function isAdded({ request }: Call): boolean {
   return request.options?.added === true;
 }
 

@@ -1,6 +1,7 @@
 import type { AnyActorRef, EventObject } from 'xstate';
 import type { DeadLetterReason } from '../../messages/dead-letters.ts';
 import type { Capacity } from '../../messages/executor-messages.ts';
+import type { StoredFeature } from '../../messages/features.ts';
 
 /** How many bytes an actor can still grow by. Functions subtract what they add, and each save corrects the figure. */
 export interface Space {
@@ -57,6 +58,11 @@ export interface StepsHost {
    * Returns false, and strands it now, if such code has already hung too often.
    */
   beginAdapting(): boolean;
+  /**
+   * Announces that the step is going to store the data of a feature.
+   * @throws UpgradePendingError if the function has to wait instead.
+   */
+  useFeature(feature: StoredFeature): void;
   /** Reports why the function cannot continue from its stored steps. Returns false if the host cannot strand an actor. */
   refuse(error: unknown): boolean;
   noteChange(actor: AnyActorRef, change: Change): void;

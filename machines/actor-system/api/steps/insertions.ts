@@ -1,10 +1,12 @@
 import type { Call } from './call.ts';
 import { isWait } from './definition.ts';
-import type { StepLog } from './step-log.ts';
+import { orderOf, type StepLog } from './step-log.ts';
 import type { StoredStep } from './types.ts';
 
 /** An inserted result uses this share of the gap before the next one. The rest is left for further insertions. */
 const GAP_SHARE = 2 ** -10;
+/** The distance between the orders that earlier releases choose for inserted steps. */
+const EARLIER_DISTANCE = 2 ** -20;
 
 /** Returns whether a step was started before stored ones, with which the function has not caught up yet. */
 export function isInserted(step: StoredStep | undefined): boolean {
@@ -13,7 +15,7 @@ export function isInserted(step: StoredStep | undefined): boolean {
 
 /** Earlier releases chose the `order` of an inserted step when it started. */
 function isInsertedByEarlierRelease(step: StoredStep | undefined): boolean {
-  return step?.status === 'running' && step.order !== undefined;
+  return step?.status === 'running' && orderOf(step) !== undefined;
 }
 
 /**
@@ -45,6 +47,16 @@ export class Insertions {
     const isRunning = (): boolean =>
       [...this.#log.running.values()].some((key) => isInserted(this.#log.get(key)));
     if (!(this.#isUndeclared(call) && isRunning())) this.#pending.set(call, lastOrder);
+  }
+
+  /** Returns the fields of a step that starts as an inserted one. An earlier release understands only its `order`. */
+  marksFor(call: Call): Pick<StoredStep, 'insertedAtOrder' | 'order'> {
+    const lastOrder = isWait(call.step.kind) ? undefined : this.#pending.get(call);
+    const distance = EARLIER_DISTANCE * (this.#log.running.size + 1);
+    return {
+      insertedAtOrder: this.orderAtStart,
+      ...(lastOrder !== undefined && { order: lastOrder + distance }),
+    };
   }
 
   delete(call: Call): void {
@@ -112,6 +124,6 @@ export class Insertions {
   }
 
   #orderOf(key: string): number {
-    return this.#log.get(key)?.order ?? Number.POSITIVE_INFINITY;
+    return orderOf(this.#log.get(key)) ?? Number.POSITIVE_INFINITY;
   }
 }

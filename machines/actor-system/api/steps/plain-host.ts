@@ -21,6 +21,7 @@ export const PLAIN_HOST: StepsHost = {
   nameOf: () => '',
   deadLetter: ignore,
   beginAdapting: () => true,
+  useFeature: ignore,
   refuse: () => false,
   noteChange: ignore,
   noteRun: ignore,

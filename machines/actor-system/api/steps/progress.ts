@@ -1,6 +1,6 @@
 import type { AnyActorRef } from 'xstate';
 import type { Call } from './call.ts';
-import { checkPath } from './changes.ts';
+import { checkPath, isAdded } from './changes.ts';
 import { isWait } from './definition.ts';
 import { TooManyStepsError } from './errors.ts';
 import { type Environment, Execution } from './execution.ts';
@@ -82,6 +82,8 @@ export class Progress {
     const execution = yield* this.#catchUp(isLoading);
     const held = this.#needsCheck ? new Set(yield* this.#check(isLoading)) : undefined;
     const { calls } = execution;
+    if (execution.answers.length + this.#log.answers.indexes.size > 0) this.#host.useFeature('patched');
+    if (execution.isBehind && execution.newCalls.some(isAdded)) this.#host.useFeature('added');
     execution.calls = held === undefined ? [] : calls.filter((call) => held.has(call));
     for (const call of calls) if (!held?.has(call)) this.#register(call);
     for (const answer of execution.answers.splice(0)) {
@@ -184,7 +186,11 @@ export class Progress {
     if (!this.#needsCheck) return;
     this.#needsCheck = false;
     const inserted = this.#log.steps.filter(({ insertedAtOrder }) => insertedAtOrder !== undefined);
-    for (const { insertedAtOrder, ...step } of inserted) this.#log.set(keyOf(step), step);
+    for (const { insertedAtOrder, order, ...step } of inserted)
+      this.#log.set(
+        keyOf(step),
+        order === undefined || step.status === 'running' ? step : { ...step, order },
+      );
   }
 
   /** Adds a step to the log, unless the function has only asked for it again. */
@@ -213,7 +219,7 @@ export class Progress {
       status: 'running',
       startedAt,
       child: this.#children.unusedIdFor(step, log.running),
-      ...(execution.isBehind && { insertedAtOrder: execution.insertions.orderAtStart }),
+      ...(execution.isBehind && execution.insertions.marksFor(call)),
       ...(stored?.idempotencyKey !== undefined && { idempotencyKey: stored.idempotencyKey }),
       ...(dueAt < Number.POSITIVE_INFINITY && { dueAt }),
     });

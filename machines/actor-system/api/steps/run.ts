@@ -3,6 +3,7 @@ import { logicOf, parentOf } from '../../../../actors/xstate/actors.ts';
 import { endingOf, isOutcome } from '../../messages/child-events.ts';
 import type { Capacity } from '../../messages/executor-messages.ts';
 import { actorOf, referenceOf } from '../addressing.ts';
+import { UpgradePendingError } from '../errors.ts';
 import { gates, idempotencyKey } from '../gated-machine.ts';
 import type { RetryProgress } from '../retry/with-retry.ts';
 import type { Call } from './call.ts';
@@ -18,6 +19,11 @@ import { type DueEvent, StepChildren } from './step-children.ts';
 import { isOpenEnded, type Result, StepLog } from './step-log.ts';
 import type { StepName, Steps, StepsContext } from './types.ts';
 import { UnreceivedEvents } from './unreceived-events.ts';
+
+/** An earlier release turns further unreceived events into dead letters. A function must wait before it gets the next. */
+const EARLIER_EVENTS_MAX = 1000;
+
+const REFUSALS = [StepsChangedError, UnrepeatableStepError, UpgradePendingError];
 
 const RUN = Symbol.for('synod.stepsRun');
 
@@ -222,7 +228,7 @@ export class Run implements HostedRun {
     try {
       if (!this.#work!.next().done && !this.#isOver) return true;
     } catch (error) {
-      const isRefusal = error instanceof StepsChangedError || error instanceof UnrepeatableStepError;
+      const isRefusal = REFUSALS.some((kind) => error instanceof kind);
       if (isRefusal && this.#host.refuse(error)) this.#status = 'stranded';
       else this.#fatal ??= { error };
     }
@@ -261,6 +267,7 @@ export class Run implements HostedRun {
     // One event at a time, because the winner of a race may abort another `receive`.
     do yield* this.#progress.continue(isLoading);
     while (this.#progress.execution.end === undefined && this.#passEvent());
+    if (this.#events.list.length >= EARLIER_EVENTS_MAX) this.#host.useFeature('manyEvents');
   }
 
   /** Completes the `receive` that matches the oldest event, if any. */

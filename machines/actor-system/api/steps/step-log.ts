@@ -16,6 +16,11 @@ export function hasResult(step: StoredStep | undefined): step is StoredStep {
   return step?.status === 'done' || step?.status === 'error';
 }
 
+/** Ignores the `order` that a running inserted step has only for the sake of a rollback. */
+export function orderOf(step: StoredStep | undefined): number | undefined {
+  return step?.status === 'running' && step.insertedAtOrder !== undefined ? undefined : step?.order;
+}
+
 /** Returns whether a running step needs neither a child nor a timer. */
 export function isOpenEnded({ kind, dueAt }: StoredStep): boolean {
   return dueAt === undefined && isWait(kind);
@@ -100,7 +105,8 @@ export class StepLog {
    */
   requiredKeys(): Set<string> {
     const keys = new Set<string>();
-    for (const key of this.#steps.indexes.keys()) if (!this.get(key)!.isDetached) keys.add(key);
+    for (const key of this.#steps.indexes.keys())
+      if (!this.get(key)!.isDetached || this.get(key)!.isAhead) keys.add(key);
     for (const answer of this.answers.items)
       if (!answer.isPatched && !answer.isDetached) keys.add(keyOf(answer));
     return keys;
@@ -134,20 +140,22 @@ export class StepLog {
 
   /** Stores how a step has ended. By default, its result follows all others. */
   end(key: string, ending: Pick<StoredStep, 'status' | 'endedAt'> & Partial<StoredStep>): void {
-    const { child, order = Math.floor(this.lastOrder) + 1, error, output, ...step } = this.get(key)!;
+    const { child, order: _, error, output, ...step } = this.get(key)!;
+    const order = orderOf(this.get(key)) ?? Math.floor(this.lastOrder) + 1;
     const result = ending.status === 'aborted' ? {} : { order, ...(output !== undefined && { output }) };
     this.set(key, { ...step, ...result, ...ending });
   }
 
   /** Notes that the function no longer has to ask for an entry. */
   detach(key: string): void {
-    const step = this.get(key);
-    if (step === undefined) this.answers.set(key, { ...this.answers.get(key)!, isDetached: true });
-    else this.set(key, { ...step, isDetached: true });
+    const { isAhead, ...entry } = this.entry(key);
+    if (entry.kind === 'patched') this.answers.set(key, { ...(entry as StoredAnswer), isDetached: true });
+    else this.set(key, { ...(entry as StoredStep), isDetached: true });
   }
 
-  #note(key: string, { status, child, order = 0 }: StoredStep): void {
-    this.lastOrder = Math.max(this.lastOrder, order);
+  #note(key: string, step: StoredStep): void {
+    const { status, child } = step;
+    this.lastOrder = Math.max(this.lastOrder, orderOf(step) ?? 0);
     if (status !== 'running') return;
     this.running.set(child!, key);
     this.withdrawn.delete(key);

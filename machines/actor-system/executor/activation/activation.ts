@@ -9,6 +9,7 @@ import {
   UncaughtError,
   UnhandledRejectionError,
   UnreadableActorError,
+  UpgradePendingError,
 } from '../../api/errors.ts';
 import type { Outgoing } from '../../api/remote-actor.ts';
 import { REPLY_TO } from '../../api/responses.ts';
@@ -21,6 +22,7 @@ import { type ActorKey, type ChildPath, machineOf, uniqueName } from '../../mess
 import { INIT, isOutcome } from '../../messages/child-events.ts';
 import type { DeadLetterReason } from '../../messages/dead-letters.ts';
 import type { Load, Origin, Report, State, StateReport } from '../../messages/executor-messages.ts';
+import { STORED_FEATURES, type StoredFeature } from '../../messages/features.ts';
 import { type MachineOperation, withTrace } from '../../messages/operations.ts';
 import type { TraceContext } from '../../messages/trace-context.ts';
 import type { InputOperation } from '../../operations/input/definition.ts';
@@ -60,6 +62,8 @@ export interface ActivationHost extends Outgoing, MonitorHost, SnapshotServices 
   readonly heldEmits: HeldEmits;
   readonly attributes: AttributeFunctions;
   readonly alarm: Alarm;
+  /** See `TaskFrame`. */
+  readonly withheld: readonly StoredFeature[] | undefined;
   machineNamed(name: string): MachineEntry | undefined;
   /** Runs code that strands the actor, instead of failing it, if the code hangs or crashes the thread. */
   adapt<Result>(activation: number, run: () => Result): Result;
@@ -106,6 +110,8 @@ export class Activation implements InstanceOptions {
   /** Whether the current step tries new code on a function, and whether a function had no room for its event. */
   #isAdapting = false;
   #isFull = false;
+  /** The features whose use the shard knows about. */
+  #features: Set<StoredFeature> | undefined;
 
   constructor(number: number, load: Load, host: ActivationHost) {
     const { key, incarnation, recording, reportsPromises } = load;
@@ -407,6 +413,14 @@ export class Activation implements InstanceOptions {
     return undefined;
   }
 
+  useFeature(feature: StoredFeature): void {
+    if (this.#features?.has(feature)) return;
+    const isWithheld = this.#host.withheld?.includes(feature) === true;
+    this.#host.report({ kind: 'feature', activation: this.number, feature, isWithheld });
+    if (isWithheld) throw new UpgradePendingError(STORED_FEATURES[feature]);
+    this.#features = new Set(this.#features).add(feature);
+  }
+
   deadLetter(path: ChildPath, event: EventObject, reason: DeadLetterReason): void {
     // The shard rejects the call, or else records the dead letter. A request is rejected by its response.
     if (reason === 'full' && path.length === 0 && !(REPLY_TO in event)) this.#isFull = true;
@@ -532,7 +546,9 @@ export class Activation implements InstanceOptions {
 
   #reportUnreadable(stored: Pick<StoredSnapshot, 'snapshot' | 'version'>, cause: unknown): void {
     this.#refuseLoad(
-      new UnreadableActorError(this.key.join('/'), stored, this.#entry?.machine.version, cause),
+      cause instanceof UpgradePendingError
+        ? cause
+        : new UnreadableActorError(this.key.join('/'), stored, this.#entry?.machine.version, cause),
     );
   }
 

@@ -5,6 +5,7 @@ import { HEADROOM_BYTES } from '../../api/steps/room.ts';
 import { DATA_BYTES_MAX, type PackOptions, type UserData } from '../../data/user-data.ts';
 import type { ActorKey, ChildPath } from '../../messages/addresses.ts';
 import type { DeadLetterReason } from '../../messages/dead-letters.ts';
+import type { StoredFeature } from '../../messages/features.ts';
 import type { LogicLocator } from '../definitions/logic-locator.ts';
 import type { Addresses } from './addresses.ts';
 
@@ -15,7 +16,7 @@ const RESULT_BYTES_MAX = DATA_BYTES_MAX - HEADROOM_BYTES;
 const SCALAR_BYTES = 9;
 
 export interface InstanceFunctionsOptions
-  extends Partial<Pick<StepsHost, 'retry' | 'eventsMax' | 'isAcknowledged'>> {
+  extends Partial<Pick<StepsHost, 'retry' | 'eventsMax' | 'isAcknowledged' | 'useFeature'>> {
   readonly key: ActorKey;
   readonly logic: LogicLocator;
   readonly timeMs: () => number;
@@ -106,6 +107,10 @@ export class InstanceFunctions implements StepsHost {
   beginAdapting(): boolean {
     const error = this.#options.beginAdapting?.();
     return error === undefined || !this.refuse(error);
+  }
+
+  useFeature(feature: StoredFeature): void {
+    this.#options.useFeature?.(feature);
   }
 
   refuse(error: unknown): boolean {

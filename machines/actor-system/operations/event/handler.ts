@@ -59,14 +59,15 @@ export function rejectEvent(
   // apply.
   const state = actor.stops === 0 ? actor.state : undefined;
   if (state === 'done') return intake.reject(actor, operation, 'ended');
-  if (waiting !== undefined && (state === 'failed' || state === 'unreadable'))
+  if (waiting !== undefined && (state === 'failed' || (state === 'unreadable' && !actor.awaitsUpgrade)))
     return intake.reply(waiting, actor, { kind: 'failed', error: record?.error ?? actor.result });
   if (state === 'failed') return intake.reject(actor, operation, 'failed');
 
   const head = mailbox.at(0);
   const isProcessing = state === 'running' && head !== undefined && head.sequence <= executors.durable;
   const queued = actor.events - (isProcessing && isEvent(head.operation) ? 1 : 0);
-  const parked = waiting === undefined || state === 'paused' ? (actor.parked?.length ?? 0) : 0;
+  const parked =
+    waiting === undefined || state === 'paused' || state === 'unreadable' ? (actor.parked?.length ?? 0) : 0;
   if (caller !== undefined && (queued + parked >= mailboxMax || isFullFunction(actor, operation, mailboxMax)))
     return waiting === undefined ? intake.reject(actor, operation, 'full') : 'full';
   return undefined;

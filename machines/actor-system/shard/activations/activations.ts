@@ -68,6 +68,7 @@ export class Activations {
     actor.dispatched = 0;
     actor.executorPause = undefined;
     actor.isAdapting = false;
+    actor.awaitedFeature = undefined;
     this.loads.add(actor);
     const isObserved = streams.isObserved(name);
     const refusal = this.hazards.refusalFor(actor);

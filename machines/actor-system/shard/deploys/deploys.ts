@@ -82,7 +82,12 @@ export class Deploys {
     if (!durability.stores) return;
     const changed = summaries.filter((summary) => machines.noteDeployed(summary));
     const hasLostJobs = reindex.noteMachines(summaries);
-    if (!isFirst && changed.length === 0 && !hasLostJobs) return;
+    if (isFirst || changed.length > 0 || hasLostJobs) this.repeat();
+  }
+
+  /** Starts the background work from its beginning, which includes trying the stranded actors again. */
+  repeat(): void {
+    if (this.#deployed === undefined) return;
     this.#isSettled = false;
     this.#work = this.#applyDeploy(new Set(this.#deployed.keys()));
   }
@@ -165,6 +170,10 @@ export class Deploys {
       if (actor === undefined) {
         loaded?.([machine, id], false);
         continue;
+      }
+      if (actor.awaitsUpgrade) {
+        runner.change(actor, 'load');
+        runner.advance(actor);
       }
       loading.add(actor);
       settle(actor);

@@ -6,6 +6,7 @@ import { packTasks, unpackReports } from '../../messages/executor-frames.ts';
 import type { Report, Task, TaskFrame } from '../../messages/executor-messages.ts';
 import { bytesOf } from '../../messages/operations.ts';
 import { placeActor } from '../../messages/placement.ts';
+import type { DataLevel } from '../storage/data-level.ts';
 
 /** The shard's end of the link to one executor. */
 export interface ExecutorLink {
@@ -42,6 +43,7 @@ interface ExecutorsOptions {
   readonly channel: number | undefined;
   readonly durable: number;
   readonly partitions: number;
+  readonly level: DataLevel;
 }
 
 /**
@@ -54,12 +56,13 @@ export class Executors {
   readonly run: number;
   readonly #listener: ExecutorsListener;
   readonly #defer: Defer;
+  readonly #level: DataLevel;
   /** The journal is durable up to this sequence number. */
   #durable: number;
   #lastActivation: number;
 
   constructor(
-    { run, channel, durable, partitions }: ExecutorsOptions,
+    { run, channel, durable, partitions, level }: ExecutorsOptions,
     listener: ExecutorsListener,
     defer: Defer,
   ) {
@@ -67,6 +70,7 @@ export class Executors {
     this.#durable = durable;
     this.#listener = listener;
     this.#defer = defer;
+    this.#level = level;
     this.#lastActivation = ownerFloorOf(channel ?? run);
     this.partitions = Array.from({ length: partitions }, (_, number) => ({
       number,
@@ -151,8 +155,11 @@ export class Executors {
     if (tasks.length === 0 && notified >= Math.min(awaited, this.#durable)) return false;
     link.notified = this.#durable;
     link.tasks = [];
+    const { withheld } = this.#level;
     for (const { items } of partsBySize(tasks, sizeOf))
-      link.worker.post(packTasks({ kind: 'tasks', epoch: link.epoch, durable: this.#durable, tasks: items }));
+      link.worker.post(
+        packTasks({ kind: 'tasks', epoch: link.epoch, durable: this.#durable, tasks: items, withheld }),
+      );
     return tasks.some(({ kind }) => kind === 'deliver' || kind === 'load' || kind === 'stop');
   }
 

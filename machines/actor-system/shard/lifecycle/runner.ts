@@ -152,7 +152,7 @@ export class Runner {
       else this.#options.mailboxes.finish(entry, { kind: 'failed', error: actor.result });
   }
 
-  /** Responds to the callers that need not wait until a paused actor is resumed. */
+  /** Responds to the callers that need not wait until a paused or waiting actor continues. */
   releaseCallers(actor: ManagedActor): void {
     this.#options.mailboxes.acknowledgeSends(actor);
     const isReader = (entry: Entry): boolean =>
@@ -164,6 +164,7 @@ export class Runner {
   read(actor: ManagedActor): Reply | undefined {
     const { state, result } = actor;
     if (state === 'absent') return { kind: 'noActor' };
+    if (actor.awaitsUpgrade) return snapshotReplyOf(actor);
     if (state === 'unreadable') return { kind: 'failed', error: result };
     const isKnown =
       state === 'running' ||

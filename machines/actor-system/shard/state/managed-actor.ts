@@ -11,6 +11,7 @@ import {
   WATCHER,
   type Watcher,
 } from '../../messages/addresses.ts';
+import type { StoredFeature } from '../../messages/features.ts';
 import { bytesOf, isEvent, OPERATION, type Operation, roleOf } from '../../messages/operations.ts';
 import type { Summary } from '../../messages/summary.ts';
 import type { LifecycleState } from './actor-lifecycle.ts';
@@ -47,6 +48,8 @@ export class ManagedActor {
   bytes = 0;
   /** Whether the executor has reported that it is trying new code on the actor. */
   isAdapting = false;
+  /** Set if the current activation has needed a feature that is withheld. */
+  awaitedFeature: StoredFeature | undefined;
   /** Whether the current activation was instructed to start no attempts, and whether it has responded. */
   executorPause: 'requested' | 'confirmed' | undefined;
   /** The sequence number of the last entry that changed the record. */
@@ -94,6 +97,11 @@ export class ManagedActor {
 
   get isPaused(): boolean {
     return this.record?.isPaused === true;
+  }
+
+  /** Whether the actor is stranded only until all processes are upgraded. Its callers wait instead of being rejected. */
+  get awaitsUpgrade(): boolean {
+    return this.state === 'unreadable' && this.awaitedFeature !== undefined;
   }
 
   /** Whether the actor is paused, and no entry of its mailbox will change that. */

@@ -1,5 +1,6 @@
 import type { JournalView, JournalWrite } from '../../../../actors/storage/journal.ts';
-import { fitsJournal, put, readTable, TABLES, type Writes } from '../../data/records.ts';
+import { NEEDED_LEVEL, readNeededLevel } from '../../data/needed-level.ts';
+import { fitsJournal, put, readValue, TABLES, type Writes } from '../../data/records.ts';
 import type { MachineHistory, MachineSummary } from '../../messages/executor-messages.ts';
 import { mapOf, PLAIN, tupleOf } from '../../messages/format.ts';
 import type { SearchState } from '../../messages/inquiries.ts';
@@ -64,14 +65,19 @@ export function machineWrite(machine: string, record: MachineRecord): JournalWri
   );
 }
 
+/** @throws SynodError if the shard's data needs a later release. */
 export function readMachineRecords(journal: JournalView): Map<string, MachineRecord> {
   const records = new Map<string, MachineRecord>();
-  for (const [machine, { reloadAfter, ...rest }] of readTable(journal, [TABLES.machine], STORED_MACHINE))
+  readNeededLevel(journal);
+  for (const [[, machine], bytes] of journal.range([TABLES.machine])) {
+    if (machine === NEEDED_LEVEL[1]) continue;
+    const { reloadAfter, ...rest } = readValue(bytes, STORED_MACHINE)!;
     records.set(String(machine), {
       ...rest,
       fingerprint: rest.fingerprint.replace(HAS_ATTRIBUTES, ''),
       reload: reloadAfter,
     });
+  }
   return records;
 }
 

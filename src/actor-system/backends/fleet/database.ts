@@ -22,6 +22,8 @@ export interface ShardCommit extends Fence {
   /** The ids of the inbox rows to delete. */
   readonly delivered: readonly number[];
   readonly table?: TableChanges | undefined;
+  /** The feature level that the records need. The commit counts as fenced if a member with a lower one has a lease. */
+  readonly format?: number | undefined;
   /**
    * The number of larger commits that were given up at this fence. Each commit leads to a number of its own, so at most
    * one of them lands, and none is mistaken for another.

@@ -53,7 +53,7 @@ export class ShardRun {
     this.locks = probation.locks;
     this.inbox = new ShardInbox(this.shard, readInbox, convertRows);
     const program = (context: ProgramContext): Program =>
-      shardProgram(context, settings, {
+      shardProgram({ ...context, raiseFormat: (format) => journal.raiseFormat(format) }, settings, {
         isDurable: true,
         hasSuccessor: true,
         mayHaveUnindexedRuns: false,

@@ -13,7 +13,7 @@ describe('the PostgreSQL schema', () => {
     expect({ version: SCHEMA_VERSION, revision: SCHEMA_REVISION, hash }).to.deep.equal({
       version: 4,
       revision: 1,
-      hash: '7cf893ed95081fa9',
+      hash: '477f2b663dc011a0',
     });
   });
 });

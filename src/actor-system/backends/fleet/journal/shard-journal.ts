@@ -48,6 +48,8 @@ export class ShardJournal implements Journal, OnDemand {
   readonly #wake: (journal: ShardJournal) => void;
   #fence: Fence;
   #abandoned = 0;
+  /** See {@link ShardCommit.format}. Set until a commit has stored it. */
+  #format: number | undefined;
   #cache = new RecordCache();
   /** Whether no commit has followed the last load. A starting shard reads that load again after one commit. */
   #isCacheNew = false;
@@ -97,6 +99,10 @@ export class ShardJournal implements Journal, OnDemand {
     this.#wake(this);
   }
 
+  raiseFormat(format: number): void {
+    this.#format = format;
+  }
+
   snapshot(): never {
     throw new TypeError('a backup reads the database, not the journals of the shards');
   }
@@ -122,7 +128,16 @@ export class ShardJournal implements Journal, OnDemand {
       }
     }
     const table = mergedChanges(tables);
-    return { ...this.#fence, records, delivered, table, abandoned: this.#abandoned, bytes, transactions };
+    return {
+      ...this.#fence,
+      records,
+      delivered,
+      table,
+      format: this.#format,
+      abandoned: this.#abandoned,
+      bytes,
+      transactions,
+    };
   }
 
   /** Queues the transactions of a batch again. If it lands nevertheless, the fence rejects all later requests. */
@@ -140,6 +155,7 @@ export class ShardJournal implements Journal, OnDemand {
     }
     if (this.#cache.bytes > CACHE_BYTES_MAX && !this.#isCacheNew) this.#cache = new RecordCache();
     this.#isCacheNew = false;
+    if (batch.format === this.#format) this.#format = undefined;
     this.#cache.apply(batch.records);
     for (const { durable } of batch.transactions) durable();
   }

@@ -1,4 +1,5 @@
 import { BadOptionError } from '../../../../../actors/support/errors.ts';
+import { isStoredLevel } from '../../../../../machines/actor-system/messages/features.ts';
 import { enableActorTable } from '../actor-table/switch.ts';
 import { assertKeysFit, keySql } from '../encryption/needed-keys.ts';
 import { PostgresError } from '../errors.ts';
@@ -100,7 +101,7 @@ export async function findSchema(
   );
   if (stored === undefined && (await exists('shards'))) throw emptiedSchemaError(schema);
   if (typeof stored?.version !== 'number') throw foreignSchemaError(schema);
-  if (stored.version > SCHEMA_VERSION)
+  if (stored.version > SCHEMA_VERSION && !isStoredLevel(stored.version))
     throw new PostgresError(
       'SYNOD_POSTGRES_SCHEMA',
       `the schema ${schema} has version ${stored.version}, but this release of Synod uses version ${SCHEMA_VERSION}. Upgrade Synod`,

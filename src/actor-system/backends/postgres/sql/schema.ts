@@ -1,3 +1,4 @@
+import { OPEN_LEVEL } from '../../../../../machines/actor-system/messages/features.ts';
 import { actorRoutines, actorTables, writeActors } from '../actor-table/schema.ts';
 import { keyRoutines, keyTables } from '../encryption/schema.ts';
 
@@ -9,7 +10,11 @@ import { keyRoutines, keyTables } from '../encryption/schema.ts';
  *
  * A release rejects a later version, but ignores a later revision. So a change that only adds is a revision, and must
  * keep the routines' signatures and their results for earlier callers. Processes must also run without it, because their
- * role may not own the schema. Revision 1 adds the time of each inbox row, and makes `write` check its deletions.
+ * role may not own the schema. Revision 1 adds the time of each inbox row, makes `write` check its deletions, and makes
+ * `renew` check the version.
+ *
+ * The version rises above 4 only when a shard stores data that earlier releases would misread. It is then the feature
+ * level of that data, so a future incompatible schema also takes its version from the feature levels.
  *
  * Every write is a call of a procedure that commits by itself. The server therefore never waits for a client while it
  * holds a lock, not even for the last message of the extended protocol. Nothing relies on the state of a session, which
@@ -47,6 +52,11 @@ const SETTINGS = Object.entries({
 /** Returns the schema's name as an SQL identifier. The name has been validated. */
 export function quoted(schema: string): string {
   return `"${schema}"`;
+}
+
+/** Returns an SQL expression for the feature level in the id of a release. It is NULL for a process without actors. */
+export function levelSql(release: string): string {
+  return `('0' || split_part(${release}, '.', 2))::integer`;
 }
 
 /** Returns the inbox as a subquery. Before revision 1, the name `written_at` refers to the outer column. */
@@ -395,6 +405,10 @@ BEGIN
     FOR UPDATE OF s SKIP LOCKED
   ) c
   WHERE s.shard = c.shard;
+  -- A process of an earlier release may return after a stall. This check follows the claims, so it sees all their data.
+  IF lease_ms > 0 AND EXISTS (SELECT FROM ${s}.settings WHERE version > ${OPEN_LEVEL} AND version > ${levelSql('release_id')}) THEN
+    RAISE invalid_schema_definition USING MESSAGE = 'this release of Synod would misread data that a later one has stored. Upgrade it';
+  END IF;
   -- A process of an earlier release may return after a stall. It would let later starts overtake a deletion.
   IF details IS NULL THEN
     UPDATE ${s}.shards s SET owner = NULL, token = NULL

@@ -1,6 +1,7 @@
 import { hostname } from 'node:os';
 import type { Client } from 'pg';
 import { realClock } from '../../../../../actors/platform/real-time.ts';
+import { isSynodError } from '../../../../../actors/support/errors.ts';
 import { transitMs } from '../../../../../machines/actor-system/messages/client-messages.ts';
 import { Keyring } from '../../../../support/keyring.ts';
 import {
@@ -24,7 +25,7 @@ import type { PostgresSettings } from '../options.ts';
 import { byteaArray } from './bytea-array.ts';
 import { Connection } from './connection.ts';
 import { reviseSchema } from './revise-schema.ts';
-import { INBOX, quoted } from './schema.ts';
+import { INBOX, levelSql, quoted } from './schema.ts';
 
 /** Longer than the routines wait for a lock. */
 const STATEMENT_MS = 3000;
@@ -106,6 +107,32 @@ export class SqlDatabase implements Database {
   }
 
   commit(commits: readonly ShardCommit[], respond: Respond<readonly number[]>): void {
+    if (commits.every(({ format }) => format === undefined)) this.#write(commits, respond);
+    else
+      settle(
+        this.#raiseVersion(commits),
+        (admitted) => admitted,
+        (admitted) => (isSynodError(admitted) ? respond(admitted) : this.#write(admitted, respond)),
+      );
+  }
+
+  /** Raises the schema's version to the formats of the commits. One that must not be stored loses its token. */
+  async #raiseVersion(commits: readonly ShardCommit[]): Promise<ShardCommit[]> {
+    const s = this.#schema;
+    for (const { format, token } of commits)
+      if (format !== undefined)
+        await this.#journals.query(
+          `UPDATE ${s}.settings SET version = $1 WHERE version < $1 AND EXISTS (SELECT FROM ${s}.shards WHERE token = $2)
+          AND NOT EXISTS (SELECT FROM ${s}.members WHERE expires_at > clock_timestamp() AND ${levelSql('release')} < $1)`,
+          [format, token],
+        );
+    const [stored] = await this.#journals.query<{ version: number }>(`SELECT version FROM ${s}.settings`);
+    return commits.map((commit) =>
+      (commit.format ?? 0) > (stored?.version ?? 0) ? { ...commit, token: '' } : commit,
+    );
+  }
+
+  #write(commits: readonly ShardCommit[], respond: Respond<readonly number[]>): void {
     const puts = { shards: [] as number[], keys: [] as string[], values: [] as Uint8Array[] };
     const deletes = { shards: [] as number[], keys: [] as string[] };
     for (const { shard, records } of commits)

@@ -12,7 +12,7 @@ import type { ApplicationTransaction, SqlTransaction, WriteInTransaction } from 
 import { SchemaCipher } from '../encryption/schema-cipher.ts';
 import { PostgresError } from '../errors.ts';
 import { explain, hasRemedy, sqlStateOf } from './explain.ts';
-import { quoted } from './schema.ts';
+import { levelSql, quoted } from './schema.ts';
 
 const NOT_NULL_VIOLATION = '23502';
 const INVALID_TEXT_REPRESENTATION = '22P02';
@@ -51,7 +51,7 @@ const DELETION: LaterKind = {
   kind: "'delete'",
   // The transaction's snapshot may lack recent renewals, so a member counts until its expired lease has been removed.
   conditionIn: (s) => `version >= 4 AND NOT EXISTS (
-    SELECT FROM ${s}.members WHERE ('0' || split_part(release, '.', 2))::integer < ${FEATURES.erase})`,
+    SELECT FROM ${s}.members WHERE ${levelSql('release')} < ${FEATURES.erase})`,
   errorIn: (schema) =>
     new SynodError(
       'SYNOD_UNSUPPORTED',

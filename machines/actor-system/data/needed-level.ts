@@ -1,0 +1,38 @@
+import type { JournalKey, JournalView, JournalWrite } from '../../../actors/storage/journal.ts';
+import { SynodError } from '../../../actors/support/errors.ts';
+import { FEATURE_LEVEL, OPEN_LEVEL } from '../messages/features.ts';
+import { TABLES } from './records.ts';
+
+/*
+ * The record of the feature level that a shard's data needs. It is committed with the first such data, and follows that
+ * into every replica, snapshot and backup. Earlier releases cannot decode it, and decode its whole table before they run
+ * a shard or restore one. That stops even a process that was already running, or that has caught up from the log.
+ */
+export const NEEDED_LEVEL: JournalKey = [TABLES.machine, ''];
+
+/** The first byte is a whole value in MessagePack, so the rest is an error. */
+function stampOf(level: number): Buffer {
+  return Buffer.from(`\0synod needs level ${String.fromCharCode(level)}`, 'latin1');
+}
+
+export function neededLevelWrite(level: number): JournalWrite {
+  return { key: NEEDED_LEVEL, value: new Uint8Array(stampOf(level)) };
+}
+
+/** @throws SynodError if this release lacks that level. */
+export function readNeededLevel(journal: JournalView): number {
+  const level = journal.get(NEEDED_LEVEL)?.at(-1) ?? OPEN_LEVEL;
+  if (level <= FEATURE_LEVEL) return level;
+  throw new SynodError(
+    'SYNOD_UNSUPPORTED',
+    `the stored data has format ${level}, but this release of Synod reads formats up to ${FEATURE_LEVEL}. Upgrade Synod`,
+  );
+}
+
+/** Finds the record in a piece of a backup without decoding that. User data can only make the result too high. */
+export function neededLevelIn({ buffer, byteOffset, byteLength }: Uint8Array): number {
+  const bytes = Buffer.from(buffer, byteOffset, byteLength);
+  let level = FEATURE_LEVEL;
+  while (level > OPEN_LEVEL && !bytes.includes(stampOf(level))) level--;
+  return level;
+}
