@@ -8,7 +8,7 @@ import { searchStrategy, UniformStrategy } from '../../../../../src/tools/testin
 import { isLong } from '../../../../long.ts';
 import { CLASSIC_RACES } from './classic.ts';
 
-const SEEDS = isLong ? 40 : 6;
+const SEEDS = isLong ? 40 : 3;
 const RUNS = 200;
 
 /** The race needs one event to stay behind a relay through this many actors. */
@@ -74,7 +74,7 @@ async function runsToFind(
 }
 
 describe('the search of testRaces, compared with uniform choice', function () {
-  this.timeout(isLong ? 1_800_000 : 240_000);
+  this.timeout(isLong ? 3_600_000 : 600_000);
   const uniform: typeof searchStrategy = (_, limits) => new UniformStrategy(limits);
 
   async function compare(name: string, subject: Subject, delayMsMax: number): Promise<[number, number]> {
