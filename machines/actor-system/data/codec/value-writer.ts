@@ -274,8 +274,9 @@ export class ValueWriter {
 
   #reportSymbolKeys(value: object): void {
     if (this.#onLoss === undefined) return;
+    // Async hooks add keys to every promise.
     for (const key of Object.getOwnPropertySymbols(value))
-      if (Object.prototype.propertyIsEnumerable.call(value, key))
+      if (Object.prototype.propertyIsEnumerable.call(value, key) && !types.isPromise(value))
         this.#report(`a property with the key ${String(key)}`, 'undefined');
   }
 
