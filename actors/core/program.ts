@@ -118,6 +118,8 @@ export interface Program {
     | undefined;
   /** Additional actors to show in inspection. */
   readonly hosted?: HostedActors;
+  /** Returns the number of messages and events that wait for the program, for warnings. */
+  readonly backlog?: () => number;
   /** Stops the program's background work. Called if the node stops before its thread exits. */
   readonly stop?: () => void;
   /** Lets the program finish its work when the host closes. */

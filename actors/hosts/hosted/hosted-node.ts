@@ -84,6 +84,7 @@ export class HostedNode implements World {
       now: () => clock.now(),
       soon: (callback) => clock.soon(whileRunning(callback)),
       after: (ms, callback) => trackTimer((due) => clock.after(ms, due), callback),
+      noteWork: clock.noteWork,
     };
     this.journal = journal;
     this.store = journal;
@@ -120,6 +121,11 @@ export class HostedNode implements World {
   /** Delivers a frame from a peer, or from the node part of a client's address. */
   receive(frame: Uint8Array, from: string): void {
     this.#node.receive(frame, from);
+  }
+
+  /** See {@link Program.backlog}. */
+  get backlog(): number {
+    return this.#program.backlog?.() ?? 0;
   }
 
   get hasTurn(): boolean {

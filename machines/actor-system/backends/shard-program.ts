@@ -56,6 +56,7 @@ export function shardProgram(
     start: [{ role: SHARD, input }],
     everyone: SYSTEM,
     hosted: { charts: workers[0]!.charts, actors: () => handle.shard?.actors() ?? [] },
+    backlog: () => handle.shard?.backlog ?? 0,
     stop: () => handle.shard?.stop(),
     drain: {
       graceMs: settings.closeGraceMs,

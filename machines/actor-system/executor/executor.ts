@@ -250,6 +250,7 @@ export class Executor implements WorkerProgram, ActivationHost {
     for (let left = SLICE_TASKS_MAX; left > 0 && this.#queues.hasReady && clock.now() < untilMs; left--) {
       const queue = this.#queues.next();
       const task = queue.tasks.at(0)!;
+      clock.noteWork?.(1);
       if (!this.#runTask(task, queue)) {
         if (queue.progress?.kind === 'open') this.#queues.yield(queue);
         else this.#queues.wait(queue, (task as DeliverTask).sequence);

@@ -49,6 +49,7 @@ import { Directory } from './state/directory.ts';
 import { EventLogs } from './state/event-logs.ts';
 import { Histories } from './state/histories.ts';
 import { MailboxEntries } from './state/mailbox-entries.ts';
+import type { StoredMail } from './state/stored-mail.ts';
 import { ActorRecords } from './storage/actor-records.ts';
 import { DataLevel } from './storage/data-level.ts';
 import { KeyRecords, keysInMemory } from './storage/key-records.ts';
@@ -89,7 +90,7 @@ interface ShardListener extends ExecutorsListener {
  * Creates the parts of a shard in the order of their folders, and gives each its collaborators. The parts recover their
  * state from the journal, so `canRecover` must list every record that they read here.
  */
-export function assemble(options: ShardOptions, reads: Reads, listener: ShardListener) {
+export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, listener: ShardListener) {
   const { journal } = reads;
   const { node, nodes, backend, settings, workers, workerPool: pool, run, random, timeMs, tracer } = options;
   const { partitions = workers.length, supervision, mailboxMax, history, inspection } = settings;
@@ -125,10 +126,8 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
   const notices = new Notices(journal, transaction, origin, timeMs, backend.startMs);
 
   // state/
-  const entries = new MailboxEntries(journal, (caller) => replies.expect(caller), {
-    nonce,
-    startMs: backend.startMs ?? timeMs(),
-  });
+  const entries = new MailboxEntries(journal, mail, { nonce, startMs: backend.startMs ?? timeMs() });
+  for (const caller of mail.callers.splice(0)) replies.expect(caller);
   const rows: ActorRows = new ActorRows(backend.actorTable, transaction, {
     inMemory: (key) => directory.inMemory(key),
     hasAttributesFunction: (machine) => machines.attributesOf(machine)?.signature !== undefined,
@@ -231,6 +230,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     clock,
     recordingFor,
     mailboxMax,
+    shards: nodes.length,
   });
   const { loads } = activations;
   const background = new Background({ directory, records, reads, transaction, clock });

@@ -10,15 +10,18 @@ import { Sessions } from './delivery/sessions.ts';
 import { restoredOperationsIn } from './delivery/stored-operations.ts';
 import { firstRateDueMs } from './limiter/rate-records.ts';
 import { readReplies } from './responses/stored-replies.ts';
+import type { StoredMail } from './state/stored-mail.ts';
 import { ActorRecords } from './storage/actor-records.ts';
 import { keyTimesIn } from './storage/key-records.ts';
 import type { Reads } from './storage/reads.ts';
+
+/** The number of mailbox entries that a starting shard reads in one turn, because leases and heartbeats share its thread. */
+const MAIL_PAGE = 1024;
 
 /** The tables that a shard reads completely when it starts. None of them grows with the number of idle actors. */
 const RECOVERED_TABLES = [
   TABLES.group,
   TABLES.machine,
-  TABLES.mailbox,
   TABLES.session,
   TABLES.forward,
   TABLES.notice,
@@ -37,9 +40,24 @@ const RECOVERED_KEYS: readonly JournalKey[] = [
   [TABLES.sessionCounters, 'shard'],
 ];
 
-/** Returns whether the records are present that {@link upgradeJournal} and the constructor of a shard read. */
-export function canRecover(reads: Reads, nodes: readonly string[], { fitsKey }: ShardBackend): boolean {
+/**
+ * Returns whether the records are present that {@link upgradeJournal} and the constructor of a shard read. Reads a page
+ * of `mail` instead if that much is left.
+ */
+export function canRecover(
+  reads: Reads,
+  mail: StoredMail,
+  nodes: readonly string[],
+  { fitsKey }: ShardBackend,
+): boolean {
   const { journal } = reads;
+  const hasPage = (): boolean => mail.has(journal, MAIL_PAGE);
+  const hasMail = reads.isReady(hasPage, MAIL_PAGE + 1);
+  if (hasMail && hasPage()) {
+    mail.read(journal, MAIL_PAGE);
+    return false;
+  }
+  if (!hasMail && mail.count > 0) return false;
   const records = new ActorRecords(journal);
   const hasFirstActor = reads.isReady(() => records.isEmpty(), 1);
   const hasOldestKey = reads.isReady(() => keyTimesIn(journal).next(), 1);
@@ -57,7 +75,13 @@ export function canRecover(reads: Reads, nodes: readonly string[], { fitsKey }: 
       if (hash !== undefined) journal.get([TABLES.key, hash]);
     }
   };
-  return reads.isReady(probe, Number.POSITIVE_INFINITY) && hasFirstActor && hasOldestKey && hasOldestRate;
+  return (
+    reads.isReady(probe, Number.POSITIVE_INFINITY) &&
+    hasMail &&
+    hasFirstActor &&
+    hasOldestKey &&
+    hasOldestRate
+  );
 }
 
 /** Returns the writes that upgrade a journal or initialize an empty one, or none if the journal is current. */

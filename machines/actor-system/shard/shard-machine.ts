@@ -8,6 +8,7 @@ import type { ShardOptions } from './assemble.ts';
 import { beginRun } from './probation/records.ts';
 import { canRecover, upgradeJournal } from './recovery.ts';
 import { Shard } from './shard.ts';
+import { StoredMail } from './state/stored-mail.ts';
 import { Reads } from './storage/reads.ts';
 
 /** State shared between the shard statechart and the program that runs it. */
@@ -25,6 +26,7 @@ export interface ShardInput {
 
 interface ShardContext extends ShardInput {
   readonly reads: Reads;
+  readonly mail: StoredMail;
   /** Whether the shard is waiting for the records that it needs to start. */
   isReading: boolean;
   /** Requests that arrived while the shard was recovering. */
@@ -74,12 +76,11 @@ export const shardMachine: Statechart<ShardContext, Arguments['event'], ShardInp
   },
   actions: {
     upgradeJournal({ context }: OnlyContext): Effect[] {
-      const {
-        reads,
-        options: { nodes, backend },
-      } = context;
-      context.isReading = !canRecover(reads, nodes, backend);
+      const { reads, mail, options } = context;
+      const { nodes, backend } = options;
+      context.isReading = !canRecover(reads, mail, nodes, backend);
       reads.load();
+      if (context.isReading && !reads.isLoading) options.clock.after(0, options.wake);
       if (context.isReading) return [];
       const writes = backend.isDurable ? upgradeJournal(reads.journal, nodes) : [];
       if (backend.probation)
@@ -95,7 +96,7 @@ export const shardMachine: Statechart<ShardContext, Arguments['event'], ShardInp
     },
 
     recover({ context }: OnlyContext): Effect[] {
-      context.handle.shard = new Shard(context.options, context.reads);
+      context.handle.shard = new Shard(context.options, context.reads, context.mail);
       for (const request of context.early.splice(0)) context.handle.shard.handle(request);
       return scheduleEndOfTurn(context);
     },
@@ -135,6 +136,7 @@ export const shardMachine: Statechart<ShardContext, Arguments['event'], ShardInp
       input.options.wake,
       input.options.settings.checksReads ?? CHECKS_READS,
     ),
+    mail: new StoredMail(),
     isReading: false,
     early: [],
     isEndOfTurnScheduled: false,

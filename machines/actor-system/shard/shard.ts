@@ -13,10 +13,12 @@ import type { Report } from '../messages/executor-messages.ts';
 import { OPERATION, type Operation } from '../messages/operations.ts';
 import { placeActor } from '../messages/placement.ts';
 import { assemble, type ShardOptions } from './assemble.ts';
+import { Admission } from './delivery/admission.ts';
 import { rejectedOperation } from './delivery/stored-operations.ts';
 import { Drain } from './executors/drain.ts';
 import type { ExecutorLink } from './executors/executors.ts';
 import type { ManagedActor } from './state/managed-actor.ts';
+import type { StoredMail } from './state/stored-mail.ts';
 import type { Reads } from './storage/reads.ts';
 
 /**
@@ -25,7 +27,7 @@ import type { Reads } from './storage/reads.ts';
 const RESULTS_WAIT_MS = 2;
 /** A mailbox entry stays tentative for between one and two times this long. Its executor is blocked or far behind then. */
 const TENTATIVE_MS = 10;
-/** Further messages are dropped while this many wait for records. Their senders repeat them. */
+/** Further messages are dropped while this many wait for records or for their turn. Their senders repeat them. */
 const WAITING_MAX = 10_000;
 
 /**
@@ -44,6 +46,7 @@ export class Shard {
   readonly #options: ShardOptions;
   readonly #reads: Reads;
   readonly #parts: ReturnType<typeof assemble>;
+  readonly #admission: Admission;
   /** The highest sequence number that was committed. */
   #committed: number;
   /** Set while a commit is waiting for executor results. */
@@ -52,17 +55,20 @@ export class Shard {
   /** Set once the host closes. */
   #drain: Drain | undefined;
 
-  constructor(options: ShardOptions, reads: Reads) {
+  constructor(options: ShardOptions, reads: Reads, mail: StoredMail) {
     this.#options = options;
     this.#reads = reads;
-    this.#parts = assemble(options, reads, {
+    this.#parts = assemble(options, reads, mail, {
       reported: (reports, link) => {
         for (const report of reports) this.#handleReport(report, link);
+        options.clock.noteWork?.(reports.length);
+        this.#admission.noteReported(link);
       },
       ended: (end, link) => this.#handleEnd(end, link),
       left: (link) => this.#drain?.noteDrained(link),
       isServing: () => this.isServing,
     });
+    this.#admission = new Admission({ ...this.#parts, shards: options.nodes.length });
     // Not the last entry, because the operations that a restore has left in transit have already added some.
     this.#committed = this.#parts.executors.durable;
     const { clock, outgoing } = this.#parts;
@@ -74,9 +80,18 @@ export class Shard {
     return this.#drain?.isSettling ?? true;
   }
 
-  /** Handles the messages of each sender in order, once the records of their actors are present. */
+  /** The number of messages and mailbox entries that are waiting. */
+  get backlog(): number {
+    return this.#reads.waitingCount + this.#parts.entries.size;
+  }
+
+  /** Handles the messages of each sender in order, once they are admitted and the records of their actors are present. */
   handle(message: Received<ToShard>): void {
-    if (this.#reads.waitingCount >= WAITING_MAX) return;
+    if (this.#reads.waitingCount < WAITING_MAX)
+      for (const part of this.#admission.partsOf(message)) this.#queue(part);
+  }
+
+  #queue(message: Received<ToShard>): void {
     const { intake } = this.#parts;
     const hasOperations = message.type === 'submit' || message.type === 'forward';
     let decoded: readonly Operation[] | undefined;
@@ -93,10 +108,12 @@ export class Shard {
       message.from,
       () => intake.probe(operations()),
       () => {
+        if (hasOperations) this.#options.clock.noteWork?.(message.operations.length);
         // The shard may have begun to drain while the message was waiting.
         if (!hasOperations || this.isServing) this.#handleMessage(message);
       },
       isInboxRead && mayRun,
+      () => this.#admission.admits(message),
     );
   }
 
@@ -126,7 +143,10 @@ export class Shard {
       eviction,
       balancer,
     } = this.#parts;
+    // New messages must not use up the time of those that have waited.
+    this.#admission.beginSlice();
     this.#reads.resume();
+    this.#admission.beginSlice();
     const { isServing } = this;
     const { backend, settings } = this.#options;
     if (isServing) {

@@ -18,6 +18,7 @@ import {
   type Operation,
   roleOf,
 } from '../../../machines/actor-system/messages/operations.ts';
+import { SendWindow } from '../../../machines/actor-system/messages/send-window.ts';
 import { SESSION_RESULTS_MAX } from '../../../machines/replication/sessions/session-table.ts';
 import { partsBySize, sizeMark } from '../../../machines/shared/limits.ts';
 import { RetransmissionWindow } from '../../../machines/shared/retransmission-window.ts';
@@ -25,10 +26,16 @@ import { Backoff } from '../../client/call.ts';
 import type { Gateway, GatewayUser } from '../../client/gateway.ts';
 import { RECOVERY_MS } from '../../client/outages.ts';
 import { OverloadedError, SessionExpiredError, TimeoutError } from '../../errors.ts';
+import { Backlog, type Outcome, type Submission } from './backlog.ts';
 import { describeOperation } from './outcomes.ts';
 
-/** The send window: limits on the operations that have been sent but not yet accepted. */
-const WINDOW = { countMax: 8192, bytesMax: 16 * 1024 * 1024 };
+/**
+ * A silent shard is sent only this many of the last operations again. A busy one would have to work through any more,
+ * and the response to these shows whether the earlier ones were lost.
+ */
+const PROBE_OPERATIONS_MAX = 32;
+/** The search for overdue calls pauses for a millisecond for every this many pending ones. */
+const SEARCHED_PER_MS = 100;
 /**
  * Once this many bytes of replies are unacknowledged, the client acknowledges them immediately, because the
  * shard waits for that before it sends more.
@@ -39,26 +46,9 @@ const NO_REPLY =
   'the event is processed once, but the actor has not replied. Check that the machine calls `reply` and that the actor is not paused, or increase timeoutMs';
 const NOT_PROCESSED =
   'it may have taken effect, or may still take effect, as when a paused actor is resumed. Check the current state before retrying, or increase timeoutMs';
+const WOULD_TIME_OUT =
+  'Earlier ones have timed out before they could be sent. This call had no effect: repeat it later, or increase timeoutMs';
 const REPEAT = 'it may still take effect. It is safe to repeat it with the same idempotency key';
-
-/** Callbacks for the outcome of an operation. Any call after the first must be ignored. */
-export interface Outcome {
-  resolve(reply: Reply): void;
-  reject(error: Error): void;
-}
-
-/**
- * A pending operation. It stays in the queue even after it times out, because operation numbers must not have
- * gaps.
- */
-export interface Submission extends Outcome {
-  readonly operation: Operation;
-  readonly timeoutMs: number;
-  deadlineMs: number;
-  /** The number of times the operation has been sent. */
-  sends: number;
-  hasReply: boolean;
-}
 
 export interface ShardLink {
   readonly gateway: Gateway;
@@ -79,11 +69,15 @@ export class ShardSession implements GatewayUser {
   #session: number | undefined;
   #openings = 1;
   #isOpening = false;
-  /** Operations that the shard has not accepted yet, by operation number. Those before the cursor are in flight. */
+  readonly #window: SendWindow;
+  readonly #backlog: Backlog;
+  #lastPosition = 0;
+  /** Operations that were sent and not accepted yet, by operation number. Those before the cursor are in flight. */
   readonly #queue = new RetransmissionWindow<Submission>();
   /** The total size of the operations in flight. */
   #sentBytes = 0;
   readonly #backoff: Backoff;
+  #isProbeDue = false;
   /** Accepted operations that are waiting for a reply, by operation number. */
   readonly #awaiting = new Map<number, Submission>();
   readonly #replyBackoff: Backoff;
@@ -105,6 +99,8 @@ export class ShardSession implements GatewayUser {
     this.#clientId = clientId;
     this.#streamId = streamId;
     this.#expired = expired;
+    this.#window = new SendWindow(link.gateway.nodes.length);
+    this.#backlog = new Backlog(this.#window);
     this.#backoff = new Backoff(this.#now);
     this.#replyBackoff = new Backoff(this.#now);
   }
@@ -122,31 +118,43 @@ export class ShardSession implements GatewayUser {
   submit(operation: Operation, timeoutMs: number, { resolve, reject }: Outcome): Submission {
     if (this.#isClosed) throw new ClosedError(describeOperation(operation));
     const isSubscription = operation.kind === 'subscribe' || operation.kind === 'unsubscribe';
-    if (this.#queue.size + this.#awaiting.size >= SESSION_RESULTS_MAX && !isSubscription)
+    if (this.#pendingCount >= SESSION_RESULTS_MAX && !isSubscription)
       throw new OverloadedError(
         describeOperation(operation),
         SESSION_RESULTS_MAX,
         'Wait for some of them to complete',
       );
-    const deadlineMs = this.#now + timeoutMs;
-    const submission = { operation, timeoutMs, deadlineMs, resolve, reject, sends: 0, hasReply: false };
+    const nowMs = this.#now;
+    if (this.#backlog.rejects(timeoutMs, nowMs))
+      throw this.#overloadedError(describeOperation(operation), this.#pendingCount);
+    const deadlineMs = nowMs + timeoutMs;
+    const submission = {
+      operation,
+      timeoutMs,
+      deadlineMs,
+      resolve,
+      reject,
+      position: 0,
+      sends: 0,
+      hasReply: false,
+    };
     this.#enqueue(submission);
     return submission;
   }
 
-  /** Stops waiting for the reply to an operation, which may never come. The operation is still sent. */
+  /** Stops waiting for the reply to an operation, which may never come. The operation may still be sent. */
   abandon(submission: Submission): void {
     submission.deadlineMs = 0;
     this.#nextDeadlineMs = 0;
   }
 
   /**
-   * Calls `resolve` once the shard has accepted all operations submitted so far, or the session has closed or
-   * expired.
+   * Calls `resolve` once the shard has accepted all operations so far that were not dropped, or the session has
+   * closed or expired.
    */
   afterAccepted(resolve: () => void): void {
-    if (this.#queue.size === 0) resolve();
-    else this.#flushWaiters.push({ upTo: this.#queue.next - 1, resolve });
+    if (this.#oldest === undefined) resolve();
+    else this.#flushWaiters.push({ upTo: this.#lastPosition, resolve });
   }
 
   flush(): void {
@@ -158,13 +166,21 @@ export class ShardSession implements GatewayUser {
       return;
     }
     const queue = this.#queue;
-    const start = queue.nextToSend;
-    const end = Math.min(queue.next, queue.first + WINDOW.countMax);
+    const { calls } = this.#backlog;
+    const probed = this.#isProbeDue ? PROBE_OPERATIONS_MAX : 0;
+    const start = Math.max(queue.first, queue.nextToSend - probed);
+    this.#isProbeDue = false;
+    if (queue.nextToSend < queue.next || calls.length > 0) {
+      const end = Math.min(queue.next + calls.length, queue.first + this.#window.countAt(this.#now));
+      for (; queue.nextToSend < end && this.#sentBytes < this.#window.bytesMax; queue.nextToSend++) {
+        if (queue.nextToSend === queue.next) queue.push(calls.shift()!);
+        this.#sentBytes += bytesOf(queue.at(queue.nextToSend)!.operation);
+      }
+    }
     const operations: Operation[] = [];
-    while (queue.nextToSend < end && this.#sentBytes < WINDOW.bytesMax) {
-      const submission = queue.at(queue.nextToSend++)!;
+    for (let number = start; number < queue.nextToSend; number++) {
+      const submission = queue.at(number)!;
       submission.sends += 1;
-      this.#sentBytes += bytesOf(submission.operation);
       operations.push(submission.operation);
     }
     const mustAcknowledge = this.#receivedBytes >= UNACKNOWLEDGED_BYTES_MAX;
@@ -193,9 +209,13 @@ export class ShardSession implements GatewayUser {
 
   tick(nowMs: number): boolean {
     if (this.#nextDeadlineMs <= nowMs || this.#link.gateway.replacement !== undefined) this.#timeOut(nowMs);
-    if (this.#queue.size > 0 && this.#backoff.retryIfDue(nowMs, transitMs(this.#sentBytes))) this.#resend();
+    const hasUnaccepted = this.#oldest !== undefined;
+    if (hasUnaccepted && this.#backoff.retryIfDue(nowMs, transitMs(this.#sentBytes))) {
+      this.#isProbeDue = true;
+      this.#retry();
+    }
     this.#checkReplies(nowMs);
-    const isWaiting = this.#queue.size > 0 || this.#awaiting.size > 0;
+    const isWaiting = hasUnaccepted || this.#awaiting.size > 0;
     // Acknowledgements are usually piggybacked on the next operation. An idle session sends them separately.
     if (!isWaiting && this.#received.length > 0 && this.#link.gateway.isUp(this.#link.node))
       this.#send(this.#queue.first, [], 0);
@@ -206,7 +226,8 @@ export class ShardSession implements GatewayUser {
     if (node !== this.#link.node) return;
     this.#overdue = [...this.#awaiting.keys()];
     this.#backoff.reset(this.#now);
-    this.#resend();
+    this.#retry();
+    this.#sendFromFirst();
   }
 
   /** Closes the session and rejects all pending operations. */
@@ -220,6 +241,15 @@ export class ShardSession implements GatewayUser {
     return this.#link.gateway.clock.now();
   }
 
+  get #pendingCount(): number {
+    return this.#backlog.calls.length + this.#queue.size + this.#awaiting.size;
+  }
+
+  /** The first operation that the shard has not accepted. */
+  get #oldest(): Submission | undefined {
+    return this.#queue.at(this.#queue.first) ?? this.#backlog.calls.at(0);
+  }
+
   /** The number of the last operation that the shard has accepted. */
   get #acknowledged(): number {
     return this.#queue.first - 1;
@@ -230,8 +260,9 @@ export class ShardSession implements GatewayUser {
   }
 
   #enqueue(submission: Submission): void {
-    if (this.#queue.size === 0) this.#backoff.reset(this.#now);
-    this.#queue.push(submission);
+    if (this.#oldest === undefined) this.#backoff.reset(this.#now);
+    submission.position = ++this.#lastPosition;
+    this.#backlog.calls.push(submission);
     this.#nextDeadlineMs = Math.min(this.#nextDeadlineMs, submission.deadlineMs);
     this.#link.gateway.noteWaiting();
   }
@@ -272,10 +303,17 @@ export class ShardSession implements GatewayUser {
         this.#settle(submission, { kind: 'notUpgraded' });
       else this.#settle(submission, result === null || result === 'accepted' ? null : { kind: result });
     }
-    this.#backoff.reset(this.#now);
-    while (this.#flushWaiters.length > 0 && this.#flushWaiters[0]!.upTo <= this.#acknowledged)
+    const nowMs = this.#now;
+    this.#backoff.reset(nowMs);
+    this.#window.noteFinished(newResults.length, nowMs);
+    this.#resolveWaiters();
+    if (queue.nextToSend < queue.next || this.#backlog.calls.length > 0) this.#link.gateway.requestFlush();
+  }
+
+  #resolveWaiters(): void {
+    const position = this.#oldest?.position ?? Number.POSITIVE_INFINITY;
+    while (this.#flushWaiters.length > 0 && this.#flushWaiters[0]!.upTo < position)
       this.#flushWaiters.shift()!.resolve();
-    if (queue.nextToSend < queue.next) this.#link.gateway.requestFlush();
   }
 
   #handleReply(number: number, reply: Reply): void {
@@ -326,10 +364,10 @@ export class ShardSession implements GatewayUser {
     if (this.#queue.noteGap(this.#queue.first)) this.#sendFromFirst();
   }
 
-  #resend(): void {
+  #retry(): void {
     this.#isOpening = false;
     this.#queue.forgetGap();
-    this.#sendFromFirst();
+    this.#link.gateway.requestFlush();
   }
 
   #sendFromFirst(): void {
@@ -358,14 +396,30 @@ export class ShardSession implements GatewayUser {
       submission.reject(replacement ?? outages.explain(error, blamedMs, [node]));
       return true;
     };
-    for (const submission of this.#queue.toArray())
-      if (rejectIfOverdue(submission, false)) submission.hasReply = true;
+    for (const submission of [...this.#queue.toArray(), ...this.#backlog.calls.slice(0)]) {
+      if (submission.hasReply || !rejectIfOverdue(submission, false)) continue;
+      submission.hasReply = true;
+      if (submission.sends === 0) this.#backlog.noteGivenUp(submission, nowMs);
+    }
     for (const [number, submission] of this.#awaiting) {
       if (!rejectIfOverdue(submission, true)) continue;
       this.#awaiting.delete(number);
       // Lets the shard forget a request that has no response.
       this.#received.push(number);
     }
+    const count = this.#pendingCount;
+    const shed = this.#backlog.shed(nowMs).filter(({ hasReply }) => !hasReply);
+    // An error for each would block the application for seconds.
+    const error = shed.length > 0 ? this.#overloadedError('a waiting call', count) : undefined;
+    for (const { reject } of shed) reject(error!);
+    this.#resolveWaiters();
+    this.#nextDeadlineMs = Math.max(this.#nextDeadlineMs, nowMs + this.#pendingCount / SEARCHED_PER_MS);
+  }
+
+  #overloadedError(what: string, count: number): Error {
+    const { node, gateway } = this.#link;
+    const error = new OverloadedError(what, count, WOULD_TIME_OUT);
+    return gateway.outages.explain(error, 0, [node]);
   }
 
   /**
@@ -375,9 +429,7 @@ export class ShardSession implements GatewayUser {
   #expire(firstRejected: number): void {
     const queued = this.#queue.toArray();
     const unapplied = new Set(
-      queued.filter(
-        ({ sends }, index) => sends === 0 || (sends === 1 && this.#queue.first + index >= firstRejected),
-      ),
+      queued.filter(({ sends }, index) => sends === 1 && this.#queue.first + index >= firstRejected),
     );
     const all = this.#takeAll(1);
     this.#session = undefined;
@@ -385,12 +437,13 @@ export class ShardSession implements GatewayUser {
     this.#received = [];
     this.#overdue = [];
     this.#watched = { oldest: 0, last: 0 };
-    this.#resend();
+    this.#retry();
+    this.#sendFromFirst();
     this.#expired();
     for (const submission of all) {
-      const { operation, hasReply, reject } = submission;
+      const { operation, sends, hasReply, reject } = submission;
       if (hasReply) continue;
-      if (unapplied.has(submission) || isReadOnly(operation))
+      if (sends === 0 || unapplied.has(submission) || isReadOnly(operation))
         this.#enqueue(Object.assign(submission, { sends: 0 }));
       else reject(new SessionExpiredError(describeOperation(operation)));
     }
@@ -398,7 +451,7 @@ export class ShardSession implements GatewayUser {
 
   /** Removes all pending operations, and continues the numbering at `next`. */
   #takeAll(next: number): Submission[] {
-    const all = [...this.#awaiting.values(), ...this.#queue.toArray()];
+    const all = [...this.#awaiting.values(), ...this.#queue.toArray(), ...this.#backlog.calls.takeAll()];
     this.#queue.clear(next);
     this.#awaiting.clear();
     for (const { resolve } of this.#flushWaiters.splice(0)) resolve();

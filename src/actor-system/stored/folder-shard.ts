@@ -39,7 +39,7 @@ import {
   scannedById,
 } from '../../../machines/actor-system/shard/state/index-scans.ts';
 import { searchPage, unindexedIdOf } from '../../../machines/actor-system/shard/state/index-search.ts';
-import { MailboxEntries } from '../../../machines/actor-system/shard/state/mailbox-entries.ts';
+import { StoredMail } from '../../../machines/actor-system/shard/state/stored-mail.ts';
 import { ActorRecords } from '../../../machines/actor-system/shard/storage/actor-records.ts';
 import {
   readMachineRecords,
@@ -95,7 +95,7 @@ export class FolderShard implements InquiredShard {
           summary: this.#isIndexed ? this.#records.summary(key) : this.#derivedSummary(record, onMissingTime),
           isStranded: this.#records.strandedIn(key) !== undefined,
           mailboxDepth:
-            new MailboxEntries(journal).unloaded.get(uniqueName(key))?.sequences.length ??
+            new StoredMail().read(journal).unloaded.get(uniqueName(key))?.sequences.length ??
             mailboxDepthInFormat4(journal, key),
           nowMs,
         });

@@ -1,19 +1,22 @@
 import { expect } from 'chai';
 import type { Submitted } from '../../../machines/actor-system/messages/client-messages.ts';
+import { placeAmong } from '../../../machines/actor-system/messages/placement.ts';
 import { type CodedError, rejectionOf } from '../../src/actor-system/harness.ts';
 import { ShardWorld } from './shard-world.ts';
 
 const EVICTED_MS = 30_000;
 
 describe('a burst of starts', () => {
-  it('defers the replies to starts while thousands of actors are loading', async () => {
-    await using world = await ShardWorld.start();
+  it('defers the replies to starts while a shard loads more than its share of 2,048 actors', async () => {
+    await using world = await ShardWorld.start({ shards: 16 });
     const results: unknown[] = [];
     world.drops = ({ message }) => {
       if (message.type === 'submitted') results.push(...(message as Submitted).results);
       return false;
     };
-    const ids = Array.from({ length: 2200 }, (_, id) => String(id));
+    const ids = Array.from({ length: 8000 }, (_, id) => String(id)).filter(
+      (id) => placeAmong(['list', id], 16) === 0,
+    );
     await world.until(Promise.all(ids.map((id) => world.system.start('list', { id }))));
     expect([results[0], results.at(-1)]).to.deep.equal([null, 'pending']);
   });

@@ -8,10 +8,10 @@ export const start: Handler<'start'> = {
 
   intercept: (operation, _, { fitsKey }) => (fitsKey(keyOf(operation)) ? undefined : 'tooLong'),
 
-  accept(operation, actor, { caller }, { intake, directory, durability }) {
+  accept(operation, actor, { caller }, { intake, activations, directory, durability }) {
     if (actor?.exists) return null;
     // Actors cannot be evicted while they load, so a start then resolves only after it has been processed.
-    const waiting = intake.isLoadingTooMuch || durability.waitsForStep ? caller : undefined;
+    const waiting = activations.loads.isOverfull || durability.waitsForStep ? caller : undefined;
     return intake.enqueue(
       actor ?? directory.create(keyOf(operation)),
       operation,

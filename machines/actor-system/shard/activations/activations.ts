@@ -29,6 +29,7 @@ interface ActivationsOptions {
   readonly clock: ShardClock;
   readonly recordingFor: RecordingFor | undefined;
   readonly mailboxMax: number;
+  readonly shards: number;
 }
 
 /** Loads actors on executors, passes them their mailbox entries, and unloads them. */
@@ -43,7 +44,7 @@ export class Activations {
 
   constructor(options: ActivationsOptions) {
     this.#options = options;
-    this.loads = new Loads(options.executors);
+    this.loads = new Loads(options.executors, options.shards);
   }
 
   actorOf(activation: number): ManagedActor | undefined {

@@ -3,6 +3,10 @@ import type { ManagedActor } from '../state/managed-actor.ts';
 
 /** The estimated overhead of loading an actor, in addition to the size of its snapshot. */
 const LOAD_BYTES = 16 * 1024;
+/** The same for each entry of its mailbox, all of which are read and passed on in one turn. */
+const ENTRY_BYTES = 512;
+/** While more than this many bytes are loading in all shards together, starts are slowed down. */
+const STARTING_BYTES_MAX = 32 * 1024 * 1024;
 /** No more actors are woken while this many bytes are being loaded, so that calls to other actors are still served. */
 const WAKING_BYTES_MAX = 4 * 1024 * 1024;
 /** Limits the memory for large actors, each of which counts only up to the share of its partition. */
@@ -14,13 +18,15 @@ const TOTAL_BYTES_MAX = 64 * 1024 * 1024;
  */
 export class Loads {
   readonly #executors: Executors;
+  readonly #shards: number;
   readonly #shareBytes: number;
   readonly #loads = new Map<ManagedActor, { readonly partition: number; readonly bytes: number }>();
   readonly #bytesByPartition: number[];
   #bytes = 0;
   #countedBytes = 0;
 
-  constructor(executors: Executors) {
+  constructor(executors: Executors, shards: number) {
+    this.#shards = shards;
     this.#executors = executors;
     this.#shareBytes = Math.ceil((2 * WAKING_BYTES_MAX) / executors.partitions.length);
     this.#bytesByPartition = executors.partitions.map(() => 0);
@@ -39,13 +45,18 @@ export class Loads {
     return this.#countedBytes >= WAKING_BYTES_MAX || this.#bytes >= TOTAL_BYTES_MAX;
   }
 
+  /** Whether the callers of starts must wait for them, so that the executors do not fall far behind. */
+  get isOverfull(): boolean {
+    return this.#bytes * this.#shards > STARTING_BYTES_MAX;
+  }
+
   hasRoomIn({ number }: Partition): boolean {
     return this.#bytesByPartition[number]! < this.#shareBytes;
   }
 
   add(actor: ManagedActor): void {
     const { number } = this.#executors.partitionOf(actor.key);
-    const bytes = LOAD_BYTES + (actor.record!.snapshot?.byteLength ?? 0);
+    const bytes = LOAD_BYTES + ENTRY_BYTES * actor.mailbox.length + (actor.record!.snapshot?.byteLength ?? 0);
     this.#loads.set(actor, { partition: number, bytes });
     this.#count(number, bytes);
   }

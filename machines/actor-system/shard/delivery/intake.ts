@@ -18,9 +18,6 @@ import type { Directory } from '../state/directory.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
 import type { CallKeys } from './call-keys.ts';
 
-/** While more than this many bytes of actors are loading, starts are slowed down. */
-const LOADING_BYTES_MAX = 32 * 1024 * 1024;
-
 /** A crowded shard loads this many actors per turn for the operations of other actors, and postpones the rest. */
 const CROWDED_LOADS_MAX = 16;
 
@@ -86,10 +83,6 @@ export class Intake {
   constructor(options: IntakeOptions) {
     this.#options = { ...options, intake: this };
     this.#startMs = options.clock.now();
-  }
-
-  get isLoadingTooMuch(): boolean {
-    return this.#options.activations.loads.bytes > LOADING_BYTES_MAX;
   }
 
   /** Makes the reads with which operations are accepted. See `Reads`. */
@@ -173,7 +166,7 @@ export class Intake {
     if (!(loads.isFull || directory.isFull) || directory.inMemory(key) !== undefined) return false;
     const { kind } = operation;
     if (directory.isBeingStopped(key)) return false;
-    if (!this.isLoadingTooMuch && this.#crowdedLoads++ < CROWDED_LOADS_MAX) return false;
+    if (!loads.isOverfull && this.#crowdedLoads++ < CROWDED_LOADS_MAX) return false;
     const exists = directory.has(key);
     if (kind !== 'start' && exists)
       mailboxes.postpone(operation, { afterTimersMs: isEvent(operation) ? clock.timeMs() : undefined });

@@ -5,19 +5,19 @@ import { Queue } from '../../../shared/queue.ts';
 import { put, putBriefly, readTable, readValue, remove, TABLES, type Writes } from '../../data/records.ts';
 import { type Forward, type Forwarded, SHARD } from '../../messages/client-messages.ts';
 import { bytesOf, OPERATION, type Operation } from '../../messages/operations.ts';
+import { SendWindow } from '../../messages/send-window.ts';
 import type { ShardClock } from '../clock.ts';
 import type { Transaction } from '../storage/transaction.ts';
 
 /** Operations are resent if none has been acknowledged for this long. */
 const RETRY_MS = 250;
-/** The send window: limits on the unacknowledged operations in flight to one shard. */
-const WINDOW = { countMax: 8192, bytesMax: 16 * 1024 * 1024 };
 
 interface Destination {
   readonly node: string;
   /** The unacknowledged operations. The first has the number `acknowledged + 1`. */
   readonly operations: Queue<Operation>;
   acknowledged: number;
+  readonly window: SendWindow;
   /** The number of queued operations that are in flight, and their total size. */
   sent: number;
   sentBytes: number;
@@ -58,7 +58,8 @@ export class Outbox {
         operations.push(operation);
       const stored = { after: acknowledged, last: acknowledged + operations.length };
       const progress = { acknowledged, sent: 0, sentBytes: 0, acknowledgedAtRetry: -1 };
-      this.#destinations.set(node, { node, operations, stored, ...progress });
+      const window = new SendWindow(nodes.length);
+      this.#destinations.set(node, { node, operations, window, stored, ...progress });
     }
   }
 
@@ -82,6 +83,7 @@ export class Outbox {
   acknowledge(node: string, { run, upTo }: Forwarded): void {
     const destination = this.#destinations.get(node);
     if (destination === undefined || run !== this.#options.origin) return;
+    destination.window.noteFinished(Math.max(upTo - destination.acknowledged, 0), this.#options.clock.now());
     for (; destination.acknowledged < upTo && destination.operations.length > 0; destination.acknowledged++) {
       const operation = destination.operations.shift()!;
       if (destination.sent === 0) continue;
@@ -93,11 +95,12 @@ export class Outbox {
   /** Adds the operations that fit into the window to the transaction's messages. */
   send(): void {
     if (!this.#isInUse) return;
-    const { transaction, origin: run } = this.#options;
+    const { transaction, clock, origin: run } = this.#options;
     for (const destination of this.#destinations.values()) {
-      const { node, operations, acknowledged, sent: start } = destination;
-      const end = Math.min(operations.length, WINDOW.countMax);
-      while (destination.sent < end && destination.sentBytes < WINDOW.bytesMax)
+      const { node, operations, acknowledged, window, sent: start } = destination;
+      if (start === operations.length) continue;
+      const end = Math.min(operations.length, window.countAt(clock.now()));
+      while (destination.sent < end && destination.sentBytes < window.bytesMax)
         destination.sentBytes += bytesOf(operations.at(destination.sent++)!);
       if (destination.sent === start) continue;
       for (const { from, items, bytes } of partsBySize(operations.slice(start, destination.sent), bytesOf)) {
@@ -147,6 +150,8 @@ export class Outbox {
       if (destination.acknowledged === destination.acknowledgedAtRetry) {
         destination.sent = 0;
         destination.sentBytes = 0;
+        // The receiver may only be busy.
+        destination.window.reset();
       }
       destination.acknowledgedAtRetry = destination.acknowledged;
     }

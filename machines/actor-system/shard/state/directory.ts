@@ -20,8 +20,9 @@ import type { Transaction } from '../storage/transaction.ts';
 import type { ActorIndex } from './actor-index.ts';
 import type { EventLogs } from './event-logs.ts';
 import type { Histories } from './histories.ts';
-import type { MailboxEntries, UnloadedMailbox } from './mailbox-entries.ts';
+import type { MailboxEntries } from './mailbox-entries.ts';
 import { ManagedActor } from './managed-actor.ts';
+import type { UnloadedMailbox } from './stored-mail.ts';
 
 interface DirectoryOptions {
   /** Undefined for an in-memory shard. */

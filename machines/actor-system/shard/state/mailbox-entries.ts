@@ -4,10 +4,10 @@ import type { ActorRecord } from '../../data/actor-record.ts';
 import { remove, TABLES, type Writes } from '../../data/records.ts';
 import { entryWrite, readEntry, type StoredEntry } from '../../data/stored-entry.ts';
 import type { Caller } from '../../messages/addresses.ts';
-import { type ActorKey, keyOf, uniqueName } from '../../messages/addresses.ts';
-import { isBarrier, type Operation } from '../../messages/operations.ts';
+import type { Operation } from '../../messages/operations.ts';
 import type { Subscription } from '../responses/streams.ts';
 import type { ShardJournal } from '../storage/reads.ts';
+import { addUnloaded, type StoredMail, type UnloadedMailbox } from './stored-mail.ts';
 
 /** An operation in the mailbox of its actor. */
 export interface Entry extends StoredEntry {
@@ -35,16 +35,6 @@ export interface ShardRun {
 /** No actor starts this many children per millisecond, so the numbers of a run stay below the floor of the next. */
 const CHILDREN_PER_MS = 1000;
 
-/** The entries of an actor that is not in memory. Their operations are read on demand. */
-export interface UnloadedMailbox {
-  readonly key: ActorKey;
-  readonly sequences: number[];
-  /** Whether the last `start` or `stop` in the mailbox is a `stop`. */
-  isStopped: boolean;
-  /** Whether all entries can stay on disk for as long as the actor is paused. */
-  canWait: boolean;
-}
-
 /**
  * Assigns sequence numbers to the entries of all mailboxes, and persists the entries that are still
  * unprocessed at commit time.
@@ -55,30 +45,26 @@ export interface UnloadedMailbox {
  */
 export class MailboxEntries {
   /** The mailboxes that were found at startup or postponed, by the unique name of their actor, until it enters memory. */
-  readonly unloaded = new Map<string, UnloadedMailbox>();
+  readonly unloaded: Map<string, UnloadedMailbox>;
   readonly #journal: ShardJournal;
-  readonly #run: ShardRun | undefined;
+  readonly #run: ShardRun;
   readonly #unwritten = new Set<Entry>();
   /** The records of the postponed entries that the journal does not have yet, by sequence number. */
   readonly #packed = new Map<number, Uint8Array>();
   #processed: number[] = [];
-  #last = 0;
+  #last: number;
   #confirmed: number;
   /** The last entry that a commit has included. */
   #collected: number;
-  #size = 0;
+  #size: number;
 
-  /** @param expect Called with each caller that is waiting for a stored entry. */
-  constructor(journal: JournalView, expect?: (caller: Caller) => void, run?: ShardRun) {
+  /** @param mail What has been read of the journal's entries so far. */
+  constructor(journal: JournalView, mail: StoredMail, run: ShardRun) {
     this.#journal = journal;
     this.#run = run;
-    for (const [[, sequence], bytes] of journal.range([TABLES.mailbox])) {
-      const entry = readEntry(bytes);
-      this.#last = Number(sequence);
-      this.#size += 1;
-      this.#addUnloaded(entry, this.#last);
-      if (entry.caller !== undefined) expect?.(entry.caller);
-    }
+    this.unloaded = mail.read(journal).unloaded;
+    this.#last = mail.last;
+    this.#size = mail.count;
     this.#confirmed = this.#last;
     this.#collected = this.#last;
   }
@@ -140,8 +126,7 @@ export class MailboxEntries {
   ): Entry {
     const run = this.#run;
     // No other run has seen an incarnation that began in this one.
-    const needsFloor =
-      run !== undefined && operation.kind !== 'start' && !record?.incarnation.startsWith(run.nonce);
+    const needsFloor = operation.kind !== 'start' && !record?.incarnation.startsWith(run.nonce);
     const childFloor = needsFloor ? Math.floor(run.startMs) * CHILDREN_PER_MS : undefined;
     const sequence = ++this.#last;
     const entry = { sequence, operation, caller, incarnation, afterTimersMs, childFloor, isStored: false };
@@ -155,7 +140,7 @@ export class MailboxEntries {
   postpone(entry: Entry): void {
     this.#unwritten.delete(entry);
     this.#packed.set(entry.sequence, entryWrite(entry.sequence, entry).value);
-    this.#addUnloaded(entry, entry.sequence);
+    addUnloaded(this.unloaded, entry, entry.sequence);
   }
 
   noteDurable(upTo: number): void {
@@ -190,21 +175,5 @@ export class MailboxEntries {
           writes.push({ key: [TABLES.mailbox, sequence], value, isTransient: true });
     this.#processed = [];
     this.#collected = this.#confirmed;
-  }
-
-  #addUnloaded({ operation, caller }: StoredEntry, sequence: number): void {
-    const { kind } = operation;
-    const canWait = kind !== 'start' && !isBarrier(operation) && (caller === undefined || kind === 'ask');
-    const key = keyOf(operation);
-    const name = uniqueName(key);
-    const mailbox = this.unloaded.get(name);
-    // An array that has grown by `push` reserves room for 16 more elements.
-    if (mailbox === undefined)
-      this.unloaded.set(name, { key, sequences: [sequence], isStopped: kind === 'stop', canWait });
-    else {
-      mailbox.sequences.push(sequence);
-      mailbox.canWait &&= canWait;
-      if (kind === 'start' || kind === 'stop') mailbox.isStopped = kind === 'stop';
-    }
   }
 }

@@ -10,6 +10,8 @@ import { ReadCheck } from './read-check.ts';
 
 /** How many records of a range are loaded at first, and by which factor that number grows if it is too small. */
 const RANGE = { countMax: 256, growth: 4 };
+/** Once a load has this many requests, further probes wait for the next. */
+const REQUESTS_MAX = 4096;
 
 export type ShardJournal = JournalView & Pick<Journal, 'settled' | 'onDemand'>;
 
@@ -17,6 +19,7 @@ interface Waiting {
   readonly probe: () => unknown;
   readonly run: () => void;
   readonly mayRun: (() => boolean) | undefined;
+  readonly isAdmitted: (() => boolean) | undefined;
 }
 
 /**
@@ -83,6 +86,7 @@ export class Reads {
   isReady(probe: () => unknown, countMax: number = RANGE.countMax): boolean {
     if ((this.#onDemand ?? this.#check) === undefined) return true;
     const misses = this.#misses;
+    if (misses > 0 && this.#requests.length >= REQUESTS_MAX) return false;
     this.#countMax = countMax;
     probe();
     this.#countMax = undefined;
@@ -92,10 +96,18 @@ export class Reads {
   /**
    * Calls `run` as soon as the reads of a probe can be made, and earlier calls with the same `queue` have run.
    * @param mayRun A further condition, which may make the reads of the probe. It is checked again in each turn.
+   * @param isAdmitted Like `mayRun`, but while it returns false, no records are loaded for the queue.
    */
-  when(queue: unknown, probe: () => unknown, run: () => void, mayRun?: () => boolean): void {
-    const work = { probe, run, mayRun };
-    if ((this.#waitingCount === 0 || !this.#queues.has(queue)) && this.#isDue(work)) {
+  when(
+    queue: unknown,
+    probe: () => unknown,
+    run: () => void,
+    mayRun?: () => boolean,
+    isAdmitted?: () => boolean,
+  ): void {
+    const work = { probe, run, mayRun, isAdmitted };
+    const isFirst = this.#waitingCount === 0 || !this.#queues.has(queue);
+    if (isFirst && isAdmitted?.() !== false && this.#isDue(work)) {
       run();
       return;
     }
@@ -126,12 +138,18 @@ export class Reads {
   resume(): void {
     if (this.#waitingCount === 0 || this.#isLoading) return;
     for (const [name, queue] of this.#queues) {
-      while (queue.length > 0 && this.#isDue(queue.at(0)!)) {
-        this.#waitingCount -= 1;
-        queue.shift()!.run();
+      const work = queue.at(0)!;
+      if (work.isAdmitted?.() === false) continue;
+      if (!this.#isDue(work)) {
+        for (const { probe } of queue.slice(1)) this.isReady(probe);
+        continue;
       }
-      if (queue.length === 0) this.#queues.delete(name);
-      for (const { probe } of queue.slice(1)) this.isReady(probe);
+      queue.shift();
+      this.#waitingCount -= 1;
+      // The queues take turns: this loop reaches the queue again after all others.
+      this.#queues.delete(name);
+      if (queue.length > 0) this.#queues.set(name, queue);
+      work.run();
     }
   }
 

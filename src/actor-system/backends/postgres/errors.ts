@@ -29,13 +29,25 @@ export class RewoundError extends SynodError {
   }
 }
 
+/** A smaller backlog does not explain a lost lease. */
+const BACKLOG_MIN = 1000;
+
 /** Warns that this process has stopped its actors, because another may be taking them over. */
 export class LeaseLostError extends SynodError {
-  constructor(leaseMs: number) {
+  /**
+   * @param busyMs For how long the shards have run since the last renewal.
+   * @param backlog The number of calls and events that were waiting for them.
+   */
+  constructor(leaseMs: number, busyMs = 0, backlog = 0) {
+    // A process that was suspended in the middle of a turn has also been busy.
+    const advice =
+      busyMs > leaseMs / 2 && backlog >= BACKLOG_MIN
+        ? `It was busy for ${Math.round(busyMs)} ms with a backlog of ${backlog} calls and events: add processes or processor time, or increase leaseMs`
+        : 'If the database was available, look for a stalled process or increase leaseMs';
     super(
       'SYNOD_LEASE_LOST',
       `this process has not renewed its lease within leaseMs (${leaseMs}), and has stopped its actors. They continue ` +
-        'here or in another process. If the database was available, look for a stalled process or increase leaseMs',
+        `here or in another process. ${advice}`,
     );
   }
 }

@@ -1,7 +1,8 @@
 import type { Operation } from '../../../../machines/actor-system/messages/operations.ts';
+import type { Submission } from '../../../actor-system/client/backlog.ts';
 import { CALL_MS } from '../../../actor-system/client/call-limits.ts';
 import { describeOperation } from '../../../actor-system/client/outcomes.ts';
-import type { ShardSession, Submission } from '../../../actor-system/client/shard-session.ts';
+import type { ShardSession } from '../../../actor-system/client/shard-session.ts';
 import { ActorReference } from '../../../actor-system/references/actor-reference.ts';
 import { TimeoutError } from '../../../errors.ts';
 import type { Caller } from '../driven.ts';

@@ -9,7 +9,7 @@ describe('a client that waits for dead letters and failures on PostgreSQL', () =
     const sent: string[] = [];
     let sequence: number | undefined = 1;
     const connection = new ShardConnection({
-      gateway: { clock, isUp: () => true, requestFlush() {} } as unknown as Gateway,
+      gateway: { nodes: ['0'], clock, isUp: () => true, requestFlush() {} } as unknown as Gateway,
       node: '0',
       clientId: 'client',
       needsNotices: true,

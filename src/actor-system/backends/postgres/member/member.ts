@@ -26,6 +26,8 @@ import { SharedCommits } from './shared-commits.ts';
 
 /** Each shard has its own executor object, so all of them may report a problem of the machines within this time. */
 const SAME_WARNING_MS = 10_000;
+/** After this long, no further shard gets a turn until the thread has handled its timers and responses. */
+const SLICE_MS = 20;
 
 export interface MemberOptions {
   /** Unique among all processes that ever use the schema. */
@@ -63,6 +65,11 @@ export class Member implements LeaseHolder {
   readonly #channels: WorkerChannels;
   readonly #runs = new Map<number, ShardRun>();
   readonly #effects: Effect[] = [];
+  /** The shards that have requested a turn, in that order. */
+  readonly #due = new Set<number>();
+  /** For how long the shards have run since the last renewal, and the lapse that has followed, if any. */
+  #busyMs = 0;
+  #lapse: SynodError | undefined;
   /** The shard that has last emitted each recent warning. */
   readonly #warned = new Map<string, number>();
   #view: View = { members: [], shards: [] };
@@ -127,10 +134,9 @@ export class Member implements LeaseHolder {
     this.#wake();
   }
 
-  /** Runs the turns of the shards, and then sends what they have produced in as few requests as possible. */
+  /** Runs the shards for one time slice, and then sends what they have produced in as few requests as possible. */
   takeTurn(): Effect[] {
-    this.#isAwake = false;
-    for (const { node } of this.#runs.values()) if (node.hasTurn) node.takeTurn();
+    this.#runShards();
     this.#checkProblem();
     if (this.#databaseClock.hasJumped && !this.#lease.isRefreshing) this.#lease.refresh();
     if (this.#lease.hasEnded && this.#exchange.isIdle) {
@@ -183,7 +189,10 @@ export class Member implements LeaseHolder {
         this.#noteFailure(shard, error);
         services.clock.soon(() => runs.get(shard) === started && this.stop(shard));
       },
-      wake: this.#wake,
+      wake: () => {
+        this.#due.add(shard);
+        this.#wake();
+      },
       readInbox: () => this.#exchange.readInbox(shard),
       convertRows: this.#options.convertRows,
       supports: (feature) => this.#commonLevel >= FEATURES[feature],
@@ -214,8 +223,10 @@ export class Member implements LeaseHolder {
   lost(reason: 'lapsed' | 'rewound'): void {
     // These frames may stem from commits that the database no longer has.
     this.#exchange.dropOutgoing();
+    const backlog = this.nodes.reduce((sum, node) => sum + node.backlog, 0);
+    this.#lapse = new LeaseLostError(this.#options.leaseMs, this.#busyMs, backlog);
     if (reason === 'rewound') this.#emit(warn(new RewoundError()));
-    else if (this.#runs.size > 0) this.#emit(warn(new LeaseLostError(this.#options.leaseMs)));
+    else if (this.#runs.size > 0) this.#emit(warn(this.#lapse));
     this.#report();
   }
 
@@ -230,6 +241,7 @@ export class Member implements LeaseHolder {
     // If other shards can write, the fault lies with one shard, which would fare no better elsewhere.
     const error = this.#exchange.lane.problem ?? (this.#hasWritten ? undefined : this.#commits.problem);
     this.#hasWritten = false;
+    this.#busyMs = 0;
     if (actors !== undefined) fitness.update(error, this.#runs.size > 0, this.#commits.hasProbeFailed);
     if (fitness.isFit !== isFit) this.#lease.refresh();
     this.#view = view;
@@ -248,6 +260,23 @@ export class Member implements LeaseHolder {
     this.#isAwake = true;
     this.#options.wake();
   };
+
+  #runShards(): void {
+    const { clock } = this.#options.services;
+    const startMs = clock.now();
+    let nowMs = startMs;
+    // A wake-up from a turn would continue in the same turn of the node, ahead of the response to a renewal.
+    this.#isAwake = true;
+    for (const shard of this.#due) {
+      if (nowMs - startMs >= SLICE_MS) break;
+      this.#due.delete(shard);
+      this.#runs.get(shard)?.node.takeTurn();
+      nowMs = clock.now();
+    }
+    this.#busyMs += nowMs - startMs;
+    this.#isAwake = this.#due.size > 0;
+    if (this.#isAwake) clock.soon(this.#options.wake);
+  }
 
   #end(run: ShardRun): void {
     this.#runs.delete(run.shard);
@@ -358,7 +387,7 @@ export class Member implements LeaseHolder {
       isClaiming: this.#lease.isClaiming,
       keyName: view.keyName,
       failure,
-      lapse: this.#lease.hasLapsed ? new LeaseLostError(this.#options.leaseMs).message : undefined,
+      lapse: this.#lease.hasLapsed ? this.#lapse?.message : undefined,
       problem: this.#problem && { code: this.#problem.code, message: this.#problem.message },
     });
   }

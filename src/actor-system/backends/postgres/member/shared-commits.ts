@@ -11,6 +11,9 @@ import { PostgresError, STATEMENT_TIMEOUT } from '../errors.ts';
  */
 const COMMIT_BYTES = { min: 1, max: 16 * 1024 * 1024, shrinkage: 4, growth: 1.25 };
 
+/** A load takes no further journals once it has this many ranges, because its response is handled in one piece. */
+const LOAD_RANGES_MAX = 8192;
+
 /** After more rejections than this, a shard has a problem, and pauses for a multiple of the time that they take. */
 const REJECTIONS_MAX = 1;
 const PAUSE = { msMin: 100, factor: 2 };
@@ -176,9 +179,17 @@ export class SharedCommits {
   }
 
   #load(selects: Selector): boolean {
-    const journals = [...this.#waiting].filter(
-      (journal) => journal.pendingLoad !== undefined && selects(journal),
-    );
+    const journals: ShardJournal[] = [];
+    let rangesLeft = LOAD_RANGES_MAX;
+    for (const journal of [...this.#waiting].filter(selects)) {
+      const ranges = journal.pendingLoad?.ranges;
+      if (ranges === undefined || rangesLeft <= 0) continue;
+      journals.push(journal);
+      rangesLeft -= ranges.length;
+    }
+    // The journals that were left out come first next time.
+    for (const journal of rangesLeft <= 0 ? journals : [])
+      if (this.#waiting.delete(journal)) this.#waiting.add(journal);
     if (journals.length === 0) return false;
     this.#isLoadNext = false;
     const settle = (results: readonly Loaded[]): void => {

@@ -1,0 +1,134 @@
+import type { Received } from '../../../../actors/core/address.ts';
+import type { Cancel } from '../../../../actors/core/world.ts';
+import { keyOf, uniqueName } from '../../messages/addresses.ts';
+import type { ToShard } from '../../messages/client-messages.ts';
+import { keyPathOf, OPERATION } from '../../messages/operations.ts';
+import { SendWindow } from '../../messages/send-window.ts';
+import type { ShardClock } from '../clock.ts';
+import type { ExecutorLink, Executors } from '../executors/executors.ts';
+import type { Runner } from '../lifecycle/runner.ts';
+import type { MailboxEntries } from '../state/mailbox-entries.ts';
+
+/**
+ * A message is handled in parts, between which other senders have their turn. The first operation for an actor also
+ * reads all entries that are stored for it.
+ */
+const PART = { operationsMax: 64, entriesMax: 4096 };
+/** A turn handles no further message after this long, because leases and heartbeats share its thread. */
+const SLICE_MS = 10;
+/** The messages of a client wait while the executors need longer than this for its earlier calls. */
+const BEHIND_MS = 500;
+/** An executor that has been silent for this long is blocked or lost. Waiting for it would hold up all others. */
+const SILENCE_MS = 1000;
+
+interface AdmissionOptions {
+  readonly shards: number;
+  readonly entries: MailboxEntries;
+  readonly runner: Runner;
+  readonly executors: Executors;
+  readonly clock: ShardClock;
+}
+
+/** Decides when a shard handles the next message of a sender. Senders wait for the results, and so keep its pace. */
+export class Admission {
+  readonly #options: AdmissionOptions;
+  /** The window from the shard to its executors. */
+  readonly #window: SendWindow;
+  readonly #reportedMs = new WeakMap<ExecutorLink, number>();
+  /** The sessions that are ahead of the executors, each with the value of `#finished` at which it may no longer be. */
+  readonly #held = new Map<number, { readonly finished: number; readonly cancel: Cancel }>();
+  /** Increases with each mailbox entry that is finished. */
+  #finished: number;
+  #slice: { readonly untilMs: number; isOver: boolean } | undefined;
+
+  constructor(options: AdmissionOptions) {
+    this.#options = options;
+    this.#window = new SendWindow(options.shards, BEHIND_MS);
+    this.#finished = options.entries.last - options.entries.size;
+  }
+
+  /** Splits a message into the messages with little work that its sender could have sent instead. */
+  partsOf(message: Received<ToShard>): Received<ToShard>[] {
+    const { unloaded } = this.#options.entries;
+    if (!('operations' in message)) return [message];
+    const { first, operations } = message;
+    if (operations.length <= PART.operationsMax && unloaded.size === 0) return [message];
+    const parts: Received<ToShard>[] = [];
+    let [start, entries] = [0, 0];
+    for (const [index, operation] of operations.entries()) {
+      if (unloaded.size > 0)
+        entries += unloaded.get(uniqueName(keyOf(OPERATION.decode(operation))))?.sequences.length ?? 0;
+      const end = index + 1;
+      if (end < operations.length && end - start < PART.operationsMax && entries < PART.entriesMax) continue;
+      const acknowledgements = start > 0 && { received: [], awaiting: [] };
+      parts.push({
+        ...message,
+        ...acknowledgements,
+        first: first + start,
+        operations: operations.slice(start, end),
+      });
+      [start, entries] = [end, 0];
+    }
+    return parts.length === 0 ? [message] : parts;
+  }
+
+  /** Returns whether a message may be handled now. If not, a later turn follows. */
+  admits(message: ToShard): boolean {
+    const { clock } = this.#options;
+    const nowMs = clock.now();
+    this.#slice ??= { untilMs: nowMs + SLICE_MS, isOver: false };
+    if (nowMs >= this.#slice.untilMs) {
+      if (!this.#slice.isOver) clock.requestTurn();
+      this.#slice.isOver = true;
+      return false;
+    }
+    if (message.type !== 'submit' || message.operations.length === 0) return true;
+    const { session } = message;
+    const held = this.#held.get(session);
+    if (held !== undefined && this.#finished < held.finished) return false;
+    held?.cancel();
+    this.#held.delete(session);
+    const excess = this.#excessOf(session, nowMs);
+    if (excess <= 0) return true;
+    const cancel = clock.after(BEHIND_MS, () => this.#held.delete(session));
+    this.#held.set(session, { finished: this.#finished + excess, cancel });
+    return false;
+  }
+
+  /** Gives the next messages a whole time slice. */
+  beginSlice(): void {
+    this.#slice = undefined;
+  }
+
+  /** Called after the reports of an executor have been handled. */
+  noteReported(link: ExecutorLink): void {
+    const { entries, clock } = this.#options;
+    const nowMs = clock.now();
+    const finished = entries.last - entries.size;
+    this.#window.noteFinished(finished - this.#finished, nowMs);
+    this.#finished = finished;
+    this.#reportedMs.set(link, nowMs);
+  }
+
+  /**
+   * Returns by how many entries a session is ahead of the executors. An entry counts only while its caller waits, because
+   * mailboxes exist to store events for later. The longest mailbox does not count: executors serve their actors in turn,
+   * so it delays no other, and `mailboxMax` limits it.
+   */
+  #excessOf(session: number, nowMs: number): number {
+    const { entries, runner, executors } = this.#options;
+    const countMax = this.#window.countAt(nowMs);
+    if (entries.size <= countMax) return 0;
+    let [count, longest] = [0, 0];
+    for (const { key, mailbox, dispatched } of runner.busy) {
+      const head = mailbox.at(0);
+      // The entry of a call with an idempotency key does not name its session.
+      if (head?.caller?.session !== session && !(head && keyPathOf(head.operation))) continue;
+      const reportedMs = this.#reportedMs.get(executors.partitionOf(key).link!);
+      if (reportedMs === undefined || nowMs - reportedMs >= SILENCE_MS) continue;
+      count += dispatched;
+      longest = Math.max(longest, dispatched);
+    }
+    return count - longest - countMax;
+  }
+}

@@ -1,0 +1,92 @@
+import { keyOf, uniqueName } from '../../../machines/actor-system/messages/addresses.ts';
+import type { Reply } from '../../../machines/actor-system/messages/client-messages.ts';
+import type { Operation } from '../../../machines/actor-system/messages/operations.ts';
+import type { SendWindow } from '../../../machines/actor-system/messages/send-window.ts';
+import { Queue } from '../../../machines/shared/queue.ts';
+
+/** An overload is over once no call has been rejected or dropped for this long. */
+const OVERLOAD_MS = 2000;
+/** During an overload, each period of the send window that a call would wait needs this much of its timeout. */
+const TIMEOUT_MS_PER_PERIOD = 10_000;
+
+/** Callbacks for the outcome of an operation. Any call after the first must be ignored. */
+export interface Outcome {
+  resolve(reply: Reply): void;
+  reject(error: Error): void;
+}
+
+/** A pending operation. Once it has been sent, it stays even if it times out, because its number must leave no gap. */
+export interface Submission extends Outcome {
+  readonly operation: Operation;
+  readonly timeoutMs: number;
+  /** Zero if the caller has aborted the call. */
+  deadlineMs: number;
+  /** Its position among all operations of the session, including those that are never sent. */
+  position: number;
+  /** The number of times the operation has been sent. */
+  sends: number;
+  /** Whether the caller has an outcome, which may be a timeout. */
+  hasReply: boolean;
+}
+
+/**
+ * The calls that wait for room in the send window of a session.
+ *
+ * If calls keep arriving faster than the shard finishes them, each reaches the head just as it times out, and none
+ * succeeds. The session is therefore *overloaded* once a call has timed out in a long backlog. Only then does the backlog
+ * drop calls that nobody waits for, and reject those that would time out as well.
+ */
+export class Backlog {
+  readonly calls: Queue<Submission> = new Queue();
+  readonly #window: SendWindow;
+  /** The longest timeout that has proved too short in the current overload. */
+  #shortMs = 0;
+  #overloadedUntilMs = Number.NEGATIVE_INFINITY;
+
+  constructor(window: SendWindow) {
+    this.#window = window;
+  }
+
+  /** Returns whether a new call must be rejected. */
+  rejects(timeoutMs: number, nowMs: number): boolean {
+    if (nowMs >= this.#overloadedUntilMs || timeoutMs > this.#shortMs) return false;
+    if (isInTime(this.calls.length, timeoutMs, this.#window.paceAt(nowMs))) return false;
+    this.#overloadedUntilMs = nowMs + OVERLOAD_MS;
+    return true;
+  }
+
+  /** Notes that the caller of a waiting call has given up. */
+  noteGivenUp({ timeoutMs, deadlineMs }: Submission, nowMs: number): void {
+    if (nowMs >= this.#overloadedUntilMs) {
+      if (this.calls.length < this.#window.countMax) return;
+      this.#shortMs = 0;
+    }
+    if (deadlineMs > 0) this.#shortMs = Math.max(this.#shortMs, timeoutMs);
+    this.#overloadedUntilMs = nowMs + OVERLOAD_MS;
+  }
+
+  /**
+   * During an overload, removes and returns the calls that cannot succeed. A call stays if a later one to its actor
+   * does, because that one must not take effect without it.
+   */
+  shed(nowMs: number): Submission[] {
+    if (nowMs >= this.#overloadedUntilMs) return [];
+    const pace = this.#window.paceAt(nowMs);
+    const calls = this.calls.takeAll();
+    const awaited = new Set<string>();
+    const [kept, dropped]: [Submission[], Submission[]] = [[], []];
+    for (let index = calls.length - 1; index >= 0; index--) {
+      const call = calls[index]!;
+      const actor = uniqueName(keyOf(call.operation));
+      const maySucceed = call.timeoutMs > this.#shortMs || isInTime(index, call.deadlineMs - nowMs, pace);
+      if (maySucceed && !call.hasReply) awaited.add(actor);
+      (awaited.has(actor) ? kept : dropped).push(call);
+    }
+    for (const call of kept.reverse()) this.calls.push(call);
+    return dropped.reverse();
+  }
+}
+
+function isInTime(callsAhead: number, leftMs: number, pace: number): boolean {
+  return callsAhead < pace * Math.max(leftMs / TIMEOUT_MS_PER_PERIOD, 1);
+}

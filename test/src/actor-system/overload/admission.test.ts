@@ -1,0 +1,89 @@
+import { expect } from 'chai';
+import type { Received } from '../../../../actors/core/address.ts';
+import { uniqueName } from '../../../../machines/actor-system/messages/addresses.ts';
+import type { Submit } from '../../../../machines/actor-system/messages/client-messages.ts';
+import { OPERATION } from '../../../../machines/actor-system/messages/operations.ts';
+import { Admission } from '../../../../machines/actor-system/shard/delivery/admission.ts';
+
+const ASK = { kind: 'ask', machine: 'm', id: 'a', data: new Uint8Array(), path: [] } as const;
+
+function submit(session: number, count = 1): Received<Submit> {
+  const operations = Array(count).fill(OPERATION.encode(ASK));
+  const positions = { first: 1, acknowledged: 0, stream: 0, received: [7], awaiting: [] };
+  return { type: 'submit', from: 'clients/a', session, operations, ...positions };
+}
+
+/** Returns an admission whose executor has just reported, and has these numbers of entries for its actors. */
+function behind(depths: readonly number[], caller: { readonly session: number } | undefined) {
+  const link = {};
+  const size = depths.reduce((sum, depth) => sum + depth, 0);
+  const entries = { last: size, size, unloaded: new Map() };
+  const busy = depths.map((dispatched) => ({ dispatched, mailbox: [{ operation: ASK, caller }] }));
+  const clock = {
+    nowMs: 0,
+    turns: 0,
+    now: () => clock.nowMs,
+    after: () => () => {},
+    requestTurn: () => clock.turns++,
+  };
+  const executors = { partitionOf: () => ({ link }) };
+  const admission = new Admission({ shards: 1, entries, runner: { busy }, executors, clock } as never);
+  const report = (): void => admission.noteReported(link as never);
+  report();
+  return { admission, entries, busy, clock, report };
+}
+
+describe('the admission of messages to a shard', () => {
+  it('holds back a client that waits for many actors, until the executor has caught up', () => {
+    const { admission, entries, busy, report } = behind(Array(500).fill(1), { session: 1 });
+    expect([1, 2].map((session) => admission.admits(submit(session)))).to.deep.equal([false, true]);
+    entries.size = 100;
+    busy.length = 100;
+    report();
+    expect(admission.admits(submit(1))).to.equal(true);
+  });
+
+  it('holds back nobody for the backlog of one actor, or for events that were acknowledged', () => {
+    expect(behind([9000, 1, 1], { session: 1 }).admission.admits(submit(1))).to.equal(true);
+    expect(behind(Array(500).fill(100), undefined).admission.admits(submit(1))).to.equal(true);
+  });
+
+  it('does not wait for an executor that is silent', () => {
+    const { admission, clock } = behind(Array(500).fill(1), { session: 1 });
+    clock.nowMs = 1000;
+    expect(admission.admits(submit(1))).to.equal(true);
+  });
+
+  it('leaves further messages to the next turn once its time slice is over', () => {
+    const { admission, clock } = behind([], undefined);
+    expect(admission.admits(submit(1))).to.equal(true);
+    clock.nowMs = 10;
+    expect([admission.admits(submit(1)), admission.admits(submit(2)), clock.turns]).to.deep.equal([
+      false,
+      false,
+      1,
+    ]);
+    admission.beginSlice();
+    expect(admission.admits(submit(1))).to.equal(true);
+  });
+
+  it('splits a message by its operations, and by the stored entries that they cause to be read', () => {
+    const { admission, entries } = behind([], undefined);
+    const partsOf = (count: number) =>
+      (admission.partsOf(submit(1, count)) as Submit[]).map((part) => [
+        part.first,
+        part.operations.length,
+        part.received,
+      ]);
+    expect(partsOf(100)).to.deep.equal([
+      [1, 64, [7]],
+      [65, 36, []],
+    ]);
+    entries.unloaded.set(uniqueName(['m', 'a']), { sequences: Array(3000) });
+    expect(partsOf(3)).to.deep.equal([
+      [1, 2, [7]],
+      [3, 1, []],
+    ]);
+    expect(partsOf(0)).to.deep.equal([[1, 0, [7]]]);
+  });
+});
