@@ -16,6 +16,7 @@ import {
 } from '../../tools/bench/actors/comparison.ts';
 import { benchGrowth, GROWTH_OPERATIONS } from '../../tools/bench/actors/growth.ts';
 import { benchManyActors } from '../../tools/bench/actors/many-actors.ts';
+import { benchOverload } from '../../tools/bench/actors/overload.ts';
 import { benchPartitions } from '../../tools/bench/actors/partitions.ts';
 import {
   benchChurn,
@@ -54,6 +55,8 @@ const SENDS_IN_FLIGHT = [1, 1024];
 const CHURN_IN_FLIGHT = [16];
 /** The interval at which autovacuum visits a database by default. */
 const CHURN_SECONDS = 60;
+/** Three times the default timeout of a call. */
+const OVERLOAD_SECONDS = 30;
 const SECONDS = 5;
 /** With this duration, the compared workloads of actors take about a minute. */
 const WORKLOAD_SECONDS = 1;
@@ -68,6 +71,7 @@ const ACTOR_OPERATIONS = [
   'partitions',
   ...RATED_ACTORS,
   'many',
+  'overload',
   ...POSTGRES_OPERATIONS,
 ] as const;
 const ALL_OPERATIONS = [...LOG_OPERATIONS, 'workload', ...ACTOR_OPERATIONS] as const;
@@ -105,6 +109,7 @@ const OPTIONAL_OPERATIONS: readonly AnyOperation[] = [
   ...GROWTH_OPERATIONS,
   'partitions',
   'many',
+  'overload',
   ...POSTGRES_OPERATIONS,
 ];
 const OPERATIONS: Readonly<Record<BenchProtocol, readonly AnyOperation[]>> = {
@@ -193,7 +198,7 @@ export function benchCommand(setExitStatus: (status: number) => void): Command {
     .option('--data <folder>', 'measure on the disk that holds this folder (default: the temporary folder)')
     .option(
       '--postgres <url>',
-      `the database for ${POSTGRES_OPERATIONS.join(', ')}; they create and drop schemas`,
+      `the database for ${POSTGRES_OPERATIONS.join(', ')}, and optionally overload; they create and drop schemas`,
     )
     .option('--plot <file>', 'plot throughput and latency to this SVG file')
     .option('--json', 'print one JSON line per result row', false)
@@ -210,9 +215,11 @@ async function runBench(options: BenchArguments, signal: AbortSignal): Promise<n
     throw new UsageError('--protocol 2pc requires --nodes 2 or more: a leader and its followers');
   if (!options.protocol.includes('2pc') && options.coordinator !== undefined)
     throw new UsageError('--coordinator requires --protocol 2pc');
+  const needsDatabase = POSTGRES_OPERATIONS.some((name) => options.operations?.includes(name));
   if (
-    POSTGRES_OPERATIONS.some((name) => options.operations?.includes(name)) !==
-    (options.postgres !== undefined)
+    options.postgres === undefined
+      ? needsDatabase
+      : !needsDatabase && !options.operations?.includes('overload')
   )
     throw new UsageError(`--postgres and --operations ${POSTGRES_OPERATIONS.join(', ')} require each other`);
   checkPeer(options);
@@ -308,6 +315,7 @@ async function* rowsOf(
       yield* benchPartitions({ ...planOf(PARTITIONS_IN_FLIGHT), threads });
     if (rated.length > 0) yield* benchSends(rated, { ...planOf(SENDS_IN_FLIGHT), threads });
     if (requested.includes('many')) yield* benchManyActors({ ...options, ...dependencies, threads });
+    if (requested.includes('overload')) yield* benchOverload({ ...planOf([], OVERLOAD_SECONDS), threads });
     const onDatabase = { threads, postgres: options.postgres! };
     if (requested.includes('postgres'))
       yield* benchPostgres({ ...planOf(WORKLOADS_IN_FLIGHT), ...onDatabase });

@@ -2,6 +2,7 @@ import Table from 'cli-table3';
 import { COMPARED_WORKLOADS, type ComparisonRow } from '../../tools/bench/actors/comparison.ts';
 import type { GrowthRow } from '../../tools/bench/actors/growth.ts';
 import type { ManyActorsRow } from '../../tools/bench/actors/many-actors.ts';
+import type { OverloadRow } from '../../tools/bench/actors/overload.ts';
 import type { PartitionsRow } from '../../tools/bench/actors/partitions.ts';
 import type { PostgresRow } from '../../tools/bench/actors/postgres/postgres-bench.ts';
 import { type ActorRow, RATED_ACTORS } from '../../tools/bench/actors/sends.ts';
@@ -17,6 +18,7 @@ export type AnyRow =
   | SimulationRow
   | ComparisonRow
   | GrowthRow
+  | OverloadRow
   | PartitionsRow
   | PostgresRow
   | ActorRow
@@ -83,6 +85,17 @@ export function drawRows(rows: readonly AnyRow[]): string {
       ['after close ms', (row) => grouped(row.closedMs)],
       ['after kill ms', (row) => grouped(row.killedMs)],
       ['MB', (row) => row.memoryMb],
+    ]),
+    drawTable(rowsOf('overload'), [
+      ['system', (row) => row.system],
+      ['workload', (row) => row.workload],
+      ['peak per second', (row) => grouped(row.peakPerSecond)],
+      ['offered', (row) => grouped(row.offeredPerSecond)],
+      ['completed', (row) => grouped(row.perSecond)],
+      ['/ peak', (row) => row.peakRatio],
+      ['MB', (row) => grouped(row.memoryMb)],
+      ['leases lost', (row) => row.losses],
+      ['next call ms', (row) => grouped(row.recoveryMs)],
     ]),
     drawTable(rowsOf('churn'), [
       ['until s', (row) => row.untilS],

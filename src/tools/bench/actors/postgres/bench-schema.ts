@@ -68,7 +68,7 @@ export class BenchSchema implements AsyncDisposable {
   }
 
   /** Runs actors in this process. */
-  async create(settings: ActorSettings = {}): Promise<BenchSystem> {
+  async create(settings: ActorSettings & { onWarning?(warning: Error): void } = {}): Promise<BenchSystem> {
     const options = {
       ...SYSTEM_SETTINGS,
       ...settings,
