@@ -61,6 +61,8 @@ export interface Pace {
   readonly turnMsMax: number;
   /** The maximum flush time in ms. The minimum is the same for all nodes. */
   readonly flushMsMax: number;
+  /** The time for which each unit of work blocks the node and its workers. See `Clock.noteWork`. Defaults to 0. */
+  readonly workMs?: number;
 }
 
 /** A fast disk that loses all unflushed transactions in a crash. */

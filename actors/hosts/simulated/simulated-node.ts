@@ -69,6 +69,8 @@ export class SimulatedNode implements World {
   #interruption: { readonly step: TurnStep; left: number } | undefined;
   /** The end of the current pause in microseconds. */
   #pausedUntil = 0;
+  /** When the work so far will be done, in microseconds. The node's clock is already there, and its events wait. */
+  #workedUntil = 0;
   #running = false;
   #ended = false;
 
@@ -83,12 +85,20 @@ export class SimulatedNode implements World {
     this.#workerRandom = derivedRandom(seed, 'workers', name, incarnation);
     this.alarm = simulatedAlarms(clock, (run) => this.#whileAlive(run, { event: 'timer', node: name }));
     this.clock = {
-      now: () => clock.runningMs * clockRate,
+      now: () => (clock.runningMs + this.#aheadMs) * clockRate,
       soon: (run) =>
         clock.soon(() => {
           if (!this.#ended) run();
         }),
-      after: (ms, run) => clock.after(ms / clockRate, this.#whileAlive(run, { event: 'timer', node: name })),
+      after: (ms, run) =>
+        clock.after(this.#aheadMs + ms / clockRate, this.#whileAlive(run, { event: 'timer', node: name })),
+      noteWork: (units) => {
+        const { workMs = 0 } = options.pace();
+        if (workMs === 0) return;
+        this.#workedUntil =
+          Math.max(this.#workedUntil, clock.nowMicroseconds) + Math.round(1000 * units * workMs);
+        this.#pausedUntil = Math.max(this.#pausedUntil, this.#workedUntil);
+      },
     };
     this.journal = new MemoryJournal({ disk, flush: (run) => this.#flush('journal', run) });
     this.store = new MemoryJournal({ disk: storeDisk, flush: (run) => this.#flush('store', run) });
@@ -157,7 +167,7 @@ export class SimulatedNode implements World {
     const { clock, clockRate, loop, pace } = this.#options;
     const worker = new SimulatedWorker(reference, {
       // As on threads, a worker's clock does not pause.
-      clock: { ...this.clock, now: () => clock.now() * clockRate },
+      clock: { ...this.clock, now: () => (clock.now() + this.#aheadMs) * clockRate },
       timeMs: () => clock.epochMs + clock.now(),
       alarm: this.alarm,
       hop: (run) => {
@@ -243,6 +253,10 @@ export class SimulatedNode implements World {
     const { incarnation, reportLifecycle } = this.#options;
     const lost = unflushed - kept;
     reportLifecycle({ event: 'crash', node: this.name, life: incarnation, reason, lost, kept }, error);
+  }
+
+  get #aheadMs(): number {
+    return Math.max(this.#workedUntil - this.#options.clock.nowMicroseconds, 0) / 1000;
   }
 
   /** Crashes a journal, and returns how many unacknowledged transactions survive. */

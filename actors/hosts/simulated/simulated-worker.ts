@@ -105,7 +105,7 @@ export class SimulatedWorker implements NodeWorker {
       };
     };
     return {
-      clock: { now: () => clock.now(), soon, after },
+      clock: { now: () => clock.now(), soon, after, noteWork: clock.noteWork },
       timeMs,
       alarm: (dueMs, run) => alarm(dueMs, event(run)),
       post: (frame) => {

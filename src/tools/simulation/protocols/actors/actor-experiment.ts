@@ -20,6 +20,7 @@ import { FleetWorkload } from './fleet/fleet-workload.ts';
 import { GrowthWorkload } from './growth/growth-workload.ts';
 import { KeyWorkload } from './keys/key-workload.ts';
 import { OperatorWorkload } from './operator/operator-workload.ts';
+import { OverloadWorkload } from './overload/overload-workload.ts';
 import { Mover } from './partitions/mover.ts';
 import { ProbeWorkload } from './partitions/probe-workload.ts';
 import { PauseWorkload } from './pauses/pause-workload.ts';
@@ -102,6 +103,7 @@ const OPTIONAL = {
   probes: ProbeWorkload,
   inbox: InboxWorkload,
   fleet: FleetWorkload,
+  overload: OverloadWorkload,
 };
 
 type OptionalWorkloads = { [Name in keyof typeof OPTIONAL]?: InstanceType<(typeof OPTIONAL)[Name]> };
@@ -163,6 +165,7 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
       settings.streams ||
       settings.keys ||
       settings.pauses ||
+      settings.overload ||
       settings.fleet
         ? 0
         : this.#random.integer(2, settings.partitioned ? PARTITIONED.actorsMax : 5);
@@ -181,7 +184,7 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
     const { history, links, crashes, failovers, executorCrashes, leases } = this.world;
     const sum = (countOf: (link: SenderLink) => number): number =>
       [...links.values()].reduce((total, link) => total + countOf(link), 0);
-    const optional = [...CHECKED_WITH_HISTORY, ...CHECKED_AT_REST, 'fleet' as const].map(
+    const optional = [...CHECKED_WITH_HISTORY, ...CHECKED_AT_REST, ...(['fleet', 'overload'] as const)].map(
       (name) => this.#optional[name]?.counts,
     );
     return {
@@ -286,7 +289,7 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
     for (const name of ['addressing', 'retries', 'operator', 'chains', 'schedules', 'erasures'] as const)
       if (settings[name]) this.#runInBackground(this.#add(name).run());
     if (settings.streams) this.#runInBackground(this.#add('streams').run([...clients.values()]));
-    for (const name of ['growth', 'keys', 'pauses'] as const)
+    for (const name of ['growth', 'keys', 'pauses', 'overload'] as const)
       if (settings[name]) this.#runInBackground(this.#add(name).run([...clients.values()]));
     if (settings.deploys) await this.#add('deploys').start();
     if (settings.search) {

@@ -29,6 +29,8 @@ const NO_WORKLOADS = {
 };
 /** With these settings, every call takes effect exactly once, so a workload can predict each snapshot. */
 const PREDICTABLE = { mailboxMax: 10_000, restartsMax: 1000, backOffMs: 0, liveRestores: false };
+/** Processing is slow in such a run, so a lease must be longer, and an actor must not be loaded for each call. */
+const OVERLOAD = { growth: false, partitioned: false, leaseMs: 1500, idleMs: 10_000, inMemoryMax: 20_000 };
 const LAGS_MS = [0, 2, 5, 15];
 /** Short enough for idempotency keys to expire during a run. */
 export const KEYS_MS = 6000;
@@ -89,6 +91,8 @@ export interface ActorExperimentSettings extends Limits {
    * workload. It runs alone, and implies the mode `postgres`.
    */
   readonly fleet: boolean;
+  /** Whether processing takes time, and far too many calls arrive. No seed draws this workload, and it runs alone. */
+  readonly overload: boolean;
   /** The longest delay before an executor receives a frame. Only `growth` draws one, and partitions ignore it. */
   readonly lagMs: number;
   /** The number of shards. This and the following settings apply only to `postgres`. */
@@ -134,6 +138,7 @@ export const ACTOR_EXPERIMENT_RULE: Rule = optionsOf<ActorExperimentSettings>({
   streams: flag,
   search: flag,
   fleet: flag,
+  overload: flag,
   lagMs: milliseconds(0, 15),
   shards: whole(1, 64),
   leaseMs: milliseconds(100, 5000),
@@ -177,6 +182,7 @@ function drawSettings(random: Random, later: Random): ActorExperimentSettings {
     streams: false,
     search: false,
     fleet: false,
+    overload: false,
     lagMs: 0,
     shards: later.integer(1, 4),
     leaseMs: later.integer(300, 700),
@@ -235,6 +241,7 @@ export function settingsOf(seed: number, given: Partial<ActorExperimentSettings>
     isRequested ?? (drawn.partitioned && !given.restores && isReplicated(given.mode ?? drawn.mode));
   const adapt = partitioned ? partitionedFrom : given.mode === 'postgres' ? postgresFrom : undefined;
   const settings = { ...(adapt?.(drawn, random) ?? drawn), ...given, partitioned };
+  if (settings.overload) return { ...settings, ...NO_WORKLOADS, ...PREDICTABLE, ...OVERLOAD };
   if (settings.streams || settings.schedules || settings.erasures)
     return { ...settings, ...NO_WORKLOADS, growth: false };
   if (settings.pauses)

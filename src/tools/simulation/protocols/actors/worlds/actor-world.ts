@@ -23,6 +23,7 @@ import { Processes } from '../fleet/processes.ts';
 import { document, GROWTH_MACHINES_URL } from '../growth/growth-machines.ts';
 import { codecs } from '../growth/random-edits.ts';
 import { KEY_MACHINES_URL, till } from '../keys/key-machines.ts';
+import { OVERLOAD_MACHINES_URL, tally } from '../overload/overload-machines.ts';
 import type { LeaseWatch } from '../partitions/lease-watch.ts';
 import { clerk, PAUSE_MACHINES_URL } from '../pauses/pause-machines.ts';
 import { groupBy } from '../recorder/evidence.ts';
@@ -53,12 +54,14 @@ export const CLIENT_CODE: { readonly machines: Record<string, AnyStateMachine>; 
     till,
     patient,
     pulse,
+    tally,
   }),
   codecs,
 };
 
 function machinesUrlOf({
   fleet,
+  overload,
   growth,
   keys,
   schedules,
@@ -69,6 +72,7 @@ function machinesUrlOf({
   restores,
 }: ActorExperimentSettings): string {
   if (fleet) return FLEET_MACHINES_URL;
+  if (overload) return OVERLOAD_MACHINES_URL;
   if (streams) return STREAM_MACHINES_URL;
   if (schedules) return SCHEDULE_MACHINES_URL;
   if (pauses) return PAUSE_MACHINES_URL;

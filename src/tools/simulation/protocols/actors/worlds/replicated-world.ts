@@ -34,7 +34,7 @@ import {
 } from './actor-world.ts';
 import { collect } from './collect.ts';
 
-/** With the timeouts of threads, heartbeats would dominate a partitioned run, which is long and has many nodes. */
+/** With the timeouts of threads, heartbeats would dominate a partitioned run, which is long and has many nodes, and one turn of an overloaded run would outlast them. */
 const SLOW_TIMES: { readonly [Name in ProtocolName]: Partial<ProtocolSettings[Name]> } = {
   raft: { electionTimeoutMs: 450, heartbeatMs: 150 },
   paxos: { electionTimeoutMs: 450, heartbeatMs: 150, progressMs: 300 },
@@ -60,9 +60,10 @@ export class ReplicatedWorld extends ActorWorld {
   ) {
     const { threads, partitioned } = settings;
     const partitions = partitioned ? settings.partitions : undefined;
-    const timeouts = partitioned
-      ? { settings: settingsBetweenHosts(protocol.name, SLOW_TIMES[protocol.name]) }
-      : {};
+    const timeouts =
+      partitioned || settings.overload
+        ? { settings: settingsBetweenHosts(protocol.name, SLOW_TIMES[protocol.name]) }
+        : {};
     // A replica serves a backup only after it has written its store, by which time the faults would be over.
     const writes = settings.restores ? { settings: { writeBehindMs: 20 } } : {};
     const programOf = (node: string) => {

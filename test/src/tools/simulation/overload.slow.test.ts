@@ -1,0 +1,60 @@
+import { SendWindow } from '../../../../machines/actor-system/messages/send-window.ts';
+import { Admission } from '../../../../machines/actor-system/shard/delivery/admission.ts';
+import { Backlog } from '../../../../src/actor-system/client/backlog.ts';
+import { experiment } from '../../../../src/tools/simulation/experiment.ts';
+import { actors } from '../../../../src/tools/simulation/protocols/actors/actors.ts';
+import { isLong } from '../../../long.ts';
+import { patch } from './support/actor-bugs.ts';
+import { firstViolation, reachSituations } from './support/seek-seeds.ts';
+
+const CLEAN_SEEDS_MIN = isLong ? 500 : 4;
+const MODES = ['postgres', 'raft', 'durable', 'paxos'] as const;
+
+const BUGS = [
+  {
+    what: 'a client sends its whole backlog, and a shard handles it in one turn',
+    invariant: 'Work costs no lease or leadership',
+    plant() {
+      const patches = [
+        patch(SendWindow.prototype, { countAt: () => 8192 }),
+        patch(Admission.prototype, { admits: () => true }),
+      ];
+      return { [Symbol.dispose]: () => patches.forEach((one) => void one[Symbol.dispose]()) };
+    },
+  },
+  {
+    what: 'a client sends every call that has timed out',
+    invariant: 'Overload does not stop a system',
+    plant: () => patch(Backlog.prototype, { noteGivenUp() {} }),
+  },
+  {
+    what: 'a client drops every call that has timed out',
+    invariant: 'A call is dropped only with those that wait behind it',
+    plant() {
+      const { shed } = Backlog.prototype;
+      return patch(Backlog.prototype, {
+        shed(this: Backlog, nowMs) {
+          if (this.calls.length < 2) return [];
+          if (this.calls.at(0)!.hasReply) return [this.calls.shift()!];
+          return shed.call(this, nowMs);
+        },
+      });
+    },
+  },
+];
+
+const run = (seed: number) =>
+  experiment({ protocol: actors, seed, settings: { overload: true, mode: MODES[seed % MODES.length]! } });
+
+describe('the simulation of overload', function () {
+  this.timeout(isLong ? 0 : 3_600_000);
+
+  for (const bug of BUGS)
+    it(`finds the planted bug: ${bug.what}`, () => firstViolation({ suite: 'overload', ...bug }, run));
+
+  it('violates no invariant in bursts, floods and outages', () =>
+    reachSituations(
+      { suite: 'overload', seedsMin: CLEAN_SEEDS_MIN, situations: ['burst', 'flood', 'outage', 'rejected'] },
+      async (seed) => (await run(seed)).counts,
+    ));
+});
