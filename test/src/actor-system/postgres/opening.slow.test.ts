@@ -126,6 +126,30 @@ describe('opening a system on PostgreSQL', () => {
     }
   });
 
+  it('prefers the password in a URL to the option, and the option to PGPASSWORD', async () => {
+    const { PGPASSWORD } = process.env;
+    using _restoring = {
+      [Symbol.dispose]() {
+        if (PGPASSWORD === undefined) delete process.env.PGPASSWORD;
+        else process.env.PGPASSWORD = PGPASSWORD;
+      },
+    };
+    const address = { host: '127.0.0.1', port: server().port, user: 'secured', database: 'postgres' };
+    for (const [variable, client] of [
+      ['wrong', { connectionString: urlOf('secured'), password: PASSWORD }],
+      ['wrong', { connectionString: urlOf('secured:'), password: () => PASSWORD }],
+      ['wrong', { ...address, password: PASSWORD }],
+      ['wrong', { ...address, password: async () => PASSWORD }],
+      [PASSWORD, { connectionString: urlOf('secured') }],
+      [PASSWORD, { connectionString: urlOf(`secured:${PASSWORD}`), password: 'wrong' }],
+      ['wrong', { connectionString: `${urlOf('secured')}?password=${PASSWORD}`, password: 'wrong' }],
+    ] as const) {
+      process.env.PGPASSWORD = variable;
+      await using connection = new Connection(client, { timeoutMs: 60_000 });
+      await connection.query('SELECT');
+    }
+  });
+
   it('explains that a standby is read-only', async () => {
     await using standby = await server().startStandby();
     await using deployment = new Deployment(standby);

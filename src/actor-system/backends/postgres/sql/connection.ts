@@ -25,6 +25,8 @@ const SESSION_SETTINGS = [
   ['idle_session_timeout', '0'],
   ['client_connection_check_interval', '1s'],
 ];
+/** A password follows the user, or is a parameter. */
+const URL_WITH_PASSWORD = /^\w+:\/\/[^/?#:]*:[^/?#]+@|[?&]password=[^&#]/;
 const SET_IF_KNOWN = 'SELECT set_config(name, $2, false) FROM pg_settings WHERE name = $1';
 
 /** A message of the server that is not an error. */
@@ -94,7 +96,7 @@ export class Connection implements AsyncDisposable {
   }
 
   /**
-   * Runs a statement, or several in one transaction if there are no values.
+   * Runs a statement, or several in one transaction if there are no values. Returns the rows of the last one.
    * @param extraMs Extends the timeout, in proportion to the size of the values.
    * @throws PostgresError if it fails or times out. It may still take effect.
    */
@@ -116,7 +118,7 @@ export class Connection implements AsyncDisposable {
       await this.#applyStatementTimeout(client, count < CANCELLATIONS_MAX || !isAsLarge);
       this.#isRunning = true;
       this.#unreplicated = undefined;
-      const { rows } = await client.query(text, values);
+      const { rows } = [await client.query(text, values)].flat().at(-1)!;
       if (this.#unreplicated !== undefined) throw this.#unreplicated;
       this.#patience.delete(text);
       if (isAsLarge) this.#cancellations.delete(text);
@@ -181,8 +183,9 @@ export class Connection implements AsyncDisposable {
     } catch (error) {
       throw new BadOptionError('postgres', undefined, '', `postgres: ${(error as Error).message}`);
     }
-    // `pg` ignores the option if there is a connection string, even one without a password.
-    if (this.#config.password) Object.assign(client, { password: client.password || this.#config.password });
+    // `pg` ignores the option if there is a connection string, and falls back to PGPASSWORD if that has no password.
+    const { password, connectionString = '' } = this.#config;
+    if (password && !URL_WITH_PASSWORD.test(String(connectionString))) Object.assign(client, { password });
     // Without a listener, the error of an idle connection would end the thread.
     client.on('error', () => this.#drop(client));
     client.on('notice', (notice) => {
