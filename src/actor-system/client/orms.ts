@@ -42,6 +42,8 @@ export interface Orm<Client = OrmTransaction> {
   readonly usage: string;
   /** Whether the library itself, in every version, rejects a statement after the end of its transaction. */
   readonly rejectsAfterEnd: boolean;
+  /** Set if an extension can delay a statement, or run it outside the transaction. */
+  readonly mayDivert?: true;
   /** Returns whether an object is a client of this library, inside a transaction or not. */
   isClient(client: Client): boolean;
   isTransaction(client: Client): boolean;
@@ -91,6 +93,7 @@ const ORMS: readonly Orm[] = [
     name: 'Prisma',
     usage: 'prisma.$transaction(async (tx) => ...)',
     rejectsAfterEnd: true,
+    mayDivert: true,
     isClient: (client) => typeof client.$executeRawUnsafe === 'function',
     isTransaction: (client) => client.$connect === undefined,
     query: (transaction, text, values) => transaction.$executeRawUnsafe(text, ...values),

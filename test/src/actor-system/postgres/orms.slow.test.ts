@@ -1,11 +1,12 @@
 import { inspect } from 'node:util';
+import { PrismaPg } from '@prisma/adapter-pg';
 import { expect } from 'chai';
 import { type ApplicationTransaction, SynodError } from 'synod';
 import { ormOf } from '../../../../src/actor-system/client/orms.ts';
 import { usePostgres } from '../../../postgres-server.ts';
 import { codeOf, PATIENT, rejectionOf, until } from '../harness.ts';
 import { Deployment, type System } from './deployment.ts';
-import { LIBRARIES, type Library } from './orms.ts';
+import { LIBRARIES, type Library, PrismaClient } from './orms.ts';
 
 const ROLLBACK = new Error('the test asks for a rollback');
 
@@ -33,6 +34,30 @@ describe('the transactions of ORMs', () => {
     );
     if (error !== ROLLBACK) throw error;
   }
+
+  it('rejects a Prisma extension that runs each statement in its own transaction, but not one that delays it', async () => {
+    const prisma = new PrismaClient({ adapter: new PrismaPg({ connectionString: server().url }) });
+    await using _connected = { [Symbol.asyncDispose]: () => prisma.$disconnect() };
+    const ledger = await system.start('ledger', { id: 'extended', ...PATIENT });
+    type Call = { readonly args: unknown; query(args: unknown): never };
+    const sendThrough = (value: string, $allOperations: (call: Call) => Promise<unknown>): Promise<void> =>
+      Object(prisma.$extends({ query: { $allOperations } } as never)).$transaction(
+        (transaction: ApplicationTransaction) => ledger.send({ type: 'add', value }, { transaction }),
+        { maxWait: 60_000, timeout: 60_000 },
+      );
+    const { code, message } = await rejectionOf(
+      sendThrough('diverted', ({ args, query }) => prisma.$transaction([query(args)])),
+    );
+    expect(code).to.equal('SYNOD_BAD_OPTION');
+    expect(message).to.include('do not share one transaction');
+    let calls = 0;
+    await sendThrough('delayed', async ({ args, query }) => {
+      if (calls++ === 0) await server().query('SELECT');
+      return query(args);
+    });
+    const { context } = await ledger.waitFor(({ context }) => context.entries.includes('delayed'), PATIENT);
+    expect(context.entries).to.deep.equal(['delayed']);
+  });
 
   for (const [name, open] of Object.entries(LIBRARIES))
     describe(name, () => {

@@ -33,7 +33,7 @@ const PRISMA_COMPILER = '@prisma/client/runtime/query_compiler_fast_bg.postgresq
  * The client that `prisma generate` creates for a schema without models. Prisma's command line is not a dependency,
  * because it is large and downloads a binary when it is installed.
  */
-const PrismaClient = getPrismaClient({
+export const PrismaClient: ReturnType<typeof getPrismaClient> = getPrismaClient({
   previewFeatures: [],
   clientVersion: '',
   engineVersion: '',

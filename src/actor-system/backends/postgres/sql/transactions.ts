@@ -114,26 +114,29 @@ function isMarkMissing(error: unknown): boolean {
 }
 
 /**
- * Inserts through the transaction of an ORM. Some libraries still run statements after its end, and the server would
- * commit each immediately. The insert then fails, because outside a transaction a local mark ends with its statement.
+ * Inserts through the transaction of an ORM. Some libraries still run statements after its end, or let an extension run
+ * each in a transaction of its own. The insert then fails, because a local mark ends with its transaction.
  */
 async function insertThroughOrm(
   orm: Orm,
   transaction: OrmTransaction,
   { textOf, values }: Statement,
 ): Promise<unknown> {
-  if (orm.rejectsAfterEnd) return orm.query(transaction, textOf('0'), values);
-  // Both are issued together, so that no `COMMIT` comes between them. If the first had parameters, postgres.js 3 would
-  // put the second into the queue of the transaction, which nothing reads after its end.
-  return Promise.all([
-    orm.query(transaction, `SELECT set_config('synod.mark', 'transaction', true)`, []),
-    orm.query(transaction, textOf(checkMark(`'transaction'`)), values),
-  ]).catch((error) => {
-    if (!isMarkMissing(error)) throw error;
-    throw transactionError(
-      `the ${orm.name} transaction has already ended. Await the call inside \`${orm.usage}\``,
-    );
-  });
+  if (orm.rejectsAfterEnd && !orm.mayDivert) return orm.query(transaction, textOf('0'), values);
+  const marking = orm.query(transaction, `SELECT set_config('synod.mark', 'transaction', true)`, []);
+  // Otherwise both are issued together, so that no `COMMIT` comes between them. If the first had parameters, postgres.js 3
+  // would put the second into the queue of the transaction, which nothing reads after its end.
+  const marked = orm.mayDivert ? await marking : marking;
+  return Promise.all([marked, orm.query(transaction, textOf(checkMark(`'transaction'`)), values)]).catch(
+    (error) => {
+      if (!isMarkMissing(error)) throw error;
+      throw transactionError(
+        orm.mayDivert
+          ? `the statements of this ${orm.name} client do not share one transaction, as when an extension wraps each in its own. Pass the \`tx\` of a client without that extension`
+          : `the ${orm.name} transaction has already ended. Await the call inside \`${orm.usage}\``,
+      );
+    },
+  );
 }
 
 function isClientOfPg(transaction: SqlTransaction): boolean {
