@@ -127,13 +127,13 @@ export class Reshard {
   #addOperationsInTransit(nodes: readonly string[]): void {
     const exchanges = this.#sources.map((source) => exchangesOf(source, nodes));
     for (const [sender, source] of this.#sources.entries()) {
-      for (const [[, receiver, number], value] of source.range([TABLES.forward])) {
+      for (const [[, receiver, number, ...time], value] of source.range([TABLES.forward])) {
         const applied = receiver === RESTORED ? 0 : exchanges[Number(receiver)]![sender]!.applied;
         if (Number(number) <= applied) continue;
         const operation = readValue(value, OPERATION)!;
         if (operation.kind === 'start' && !this.#fits(keyOf(operation))) continue;
         const { writes, last } = this.#targetOf(keyOf(operation));
-        writes.push({ key: [TABLES.forward, RESTORED, ++last.operation], value });
+        writes.push({ key: [TABLES.forward, RESTORED, ++last.operation, ...time], value });
       }
     }
   }

@@ -12,6 +12,7 @@ import { recordingsOf } from './activations/recordings.ts';
 import type { ShardBackend } from './backend.ts';
 import { ShardClock } from './clock.ts';
 import { CallKeys } from './delivery/call-keys.ts';
+import { HeldInputs } from './delivery/held-inputs.ts';
 import { Intake } from './delivery/intake.ts';
 import { Outbox } from './delivery/outbox.ts';
 import { Senders } from './delivery/senders.ts';
@@ -237,6 +238,9 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
   const erasures: Erasures = new Erasures({
     journal,
     background,
+    rows,
+    transaction,
+    clock,
     markSent: () => outbox.mark(node),
     eraseKeys: (isErased) => keys.erase(isErased, background),
     eraseResponses(isErased) {
@@ -365,10 +369,14 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
     durability,
     keysMs: settings.retention.keysMs,
   });
+  const held = new HeldInputs(backend.inbox);
   const intake = new Intake({
     handlers: HANDLERS,
     keys,
     directory,
+    records,
+    inbox: backend.inbox,
+    held,
     mailboxes,
     activations,
     runner,
@@ -401,6 +409,7 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
     directory,
     runner,
     loads,
+    held,
     executors,
     limiter,
     records,
@@ -455,23 +464,23 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
   logs.onChange = (name) => events.noteChange(name);
   const backups = new BackupServer({ nodes, snapshot, senders, transaction, clock, nonce });
 
-  const stored = new StoredOperations(transaction, (operation) => {
+  const stored = new StoredOperations(transaction, (found) => {
+    const { operation } = found;
     if (isRejected(operation)) notices.deadLetter(operation, 'rejected');
-    else if (placeActor(keyOf(operation), nodes) === node) intake.accept(operation);
+    else if (placeActor(keyOf(operation), nodes) === node) intake.acceptStored(found);
     // A direct INSERT can name any shard.
     else outgoing.push(operation);
   });
   stored.accept(restoredOperationsIn(journal));
   backend.inbox?.listen((operations, deleted) => {
     const accept = (): void => {
-      if (!listener.isServing()) return;
       stored.accept(operations);
       if (operations.length === 0) deleted();
       else transaction.afterDurable(deleted);
     };
-    clock.defer(() =>
-      reads.when(stored, () => intake.probe(operations.map(({ operation }) => operation)), accept),
-    );
+    const probe = (): void => intake.probe(operations.map(({ operation }) => operation));
+    // A shard that drains waits for the outcomes of promises, which may be held behind a timer.
+    clock.defer(() => reads.when(stored, probe, accept, () => listener.isServing() || held.count > 0));
   });
   /** The parts that have records in the journal. Replies follow the directory, to whose snapshots they refer. */
   const stores: readonly ({ collect(writes: Writes): void } | undefined)[] = [

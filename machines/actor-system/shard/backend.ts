@@ -1,4 +1,5 @@
 import type { Journal, JournalKey } from '../../../actors/storage/journal.ts';
+import type { SynodError } from '../../../actors/support/errors.ts';
 import type { ActorKey } from '../messages/addresses.ts';
 import type { Feature } from '../messages/features.ts';
 import type { Operation } from '../messages/operations.ts';
@@ -8,13 +9,15 @@ import type { TrialLocks } from './probation/trial-locks.ts';
 export interface StoredOperation {
   readonly key: JournalKey;
   readonly operation: Operation;
+  /** When it was written, by the shard's clock. Only the timers that were due before then precede it. */
+  readonly writtenMs?: number | undefined;
 }
 
 /** Holds operations that do not come through a session. */
 export interface Inbox {
   /**
-   * Called once the shard can accept the operations. It calls `deleted` when their deletion is durable, and ignores
-   * them if it has stopped serving.
+   * Called once the shard can accept the operations. It calls `deleted` when their deletion is durable, which may be
+   * never if it has stopped serving.
    */
   listen(accept: (operations: readonly StoredOperation[], deleted: () => void) => void): void;
   /**
@@ -22,6 +25,8 @@ export interface Inbox {
    * If not, that function requests a read.
    */
   mark(): () => boolean;
+  /** The shard has accepted all operations that were committed before this time. */
+  readonly acceptedUntilMs: number;
 }
 
 /** What a shard knows about a table with a row for each actor, which applications query. See `ActorRows`. */
@@ -32,6 +37,8 @@ export interface ActorTable {
   isFilled: boolean;
   /** Set by the shard, and called when the epoch has changed. */
   onChange?: () => void;
+  /** Checks after all earlier commits whether actors have rows. `done` gets the cause for each row that may remain. */
+  findRows(keys: readonly ActorKey[], done: (causes: readonly (SynodError | undefined)[]) => void): void;
 }
 
 /** All that a shard knows about the backend that hosts it. */

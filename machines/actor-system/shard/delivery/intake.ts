@@ -2,10 +2,10 @@ import type { Caller } from '../../messages/addresses.ts';
 import { type ActorKey, keyOf, uniqueName } from '../../messages/addresses.ts';
 import type { Reply, Result } from '../../messages/client-messages.ts';
 import type { Feature } from '../../messages/features.ts';
-import { isEvent, type Kind, type Operation } from '../../messages/operations.ts';
+import { isEvent, isReadOnly, type Kind, type Operation } from '../../messages/operations.ts';
 import type { InputOperation } from '../../operations/input/definition.ts';
 import type { Activations } from '../activations/activations.ts';
-import type { ShardBackend } from '../backend.ts';
+import type { ShardBackend, StoredOperation } from '../backend.ts';
 import type { ShardClock } from '../clock.ts';
 import type { Durability } from '../durability.ts';
 import type { Executors } from '../executors/executors.ts';
@@ -16,7 +16,9 @@ import type { Replies } from '../responses/replies.ts';
 import type { Stream, Streams } from '../responses/streams.ts';
 import type { Directory } from '../state/directory.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
+import type { ActorRecords } from '../storage/actor-records.ts';
 import type { CallKeys } from './call-keys.ts';
+import type { HeldInputs } from './held-inputs.ts';
 
 /** A crowded shard loads this many actors per turn for the operations of other actors, and postpones the rest. */
 const CROWDED_LOADS_MAX = 16;
@@ -57,6 +59,9 @@ interface IntakeOptions {
   readonly handlers: Readonly<Record<Kind, Acceptor<Operation>>>;
   readonly keys: CallKeys;
   readonly directory: Directory;
+  readonly records: ActorRecords;
+  readonly inbox: ShardBackend['inbox'];
+  readonly held: HeldInputs;
   readonly mailboxes: Mailboxes;
   readonly activations: Activations;
   readonly runner: Runner;
@@ -79,6 +84,8 @@ export class Intake {
   readonly #startMs: number;
   #incarnations = 0;
   #crowdedLoads = 0;
+  /** Set while {@link acceptStored} runs. */
+  #writtenMs: number | undefined;
 
   constructor(options: IntakeOptions) {
     this.#options = { ...options, intake: this };
@@ -87,21 +94,35 @@ export class Intake {
 
   /** Makes the reads with which operations are accepted. See `Reads`. */
   probe(operations: readonly Operation[]): void {
-    const { handlers, directory, keys, fitsKey } = this.#options;
+    const { handlers, directory, keys } = this.#options;
     // Probing an actor reads its whole unloaded mailbox, so a probe for each operation would take quadratic time.
-    const actors = operations.filter(({ kind }) => handlers[kind].needs.actor).map(keyOf);
-    for (const key of new Map(actors.map((key) => [uniqueName(key), key])).values())
-      if (fitsKey(key)) directory.probe(key);
+    for (const key of this.#actorsOf(operations)) directory.probe(key);
     for (const operation of operations) keys.probe(handlers[operation.kind].needs.key?.(operation));
   }
 
   /** Returns whether an operation must wait for the inbox. Needs the reads of {@link probe}. */
   needsInbox(operations: readonly Operation[]): boolean {
     const { handlers, directory, fitsKey } = this.#options;
-    return operations.some((operation) => {
+    const isNeeded = operations.some((operation) => {
       const { inbox } = handlers[operation.kind].needs;
       const key = keyOf(operation);
       return inbox === 'always' || (inbox === 'ifMissing' && fitsKey(key) && !directory.has(key));
+    });
+    return isNeeded || this.followsHeldTimer(operations);
+  }
+
+  /** Returns whether an operation follows a timer that must wait for the inbox. Needs the reads of {@link probe}. */
+  followsHeldTimer(operations: readonly Operation[]): boolean {
+    const { inbox, directory, records, clock } = this.#options;
+    if (inbox === undefined) return false;
+    return this.#actorsOf(operations.filter((operation) => !isReadOnly(operation))).some((key) => {
+      const actor = directory.inMemory(key);
+      if (actor !== undefined && actor.heldInputs > 0) return true;
+      const untilMs = actor === undefined ? clock.timeMs() : this.#overdueUntilMs(actor);
+      if (untilMs === undefined || untilMs <= inbox.acceptedUntilMs) return false;
+      // The record of a paused actor has no due time.
+      const { dueMs = untilMs, isPaused = false } = (actor ?? records.actor(key))?.record ?? {};
+      return isPaused || dueMs < untilMs;
     });
   }
 
@@ -114,7 +135,8 @@ export class Intake {
   /** Accepts an operation from a client or from another actor. Operations from actors have no `caller`. */
   accept(operation: Operation, caller?: Caller, openStream?: Call['openStream']): Result {
     const parts = this.#options;
-    const { handlers, directory, runner, fitsKey } = parts;
+    const { handlers, directory, runner, held, fitsKey } = parts;
+    held.release();
     const handler = handlers[operation.kind];
     const call = { caller, openStream };
     const intercepted = handler.intercept?.(operation, call, parts);
@@ -133,22 +155,40 @@ export class Intake {
     return result;
   }
 
+  /** Accepts an operation from the inbox or from a backup. One without a time counts from now. */
+  acceptStored({ operation, writtenMs = Number.POSITIVE_INFINITY }: StoredOperation): void {
+    // The clock that has given the time may be ahead of this one.
+    this.#writtenMs = Math.min(writtenMs, this.#options.clock.timeMs());
+    this.accept(operation);
+    this.#writtenMs = undefined;
+  }
+
   /**
    * Queues an input that originated inside an actor in its mailbox, so that the journal determines the order
    * of all inputs.
    */
   acceptInput(operation: InputOperation, activation: number, incarnation: string): void {
-    const { directory, mailboxes, activations, runner } = this.#options;
+    const { directory, mailboxes, activations, runner, held } = this.#options;
     // The actor may have been evicted while the input was in flight.
     const actor = activations.actorOf(activation) ?? directory.find(keyOf(operation));
     if (actor === undefined) return;
-    if (actor.record?.incarnation === incarnation && actor.stops === 0)
-      mailboxes.offer(actor, operation).producer = activation;
-    runner.advance(actor);
+    held.add(actor, operation.kind === 'timer', () => {
+      if (actor.record?.incarnation === incarnation && actor.stops === 0)
+        mailboxes.offer(actor, operation).producer = activation;
+      runner.advance(actor);
+    });
   }
 
   endTurn(): void {
     this.#crowdedLoads = 0;
+    this.#options.held.release();
+  }
+
+  /** Returns the distinct actors whose records the operations need. */
+  #actorsOf(operations: readonly Operation[]): ActorKey[] {
+    const { handlers, fitsKey } = this.#options;
+    const keys = operations.filter(({ kind }) => handlers[kind].needs.actor).map(keyOf);
+    return [...new Map(keys.map((key) => [uniqueName(key), key])).values()].filter(fitsKey);
   }
 
   #isSupported(operation: Operation): boolean | undefined {
@@ -169,7 +209,7 @@ export class Intake {
     if (!loads.isOverfull && this.#crowdedLoads++ < CROWDED_LOADS_MAX) return false;
     const exists = directory.has(key);
     if (kind !== 'start' && exists)
-      mailboxes.postpone(operation, { afterTimersMs: isEvent(operation) ? clock.timeMs() : undefined });
+      mailboxes.postpone(operation, { afterTimersMs: this.#afterTimersMs(operation, clock.timeMs()) });
     if (kind === 'start' && !exists) mailboxes.postpone(operation, { incarnation: this.nextIncarnation() });
     return kind === 'start' || exists;
   }
@@ -189,7 +229,7 @@ export class Intake {
     incarnation?: string,
     isResent = false,
   ): Result {
-    const afterTimersMs = isEvent(operation) ? this.#afterTimersMs(actor) : undefined;
+    const afterTimersMs = this.#afterTimersMs(operation, this.#overdueUntilMs(actor));
     this.#options.mailboxes[isResent ? 'offer' : 'store'](actor, operation, {
       caller,
       incarnation,
@@ -199,11 +239,18 @@ export class Intake {
     return caller === undefined ? null : 'pending';
   }
 
+  /** Returns the time before which a due timer precedes an operation. No timer may overtake an unread inbox row. */
+  #afterTimersMs(operation: Operation, overdueUntilMs: number | undefined): number | undefined {
+    if (!isEvent(operation)) return undefined;
+    const limitMs = this.#options.inbox?.acceptedUntilMs ?? Number.POSITIVE_INFINITY;
+    return this.#writtenMs ?? (overdueUntilMs && Math.min(overdueUntilMs, limitMs));
+  }
+
   /**
    * Returns the time before which an actor's due timers may not have reached its mailbox. A timer that a later
    * step starts is never due before that time, so the order is the same if the steps are repeated after a crash.
    */
-  #afterTimersMs({ state, record, loadMs }: ManagedActor): number | undefined {
+  #overdueUntilMs({ state, record, loadMs }: ManagedActor): number | undefined {
     const { durability, clock } = this.#options;
     if (!durability.evicts || record?.snapshot === undefined) return undefined;
     if (state === 'evicted' || state === 'unreadable' || record.isPaused) return clock.timeMs();

@@ -7,7 +7,7 @@ import type { Transaction } from '../storage/transaction.ts';
 
 /**
  * Takes the place of a node in the `forward` table. A restore stores the operations that were in transit under
- * this name, in the journal of their receiver.
+ * this name, in the journal of their receiver. The key of an operation from an inbox ends with the time of its writing.
  */
 export const RESTORED = 'restored';
 
@@ -30,6 +30,7 @@ export function restoredOperationsIn(journal: JournalView): StoredOperation[] {
   return Array.from(journal.range([TABLES.forward, RESTORED]), ([key, bytes]) => ({
     key,
     operation: readValue(bytes, OPERATION)!,
+    writtenMs: key[3] as number | undefined,
   }));
 }
 
@@ -39,18 +40,18 @@ export function restoredOperationsIn(journal: JournalView): StoredOperation[] {
  */
 export class StoredOperations {
   readonly #transaction: Transaction;
-  readonly #accept: (operation: Operation) => void;
+  readonly #accept: (stored: StoredOperation) => void;
   readonly #accepted: StoredOperation['key'][] = [];
 
-  constructor(transaction: Transaction, accept: (operation: Operation) => void) {
+  constructor(transaction: Transaction, accept: (stored: StoredOperation) => void) {
     this.#transaction = transaction;
     this.#accept = accept;
   }
 
   accept(operations: readonly StoredOperation[]): void {
-    for (const { key, operation } of operations) {
-      this.#accept(operation);
-      this.#accepted.push(key);
+    for (const stored of operations) {
+      this.#accept(stored);
+      this.#accepted.push(stored.key);
       this.#transaction.require();
     }
   }

@@ -1,12 +1,18 @@
 import type { JournalKey, JournalView } from '../../../../actors/storage/journal.ts';
+import type { SynodError } from '../../../../actors/support/errors.ts';
 import { remove, TABLES, type Writes } from '../../data/records.ts';
 import { type ActorPredicate, uniqueName } from '../../messages/addresses.ts';
+import type { ShardClock } from '../clock.ts';
+import type { ActorRows } from '../state/actor-rows.ts';
 import type { Background, Work } from '../state/background.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
+import type { Transaction } from '../storage/transaction.ts';
 
 /** The actors of a pass share one read of all idempotency keys of the shard. */
 const ACTORS_PER_PASS = 256;
 const REMOVALS_PER_COMMIT = 256;
+/** How often the deletion of a row that remains in the table of actors is repeated. */
+const ROW_RETRY_MS = 2000;
 
 /** A deletion removes a long log over several commits, and misses the records that an earlier release has orphaned. */
 const SWEPT_TABLES = [TABLES.emitted, TABLES.discarded, TABLES.history, TABLES.snapshot];
@@ -14,6 +20,9 @@ const SWEPT_TABLES = [TABLES.emitted, TABLES.discarded, TABLES.history, TABLES.s
 interface ErasuresOptions {
   readonly journal: JournalView;
   readonly background: Background;
+  readonly rows: ActorRows;
+  readonly transaction: Transaction;
+  readonly clock: ShardClock;
   /** Returns a function that checks whether the shard has received all that it has sent to itself so far. */
   readonly markSent: () => () => boolean;
   readonly eraseKeys: (isErased: ActorPredicate) => Work;
@@ -28,6 +37,8 @@ export class Erasures {
   /** Includes the actors of the current pass. */
   readonly #requested = new Set<ManagedActor>();
   readonly #done = new Set<ManagedActor>();
+  /** The actors whose row remains, and whether they are waiting for their next attempt. */
+  readonly #blocked = new Map<ManagedActor, boolean>();
   #removed: JournalKey[] = [];
   #work: Work | undefined;
 
@@ -38,7 +49,7 @@ export class Erasures {
   /** Returns true, once, if a deleted actor has been erased. Otherwise requests that, and advances the actor afterwards. */
   isDone(actor: ManagedActor): boolean {
     if (this.#done.delete(actor)) return true;
-    this.#requested.add(actor);
+    if (this.#blocked.get(actor) !== true) this.#requested.add(actor);
     return false;
   }
 
@@ -56,13 +67,52 @@ export class Erasures {
   *#run(): Work {
     while (this.#requested.size > 0) {
       const actors = [...this.#requested].slice(0, ACTORS_PER_PASS);
-      yield* this.#erase(actors);
-      for (const actor of actors) {
+      // A row that remains must not keep the other data from being erased.
+      const unerased = actors.filter((actor) => !this.#blocked.has(actor));
+      if (unerased.length > 0) yield* this.#erase(unerased);
+      const causes = yield* this.#eraseRows(actors);
+      const warning = causes.find(
+        (cause, index) => cause !== undefined && !this.#blocked.has(actors[index]!),
+      );
+      if (warning !== undefined) this.#options.transaction.warn(warning);
+      for (const [index, actor] of actors.entries()) {
         this.#requested.delete(actor);
-        this.#done.add(actor);
-        this.#options.advance(actor);
+        if (causes[index] === undefined) this.#finish(actor);
+        else this.#retryLater(actor);
       }
     }
+  }
+
+  #finish(actor: ManagedActor): void {
+    this.#blocked.delete(actor);
+    this.#done.add(actor);
+    this.#options.advance(actor);
+  }
+
+  #retryLater(actor: ManagedActor): void {
+    const { clock, advance } = this.#options;
+    this.#blocked.set(actor, true);
+    clock.after(ROW_RETRY_MS, () => {
+      this.#blocked.set(actor, false);
+      advance(actor);
+    });
+  }
+
+  /** Deletes the rows again, because the database may have ignored an earlier deletion, and checks the result. */
+  *#eraseRows(actors: readonly ManagedActor[]): Work<readonly (SynodError | undefined)[]> {
+    const { background, rows, transaction, clock } = this.#options;
+    if (rows.table === undefined) return [];
+    const keys = actors.map(({ key }) => key);
+    for (const key of keys) rows.note(key, undefined);
+    transaction.require();
+    yield* background.untilDurable();
+    let causes: readonly (SynodError | undefined)[] | undefined;
+    rows.table.findRows(keys, (found) => {
+      causes = found;
+      clock.requestTurn();
+    });
+    while (causes === undefined) yield;
+    return causes;
   }
 
   *#erase(actors: readonly ManagedActor[]): Work {

@@ -14,7 +14,7 @@ export interface KnownActors {
 
 /** Mirrors the index of a shard in the backend's table of actors, in the same commits, while that table is on. */
 export class ActorRows {
-  readonly #table: ActorTable | undefined;
+  readonly table: ActorTable | undefined;
   readonly #transaction: Transaction;
   readonly #known: KnownActors;
   /** The attributes of the actors in memory. Each change repeats them, because the table may have rejected the last one. */
@@ -25,13 +25,13 @@ export class ActorRows {
 
   constructor(table: ActorTable | undefined, transaction: Transaction, known: KnownActors) {
     this.#known = known;
-    this.#table = table;
+    this.table = table;
     this.#transaction = transaction;
   }
 
   /** The table's epoch, if some actors may lack their rows in it. */
   get unfilledEpoch(): number | undefined {
-    const { epoch, isFilled } = this.#table ?? {};
+    const { epoch, isFilled } = this.table ?? {};
     return isFilled || epoch === this.#filled?.epoch ? undefined : epoch;
   }
 
@@ -40,7 +40,7 @@ export class ActorRows {
    * @param attributes As JSON. Undefined if they have not changed.
    */
   note(key: ActorKey, summary: Summary | undefined, attributes?: string): void {
-    const epoch = this.#table?.epoch;
+    const epoch = this.table?.epoch;
     if (epoch === undefined) return;
     const { status, state, enteredAt } = summary ?? {};
     addRow(this.#rows, {
@@ -68,7 +68,7 @@ export class ActorRows {
   collect(writes: Writes): void {
     const filled = this.#filled?.isCollected === false ? this.#filled : undefined;
     if (this.#rows.size === 0 && filled === undefined) return;
-    const { epoch } = this.#table!;
+    const { epoch } = this.table!;
     if (epoch !== undefined)
       writes?.push(tableWrite({ epoch, isFilled: filled?.epoch === epoch, rows: [...this.#rows.values()] }));
     if (filled !== undefined) filled.isCollected = true;

@@ -44,6 +44,8 @@ export class ManagedActor {
   events = 0;
   stops = 0;
   controls = 0;
+  /** The number of its inputs in `HeldInputs`. */
+  heldInputs = 0;
   /** The size of all entries in the mailbox. */
   bytes = 0;
   /** Whether the executor has reported that it is trying new code on the actor. */

@@ -115,8 +115,9 @@ function wouldChange({ state, hasLosses }: ManagedActor): boolean {
   return hasLosses && state === 'running';
 }
 
-function isIdle({ state, mailbox, record, isUnparking, isPaused }: ManagedActor): boolean {
-  if (mailbox.length > 0 || isUnparking || state === 'loading' || state === 'backingOff') return false;
+function isIdle({ state, mailbox, record, isUnparking, isPaused, heldInputs }: ManagedActor): boolean {
+  if (mailbox.length + heldInputs > 0 || isUnparking || state === 'loading' || state === 'backingOff')
+    return false;
   // A paused actor leaves its executor by itself, as soon as that loses nothing.
   if (state === 'running' && isPaused) return false;
   return state === 'unreadable' || record?.dueMs !== ALWAYS_DUE;

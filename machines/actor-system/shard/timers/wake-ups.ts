@@ -4,6 +4,7 @@ import type { DuePosition } from '../../data/actor-record.ts';
 import { type ActorKey, uniqueName } from '../../messages/addresses.ts';
 import type { Loads } from '../activations/loads.ts';
 import type { ShardClock } from '../clock.ts';
+import type { HeldInputs } from '../delivery/held-inputs.ts';
 import type { Executors, Partition } from '../executors/executors.ts';
 import type { Runner } from '../lifecycle/runner.ts';
 import type { Limiter } from '../limiter/limiter.ts';
@@ -13,6 +14,8 @@ import type { Reads } from '../storage/reads.ts';
 
 /** The search for due actors pauses while this many wait for room in their partitions. */
 const POSTPONED_MAX = 100_000;
+/** It also pauses while this many inputs wait for the inbox, because their actors cannot be evicted. */
+const HELD_MAX = 256;
 /** Limits the work per turn for actors that need no load, such as those waiting for a restart. */
 const ACTORS_PER_TURN_MAX = 1000;
 /** The number of actors whose records are requested from the journal together. */
@@ -29,6 +32,7 @@ interface WakeUpsOptions {
   readonly directory: Directory;
   readonly runner: Runner;
   readonly loads: Loads;
+  readonly held: HeldInputs;
   readonly executors: Executors;
   readonly limiter: Limiter;
   readonly records: ActorRecords;
@@ -152,7 +156,8 @@ export class WakeUps {
   }
 
   *#withTimers(): IterableIterator<ActorKey | undefined> {
-    const { executors, loads } = this.#options;
+    const { executors, loads, held } = this.#options;
+    if (held.count >= HELD_MAX) return;
     for (const [partition, keys] of this.#postponed)
       while (keys.length > 0 && loads.hasRoomIn(partition)) {
         this.#postponedCount -= 1;

@@ -1,5 +1,6 @@
 import type { SynodError } from '../../../../actors/support/errors.ts';
 import type { TableChanges } from '../../../../machines/actor-system/data/actor-row.ts';
+import type { ActorKey } from '../../../../machines/actor-system/messages/addresses.ts';
 
 /**
  * Receives the result of a request, or the error. After an error, the request may have taken effect, or may still take
@@ -16,6 +17,13 @@ export interface Fence {
   readonly sequence: number;
 }
 
+/** Asks whether actors still have rows in the table of actors after a commit. */
+export interface RowCheck {
+  readonly keys: readonly ActorKey[];
+  /** Set by the database before it responds: for each row that may remain, the cause. */
+  causes: readonly (SynodError | undefined)[];
+}
+
 export interface ShardCommit extends Fence {
   /** The new values by encoded key, or undefined for a deleted record. */
   readonly records: ReadonlyMap<string, Uint8Array | undefined>;
@@ -24,6 +32,7 @@ export interface ShardCommit extends Fence {
   readonly table?: TableChanges | undefined;
   /** The feature level that the records need. The commit counts as fenced if a member with a lower one has a lease. */
   readonly format?: number | undefined;
+  readonly rowChecks?: readonly RowCheck[];
   /**
    * The number of larger commits that were given up at this fence. Each commit leads to a number of its own, so at most
    * one of them lands, and none is mistaken for another.
@@ -129,7 +138,13 @@ export interface ExchangeRequest {
 }
 
 /** An operation that the application has written in one of its own transactions. */
-export type InboxRow = { readonly id: number; readonly shard: number } & (
+export type InboxRow = {
+  readonly id: number;
+  readonly shard: number;
+  /** When the row was written and read, by the database's clock. Unknown before revision 1 of the schema. */
+  readonly writtenMs?: number | null;
+  readonly readMs?: number;
+} & (
   | {
       readonly kind: 'packed';
       readonly operation: Uint8Array;
@@ -137,8 +152,8 @@ export type InboxRow = { readonly id: number; readonly shard: number } & (
       readonly problem?: string | undefined;
     }
   | {
-      /** `unknown` is the start of a machine that no running release has. */
-      readonly kind: 'send' | 'keyed' | 'start' | 'unknown';
+      /** `unknown` is the start of a machine that no running release has. An `undecodable` row has escaped text. */
+      readonly kind: 'send' | 'keyed' | 'start' | 'unknown' | 'undecodable';
       readonly machine: string;
       readonly actor: string;
       /** The event, the input, or for `keyed` an array of the key and the event. Null if a start has no input. */
@@ -151,6 +166,8 @@ export interface InboxPage {
   readonly rows: readonly InboxRow[];
   /** Whether further rows may be waiting. */
   readonly hasMore: boolean;
+  /** If so, none of the rows that were committed before the read has a higher id. */
+  readonly lastId?: number | undefined;
 }
 
 export interface Exchanged {

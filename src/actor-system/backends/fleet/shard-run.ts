@@ -32,7 +32,11 @@ export class ShardRun {
   readonly inbox: ShardInbox;
   readonly locks: TrialLocks;
   readonly node: HostedNode;
-  readonly #actorTable: ActorTable = { epoch: undefined, isFilled: false };
+  readonly #actorTable: ActorTable = {
+    epoch: undefined,
+    isFilled: false,
+    findRows: (keys, done) => this.journal.findRows(keys, done),
+  };
   isHandingOver = false;
 
   constructor({
@@ -51,7 +55,7 @@ export class ShardRun {
     this.journal = journal;
     this.channel = channel;
     this.locks = probation.locks;
-    this.inbox = new ShardInbox(this.shard, readInbox, convertRows);
+    this.inbox = new ShardInbox(this.shard, options.services.timeMs, readInbox, convertRows);
     const program = (context: ProgramContext): Program =>
       shardProgram({ ...context, raiseFormat: (format) => journal.raiseFormat(format) }, settings, {
         isDurable: true,

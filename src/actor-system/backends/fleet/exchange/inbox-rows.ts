@@ -87,6 +87,10 @@ function parsed(
 ): Operation {
   const isStart = kind === 'start' || kind === 'unknown';
   Object.assign(labels, { machine, id, type: isStart ? 'synod.start' : undefined });
+  if (kind === 'undecodable')
+    throw new Error(
+      "the row has text that PostgreSQL cannot convert to UTF-8, and which appears here with octal escapes. Convert it first, as with convert_from(bytes, 'LATIN1')",
+    );
   if (!isStart && kind !== 'send' && kind !== 'keyed')
     throw new Error('the row has an unknown kind. Use the functions send and start of the schema');
   if (json !== null && (json.length > CONTENT_LENGTH_MAX || hasMoreContainers(json, CONTAINERS_MAX)))

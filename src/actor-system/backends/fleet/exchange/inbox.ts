@@ -1,5 +1,6 @@
 import type { JournalKey } from '../../../../../actors/storage/journal.ts';
 import type { Inbox, StoredOperation } from '../../../../../machines/actor-system/shard/backend.ts';
+import { Queue } from '../../../../../machines/shared/queue.ts';
 import type { InboxPage, InboxRow } from '../database.ts';
 import { operationOf, type Validator } from './inbox-rows.ts';
 
@@ -20,23 +21,41 @@ export type ConvertRows = (
 
 export const convertRows: ConvertRows = (rows, done) => done(rows.map((row) => storedOperationOf(row)));
 
+interface Read {
+  readonly number: number;
+  readonly beganMs: number;
+}
+
 /** Passes the rows of a shard's inbox to the shard. The reads are numbered in the order in which they begin. */
 export class ShardInbox implements Inbox {
   readonly #shard: number;
+  readonly #timeMs: () => number;
   readonly #requestRead: () => void;
   readonly #convert: ConvertRows;
   #accept: Parameters<Inbox['listen']>[0] | undefined;
   #isDelivering = false;
   #begun = 0;
-  /** The last read that has emptied the inbox. */
-  #accepted = 0;
+  /** The shard has accepted all rows that were committed before this read. */
+  #accepted: Read = { number: 0, beganMs: 0 };
+  /** The later reads that have left rows behind. A steady stream of rows may never let the inbox become empty. */
+  readonly #partial = new Queue<Read & { readonly lastId: number }>();
   /** The last read that the shard has waited for. */
   #awaited = 0;
 
-  constructor(shard: number, requestRead: () => void, convert: ConvertRows = convertRows) {
+  constructor(
+    shard: number,
+    timeMs: () => number,
+    requestRead: () => void,
+    convert: ConvertRows = convertRows,
+  ) {
     this.#shard = shard;
+    this.#timeMs = timeMs;
     this.#requestRead = requestRead;
     this.#convert = convert;
+  }
+
+  get acceptedUntilMs(): number {
+    return this.#accepted.beganMs;
   }
 
   listen(accept: Parameters<Inbox['listen']>[0]): void {
@@ -47,7 +66,7 @@ export class ShardInbox implements Inbox {
   mark(): () => boolean {
     const read = this.#begun + 1;
     return () => {
-      if (this.#accepted >= read) return true;
+      if (this.#accepted.number >= read) return true;
       if (this.#awaited < read) this.#requestRead();
       this.#awaited = Math.max(this.#awaited, read);
       return false;
@@ -57,23 +76,46 @@ export class ShardInbox implements Inbox {
   /** Returns undefined until the earlier rows are durably deleted, so that none is delivered twice. */
   beginRead(): InboxRead | undefined {
     if (this.#accept === undefined || this.#isDelivering) return undefined;
-    const read = ++this.#begun;
+    const read = { number: ++this.#begun, beganMs: this.#timeMs() };
     return { shard: this.#shard, deliver: (page) => this.#deliver(read, page) };
   }
 
-  #deliver(read: number, { rows, hasMore }: InboxPage): void {
-    if (rows.length === 0 && this.#awaited <= this.#accepted) {
-      this.#accepted = read;
+  #deliver(read: Read, page: InboxPage): void {
+    const { rows } = page;
+    if (rows.length === 0 && this.#awaited <= this.#accepted.number) {
+      this.#noteAccepted(read, page);
       return;
     }
     this.#isDelivering = true;
     const deleted = (): void => {
       this.#isDelivering = false;
-      if (!hasMore) this.#accepted = read;
-      if (rows.length > 0 || this.#awaited > read) this.#requestRead();
+      this.#noteAccepted(read, page);
+      if (rows.length > 0 || this.#awaited > this.#accepted.number) this.#requestRead();
     };
-    this.#convert(rows, (operations) => this.#accept!(operations, deleted));
+    const nowMs = this.#timeMs();
+    this.#convert(rows, (operations) =>
+      this.#accept!(
+        operations.map((stored, index) => ({ ...stored, writtenMs: writtenMsOf(rows[index]!, read, nowMs) })),
+        deleted,
+      ),
+    );
   }
+
+  #noteAccepted(read: Read, { rows, hasMore, lastId }: InboxPage): void {
+    const partial = this.#partial;
+    partial.push({ ...read, lastId: lastId ?? Number.POSITIVE_INFINITY });
+    const reachedId = hasMore ? (rows.at(-1)?.id ?? Number.NEGATIVE_INFINITY) : Number.POSITIVE_INFINITY;
+    while (partial.length > 0 && partial.at(0)!.lastId <= reachedId) this.#accepted = partial.shift()!;
+  }
+}
+
+/**
+ * Converts the time of a row to the shard's clock. The two clocks differ at least as much as the database's time of the
+ * read is outside its duration.
+ */
+function writtenMsOf({ writtenMs, readMs }: InboxRow, { beganMs }: Read, nowMs: number): number | undefined {
+  if (typeof writtenMs !== 'number' || readMs === undefined) return undefined;
+  return writtenMs + (Math.min(Math.max(readMs, beganMs), nowMs) - readMs);
 }
 
 export function storedOperationOf(row: InboxRow, validator?: Validator): StoredOperation {

@@ -15,6 +15,7 @@ import { Queue } from '../../../../../machines/shared/queue.ts';
 import {
   type Fence,
   type LoadedRanges,
+  type RowCheck,
   type ShardCommit,
   type ShardLoad,
   sequenceAfter,
@@ -30,6 +31,7 @@ const WRITE_BYTES = 64;
 
 interface Transaction {
   readonly writes: readonly JournalWrite[];
+  readonly rowCheck?: RowCheck;
   readonly durable: () => void;
 }
 
@@ -103,6 +105,13 @@ export class ShardJournal implements Journal, OnDemand {
     this.#format = format;
   }
 
+  /** Adds a check to the next commit, so that it follows all earlier ones. */
+  findRows(keys: RowCheck['keys'], done: (causes: RowCheck['causes']) => void): void {
+    const rowCheck: RowCheck = { keys, causes: [] };
+    this.#queued.push({ writes: [], rowCheck, durable: () => done(rowCheck.causes) });
+    this.#wake(this);
+  }
+
   snapshot(): never {
     throw new TypeError('a backup reads the database, not the journals of the shards');
   }
@@ -128,12 +137,14 @@ export class ShardJournal implements Journal, OnDemand {
       }
     }
     const table = mergedChanges(tables);
+    const rowChecks = transactions.flatMap(({ rowCheck }) => rowCheck ?? []);
     return {
       ...this.#fence,
       records,
       delivered,
       table,
       format: this.#format,
+      rowChecks,
       abandoned: this.#abandoned,
       bytes,
       transactions,

@@ -50,11 +50,15 @@ export async function disableActorTable(
 /** `TRUNCATE` would wait for the application's queries, and need a further privilege. */
 async function clear(connection: Queries, s: string, deleted?: (count: number) => void): Promise<void> {
   const rows = `FROM ${s}.actors WHERE (SELECT epoch IS NULL FROM ${s}.actor_table)`;
-  for (
-    let count = 0;
-    (await connection.query(`SELECT ${rows} LIMIT 1`)).length > 0;
-    count += ROWS_PER_DELETION
-  ) {
+  for (let count = 0, previous = ''; ; count += ROWS_PER_DELETION) {
+    const [first] = await connection.query<{ ctid: string }>(`SELECT ctid ${rows} LIMIT 1`);
+    if (first === undefined) return;
+    if (first.ctid === previous)
+      throw new PostgresError(
+        'SYNOD_POSTGRES_PRIVILEGE',
+        `${s}.actors cannot be emptied, because a row-level security policy, a trigger or a rule keeps its rows. Let Synod's role delete them (docs/actors/postgres-tables.md#row-level-security)`,
+      );
+    previous = first.ctid;
     deleted?.(count);
     await connection.query(
       `${BEGIN} DELETE FROM ${s}.actors WHERE ctid = ANY (array(SELECT ctid ${rows} LIMIT ${ROWS_PER_DELETION}))`,

@@ -117,7 +117,7 @@ END $revision$;
 `;
 }
 
-/** Returns an SQL condition. The revision is in a comment, which needs no grant to read and blocks nobody to write. */
+/** Returns an SQL condition. The revision is in a comment, which any role can read, and whose change blocks no query. */
 export function lacksRevision(schema: string): string {
   const comment = `obj_description('${quoted(schema)}.settings'::regclass, 'pg_class')`;
   return `coalesce(substring(${comment} FROM '^revision ([0-9]+)$')::integer, 0) < ${SCHEMA_REVISION}`;

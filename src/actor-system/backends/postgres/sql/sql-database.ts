@@ -21,11 +21,13 @@ import {
 } from '../../fleet/database.ts';
 import { encodeRow } from '../actor-table/encode-row.ts';
 import { warnOfRejectedRows } from '../actor-table/rejected-rows.ts';
+import { findRemainingRows } from '../actor-table/remaining-rows.ts';
 import type { PostgresSettings } from '../options.ts';
 import { byteaArray } from './bytea-array.ts';
 import { Connection } from './connection.ts';
 import { reviseSchema } from './revise-schema.ts';
 import { INBOX, levelSql, quoted } from './schema.ts';
+import { decodable, ENCODING_ERRORS, findUndecodable, IS_UNDECODABLE } from './undecodable-rows.ts';
 
 /** Longer than the routines wait for a lock. */
 const STATEMENT_MS = 3000;
@@ -53,6 +55,8 @@ export class SqlDatabase implements Database {
   readonly #warn: (warning: Error) => void;
   #revision = { dueMs: 0, pauseMs: 0 };
   #reads = 0;
+  /** Once one such row has failed an exchange, each read looks for them first, because more are likely to follow. */
+  #hasUndecodableRows = false;
   #listener: { readonly member: string; readonly wake: () => void } | undefined;
 
   constructor(
@@ -152,9 +156,14 @@ export class SqlDatabase implements Database {
       ...tableArguments(commits),
       null,
     ];
-    const called = this.#run<{ accepted: number[] }>(this.#journals, 'CALL', 'write', values);
+    const write = async (): Promise<number[]> => {
+      const [row] = await this.#run<{ accepted: number[] }>(this.#journals, 'CALL', 'write', values);
+      for (const check of commits.flatMap(({ rowChecks = [] }) => rowChecks))
+        check.causes = await findRemainingRows(this.#journals, this.#schema, check.keys);
+      return row!.accepted;
+    };
     const shards = commits.map(({ shard }) => shard);
-    settle(called, ([row]) => shards.filter((shard) => !row!.accepted.includes(shard)), respond);
+    settle(write(), (accepted) => shards.filter((shard) => !accepted.includes(shard)), respond);
   }
 
   abortCommit(): void {
@@ -219,7 +228,11 @@ export class SqlDatabase implements Database {
       if (inboxes.includes(0) && realClock.now() >= this.#revision.dueMs) await this.#checkRevision();
       if (inboxes.includes(0) && ++this.#reads % READS_PER_SWEEP === 0)
         await this.#repairInbox('shard = 0, id = DEFAULT', `shard < 0`, `shard >= ${this.#shards}`);
-      const [row] = await this.#run<Row>(this.#exchanges, 'CALL', 'exchange', values);
+      if (this.#hasUndecodableRows && inboxes.length > 0) await this.#escapeUndecodable(inboxes);
+      const [row] = await this.#run<Row>(this.#exchanges, 'CALL', 'exchange', values).catch((error) => {
+        this.#hasUndecodableRows ||= ENCODING_ERRORS.includes(error.sqlState);
+        throw error;
+      });
       const rows: SizedRow[] | null = JSON.parse(row!.inbox_rows ?? 'null');
       // A commit could not name a row whose id JavaScript has rounded.
       const rounded = rows?.filter(({ id }) => !Number.isSafeInteger(id)) ?? [];
@@ -229,7 +242,7 @@ export class SqlDatabase implements Database {
       return {
         parcels: parcelsIn(row!.received ?? Buffer.of()),
         hasMore: row!.has_more,
-        inboxes: rows === null ? [] : pagesOf(inboxes, rows),
+        inboxes: rows === null ? [] : await this.#withLastIds(pagesOf(inboxes, rows)),
       };
     };
     settle(exchange(), (exchanged) => exchanged, respond);
@@ -250,6 +263,34 @@ export class SqlDatabase implements Database {
     const { msMin, msMax } = REVISION_PAUSE;
     const pauseMs = Math.min(Math.max(2 * this.#revision.pauseMs, msMin), msMax);
     this.#revision = { dueMs: warning ? realClock.now() + pauseMs : Number.POSITIVE_INFINITY, pauseMs };
+  }
+
+  async #withLastIds(pages: readonly InboxPage[]): Promise<readonly InboxPage[]> {
+    const shards = pages.flatMap(({ rows, hasMore }) => (hasMore ? (rows[0]?.shard ?? []) : []));
+    if (shards.length === 0) return pages;
+    const found = await this.#exchanges.query<{ shard: number; id: number }>(
+      `SELECT ${this.#schema}.configure(false);
+      SELECT s AS shard, (SELECT i.id FROM ${this.#schema}.inbox i WHERE shard = s ORDER BY i.id DESC LIMIT 1)::float8 AS id
+      FROM unnest(ARRAY[${shards}]) s`,
+    );
+    return pages.map((page) => ({
+      ...page,
+      lastId: found.find(({ shard }) => shard === page.rows[0]?.shard)?.id,
+    }));
+  }
+
+  /** Rewrites the undecodable rows among those that the next read returns, so that they become dead letters. */
+  async #escapeUndecodable(shards: readonly number[]): Promise<void> {
+    const s = this.#schema;
+    const next = `SELECT i.* FROM unnest(ARRAY[${shards}]) wanted,
+      LATERAL (SELECT * FROM ${s}.inbox WHERE shard = wanted ORDER BY id LIMIT ${INBOX.countMax}) i`;
+    const changes = (['machine', 'actor', 'json_text'] as const).map(
+      (name) => `${name} = ${decodable(name)}`,
+    );
+    await this.#exchanges.query(`SET TRANSACTION ISOLATION LEVEL READ COMMITTED; SELECT ${s}.configure(false);
+      ${findUndecodable(next)};
+      UPDATE ${s}.inbox SET kind = 'undecodable', ${changes}
+      WHERE (shard, id) IN (SELECT shard, id FROM (${next}) i WHERE ${IS_UNDECODABLE})`);
   }
 
   /** Makes the rows that only a direct `INSERT` can have written readable. */

@@ -12,6 +12,7 @@ import { checkTarget } from '../../../../cluster/backup/backup-target.ts';
 import { type Progress, throwIfAborted } from '../../../../cluster/backup/progress.ts';
 import { Keyring } from '../../../../support/keyring.ts';
 import type { ActorBackup } from '../../../system/back-up.ts';
+import type { InboxRow } from '../../fleet/database.ts';
 import { storedOperationOf } from '../../fleet/exchange/inbox.ts';
 import type { Validator } from '../../fleet/exchange/inbox-rows.ts';
 import type { PostgresSettings } from '../options.ts';
@@ -72,9 +73,14 @@ async function* journalOf(
   }
   for await (const rows of snapshot.inbox(shard))
     yield rows.map((row) => [
-      [TABLES.forward, RESTORED, ++lastRestored],
+      [TABLES.forward, RESTORED, ++lastRestored, ...timeOf(row)],
       pack(OPERATION.encode(storedOperationOf(row, validator).operation)),
     ]);
+}
+
+/** Returns the end of a row's key, if it has a time. A direct `INSERT` can give it any. */
+function timeOf({ writtenMs }: InboxRow): number[] {
+  return writtenMs ? [Math.floor(Math.min(Math.max(writtenMs, 0), Number.MAX_SAFE_INTEGER))] : [];
 }
 
 /** A thread's run is 0. With any other, the restored system would compare its whole index with its actors. */

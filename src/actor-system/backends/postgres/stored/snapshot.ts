@@ -7,6 +7,8 @@ import { SchemaCipher } from '../encryption/schema-cipher.ts';
 import type { PostgresSettings } from '../options.ts';
 import { pagesOf } from '../sql/maintenance.ts';
 import { findSchema, noSchemaError } from '../sql/open-schema.ts';
+import { inboxRows } from '../sql/schema.ts';
+import { decodable, findUndecodable, IS_UNDECODABLE } from '../sql/undecodable-rows.ts';
 import { Transaction, type TransactionLimits } from './transaction.ts';
 
 /** Reads a schema as it was at one moment, page by page. It blocks no member, and also works on a standby. */
@@ -66,14 +68,17 @@ export class Snapshot implements AsyncDisposable {
   /** Yields the inbox of a shard, oldest first. The system may be stopped, so any release can know a machine. */
   async *inbox(shard: number): AsyncGenerator<InboxRow[]> {
     const { schema } = this.#transaction;
-    const select = `SELECT id AS position, id::float8, shard, operation, machine, actor, json_text AS "json",
+    await this.#transaction.query(findUndecodable(`SELECT * FROM ${schema}.inbox WHERE shard = ${shard}`));
+    const select = `SELECT id AS position, id::float8, shard, operation, written_ms AS "writtenMs",
+        ${decodable('machine')} AS machine, ${decodable('actor')} AS actor, ${decodable('json_text')} AS "json",
         coalesce(length(operation), octet_length(json_text), 0) AS size,
         CASE
           WHEN operation IS NOT NULL THEN 'packed'
+          WHEN ${IS_UNDECODABLE} THEN 'undecodable'
           WHEN kind = 'start' AND NOT (SELECT bool_or(machine = ANY (machines)) FROM ${schema}.releases) THEN 'unknown'
           ELSE kind
         END AS kind
-      FROM ${schema}.inbox WHERE id > $1 AND shard = $2`;
+      FROM ${inboxRows(schema)} WHERE id > $1 AND shard = $2`;
     for await (const rows of pagesOf<InboxRow & { position: unknown }>(this.#transaction, select, 0, shard))
       yield rows.map((row) => this.#cipher.decryptRow(row));
   }

@@ -6,6 +6,7 @@ import type { LinkEnvironment } from './chains/link-machine.ts';
 import { createTicket, type Ticket, type TicketEnvironment } from './operator/ticket-machine.ts';
 import { createProbe, type Probe, type ProbeEnvironment } from './partitions/probe-machine.ts';
 import type { ClerkEnvironment } from './pauses/clerk-types.ts';
+import { createOffer, type Offer } from './postgres/offer-machine.ts';
 import { createRecorder, type Recorder, type SideEffect } from './recorder/recorder-machine.ts';
 import type { WalletEnvironment } from './restores/wallet-machine.ts';
 import { createPayer, type Payer, type PaymentService } from './retries/payer-machine.ts';
@@ -87,6 +88,8 @@ export const payer: Payer = createPayer((run) => runs.get(run)!.pay);
 export const ticket: Ticket = createTicket((run) => runs.get(run)!.tickets());
 
 export const probe: Probe = createProbe((run) => runs.get(run)!.probes!);
+
+export const offer: Offer = createOffer((run) => runs.get(run)!.timeMs());
 
 export const recorder: Recorder = createRecorder({
   record: (run, effect) => runs.get(run)!.record(effect),

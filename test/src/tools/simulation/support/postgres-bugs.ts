@@ -1,5 +1,7 @@
 import { HostedNode } from '../../../../../actors/hosts/hosted/hosted-node.ts';
 import { isSynodError } from '../../../../../actors/support/errors.ts';
+import { HeldInputs } from '../../../../../machines/actor-system/shard/delivery/held-inputs.ts';
+import { Intake } from '../../../../../machines/actor-system/shard/delivery/intake.ts';
 import { StoredOperations } from '../../../../../machines/actor-system/shard/delivery/stored-operations.ts';
 import { Transaction } from '../../../../../machines/actor-system/shard/storage/transaction.ts';
 import { sequenceAfter } from '../../../../../src/actor-system/backends/fleet/database.ts';
@@ -20,6 +22,7 @@ export interface PostgresBug extends Omit<ActorBug, 'plant'> {
 
 const ACTIONS = 'Actions run at least once';
 const ORDER = 'Calls keep their order';
+const DEADLINE = 'A committed event keeps its order with a deadline';
 const TRANSACTION = 'A transaction takes effect once if it commits';
 /** A commit that is lost or overwritten can show in any of these. */
 const LOST_COMMIT = [
@@ -168,8 +171,25 @@ export const POSTGRES_BUGS: readonly PostgresBug[] = [
   {
     what: 'a shard reports a missing actor without reading its inbox',
     faults: {},
-    invariants: ['An actor exists once its start has committed'],
+    invariants: ['An actor exists once its start has committed', DEADLINE],
     plant: () => patch(ShardInbox.prototype, { mark: () => () => true }),
+  },
+  {
+    what: 'a timer does not wait for a read of the inbox',
+    faults: {},
+    invariants: [DEADLINE],
+    plant: () => patch(HeldInputs.prototype, { add: (_actor, _isTimer, accept) => accept() }),
+  },
+  {
+    what: 'a shard ignores when an inbox row was written',
+    faults: {},
+    invariants: [DEADLINE],
+    plant: () =>
+      patch(Intake.prototype, {
+        acceptStored(this: Intake, { operation }) {
+          this.accept(operation);
+        },
+      }),
   },
   {
     what: 'a shard reads only the inbox rows after the last id that it has seen',

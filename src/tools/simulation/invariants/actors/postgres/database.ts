@@ -1,4 +1,5 @@
 import type { Renewal, View } from '../../../../../actor-system/backends/fleet/database.ts';
+import { DEADLINE, type OfferContext } from '../../../protocols/actors/postgres/offer-machine.ts';
 import type { Tables } from '../../../protocols/actors/postgres/tables.ts';
 import { callError, type DeadLetter } from '../../../protocols/actors/recorder/history.ts';
 import { Violation } from '../../../violation.ts';
@@ -14,7 +15,15 @@ export interface AppTransaction {
   readonly events: { readonly actor: string; readonly id: string }[];
 }
 
+/** An event that a transaction has committed for an offer, with wall-clock times. */
+export interface OfferEvent {
+  readonly id: string;
+  readonly writtenMs: number;
+  readonly committedMs: number;
+}
+
 export interface InboxEvidence {
+  readonly offers: readonly (OfferContext & { readonly events: readonly OfferEvent[] })[];
   readonly transactions: readonly AppTransaction[];
   /** The ids of the events that each actor has processed. */
   readonly logs: ReadonlyMap<string, readonly string[]>;
@@ -66,10 +75,28 @@ const committedStartsAreVisible: ActorInvariant<InboxEvidence> = {
   },
 };
 
+/** An event that was written before the deadline, and committed after it, may be on either side. */
+const deadlinesCountFromTheCommit: ActorInvariant<InboxEvidence> = {
+  name: 'A committed event keeps its order with a deadline',
+  *violations({ offers }) {
+    for (const { dueMs, log, events } of offers) {
+      if (!log.includes(DEADLINE)) yield `the timer that was due at ${dueMs} has not fired`;
+      for (const { id, writtenMs, committedMs } of events.filter(({ id }) => log.includes(id))) {
+        const isFirst = log.indexOf(id) < log.indexOf(DEADLINE);
+        if (!isFirst && committedMs < dueMs)
+          yield `${id} was committed ${dueMs - committedMs} ms before the deadline, but came after it`;
+        if (isFirst && writtenMs > dueMs)
+          yield `${id} was written ${writtenMs - dueMs} ms after the deadline, but came before it`;
+      }
+    }
+  },
+};
+
 export const INBOX_INVARIANTS: readonly ActorInvariant<InboxEvidence>[] = [
   transactionsTakeEffectOnce,
   transactionsKeepTheirOrder,
   committedStartsAreVisible,
+  deadlinesCountFromTheCommit,
 ];
 
 /** A member cannot know of a release that has joined since its last view, and stands in for newcomers that it distrusts. */

@@ -1,11 +1,17 @@
 import { pause } from '../../../../../../actors/core/world.ts';
+import type { Actors } from '../../../../../actor-system/references/actors.ts';
 import { assertInvariants } from '../../../invariants/actors/invariant.ts';
-import { type AppTransaction, INBOX_INVARIANTS } from '../../../invariants/actors/postgres/database.ts';
+import {
+  type AppTransaction,
+  INBOX_INVARIANTS,
+  type OfferEvent,
+} from '../../../invariants/actors/postgres/database.ts';
 import { pick } from '../../../pick.ts';
 import { ignoring, NO_TIMEOUT, OptionalWorkload } from '../optional-workload.ts';
 import type { ActorClient } from '../recorder/sender.ts';
 import { OWNER } from '../worlds/actor-world.ts';
 import type { PostgresWorld } from '../worlds/postgres-world.ts';
+import type { Offer } from './offer-machine.ts';
 import { SimulatedTransaction } from './simulated-transaction.ts';
 
 const LEDGERS: readonly string[] = ['ledger-0', 'ledger-1'];
@@ -15,10 +21,13 @@ const PAUSE_MS_MAX = 250;
 /** Long enough for a shard to read the rows of a later transaction first. */
 const OPEN_MS_MAX = 700;
 const ROLLBACK_PROBABILITY = 0.2;
+/** The events of an offer are written at up to twice its delay. */
+const OFFERS = { count: 2, events: 6, delayMsMax: 1500, openMsMax: 100 };
 
 /** Starts actors and sends events to them in overlapping transactions of the application. */
 export class InboxWorkload extends OptionalWorkload<ActorClient> {
   readonly #transactions: AppTransaction[] = [];
+  readonly #offers = new Map<string, OfferEvent[]>();
 
   get counts(): Readonly<Record<string, number>> {
     const commits = this.#transactions.flatMap(({ committed }) => committed ?? []);
@@ -32,8 +41,11 @@ export class InboxWorkload extends OptionalWorkload<ActorClient> {
   /** Runs transactions until {@link stop} is called. Resolves when all have ended. */
   async run(): Promise<void> {
     const running: Promise<void>[] = [];
-    while (!this.isStopped && running.length < TRANSACTIONS_MAX) {
-      running.push(this.world.violations.watch(this.#transact(`transaction-${running.length}`)));
+    // The clocks of a sick fleet are wrong, so its deadlines cannot be compared with the database's time.
+    for (let number = 0; number < OFFERS.count && !this.world.settings.fleet; number++)
+      running.push(this.world.violations.watch(this.#offer(`offer-${number}`)));
+    for (let number = 0; !this.isStopped && number < TRANSACTIONS_MAX; number++) {
+      running.push(this.world.violations.watch(this.#transact(`transaction-${number}`)));
       await pause(this.clock, this.random.next() * PAUSE_MS_MAX);
     }
     await Promise.all(running);
@@ -47,9 +59,49 @@ export class InboxWorkload extends OptionalWorkload<ActorClient> {
         const read = this.client.get('recorder', id).getSnapshot(NO_TIMEOUT);
         logs.set(id, (await read.catch(ignoring('SYNOD_NO_SUCH_ACTOR')))?.context.log ?? []);
       }
+      const offers = [];
+      for (const [id, events] of this.#offers)
+        offers.push({
+          ...(await this.#offerClient.get('offer', id).getSnapshot(NO_TIMEOUT)).context,
+          events,
+        });
       const { deadLetters } = this.world.history.reports.get(OWNER)!;
-      assertInvariants(INBOX_INVARIANTS, { transactions: this.#transactions, logs, deadLetters });
+      assertInvariants(INBOX_INVARIANTS, { transactions: this.#transactions, logs, offers, deadLetters });
     });
+  }
+
+  get #offerClient(): Pick<Actors<{ readonly offer: Offer }>, 'get'> {
+    return this.client as never;
+  }
+
+  /** Starts an actor with a deadline, and sends it events around that time. Direct ones must not disturb their order. */
+  async #offer(id: string): Promise<void> {
+    const { clock, random, runName } = this;
+    const { server } = this.world as PostgresWorld;
+    const delayMs = random.integer(1, OFFERS.delayMsMax);
+    const starting = new SimulatedTransaction(server);
+    starting.call('start', ['offer', id], { run: runName, delayMs });
+    if (!starting.commit()) return;
+    const events: OfferEvent[] = [];
+    this.#offers.set(id, events);
+    const send = async (name: string): Promise<void> => {
+      const event = { type: 'note', id: name } as const;
+      await pause(clock, 2 * random.next() * delayMs);
+      if (this.isStopped) return;
+      if (random.next() < 0.3) {
+        // Whether a direct event arrives is the subject of other workloads.
+        await this.#offerClient
+          .get('offer', id)
+          .send(event, NO_TIMEOUT)
+          .catch(() => {});
+        return;
+      }
+      const [transaction, writtenMs] = [new SimulatedTransaction(server), server.timeMs];
+      transaction.call('send', ['offer', id], event);
+      await pause(clock, random.next() ** 2 * OFFERS.openMsMax);
+      if (transaction.commit()) events.push({ id: name, writtenMs, committedMs: server.timeMs });
+    };
+    await Promise.all(Array.from({ length: OFFERS.events }, (_, number) => send(`${id}.${number}`)));
   }
 
   async #transact(name: string): Promise<void> {

@@ -34,6 +34,7 @@ interface Unflushed {
 export interface ServerOptions {
   readonly shards: number;
   readonly clock: Clock;
+  readonly timeMs: () => number;
   readonly random: Random;
   /** Called when a member has acquired a shard, with the row as it was before. */
   readonly acquired: (shard: number, before: ShardRow) => void;
@@ -65,6 +66,10 @@ export class SimulatedServer {
     this.#rowsMax = pick(options.random, ROWS_MAX);
     this.tables = new Tables(options.shards);
     this.#durable = this.tables.copy();
+  }
+
+  get timeMs(): number {
+    return this.#options.timeMs();
   }
 
   get isDown(): boolean {
@@ -114,8 +119,11 @@ export class SimulatedServer {
     }
     const taken = this.#parcels.get(member)?.splice(0, this.#rowsMax) ?? [];
     const pages = (this.tables.members.has(member) ? inboxes : []).map((shard) => {
-      const rows = this.tables.readInbox(shard, this.#rowsMax);
-      return { rows, hasMore: rows.length === this.#rowsMax };
+      const rows = this.tables
+        .readInbox(shard, this.#rowsMax)
+        .map((row) => ({ ...row, readMs: this.timeMs }));
+      const lastId = this.tables.inbox.findLast((row) => row.shard === shard)?.id;
+      return { rows, hasMore: rows.length === this.#rowsMax, lastId };
     });
     return { parcels: taken, hasMore: taken.length === this.#rowsMax, inboxes: pages };
   }

@@ -35,8 +35,13 @@ export class SimulatedTransaction implements SqlTransaction {
     return this.#server.transact((tables) => tables.insert(this.#rows));
   }
 
-  #placeOf(key: ActorKey): Pick<InboxRow, 'id' | 'shard'> {
-    return { id: this.#server.nextInboxId(), shard: placeAmong(key, this.#server.tables.shards.length) };
+  #placeOf(key: ActorKey): Pick<InboxRow, 'id' | 'shard' | 'writtenMs'> {
+    const server = this.#server;
+    return {
+      id: server.nextInboxId(),
+      shard: placeAmong(key, server.tables.shards.length),
+      writtenMs: server.timeMs,
+    };
   }
 }
 

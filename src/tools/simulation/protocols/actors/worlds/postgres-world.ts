@@ -118,6 +118,7 @@ export class PostgresWorld extends ActorWorld {
     this.server = new SimulatedServer({
       shards,
       clock: this.host.clock,
+      timeMs: () => this.host.timeMs,
       random: this.#random,
       acquired: (shard, before) => this.#noteAcquired(shard, before),
       committed: (shard) => {

@@ -1,0 +1,77 @@
+import { expect } from 'chai';
+import { connectActorSystem, createActorSystem, restoreBackup } from 'synod';
+import { INBOX } from '../../../../src/actor-system/backends/postgres/sql/schema.ts';
+import { moduleBeside } from '../../../files.ts';
+import { usePostgres } from '../../../postgres-server.ts';
+import { PATIENT, STEADY_LEASE, temporaryPaths, until } from '../harness.ts';
+
+type Machines = typeof import('./deadline-machines.ts');
+
+const machines = moduleBeside('./deadline-machines', import.meta.url);
+
+describe('a deadline on PostgreSQL', () => {
+  const server = usePostgres();
+  const newPath = temporaryPaths();
+  let schema = '';
+  beforeEach(() => {
+    schema = server().newSchema();
+  });
+
+  const optionsOf = (name = schema) => ({
+    machines,
+    postgres: { connectionString: server().url, schema: name, shards: 1, ...STEADY_LEASE },
+  });
+  const note = (machine: string, id: string, text: string): string =>
+    `SELECT ${schema}.send('${machine}', '${id}', '{"type": "note", "text": "${text}"}');`;
+  const fill = (count: number): string =>
+    `SELECT ${schema}.send('ledger', 'filler', '{"type": "ignored"}') FROM generate_series(1, ${count});`;
+
+  /** Leaves actors with deadlines, and commits events before those. Starts over if the host was too slow for that. */
+  async function commitInTime(delayMs: number): Promise<void> {
+    await using system = await createActorSystem<Machines>(optionsOf());
+    await system.start('ledger', { id: 'filler', ...PATIENT });
+    const dueMs = Date.now() + delayMs;
+    await (await system.start('chart', { id: 'c', input: dueMs, ...PATIENT })).getSnapshot(PATIENT);
+    for (const id of ['early', 'late'])
+      await (await system.start('offer', { id, input: delayMs, ...PATIENT })).waitFor(
+        ({ value }) => value === 'answer',
+        PATIENT,
+      );
+    const latestMs = Date.now() + delayMs;
+    await system.close();
+    await server().query(fill(3 * INBOX.countMax) + note('chart', 'c', 'early') + note('offer', 'early', ''));
+    if (Date.now() < dueMs) return until(() => Date.now() > latestMs + 100);
+    schema = server().newSchema();
+    return commitInTime(2 * delayMs);
+  }
+
+  it('keeps its order with the rows of a large inbox, after a restart and after a restore', async () => {
+    await commitInTime(2000);
+    await server().query(note('chart', 'c', 'late') + note('offer', 'late', ''));
+    const [file, restored] = [newPath(), server().newSchema()];
+    await using client = await connectActorSystem<Machines>(optionsOf());
+    await client.backUp(file, PATIENT);
+    await restoreBackup({ file, postgres: optionsOf(restored).postgres });
+    for (const name of [schema, restored]) {
+      await using system = await createActorSystem<Machines>(optionsOf(name));
+      const { context } = await system.get('chart', 'c').ask({ type: 'note', text: 'direct' }, PATIENT);
+      expect(context.log).to.deep.equal(['early', 'deadline', 'late', 'direct']);
+      expect(await system.get('offer', 'early').output(PATIENT)).to.equal('accepted');
+      expect(await system.get('offer', 'late').output(PATIENT)).to.equal('expired');
+    }
+  });
+
+  it('waits neither for an open transaction, nor for an inbox that never becomes empty', async () => {
+    await using system = await createActorSystem<Machines>(optionsOf());
+    await system.start('ledger', { id: 'filler', ...PATIENT });
+    await using transaction = await server().connect();
+    await server().query(`
+      CREATE FUNCTION ${schema}.refill() RETURNS trigger LANGUAGE plpgsql AS
+        $$ BEGIN PERFORM ${schema}.send('ledger', 'filler', '{"type": "ignored"}'); RETURN NULL; END $$;
+      CREATE TRIGGER refill AFTER DELETE ON ${schema}.inbox FOR EACH ROW EXECUTE FUNCTION ${schema}.refill();
+      ${fill(2 * INBOX.countMax)}`);
+    await transaction.query(`BEGIN; ${note('chart', 'c', 'open')}`);
+    const chart = await system.start('chart', { id: 'c', input: Date.now(), ...PATIENT });
+    await chart.waitFor(({ context }) => context.log.includes('deadline'), PATIENT);
+  });
+});
