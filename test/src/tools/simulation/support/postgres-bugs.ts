@@ -182,7 +182,7 @@ export const POSTGRES_BUGS: readonly PostgresBug[] = [
   },
   {
     what: 'a shard ignores when an inbox row was written',
-    faults: {},
+    faults: { crash: 1, cut: 1 },
     invariants: [DEADLINE],
     plant: () =>
       patch(Intake.prototype, {
