@@ -1,0 +1,49 @@
+// Runs a system of the release that `synod` resolves to, and executes the commands of its parent process.
+import { extname } from 'node:path';
+import { type ActorSystem, createActorSystem, restoreBackup } from 'synod';
+
+const machines = new URL(`./rollback-machines${extname(import.meta.url)}`, import.meta.url);
+const PATIENT = { timeoutMs: 120_000 };
+let system: ActorSystem;
+
+const commands = {
+  async open(options: object) {
+    const onWarning = ({ code }: Error & { code?: string }) => void process.send!({ warning: code });
+    system = await createActorSystem({
+      ...options,
+      machines,
+      onWarning,
+      onNodeEnded: (_, error) => error && onWarning(error),
+    });
+  },
+  close: () => system.close(),
+  start: async (machine: string, id: string) => void (await system.start(machine, { id, ...PATIENT })),
+  send: (machine: string, id: string, event: object) => system.get(machine, id).send(event as never, PATIENT),
+  state: async (machine: string, id: string) => (await system.get(machine, id).getSnapshot(PATIENT)).value,
+  output: (machine: string, id: string) => system.get(machine, id).output(PATIENT),
+  steps: async (machine: string, id: string) =>
+    (await system.get(machine, id).describe(PATIENT)).steps?.map(({ name, status }) => `${name} ${status}`) ??
+    [],
+  hasLocally: (machine: string, id: string, node: number) =>
+    system
+      .get(machine, id)
+      .getSnapshot({ consistency: 'stale', node, ...PATIENT })
+      .then(
+        ({ status }) => status === 'done',
+        () => false,
+      ),
+  backUp: (file: string) => system.backUp(file, PATIENT),
+  restore: (options: object) => restoreBackup(options as never),
+};
+
+export type Commands = typeof commands;
+
+process.on('message', async ([id, name, ...values]: [number, keyof Commands, ...unknown[]]) => {
+  try {
+    process.send!({ id, result: await Reflect.apply(commands[name], undefined, values) });
+  } catch (error) {
+    const { code, message } = error as Error & { code?: string };
+    process.send!({ id, error: { code, message } });
+  }
+});
+process.on('disconnect', () => process.exit());

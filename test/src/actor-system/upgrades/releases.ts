@@ -1,0 +1,121 @@
+import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { copyFileSync, mkdirSync, realpathSync, symlinkSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { moduleBeside, nodeArguments, ROOT } from '../../../files.ts';
+import { needs } from '../../../requirements.ts';
+import { temporaryPaths } from '../harness.ts';
+import type { Commands } from './release-process.ts';
+
+/** The release to which a deployment of this one can be rolled back. */
+export const PREVIOUS = '0275c026';
+
+/** The `node` arguments that run `release-process.ts` on a release. */
+export type Release = readonly string[];
+
+export const CURRENT: Release = nodeArguments(moduleBeside('./release-process', import.meta.url));
+
+/** Builds the previous release from the history of the repository, once for the enclosing suite. */
+export function usePreviousRelease(): () => Release {
+  const newPath = temporaryPaths();
+  let release: Release;
+  before(function () {
+    const root = fileURLToPath(ROOT);
+    const isInHistory =
+      spawnSync('git', ['cat-file', '-e', `${PREVIOUS}^{commit}`], { cwd: root }).status === 0;
+    needs(
+      this,
+      `the commit ${PREVIOUS} in the history of the repository (git fetch --unshallow)`,
+      isInHistory,
+    );
+    const [cwd, archive] = [newPath(), newPath()];
+    mkdirSync(cwd);
+    const paths = ['actors', 'machines', 'src', 'package.json', 'tsconfig.json'];
+    execFileSync('git', ['archive', '--output', archive, PREVIOUS, ...paths], { cwd: root });
+    execFileSync('tar', ['-xf', archive], { cwd });
+    symlinkSync(realpathSync(join(root, 'node_modules')), join(cwd, 'node_modules'), 'junction');
+    // Within that package, `synod` refers to the package itself.
+    for (const file of ['release-process.ts', 'rollback-machines.ts'])
+      copyFileSync(join(root, 'test/src/actor-system/upgrades', file), join(cwd, 'src', file));
+    // The rest of the build only shortens the start, and takes much longer than that saves here.
+    const tsc = ['node_modules/typescript/bin/tsc', '-p', 'src', '--noCheck', '--declaration', 'false'];
+    execFileSync(process.execPath, tsc, { cwd });
+    release = [join(cwd, 'dist/src/release-process.js')];
+  });
+  return () => release;
+}
+
+interface Response {
+  readonly id: number;
+  readonly result?: unknown;
+  readonly error?: object;
+  readonly warning?: string;
+}
+
+/** A child process that runs a release. */
+export class ReleaseProcess {
+  /** The codes of its warnings. */
+  readonly warnings: string[] = [];
+  readonly #child: ChildProcess;
+  readonly #exited: Promise<unknown>;
+  readonly #pending = new Map<number, (response: Response) => void>();
+  #lastId = 0;
+
+  constructor(release: Release, env: Record<string, string> = {}) {
+    this.#child = spawn(process.execPath, ['--no-warnings', ...release], {
+      stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
+      env: { ...process.env, ...env },
+    });
+    this.#child.on('message', (response: Response) =>
+      response.warning ? this.warnings.push(response.warning) : this.#pending.get(response.id)?.(response),
+    );
+    this.#exited = once(this.#child, 'exit').then(() => {
+      for (const [id, respond] of this.#pending) respond({ id, error: { code: 'EXITED' } });
+    });
+  }
+
+  get pid(): number {
+    return this.#child.pid!;
+  }
+
+  call<Name extends keyof Commands>(
+    name: Name,
+    ...values: Parameters<Commands[Name]>
+  ): Promise<Awaited<ReturnType<Commands[Name]>>> {
+    const id = ++this.#lastId;
+    return new Promise((resolve, reject) => {
+      const respond = ({ result, error }: Response): void => {
+        this.#pending.delete(id);
+        if (error === undefined) resolve(result as never);
+        else reject(Object.assign(new Error(`${name} has failed`), error));
+      };
+      this.#pending.set(id, respond);
+      this.#child.send([id, name, ...values], (error) => error && respond({ id, error: { code: 'EXITED' } }));
+    });
+  }
+
+  signal(signal: 'SIGSTOP' | 'SIGCONT'): void {
+    this.#child.kill(signal);
+  }
+
+  async close(): Promise<void> {
+    await this.call('close');
+    await this.kill();
+  }
+
+  async kill(): Promise<void> {
+    this.#child.kill('SIGKILL');
+    await this.#exited;
+  }
+}
+
+/** Returns a function that starts a process, which is killed after the current test at the latest. */
+export function useProcesses(): (release: Release, env?: Record<string, string>) => ReleaseProcess {
+  const processes: ReleaseProcess[] = [];
+  afterEach(() => Promise.all(processes.splice(0).map((started) => started.kill())));
+  return (release, env) => {
+    processes.push(new ReleaseProcess(release, env));
+    return processes.at(-1)!;
+  };
+}
