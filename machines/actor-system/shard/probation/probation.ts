@@ -3,53 +3,29 @@ import { SuspectedActorError } from '../../api/errors.ts';
 import { ALWAYS_DUE } from '../../data/actor-record.ts';
 import { type ActorKey, uniqueName } from '../../messages/addresses.ts';
 import { NO_ENTRY } from '../../messages/executor-messages.ts';
-import { isInput } from '../../messages/operations.ts';
 import type { ShardClock } from '../clock.ts';
 import type { Limiter } from '../limiter/limiter.ts';
 import type { Entry, MailboxEntries } from '../state/mailbox-entries.ts';
 import { ManagedActor } from '../state/managed-actor.ts';
 import type { Transaction } from '../storage/transaction.ts';
-import {
-  afterEnd,
-  CONVICTED,
-  DEATHS_MAX,
-  isConvicted,
-  STEADY,
-  type Suspect,
-  UNSUSPECTED,
-  WATCH_MS,
-} from './records.ts';
+import { ENTRIES_MAX, Period } from './period.ts';
+import { INITIAL, type ProbationAction, type ProbationEvent, stepProbation } from './probation-chart.ts';
+import { afterDeath, CONVICTED, isAccused, isConvicted, isGuilty, STEADY, UNSUSPECTED } from './records.ts';
 import type { Suspects } from './suspects.ts';
+import { type Evidence, STEADY_MS, TICK_MS, type Timing, timingOf } from './timing.ts';
 import type { TrialLocks } from './trial-locks.ts';
 
 /*
  * Finds the actor whose code kills the whole process. After repeated unclean ends, a shard is on probation: the work
  * that may have caused them runs in *trials*, one load or event at a time in the process, each after a durable marker.
- * The next run counts a death against the marker that it finds. `records.ts` has the stored form, which `Suspects`
- * keeps in memory, and `TrialLocks` orders the trials of different shards.
+ * Code that a trial leaves running, such as a promise, keeps a marker too, but delays no other trial.
  *
- * Code that an actor leaves running, such as a promise, keeps a *shared* marker for a while, and delays no other trial.
- * The actors that had such markers at a death start further apart in each later run, until each is watched alone.
- *
- * An actor that a death counts against first waits for longer than the recent runs have lasted. A process that is
- * killed for another reason therefore dies before it writes the next marker.
+ * The next run counts the death against the markers that it finds (`afterDeath`), and holds their actors back
+ * (`timingOf`). A death that an actor causes moves with the start of its code, and a kill from outside does not.
  */
 
-/** A shard is on probation after this many unclean ends. */
-const UNCLEAN_ENDS_MIN = 2;
-/** An event is found after this many ends, and a promise that kills soon after a few more. */
-const USUAL_ENDS = { event: 5, promise: 8 };
-/** A run that lasts this long makes the shard forget earlier ends. No code is watched for longer. */
-const STEADY_MS = 64 * WATCH_MS;
-/** The first calls that arrive are suspect too, because callers repeat those that were not stored. */
-const ARRIVALS = { withinMs: 2000, countMax: 64 };
-/** After its first entry, an actor's backlog is tried in batches, whose entries are tried alone only after a death. */
-const BATCH_ENTRIES_MAX = 64;
-/** Each further death under a shared marker spreads the suspects over this many times as long. */
-const SPREAD = 4;
-/** A shard lets the others have the lock after this long, and they ask for it at this interval. */
-const LOCK = { holdMs: 100, pollMs: 20 };
-const CHECK_MS = 250;
+/** A shard asks for a lock at this interval. */
+const POLL_MS = 20;
 
 /** Work that runs the code of an actor. */
 export interface Work {
@@ -65,7 +41,6 @@ interface Trial extends Work {
   /** The last mailbox entry to process, or `NO_ENTRY` for other work. */
   readonly sequence: number;
   readonly isBatch?: boolean;
-  hasStarted?: boolean;
 }
 
 interface ProbationOptions {
@@ -83,45 +58,42 @@ interface ProbationOptions {
   readonly poison: (actor: ManagedActor, entry: Entry | undefined) => void;
 }
 
-/** One period of probation. */
-interface Period {
-  readonly startMs: number;
-  /** How long blamed actors wait, and how long promises are watched. */
-  readonly waitMs: number;
-  readonly watchMs: number;
-  /** The last suspect entry and due time. */
-  lastSequence: number;
-  readonly lastDueMs: number;
-  lastTrialMs: number;
-  /** When any shard of the process last had a marker or a waiting trial, or may have been about to. */
-  lastPendingMs: number;
-}
-
-/** Decides which work of a shard is suspect, and runs it in trials. */
+/** Runs the suspect work of a shard in trials. It implements the actions of the chart. */
 export class Probation {
   readonly #options: ProbationOptions;
+  #state = INITIAL;
   #period: Period | undefined;
-  /** The trials that wait for the step lock, and those that wait for the spacing lock first. */
+  /** The trials that evidence holds back, and those that only wait for the step lock. */
+  readonly #held = new Map<ManagedActor, Trial>();
   readonly #queued = new Map<ManagedActor, Trial>();
-  readonly #spaced = new Map<ManagedActor, Trial>();
   #trial: Trial | undefined;
   /** The actor for which this shard holds the spacing lock, and until when once its code is running. */
-  #spacing: { readonly actor: ManagedActor; untilMs: number | undefined } | undefined;
-  /** Until when the markers of running code stay. */
-  readonly #watched = new Map<ManagedActor, number>();
+  #spacing: { readonly actor: ManagedActor; readonly gapMs: number; untilMs?: number } | undefined;
+  /** The actors whose running code has a marker. */
+  readonly #watched = new Set<ManagedActor>();
   /** The actors whose first entry after their trial is suspect, because it may be an overdue timer. */
   readonly #loaded = new Set<ManagedActor>();
-  /** The tried actors whose promises may still be running. */
-  readonly #busy = new Set<ManagedActor>();
-  #lockedMs: number | undefined;
-  /** Whether the other shards are getting their chance to take the step lock. */
-  #isYielding = false;
-  #isPollScheduled = false;
-  #cancelCheck: Cancel | undefined;
+  #lockedMs = 0;
+  #cancelTimer: Cancel | undefined;
+
+  readonly #actions: Record<ProbationAction, () => void> = {
+    awaitCalm: () => this.#setTimer(STEADY_MS, () => this.#send('calm')),
+    beginPeriod: () => this.#beginPeriod(),
+    forget: () => this.#forget(),
+    storeMarker: () => this.#storeMarker(),
+    startTrial: () => this.#trial?.isPending() && this.#trial.start(),
+    endTrial: () => this.#trial && this.#endTrial(this.#trial),
+    releaseLock: () =>
+      this.#options.transaction.afterDurable(() => {
+        this.#options.locks.release('step');
+        this.#send('durable');
+      }),
+    pause: () => this.#options.clock.after(POLL_MS, () => this.#send('elapsed')),
+  };
 
   constructor(options: ProbationOptions) {
     this.#options = options;
-    this.#begin();
+    this.#noteEnds();
   }
 
   /** Whether executors must report which actors have running promises. */
@@ -134,7 +106,9 @@ export class Probation {
     const { suspects, poison } = this.#options;
     const mayBeRepaired = this.#period === undefined || actor.mailbox.at(0)?.retry !== undefined;
     if (mayBeRepaired && isConvicted(suspects.get(actor.name))) suspects.set(actor.key, undefined);
-    if (!this.#isLoadSuspect(actor)) {
+    // Without a snapshot, no code runs before the `start` entry.
+    const runsCode = this.#period !== undefined && actor.record!.snapshot !== undefined;
+    if (!(runsCode && (this.#period!.coversLoad(actor) || isAccused(suspects.of(actor))))) {
       load();
       return;
     }
@@ -156,7 +130,7 @@ export class Probation {
       this.#options.wake(key);
     };
     if (isConvicted(this.#options.suspects.get(uniqueName(key)))) giveUp();
-    else if (!this.#isBackgroundSuspect) work.start();
+    else if (!this.#period?.coversBackground) work.start();
     // The actor may enter memory meanwhile, and then has trials of its own.
     else this.#queue({ ...work, giveUp, actor: new ManagedActor(key, undefined), sequence: NO_ENTRY });
   }
@@ -171,26 +145,24 @@ export class Probation {
     if (this.#period === undefined) return true;
     const { sequence } = entry;
     const trial = this.#trialOf(actor);
-    if (trial !== undefined) return sequence <= trial.sequence && trial.hasStarted === true;
-    if (sequence > this.#period.lastSequence && !this.#loaded.has(actor) && !this.#wasMarked(actor))
-      return true;
-    if (entry !== actor.mailbox.at(0)) return false;
-    const { suspects, advance, poison } = this.#options;
+    if (trial !== undefined)
+      return sequence <= trial.sequence && trial === this.#trial && this.#isIn('trying');
+    const isAlone = this.#loaded.has(actor) || isAccused(this.#options.suspects.of(actor));
+    if (!this.#period.coversEntry(entry) && !isAlone) return true;
     const { activation, mailbox } = actor;
-    const isAlone =
-      this.#loaded.has(actor) || this.#wasMarked(actor) || suspects.get(actor.name)?.blamed !== undefined;
-    const last = isAlone ? entry : mailbox.at(Math.min(mailbox.length, BATCH_ENTRIES_MAX) - 1)!;
+    if (entry !== mailbox.at(0)) return false;
+    const last = isAlone ? entry : mailbox.at(Math.min(mailbox.length, ENTRIES_MAX) - 1)!;
     this.#queue({
       actor,
       sequence: last.sequence,
       isBatch: last !== entry,
-      start: () => advance(actor),
+      start: () => this.#options.advance(actor),
       isPending: () =>
         actor.activation === activation &&
         (actor.state === 'loading' || actor.state === 'running') &&
         !actor.isPaused &&
         isPendingIn(actor, last.sequence),
-      giveUp: () => poison(actor, entry),
+      giveUp: () => this.#options.poison(actor, entry),
     });
     return false;
   }
@@ -198,296 +170,199 @@ export class Probation {
   /** Ends the current trial if its result has arrived, and begins the next if possible. Called on every turn. */
   advance(isServing: boolean): void {
     if (this.#period === undefined) return;
-    if (this.#trial !== undefined && !this.#trial.isPending()) this.#endTrial(this.#trial);
-    if (this.#trial !== undefined || !isServing) return;
-    this.#advanceSpacing();
-    this.#beginTrial();
+    const { locks, clock } = this.#options;
+    if (this.#isIn('trying') && !this.#trial?.isPending()) this.#send('finished');
+    if (!isServing || this.#trial !== undefined) return;
+    const isBlocked = this.#advanceHeld();
+    if (this.#isIn('idle') && (isBlocked || this.#queued.size > 0)) {
+      this.#lockedMs = clock.now();
+      this.#send(this.#queued.size > 0 && locks.take('step') ? 'locked' : 'blocked');
+    }
+    if (this.#isIn('holdingLock'))
+      this.#send(this.#queued.size > 0 && clock.now() - this.#lockedMs < TICK_MS ? 'begin' : 'release');
   }
 
   /** Handles the death of another process, on whose executors the actors with some keys were running. */
   noteDeath(hasRun: (key: ActorKey) => boolean): void {
     const { suspects } = this.#options;
-    for (const [key, suspect] of suspects.all) if (hasRun(key)) suspects.set(key, afterEnd(suspect, true));
-    for (const actor of this.#watched.keys()) if (hasRun(actor.key)) this.#watched.delete(actor);
+    for (const [key, suspect] of suspects.all)
+      if (hasRun(key)) suspects.set(key, afterDeath(suspect, suspects.runs));
+    for (const actor of this.#watched) if (hasRun(actor.key)) this.#watched.delete(actor);
     if (this.#trial !== undefined && hasRun(this.#trial.actor.key)) this.#trial = undefined;
     suspects.updateRuns({ uncleanEnds: suspects.runs.uncleanEnds + 1 });
-    this.#begin();
+    this.#noteEnds();
   }
 
   /** Records that the run has ended cleanly. The next one continues an unfinished probation. */
   close(): void {
-    this.#cancelCheck?.();
+    this.#cancelTimer?.();
     this.#options.suspects.updateRuns({ isOpen: false });
   }
 
-  #begin(): void {
-    const { suspects, locks, entries, transaction, clock } = this.#options;
-    const { uncleanEnds, lifetimeMs: waitMs, watchMs } = suspects.runs;
-    this.#cancelCheck?.();
-    if (uncleanEnds < UNCLEAN_ENDS_MIN) {
-      if (uncleanEnds > 0) this.#cancelCheck = clock.after(STEADY_MS, () => this.#end());
-      return;
-    }
-    const startMs = clock.now();
-    this.#period = {
-      startMs,
-      waitMs,
-      watchMs,
-      lastSequence: entries.last + ARRIVALS.countMax,
-      lastDueMs: clock.timeMs() + ARRIVALS.withinMs,
-      lastTrialMs: startMs,
-      lastPendingMs: startMs + WATCH_MS,
-    };
-    const { all } = suspects;
-    locks.set('suspects', all.length);
-    const [key] = all.find(([, { deaths }]) => deaths > 0) ?? all[0] ?? [];
-    if (key !== undefined) transaction.warn(new SuspectedActorError(key.join('/')));
-    this.#check();
+  #send(type: ProbationEvent): void {
+    const [state, actions] = stepProbation(this.#state, type);
+    this.#state = state;
+    for (const action of actions) this.#actions[action.type as ProbationAction]();
   }
 
-  #end(): void {
+  #isIn(state: 'idle' | 'holdingLock' | 'trying'): boolean {
+    return this.#state.value.onProbation === state;
+  }
+
+  #setTimer(ms: number, run: () => void): void {
+    this.#cancelTimer?.();
+    this.#cancelTimer = this.#options.clock.after(ms, run);
+  }
+
+  #noteEnds(): void {
+    const { uncleanEnds } = this.#options.suspects.runs;
+    if (uncleanEnds > 0) this.#send(uncleanEnds === 1 ? 'died' : 'diedAgain');
+  }
+
+  #beginPeriod(): void {
+    const { suspects, locks, entries, transaction, clock } = this.#options;
+    this.#period = new Period(entries, clock);
+    const all = suspects.all.sort(([, a], [, b]) => b.deaths - a.deaths || b.repeats - a.repeats);
+    locks.setRivals(all.filter(([, suspect]) => this.#timingOf(suspect).gapMs !== undefined).length);
+    if (all.length > 0) transaction.warn(new SuspectedActorError(all[0]![0].join('/')));
+    this.#setTimer(TICK_MS, () => this.#tick());
+  }
+
+  #forget(): void {
     const { suspects, locks } = this.#options;
+    this.#cancelTimer?.();
     this.#period = undefined;
-    for (const actors of [this.#loaded, this.#busy]) actors.clear();
+    this.#loaded.clear();
     for (const [key] of suspects.all) suspects.set(key, undefined);
     suspects.updateRuns(STEADY);
     locks.leave();
   }
 
-  #check(): void {
-    const { suspects, locks, entries, clock } = this.#options;
-    const period = this.#period!;
+  /** Stores that the marked code has not killed the process so far, and ends the period once nothing is suspect. */
+  #tick(): void {
+    const { suspects, clock } = this.#options;
     const nowMs = clock.now();
-    const ageMs = nowMs - period.startMs;
-    const { lifetimeMs } = suspects.runs;
-    if (ageMs >= ARRIVALS.withinMs) period.lastSequence = Math.min(period.lastSequence, entries.last);
-    for (const [actor, untilMs] of this.#watched)
-      if (nowMs >= untilMs || !this.#hasRunningCode(actor)) this.#unwatch(actor);
-    for (const actor of this.#busy)
-      if (!this.#hasPromises(actor) || ageMs >= STEADY_MS) this.#busy.delete(actor);
-    const pending = this.#queued.size + this.#spaced.size + this.#watched.size;
-    locks.set('busy', this.#busy.size);
-    locks.set('pending', pending + Number(this.#trial !== undefined));
-    if (locks.sumOf('pending') > 0) period.lastPendingMs = Math.max(period.lastPendingMs, nowMs);
-    const isIdle = pending + this.#busy.size === 0 && (this.#trial ?? this.#spacing) === undefined;
-    if (isIdle && ageMs >= ARRIVALS.withinMs && nowMs - period.lastTrialMs >= WATCH_MS) {
-      this.#end();
-      return;
+    this.#setTimer(TICK_MS, () => this.#tick());
+    this.#period!.tick();
+    let ageMsMin = this.#trial === undefined ? STEADY_MS : 0;
+    for (const actor of this.#watched) {
+      const ageMs = nowMs - (suspects.of(actor).runningMs ?? nowMs);
+      ageMsMin = Math.min(ageMsMin, ageMs);
+      if (ageMs < STEADY_MS && this.#hasRunningCode(actor)) continue;
+      this.#watched.delete(actor);
+      suspects.update(actor, { runningMs: undefined, repeats: 0 });
     }
-    if (ageMs + CHECK_MS >= lifetimeMs && lifetimeMs < STEADY_MS)
-      suspects.updateRuns({ lifetimeMs: 2 * lifetimeMs });
-    if (this.#busy.size > this.#watched.size) this.#lengthenWatch(nowMs - period.lastPendingMs);
-    this.#cancelCheck = clock.after(CHECK_MS, () => this.#check());
-  }
-
-  /**
-   * Makes the next run watch promises for longer, in case this one dies now while one of them has no marker.
-   *
-   * Suspects wait for each other's watches, and repeated kills from outside make suspects of all running promises. The
-   * watch therefore grows quickly only if there are few of them, and no marker in the process could explain the death.
-   * @param unmarkedMs For how long the process has had no marker.
-   */
-  #lengthenWatch(unmarkedMs: number): void {
-    const { suspects, locks } = this.#options;
-    const { uncleanEnds, watchMs: storedMs } = suspects.runs;
-    const { watchMs } = this.#period!;
-    const doublings = uncleanEnds < USUAL_ENDS.event ? 0 : 1 + Math.max(0, uncleanEnds - USUAL_ENDS.promise);
-    const slowMs = Math.min(2 ** doublings * WATCH_MS, 2 * watchMs);
-    const quickMsMax = Math.max(2 * WATCH_MS, STEADY_MS / (locks.sumOf('busy') - 1) ** 2);
-    const quickMs = Math.min(watchMs + unmarkedMs, quickMsMax);
-    if (storedMs < Math.min(Math.max(slowMs, quickMs), STEADY_MS))
-      suspects.updateRuns({ watchMs: 2 * storedMs });
-  }
-
-  #isLoadSuspect(actor: ManagedActor): boolean {
-    const period = this.#period;
-    // Without a snapshot, no code runs before the `start` entry.
-    if (period === undefined || actor.record!.snapshot === undefined) return false;
-    const { dueMs = Number.POSITIVE_INFINITY } = actor.record!;
-    if (dueMs <= period.lastDueMs || this.#wasMarked(actor)) return true;
-    const head = actor.mailbox.at(0);
-    // Without mail or a due timer, a deploy has caused the load, and every run would repeat it.
-    if (head === undefined) return dueMs > this.#options.clock.timeMs() && this.#isBackgroundSuspect;
-    return head.sequence <= period.lastSequence;
-  }
-
-  /** Background work stores its progress, so it soon reaches the actor at which the last run has died. */
-  get #isBackgroundSuspect(): boolean {
-    return this.#period !== undefined && this.#options.clock.now() - this.#period.startMs < STEADY_MS;
-  }
-
-  #wasMarked({ name }: ManagedActor): boolean {
-    const { deaths, sharedDeaths } = this.#options.suspects.get(name) ?? UNSUSPECTED;
-    return deaths + sharedDeaths > 0;
-  }
-
-  #isGuilty({ actor, sequence }: Trial): boolean {
-    const { deaths, blamed = NO_ENTRY } = this.#options.suspects.get(actor.name) ?? UNSUSPECTED;
-    return deaths >= DEATHS_MAX && sequence === blamed;
-  }
-
-  #hasRunningCode(actor: ManagedActor): boolean {
-    return this.#hasPromises(actor) || (actor.state === 'running' && actor.record!.dueMs === ALWAYS_DUE);
+    if (this.#trial !== undefined || this.#watched.size > 0) {
+      // The age of older code is needed less precisely, which saves most of these writes.
+      const { toleranceMs } = this.#timingOf({ ...UNSUSPECTED, codeAgeMs: ageMsMin });
+      const { aliveMs } = suspects.runs;
+      if (aliveMs === undefined || nowMs - aliveMs >= toleranceMs / 2)
+        suspects.updateRuns({ aliveMs: nowMs });
+    } else if (this.#held.size + this.#queued.size === 0 && this.#period!.isCalm) this.#send('calm');
   }
 
   /** An attempt that is waiting for a permit starts without a step. */
-  #hasPromises({ state, key, hasPromises }: ManagedActor): boolean {
-    return state === 'running' && (hasPromises || this.#options.limiter.hasClaims(key));
+  #hasRunningCode({ state, key, hasPromises, record }: ManagedActor): boolean {
+    return (
+      state === 'running' &&
+      (hasPromises || record!.dueMs === ALWAYS_DUE || this.#options.limiter.hasClaims(key))
+    );
+  }
+
+  #timingOf(evidence: Evidence): Timing {
+    return timingOf(evidence, this.#options.suspects.runs.uncleanEnds, this.#options.locks.rivals);
   }
 
   #trialOf(actor: ManagedActor): Trial | undefined {
-    const waiting = this.#queued.get(actor) ?? this.#spaced.get(actor);
+    const waiting = this.#queued.get(actor) ?? this.#held.get(actor);
     if (waiting?.isPending()) return waiting;
     return this.#trial?.actor === actor ? this.#trial : undefined;
   }
 
   #queue(trial: Trial): void {
-    const { actor, sequence } = trial;
-    const spacing = this.#spacing?.actor === actor ? this.#spacing : undefined;
-    // While its code is watched alone, an actor processes only the outcomes, so that no event is blamed instead.
-    const hasTurn =
-      spacing !== undefined &&
-      sequence !== NO_ENTRY &&
-      (spacing.untilMs === undefined || isInput(actor.mailbox.at(0)!.operation));
-    const queue = this.#isGuilty(trial) || (this.#wasMarked(actor) && !hasTurn) ? this.#spaced : this.#queued;
-    for (const other of [this.#queued, this.#spaced]) other.delete(actor);
-    queue.set(actor, trial);
+    const { actor } = trial;
+    for (const trials of [this.#queued, this.#held]) trials.delete(actor);
+    (isAccused(this.#options.suspects.of(actor)) ? this.#held : this.#queued).set(actor, trial);
   }
 
-  /** Lets the next actor that was marked at a death begin its trials, once the previous one has had its time. */
-  #advanceSpacing(): void {
-    const { suspects, clock } = this.#options;
-    const { startMs, waitMs } = this.#period!;
+  /**
+   * Fails the guilty actors, and queues the trials of the other suspects once it is their turn.
+   * @returns Whether a trial waits for a suspect of another shard.
+   */
+  #advanceHeld(): boolean {
+    const { suspects, locks, clock } = this.#options;
     if (this.#spacing !== undefined) {
-      const { actor, untilMs } = this.#spacing;
-      const isWaiting = untilMs !== undefined && clock.now() < untilMs && this.#hasRunningCode(actor);
-      if (!isWaiting && !this.#queued.has(actor)) {
+      const { actor, untilMs = 0 } = this.#spacing;
+      if (!this.#queued.has(actor) && (clock.now() >= untilMs || !this.#watched.has(actor))) {
         this.#spacing = undefined;
-        if (suspects.get(actor.name)?.isShared === false) this.#unwatch(actor);
-        this.#release();
+        locks.release('spacing');
       }
     }
-    for (const [actor, trial] of this.#spaced) {
-      const { deaths, sharedDeaths } = suspects.get(actor.name) ?? UNSUSPECTED;
-      // A short step is hardly ever hit twice by chance, so its second trial waits neither long nor for promises.
-      const isHitOnce = deaths === 1 && sharedDeaths === 0;
-      const dueMs = startMs + (isHitOnce ? WATCH_MS : waitMs);
+    let isBlocked = false;
+    for (const [actor, trial] of this.#held) {
+      const suspect = suspects.of(actor);
+      // Code that is already running has had its turn.
+      const { holdMs, gapMs } = this.#timingOf(
+        this.#watched.has(actor) ? { ...suspect, repeats: 0 } : suspect,
+      );
       if (!trial.isPending()) {
-        this.#spaced.delete(actor);
-      } else if (this.#isGuilty(trial)) {
-        this.#spaced.delete(actor);
+        this.#held.delete(actor);
+      } else if (isGuilty(suspect, trial.sequence)) {
+        this.#held.delete(actor);
         suspects.set(actor.key, trial.sequence === NO_ENTRY ? CONVICTED : undefined);
         this.#period!.lastTrialMs = clock.now();
         trial.giveUp();
         clock.requestTurn();
-      } else if (deaths === 0 || deaths >= DEATHS_MAX || clock.now() >= dueMs) {
-        if (!((isHitOnce && actor.record?.dueMs !== ALWAYS_DUE) || this.#takeSpacing(actor))) continue;
-        this.#spaced.delete(actor);
+      } else if (clock.now() >= this.#period!.startMs + holdMs) {
+        if (gapMs !== undefined) {
+          if (this.#spacing !== undefined) continue;
+          isBlocked = !locks.take('spacing');
+          if (isBlocked) continue;
+          this.#spacing = { actor, gapMs };
+        }
+        this.#held.delete(actor);
         this.#queued.set(actor, trial);
       }
     }
+    return isBlocked;
   }
 
-  #takeSpacing(actor: ManagedActor): boolean {
-    if (this.#spacing !== undefined) return false;
-    if (this.#options.locks.take('spacing')) this.#spacing = { actor, untilMs: undefined };
-    else this.#poll();
-    return this.#spacing !== undefined;
-  }
-
-  #beginTrial(): void {
-    const { locks, transaction, clock } = this.#options;
-    const isOverdue = clock.now() - (this.#lockedMs ?? clock.now()) > LOCK.holdMs;
-    if (this.#lockedMs !== undefined && (this.#queued.size === 0 || isOverdue)) {
-      this.#lockedMs = undefined;
-      this.#isYielding = isOverdue;
-      this.#release();
-    }
-    if (this.#queued.size === 0) return;
-    if (this.#isYielding || !locks.take('step')) {
-      this.#poll();
-      return;
-    }
-    this.#lockedMs ??= clock.now();
-    const trial = this.#queued.values().next().value!;
-    const { actor, sequence } = trial;
+  #storeMarker(): void {
+    const { suspects, transaction, clock } = this.#options;
+    const [trial] = this.#queued.values();
+    const { actor, sequence, isBatch = false } = trial!;
     this.#queued.delete(actor);
-    if (!trial.isPending()) {
-      clock.requestTurn();
-      return;
+    if (trial!.isPending()) {
+      this.#trial = trial;
+      suspects.update(actor, { marked: sequence, markedMs: clock.now(), isBatch });
     }
-    this.#trial = trial;
-    this.#mark(actor, { marked: sequence, isShared: trial.isBatch === true });
-    transaction.afterDurable(() => {
-      trial.hasStarted = true;
-      if (trial.isPending()) trial.start();
-    });
+    transaction.afterDurable(() => this.#send('durable'));
   }
 
   #endTrial({ actor, sequence }: Trial): void {
-    const { suspects, locks, clock, advance } = this.#options;
-    const period = this.#period!;
+    const { suspects, clock, advance } = this.#options;
     const nowMs = clock.now();
     this.#trial = undefined;
-    period.lastTrialMs = nowMs;
+    this.#period!.lastTrialMs = nowMs;
     if (sequence === NO_ENTRY) this.#loaded.add(actor);
     else this.#loaded.delete(actor);
-    if (this.#hasPromises(actor)) this.#busy.add(actor);
-    const watchMs = this.#hasPromises(actor) ? period.watchMs : WATCH_MS;
-    const untilMs = this.#watched.get(actor) ?? nowMs + watchMs;
-    if (this.#hasRunningCode(actor) && nowMs < untilMs) {
-      const { deaths, sharedDeaths } = suspects.get(actor.name) ?? UNSUSPECTED;
-      const spacing = this.#spacing?.actor === actor ? this.#spacing : undefined;
-      const count = locks.sumOf('suspects');
-      const gapMs =
-        deaths > 0 || count <= 2 ? watchMs : Math.min(watchMs, (SPREAD ** sharedDeaths * WATCH_MS) / count);
-      if (spacing !== undefined && spacing.untilMs === undefined) {
-        spacing.untilMs = nowMs + gapMs;
-        clock.after(gapMs, () => {});
-      }
-      this.#watched.set(actor, untilMs);
-      this.#mark(actor, { marked: NO_ENTRY, isShared: spacing === undefined || gapMs < watchMs });
-    } else {
-      this.#unwatch(actor);
+    const { blamed, runningMs = nowMs } = suspects.of(actor);
+    const isBlamed = blamed !== undefined && isPendingIn(actor, blamed);
+    suspects.update(actor, {
+      marked: undefined,
+      ...(!isBlamed && { blamed: undefined, deaths: 0, stepAgeMs: 0 }),
+    });
+    if (this.#hasRunningCode(actor)) {
+      this.#watched.add(actor);
+      suspects.update(actor, { runningMs });
+    } else if (sequence !== NO_ENTRY) {
+      suspects.update(actor, { repeats: 0 });
+    }
+    if (this.#spacing?.actor === actor && this.#spacing.untilMs === undefined) {
+      this.#spacing.untilMs = nowMs + this.#spacing.gapMs;
+      clock.after(this.#spacing.gapMs, () => {});
     }
     if (actor.state !== 'evicted') advance(actor);
-  }
-
-  #mark({ key, name }: ManagedActor, marker: Pick<Suspect, 'marked' | 'isShared'>): void {
-    const { suspects } = this.#options;
-    suspects.set(key, { ...(suspects.get(name) ?? UNSUSPECTED), ...marker });
-  }
-
-  /** Removes the marker of an actor, and its whole record unless the entry that is blamed is still to come. */
-  #unwatch(actor: ManagedActor): void {
-    const { suspects } = this.#options;
-    if (this.#trial?.actor === actor) return;
-    this.#watched.delete(actor);
-    const suspect = suspects.get(actor.name);
-    const isBlamed = suspect?.blamed !== undefined && isPendingIn(actor, suspect.blamed);
-    if (this.#busy.has(actor) && this.#hasPromises(actor)) this.#lengthenWatch(0);
-    suspects.set(actor.key, isBlamed ? { ...suspect, marked: undefined } : undefined);
-  }
-
-  /** Releases the locks that this shard no longer needs, once its markers are durably gone. */
-  #release(): void {
-    const { locks, transaction, clock } = this.#options;
-    transaction.afterDurable(() => {
-      if (this.#lockedMs === undefined) locks.release('step');
-      if (this.#spacing === undefined) locks.release('spacing');
-      if (!this.#isYielding) return;
-      clock.after(LOCK.pollMs, () => {
-        this.#isYielding = false;
-      });
-    });
-  }
-
-  #poll(): void {
-    if (this.#isPollScheduled) return;
-    this.#isPollScheduled = true;
-    this.#options.clock.after(LOCK.pollMs, () => {
-      this.#isPollScheduled = false;
-    });
   }
 }
 

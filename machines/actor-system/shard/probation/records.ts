@@ -4,12 +4,7 @@ import { put, putOrRemove, readValue, TABLES } from '../../data/records.ts';
 import type { ActorKey } from '../../messages/addresses.ts';
 import { NO_ENTRY } from '../../messages/executor-messages.ts';
 import { type Format, PLAIN, tupleOf } from '../../messages/format.ts';
-
-/** The shortest time for which running code is watched. */
-export const WATCH_MS = 1000;
-
-/** An actor fails after this many deaths under its own marker. */
-export const DEATHS_MAX = 3;
+import { DEATHS_MAX, type Evidence, REPEATS_MAX, timingOf } from './timing.ts';
 
 /** What a shard remembers of its recent runs. */
 export interface Runs {
@@ -17,35 +12,37 @@ export interface Runs {
   readonly isOpen: boolean;
   /** The number of runs that have ended uncleanly since the last steady one. */
   readonly uncleanEnds: number;
-  /** Longer than any of these runs has lasted on probation. */
-  readonly lifetimeMs: number;
-  /** How long promises are watched. */
-  readonly watchMs: number;
   /** The process of the latest run. If the next run has the same, only a thread or the leadership has ended. */
   readonly processId?: string | undefined;
+  /** The last tick at which the latest run had a marker. Like the times of markers, it is on the clock of that run. */
+  readonly aliveMs?: number | undefined;
 }
 
-export const STEADY: Runs = { isOpen: true, uncleanEnds: 0, lifetimeMs: WATCH_MS, watchMs: WATCH_MS };
+export const STEADY: Runs = { isOpen: true, uncleanEnds: 0 };
 
 /** An actor whose code is running on probation, or was running when a process died. */
-export interface Suspect {
-  /** The marker: the mailbox entry that is being processed, or `NO_ENTRY` for a load or for running code. */
+export interface Suspect extends Evidence {
+  /** The marker of a step: the mailbox entry that is being processed, or `NO_ENTRY` for a load. */
   readonly marked: number | undefined;
-  /** Whether the code of other marked actors may be running too, or the marker covers earlier entries as well. */
-  readonly isShared: boolean;
-  /** The number of deaths under the shared markers of running code. They do not count against the actor. */
-  readonly sharedDeaths: number;
-  /** The number of deaths under the actor's own marker, and the value of that marker or of that of a batch. */
-  readonly deaths: number;
+  readonly markedMs: number;
+  /** Whether that marker covers earlier entries as well. A death under it does not count. */
+  readonly isBatch: boolean;
+  /** The value of that marker at the latest death under it. */
   readonly blamed: number | undefined;
+  /** The marker of running code: when the actor's promises or callbacks have started. */
+  readonly runningMs: number | undefined;
 }
 
 export const UNSUSPECTED: Suspect = {
   marked: undefined,
-  isShared: false,
-  sharedDeaths: 0,
-  deaths: 0,
+  markedMs: 0,
+  isBatch: false,
   blamed: undefined,
+  deaths: 0,
+  stepAgeMs: 0,
+  runningMs: undefined,
+  repeats: 0,
+  codeAgeMs: 0,
 };
 
 /** Stays until the next load of an actor whose snapshot may kill the process, so that no background work reads it. */
@@ -55,19 +52,36 @@ export function isConvicted(suspect: Suspect | undefined): boolean {
   return suspect?.deaths === DEATHS_MAX && suspect.blamed === undefined;
 }
 
+/** Returns whether a death was counted against work that the actor has not yet repeated in this run. */
+export function isAccused({ blamed, deaths, repeats, runningMs }: Suspect): boolean {
+  return blamed !== undefined || deaths > 0 || (repeats > 0 && runningMs === undefined);
+}
+
+/** Returns whether an actor must fail instead of processing an entry, or of being loaded for `NO_ENTRY`. */
+export function isGuilty({ blamed = NO_ENTRY, deaths, repeats }: Suspect, sequence: number): boolean {
+  return repeats >= REPEATS_MAX || (deaths >= DEATHS_MAX && blamed === sequence);
+}
+
+// An earlier release, which may run again, reads the unused positions. The fillers are its initial values.
 const RUNS: Format<Runs> = tupleOf<Runs>({
   isOpen: PLAIN,
   uncleanEnds: PLAIN,
-  lifetimeMs: PLAIN,
-  watchMs: PLAIN,
+  unused2: { filler: 1000 },
+  unused3: { filler: 1000 },
   processId: PLAIN,
+  aliveMs: PLAIN,
 });
 const SUSPECT: Format<Suspect> = tupleOf<Suspect>({
   marked: PLAIN,
-  isShared: PLAIN,
-  sharedDeaths: PLAIN,
+  isBatch: PLAIN,
+  unused2: { filler: 0 },
   deaths: PLAIN,
   blamed: PLAIN,
+  markedMs: PLAIN,
+  stepAgeMs: PLAIN,
+  runningMs: PLAIN,
+  repeats: PLAIN,
+  codeAgeMs: PLAIN,
 });
 
 export function readRuns(journal: JournalView): Runs | undefined {
@@ -81,7 +95,7 @@ export function runsWrite(runs: Runs): JournalWrite {
 export function readSuspects(journal: JournalView): (readonly [ActorKey, Suspect])[] {
   return Array.from(journal.range([TABLES.suspect]), ([key, bytes]) => [
     actorKeyIn(key),
-    readValue(bytes, SUSPECT)!,
+    { ...UNSUSPECTED, ...readValue(bytes, SUSPECT) },
   ]);
 }
 
@@ -89,14 +103,31 @@ export function suspectWrite(key: ActorKey, suspect: Suspect | undefined): Journ
   return putOrRemove([TABLES.suspect, ...key], suspect, SUSPECT);
 }
 
-/** Returns the record of a suspect after its code has stopped. Returns undefined if nothing speaks against it. */
-export function afterEnd(suspect: Suspect, hasDied: boolean): Suspect | undefined {
-  const { marked, isShared, sharedDeaths, deaths, blamed } = suspect;
-  const unmarked = { ...suspect, marked: undefined };
-  if (marked === undefined || !hasDied) return deaths + sharedDeaths === 0 ? undefined : unmarked;
-  if (isShared && marked !== NO_ENTRY) return { ...unmarked, blamed: marked };
-  if (isShared) return { ...unmarked, sharedDeaths: sharedDeaths + 1 };
-  return { ...unmarked, deaths: marked === blamed ? deaths + 1 : 1, blamed: marked };
+/** Returns undefined instead of a record that has neither a marker nor evidence. */
+export function unlessClear(suspect: Suspect): Suspect | undefined {
+  const { marked, runningMs, blamed, deaths, repeats } = suspect;
+  return (marked ?? runningMs ?? blamed) === undefined && deaths + repeats === 0 ? undefined : suspect;
+}
+
+function unmarked(suspect: Suspect): Suspect | undefined {
+  return unlessClear({ ...suspect, marked: undefined, runningMs: undefined });
+}
+
+/** Counts a death against the markers of a suspect, and removes them. */
+export function afterDeath(suspect: Suspect, { uncleanEnds, aliveMs }: Runs): Suspect | undefined {
+  const { marked, markedMs, isBatch, blamed, runningMs } = suspect;
+  let { deaths, stepAgeMs, repeats, codeAgeMs } = suspect;
+  const ageOf = (sinceMs: number): number => Math.max(0, (aliveMs ?? sinceMs) - sinceMs);
+  if (marked !== undefined && !isBatch) {
+    deaths = marked === blamed ? deaths + 1 : 1;
+    stepAgeMs = Math.max(stepAgeMs, ageOf(markedMs));
+  }
+  if (runningMs !== undefined) {
+    const isRepeat = Math.abs(ageOf(runningMs) - codeAgeMs) <= timingOf(suspect, uncleanEnds).toleranceMs;
+    repeats = isRepeat ? repeats + 1 : 1;
+    if (repeats === 1) codeAgeMs = ageOf(runningMs);
+  }
+  return unmarked({ ...suspect, blamed: marked ?? blamed, deaths, stepAgeMs, repeats, codeAgeMs });
 }
 
 /**
@@ -106,17 +137,15 @@ export function afterEnd(suspect: Suspect, hasDied: boolean): Suspect | undefine
  */
 export function beginRun(journal: JournalView, mayFollowDeath: boolean, processId?: string): JournalWrite[] {
   const previous = readRuns(journal);
-  const { processId: previousId, ...runs } = previous ?? STEADY;
-  const hasSurvived = !mayFollowDeath || (processId !== undefined && processId === previousId);
+  const hasSurvived = !mayFollowDeath || (processId !== undefined && processId === previous?.processId);
   const hasDied = !hasSurvived && previous?.isOpen === true;
-  const markers = readSuspects(journal).filter(([, { marked }]) => marked !== undefined);
+  const uncleanEnds = (previous?.uncleanEnds ?? 0) + Number(hasDied);
   return [
-    runsWrite({
-      ...runs,
-      isOpen: true,
-      uncleanEnds: runs.uncleanEnds + Number(hasDied),
-      ...(processId && { processId }),
-    }),
-    ...markers.map(([key, suspect]) => suspectWrite(key, afterEnd(suspect, hasDied))),
+    runsWrite({ isOpen: true, uncleanEnds, ...(processId && { processId }) }),
+    ...readSuspects(journal)
+      .filter(([, { marked, runningMs }]) => (marked ?? runningMs) !== undefined)
+      .map(([key, suspect]) =>
+        suspectWrite(key, hasDied ? afterDeath(suspect, previous) : unmarked(suspect)),
+      ),
   ];
 }

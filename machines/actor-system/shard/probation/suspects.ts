@@ -1,6 +1,7 @@
 import type { JournalView } from '../../../../actors/storage/journal.ts';
 import type { Writes } from '../../data/records.ts';
 import { type ActorKey, uniqueName } from '../../messages/addresses.ts';
+import type { ManagedActor } from '../state/managed-actor.ts';
 import type { Transaction } from '../storage/transaction.ts';
 import {
   isConvicted,
@@ -11,6 +12,8 @@ import {
   STEADY,
   type Suspect,
   suspectWrite,
+  UNSUSPECTED,
+  unlessClear,
 } from './records.ts';
 
 /** Keeps the records of a shard's probation in memory, and writes their changes. */
@@ -44,6 +47,15 @@ export class Suspects {
 
   get(name: string): Suspect | undefined {
     return this.#byName.get(name)?.[1];
+  }
+
+  /** Like `get`, but returns an empty record for an actor that has none. */
+  of({ name }: ManagedActor): Suspect {
+    return this.get(name) ?? UNSUSPECTED;
+  }
+
+  update(actor: ManagedActor, changes: Partial<Suspect>): void {
+    this.set(actor.key, unlessClear({ ...this.of(actor), ...changes }));
   }
 
   set(key: ActorKey, suspect: Suspect | undefined): void {

@@ -4,18 +4,11 @@
  */
 export type Lock = 'step' | 'spacing';
 
-/**
- * - `suspects`: the actors that were marked at an earlier death.
- * - `pending`: the actors that have a marker or wait for a trial.
- * - `busy`: the tried actors whose promises are running.
- */
-export type Count = 'suspects' | 'pending' | 'busy';
-
 const LOCKS: Readonly<Record<Lock, number>> = { step: 0, spacing: 1 };
 const FREE = 0;
 /** The positions among the slots of each shard, which follow the locks. */
-const SLOTS = { hasRun: 0, suspects: 1, pending: 2, busy: 3 } as const;
-const SLOTS_PER_SHARD = 4;
+const SLOTS = { hasRun: 0, rivals: 1 } as const;
+const SLOTS_PER_SHARD = 2;
 const FIRST_SLOT = 2;
 
 /** Returns the memory that the shards of one process share, even if they run on different threads. */
@@ -38,14 +31,15 @@ export class TrialLocks {
     this.leave();
   }
 
-  /** Sets this shard's part of a count. */
-  set(count: Count, value: number): void {
-    Atomics.store(this.#slots, this.#own + SLOTS[count], value);
+  /** Sets the number of this shard's suspects that need the spacing lock. */
+  setRivals(count: number): void {
+    Atomics.store(this.#slots, this.#own + SLOTS.rivals, count);
   }
 
-  sumOf(count: Count): number {
+  /** The number of suspects in the process that need the spacing lock. */
+  get rivals(): number {
     let sum = 0;
-    for (let index = FIRST_SLOT + SLOTS[count]; index < this.#slots.length; index += SLOTS_PER_SHARD)
+    for (let index = FIRST_SLOT + SLOTS.rivals; index < this.#slots.length; index += SLOTS_PER_SHARD)
       sum += Atomics.load(this.#slots, index);
     return sum;
   }
@@ -64,6 +58,6 @@ export class TrialLocks {
   leave(): void {
     this.release('step');
     this.release('spacing');
-    for (const count of ['suspects', 'pending', 'busy'] as const) this.set(count, 0);
+    this.setRivals(0);
   }
 }

@@ -7,23 +7,23 @@ import { PATIENT, release, temporaryPaths } from '../harness.ts';
 
 const SUPERVISED = nodeArguments(moduleBeside('./supervised', import.meta.url));
 const CAUSES = [
-  { type: 'kill', deaths: [5], says: "while processing the event 'kill'" },
-  // On a busy host, the first trial of the promise can end before or after its load is stored.
+  { type: 'kill', deaths: { min: 5, max: 5 }, says: "while processing the event 'kill'" },
+  // On a busy host, the time of the death varies, which can restart the series of repeats.
   {
     type: 'killLater',
-    deaths: [5, 6, 7, 8],
+    deaths: { min: 5, max: 20 },
     says: 'in its migration, a codec, its attributes, a promise or a callback',
   },
   {
     type: 'layMine',
-    deaths: [5],
+    deaths: { min: 5, max: 5 },
     says: 'in its migration, a codec, its attributes, a promise or a callback',
   },
 ];
 
 /** Restarts the process until it exits normally. */
 async function supervise(dataDir: string, event: object): Promise<{ deaths: number; output: string }> {
-  for (let deaths = 0; deaths < 10; deaths++) {
+  for (let deaths = 0; deaths <= 20; deaths++) {
     const args = [...SUPERVISED, dataDir, ...(deaths === 0 ? [JSON.stringify(event)] : [])];
     const { signal, stdout, stderr } = await promisify(execFile)(process.execPath, args).catch(
       (error) => error,
@@ -41,7 +41,7 @@ describe('a data folder whose process is killed by an actor', () => {
       const [dataDir, file] = [newPath(), newPath()];
       const { deaths, output } = await supervise(dataDir, { type, file });
       expect(output).to.contain(`SYNOD_POISONOUS_EVENT: patient/0 killed its process repeatedly ${says}`);
-      expect(deaths).to.be.oneOf(expected);
+      expect(deaths).to.be.within(expected.min, expected.max);
       release(file);
       const machines = moduleBeside('./machines', import.meta.url);
       await using system = await createActorSystem<typeof import('./machines.ts')>({ machines, dataDir });

@@ -1,91 +1,18 @@
 import { expect } from 'chai';
-import { pause } from '../../../../actors/core/world.ts';
-import { SimulatedHost } from '../../../../actors/hosts/simulated/simulated-host.ts';
-import { actorSystemProgram } from '../../../../machines/actor-system/backends/local.ts';
-import { replicatedSystem } from '../../../../machines/actor-system/backends/replicated.ts';
-import { trialMemory } from '../../../../machines/actor-system/shard/probation/trial-locks.ts';
-import { LocalBackend } from '../../../../src/actor-system/backends/local/local-backend.ts';
-import { openReplicated } from '../../../../src/actor-system/backends/replicated/replicated-backend.ts';
-import { ActorSystem } from '../../../../src/actor-system/system/actor-system.ts';
-import { Cluster } from '../../../../src/cluster/cluster.ts';
-import { PROTOCOLS } from '../../../../src/cluster/protocols.ts';
-import {
-  FLEET_MACHINES_URL,
-  type PatientEvent,
-  patient,
-} from '../../../../src/tools/simulation/protocols/actors/fleet/fleet-machines.ts';
-import { Processes } from '../../../../src/tools/simulation/protocols/actors/fleet/processes.ts';
-import { openRun } from '../../../../src/tools/simulation/protocols/actors/simulated-machines.ts';
-import { instrumentedProgram } from '../../../../src/tools/simulation/watch/instrumented-program.ts';
+import type { PatientEvent } from '../../../../src/tools/simulation/protocols/actors/fleet/fleet-machines.ts';
 import { type CodedError, rejectionOf } from '../harness.ts';
-
-type Mode = 'durable' | 'replicated' | 'partitioned';
-
-const NO_TIMEOUT = { timeoutMs: Number.POSITIVE_INFINITY };
-const CLIENT = { machines: { patient }, clientId: 'client', onActorFailed() {} };
+import { type Mode, NO_TIMEOUT, open } from './virtual-world.ts';
 
 async function failureOf(actor: { output(options: typeof NO_TIMEOUT): Promise<unknown> }): Promise<unknown> {
   return ((await rejectionOf(actor.output(NO_TIMEOUT))).cause as CodedError).code;
 }
 
-/** Opens a system in which each node stands for a process under a supervisor. */
-async function open(mode: Mode) {
-  const nodes = mode === 'durable' ? ['0'] : ['0', '1', '2'];
-  const machines = FLEET_MACHINES_URL;
-  const applications = [replicatedSystem({ machines, ...(mode === 'partitioned' && { partitions: 6 }) })];
-  const programOf = () =>
-    mode === 'durable'
-      ? actorSystemProgram({ machines, isDurable: true, trialMemory: trialMemory(1) })
-      : PROTOCOLS.raft.program({ nodes, applications });
-  const program = instrumentedProgram(programOf, [], { isComplete: true });
-  const processes = new Processes();
-  const host = new SimulatedHost({
-    nodes,
-    seed: 1,
-    program: program.reference,
-    loadWorker: processes.loadWorker,
-  });
-  const run = <Result>(promise: Promise<Result>) => host.runWhile(promise, 1_800_000);
-  const group = mode === 'durable' ? new LocalBackend(host) : new Cluster('raft', host, {});
-  if (group instanceof Cluster) await run(group.start());
-  type Machines = typeof CLIENT.machines;
-  const system = await run<Pick<ActorSystem<Machines>, 'start' | 'count'>>(
-    group instanceof Cluster ? openReplicated<Machines>(group, CLIENT) : ActorSystem.open(group, CLIENT),
-  );
-  const world = {
-    deaths: 0,
-    run,
-    system,
-    now: () => host.clock.now(),
-    pass: (ms: number) => run(pause(host.clock, ms)),
-    start: (id: string) => system.start('patient', { id, input: { run: registered.name }, ...NO_TIMEOUT }),
-    async kill(node = '0'): Promise<void> {
-      world.deaths += 1;
-      void host.kill(node);
-      await group.crash(Number(node));
-      await group.restart(Number(node));
-    },
-    async [Symbol.asyncDispose]() {
-      await group[Symbol.asyncDispose]();
-      for (const disposable of [program, registered]) disposable[Symbol.dispose]();
-    },
-  };
-  const kill = (afterMs = 0, signal?: AbortSignal): void => {
-    const { node, clock } = processes.current!;
-    const die = () => !signal?.aborted && host.running.includes(node) && void world.kill(node);
-    if (afterMs === 0) die();
-    else clock.after(afterMs, die);
-  };
-  const registered = openRun(0, { fleet: () => ({ kill }) } as never);
-  return world;
-}
-
 describe('an actor that kills its process, in virtual time', () => {
   const cases: readonly [Mode, PatientEvent, deathsMax: number][] = [
     ['durable', { type: 'killInAssign' }, 5],
-    ['durable', { type: 'work', killsAfterMs: 50 }, 6],
-    ['durable', { type: 'work', killsAfterMs: 1100 }, 11],
-    ['durable', { type: 'work', killsAfterMs: 40_000 }, 7],
+    ['durable', { type: 'work', killsAfterMs: 50 }, 8],
+    ['durable', { type: 'work', killsAfterMs: 1100 }, 8],
+    ['durable', { type: 'work', killsAfterMs: 40_000 }, 8],
     ['replicated', { type: 'killInAction' }, 5],
     ['partitioned', { type: 'killInAction' }, 6],
   ];

@@ -14,11 +14,11 @@ export type PatientEvent =
   /** Starts a promise that never ends. */
   | { readonly type: 'work'; readonly killsAfterMs?: number };
 
-interface Input {
+export interface Input {
   readonly run: string;
 }
 
-interface PatientContext extends Input {
+export interface PatientContext extends Input {
   readonly count: number;
 }
 
