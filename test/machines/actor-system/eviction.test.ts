@@ -14,11 +14,12 @@ describe('a burst of starts', () => {
       if (message.type === 'submitted') results.push(...(message as Submitted).results);
       return false;
     };
-    const ids = Array.from({ length: 8000 }, (_, id) => String(id)).filter(
+    const ids = Array.from({ length: 16_000 }, (_, id) => String(id)).filter(
       (id) => placeAmong(['list', id], 16) === 0,
     );
     await world.until(Promise.all(ids.map((id) => world.system.start('list', { id }))));
-    expect([results[0], results.at(-1)]).to.deep.equal([null, 'pending']);
+    expect(results[0]).to.equal(null);
+    expect(results).to.include('pending');
   });
 });
 

@@ -34,9 +34,9 @@ const BUGS = [
       const { shed } = Backlog.prototype;
       return patch(Backlog.prototype, {
         shed(this: Backlog, nowMs) {
-          if (this.calls.length < 2) return [];
-          if (this.calls.at(0)!.hasReply) return [this.calls.shift()!];
-          return shed.call(this, nowMs);
+          const dropped = shed.call(this, nowMs);
+          for (const call of this.calls.takeAll()) if (!call.hasReply) this.calls.push(call);
+          return dropped;
         },
       });
     },

@@ -30,6 +30,12 @@ export interface LoadEvidence {
 
 export const LOAD_INVARIANTS: readonly ActorInvariant<LoadEvidence>[] = [
   {
+    name: 'Work costs no lease or leadership',
+    *violations({ trouble, losses }) {
+      if (losses > 0) yield `the ${trouble} has cost ${losses}`;
+    },
+  },
+  {
     name: 'Overload does not stop a system',
     *violations({ trouble, calls, startMs, endMs, answerMs }) {
       const rateUntil = (untilMs: number): number =>
@@ -41,12 +47,6 @@ export const LOAD_INVARIANTS: readonly ActorInvariant<LoadEvidence>[] = [
       if (trouble === 'flood' && whole <= FLOOD.ratioMin * early)
         yield `${whole} calls per second succeeded during a flood, and ${early} at its beginning`;
       if (answerMs >= ANSWER_MS_MAX) yield `no call succeeded within ${answerMs} ms after the ${trouble}`;
-    },
-  },
-  {
-    name: 'Work costs no lease or leadership',
-    *violations({ trouble, losses }) {
-      if (losses > 0) yield `the ${trouble} has cost ${losses}`;
     },
   },
   {
