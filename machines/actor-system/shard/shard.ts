@@ -143,10 +143,7 @@ export class Shard {
       eviction,
       balancer,
     } = this.#parts;
-    // New messages must not use up the time of those that have waited.
-    this.#admission.beginSlice();
-    this.#reads.resume();
-    this.#admission.beginSlice();
+    this.#admission.endTurn(() => this.#reads.resume());
     const { isServing } = this;
     const { backend, settings } = this.#options;
     if (isServing) {

@@ -233,15 +233,16 @@ export class ProgramRun {
 
   /** Runs the program for one time slice, then yields to the node's other roles. */
   work(): Effect[] {
-    const { clock } = this.#options.services;
+    const { clock, inject } = this.#options.services;
     const untilMs = clock.now() + WORK_MS_MAX;
     const hosted = this.#hosted;
     do {
       this.#written.shift()?.();
       hosted?.takeTurn();
     } while (this.#hasWork && clock.now() < untilMs);
-    this.#isAwake = false;
-    if (this.#hasWork) clock.soon(() => this.#wake());
+    // After a full slice, no message of this turn may wake the program again, because heartbeats wait for the turn.
+    this.#isAwake = clock.now() >= untilMs;
+    if (this.#isAwake) clock.soon(() => inject(this.#options.role, { type: 'wake' }));
     return this.#takeEffects();
   }
 

@@ -40,6 +40,7 @@ export class Admission {
   /** Increases with each mailbox entry that is finished. */
   #finished: number;
   #slice: { readonly untilMs: number; isOver: boolean } | undefined;
+  #wasOver = false;
 
   constructor(options: AdmissionOptions) {
     this.#options = options;
@@ -95,9 +96,15 @@ export class Admission {
     return false;
   }
 
-  /** Gives the next messages a whole time slice. */
-  beginSlice(): void {
-    this.#slice = undefined;
+  /**
+   * Ends a turn by calling `resume`, which handles the messages that have waited. After a turn that ran out of time, new
+   * messages wait too, so that they do not use up the next slice.
+   */
+  endTurn(resume: () => void): void {
+    if (this.#wasOver) this.#slice = undefined;
+    resume();
+    this.#wasOver = this.#slice?.isOver === true;
+    if (!this.#wasOver) this.#slice = undefined;
   }
 
   /** Called after the reports of an executor have been handled. */

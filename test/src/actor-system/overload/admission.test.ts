@@ -63,7 +63,10 @@ describe('the admission of messages to a shard', () => {
       false,
       1,
     ]);
-    admission.beginSlice();
+    for (const isAdmitted of [false, true]) {
+      expect(admission.admits(submit(2))).to.equal(false);
+      admission.endTurn(() => expect(admission.admits(submit(1))).to.equal(isAdmitted));
+    }
     expect(admission.admits(submit(1))).to.equal(true);
   });
 
