@@ -1,5 +1,5 @@
-import { fromSteps } from 'synod/actor';
-import { assign, setup } from 'xstate';
+import { actorOf, fromSteps } from 'synod/actor';
+import { assign, sendTo, setup } from 'xstate';
 
 export { ledger } from '../acceptance-machines.ts';
 
@@ -15,6 +15,12 @@ export const chart = setup({
   context: ({ input }) => ({ dueMs: input, log: [] }),
   on: { note: { actions: assign({ log: ({ context, event }) => [...context.log, event.text] }) } },
   after: { deadline: { actions: assign({ log: ({ context }) => [...context.log, 'deadline'] }) } },
+});
+
+export const relay = setup({}).createMachine({
+  on: {
+    note: { actions: sendTo(({ self }) => actorOf(self, 'chart', 'c'), { type: 'note', text: 'relayed' }) },
+  },
 });
 
 export const offer = fromSteps<string, number, { type: 'note' }>(async ({ input, receive }) =>

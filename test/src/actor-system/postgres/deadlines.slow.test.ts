@@ -30,6 +30,7 @@ describe('a deadline on PostgreSQL', () => {
   async function commitInTime(delayMs: number): Promise<void> {
     await using system = await createActorSystem<Machines>(optionsOf());
     await system.start('ledger', { id: 'filler', ...PATIENT });
+    await system.start('relay', { id: 'r', ...PATIENT });
     const dueMs = Date.now() + delayMs;
     await (await system.start('chart', { id: 'c', input: dueMs, ...PATIENT })).getSnapshot(PATIENT);
     for (const id of ['early', 'late'])
@@ -54,8 +55,11 @@ describe('a deadline on PostgreSQL', () => {
     await restoreBackup({ file, postgres: optionsOf(restored).postgres });
     for (const name of [schema, restored]) {
       await using system = await createActorSystem<Machines>(optionsOf(name));
-      const { context } = await system.get('chart', 'c').ask({ type: 'note', text: 'direct' }, PATIENT);
-      expect(context.log).to.deep.equal(['early', 'deadline', 'late', 'direct']);
+      const chart = system.get('chart', 'c');
+      await system.get('relay', 'r').ask({ type: 'note' }, PATIENT);
+      await chart.send({ type: 'note', text: 'direct' }, PATIENT);
+      const { log } = (await chart.waitFor(({ context }) => context.log.length === 5, PATIENT)).context;
+      expect(log.slice(0, 3)).to.deep.equal(['early', 'deadline', 'late']);
       expect(await system.get('offer', 'early').output(PATIENT)).to.equal('accepted');
       expect(await system.get('offer', 'late').output(PATIENT)).to.equal('expired');
     }
