@@ -41,8 +41,8 @@ const RECOVERED_KEYS: readonly JournalKey[] = [
 ];
 
 /**
- * Returns whether the records are present that {@link upgradeJournal} and the constructor of a shard read. Reads a page
- * of `mail` instead if that much is left.
+ * Returns whether the records are present that {@link upgradeJournal} and the constructor of a shard read. Each call
+ * also reads a page of `mail`, and returns false unless that was the last.
  */
 export function canRecover(
   reads: Reads,
@@ -51,13 +51,10 @@ export function canRecover(
   { fitsKey }: ShardBackend,
 ): boolean {
   const { journal } = reads;
-  const hasPage = (): boolean => mail.has(journal, MAIL_PAGE);
-  const hasMail = reads.isReady(hasPage, MAIL_PAGE + 1);
-  if (hasMail && hasPage()) {
-    mail.read(journal, MAIL_PAGE);
-    return false;
-  }
-  if (!hasMail && mail.count > 0) return false;
+  const { count } = mail;
+  const hasMail = reads.isReady(() => mail.probe(journal, MAIL_PAGE), MAIL_PAGE + 1);
+  // The other records are loaded only with the first page and the last.
+  if (hasMail ? mail.read(journal, MAIL_PAGE).count === count + MAIL_PAGE : count > 0) return false;
   const records = new ActorRecords(journal);
   const hasFirstActor = reads.isReady(() => records.isEmpty(), 1);
   const hasOldestKey = reads.isReady(() => keyTimesIn(journal).next(), 1);

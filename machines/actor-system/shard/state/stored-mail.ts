@@ -24,11 +24,10 @@ export class StoredMail {
   last = 0;
   count = 0;
 
-  /** Returns whether at least this many entries remain to be read. */
-  has(journal: JournalView, count: number): boolean {
-    let left = count;
-    for (const _ of this.#rest(journal)) if (--left === 0) return true;
-    return false;
+  /** Makes the reads of {@link read}. See `Reads`. */
+  probe(journal: JournalView, countMax: number): void {
+    let left = countMax;
+    for (const _ of this.#rest(journal)) if (--left === 0) return;
   }
 
   read(journal: JournalView, countMax = Number.POSITIVE_INFINITY): this {

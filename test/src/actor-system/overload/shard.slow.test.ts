@@ -29,7 +29,7 @@ describe('a shard with a backlog', function () {
     });
     await world.restart();
     await world.until(times(5, (id) => actors[id]!.resume()));
-    expect(pages).to.deep.equal([1024, 1024, 452]);
+    expect(pages).to.deep.equal([1024, 1024, 452, 0]);
     for (const [id, actor] of actors.entries())
       expect((await world.until(actor.getSnapshot())).context.items).to.deep.equal(
         Array.from({ length: 500 }, (_, index) => 5 * index + id),

@@ -26,8 +26,11 @@ import { SharedCommits } from './shared-commits.ts';
 
 /** Each shard has its own executor object, so all of them may report a problem of the machines within this time. */
 const SAME_WARNING_MS = 10_000;
-/** After this long, no further shard gets a turn until the thread has handled its timers and responses. */
-const SLICE_MS = 20;
+/**
+ * After this part of a lease, no further shard gets a turn until the thread has handled its timers and responses. Shorter
+ * slices would make fewer shards share each commit.
+ */
+const SLICE_PART = 1 / 60;
 
 export interface MemberOptions {
   /** Unique among all processes that ever use the schema. */
@@ -268,7 +271,7 @@ export class Member implements LeaseHolder {
     // A wake-up from a turn would continue in the same turn of the node, ahead of the response to a renewal.
     this.#isAwake = true;
     for (const shard of this.#due) {
-      if (nowMs - startMs >= SLICE_MS) break;
+      if (nowMs - startMs >= SLICE_PART * this.#options.leaseMs) break;
       this.#due.delete(shard);
       this.#runs.get(shard)?.node.takeTurn();
       nowMs = clock.now();
