@@ -4,10 +4,10 @@ import type { Operation } from '../../../machines/actor-system/messages/operatio
 import type { SendWindow } from '../../../machines/actor-system/messages/send-window.ts';
 import { Queue } from '../../../machines/shared/queue.ts';
 
-/** An overload is over once no call has been rejected or dropped for this long. */
+/** An overload lasts at least this long after the last call that was rejected or has timed out. */
 const OVERLOAD_MS = 2000;
-/** During an overload, each period of the send window that a call would wait needs this much of its timeout. */
-const TIMEOUT_MS_PER_PERIOD = 10_000;
+/** During an overload, a call may wait for this part of its timeout, and at least for `msMin`. */
+const WAIT = { partOfTimeout: 1 / 20, msMin: 500 };
 
 /** Callbacks for the outcome of an operation. Any call after the first must be ignored. */
 export interface Outcome {
@@ -41,7 +41,8 @@ export class Backlog {
   readonly #window: SendWindow;
   /** The longest timeout that has proved too short in the current overload. */
   #shortMs = 0;
-  #overloadedUntilMs = Number.NEGATIVE_INFINITY;
+  /** Set during an overload. */
+  #overloadedUntilMs: number | undefined;
 
   constructor(window: SendWindow) {
     this.#window = window;
@@ -49,18 +50,22 @@ export class Backlog {
 
   /** Returns whether a new call must be rejected. */
   rejects(timeoutMs: number, nowMs: number): boolean {
-    if (nowMs >= this.#overloadedUntilMs || timeoutMs > this.#shortMs) return false;
+    if (this.#overloadedUntilMs === undefined || timeoutMs > this.#shortMs) return false;
     if (isInTime(this.calls.length, timeoutMs, this.#window.paceAt(nowMs))) return false;
     this.#overloadedUntilMs = nowMs + OVERLOAD_MS;
     return true;
   }
 
+  /** Notes that the shard has accepted all calls. Only this shows that it keeps up, and does not just fill its window. */
+  noteCaughtUp(nowMs: number): void {
+    if (nowMs < (this.#overloadedUntilMs ?? nowMs)) return;
+    this.#overloadedUntilMs = undefined;
+    this.#shortMs = 0;
+  }
+
   /** Notes that the caller of a waiting call has given up. */
   noteGivenUp({ timeoutMs, deadlineMs }: Submission, nowMs: number): void {
-    if (nowMs >= this.#overloadedUntilMs) {
-      if (this.calls.length < this.#window.countMax) return;
-      this.#shortMs = 0;
-    }
+    if (this.#overloadedUntilMs === undefined && this.calls.length < this.#window.countMax) return;
     if (deadlineMs > 0) this.#shortMs = Math.max(this.#shortMs, timeoutMs);
     this.#overloadedUntilMs = nowMs + OVERLOAD_MS;
   }
@@ -70,7 +75,7 @@ export class Backlog {
    * does, because that one must not take effect without it.
    */
   shed(nowMs: number): Submission[] {
-    if (nowMs >= this.#overloadedUntilMs) return [];
+    if (this.#overloadedUntilMs === undefined) return [];
     const pace = this.#window.paceAt(nowMs);
     const calls = this.calls.takeAll();
     const awaited = new Set<string>();
@@ -87,6 +92,7 @@ export class Backlog {
   }
 }
 
+/** @param pace The number of calls that the shard accepts per second. */
 function isInTime(callsAhead: number, leftMs: number, pace: number): boolean {
-  return callsAhead < pace * Math.max(leftMs / TIMEOUT_MS_PER_PERIOD, 1);
+  return (1000 * callsAhead) / pace < Math.max(WAIT.partOfTimeout * leftMs, WAIT.msMin);
 }

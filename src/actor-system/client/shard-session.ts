@@ -34,6 +34,8 @@ import { describeOperation } from './outcomes.ts';
  * and the response to these shows whether the earlier ones were lost.
  */
 const PROBE_OPERATIONS_MAX = 32;
+/** A read or a subscription counts this much towards the pace of a shard, or many would pass for room for events. */
+const READ_WEIGHT = 1 / 8;
 /** The search for overdue calls pauses for a millisecond for every this many pending ones. */
 const SEARCHED_PER_MS = 100;
 /**
@@ -125,6 +127,7 @@ export class ShardSession implements GatewayUser {
         'Wait for some of them to complete',
       );
     const nowMs = this.#now;
+    if (this.#oldest === undefined) this.#backlog.noteCaughtUp(nowMs);
     if (this.#backlog.rejects(timeoutMs, nowMs))
       throw this.#overloadedError(describeOperation(operation), this.#pendingCount);
     const deadlineMs = nowMs + timeoutMs;
@@ -291,12 +294,14 @@ export class ShardSession implements GatewayUser {
     }
     const newResults = results.slice(queue.first - first);
     if (newResults.length === 0) return;
+    let finished = 0;
     for (const result of newResults) {
       const number = queue.first;
       const submission = queue.acknowledge(number)!;
       // A result can arrive between a rewind and the retransmission, which then skips the operation.
       if (number < queue.nextToSend) this.#sentBytes -= bytesOf(submission.operation);
       else queue.nextToSend = queue.first;
+      finished += isReadOnly(submission.operation) ? READ_WEIGHT : 1;
       if (submission.hasReply) continue;
       if (result === 'pending') this.#awaiting.set(number, submission);
       else if (result === null && isDisguised(submission.operation.kind))
@@ -305,7 +310,7 @@ export class ShardSession implements GatewayUser {
     }
     const nowMs = this.#now;
     this.#backoff.reset(nowMs);
-    this.#window.noteFinished(newResults.length, nowMs);
+    this.#window.noteFinished(finished, nowMs);
     this.#resolveWaiters();
     if (queue.nextToSend < queue.next || this.#backlog.calls.length > 0) this.#link.gateway.requestFlush();
   }

@@ -5,7 +5,7 @@ import type { ManagedActor } from '../state/managed-actor.ts';
 const LOAD_BYTES = 16 * 1024;
 /** The same for each entry of its mailbox, all of which are read and passed on in one turn. */
 const ENTRY_BYTES = 512;
-/** While more than this many bytes are loading in all shards together, starts are slowed down. */
+/** Once more than this many bytes are loading in all shards together, starts are slowed down. */
 const STARTING_BYTES_MAX = 32 * 1024 * 1024;
 /** No more actors are woken while this many bytes are being loaded, so that calls to other actors are still served. */
 const WAKING_BYTES_MAX = 4 * 1024 * 1024;
@@ -24,6 +24,7 @@ export class Loads {
   readonly #bytesByPartition: number[];
   #bytes = 0;
   #countedBytes = 0;
+  #isOverfull = false;
 
   constructor(executors: Executors, shards: number) {
     this.#shards = shards;
@@ -45,9 +46,12 @@ export class Loads {
     return this.#countedBytes >= WAKING_BYTES_MAX || this.#bytes >= TOTAL_BYTES_MAX;
   }
 
-  /** Whether the callers of starts must wait for them, so that the executors do not fall far behind. */
+  /**
+   * Whether the callers of starts must wait for them, so that the executors do not fall far behind. That lasts until all
+   * loads are done, or a stream of starts would keep the executors as far behind as a short burst may.
+   */
   get isOverfull(): boolean {
-    return this.#bytes * this.#shards > STARTING_BYTES_MAX;
+    return this.#isOverfull;
   }
 
   hasRoomIn({ number }: Partition): boolean {
@@ -72,6 +76,7 @@ export class Loads {
     const before = this.#bytesByPartition[partition]!;
     this.#bytesByPartition[partition] = before + change;
     this.#bytes += change;
+    this.#isOverfull = this.#bytes > (this.#isOverfull ? 0 : STARTING_BYTES_MAX / this.#shards);
     this.#countedBytes += Math.min(before + change, this.#shareBytes) - Math.min(before, this.#shareBytes);
   }
 }

@@ -12,7 +12,7 @@ import { type ActorBenchOptions, LIMITS, SYSTEM_SETTINGS, type WorkloadMachines 
 const SYSTEMS = ['durable', 'replicated', 'postgres'] as const;
 const WORKLOADS = ['ask-blocking', 'workflow'] as const;
 const FACTOR = 10;
-const PEAK = { inFlight: 256, partOfLoad: 0.1 };
+const PEAK = { inFlight: 256, partOfLoad: 1 / 6 };
 const ACTORS = 1000;
 const INTERVAL_MS = 10;
 const MEMORY_INTERVAL_MS = 1000;

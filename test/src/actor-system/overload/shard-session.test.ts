@@ -101,6 +101,17 @@ describe('the send window of a session', () => {
     expect(Math.max(...counts)).to.equal(WINDOW.countMax);
   });
 
+  it('grows less with reads, which cost the executors nothing', () => {
+    const link = new Link();
+    for (let left = 100; left > 0; left--)
+      link.session.submit({ kind: 'read', machine: 'm', id: 'a' }, 10_000, { resolve() {}, reject() {} });
+    link.pass(1);
+    expect([link.respond(), link.respond(), link.respond()].at(-1)).to.be.within(
+      WINDOW.countMin + 1,
+      2 * WINDOW.countMin,
+    );
+  });
+
   it('limits the bytes in transit, but not the size of one operation', () => {
     const link = new Link();
     link.call(3, 'a', undefined, new Uint8Array(2 * WINDOW.bytesMax));
@@ -190,12 +201,15 @@ describe('the backlog of a session', () => {
     link.pass(600);
     expect(link.outcomes).to.deep.equal({ SYNOD_TIMEOUT: 500, SYNOD_OVERLOADED: 500 });
     link.call(100, 'a', 1000);
-    expect(link.outcomes.SYNOD_OVERLOADED).to.equal(600 - WINDOW.countMin);
+    expect(link.outcomes.SYNOD_OVERLOADED).to.equal(600 - WINDOW.countMin / 2);
+    link.pass(5000);
+    link.call(100, 'a', 1000);
+    expect(link.outcomes.SYNOD_OVERLOADED).to.equal(700 - WINDOW.countMin);
     link.respondToAll();
     link.pass(2000);
     link.call(1000, 'a', 1000);
     link.respondToAll();
-    expect(link.outcomes.ok).to.equal(1000 + WINDOW.countMin);
+    expect(link.outcomes.ok).to.equal(1000 + WINDOW.countMin / 2);
   });
 
   it('rejects no call whose timeout is longer than those that have expired', () => {
