@@ -52,6 +52,8 @@ export interface Submit extends Numbered {
   readonly received: readonly number[];
   /** The numbers of the operations whose replies are overdue. */
   readonly awaiting: readonly number[];
+  /** Set if all callers that write have chosen to wait for longer than usual. */
+  readonly isPatient?: true;
 }
 
 /**

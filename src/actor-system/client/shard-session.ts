@@ -27,6 +27,7 @@ import type { Gateway, GatewayUser } from '../../client/gateway.ts';
 import { RECOVERY_MS } from '../../client/outages.ts';
 import { OverloadedError, SessionExpiredError, TimeoutError } from '../../errors.ts';
 import { Backlog, type Outcome, type Submission } from './backlog.ts';
+import { CALL_MS } from './call-limits.ts';
 import { describeOperation } from './outcomes.ts';
 
 /**
@@ -181,15 +182,18 @@ export class ShardSession implements GatewayUser {
       }
     }
     const operations: Operation[] = [];
+    let isPatient: boolean | undefined;
     for (let number = start; number < queue.nextToSend; number++) {
       const submission = queue.at(number)!;
       submission.sends += 1;
       operations.push(submission.operation);
+      if (!isReadOnly(submission.operation))
+        isPatient = isPatient !== false && submission.timeoutMs > CALL_MS;
     }
     const mustAcknowledge = this.#receivedBytes >= UNACKNOWLEDGED_BYTES_MAX;
     if (operations.length === 0 && this.#overdue.length === 0 && !mustAcknowledge) return;
     for (const { from, items, bytes } of partsBySize(operations, bytesOf))
-      this.#send(start + from, items, bytes);
+      this.#send(start + from, items, bytes, isPatient);
   }
 
   receive(received: Message, node: string): void {
@@ -270,7 +274,7 @@ export class ShardSession implements GatewayUser {
     this.#link.gateway.noteWaiting();
   }
 
-  #send(first: number, operations: readonly Operation[], bytes: number): void {
+  #send(first: number, operations: readonly Operation[], bytes: number, isPatient = false): void {
     const message: Submit = {
       type: 'submit',
       session: this.#session!,
@@ -280,6 +284,7 @@ export class ShardSession implements GatewayUser {
       stream: this.#streamId(),
       received: this.#received.splice(0),
       awaiting: this.#overdue.splice(0),
+      ...(isPatient && { isPatient }),
       ...sizeMark(bytes),
     };
     this.#receivedBytes = 0;

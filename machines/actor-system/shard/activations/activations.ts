@@ -170,9 +170,15 @@ export class Activations {
    * Throttles the actor and returns true if the reply to the entry may be as large as the snapshot, and its
    * caller has too many earlier replies outstanding.
    */
-  mustWait(actor: ManagedActor, { operation: { kind }, caller, retry }: Entry): boolean {
+  mustWait(actor: ManagedActor, entry: Entry): boolean {
+    const {
+      operation: { kind },
+      caller,
+      retry,
+    } = entry;
     if ((kind !== 'ask' && kind !== 'read') || caller === undefined || retry !== undefined) return false;
-    if (this.#options.replies.reserve(caller, actor.record!.snapshot?.byteLength ?? 0)) return false;
+    const bytes = actor.record!.snapshot?.byteLength ?? 0;
+    if (this.#options.replies.reserve(caller, bytes, entry === actor.mailbox.at(0))) return false;
     this.#throttled.add(actor);
     return true;
   }

@@ -1,7 +1,7 @@
 import type { Received } from '../../../../actors/core/address.ts';
 import type { Cancel } from '../../../../actors/core/world.ts';
 import { keyOf, uniqueName } from '../../messages/addresses.ts';
-import type { ToShard } from '../../messages/client-messages.ts';
+import type { Submit, ToShard } from '../../messages/client-messages.ts';
 import { keyPathOf, OPERATION } from '../../messages/operations.ts';
 import { SendWindow } from '../../messages/send-window.ts';
 import type { ShardClock } from '../clock.ts';
@@ -18,6 +18,8 @@ const PART = { operationsMax: 64, entriesMax: 4096 };
 const SLICE_MS = 10;
 /** The messages of a client wait while the executors need longer than this for its earlier calls. */
 const BEHIND_MS = 500;
+/** A client is never held back for this few busy actors in all shards, because they leave room for its other calls. */
+const FEW_ACTORS = 8;
 /** An executor that has been silent for this long is blocked or lost. Waiting for it would hold up all others. */
 const SILENCE_MS = 1000;
 
@@ -37,6 +39,8 @@ export class Admission {
   readonly #reportedMs = new WeakMap<ExecutorLink, number>();
   /** The sessions that are ahead of the executors, each with the value of `#finished` at which it may no longer be. */
   readonly #held = new Map<number, { readonly finished: number; readonly cancel: Cancel }>();
+  /** For each session, the last operation of a message that was marked as patient. */
+  readonly #patientUpTo = new Map<number, number>();
   /** Increases with each mailbox entry that is finished. */
   #finished: number;
   #slice: { readonly untilMs: number; isOver: boolean } | undefined;
@@ -84,12 +88,13 @@ export class Admission {
       return false;
     }
     if (message.type !== 'submit' || message.operations.length === 0) return true;
-    const { session } = message;
+    const { session, first, operations, isPatient } = message;
+    if (isPatient) this.#patientUpTo.set(session, first + operations.length - 1);
     const held = this.#held.get(session);
     if (held !== undefined && this.#finished < held.finished) return false;
     held?.cancel();
     this.#held.delete(session);
-    const excess = this.#excessOf(session, nowMs);
+    const excess = this.#excessOf(message, nowMs);
     if (excess <= 0) return true;
     const cancel = clock.after(BEHIND_MS, () => this.#held.delete(session));
     this.#held.set(session, { finished: this.#finished + excess, cancel });
@@ -115,27 +120,35 @@ export class Admission {
     this.#window.noteFinished(finished - this.#finished, nowMs);
     this.#finished = finished;
     this.#reportedMs.set(link, nowMs);
+    if (entries.size === 0) this.#patientUpTo.clear();
   }
 
   /**
    * Returns by how many entries a session is ahead of the executors. An entry counts only while its caller waits, because
-   * mailboxes exist to store events for later. The longest mailbox does not count: executors serve their actors in turn,
-   * so it delays no other, and `mailboxMax` limits it.
+   * mailboxes exist to store events for later. Executors serve their actors in turn, so a long mailbox delays only its own
+   * callers, whereas holding back a session delays all its calls. The longest mailbox therefore does not count, and one
+   * whose callers are patient counts as one entry.
    */
-  #excessOf(session: number, nowMs: number): number {
-    const { entries, runner, executors } = this.#options;
+  #excessOf({ session, isPatient = false }: Submit, nowMs: number): number {
+    const { shards, entries, runner, executors } = this.#options;
     const countMax = this.#window.countAt(nowMs);
     if (entries.size <= countMax) return 0;
-    let [count, longest] = [0, 0];
+    const patientUpTo = this.#patientUpTo.get(session) ?? 0;
+    let [actors, count, longest] = [0, 0, 0];
     for (const { key, mailbox, dispatched } of runner.busy) {
       const head = mailbox.at(0);
+      const caller = head?.caller;
       // The entry of a call with an idempotency key does not name its session.
-      if (head?.caller?.session !== session && !(head && keyPathOf(head.operation))) continue;
+      if (caller?.session !== session && !(head && keyPathOf(head.operation))) continue;
       const reportedMs = this.#reportedMs.get(executors.partitionOf(key).link!);
       if (reportedMs === undefined || nowMs - reportedMs >= SILENCE_MS) continue;
-      count += dispatched;
-      longest = Math.max(longest, dispatched);
+      const weight = (caller ? caller.operation <= patientUpTo : isPatient)
+        ? Math.min(dispatched, 1)
+        : dispatched;
+      actors += 1;
+      count += weight;
+      longest = Math.max(longest, weight);
     }
-    return count - longest - countMax;
+    return actors * shards > FEW_ACTORS ? count - longest - countMax : 0;
   }
 }

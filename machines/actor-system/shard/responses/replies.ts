@@ -137,8 +137,8 @@ export class Replies {
    * Reserves space for a reply of about this size. Returns false if the client must first receive earlier
    * replies.
    */
-  reserve({ session, operation }: Caller, bytes: number): boolean {
-    return this.#channelOf(session).reserve(operation, bytes, this.#clock.now());
+  reserve({ session, operation }: Caller, bytes: number, isNext: boolean): boolean {
+    return this.#channelOf(session).reserve(operation, bytes, isNext, this.#clock.now());
   }
 
   /**

@@ -6,6 +6,8 @@ import { bytesOfReply, type Reply, transitMs } from '../../messages/client-messa
 const IN_FLIGHT_BYTES_MAX = 16 * 1024 * 1024;
 /** The limit on replies that are reserved or queued for sending. */
 const BACKLOG_BYTES_MAX = 32 * 1024 * 1024;
+/** Only the next reply of an actor may use this further room, so that the backlog of one actor blocks no other. */
+const HEADROOM_BYTES = 4 * 1024 * 1024;
 /** A client that has been silent for this long no longer applies backpressure to actors. */
 const SILENCE_MS_MAX = 5000;
 
@@ -53,9 +55,10 @@ export class ReplyChannel {
    * Reserves backlog space for a reply. Returns false if the operation must wait because the client is too
    * far behind.
    */
-  reserve(operation: number, bytes: number, nowMs: number): boolean {
+  reserve(operation: number, bytes: number, isNext: boolean, nowMs: number): boolean {
     if (this.#reserved.has(operation)) return true;
-    if (this.#backlogBytes >= BACKLOG_BYTES_MAX && nowMs - this.#contactMs < SILENCE_MS_MAX) return false;
+    const bytesMax = BACKLOG_BYTES_MAX + (isNext ? HEADROOM_BYTES : 0);
+    if (this.#backlogBytes >= bytesMax && nowMs - this.#contactMs < SILENCE_MS_MAX) return false;
     this.#reserved.set(operation, bytes);
     this.#backlogBytes += bytes;
     return true;

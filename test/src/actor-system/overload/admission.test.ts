@@ -14,7 +14,10 @@ function submit(session: number, count = 1): Received<Submit> {
 }
 
 /** Returns an admission whose executor has just reported, and has these numbers of entries for its actors. */
-function behind(depths: readonly number[], caller: { readonly session: number } | undefined) {
+function behind(
+  depths: readonly number[],
+  caller: { readonly session: number; readonly operation?: number } | undefined,
+) {
   const link = {};
   const size = depths.reduce((sum, depth) => sum + depth, 0);
   const entries = { last: size, size, unloaded: new Map() };
@@ -43,9 +46,21 @@ describe('the admission of messages to a shard', () => {
     expect(admission.admits(submit(1))).to.equal(true);
   });
 
-  it('holds back nobody for the backlog of one actor, or for events that were acknowledged', () => {
-    expect(behind([9000, 1, 1], { session: 1 }).admission.admits(submit(1))).to.equal(true);
+  it('holds back no client for the backlog of a few actors, or for events that were acknowledged', () => {
+    for (const depths of [[9000, ...Array(20).fill(1)], Array(8).fill(1000)])
+      expect(behind(depths, { session: 1 }).admission.admits(submit(1))).to.equal(true);
     expect(behind(Array(500).fill(100), undefined).admission.admits(submit(1))).to.equal(true);
+  });
+
+  it('counts only the actors of a patient burst, also for the calls that follow it', () => {
+    for (const [actors, isAdmitted] of [
+      [50, true],
+      [500, false],
+    ] as const) {
+      const { admission } = behind(Array(actors).fill(100), { session: 1, operation: 1 });
+      expect(admission.admits({ ...submit(1), isPatient: true })).to.equal(isAdmitted);
+      expect(admission.admits(submit(1))).to.equal(isAdmitted);
+    }
   });
 
   it('does not wait for an executor that is silent', () => {

@@ -112,6 +112,16 @@ describe('the send window of a session', () => {
     );
   });
 
+  it('marks a message as patient only if all its writers wait for longer than the default', () => {
+    const link = new Link();
+    link.call(1, 'a', 60_000);
+    link.pass(1);
+    link.call(1, 'a', 10_000);
+    link.call(1, 'a', 60_000);
+    link.pass(1);
+    expect(link.inTransit.map(({ isPatient }) => isPatient)).to.deep.equal([true, undefined]);
+  });
+
   it('limits the bytes in transit, but not the size of one operation', () => {
     const link = new Link();
     link.call(3, 'a', undefined, new Uint8Array(2 * WINDOW.bytesMax));

@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { StoredMail } from '../../../../machines/actor-system/shard/state/stored-mail.ts';
 import { LeaseLostError } from '../../../../src/actor-system/backends/postgres/errors.ts';
+import { effects } from '../../../machines/actor-system/shard-machines.ts';
 import { ShardWorld } from '../../../machines/actor-system/shard-world.ts';
 import { usePostgres } from '../../../postgres-server.ts';
 import { patch } from '../../tools/simulation/support/actor-bugs.ts';
@@ -12,6 +13,22 @@ const times = <Value>(length: number, call: (index: number) => Promise<Value>): 
 
 describe('a shard with a backlog', function () {
   this.timeout(300_000);
+
+  it('serves a small actor while the replies of a large one fill the room for its caller', async () => {
+    await using world = await ShardWorld.start();
+    const [large, small] = await world.until(times(2, (id) => world.system.start('list', { id: `${id}` })));
+    await world.until(large!.ask({ type: 'add', item: new Uint8Array(1024 * 1024) }));
+    // The client then acknowledges no reply, although it keeps calling.
+    world.drops = ({ message }) => message.type === 'replies';
+    for (let left = 60; left > 0; left--) large!.ask({ type: 'other' }).catch(() => {});
+    let hasRun = false;
+    effects.listener = () => {
+      hasRun = true;
+    };
+    small!.ask({ type: 'act' }).catch(() => {});
+    await world.pass(20);
+    expect(hasRun).to.equal(true);
+  });
 
   it('reads its stored mail in pages when it starts, and loses or repeats none of it', async () => {
     await using world = await ShardWorld.start();

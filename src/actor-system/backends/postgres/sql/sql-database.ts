@@ -225,7 +225,7 @@ export class SqlDatabase implements Database {
       inboxes.length === 0 ? null : 'knows deletions',
     ];
     const exchange = async (): Promise<Exchanged> => {
-      if (inboxes.includes(0) && realClock.now() >= this.#revision.dueMs) await this.#checkRevision();
+      if (inboxes.length > 0 && realClock.now() >= this.#revision.dueMs) await this.#checkRevision();
       if (inboxes.includes(0) && ++this.#reads % READS_PER_SWEEP === 0)
         await this.#repairInbox('shard = 0, id = DEFAULT', `shard < 0`, `shard >= ${this.#shards}`);
       if (this.#hasUndecodableRows && inboxes.length > 0) await this.#escapeUndecodable(inboxes);
