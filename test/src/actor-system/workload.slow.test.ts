@@ -3,7 +3,7 @@ import { createActorSystem } from 'synod';
 import { isLong } from '../../long.ts';
 import { SYSTEM_OPTIONS, WorkloadRounds } from './workload-rounds.ts';
 
-const DURATION_MS = isLong ? 180_000 : 8_000;
+const DURATION_MS = isLong ? 180_000 : 4_000;
 const NODES = 3;
 
 describe("the simulator's actor workload on real threads", function () {

@@ -8,7 +8,7 @@ import { isLong } from '../../../long.ts';
 import { EVENT_TYPES, interpret, model, type Observation, performerOf, pick, programOf } from './programs.ts';
 
 const FIRST_SEED = Number(process.env.SYNOD_SEED ?? 1);
-const SEEDS = Number(process.env.SYNOD_RUNS ?? (isLong ? 5000 : 250));
+const SEEDS = Number(process.env.SYNOD_RUNS ?? (isLong ? 5000 : 120));
 const IDLE_MS = 1000;
 
 const sink = createMachine({

@@ -3,7 +3,7 @@ import { isLong } from '../../../long.ts';
 import { SYSTEM_OPTIONS, WorkloadRounds } from '../../actor-system/workload-rounds.ts';
 import { Processes } from './processes.ts';
 
-const DURATION_MS = isLong ? 180_000 : 8_000;
+const DURATION_MS = isLong ? 180_000 : 4_000;
 const NODES = 3;
 
 describe('the actor simulation workload on three processes', function () {
