@@ -82,9 +82,12 @@ export class Backlog {
     const [kept, dropped]: [Submission[], Submission[]] = [[], []];
     for (let index = calls.length - 1; index >= 0; index--) {
       const call = calls[index]!;
-      const actor = uniqueName(keyOf(call.operation));
-      const maySucceed = call.timeoutMs > this.#shortMs || isInTime(index, call.deadlineMs - nowMs, pace);
-      if (maySucceed && !call.hasReply) awaited.add(actor);
+      const { operation, timeoutMs, deadlineMs } = call;
+      const actor = uniqueName(keyOf(operation));
+      // A call that only asks again for its outcome has had an effect, so it must not be rejected.
+      const isRepeated = operation.kind === 'keyed' && operation.isRepeated;
+      const stays = isRepeated || timeoutMs > this.#shortMs || isInTime(index, deadlineMs - nowMs, pace);
+      if (stays && !call.hasReply) awaited.add(actor);
       (awaited.has(actor) ? kept : dropped).push(call);
     }
     for (const call of kept.reverse()) this.calls.push(call);

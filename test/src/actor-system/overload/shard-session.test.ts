@@ -222,6 +222,18 @@ describe('the backlog of a session', () => {
     expect(link.outcomes.ok).to.equal(1000 + WINDOW.countMin / 2);
   });
 
+  it('does not reject a call that has had an effect, and only asks again for its outcome', () => {
+    const link = new Link();
+    link.call(500, 'a', 1000);
+    link.pass(500);
+    const outcome = { resolve() {}, reject: () => expect.fail('the call was rejected') };
+    const operation = { kind: 'keyed', machine: 'm', id: 'b', data: new Uint8Array(), isRepeated: true };
+    link.session.submit(operation as never, 1000, outcome);
+    link.pass(600);
+    link.respondToAll();
+    expect(link.applied.at(-1)).to.equal('b');
+  });
+
   it('rejects no call whose timeout is longer than those that have expired', () => {
     const link = new Link();
     link.call(1000, 'a', 10_000);
