@@ -129,7 +129,7 @@ export class Admission {
    * callers, whereas holding back a session delays all its calls. The longest mailbox therefore does not count, and one
    * whose callers are patient counts as one entry.
    */
-  #excessOf({ session, isPatient = false }: Submit, nowMs: number): number {
+  #excessOf({ session, isPatient }: Submit, nowMs: number): number {
     const { shards, entries, runner, executors } = this.#options;
     const countMax = this.#window.countAt(nowMs);
     if (entries.size <= countMax) return 0;
