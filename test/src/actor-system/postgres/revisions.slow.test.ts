@@ -60,6 +60,19 @@ describe('a revision of the PostgreSQL schema', () => {
     expect(await isRevised()).to.equal(true);
   });
 
+  it('is added later by a process that shares the shards with one of the previous release', async () => {
+    await server().query(`
+      INSERT INTO synod.releases VALUES ('old.10', 0, '{}');
+      INSERT INTO synod.members VALUES ('old', 'old.10', false, now() + interval '1 hour');
+      UPDATE synod.shards SET owner = 'old', token = 'old' WHERE shard = 0`);
+    await using transaction = await server().connect();
+    await transaction.query(`BEGIN; ${SEND}`);
+    await using _system = await open();
+    await until(() => warnings.some((message) => message.includes('An open transaction')));
+    await transaction.query('COMMIT');
+    await until(isRevised);
+  });
+
   for (const version of [3, 4])
     it(`is added to version ${version} after an open transaction, for which no start waits`, async () => {
       await server().query(`DROP SCHEMA synod CASCADE; ${released(version)}`);
