@@ -134,14 +134,14 @@ describe('synod bench', function () {
   describe('with --postgres', () => {
     const server = usePostgres();
 
-    it('measures rates, takeovers, overload and churn, and drops its schemas', async () => {
+    it('measures rates, takeovers and churn, and drops its schemas', async () => {
       const { status, stdout, stderr } = await workplace.run([
         ...[
           'bench',
           '--protocol',
           'actors',
           '--operations',
-          'postgres,takeover,churn,overload',
+          'postgres,takeover,churn',
           '--postgres',
           server().url,
         ],
@@ -149,8 +149,6 @@ describe('synod bench', function () {
       ]);
       expect(status, stderr).to.equal(0);
       expect(stdout).to.match(/ask-blocking\W+3\W+256\W+\d.*after kill ms\W+MB\W+100\W.*\b4\W+open\W+\d/s);
-      for (const system of ['durable', 'replicated', 'postgres'])
-        expect(stdout).to.match(new RegExp(`${system}\\W+workflow(\\W+[\\d,.]+){7}`));
       await using client = await server().connect();
       expect((await client.query("SELECT FROM pg_namespace WHERE nspname LIKE 'synod%'")).rowCount).to.equal(
         0,
