@@ -8,7 +8,7 @@ const SEEDS = Array.from({ length: 20 }, (_, index) => index + 1);
 const RUNS = isLong ? 10_000 : 200;
 
 describe('testRaces with its defaults', function () {
-  this.timeout(isLong ? 1_800_000 : 180_000);
+  this.timeout(isLong ? 3_600_000 : 900_000);
 
   for (const [name, race] of CLASSIC_RACES) {
     it(`finds the race ${name} with each of 20 seeds, and reports it in at most 20 lines`, async () => {

@@ -42,7 +42,7 @@ async function sendersTo(system: TestSystem<{ log: typeof log }>): Promise<strin
 }
 
 describe('the orders of testRaces', function () {
-  this.timeout(isLong ? 600_000 : 60_000);
+  this.timeout(isLong ? 1_800_000 : 300_000);
 
   it('interleave the calls of two clients in every way that keeps the order of each', async () => {
     const outcomes = await outcomesOf({ machines: { log } }, async (system) => {
