@@ -29,10 +29,7 @@ const LAYERS = [
   'machines/two-phase-commit/',
   'machines/paxos-commit/',
   'machines/eventual/',
-  ...within(
-    'machines/actor-system/',
-    'legacy/disguise.ts messages/ api/ legacy/unversioned-data.ts legacy/format-4-names.ts data/ legacy/',
-  ),
+  ...within('machines/actor-system/', 'messages/ api/ data/'),
   ...within(
     'machines/actor-system/shard/',
     'settings.ts probation/trial-locks.ts backend.ts clock.ts storage/transaction.ts durability.ts storage/ responses/ state/ executors/ limiter/',
@@ -43,7 +40,7 @@ const LAYERS = [
   ),
   ...within(
     'machines/actor-system/shard/',
-    'delivery/ ../operations/ timers/ queries/ recovery.ts assemble.ts shard',
+    'delivery/ operations/ timers/ queries/ recovery.ts assemble.ts shard',
   ),
   ...within(
     'machines/actor-system/executor/',
@@ -82,20 +79,8 @@ const LAYERS = [
   'src/cli/',
 ];
 
-/** Returns the path that determines the layer of a file. Some files lie outside the folder of their layer. */
-function homeOf(file: string): string {
-  return file
-    .replace(/\/operations\/([\w-]+\/)?definition\.ts$/, '/messages/')
-    .replace('/legacy/paused-actors.ts', '/messages/')
-    .replace(/\/legacy\/(guessed-deploys|function-text)\.ts$/, '/api/')
-    .replace('/legacy/index-repair.ts', '/shard/state/')
-    .replace('/legacy/inferred-declarations.ts', '/executor/reconcile/')
-    .replace('/legacy/format-4-failures.ts', '/executor/activation/');
-}
-
 function layerOf(file: string): number {
-  const path = homeOf(file);
-  const layer = LAYERS.findIndex((prefix) => path.startsWith(prefix));
+  const layer = LAYERS.findIndex((prefix) => file.startsWith(prefix));
   if (layer < 0) throw new Error(`${file} is in no layer. Add its folder to LAYERS.`);
   return layer;
 }
@@ -150,17 +135,16 @@ describe('architecture', () => {
   });
 
   it('has no import between the shard and the executor, which run on different threads', () => {
-    const crossing = sourcesOf('machines/actor-system')
-      .filter((file) => homeOf(file).startsWith('machines/actor-system/executor/'))
+    const crossing = sourcesOf('machines/actor-system/executor')
       .flatMap((file) => importsOf(file))
-      .filter((imported) => homeOf(imported).startsWith('machines/actor-system/shard/'));
+      .filter((imported) => imported.startsWith('machines/actor-system/shard/'));
     expect(crossing).to.deep.equal([]);
   });
 
   it('starts each legacy file with the last release that needs it', () => {
     const header = /^\/\*[\s*]+Needed by [^.]*`[0-9a-f]{7,}`/;
-    const unnamed = sourcesOf('machines/actor-system/legacy').filter(
-      (file) => !header.test(readFileSync(join(root, file), 'utf8')),
+    const unnamed = sourcesOf('machines/actor-system').filter(
+      (file) => file.includes('/legacy/') && !header.test(readFileSync(join(root, file), 'utf8')),
     );
     expect(unnamed).to.deep.equal([]);
   });

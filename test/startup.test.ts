@@ -53,11 +53,9 @@ describe('startup', () => {
   });
 
   it('imports no handler of an operation with the client of an actor system', () => {
-    const operations = sourcesOf('src/actor-system/references/actors').filter((file) =>
-      file.includes('/actor-system/operations/'),
-    );
-    expect(operations.filter((file) => file.endsWith('/definition.ts'))).to.have.length.above(5);
-    expect(operations.filter((file) => file.includes('handler'))).to.deep.equal([]);
+    const files = sourcesOf('src/actor-system/references/actors');
+    expect(files.filter((file) => file.includes('/messages/operations/'))).to.have.length.above(5);
+    expect(files.filter((file) => file.includes('/shard/operations/'))).to.deep.equal([]);
   });
 
   it('has one copy of a merged module, whose URL is still that of its own file', async () => {

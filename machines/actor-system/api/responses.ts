@@ -2,8 +2,8 @@ import type { AnyActorRef, EventObject } from 'xstate';
 import { BadOptionError, isSynodError } from '../../../actors/support/errors.ts';
 import { checkOption, type Rule } from '../../../actors/support/options.ts';
 import { type ActorKey, isInvocationPath, keyOf, type Watcher } from '../messages/addresses.ts';
+import type { EndOperation, EventOperation, NoResponse } from '../messages/operations/event.ts';
 import { isEvent, type Operation } from '../messages/operations.ts';
-import type { EndOperation, EventOperation, NoResponse } from '../operations/event/definition.ts';
 import type { ReplyOf } from './reply-types.ts';
 import { checkNotInBody } from './steps/scope.ts';
 

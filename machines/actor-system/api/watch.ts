@@ -1,6 +1,6 @@
 import type { AnyActorRef, EventObject } from 'xstate';
 import { isActor } from '../../../actors/xstate/actors.ts';
-import type { EndOperation } from '../operations/event/definition.ts';
+import type { EndOperation } from '../messages/operations/event.ts';
 import { sendCommand } from './commands.ts';
 import { gates } from './gated-machine.ts';
 import { findLocalActor, onLocalEnd } from './local-actors.ts';

@@ -1,6 +1,5 @@
 import { packPooled } from '../../../actors/encoding/codec.ts';
 import type { JournalKey, JournalView, JournalWrite } from '../../../actors/storage/journal.ts';
-import { PAUSED_RESTART_MS } from '../legacy/paused-actors.ts';
 import type { ActorKey, Revision, Watcher } from '../messages/addresses.ts';
 import { WATCHER } from '../messages/addresses.ts';
 import type { Capacity, Reservation } from '../messages/executor-messages.ts';
@@ -8,9 +7,10 @@ import { CAPACITY, RESERVATIONS } from '../messages/executor-messages.ts';
 import type { Encoded, Format } from '../messages/format.ts';
 import type { History, Step } from '../messages/history.ts';
 import { STEPS } from '../messages/history.ts';
+import { PAUSED_RESTART_MS } from '../messages/legacy/paused-actors.ts';
+import type { EndOperation, EventOperation } from '../messages/operations/event.ts';
 import type { MachineOperation } from '../messages/operations.ts';
 import { operationFormat } from '../messages/operations.ts';
-import type { EndOperation, EventOperation } from '../operations/event/definition.ts';
 import { type EventLog, readLog } from './event-log.ts';
 import { readValue, TABLES } from './records.ts';
 import { SnapshotLog } from './snapshot-log.ts';

@@ -1,8 +1,8 @@
 import type { EventObject } from 'xstate';
 import { INIT } from '../messages/child-events.ts';
 import { NO_EVENT } from '../messages/history.ts';
+import type { StartOperation } from '../messages/operations/start.ts';
 import type { MachineOperation } from '../messages/operations.ts';
-import type { StartOperation } from '../operations/start/definition.ts';
 import { UserData } from './user-data.ts';
 
 function ignore(): void {}

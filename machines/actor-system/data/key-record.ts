@@ -2,9 +2,9 @@ import type { JournalKey, JournalWrite } from '../../../actors/storage/journal.t
 import { keyOf } from '../messages/addresses.ts';
 import { REPLY, type Reply } from '../messages/client-messages.ts';
 import { type Format, PLAIN, tupleOf } from '../messages/format.ts';
+import type { EventOperation } from '../messages/operations/event.ts';
+import type { KeyedOperation, Milestone } from '../messages/operations/keyed.ts';
 import { placeAmong } from '../messages/placement.ts';
-import type { EventOperation } from '../operations/event/definition.ts';
-import type { KeyedOperation, Milestone } from '../operations/keyed/definition.ts';
 import { digestOf, hashOf } from './event-digest.ts';
 import { put, TABLES } from './records.ts';
 

@@ -1,8 +1,8 @@
 import { pack } from '../../../actors/encoding/codec.ts';
-import type { EndOperation, EventOperation } from '../operations/event/definition.ts';
-import type { InputOperation } from '../operations/input/definition.ts';
 import { type ActorKey, keyOf } from './addresses.ts';
 import { type Format, PLAIN, variantsOf } from './format.ts';
+import type { EndOperation, EventOperation } from './operations/event.ts';
+import type { InputOperation } from './operations/input.ts';
 import { operationFormat } from './operations.ts';
 
 /**

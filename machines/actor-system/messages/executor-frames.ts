@@ -1,5 +1,4 @@
 import { pack, unpack } from '../../../actors/encoding/codec.ts';
-import type { InputOperation } from '../operations/input/definition.ts';
 import { PACKED_EMIT } from './emitted-events.ts';
 import {
   CAPACITY,
@@ -19,6 +18,7 @@ import {
 import type { StoredFeature } from './features.ts';
 import { type Encoded, listOf, mapOf, PLAIN, tupleOf, variantsOf } from './format.ts';
 import { TOTALS } from './measurements.ts';
+import type { InputOperation } from './operations/input.ts';
 import { OPERATION, operationFormat } from './operations.ts';
 import { TRACE_CONTEXT } from './trace-context.ts';
 import { DEPLOYED_VERSION, VERSION_HISTORY } from './versions.ts';

@@ -1,11 +1,11 @@
 import type { WorkerEnd } from '../../../actors/core/worker.ts';
-import type { InputOperation } from '../operations/input/definition.ts';
 import type { ActorKey } from './addresses.ts';
 import type { DeadLetterReason } from './dead-letters.ts';
 import type { EmitBatch, Recording } from './emitted-events.ts';
 import type { StoredFeature } from './features.ts';
 import { type Format, listOf, PLAIN, tupleOf } from './format.ts';
 import type { Total } from './measurements.ts';
+import type { InputOperation } from './operations/input.ts';
 import type { MachineOperation, Operation } from './operations.ts';
 import type { Limits } from './quota-messages.ts';
 import type { StateText } from './summary.ts';

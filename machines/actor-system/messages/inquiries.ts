@@ -1,8 +1,8 @@
-import { tupleWithStatusOf } from '../legacy/paused-actors.ts';
 import { type ActorKey, REVISION, type Revision } from './addresses.ts';
 import { type DeadLetterNotice, NOTICE } from './dead-letters.ts';
 import { type Encoded, type Format, listOf, mapOf, PLAIN, variantsOf } from './format.ts';
 import { STEP, STEPS, type Step } from './history.ts';
+import { tupleWithStatusOf } from './legacy/paused-actors.ts';
 import type { Measurement } from './measurements.ts';
 import {
   GROUP_LAYOUT,

@@ -1,19 +1,19 @@
-import { disguised, undisguised } from '../legacy/disguise.ts';
-import type { Addressed, Definition, Role } from '../operations/definition.ts';
-import { ERASE } from '../operations/erase/definition.ts';
-import { END, type EndOperation, EVENT, type EventOperation } from '../operations/event/definition.ts';
-import { FROM_CHILD, type InputOperation, TIMER } from '../operations/input/definition.ts';
-import { KEYED } from '../operations/keyed/definition.ts';
-import { PAUSE } from '../operations/pause/definition.ts';
-import { READ } from '../operations/read/definition.ts';
-import { RETRY } from '../operations/retry/definition.ts';
-import { START, type StartOperation } from '../operations/start/definition.ts';
-import { STOP } from '../operations/stop/definition.ts';
-import { SUBSCRIBE, UNSUBSCRIBE } from '../operations/subscribe/definition.ts';
-import { UNKNOWN } from '../operations/unknown/definition.ts';
-import { WATCH } from '../operations/watch/definition.ts';
 import { type ChildPath, isKeyPath } from './addresses.ts';
 import { type Format, formatOf, variantsOf } from './format.ts';
+import { disguised, undisguised } from './legacy/disguise.ts';
+import type { Addressed, Definition, Role } from './operations/definition.ts';
+import { ERASE } from './operations/erase.ts';
+import { END, type EndOperation, EVENT, type EventOperation } from './operations/event.ts';
+import { FROM_CHILD, type InputOperation, TIMER } from './operations/input.ts';
+import { KEYED } from './operations/keyed.ts';
+import { PAUSE } from './operations/pause.ts';
+import { READ } from './operations/read.ts';
+import { RETRY } from './operations/retry.ts';
+import { START, type StartOperation } from './operations/start.ts';
+import { STOP } from './operations/stop.ts';
+import { SUBSCRIBE, UNSUBSCRIBE } from './operations/subscribe.ts';
+import { UNKNOWN } from './operations/unknown.ts';
+import { WATCH } from './operations/watch.ts';
 import type { TraceContext } from './trace-context.ts';
 
 /** All operations, by their kind. The types of the operations, their format and the table of handlers follow from it. */

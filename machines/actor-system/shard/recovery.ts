@@ -1,14 +1,14 @@
 import type { JournalKey, JournalView, JournalWrite } from '../../../actors/storage/journal.ts';
+import { convertFormat4 } from '../data/legacy/format-4.ts';
 import { TABLES } from '../data/records.ts';
-import { convertFormat4 } from '../legacy/format-4.ts';
 import { keyOf } from '../messages/addresses.ts';
 import type { Operation } from '../messages/operations.ts';
-import { HANDLERS } from '../operations/handlers.ts';
 import type { ShardBackend } from './backend.ts';
 import type { Acceptor } from './delivery/intake.ts';
 import { Sessions } from './delivery/sessions.ts';
 import { restoredOperationsIn } from './delivery/stored-operations.ts';
 import { firstRateDueMs } from './limiter/rate-records.ts';
+import { HANDLERS } from './operations/handlers.ts';
 import { readReplies } from './responses/stored-replies.ts';
 import type { StoredMail } from './state/stored-mail.ts';
 import { ActorRecords } from './storage/actor-records.ts';

@@ -22,17 +22,14 @@ import {
   type Notice,
 } from '../../../machines/actor-system/messages/dead-letters.ts';
 import type { EventCursor } from '../../../machines/actor-system/messages/emitted-events.ts';
+import type { EventOperation } from '../../../machines/actor-system/messages/operations/event.ts';
+import type { KeyedOperation, Milestone } from '../../../machines/actor-system/messages/operations/keyed.ts';
 import {
   isForMachine,
   type Operation,
   withTrace,
 } from '../../../machines/actor-system/messages/operations.ts';
 import { placeActor } from '../../../machines/actor-system/messages/placement.ts';
-import type { EventOperation } from '../../../machines/actor-system/operations/event/definition.ts';
-import type {
-  KeyedOperation,
-  Milestone,
-} from '../../../machines/actor-system/operations/keyed/definition.ts';
 import type { Gateway, GatewayUser } from '../../client/gateway.ts';
 import { RECOVERY_MS } from '../../client/outages.ts';
 import { GivenUpError, TimeoutError } from '../../errors.ts';

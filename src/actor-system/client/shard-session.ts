@@ -1,6 +1,5 @@
 import type { Message } from '../../../actors/core/address.ts';
 import { ClosedError } from '../../../actors/support/errors.ts';
-import { isDisguised } from '../../../machines/actor-system/legacy/disguise.ts';
 import {
   bytesOfReply,
   type FromShard,
@@ -11,6 +10,7 @@ import {
   type ToShard,
   transitMs,
 } from '../../../machines/actor-system/messages/client-messages.ts';
+import { isDisguised } from '../../../machines/actor-system/messages/legacy/disguise.ts';
 import {
   bytesOf,
   isReadOnly,

@@ -1,7 +1,6 @@
 import type { AnyStateMachine } from 'xstate';
 import type { Clock } from '../../../actors/core/world.ts';
 import type { UserData } from '../../../machines/actor-system/data/user-data.ts';
-import { withStatus } from '../../../machines/actor-system/legacy/paused-actors.ts';
 import {
   type ActorKey,
   keyOf,
@@ -16,6 +15,7 @@ import type {
   ListCursor,
   ListedActor,
 } from '../../../machines/actor-system/messages/inquiries.ts';
+import { withStatus } from '../../../machines/actor-system/messages/legacy/paused-actors.ts';
 import { placeActor } from '../../../machines/actor-system/messages/placement.ts';
 import {
   type GroupCount,

@@ -20,8 +20,8 @@ import type { ReplyOf, Requests, RequestsOfType } from '../../../machines/actor-
 import { type Response, withOrigin } from '../../../machines/actor-system/api/responses.ts';
 import type { ActorKey } from '../../../machines/actor-system/messages/addresses.ts';
 import type { Reply, SnapshotReply } from '../../../machines/actor-system/messages/client-messages.ts';
+import type { EventOperation } from '../../../machines/actor-system/messages/operations/event.ts';
 import type { Operation } from '../../../machines/actor-system/messages/operations.ts';
-import type { EventOperation } from '../../../machines/actor-system/operations/event/definition.ts';
 import { GivenUpError } from '../../errors.ts';
 import type { ActorClient } from '../client/actor-client.ts';
 import {

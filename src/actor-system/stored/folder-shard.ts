@@ -1,9 +1,9 @@
 import { nextTurn } from '../../../actors/platform/real-time.ts';
 import type { JournalView } from '../../../actors/storage/journal.ts';
 import { type ActorRecord, actorKeyIn } from '../../../machines/actor-system/data/actor-record.ts';
+import { mailboxDepthInFormat4 } from '../../../machines/actor-system/data/legacy/format-4.ts';
 import { fitsJournal, readTable, readValue, TABLES } from '../../../machines/actor-system/data/records.ts';
 import { summaryOfStored } from '../../../machines/actor-system/data/stored-snapshot.ts';
-import { mailboxDepthInFormat4 } from '../../../machines/actor-system/legacy/format-4.ts';
 import { type ActorKey, keyOf, uniqueName } from '../../../machines/actor-system/messages/addresses.ts';
 import type { Notice } from '../../../machines/actor-system/messages/dead-letters.ts';
 import { isDeadLetter, NOTICE } from '../../../machines/actor-system/messages/dead-letters.ts';

@@ -1,10 +1,10 @@
-import { guessAtDeploy } from '../../legacy/guessed-deploys.ts';
 import type { Call } from './call.ts';
 import { describeCall } from './definition.ts';
 import { type Deviation, StepsChangedError } from './errors.ts';
 import type { Execution, Standstill } from './execution.ts';
 import type { Change } from './host.ts';
 import { isInserted } from './insertions.ts';
+import { guessAtDeploy } from './legacy/guessed-deploys.ts';
 import type { Entry, Result, StepLog } from './step-log.ts';
 import type { StoredStep } from './types.ts';
 

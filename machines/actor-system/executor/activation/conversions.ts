@@ -14,9 +14,9 @@ import type { ActorKey, ChildPath, Watcher } from '../../messages/addresses.ts';
 import { isInvocationPath, keyOf } from '../../messages/addresses.ts';
 import { isOutcome, isSnapshotOfChild } from '../../messages/child-events.ts';
 import type { SentReport } from '../../messages/executor-messages.ts';
+import { type InputOperation, partiesOf } from '../../messages/operations/input.ts';
 import type { Operation } from '../../messages/operations.ts';
 import { isInput, type MachineOperation } from '../../messages/operations.ts';
-import { type InputOperation, partiesOf } from '../../operations/input/definition.ts';
 import type { Delivery, Input } from '../instance/family.ts';
 
 const INPUT: PackOptions = { pathOf: (path) => ['input', ...path] };

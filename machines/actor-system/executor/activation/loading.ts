@@ -9,12 +9,12 @@ import { isLastResult } from '../../api/retry/attempt.ts';
 import { addressNameOf, type SavedInstance, type SavedMachine } from '../../data/saved-machine.ts';
 import type { StoredSnapshot } from '../../data/stored-snapshot.ts';
 import type { UserData } from '../../data/user-data.ts';
-import { hasInvocations, withoutError } from '../../legacy/format-4-failures.ts';
 import { type ActorKey, idOf, invocationNumberOf, machineOf } from '../../messages/addresses.ts';
 import { isOutcome } from '../../messages/child-events.ts';
 import type { Load, Retry } from '../../messages/executor-messages.ts';
+import type { InputOperation } from '../../messages/operations/input.ts';
 import { isInput } from '../../messages/operations.ts';
-import type { InputOperation } from '../../operations/input/definition.ts';
+import { hasInvocations, withoutError } from '../reconcile/legacy/format-4-failures.ts';
 import type { Reconciled } from '../reconcile/reconcile.ts';
 import type { Snapshots } from './snapshots.ts';
 

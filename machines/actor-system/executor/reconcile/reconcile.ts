@@ -13,7 +13,6 @@ import {
   type SavedMachine,
 } from '../../data/saved-machine.ts';
 import type { StoredSnapshot } from '../../data/stored-snapshot.ts';
-import { inferDeclarations } from '../../legacy/inferred-declarations.ts';
 import { NewerVersionError } from '../../messages/versions.ts';
 import { declarationOf, declaredBy, hasOnDone, invokedLogicOf } from '../definitions/declarations.ts';
 import type { DeployedVersions } from '../definitions/deployed-versions.ts';
@@ -25,6 +24,7 @@ import { providedLogicOf } from '../module/provided-children.ts';
 import { reconcileDelays } from './delays.ts';
 import { fitHistory } from './history.ts';
 import { reconcileInvocations } from './invocations.ts';
+import { inferDeclarations } from './legacy/inferred-declarations.ts';
 import { applyMigration, childVersioningOf, keepsCode, markedChildrenOf, originOf } from './migrations.ts';
 import { enteredMsOf, pastStatesOf } from './past-states.ts';
 import { type CatchUp, type Comparison, Plan } from './plan.ts';

@@ -1,9 +1,9 @@
-import { FORMAT_4_INCARNATION } from '../../legacy/format-4-names.ts';
+import { FORMAT_4_INCARNATION } from '../../data/legacy/format-4-names.ts';
 import { type Caller, callerPath } from '../../messages/addresses.ts';
 import type { Task } from '../../messages/executor-messages.ts';
 import { NO_ENTRY } from '../../messages/executor-messages.ts';
+import type { EventOperation } from '../../messages/operations/event.ts';
 import { isBarrier, isForMachine, type MachineOperation, type Operation } from '../../messages/operations.ts';
-import type { EventOperation } from '../../operations/event/definition.ts';
 import type { ShardClock } from '../clock.ts';
 import type { Executors } from '../executors/executors.ts';
 import type { Limiter } from '../limiter/limiter.ts';

@@ -3,8 +3,8 @@ import { ATTEMPT_ENDED } from '../../api/retry/attempt-host.ts';
 import { eventOfOperation } from '../../data/event-type.ts';
 import { isOutcome } from '../../messages/child-events.ts';
 import type { Load, StoredResult } from '../../messages/executor-messages.ts';
+import { partiesOf } from '../../messages/operations/input.ts';
 import { isInput } from '../../messages/operations.ts';
-import { partiesOf } from '../../operations/input/definition.ts';
 import type { Entry } from '../state/mailbox-entries.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
 

@@ -11,9 +11,9 @@ import {
   type Watcher,
 } from '../../messages/addresses.ts';
 import type { Reply, Result } from '../../messages/client-messages.ts';
+import { type EndOperation, type EventOperation, isReopening } from '../../messages/operations/event.ts';
+import type { KeyedOperation } from '../../messages/operations/keyed.ts';
 import { detached, type Operation, withTrace } from '../../messages/operations.ts';
-import { type EndOperation, type EventOperation, isReopening } from '../../operations/event/definition.ts';
-import type { KeyedOperation } from '../../operations/keyed/definition.ts';
 import type { Notices } from '../responses/notices.ts';
 import { type Replies, replyOf } from '../responses/replies.ts';
 import type { Background, Work } from '../state/background.ts';

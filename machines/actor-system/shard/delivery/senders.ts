@@ -2,7 +2,6 @@ import type { Address } from '../../../../actors/core/address.ts';
 import { nodeOf, type Received } from '../../../../actors/core/address.ts';
 import type { Random } from '../../../../actors/core/world.ts';
 import type { Writes } from '../../data/records.ts';
-import { isDisguised } from '../../legacy/disguise.ts';
 import type {
   CloseSession,
   Forward,
@@ -13,6 +12,7 @@ import type {
   Submit,
   Submitted,
 } from '../../messages/client-messages.ts';
+import { isDisguised } from '../../messages/legacy/disguise.ts';
 import { isReadOnly, OPERATION } from '../../messages/operations.ts';
 import type { Notices } from '../responses/notices.ts';
 import type { Replies } from '../responses/replies.ts';

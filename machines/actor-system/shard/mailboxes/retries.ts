@@ -1,12 +1,13 @@
 import { isResponse, requesterOf } from '../../api/responses.ts';
 import { isRejection } from '../../api/retry/attempt.ts';
 import { eventOfOperation } from '../../data/event-type.ts';
+import { recoverFormat4Failure } from '../../data/legacy/format-4-actors.ts';
 import type { Retry } from '../../data/stored-entry.ts';
-import { recoverFormat4Failure } from '../../legacy/format-4-actors.ts';
 import { isInvocationPath, namesOf } from '../../messages/addresses.ts';
 import type { Reply } from '../../messages/client-messages.ts';
 import { EVENT_CAUSE, type Load } from '../../messages/executor-messages.ts';
 import { SKIPPED } from '../../messages/history.ts';
+import type { EndOperation, EventOperation } from '../../messages/operations/event.ts';
 import {
   isEnd,
   isInput,
@@ -15,7 +16,6 @@ import {
   type Operation,
   withTrace,
 } from '../../messages/operations.ts';
-import type { EndOperation, EventOperation } from '../../operations/event/definition.ts';
 import type { Directory } from '../state/directory.ts';
 import type { Entry } from '../state/mailbox-entries.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';

@@ -10,9 +10,9 @@ import {
   namesOf,
   type Watcher,
 } from '../../messages/addresses.ts';
+import { type EndOperation, type NoResponse, reopeningOf } from '../../messages/operations/event.ts';
 import { detached, isEnd, isEvent, keyPathOf, type Operation, withTrace } from '../../messages/operations.ts';
 import type { TraceContext } from '../../messages/trace-context.ts';
-import { type EndOperation, type NoResponse, reopeningOf } from '../../operations/event/definition.ts';
 import type { Replies } from '../responses/replies.ts';
 import type { Directory } from '../state/directory.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';

@@ -1,8 +1,6 @@
 import type { Address, Received } from '../../../../actors/core/address.ts';
 import type { Cancel } from '../../../../actors/core/world.ts';
 import { sizeMark } from '../../../shared/limits.ts';
-import type { IndexRepair } from '../../legacy/index-repair.ts';
-import { inquiryFor, listedFrom } from '../../legacy/key-lists.ts';
 import type { List } from '../../messages/client-messages.ts';
 import type {
   ActorPage,
@@ -13,11 +11,13 @@ import type {
   Measured,
 } from '../../messages/inquiries.ts';
 import { INQUIRY, resultFormat, resultOfInquiry } from '../../messages/inquiries.ts';
+import { inquiryFor, listedFrom } from '../../messages/legacy/key-lists.ts';
 import { MEASUREMENT } from '../../messages/measurements.ts';
 import type { ShardClock } from '../clock.ts';
 import type { Durability } from '../durability.ts';
 import type { Runner } from '../lifecycle/runner.ts';
 import type { Directory } from '../state/directory.ts';
+import type { IndexRepair } from '../state/legacy/index-repair.ts';
 import type { MailboxEntries } from '../state/mailbox-entries.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
 import type { Reads } from '../storage/reads.ts';

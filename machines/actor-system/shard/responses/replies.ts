@@ -13,8 +13,8 @@ import {
   type Replies as RepliesMessage,
   type Reply,
 } from '../../messages/client-messages.ts';
+import type { EndOperation, EventOperation, NoResponse } from '../../messages/operations/event.ts';
 import { isEnd } from '../../messages/operations.ts';
-import type { EndOperation, EventOperation, NoResponse } from '../../operations/event/definition.ts';
 import type { ShardClock } from '../clock.ts';
 import type { Transaction } from '../storage/transaction.ts';
 import { ReplyChannel } from './reply-channel.ts';

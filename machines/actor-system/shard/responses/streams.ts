@@ -8,7 +8,7 @@ import type { Revision } from '../../messages/addresses.ts';
 import { keyOf, uniqueName } from '../../messages/addresses.ts';
 import type { Change, Poll, StreamLost, Update, Updates } from '../../messages/client-messages.ts';
 import { UPDATE } from '../../messages/client-messages.ts';
-import type { SubscribeOperation } from '../../operations/subscribe/definition.ts';
+import type { SubscribeOperation } from '../../messages/operations/subscribe.ts';
 import type { Transaction } from '../storage/transaction.ts';
 import type { StepNotifications } from './step-notifications.ts';
 

@@ -1,6 +1,5 @@
 import { type ActorRecord, ALWAYS_DUE, newRecord } from '../../data/actor-record.ts';
 import type { Writes } from '../../data/records.ts';
-import type { IndexRepair } from '../../legacy/index-repair.ts';
 import { type ActorKey, uniqueName } from '../../messages/addresses.ts';
 import type { EmitBatch } from '../../messages/emitted-events.ts';
 import type { MachineOperation } from '../../messages/operations.ts';
@@ -20,6 +19,7 @@ import type { Transaction } from '../storage/transaction.ts';
 import type { ActorIndex } from './actor-index.ts';
 import type { EventLogs } from './event-logs.ts';
 import type { Histories } from './histories.ts';
+import type { IndexRepair } from './legacy/index-repair.ts';
 import type { MailboxEntries } from './mailbox-entries.ts';
 import { ManagedActor } from './managed-actor.ts';
 import type { UnloadedMailbox } from './stored-mail.ts';

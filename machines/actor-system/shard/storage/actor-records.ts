@@ -6,8 +6,8 @@ import {
   readActor,
   readDueKey,
 } from '../../data/actor-record.ts';
+import { fromFormat4 } from '../../data/legacy/format-4-actors.ts';
 import { readValue, TABLES } from '../../data/records.ts';
-import { fromFormat4 } from '../../legacy/format-4-actors.ts';
 import type { ActorKey } from '../../messages/addresses.ts';
 import { idOf, machineOf } from '../../messages/addresses.ts';
 import type { Summary } from '../../messages/summary.ts';

@@ -1,0 +1,19 @@
+import { PLAIN } from '../format.ts';
+import { ADDRESSED, type Addressed, type Definition, TRACE_AFTER_6 } from './definition.ts';
+
+export interface SubscribeOperation extends Addressed {
+  readonly kind: 'subscribe' | 'unsubscribe';
+  readonly subscription: number;
+  /** Whether the subscriber needs no step but the last. Earlier releases ignore it and send all steps. */
+  readonly skipsActive?: boolean;
+  /** False for the clients of earlier releases, which need whole snapshots. */
+  readonly acceptsPatches?: boolean;
+}
+
+export const SUBSCRIBE: Definition<SubscribeOperation, 'observer'> = {
+  layout: { ...ADDRESSED, subscription: PLAIN, skipsActive: PLAIN, acceptsPatches: PLAIN, ...TRACE_AFTER_6 },
+  writes: false,
+  role: 'observer',
+};
+
+export const UNSUBSCRIBE: Definition<SubscribeOperation, 'none'> = { ...SUBSCRIBE, role: 'none' };

@@ -1,0 +1,86 @@
+import { eventTypeOf } from '../../data/event-type.ts';
+import type { Caller } from '../../messages/addresses.ts';
+import { callerAt, keyAddressAt } from '../../messages/addresses.ts';
+import type { Result } from '../../messages/client-messages.ts';
+import type { EndOperation, EventOperation } from '../../messages/operations/event.ts';
+import { bytesOf, isEvent } from '../../messages/operations.ts';
+import type { IntakeParts } from '../delivery/intake.ts';
+import { isRejected } from '../delivery/stored-operations.ts';
+import type { ManagedActor } from '../state/managed-actor.ts';
+import type { Handler } from './handler.ts';
+
+/** A new actor may turn out to be a function, which cannot keep any amount of events. */
+const UNCHECKED_BYTES_MAX = 1024 * 1024;
+
+export const event: Handler<'send' | 'ask' | 'post' | 'done' | 'error'> = {
+  needs: { actor: true, inbox: 'ifMissing', key: ({ path }) => keyAddressAt(path)?.hash },
+  isPostponable: true,
+
+  /** A response to a caller or to an idempotency key ends here, and so does an event that could not be sent. */
+  intercept(operation, { caller }, { replies, keys, runner }) {
+    if (caller !== undefined) return undefined;
+    const [requester, address] = [callerAt(operation.path), keyAddressAt(operation.path)];
+    if (requester !== undefined) replies.respond(requester, operation);
+    else if (address !== undefined) keys.settle(address, operation);
+    else if (isRejected(operation)) runner.reject(undefined, operation, 'rejected');
+    else return undefined;
+    return null;
+  },
+
+  accept(operation, actor, { caller }, parts) {
+    const rejection = rejectEvent(operation, actor, caller, parts);
+    if (rejection !== undefined) return rejection;
+    const { kind } = operation;
+    const { record, stops } = actor!;
+    const state = stops === 0 ? actor!.state : undefined;
+    // An actor that is not loaded yet may turn out to be unreadable or done, so the reply has to wait.
+    const isUnknown =
+      (state === 'evicted' || state === 'loading') &&
+      (record?.snapshot !== undefined || actor!.bytes + bytesOf(operation) > UNCHECKED_BYTES_MAX);
+    const waitsForStep = parts.durability.waitsForStep || actor!.exceedsCapacity(parts.mailboxMax, operation);
+    const needsReply = kind === 'ask' || isUnknown || (waitsForStep && !(stops === 0 && actor!.isBlocked));
+    const waiting = needsReply && (kind === 'send' || kind === 'ask') ? caller : undefined;
+    return parts.intake.enqueue(actor!, operation, waiting, undefined, caller !== undefined);
+  },
+};
+
+/** Rejects an event that its actor cannot accept. Returns undefined if the event may be queued. */
+export function rejectEvent(
+  operation: EventOperation | EndOperation,
+  actor: ManagedActor | undefined,
+  caller: Caller | undefined,
+  { intake, executors, mailboxMax }: IntakeParts,
+): Result | undefined {
+  const { kind } = operation;
+  const waiting = kind === 'send' || kind === 'ask' ? caller : undefined;
+  if (actor?.exists !== true) return intake.reject(actor, operation, 'noActor');
+  const { record, mailbox } = actor;
+  // If a `stop` is queued, the event is for the next actor with this id, so the current state does not
+  // apply.
+  const state = actor.stops === 0 ? actor.state : undefined;
+  if (state === 'done') return intake.reject(actor, operation, 'ended');
+  if (waiting !== undefined && (state === 'failed' || (state === 'unreadable' && !actor.awaitsUpgrade)))
+    return intake.reply(waiting, actor, { kind: 'failed', error: record?.error ?? actor.result });
+  if (state === 'failed') return intake.reject(actor, operation, 'failed');
+
+  const head = mailbox.at(0);
+  const isProcessing = state === 'running' && head !== undefined && head.sequence <= executors.durable;
+  const queued = actor.events - (isProcessing && isEvent(head.operation) ? 1 : 0);
+  const parked =
+    waiting === undefined || state === 'paused' || state === 'unreadable' ? (actor.parked?.length ?? 0) : 0;
+  if (caller !== undefined && (queued + parked >= mailboxMax || isFullFunction(actor, operation, mailboxMax)))
+    return waiting === undefined ? intake.reject(actor, operation, 'full') : 'full';
+  return undefined;
+}
+
+/** A function that is waiting for such an event may receive it immediately, which only its step shows. */
+function isFullFunction(
+  actor: ManagedActor,
+  operation: EventOperation | EndOperation,
+  mailboxMax: number,
+): boolean {
+  if (!actor.exceedsCapacity(mailboxMax, operation)) return false;
+  const { awaited, awaitedBytes } = actor.record!.capacity!;
+  const isNext = actor.events === 0 && actor.parked === undefined;
+  return !(isNext && bytesOf(operation) <= awaitedBytes && awaited.includes(eventTypeOf(operation)));
+}

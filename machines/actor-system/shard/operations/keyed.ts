@@ -1,0 +1,30 @@
+import { eventOf } from '../delivery/call-keys.ts';
+import { rejectEvent } from './event.ts';
+import type { Handler } from './handler.ts';
+
+export const keyed: Handler<'keyed'> = {
+  needs: {
+    actor: true,
+    inbox: 'ifMissing',
+    key: ({ hash }) => hash,
+    // An earlier release that took the shard over would lose the outcome. It would leave the keys intact.
+    feature: ({ awaits }) => (awaits === 'acceptance' ? undefined : 'format8'),
+  },
+  // A rejected event must leave its key free, and that decision needs the record of the actor.
+  isPostponable: false,
+
+  intercept: (operation, { caller }, { keys }) => keys.check(operation, caller),
+
+  /** Decides without loading the actor, because a repeated call may rely on the key as soon as it is taken. */
+  accept(operation, actor, { caller }, parts) {
+    const { intake, keys, durability } = parts;
+    const isDone = actor?.stops === 0 && actor.summary?.status === 'done';
+    const rejection = isDone
+      ? intake.reject(actor, eventOf(operation), 'ended')
+      : rejectEvent(eventOf(operation), actor, caller, parts);
+    if (rejection !== undefined) return rejection;
+    const { event, result } = keys.take(operation, caller);
+    const waitsForStep = durability.waitsForStep && event.kind === 'send' && !actor!.isBlocked;
+    return intake.enqueue(actor!, event, waitsForStep ? caller : undefined) ?? result;
+  },
+};

@@ -1,0 +1,26 @@
+import { beginRetry } from '../mailboxes/retries.ts';
+import type { Handler } from './handler.ts';
+
+/** A retry waits this long for a supervised restart. After a longer wait, its caller would no longer expect an effect. */
+const RESTART_WAIT_MS_MAX = 5000;
+
+export const retry: Handler<'retry'> = {
+  needs: { actor: true, inbox: 'ifMissing' },
+  isPostponable: false,
+
+  accept(operation, actor, { caller }, { intake, clock }) {
+    if (actor?.exists !== true) return 'noActor';
+    if (actor.staysPaused) return 'notFailed';
+    const state = actor.stops === 0 ? actor.state : undefined;
+    if (state === 'unreadable') return intake.reply(caller!, actor, { kind: 'failed', error: actor.result });
+    if (state === 'backingOff' && actor.record!.restartMs - clock.timeMs() > RESTART_WAIT_MS_MAX)
+      return 'restarting';
+    return intake.enqueue(actor, operation, caller);
+  },
+
+  process({ isSkipping }, actor, parts) {
+    const rejection = beginRetry(parts, actor, isSkipping);
+    if (rejection === undefined) parts.runner.change(actor, 'retry');
+    else parts.runner.complete(actor, rejection);
+  },
+};

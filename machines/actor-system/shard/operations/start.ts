@@ -1,0 +1,22 @@
+import { keyOf } from '../../messages/addresses.ts';
+import type { Handler } from './handler.ts';
+
+export const start: Handler<'start'> = {
+  // The inbox may hold a deletion, which would otherwise remove the actor after the start has resolved.
+  needs: { actor: true, inbox: 'always' },
+  isPostponable: true,
+
+  intercept: (operation, _, { fitsKey }) => (fitsKey(keyOf(operation)) ? undefined : 'tooLong'),
+
+  accept(operation, actor, { caller }, { intake, activations, directory, durability }) {
+    if (actor?.exists) return null;
+    // Actors cannot be evicted while they load, so a start then resolves only after it has been processed.
+    const waiting = activations.loads.isOverfull || durability.waitsForStep ? caller : undefined;
+    return intake.enqueue(
+      actor ?? directory.create(keyOf(operation)),
+      operation,
+      waiting,
+      intake.nextIncarnation(),
+    );
+  },
+};

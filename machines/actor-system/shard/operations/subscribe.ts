@@ -1,0 +1,41 @@
+import { revisionOf } from '../../data/actor-record.ts';
+import type { Change } from '../../messages/client-messages.ts';
+import type { ManagedActor } from '../state/managed-actor.ts';
+import type { Handler } from './handler.ts';
+
+export const subscribe: Handler<'subscribe'> = {
+  needs: { actor: true, inbox: 'ifMissing' },
+  isPostponable: false,
+
+  accept(operation, actor, { openStream }, { streams, mailboxes }) {
+    const stream = openStream?.();
+    const subscription = stream && streams.subscribe(stream, operation);
+    if (subscription === undefined) return null;
+    if (actor === undefined) streams.activate(subscription, { kind: 'absent' });
+    else if ((actor.state === 'unreadable' && actor.stops === 0) || (actor.staysPaused && actor.hasSnapshot))
+      streams.activate(subscription, firstChangeOf(actor));
+    else mailboxes.append(actor, operation).subscription = subscription;
+    return null;
+  },
+
+  process(_, actor, { streams }, { subscription }) {
+    if (subscription !== undefined) streams.activate(subscription, firstChangeOf(actor));
+  },
+};
+
+export const unsubscribe: Handler<'unsubscribe'> = {
+  needs: { actor: false, inbox: 'never' },
+  isPostponable: false,
+
+  accept({ subscription }, _, { caller }, { streams }) {
+    streams.unsubscribe(caller!.session, subscription);
+    return null;
+  },
+};
+
+function firstChangeOf({ state, record, result, awaitsUpgrade }: ManagedActor): Change {
+  const error = state === 'unreadable' && !awaitsUpgrade ? result : record?.error;
+  if (error !== undefined) return { kind: 'failed', error };
+  if (record?.snapshot === undefined) return { kind: 'absent' };
+  return { kind: 'current', revision: revisionOf(record), snapshot: record.snapshot.bytes };
+}
