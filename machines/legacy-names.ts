@@ -1,4 +1,5 @@
 import type { AnyStateMachine } from 'xstate';
+import { overrideMachine } from '../actors/xstate/overrides.ts';
 import { replica as eventualReplica } from './eventual/replica/replica.ts';
 import { syncSender } from './eventual/replica/sync-sender.ts';
 import { router } from './eventual/routing/router.ts';
@@ -81,8 +82,10 @@ function acceptLegacyNames(machine: AnyStateMachine, renames: Renames): AnyState
     Object.fromEntries(
       Object.entries(implementations).map(([name, value]) => [renames[name] ?? name, value as never]),
     );
-  machine.provide = ({ actions, guards, ...others }) =>
-    acceptLegacyNames(provide({ ...others, actions: rename(actions), guards: rename(guards) }), renames);
+  overrideMachine(machine, {
+    provide: ({ actions, guards, ...others }: Parameters<typeof provide>[0]) =>
+      acceptLegacyNames(provide({ ...others, actions: rename(actions), guards: rename(guards) }), renames),
+  });
   return machine;
 }
 

@@ -2,6 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join, posix, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
+import { Actor, createActor, createMachine, StateMachine } from 'xstate';
 import { ROOT } from './files.ts';
 
 const root = fileURLToPath(ROOT);
@@ -139,6 +140,30 @@ describe('architecture', () => {
       .flatMap((file) => importsOf(file))
       .filter((imported) => imported.startsWith('machines/actor-system/shard/'));
     expect(crossing).to.deep.equal([]);
+  });
+
+  it("replaces no method of XState's objects outside actors/xstate", () => {
+    const actor = createActor(createMachine({}));
+    const owners = [Actor.prototype, StateMachine.prototype, actor.system, actor.getSnapshot()];
+    const methods = owners.flatMap((owner) =>
+      Object.entries(Object.getOwnPropertyDescriptors(owner)).flatMap(([name, { value }]) =>
+        typeof value === 'function' ? name : [],
+      ),
+    );
+    // These variables hold Synod's own objects, some of whose members have the same names.
+    const own = 'this|host|key|record|request|target|value|keySpan';
+    const theirs = 'actor|child|logic|machine|parent|root|self|system';
+    const replacements = [
+      `(?<!\\b(?:${own}))\\.(?:logic|${methods.join('|')}) (?:\\?\\?)?= `,
+      `\\b(?:${theirs}|snapshot)\\[[a-z]\\w*\\] = `,
+      // A member whose key is a symbol constant replaces nothing.
+      `(?:Object\\.(?:assign|defineProperty)|Reflect\\.set)\\((?:${theirs})(?:\\.start\\(\\)|\\.system)?,(?! (?:\\{ \\[)?[A-Z_]+\\b)`,
+    ];
+    const pattern = new RegExp(replacements.join('|'), 'g');
+    const found = SOURCE_FOLDERS.flatMap(sourcesOf)
+      .filter((file) => !file.startsWith('actors/xstate/'))
+      .flatMap((file) => Array.from(codeOf(file).matchAll(pattern), ([match]) => `${file}: ${match}`));
+    expect(found).to.deep.equal([]);
   });
 
   it('starts each legacy file with the last release that needs it', () => {

@@ -1,11 +1,14 @@
 /*
- * This folder is the only code that uses XState's private or undocumented members. Its functions are named after
+ * This folder is the only code that uses XState's private or undocumented members, or replaces its methods. Its functions are named after
  * what Synod needs done, so that another major version of XState can implement them in its own way. This file lists
  * the members, says why each is needed, and checks that a copy of XState has them.
  */
+
 import type { AnyActor, AnyActorLogic, AnyStateMachine } from 'xstate';
 import { XStateUnsupportedError } from '../support/errors.ts';
 import { isError } from '../support/realms.ts';
+import { hasStarted } from './actors.ts';
+import { preventStart } from './overrides.ts';
 
 /** Equals the range in `peerDependencies`. */
 export const SUPPORTED_RANGE = '^5.20.0';
@@ -66,6 +69,14 @@ const MEMBERS = {
   'system snapshot': ['_scheduledEvents'],
 } as const;
 
+/** The public methods that `overrides.ts` and `host.ts` replace. `getAll` is absent from the oldest supported version. */
+const REPLACED = {
+  machine: ['provide', 'resolveState', 'start', 'transition'],
+  snapshot: ['can', 'hasTag', 'getMeta'],
+  actor: ['start', 'send', 'getSnapshot', 'on', 'subscribe'],
+  system: ['get', 'inspect'],
+} as const;
+
 type MachineClass = new (config: object) => AnyStateMachine;
 
 /** A program can have several copies of XState. Each has its own class of machines. */
@@ -93,7 +104,7 @@ export function checkMachinesOf(machine: AnyStateMachine, source: string): void 
 }
 
 /**
- * Checks that an executor can also run the actors of that copy. The probe is never started.
+ * Checks that an executor can also run the actors of that copy. The probe with the timer is never started.
  * @throws XStateUnsupportedError if it cannot.
  */
 export function checkActorsOf(
@@ -103,13 +114,20 @@ export function checkActorsOf(
 ): void {
   checkMachinesOf(machine, source);
   checkOnce(withCheckedActors, machine, source, (Machine) => {
-    const { status, error, children } = createActor(new Machine(PROBE)).getSnapshot();
+    const probe = new Machine(PROBE);
+    const snapshot = createActor(probe).getSnapshot();
+    const { status, error, children } = snapshot;
     if (status === 'error') throw error;
     const { child } = children;
     requireMembers('actor', child, source);
     requireMembers('scope', child._actorScope, source);
     requireMembers('system', child.system, source);
     requireMembers('system snapshot', child.system.getSnapshot(), source);
+    requireReplaceable({ machine: probe, snapshot, actor: child, system: child.system }, source);
+    const parent = createActor(new Machine({ invoke: PROBE.invoke }));
+    preventStart(parent.getSnapshot().children.child);
+    if (hasStarted(parent.start().getSnapshot().children.child))
+      throw unsupportedXState(source, 'its machines start a child without calling its start method');
   });
 }
 
@@ -154,4 +172,14 @@ function isFromXState6(machine: object): boolean {
 function requireMembers(owner: keyof typeof MEMBERS, value: unknown, source: string): void {
   const missing = MEMBERS[owner].filter((member) => !(member in Object(value)));
   if (missing.length > 0) throw unsupportedXState(source, `its ${owner}s lack ${missing.join(', ')}`);
+}
+
+function requireReplaceable(probes: Record<keyof typeof REPLACED, object>, source: string): void {
+  for (const [owner, probe] of Object.entries(probes)) {
+    const isReplaceable = (name: string): boolean =>
+      typeof Reflect.get(probe, name) === 'function' && Reflect.set(probe, name, () => {});
+    const others = REPLACED[owner as keyof typeof REPLACED].filter((name) => !isReplaceable(name));
+    if (others.length > 0)
+      throw unsupportedXState(source, `its ${owner}s lack a replaceable ${others.join(', ')}`);
+  }
 }

@@ -1,5 +1,6 @@
 import type { AnyMachineSnapshot, AnyStateMachine } from 'xstate';
 import { createActor } from '../../../actors/xstate/library.ts';
+import { redirectSends } from '../../../actors/xstate/overrides.ts';
 import type { Outgoing } from '../../../machines/actor-system/api/remote-actor.ts';
 import type { SavedMachine } from '../../../machines/actor-system/data/saved-machine.ts';
 import { Addresses } from '../../../machines/actor-system/executor/instance/addresses.ts';
@@ -56,7 +57,7 @@ export function reviveSnapshot(
   for (const { actor: member, entry } of family) {
     const part = entry.snapshot;
     const path = addresses.pathOf(member);
-    member.send = (event) => outgoing.sent(key, event, path);
+    redirectSends(member, (event) => outgoing.sent(key, event, path));
     completeStandIn(withGuardsRejected(member.getSnapshot(), part), part);
   }
   return root;

@@ -1,6 +1,7 @@
 import type { AnyActorLogic, AnyMachineSnapshot, AnyStateMachine } from 'xstate';
 import { createMachine } from '../../../actors/xstate/library.ts';
 import { isMachine } from '../../../actors/xstate/machines.ts';
+import { overrideSnapshot } from '../../../actors/xstate/overrides.ts';
 import {
   isEmpty,
   type SavedChild,
@@ -62,10 +63,10 @@ export function withStandIns(
 export function completeStandIn(snapshot: AnyMachineSnapshot, { value }: SavedMachine): void {
   if (snapshot.machine !== STAND_IN_MACHINE) return;
   snapshot.value = value as never;
-  for (const method of ['can', 'hasTag', 'getMeta'] as const)
-    snapshot[method] = () => {
-      throw new StateUnknownError(method, value);
-    };
+  const refuse = (method: string) => (): never => {
+    throw new StateUnknownError(method, value);
+  };
+  overrideSnapshot(snapshot, { can: refuse('can'), hasTag: refuse('hasTag'), getMeta: refuse('getMeta') });
 }
 
 function hasState({ root }: AnyStateMachine, value: unknown): boolean {

@@ -1,5 +1,6 @@
 import type { ActorLogic, AnyEventObject, AnyStateMachine, ContextFrom } from 'xstate';
 import { createActor, matchesState } from '../../../actors/xstate/browser.ts';
+import { extendActor } from '../../../actors/xstate/overrides.ts';
 import type { StreamedEvent } from '../../actor-system/references/event-types.ts';
 import type { PublicSnapshot } from '../protocol.ts';
 import { Calls } from './calls.ts';
@@ -156,7 +157,7 @@ export function connectActor(options: ConnectActorOptions): unknown {
     return generator;
   }
 
-  Object.assign(actor.start(), {
+  extendActor(actor.start(), {
     send: (event: AnyEventObject, options?: CallOptions) => calls.make('send', event, options),
     request: (event: AnyEventObject, options?: CallOptions) => calls.make('request', event, options),
     events,

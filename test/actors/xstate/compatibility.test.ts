@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
@@ -21,11 +21,15 @@ describe('the XState adapter', () => {
 
   /** Loads a separate copy of XState, in which a member has another name. */
   function copyWithout(member: string): typeof xstate {
-    const copy = join(folder(), member);
+    return editedCopy(new RegExp(`\\b${member}\\b`, 'g'), 'renamed');
+  }
+
+  function editedCopy(pattern: RegExp, replacement: string): typeof xstate {
+    const copy = mkdtempSync(join(folder(), 'xstate-'));
     cpSync(pathOf('node_modules/xstate'), copy, { recursive: true, dereference: true });
     for (const name of filesIn(copy).filter((file) => file.endsWith('.cjs.js'))) {
       const code = readFileSync(join(copy, name), 'utf8');
-      writeFileSync(join(copy, name), code.replaceAll(new RegExp(`\\b${member}\\b`, 'g'), 'renamed'));
+      writeFileSync(join(copy, name), code.replaceAll(pattern, replacement));
     }
     return createRequire(import.meta.url)(join(copy, 'dist/xstate.cjs.js'));
   }
@@ -68,6 +72,26 @@ describe('the XState adapter', () => {
       const order = copyWithout(member).createMachine({ id: 'order' });
       expect(() => userCodeOf({ order }))
         .to.throw(new RegExp(`machine 'order': .* lack ${member}\\. Synod supports xstate \\^5.*npm install`))
+        .with.property('code', CODE);
+    });
+
+  for (const [problem, pattern, replacement] of [
+    ['snapshots lack a replaceable hasTag', /\bhasTag\b/g, 'renamed'],
+    [
+      'machines lack a replaceable provide',
+      /^class StateMachine \{/gm,
+      "$& static { Object.defineProperty(this.prototype, 'provide', { writable: false }); }",
+    ],
+    [
+      'machines start a child without calling its start method',
+      /\bactorRef\.start\(\)/g,
+      'Actor.prototype.start.call(actorRef)',
+    ],
+  ] as const)
+    it(`rejects a machines module if the ${problem}`, () => {
+      const order = editedCopy(pattern, replacement).createMachine({ id: 'order' });
+      expect(() => userCodeOf({ order }))
+        .to.throw(`its ${problem}`)
         .with.property('code', CODE);
     });
 

@@ -11,6 +11,7 @@ import {
 } from '../../../../actors/support/options.ts';
 import { createMachine } from '../../../../actors/xstate/library.ts';
 import { acceptEveryEvent } from '../../../../actors/xstate/machines.ts';
+import { overrideMachine } from '../../../../actors/xstate/overrides.ts';
 import { gates } from '../gated-machine.ts';
 import { DEFINITION, functionOf, previousOf, type StepsDefinition } from './definition.ts';
 import { codeLabelOf, type FunctionSnapshot, Run, runOf } from './run.ts';
@@ -91,8 +92,7 @@ function machineOf(config: object, definition: StepsDefinition): AnyStateMachine
   const blank: AnyMachineSnapshot = machine.resolveState({ value: {}, context: {} });
   // A function keeps every event for a later `receive`.
   acceptEveryEvent(machine);
-  return Object.assign(machine, {
-    [DEFINITION]: definition,
+  overrideMachine(machine, {
     provide: ({ services = definition.services, steps }: StepsImplementations) =>
       machineOf(config, { ...definition, services, steps: { ...definition.steps, ...steps } }),
     getInitialSnapshot({ system }: AnyActorScope, given: unknown) {
@@ -122,4 +122,5 @@ function machineOf(config: object, definition: StepsDefinition): AnyStateMachine
     transition: (snapshot: AnyMachineSnapshot, event: EventObject, { self }: AnyActorScope) =>
       runOf(self)?.transition(snapshot, event) ?? snapshot,
   });
+  return Object.assign(machine, { [DEFINITION]: definition });
 }

@@ -2,6 +2,7 @@ import type { AnyActorRef, AnyStateMachine, InspectionEvent } from 'xstate';
 import { promiseJobs } from '../../../../actors/platform/real-time.ts';
 import { interceptActions, logicOf } from '../../../../actors/xstate/actors.ts';
 import { isMachine } from '../../../../actors/xstate/machines.ts';
+import { preventStart } from '../../../../actors/xstate/overrides.ts';
 import { RefusedLoadError } from '../../api/errors.ts';
 import type { Change } from '../../api/steps/host.ts';
 import type { StoredSnapshot } from '../../data/stored-snapshot.ts';
@@ -122,7 +123,7 @@ function disableEffects({ type, actorRef }: InspectionEvent): void {
   if (type !== '@xstate.actor') return;
   const actor = actorRef as AnyActorRef;
   if (!isMachine(logicOf(actor))) {
-    actor.start = () => actor;
+    preventStart(actor);
     return;
   }
   interceptActions(actor, (action, execute) => {

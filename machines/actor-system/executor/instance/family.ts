@@ -2,6 +2,7 @@ import type { AnyActorRef, EventObject, Subscription } from 'xstate';
 import { hasStarted, logicOf, parentOf, setIds } from '../../../../actors/xstate/actors.ts';
 import { ActorHooks, type ActorHost } from '../../../../actors/xstate/host.ts';
 import { isMachine } from '../../../../actors/xstate/machines.ts';
+import { postponeStart, preventStart } from '../../../../actors/xstate/overrides.ts';
 import { gateMachine } from '../../api/gated-machine.ts';
 import { type Outgoing, RemoteActor } from '../../api/remote-actor.ts';
 import { waitingAddressOf } from '../../api/responses.ts';
@@ -125,7 +126,7 @@ export class Family implements ActorHost {
   #numbered: Map<AnyActorRef, readonly [ChildPath, number]> | undefined;
   #numberedList: SavedInstance['children'];
   #listeners: Set<Listener> | undefined;
-  #held: { readonly child: AnyActorRef; readonly start: AnyActorRef['start'] }[] | undefined;
+  #held: { readonly child: AnyActorRef; readonly allowStart: () => void }[] | undefined;
   /** The children that are being resumed, with their stored snapshots. Their parents have already seen these. */
   #resuming: Map<AnyActorRef, object> | undefined;
   /** The inputs that the current step has put behind the mailbox. */
@@ -273,8 +274,8 @@ export class Family implements ActorHost {
   startHeld(): void {
     const held = this.#held ?? [];
     this.#held = undefined;
-    for (const { child, start } of held) {
-      child.start = start;
+    for (const { child, allowStart } of held) {
+      allowStart();
       if (!isStopped(child)) child.start();
     }
   }
@@ -314,8 +315,7 @@ export class Family implements ActorHost {
     this.#identify(child);
     if (this.#mode !== 'early' || parentOf(child) !== this.addresses.root) return;
     this.#held ??= [];
-    this.#held.push({ child, start: child.start });
-    child.start = () => child;
+    this.#held.push({ child, allowStart: postponeStart(child) });
   }
 
   starting(child: AnyActorRef): void {
@@ -439,7 +439,7 @@ export class Family implements ActorHost {
       const { snapshot } = entry;
       if (isRunning(entry)) continue;
       if (snapshot.hasResult) {
-        child.start = () => child;
+        preventStart(child);
       } else {
         this.#children.noteOutcome(child, 'delivered');
         endAgain(child, snapshot);
@@ -452,7 +452,7 @@ export class Family implements ActorHost {
     if (result === undefined || !runsOnStart(child)) return true;
     if (result.attempt === undefined || (result.isLast && isPromise(child))) {
       this.#children.noteResult(child, true);
-      child.start = () => child;
+      preventStart(child);
       return false;
     }
     // `withRetry` receives its own result, so it has to start.

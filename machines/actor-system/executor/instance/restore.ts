@@ -7,6 +7,7 @@ import {
   whenStarting,
 } from '../../../../actors/xstate/actors.ts';
 import { enteredStatesOf, setEnteredStates, statesOf } from '../../../../actors/xstate/machines.ts';
+import { postponeStart, preventStart } from '../../../../actors/xstate/overrides.ts';
 import { withActors } from '../../api/references.ts';
 import { isEmpty, type SavedChild, type SavedMachine } from '../../data/saved-machine.ts';
 import { isMachineSnapshot } from '../definitions/logic-kinds.ts';
@@ -93,10 +94,9 @@ function arrange(actor: AnyActorRef, entry: SavedChild, addresses: Addresses, fa
  */
 export function startInOrder(children: readonly AnyActorRef[]): void {
   for (const child of children) {
-    const { start } = child;
-    child.start = () => child;
+    const allowStart = postponeStart(child);
     whenStarting(parentOf(child)!, () => {
-      child.start = start;
+      allowStart();
       if (!isStopped(child)) child.start();
     });
   }
@@ -117,7 +117,7 @@ export function endAgain(
   ending: Pick<SavedMachine, 'status' | 'output' | 'error'>,
 ): void {
   const snapshot = child.getSnapshot();
-  child.start = () => child;
+  preventStart(child);
   stopActor(child);
   if (snapshot.status === ending.status && snapshot.output === ending.output) return;
   const { status, output, error } = ending;

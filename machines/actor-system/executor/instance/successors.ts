@@ -1,4 +1,5 @@
 import type { AnyActorRef } from 'xstate';
+import { redirectSnapshot, redirectSystemIds } from '../../../../actors/xstate/overrides.ts';
 import { descendantsOf } from './children.ts';
 import type { Instance } from './instance.ts';
 
@@ -37,18 +38,14 @@ export class Successors {
 
 function redirectReads(instance: Instance, lineage: Lineage): void {
   const { root } = instance;
-  const { system } = root;
-  const { get, getAll } = system;
-  const latestSystem = () => (lineage.latest === instance ? { get, getAll } : lineage.latest.root.system);
-  system.get = (systemId) => latestSystem().get(systemId);
-  system.getAll = () => latestSystem().getAll();
+  redirectSystemIds(root, () => (lineage.latest === instance ? undefined : lineage.latest.root));
   for (const actor of [root, ...descendantsOf(root)]) {
     const own = actor.getSnapshot();
-    actor.getSnapshot = () => {
+    redirectSnapshot(actor, () => {
       if (lineage.latest === instance) return own;
       const successor = successorOf(actor, lineage.latest.root);
       return successor?.getSnapshot() ?? (own.status === 'active' ? { ...own, status: 'stopped' } : own);
-    };
+    });
   }
 }
 

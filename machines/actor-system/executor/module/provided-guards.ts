@@ -1,4 +1,5 @@
 import type { AnyMachineSnapshot, AnyStateMachine } from 'xstate';
+import { overrideSnapshot } from '../../../../actors/xstate/overrides.ts';
 import { GuardUnavailableError } from './errors.ts';
 
 /**
@@ -10,7 +11,7 @@ export const providedGuards = new WeakMap<AnyStateMachine, readonly string[]>();
 /** Makes `snapshot.can` throw if its result depends on one of these guards, instead of using a placeholder. */
 export function rejectGuardsInCan(snapshot: AnyMachineSnapshot, names: readonly string[]): void {
   const { can, machine } = snapshot;
-  snapshot.can = (event) => {
+  const checkedCan: typeof can = (event) => {
     let evaluated: string | undefined;
     const guards = { ...machine.implementations.guards };
     // XState wraps an error that a guard throws, which would lose the error's code.
@@ -26,4 +27,5 @@ export function rejectGuardsInCan(snapshot: AnyMachineSnapshot, names: readonly 
     if (evaluated !== undefined) throw new GuardUnavailableError(evaluated, event.type);
     return result;
   };
+  overrideSnapshot(snapshot, { can: checkedCan });
 }

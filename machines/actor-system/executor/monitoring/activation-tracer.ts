@@ -1,5 +1,6 @@
 import type { AnyActorRef, StateValue } from 'xstate';
 import { subscribeAsHost } from '../../../../actors/xstate/host.ts';
+import { wrapStart } from '../../../../actors/xstate/overrides.ts';
 import { ATTEMPT_ENDED, type AttemptTrace } from '../../api/retry/attempt-host.ts';
 import type { SavedInstance } from '../../data/saved-machine.ts';
 import type { ActorKey } from '../../messages/addresses.ts';
@@ -122,11 +123,10 @@ export class ActivationTracer {
     const invocation: Invocation = { cause };
     this.#children = (this.#children ?? new Map()).set(number, cause);
     this.#invocations = (this.#invocations ?? new WeakMap()).set(child, invocation);
-    const start = child.start.bind(child);
-    child.start = () => {
+    wrapStart(child, (start) => {
       if (child.getSnapshot().status === 'active') invocation.span ??= this.#startInvocation(child, cause);
-      return this.#inChild(child, start);
-    };
+      this.#inChild(child, start);
+    });
   }
 
   /** An attempt has its own span, because that of the invocation is exported only after all back-offs. */

@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { AnyActorRef, InspectionEvent } from 'xstate';
 import { logicOf, replaceLogic } from '../../../../actors/xstate/actors.ts';
 import { fromPromise } from '../../../../actors/xstate/library.ts';
+import { redirectSnapshot } from '../../../../actors/xstate/overrides.ts';
 import { gates } from '../../../../machines/actor-system/api/gated-machine.ts';
 import {
   ATTEMPT_STARTED,
@@ -60,11 +61,11 @@ function starterOf(
   return () => {
     const controller = new AbortController();
     const unchanged = isDeepStrictEqual(input, args.input) ? args.input : input;
-    self.getSnapshot = () => snapshot;
+    const restore = redirectSnapshot(self, () => snapshot);
     const result = new Promise((resolve) =>
       resolve(create({ ...args, input: unchanged, signal: controller.signal })),
     );
-    Reflect.deleteProperty(self, 'getSnapshot');
+    restore();
     const abort = (): void => controller.abort(signal.reason);
     if (signal.aborted) abort();
     else signal.addEventListener('abort', abort);
