@@ -30,7 +30,7 @@ const LAYERS = [
   'machines/two-phase-commit/',
   'machines/paxos-commit/',
   'machines/eventual/',
-  ...within('machines/actor-system/', 'messages/ api/ data/'),
+  ...within('machines/actor-system/', 'settings.ts messages/ api/ data/'),
   ...within(
     'machines/actor-system/shard/',
     'settings.ts probation/trial-locks.ts backend.ts clock.ts storage/transaction.ts durability.ts storage/ responses/ state/ executors/ limiter/',

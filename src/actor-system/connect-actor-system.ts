@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { anything, callback, checkOptions, flag, optionsOf, required } from '../../actors/support/options.ts';
-import type { ActorSettings } from '../../machines/actor-system/shard/settings.ts';
+import { CALLER_RULES, type CallerSettings } from '../../machines/actor-system/settings.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import {
   assertProtocol,
@@ -23,7 +23,7 @@ export interface ConnectActorSystemOptions
   extends Omit<ConnectClusterOptions, 'protocol'>,
     Pick<ActorSystemEvents, 'onActorFailed' | 'onDeadLetter'>,
     ListenMetricsOptions,
-    Pick<ActorSettings, 'strictData'> {
+    CallerSettings {
   /** The URL of the module that exports the machines. The nodes must use the same module. */
   readonly machines: URL | string;
 }
@@ -32,7 +32,7 @@ export interface ConnectActorSystemOptions
 export interface ConnectPostgresActorSystemOptions
   extends Pick<
       ConnectActorSystemOptions,
-      'machines' | 'onActorFailed' | 'onDeadLetter' | 'strictData' | 'listenMetrics'
+      'machines' | 'onActorFailed' | 'onDeadLetter' | keyof CallerSettings | 'listenMetrics'
     >,
     Pick<ActorSystemEvents, 'onWarning'>,
     Pick<ThreadOptions, 'ref'> {
@@ -45,7 +45,7 @@ const CLIENT_RULES = {
   onActorFailed: callback,
   onDeadLetter: callback,
   onOpen: callback,
-  strictData: flag,
+  ...CALLER_RULES,
   listenMetrics: LISTEN_METRICS,
 };
 
@@ -121,10 +121,10 @@ async function connectReplicated<Module>(
     required(optionsOf<ConnectActorSystemOptions & OnOpenOption<never>>({ ...rules, ...CLIENT_RULES })),
     options,
   );
-  const { machines, onActorFailed, onDeadLetter, strictData, listenMetrics, onOpen, ...connection } = options;
+  const connection = Object.entries(options).filter(([name]) => !Object.hasOwn(CLIENT_RULES, name));
   const system = await systemOptionsOf(options);
   // Do not follow a restore: it would roll back the actors behind existing references and subscriptions.
-  const cluster = await connectAny(connection, {
+  const cluster = await connectAny(Object.fromEntries(connection) as ConnectClusterOptions, {
     check: (found) => assertProtocol(undefined, found),
     followsRestore: false,
   });
@@ -136,10 +136,10 @@ async function systemOptionsOf({
   onActorFailed,
   onDeadLetter,
   onWarning,
-  strictData,
   listenMetrics,
+  ...settings
 }: Omit<ConnectPostgresActorSystemOptions, 'postgres'>): Promise<SystemOptions> {
   const { machines, codecs, schemas } = await loadMachines(module);
-  const settings = { machines, codecs, schemas, strictData, onActorFailed, onDeadLetter, onWarning };
-  return { ...settings, clientId: randomUUID(), ...(listenMetrics !== undefined && { listenMetrics }) };
+  const client = { machines, codecs, schemas, settings, onActorFailed, onDeadLetter, onWarning };
+  return { ...client, clientId: randomUUID(), ...(listenMetrics !== undefined && { listenMetrics }) };
 }

@@ -14,11 +14,7 @@ import {
 import { shallowCopyOf } from '../../actors/support/shallow-copy.ts';
 import type { ConfigOf } from '../../machines/actor-system/api/provide.ts';
 import { packConfig } from '../../machines/actor-system/executor/module/config.ts';
-import {
-  ACTOR_RULES,
-  type ActorSettings,
-  actorSettings,
-} from '../../machines/actor-system/shard/settings.ts';
+import { ACTOR_RULES, type ActorSettings, actorSettings } from '../../machines/actor-system/settings.ts';
 import { GROUP_RULES, NodeGroup } from '../cluster/node-group.ts';
 import { THREAD_RULES, type ThreadOptions } from '../cluster/start-on-threads.ts';
 import type { BackendOptions } from './backends/backend-options.ts';
@@ -227,14 +223,15 @@ async function startSystem<Module>(
   const { url, machines, codecs, schemas, provide } = module;
   // Only the executors receive `config`.
   const { config, listenMetrics, postgres, ...options } = given;
-  const { threads, dataDir, onActorFailed, onDeadLetter, onWarning, strictData, replicate } = options;
+  const { threads, dataDir, onActorFailed, onDeadLetter, onWarning, replicate } = options;
+  const settings = actorSettings(options);
   const start: BackendOptions = {
     shards: {
       machines: url,
       config: packConfig(config, provide),
       inspection,
       threads,
-      ...actorSettings(options),
+      ...settings,
     },
     host: { ...options, ...(dataDir === undefined && { journal: 'memory' }) },
     system: {
@@ -242,7 +239,7 @@ async function startSystem<Module>(
       clientId: randomUUID(),
       codecs,
       schemas,
-      strictData,
+      settings,
       onActorFailed,
       onDeadLetter,
       onWarning,

@@ -67,7 +67,7 @@ export function openActors<Machine extends AnyStateMachine, Values = AttributeVa
   checkOption(CLIENT, client, 'client');
   checkOption(APPLICATION, application, 'application');
   checkOptions(OPTIONS, options);
-  const { name, machine, code, strictData } = application;
+  const { name, machine, code } = application;
   const { onActorFailed, onDeadLetter } = options ?? {};
   // The application has a single machine, which is registered under the application's name.
   const key = name as never;
@@ -77,7 +77,7 @@ export function openActors<Machine extends AnyStateMachine, Values = AttributeVa
     clientId: randomUUID(),
     codecs: code.codecs,
     schemas: schemasOf(code),
-    strictData,
+    settings: application,
     onActorFailed: onActorFailed && (({ id }, error, restarts) => onActorFailed(id, error, restarts)),
     onDeadLetter: onDeadLetter && (({ id }, event, reason) => onDeadLetter(id, event, reason)),
   });

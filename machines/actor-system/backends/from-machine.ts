@@ -20,7 +20,13 @@ import type { AttributesOf, AttributeValues } from '../executor/module/attribute
 import { packConfig } from '../executor/module/config.ts';
 import type { Migrate, UserCode } from '../executor/module/machines-module.ts';
 import { SCHEMAS_RULE, type SchemasOf } from '../executor/module/schemas.ts';
-import { ACTOR_RULES, type ActorSettings, PARTITIONS_RULE } from '../shard/settings.ts';
+import {
+  ACTOR_RULES,
+  type ActorSettings,
+  type CallerSettings,
+  callerSettings,
+  PARTITIONS_RULE,
+} from '../settings.ts';
 import { type ActorsApplication, replicatedActors } from './replicated.ts';
 
 /** Options for {@link fromMachine}. */
@@ -63,13 +69,13 @@ export interface FromMachineOptions<
 export interface MachineApplication<
   Machine extends AnyStateMachine = AnyStateMachine,
   Values = AttributeValues,
-> extends ActorsApplication {
+> extends ActorsApplication,
+    Required<CallerSettings> {
   readonly machine: Machine;
   /** The `attributes` option, from which `openActors` infers the types of its filters. */
   readonly attributes?: ((snapshot: never) => Values | null | undefined) | undefined;
   /** The machine with its migration and codecs. Used internally by executors and clients. */
   readonly code: UserCode;
-  readonly strictData: boolean;
 }
 
 const MACHINE = required(having('an XState v5 machine', 'getStateNodeById', 'provide'));
@@ -122,7 +128,7 @@ export function fromMachine<
   checkOption(MACHINE, machine, 'machine');
   checkXStateOf(machine);
   checkOptions(OPTIONS, options);
-  const { module, name = machine.id, migrate, attributes, codecs, provide, strictData = false } = options;
+  const { module, name = machine.id, migrate, attributes, codecs, provide } = options;
   checkOption(required(NAME), name, 'name');
   const machines = new Map([[name, machine]]);
   const provideByName: AnyProvide | undefined =
@@ -143,6 +149,6 @@ export function fromMachine<
     machine,
     attributes,
     code,
-    strictData,
+    ...callerSettings(options),
   };
 }

@@ -1,7 +1,8 @@
 import type { LoadProgram, ProgramReference } from '../../../actors/core/program.ts';
 import { fitsJournal } from '../data/records.ts';
+import { type ActorSettings, actorSettings } from '../settings.ts';
 import { TrialLocks } from '../shard/probation/trial-locks.ts';
-import { type ActorSettings, actorSettings, type ShardSettings } from '../shard/settings.ts';
+import type { ShardSettings } from '../shard/settings.ts';
 import { executorOf, shardProgram } from './shard-program.ts';
 
 /** Options for the program that runs on each thread of an actor system. For a real thread, they must be plain data. */

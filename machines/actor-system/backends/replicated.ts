@@ -13,9 +13,10 @@ import { REPLY } from '../messages/client-messages.ts';
 import { FRAME_VERSION, packTasks } from '../messages/executor-frames.ts';
 import { FEATURE_LEVEL, FEATURES, type Feature } from '../messages/features.ts';
 import type { Encoded } from '../messages/format.ts';
+import { type ActorSettings, actorSettings } from '../settings.ts';
 import type { ShardBackend } from '../shard/backend.ts';
 import { TrialLocks, trialMemory } from '../shard/probation/trial-locks.ts';
-import { type ActorSettings, actorSettings, type ShardSettings } from '../shard/settings.ts';
+import type { ShardSettings } from '../shard/settings.ts';
 import { ActorRecords } from '../shard/storage/actor-records.ts';
 import { executorOf, shardProgram } from './shard-program.ts';
 

@@ -3,6 +3,7 @@ import type { Program, ProgramContext } from '../../../actors/core/program.ts';
 import type { WorkerReference } from '../../../actors/core/worker.ts';
 import type { ExecutorOptions, MachinesSource } from '../executor/worker.ts';
 import { SHARD, SYSTEM } from '../messages/client-messages.ts';
+import { actorSettings } from '../settings.ts';
 import type { ShardBackend } from '../shard/backend.ts';
 import type { ShardSettings } from '../shard/settings.ts';
 import { type ShardHandle, type ShardInput, shardMachine } from '../shard/shard-machine.ts';
@@ -10,30 +11,13 @@ import { type ShardHandle, type ShardInput, shardMachine } from '../shard/shard-
 /** Returns a reference to the executor worker that runs the machines from `source`. */
 export function executorOf(
   source: MachinesSource,
-  {
-    isDurable,
-    isShared,
-    timeMemory,
-    strictData,
-    hungMs,
-    inspection,
-  }: ShardSettings & Pick<ExecutorOptions, 'isDurable' | 'isShared' | 'timeMemory'>,
+  settings: ShardSettings & Pick<ExecutorOptions, 'isDurable' | 'isShared' | 'timeMemory'>,
   config?: Uint8Array,
 ): WorkerReference {
   const module = new URL(`../executor/worker${extname(import.meta.url)}`, import.meta.url).href;
-  return {
-    module,
-    options: {
-      source,
-      config,
-      isDurable,
-      isShared,
-      timeMemory,
-      strictData,
-      inspection,
-    } satisfies ExecutorOptions,
-    hungMs,
-  };
+  const { isDurable, isShared, timeMemory, inspection, hungMs } = settings;
+  const own = { source, config, isDurable, isShared, timeMemory, inspection };
+  return { module, options: { ...actorSettings(settings), ...own } satisfies ExecutorOptions, hungMs };
 }
 
 /** Creates the program for a shard. The workers in `context` become its executors. */

@@ -10,6 +10,7 @@ import { isInvocationPath } from '../messages/addresses.ts';
 import type { EndOperation, EventOperation } from '../messages/operations/event.ts';
 import type { InputOperation } from '../messages/operations/input.ts';
 import { isEnd } from '../messages/operations.ts';
+import type { CallerSettings } from '../settings.ts';
 import { type CodecSource, DataCodec, type DataLoss, formatPath, PackError } from './codec/data-codec.ts';
 import { salvage } from './codec/salvage.ts';
 import type { PatchWriter } from './patches/patch-writer.ts';
@@ -32,7 +33,8 @@ type Warn = (path: Path, loss: Pick<DataLoss, 'what' | 'becomes'>) => void;
 
 interface UserDataOptions {
   readonly codecs: CodecSource | undefined;
-  readonly strictData: boolean;
+  /** Absent where the data belongs to no running system. */
+  readonly settings?: CallerSettings;
   /** Delivers the events that are sent through references in unpacked data. */
   readonly outgoing: Outgoing;
   readonly warn: (warning: DataLossError) => void;
@@ -149,7 +151,7 @@ export class UserData {
 
   #report(actor: ActorKey, loss: DataLoss, { pathOf, isTolerant, onLoss }: PackOptions, warn: Warn): void {
     const path = pathOf(loss.path);
-    if (this.#options.strictData || !(loss.wasAccepted || isTolerant))
+    if (this.#options.settings?.strictData || !(loss.wasAccepted || isTolerant))
       throw new DataLossError(ownerOf(actor), formatPath(path), `is ${loss.what}, which cannot be stored`);
     onLoss?.();
     warn(path, loss);

@@ -15,6 +15,7 @@ import { ADAPTING, NO_ENTRY, type Report, type Task } from '../messages/executor
 import { type InspectionChannel, InspectionSender } from '../messages/inspection-channel.ts';
 import { Totals } from '../messages/measurements.ts';
 import { placeAmong } from '../messages/placement.ts';
+import type { ResolvedSettings } from '../settings.ts';
 import { Activation, type ActivationHost, type MachineEntry } from './activation/activation.ts';
 import { checkActorKey, reportOfSent } from './activation/conversions.ts';
 import { HeldEmits } from './activation/held-emits.ts';
@@ -43,9 +44,8 @@ const SLICE_MS = 4;
  */
 const SLICE_TASKS_MAX = 64;
 
-export interface ExecutorSettings {
+export interface ExecutorSettings extends ResolvedSettings {
   readonly isDurable: boolean;
-  readonly strictData: boolean;
   readonly inspection?: InspectionChannel | undefined;
 }
 
@@ -64,6 +64,7 @@ type Suspended =
 export class Executor implements WorkerProgram, ActivationHost {
   readonly charts: Readonly<Record<string, Chart>>;
   readonly code: UserCode;
+  readonly settings: ExecutorSettings;
   readonly logic: LogicLocator;
   readonly data: UserData;
   readonly versions: DeployedVersions;
@@ -112,12 +113,9 @@ export class Executor implements WorkerProgram, ActivationHost {
   #isScheduled = false;
 
   /** @param config The values to keep out of warnings about uncaught errors. */
-  constructor(
-    context: WorkerContext,
-    code: UserCode,
-    { isDurable, strictData, inspection }: ExecutorSettings,
-    config?: unknown,
-  ) {
+  constructor(context: WorkerContext, code: UserCode, settings: ExecutorSettings, config?: unknown) {
+    const { isDurable, inspection } = settings;
+    this.settings = settings;
     this.#config = config;
     this.#context = context;
     this.isDurable = isDurable;
@@ -136,7 +134,7 @@ export class Executor implements WorkerProgram, ActivationHost {
       this.report({ kind: 'earlierVersion', machine, version }),
     );
     const warn = (warning: SynodError) => this.warn(warning);
-    this.data = new UserData({ codecs: code.codecs, strictData, outgoing: this, warn });
+    this.data = new UserData({ codecs: code.codecs, settings, outgoing: this, warn });
     this.attributes = new AttributeFunctions(code, warn, (machine, names) =>
       this.report({ kind: 'attributeNames', machine, names }),
     );

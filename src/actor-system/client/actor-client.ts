@@ -30,6 +30,7 @@ import {
   withTrace,
 } from '../../../machines/actor-system/messages/operations.ts';
 import { placeActor } from '../../../machines/actor-system/messages/placement.ts';
+import { type CallerSettings, callerSettings } from '../../../machines/actor-system/settings.ts';
 import type { Gateway, GatewayUser } from '../../client/gateway.ts';
 import { RECOVERY_MS } from '../../client/outages.ts';
 import { GivenUpError, TimeoutError } from '../../errors.ts';
@@ -66,7 +67,8 @@ export type DeadLetterHandler = (actor: ActorName, event: EventObject, reason: D
 export interface ClientSettings {
   readonly codecs?: CodecSource | undefined;
   readonly schemas?: SchemaTable | undefined;
-  readonly strictData?: boolean | undefined;
+  /** Any options that include the caller's settings. */
+  readonly settings?: CallerSettings;
   readonly onActorFailed?: ActorFailedHandler | undefined;
   readonly onDeadLetter?: DeadLetterHandler | undefined;
   /** Leaves failures and dead letters unacknowledged, for the application's own clients to report. */
@@ -95,13 +97,13 @@ export interface ActorClientOptions extends ClientSettings {
 export class ActorClient implements Outgoing {
   readonly gateway: Gateway;
   readonly connections: readonly ShardConnection[];
+  readonly settings: Required<CallerSettings>;
   readonly data: UserData;
   readonly warn: (warning: Error) => void;
   readonly schemas: SchemaTable;
   readonly #machines: Machines;
   readonly #codecs: CodecSource | undefined;
   readonly #eventReads: EventReads;
-  readonly #isStrict: boolean;
   readonly #writeInTransaction: WriteInTransaction | undefined;
   readonly #onActorFailed: ActorFailedHandler;
   readonly #onDeadLetter: DeadLetterHandler | undefined;
@@ -110,16 +112,7 @@ export class ActorClient implements Outgoing {
 
   /** @param others Additional gateway users that join under the client's name. */
   constructor(options: ActorClientOptions, ...others: readonly GatewayUser[]) {
-    const {
-      gateway,
-      name,
-      clientId,
-      nodes,
-      codecs,
-      strictData = false,
-      onActorFailed,
-      onDeadLetter,
-    } = options;
+    const { gateway, name, clientId, nodes, codecs, onActorFailed, onDeadLetter } = options;
     const warn = isolatedCallback(
       'onWarning',
       options.onWarning ?? ((warning: Error) => process.emitWarning(warning)),
@@ -129,10 +122,10 @@ export class ActorClient implements Outgoing {
     this.#codecs = codecs;
     this.schemas = options.schemas ?? new Map();
     this.#eventReads = new EventReads(gateway, name);
-    this.#isStrict = strictData;
+    this.settings = callerSettings(options.settings ?? {});
     this.#writeInTransaction = options.writeInTransaction;
     this.warn = warn;
-    this.data = new UserData({ codecs, strictData, outgoing: this, warn });
+    this.data = new UserData({ codecs, settings: this.settings, outgoing: this, warn });
     this.#onActorFailed = isolatedCallback('onActorFailed', onActorFailed ?? emitFailureWarning);
     this.#onDeadLetter = onDeadLetter && isolatedCallback('onDeadLetter', onDeadLetter);
     this.connections = nodes.map(
@@ -173,7 +166,7 @@ export class ActorClient implements Outgoing {
     try {
       return this.data.pack(key, value, what === 'event' ? EVENT : INPUT);
     } catch (error) {
-      if (isSynodError(error) && (this.#isStrict || !(error instanceof DataLossError))) throw error;
+      if (isSynodError(error) && (this.settings.strictData || !(error instanceof DataLossError))) throw error;
       throw new BadOptionError(what, value, '', describeThrown(error));
     }
   }

@@ -106,12 +106,7 @@ export async function openStoredActors(
               }),
           );
         if (shards.length === 0) throw notAnActorFolder(folder);
-        const data = new UserData({
-          codecs: undefined,
-          strictData: false,
-          outgoing: { sent() {} },
-          warn() {},
-        });
+        const data = new UserData({ codecs: undefined, outgoing: { sent() {} }, warn() {} });
         return new ActorReader({ shards, data, machines: {}, warn });
       },
       [Symbol.asyncDispose]: () => copy[Symbol.asyncDispose](),

@@ -11,7 +11,7 @@ import {
   whole,
 } from '../../../actors/support/options.ts';
 import { machinesOf } from '../../../machines/actor-system/executor/module/machines-module.ts';
-import { ACTOR_RULES } from '../../../machines/actor-system/shard/settings.ts';
+import { ACTOR_RULES } from '../../../machines/actor-system/settings.ts';
 import { REPLICATE_RULE } from '../../actor-system/backends/replicated/start-replicated.ts';
 import type { AnyTestOptions, TestCode } from './types.ts';
 

@@ -5,7 +5,8 @@ import { checkOption, checkOptions, milliseconds, required } from '../../../acto
 import { actorSystemProgram } from '../../../machines/actor-system/backends/local.ts';
 import { replicatedSystem } from '../../../machines/actor-system/backends/replicated.ts';
 import { Executor } from '../../../machines/actor-system/executor/executor.ts';
-import { actorSettings, type Transit } from '../../../machines/actor-system/shard/settings.ts';
+import { actorSettings } from '../../../machines/actor-system/settings.ts';
+import type { Transit } from '../../../machines/actor-system/shard/settings.ts';
 import { LocalBackend } from '../../actor-system/backends/local/local-backend.ts';
 import { openReplicated } from '../../actor-system/backends/replicated/replicated-backend.ts';
 import { settingsInProcess } from '../../actor-system/backends/replicated/start-replicated.ts';
@@ -183,14 +184,14 @@ export class TestWorld {
     // A shard treats the due time 0 as "must stay in memory".
     await pause(this.host.clock, 1);
     const group = this.#group;
-    const { strictData, onActorFailed, onDeadLetter, onWarning } = this.#options;
+    const { onActorFailed, onDeadLetter, onWarning } = this.#options;
     const { machines, codecs, schemas } = this.#deployment;
     const options = {
       machines,
       clientId: CLIENT_ID,
       codecs,
       schemas,
-      strictData,
+      settings: this.#options,
       onActorFailed,
       onDeadLetter,
       onWarning,

@@ -1,6 +1,6 @@
 import type { AnyStateMachine } from 'xstate';
 import type { ConfigOf, Provided } from '../../../machines/actor-system/api/provide.ts';
-import type { ActorSettings } from '../../../machines/actor-system/shard/settings.ts';
+import type { ActorSettings } from '../../../machines/actor-system/settings.ts';
 import type { ReplicatedActorSystem } from '../../actor-system/backends/replicated/replicated-backend.ts';
 import type { ReplicateOptions } from '../../actor-system/backends/replicated/start-replicated.ts';
 import type { ActorSystem } from '../../actor-system/system/actor-system.ts';

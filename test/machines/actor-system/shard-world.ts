@@ -2,7 +2,7 @@ import type { Envelope } from '../../../actors/core/address.ts';
 import { SimulatedHost } from '../../../actors/hosts/simulated/index.ts';
 import { actorSystemProgram } from '../../../machines/actor-system/backends/local.ts';
 import { machinesOf, userCodeOf } from '../../../machines/actor-system/executor/module/machines-module.ts';
-import type { ActorSettings } from '../../../machines/actor-system/shard/settings.ts';
+import type { ActorSettings } from '../../../machines/actor-system/settings.ts';
 import { LocalBackend } from '../../../src/actor-system/backends/local/local-backend.ts';
 import { ActorSystem } from '../../../src/actor-system/system/actor-system.ts';
 import type { ActorSystemEvents } from '../../../src/actor-system/system/base-actor-system.ts';

@@ -26,6 +26,7 @@ import { STORED_FEATURES, type StoredFeature } from '../../messages/features.ts'
 import type { InputOperation } from '../../messages/operations/input.ts';
 import { type MachineOperation, withTrace } from '../../messages/operations.ts';
 import type { TraceContext } from '../../messages/trace-context.ts';
+import type { ResolvedSettings } from '../../settings.ts';
 import type { LogicLocator } from '../definitions/logic-locator.ts';
 import type { PureEvents } from '../definitions/pure-events.ts';
 import { EmitRecorder } from '../instance/emit-recorder.ts';
@@ -58,6 +59,7 @@ interface Loading {
 
 /** The services that an executor provides to its activations. */
 export interface ActivationHost extends Outgoing, MonitorHost, SnapshotServices {
+  readonly settings: ResolvedSettings;
   readonly successors: Successors;
   readonly heldEmits: HeldEmits;
   readonly attributes: AttributeFunctions;

@@ -44,7 +44,7 @@ export class DryRun {
   readonly #services: SnapshotServices;
 
   constructor(code: UserCode, histories: Parameters<DeployedVersions['resume']>[0], nowMs: number) {
-    const data = new UserData({ codecs: code.codecs, strictData: false, outgoing: NOWHERE, warn: ignore });
+    const data = new UserData({ codecs: code.codecs, outgoing: NOWHERE, warn: ignore });
     const logic = new LogicLocator(code.exported);
     const versions = new DeployedVersions(code);
     versions.resume(histories);

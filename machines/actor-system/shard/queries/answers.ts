@@ -15,10 +15,10 @@ import type {
   PackedDescription,
 } from '../../messages/inquiries.ts';
 import type { GroupCount, Summary, SummaryFilter } from '../../messages/summary.ts';
+import type { HistorySettings } from '../../settings.ts';
 import type { ShardBackend } from '../backend.ts';
 import type { Limiter } from '../limiter/limiter.ts';
 import type { Notices } from '../responses/notices.ts';
-import type { HistorySettings } from '../settings.ts';
 import type { ActorIndex } from '../state/actor-index.ts';
 import type { Directory } from '../state/directory.ts';
 import { readHistory } from '../state/histories.ts';

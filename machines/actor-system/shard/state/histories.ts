@@ -6,8 +6,8 @@ import { bytesOfStep, chunksOf, detailsOf, type History, STEPS, type Step } from
 import type { HistoryPage } from '../../messages/inquiries.ts';
 import type { MachineOperation } from '../../messages/operations.ts';
 import { NO_STATE } from '../../messages/summary.ts';
+import type { HistorySettings, ResolvedSettings } from '../../settings.ts';
 import type { Durability } from '../durability.ts';
-import type { HistorySettings, ResolvedSettings } from '../settings.ts';
 import type { ManagedActor } from './managed-actor.ts';
 
 /** The steps in an actor's record move into a chunk when they reach one of these limits. */

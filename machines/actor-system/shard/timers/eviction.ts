@@ -1,9 +1,9 @@
 import { ALWAYS_DUE } from '../../data/actor-record.ts';
+import type { ResolvedSettings } from '../../settings.ts';
 import type { Loads } from '../activations/loads.ts';
 import type { ShardClock } from '../clock.ts';
 import type { Runner } from '../lifecycle/runner.ts';
 import type { Limiter } from '../limiter/limiter.ts';
-import type { ResolvedSettings } from '../settings.ts';
 import type { Directory } from '../state/directory.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
 import type { ActorRecords } from '../storage/actor-records.ts';

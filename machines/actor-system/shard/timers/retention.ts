@@ -1,8 +1,8 @@
 import { type ActorKey, keyOf, namesOf } from '../../messages/addresses.ts';
 import type { ActorStatus } from '../../messages/summary.ts';
+import type { RetentionSettings } from '../../settings.ts';
 import type { Intake } from '../delivery/intake.ts';
 import type { Runner } from '../lifecycle/runner.ts';
-import type { RetentionSettings } from '../settings.ts';
 import type { ActorIndex } from '../state/actor-index.ts';
 import type { Directory } from '../state/directory.ts';
 import { byTime } from '../state/index-scans.ts';

@@ -1,8 +1,8 @@
 import { readClusterFile } from '../../../../actors/storage/folder/cluster-file.ts';
 import { actorSystemProgram } from '../../../../machines/actor-system/backends/local.ts';
 import { executorOf } from '../../../../machines/actor-system/backends/shard-program.ts';
+import { actorSettings } from '../../../../machines/actor-system/settings.ts';
 import { trialMemory } from '../../../../machines/actor-system/shard/probation/trial-locks.ts';
-import { actorSettings } from '../../../../machines/actor-system/shard/settings.ts';
 import { defaultThreadCount, startOnThreads } from '../../../cluster/start-on-threads.ts';
 import { ActorSystem } from '../../system/actor-system.ts';
 import type { BackendOptions } from '../backend-options.ts';

@@ -1,7 +1,7 @@
 import { freshId } from '../../../../actors/platform/real-time.ts';
 import { BadOptionError } from '../../../../actors/support/errors.ts';
 import { executorOf } from '../../../../machines/actor-system/backends/shard-program.ts';
-import { actorSettings } from '../../../../machines/actor-system/shard/settings.ts';
+import { actorSettings } from '../../../../machines/actor-system/settings.ts';
 import { startOnThreads } from '../../../cluster/start-on-threads.ts';
 import { limitsOf } from '../../client/call-limits.ts';
 import type { MachinesModule } from '../../client/machines-module.ts';

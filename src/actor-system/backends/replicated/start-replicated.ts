@@ -9,7 +9,7 @@ import {
   whole,
 } from '../../../../actors/support/options.ts';
 import { replicatedSystem } from '../../../../machines/actor-system/backends/replicated.ts';
-import { PARTITIONS_RULE } from '../../../../machines/actor-system/shard/settings.ts';
+import { PARTITIONS_RULE } from '../../../../machines/actor-system/settings.ts';
 import { PAXOS_RULE } from '../../../../machines/paxos/settings.ts';
 import { RAFT_RULE } from '../../../../machines/raft/settings.ts';
 import { Cluster } from '../../../cluster/cluster.ts';

@@ -3,7 +3,7 @@ import { SimulatedHost } from '../../../../actors/hosts/simulated/index.ts';
 import { importModule } from '../../../../actors/support/import-module.ts';
 import { actorSystemProgram } from '../../../../machines/actor-system/backends/local.ts';
 import { replicatedSystem } from '../../../../machines/actor-system/backends/replicated.ts';
-import type { ActorSettings } from '../../../../machines/actor-system/shard/settings.ts';
+import type { ActorSettings } from '../../../../machines/actor-system/settings.ts';
 import { LocalBackend } from '../../../../src/actor-system/backends/local/local-backend.ts';
 import {
   openReplicated,

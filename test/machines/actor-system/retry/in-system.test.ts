@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { SimulatedHost } from '../../../../actors/hosts/simulated/index.ts';
 import { actorSystemProgram } from '../../../../machines/actor-system/backends/local.ts';
 import { machinesOf } from '../../../../machines/actor-system/executor/module/machines-module.ts';
-import type { ActorSettings } from '../../../../machines/actor-system/shard/settings.ts';
+import type { ActorSettings } from '../../../../machines/actor-system/settings.ts';
 import { LocalBackend } from '../../../../src/actor-system/backends/local/local-backend.ts';
 import { ActorSystem } from '../../../../src/actor-system/system/actor-system.ts';
 import { moduleBeside } from '../../../files.ts';

@@ -1,7 +1,7 @@
 import type { LoadProgram } from '../../../../actors/core/program.ts';
 import type { ActorSystemProgramOptions } from '../../../../machines/actor-system/backends/local.ts';
 import { executorOf, shardProgram } from '../../../../machines/actor-system/backends/shard-program.ts';
-import { actorSettings } from '../../../../machines/actor-system/shard/settings.ts';
+import { actorSettings } from '../../../../machines/actor-system/settings.ts';
 
 /** A durable shard whose runs are numbered by a clock, as on PostgreSQL. */
 export const program: LoadProgram = async (context, options) => {

@@ -6,7 +6,7 @@ import { actorSystemProgram } from '../../../../machines/actor-system/backends/l
 import { replicatedSystem } from '../../../../machines/actor-system/backends/replicated.ts';
 import { mergeMachines } from '../../../../machines/actor-system/backup/merge-machines.ts';
 import { PAUSE_MS_MAX } from '../../../../machines/actor-system/messages/backup-messages.ts';
-import { actorSettings } from '../../../../machines/actor-system/shard/settings.ts';
+import { actorSettings } from '../../../../machines/actor-system/settings.ts';
 import { LocalBackend } from '../../../../src/actor-system/backends/local/local-backend.ts';
 import { openReplicated } from '../../../../src/actor-system/backends/replicated/replicated-backend.ts';
 import { settingsInProcess } from '../../../../src/actor-system/backends/replicated/start-replicated.ts';

@@ -5,7 +5,7 @@ import { sharedTimeMemory } from '../../../../../actors/hosts/hosted/shared-time
 import { setup } from '../../../../../actors/xstate/library.ts';
 import type { ActorSystemProgramOptions } from '../../../../../machines/actor-system/backends/local.ts';
 import { executorOf } from '../../../../../machines/actor-system/backends/shard-program.ts';
-import { actorSettings } from '../../../../../machines/actor-system/shard/settings.ts';
+import { actorSettings } from '../../../../../machines/actor-system/settings.ts';
 import type { Database, Release } from '../../fleet/database.ts';
 import { RENEWALS_PER_LEASE } from '../../fleet/leases/lease.ts';
 import { MEMBER, type ToShardFrame } from '../../fleet/link-messages.ts';

@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { extname } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ActorSettings } from '../../../../../machines/actor-system/shard/settings.ts';
+import type { ActorSettings } from '../../../../../machines/actor-system/settings.ts';
 import { postgresSettings } from '../../../../actor-system/backends/postgres/options.ts';
 import type { Connection } from '../../../../actor-system/backends/postgres/sql/connection.ts';
 import { connectionFor } from '../../../../actor-system/backends/postgres/sql/open-schema.ts';

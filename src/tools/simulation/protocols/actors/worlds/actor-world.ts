@@ -5,7 +5,8 @@ import { type LifeEvent, SimulatedHost } from '../../../../../../actors/hosts/si
 import { derivedRandom } from '../../../../../../actors/hosts/simulated/seed.ts';
 import type { Codecs } from '../../../../../../machines/actor-system/data/codec/codecs.ts';
 import { machinesOf } from '../../../../../../machines/actor-system/executor/module/machines-module.ts';
-import { actorSettings, type ShardSettings } from '../../../../../../machines/actor-system/shard/settings.ts';
+import { actorSettings } from '../../../../../../machines/actor-system/settings.ts';
+import type { ShardSettings } from '../../../../../../machines/actor-system/shard/settings.ts';
 import type { NodeGroup, NodeGroupOptions } from '../../../../../cluster/node-group.ts';
 import { assertInvariants } from '../../../invariants/actors/invariant.ts';
 import { STORED_INVARIANTS } from '../../../invariants/actors/stored-actors.ts';

@@ -1,0 +1,159 @@
+/* The options that shards, executors and callers share. CONTRIBUTING.md says how to add one. */
+import {
+  countMax,
+  flag,
+  milliseconds,
+  optionsOf,
+  type Rule,
+  type Rules,
+  required,
+  whole,
+  withDefaults,
+} from '../../actors/support/options.ts';
+
+/** The restart policy for an actor whose machine throws. */
+export interface Supervision {
+  /**
+   * The maximum number of consecutive restarts from the last snapshot before the actor fails permanently.
+   * Defaults to 0.
+   */
+  readonly restartsMax: number;
+  /** The delay before the first restart. It doubles with each consecutive restart. Defaults to 100 ms. */
+  readonly backOffMs: number;
+}
+
+/** What the history of each actor keeps. */
+export interface HistorySettings {
+  /** The number of most recent events. Defaults to 50, and can be up to 10,000. */
+  readonly eventsMax: number;
+  /** Whether to keep whole events instead of only their types. Defaults to false, because events may hold secrets. */
+  readonly payloads: boolean;
+}
+
+/** What each actor keeps of the events that it and its children emit. */
+interface EmittedSettings {
+  /** The number of most recent events, up to 100,000. */
+  readonly eventsMax: number;
+}
+
+/** How long actors are kept after they have ended, by default forever, and how long idempotency keys are kept. */
+export interface RetentionSettings {
+  /** Removes an actor this long after it has reached a final state. */
+  readonly doneMs: number;
+  /** Removes an actor this long after it has failed permanently. */
+  readonly failedMs: number;
+  /** Forgets the `idempotencyKey` of a call this long after its event was accepted. Defaults to 24 hours. */
+  readonly keysMs: number;
+}
+
+/** The settings that also apply to a process that only calls actors. */
+export interface CallerSettings {
+  /** Whether a value that cannot be stored unchanged is an error instead of a warning. Defaults to false. */
+  readonly strictData?: boolean;
+}
+
+/** Settings that apply to actors in both local and replicated systems. */
+export interface ActorSettings extends CallerSettings {
+  /**
+   * The restart policy for an actor whose machine throws. By default, the actor fails permanently without a
+   * restart.
+   */
+  readonly supervision?: Partial<Supervision>;
+  /** Evicts a durable actor from memory after it has been idle for this long. Defaults to 10,000 ms. */
+  readonly idleMs?: number;
+  /** Evicts idle durable actors early when a thread has more than this many in memory. Defaults to 20,000. */
+  readonly inMemoryMax?: number;
+  /** Rejects events from callers while an actor has this many unprocessed events. Defaults to 10,000. */
+  readonly mailboxMax?: number;
+  /**
+   * Fails an actor whose code blocks its thread for this long, and replaces the thread. Defaults to 30,000 ms.
+   */
+  readonly hungMs?: number;
+  /** How long closing waits for queued events, running promises and cleanups. Defaults to 2,000 ms. */
+  readonly closeGraceMs?: number;
+  /** What `actor.history()` keeps, or false to keep nothing. Defaults to the types of the last 50 events. */
+  readonly history?: Partial<HistorySettings> | boolean;
+  /** Keeps emitted events for `actor.events()`. By default, none are kept. */
+  readonly emitted?: EmittedSettings | false;
+  /** Removes finished and failed actors, and idempotency keys, after some time. By default, all actors are kept. */
+  readonly retention?: Partial<RetentionSettings>;
+}
+
+export interface ResolvedSettings extends Required<ActorSettings> {
+  readonly supervision: Supervision;
+  readonly history: HistorySettings | false;
+  readonly retention: RetentionSettings;
+}
+
+const HISTORY_OPTIONS = optionsOf<HistorySettings>({ eventsMax: whole(1, 10_000), payloads: flag });
+const EMITTED_OPTIONS = optionsOf<EmittedSettings>({ eventsMax: required(whole(1, 100_000)) });
+const RETENTION_MS = milliseconds(0, Number.POSITIVE_INFINITY);
+
+export const CALLER_RULES: Rules<CallerSettings> = { strictData: flag };
+
+export const ACTOR_RULES: Rules<ActorSettings> = {
+  ...CALLER_RULES,
+  supervision: optionsOf<Supervision>({ restartsMax: whole(0), backOffMs: milliseconds(0) }),
+  idleMs: milliseconds(0),
+  inMemoryMax: countMax(1),
+  mailboxMax: countMax(1),
+  hungMs: milliseconds(1),
+  closeGraceMs: milliseconds(0),
+  history: {
+    expected: `false, or ${HISTORY_OPTIONS.expected}`,
+    accepts: (value) => flag.accepts(value) || HISTORY_OPTIONS.accepts(value),
+    checkInside: (value, name) => flag.accepts(value) || HISTORY_OPTIONS.checkInside!(value, name),
+  },
+  emitted: {
+    expected: `false, or ${EMITTED_OPTIONS.expected}`,
+    accepts: (value) => value === false || EMITTED_OPTIONS.accepts(value),
+    checkInside: (value, name) => flag.accepts(value) || EMITTED_OPTIONS.checkInside!(value, name),
+  },
+  retention: optionsOf<RetentionSettings>({
+    doneMs: RETENTION_MS,
+    failedMs: RETENTION_MS,
+    keysMs: milliseconds(1, Number.POSITIVE_INFINITY),
+  }),
+};
+
+export const PARTITIONS_RULE: Rule = whole(1, 1024);
+
+const SUPERVISION: Supervision = { restartsMax: 0, backOffMs: 100 };
+const HISTORY: HistorySettings = { eventsMax: 50, payloads: false };
+const RETENTION: RetentionSettings = {
+  doneMs: Number.POSITIVE_INFINITY,
+  failedMs: Number.POSITIVE_INFINITY,
+  keysMs: 24 * 3_600_000,
+};
+
+/** Returns the settings of a caller with defaults applied. Unrelated options are dropped. */
+export function callerSettings({ strictData = false }: CallerSettings): Required<CallerSettings> {
+  return { strictData };
+}
+
+/** Returns the actor settings with defaults applied. Unrelated options are dropped. */
+export function actorSettings({
+  supervision,
+  idleMs = 10_000,
+  inMemoryMax = 20_000,
+  mailboxMax = 10_000,
+  hungMs = 30_000,
+  closeGraceMs = 2000,
+  history = true,
+  emitted = false,
+  retention,
+  ...others
+}: ActorSettings): ResolvedSettings {
+  return {
+    ...callerSettings(others),
+    supervision: withDefaults(SUPERVISION, supervision),
+    idleMs,
+    inMemoryMax,
+    mailboxMax,
+    hungMs,
+    closeGraceMs,
+    history: history !== false && withDefaults(HISTORY, history === true ? undefined : history),
+    emitted,
+    retention: withDefaults(RETENTION, retention),
+  };
+}
