@@ -46,7 +46,7 @@ export class Eviction {
   check(): void {
     const { settings, directory, transaction, clock } = this.#options;
     if (directory.size === 0) return;
-    if (!this.#isSweepScheduled) {
+    if (!this.#isSweepScheduled && !(this.#isSweepDue && this.#isPinned())) {
       this.#isSweepScheduled = true;
       clock.after(Math.max(settings.idleMs, SWEEP_MS_MIN), () => {
         this.#isSweepScheduled = false;
@@ -59,6 +59,13 @@ export class Eviction {
     if (candidates.length === 0) return;
     this.#isEvicting = true;
     transaction.afterDurable(() => this.#evict(candidates));
+  }
+
+  /** Whether no sweep can evict anything until another turn has changed an actor. */
+  #isPinned(): boolean {
+    for (const actor of this.#options.directory.all)
+      if (actor.isUsed || (!wouldChange(actor) && this.#isIdle(actor))) return false;
+    return true;
   }
 
   #sweep(): ManagedActor[] {
