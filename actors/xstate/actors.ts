@@ -81,11 +81,6 @@ export function setIds(actor: AnyActorRef, ids: { readonly id?: string; readonly
   Object.assign((actor as PrivateActor)._actorScope, ids);
 }
 
-/** Replaces the logic of an actor that is about to start. */
-export function replaceLogic(actor: AnyActorRef, logic: AnyActorLogic): void {
-  Object.assign(actor, { logic });
-}
-
 /** Replaces the snapshot of an actor without notifying its observers. */
 export function replaceSnapshot(actor: AnyActorRef, snapshot: { readonly status: string }): void {
   (actor as PrivateActor)._snapshot = snapshot;

@@ -32,6 +32,8 @@ const MEMBERS = {
     '_parent',
     // Receives every event, however it was sent, so that events between steps can go through the mailbox.
     '_send',
+    // Shows the kind of an actor. Is replaced before a start, as for a promise that a race test delays.
+    'logic',
     // Stops a child. The public `stop` works only on a root.
     '_stop',
     // Is replaced to restore how a child ended, and to take a step before the actor starts.

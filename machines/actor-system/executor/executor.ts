@@ -25,6 +25,7 @@ import { DeployedVersions } from './definitions/deployed-versions.ts';
 import { LogicLocator } from './definitions/logic-locator.ts';
 import { PureEvents } from './definitions/pure-events.ts';
 import type { Delivery } from './instance/family.ts';
+import type { Interception } from './instance/interception.ts';
 import { Successors } from './instance/successors.ts';
 import { AttributeFunctions } from './module/attributes.ts';
 import { checkMigrations } from './module/check-migrations.ts';
@@ -47,6 +48,7 @@ const SLICE_TASKS_MAX = 64;
 export interface ExecutorSettings extends ResolvedSettings {
   readonly isDurable: boolean;
   readonly inspection?: InspectionChannel | undefined;
+  readonly interception?: Interception | undefined;
 }
 
 /** The saved progress of a task that has to wait. */
@@ -65,6 +67,7 @@ export class Executor implements WorkerProgram, ActivationHost {
   readonly charts: Readonly<Record<string, Chart>>;
   readonly code: UserCode;
   readonly settings: ExecutorSettings;
+  readonly interception: Interception | undefined;
   readonly logic: LogicLocator;
   readonly data: UserData;
   readonly versions: DeployedVersions;
@@ -116,6 +119,7 @@ export class Executor implements WorkerProgram, ActivationHost {
   constructor(context: WorkerContext, code: UserCode, settings: ExecutorSettings, config?: unknown) {
     const { isDurable, inspection } = settings;
     this.settings = settings;
+    this.interception = settings.interception;
     this.#config = config;
     this.#context = context;
     this.isDurable = isDurable;
@@ -170,6 +174,7 @@ export class Executor implements WorkerProgram, ActivationHost {
 
   /** Stops the actors that still run, and ignores all later frames, even if the node becomes the leader. */
   stop(): void {
+    this.interception?.noteStopping();
     if (this.#phase !== 'drained') this.#endDrain();
     // An open port would keep this executor in memory, on a thread that continues to serve other shards.
     if (!this.#isStopped) this.#stopAnnouncing?.();
@@ -196,6 +201,10 @@ export class Executor implements WorkerProgram, ActivationHost {
   }
 
   report(report: Report): void {
+    if (this.interception !== undefined) {
+      const activation = this.#activationOf(report);
+      if (activation !== undefined) this.interception.noteReport(activation.key, report);
+    }
     this.heldEmits.releaseBefore(report);
     this.#reports.push(report);
     this.#schedule();
@@ -209,9 +218,13 @@ export class Executor implements WorkerProgram, ActivationHost {
     if (typeof event?.type !== 'string')
       throw new TypeError(`an event for ${to.join('/')} must be an object with a \`type\``);
     const report = reportOfSent(this, to, event, path);
-    if (this.#sentInStep !== undefined) this.#sentInStep.add(report);
-    // Between steps, an invocation stops only because its actor is unloaded. It resumes later and needs its watch.
-    else if (report.operation.kind !== 'unwatch') this.report(traced(report, this.tracing.active));
+    if (this.#sentInStep !== undefined) {
+      this.interception?.noteSent(this.#sentInStep.sender.key, to);
+      this.#sentInStep.add(report);
+    } else if (report.operation.kind !== 'unwatch') {
+      // Between steps, an invocation stops only because its actor is unloaded. It resumes later and needs its watch.
+      this.report(traced(report, this.tracing.active));
+    }
   }
 
   dropped([machine, id]: ActorKey, path: ChildPath, event: EventObject, reason: DeadLetterReason): void {
@@ -274,8 +287,8 @@ export class Executor implements WorkerProgram, ActivationHost {
     if (!this.#isFenced) this.#context.post(packReports({ epoch: this.#epoch, reports }));
   }
 
-  #activationOf(task: Task): Activation | undefined {
-    return 'activation' in task ? this.#activations.get(task.activation) : undefined;
+  #activationOf(message: Task | Report): Activation | undefined {
+    return 'activation' in message ? this.#activations.get(message.activation) : undefined;
   }
 
   /** Runs a task. Returns false if the task has to wait for the journal, or for promise jobs. */

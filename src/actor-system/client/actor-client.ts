@@ -91,6 +91,7 @@ export interface ActorClientOptions extends ClientSettings {
   /** Whether the storage can go back in time while the client is running. */
   readonly mayRewind?: boolean;
   readonly sequenceOf?: ShardConnectionOptions['sequenceOf'];
+  readonly transit?: ShardConnectionOptions['transit'];
 }
 
 /** Routes each operation to the shard that owns its actor, and packs and unpacks user data. */
@@ -139,6 +140,7 @@ export class ActorClient implements Outgoing {
           ignoresNotices: options.ignoresNotices,
           mayRewind: options.mayRewind,
           sequenceOf: options.sequenceOf,
+          transit: options.transit,
           needsNotices: onActorFailed !== undefined || onDeadLetter !== undefined,
         }),
     );

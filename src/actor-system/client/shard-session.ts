@@ -53,7 +53,16 @@ const WOULD_TIME_OUT =
   'Earlier ones have timed out before they could be sent. This call had no effect: repeat it later, or increase timeoutMs';
 const REPEAT = 'it may still take effect. It is safe to repeat it with the same idempotency key';
 
+/** Lets a race test delay calls. The shard's counterpart is `Transit`. */
+export interface CallTransit {
+  /** Returns whether the test has taken over a call. `admit` passes it on, and throws as `submit` would. */
+  holds(call: Submission, admit: () => void): boolean;
+  /** Calls `run` once the calls that are held now have been passed on. */
+  afterHeld(run: () => void): void;
+}
+
 export interface ShardLink {
+  readonly transit?: CallTransit | undefined;
   readonly gateway: Gateway;
   readonly node: string;
   send(message: ToShard): void;
@@ -119,30 +128,17 @@ export class ShardSession implements GatewayUser {
    * @throws OverloadedError if too many operations are pending.
    */
   submit(operation: Operation, timeoutMs: number, { resolve, reject }: Outcome): Submission {
-    if (this.#isClosed) throw new ClosedError(describeOperation(operation));
-    const isSubscription = operation.kind === 'subscribe' || operation.kind === 'unsubscribe';
-    if (this.#pendingCount >= SESSION_RESULTS_MAX && !isSubscription)
-      throw new OverloadedError(
-        describeOperation(operation),
-        SESSION_RESULTS_MAX,
-        'Wait for some of them to complete',
-      );
-    const nowMs = this.#now;
-    if (this.#oldest === undefined) this.#backlog.noteCaughtUp(nowMs);
-    if (this.#backlog.rejects(timeoutMs, nowMs))
-      throw this.#overloadedError(describeOperation(operation), this.#pendingCount);
-    const deadlineMs = nowMs + timeoutMs;
     const submission = {
       operation,
       timeoutMs,
-      deadlineMs,
+      deadlineMs: Number.POSITIVE_INFINITY,
       resolve,
       reject,
       position: 0,
       sends: 0,
       hasReply: false,
     };
-    this.#enqueue(submission);
+    if (!this.#link.transit?.holds(submission, () => this.#admit(submission))) this.#admit(submission);
     return submission;
   }
 
@@ -157,8 +153,9 @@ export class ShardSession implements GatewayUser {
    * closed or expired.
    */
   afterAccepted(resolve: () => void): void {
-    if (this.#oldest === undefined) resolve();
-    else this.#flushWaiters.push({ upTo: this.#lastPosition, resolve });
+    const { transit } = this.#link;
+    if (transit === undefined) this.#afterAdmitted(resolve);
+    else transit.afterHeld(() => this.#afterAdmitted(resolve));
   }
 
   flush(): void {
@@ -264,6 +261,29 @@ export class ShardSession implements GatewayUser {
 
   get #nonce(): string {
     return `${this.#clientId} ${this.#openings}`;
+  }
+
+  #admit(submission: Submission): void {
+    const { operation, timeoutMs } = submission;
+    if (this.#isClosed) throw new ClosedError(describeOperation(operation));
+    const isSubscription = operation.kind === 'subscribe' || operation.kind === 'unsubscribe';
+    if (this.#pendingCount >= SESSION_RESULTS_MAX && !isSubscription)
+      throw new OverloadedError(
+        describeOperation(operation),
+        SESSION_RESULTS_MAX,
+        'Wait for some of them to complete',
+      );
+    const nowMs = this.#now;
+    if (this.#oldest === undefined) this.#backlog.noteCaughtUp(nowMs);
+    if (this.#backlog.rejects(timeoutMs, nowMs))
+      throw this.#overloadedError(describeOperation(operation), this.#pendingCount);
+    submission.deadlineMs = nowMs + timeoutMs;
+    this.#enqueue(submission);
+  }
+
+  #afterAdmitted(resolve: () => void): void {
+    if (this.#oldest === undefined) resolve();
+    else this.#flushWaiters.push({ upTo: this.#lastPosition, resolve });
   }
 
   #enqueue(submission: Submission): void {

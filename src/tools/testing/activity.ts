@@ -87,7 +87,8 @@ export class Activity {
   #noteInvocation(actor: string, child: AnyActorRef): void {
     this.#children.set(child, actor);
     const inputs = [child.id, child.getSnapshot().input];
-    this.#listener({ actor, kind: 'invocation', name: nameOf(child), task: beginTask(), inputs });
+    const origin = { actor, name: nameOf(child) };
+    this.#listener({ ...origin, kind: 'invocation', task: beginTask(origin), inputs });
   }
 
   /** Wraps the actions of a machine, because the inspection API reports neither their end nor their result. */
@@ -97,7 +98,7 @@ export class Activity {
       if (name.startsWith('xstate.')) return execute(action);
       const observed = (info: typeof action.info, params: typeof action.params): void => {
         const inputs = [info.event, info.context, params];
-        const deed: Deed = { actor, kind: 'action', name, task: beginTask(), inputs };
+        const deed: Deed = { actor, kind: 'action', name, task: beginTask({ actor, name }), inputs };
         this.#listener(deed);
         try {
           const result: unknown = (exec as ((...values: unknown[]) => unknown) | undefined)?.(info, params);

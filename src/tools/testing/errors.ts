@@ -1,5 +1,7 @@
 import { SynodError } from '../../../actors/support/errors.ts';
 
+const WAITS_SHOWN = 10;
+
 /** A test failed in a run of `testCrashes`. `cause` is the error of the test. */
 export class CrashTestFailedError extends SynodError {
   /** The value for the `crashPoint` option that replays the failure. Undefined if the run had no crash. */
@@ -22,7 +24,7 @@ export class CrashTestIncompleteError extends SynodError {
 export class RaceFoundError extends SynodError {
   /** The value for the `replay` option that repeats the run. */
   readonly replay: string;
-  /** The file that `synod replay --inspect` opens. Undefined if it could not be written. */
+  /** The file that `synod replay --inspect` opens. Undefined if the run has no steps, or the file could not be written. */
   readonly traceFile: string | undefined;
 
   constructor(account: string, replay: string, traceFile: string | undefined, cause: unknown) {
@@ -44,6 +46,23 @@ export class DeadlockError extends SynodError {
       `deadlock: ${first} waits for ${[...others, first].join(', which waits for ')}. Let one of them reply while it waits, or limit a wait with a delay`,
     );
     this.cycle = cycle;
+  }
+}
+
+/** The `cause` of a {@link RaceFoundError} if the test and the actors wait, and nothing is left to end any wait. */
+export class RunStuckError extends SynodError {
+  /** A sentence for each call of the test and for each actor, which says what it waits for. */
+  readonly waits: readonly string[];
+
+  constructor(waits: readonly string[]) {
+    const more = waits.length > WAITS_SHOWN ? [`and ${waits.length - WAITS_SHOWN} more`] : [];
+    const lines = [
+      'the run is stuck, because no message, result or delay is left to end these waits:',
+      ...waits.slice(0, WAITS_SHOWN),
+      ...more,
+    ];
+    super('SYNOD_RUN_STUCK', lines.join('\n  '));
+    this.waits = waits;
   }
 }
 

@@ -10,8 +10,10 @@ export {
   CrashTestIncompleteError,
   DeadlockError,
   RaceFoundError,
+  RunStuckError,
   UnrepeatableTestError,
 } from './errors.ts';
+export { interleave } from './machine-scope.ts';
 export { testRaces } from './races/test-races.ts';
 export type { RaceOptions, RaceTestResult, Snapshots, UncoveredTransition } from './races/types.ts';
 export { type CrashOptions, type CrashTestResult, testCrashes } from './test-crashes.ts';

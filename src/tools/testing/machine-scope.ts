@@ -16,6 +16,8 @@ export interface Scope {
   now(): number;
   /** Called with every async resource of the thread, except promises. `task` is set if this scope created it. */
   noteResource(type: string, resource: object, task: Task | undefined): void;
+  /** Calls `resume` after other work has had its turn. */
+  interleave(task: Task, resume: () => void): void;
 }
 
 interface Owner {
@@ -100,12 +102,34 @@ export function runIn<Result>(scope: Scope | undefined, run: () => Result): Resu
 }
 
 /** Attributes the rest of the running machine code to a new task, until the next call. */
-export function beginTask(): Task {
+export function beginTask(origin?: Task['origin']): Task {
   const task = new Task();
+  task.origin = origin;
   if (current === undefined) return task;
   switchTo({ scope: current.scope, task });
   isStarting = true;
   return task;
+}
+
+/**
+ * Marks a point in a fake at which the real service would let other requests come first. In `testRaces`, the search
+ * chooses what happens before the fake continues. On a test system, it continues after the work that is due. Outside
+ * of an actor's code, as when the test itself calls the fake, it continues immediately.
+ *
+ * @example
+ * const users = new Set<string>();
+ * const database = {
+ *   async has(name: string) {
+ *     await interleave();
+ *     return users.has(name);
+ *   },
+ * };
+ */
+export function interleave(): Promise<void> {
+  const owner = current;
+  return new Promise((resume) =>
+    owner === undefined ? resume() : owner.scope.interleave(owner.task, resume),
+  );
 }
 
 function switchTo(owner: Owner | undefined): void {

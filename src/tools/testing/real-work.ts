@@ -43,6 +43,8 @@ export class RealWork {
   /** The real time at which the tasks that hold up a call are abandoned. */
   #busyUntilMs: number | undefined;
   #hasHiddenIo = false;
+  /** Whether the test or machine code may have started I/O. That of earlier tests cannot end a wait. */
+  #mayHaveIo = false;
   /** The real time at which the current wait is abandoned. Undefined until a wait begins. */
   #deadlineMs: number | undefined;
 
@@ -54,6 +56,8 @@ export class RealWork {
   noteResource(type: string, resource: object, task: Task | undefined): void {
     if (isStartingPoll) pollTimers.add(resource);
     if (pollTimers.has(resource)) return;
+    this.#mayHaveIo ||=
+      !NOT_IO.test(type) && type !== 'Microtask' && (type !== 'TickObject' || task !== undefined);
     if (type === 'Timeout' || type === 'Immediate') {
       this.#timers.set(resource as Timer, task);
       // A system that is never disposed must not collect the timers of all later tests.
@@ -99,6 +103,17 @@ export class RealWork {
     for (const task of tasks) this.#abandoned.add(task);
     this.#busyUntilMs = undefined;
     return false;
+  }
+
+  /**
+   * Returns whether no real timer or I/O is known that could still end a wait, however long that takes.
+   * @param withinMs Timers of the test count only if they are shorter.
+   */
+  isQuiet(withinMs: number): boolean {
+    this.#forgetEnded();
+    for (const [timer, task] of this.#timers)
+      if (timer.hasRef() && (task !== undefined || (timer._idleTimeout ?? 0) < withinMs)) return false;
+    return !this.#hasHiddenIo && !(this.#mayHaveIo && hasVisibleIo());
   }
 
   /** Resolves after a short real delay. */

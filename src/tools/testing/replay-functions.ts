@@ -43,13 +43,16 @@ async function replay(run: Run, nowMs: number, number: number): Promise<Differen
   let left = FIXED_RANDOMS_MAX;
   Math.random = () => (scope.getStore() === 'body' && left-- > 0 ? number : random());
   try {
-    return await runIn({ now: () => nowMs, noteResource() {} }, async () => {
-      const work = run.replay();
-      for (let next = work.next(); ; next = work.next()) {
-        if (next.done) return next.value;
-        await Promise.resolve().then(promiseJobs);
-      }
-    });
+    return await runIn(
+      { now: () => nowMs, noteResource() {}, interleave: (_, resume) => resume() },
+      async () => {
+        const work = run.replay();
+        for (let next = work.next(); ; next = work.next()) {
+          if (next.done) return next.value;
+          await Promise.resolve().then(promiseJobs);
+        }
+      },
+    );
   } finally {
     Math.random = random;
   }

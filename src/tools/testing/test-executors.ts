@@ -1,5 +1,6 @@
 import type { WorkerContext, WorkerProgram, WorkerReference } from '../../../actors/core/worker.ts';
-import type { Executor, ExecutorSettings } from '../../../machines/actor-system/executor/executor.ts';
+import { Executor, type ExecutorSettings } from '../../../machines/actor-system/executor/executor.ts';
+import type { Interception } from '../../../machines/actor-system/executor/instance/interception.ts';
 import type { UserCode } from '../../../machines/actor-system/executor/module/machines-module.ts';
 import type { Activity } from './activity.ts';
 import type { Deployment } from './deployment.ts';
@@ -10,8 +11,8 @@ export interface TestExecutorsOptions {
   /** Calls machine code. */
   run<Result>(code: () => Result): Result;
   warn(warning: Error): void;
-  /** @param hasResources Whether the module has a `provide` function, which may have opened something. */
-  create(context: WorkerContext, code: UserCode, settings: ExecutorSettings, hasResources: boolean): Executor;
+  /** See `Interference`. */
+  intercept(code: UserCode, hasResources: boolean): Interception | undefined;
 }
 
 /** The executors of a test system, which run the test's own objects instead of importing a module. */
@@ -26,13 +27,13 @@ export class TestExecutors {
   }
 
   async load(reference: WorkerReference, context: WorkerContext, node: string): Promise<WorkerProgram> {
-    const { deployment, activity, run, warn, create } = this.#options;
+    const { deployment, activity, run, warn, intercept } = this.#options;
     await this.#stopped;
     const { code, close } = await deployment.provide();
     for (const [name, machine] of code.machines) activity.observe(name, machine);
     const scoped: WorkerContext = { ...context, runAs: (_owner, _step, step) => run(step) };
-    const hasResources = deployment.version.code.provide !== undefined;
-    const executor = create(scoped, code, reference.options as ExecutorSettings, hasResources);
+    const interception = intercept(code, deployment.version.code.provide !== undefined);
+    const executor = new Executor(scoped, code, { ...(reference.options as ExecutorSettings), interception });
     const stop = async (): Promise<void> => {
       executor.stop();
       await close();

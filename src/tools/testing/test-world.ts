@@ -4,12 +4,14 @@ import { SimulatedHost } from '../../../actors/hosts/simulated/simulated-host.ts
 import { checkOption, checkOptions, milliseconds, required } from '../../../actors/support/options.ts';
 import { actorSystemProgram } from '../../../machines/actor-system/backends/local.ts';
 import { replicatedSystem } from '../../../machines/actor-system/backends/replicated.ts';
-import { Executor } from '../../../machines/actor-system/executor/executor.ts';
+import type { Interception } from '../../../machines/actor-system/executor/instance/interception.ts';
+import type { UserCode } from '../../../machines/actor-system/executor/module/machines-module.ts';
 import { actorSettings } from '../../../machines/actor-system/settings.ts';
 import type { Transit } from '../../../machines/actor-system/shard/settings.ts';
 import { LocalBackend } from '../../actor-system/backends/local/local-backend.ts';
 import { openReplicated } from '../../actor-system/backends/replicated/replicated-backend.ts';
 import { settingsInProcess } from '../../actor-system/backends/replicated/start-replicated.ts';
+import type { CallTransit } from '../../actor-system/client/shard-session.ts';
 import { ActorReference } from '../../actor-system/references/actor-reference.ts';
 import { ActorSystem } from '../../actor-system/system/actor-system.ts';
 import { CallScope } from '../../cluster/call-scope.ts';
@@ -25,12 +27,15 @@ import { Driver, type Holder } from './driver.ts';
 import { openScope, runIn, type Scope } from './machine-scope.ts';
 import { CODE_OPTIONS } from './options.ts';
 import { RealWork } from './real-work.ts';
-import { TestExecutors, type TestExecutorsOptions } from './test-executors.ts';
+import type { Task } from './task.ts';
+import { TestExecutors } from './test-executors.ts';
 import type { AnyTestOptions, TestCode } from './types.ts';
 
 const START_MS = Date.UTC(2030, 0, 1);
 const REAL_WAIT_MS = 3000;
 const ELECTION_MS_MAX = 10_000;
+/** A task that calls `interleave` more often may be polling, and must not keep virtual time from moving. */
+const PAUSES_MAX = 1000;
 const CLIENT_ID = 'test';
 const DURATION = required(milliseconds(0));
 
@@ -38,9 +43,14 @@ const DURATION = required(milliseconds(0));
 export interface Interference {
   readonly holder: Holder;
   readonly transit: Transit;
-  readonly createExecutor: TestExecutorsOptions['create'];
-  /** Returns the caller for a client of a system. The system's own client has the number 0. */
-  callerOf(system: object, client: number, plain: Caller): Caller;
+  readonly calls: CallTransit & {
+    /** Returns the caller for a client of a system. The system's own client has the number 0. */
+    callerOf(client: number, plain: Caller): Caller;
+  };
+  /** @param hasResources Whether the module has a `provide` function, which may have opened something. */
+  intercept(code: UserCode, hasResources: boolean): Interception;
+  /** Returns whether the race test has taken over the rest of a task that has called `interleave`. */
+  holdsTask(task: Task, minMs: number, resume: () => void): boolean;
 }
 
 /** A simulated host, the actor system on it, and the means by which a test controls them. */
@@ -82,15 +92,21 @@ export class TestWorld {
       if (loop !== undefined) this.#driver.fail(loop);
       this.onDeed?.(deed);
     });
-    this.#scope = { now: () => this.now(), noteResource: realWork.noteResource.bind(realWork) };
+    this.#scope = {
+      now: () => this.now(),
+      noteResource: realWork.noteResource.bind(realWork),
+      interleave: (task, resume) => {
+        const minMs = ++task.pauses > PAUSES_MAX ? 1 : 0;
+        if (!interference?.holdsTask(task, minMs, resume)) this.host.clock.after(minMs, resume);
+      },
+    };
     const onWarning = options.onWarning ?? ((warning: Error) => process.emitWarning(warning));
     this.#executors = new TestExecutors({
       deployment: this.#deployment,
       activity: this.#activity,
       run: (code) => this.runMachineCode(code),
       warn: onWarning,
-      create:
-        interference?.createExecutor ?? ((context, code, settings) => new Executor(context, code, settings)),
+      intercept: (...values) => interference?.intercept(...values),
     });
     const nodes = Array.from({ length: replicate?.nodes ?? threads }, (_, node) => String(node));
     this.host = new SimulatedHost({
@@ -132,6 +148,16 @@ export class TestWorld {
 
   get isClosed(): boolean {
     return this.#closing !== undefined;
+  }
+
+  /** See {@link RealWork.isQuiet}. */
+  isQuiet(withinMs: number): boolean {
+    return this.#realWork.isQuiet(withinMs);
+  }
+
+  /** Moves virtual time for as long as `promise` is pending and anything is left to happen. */
+  runUntil<Result>(promise: Promise<Result>): Promise<Result> {
+    return this.#driver.call(promise).then();
   }
 
   now(): number {
@@ -189,6 +215,7 @@ export class TestWorld {
     const options = {
       machines,
       clientId: CLIENT_ID,
+      transit: this.#interference?.calls,
       codecs,
       schemas,
       settings: this.#options,
@@ -220,7 +247,7 @@ export class TestWorld {
       drive: (promise, target) =>
         this.#driver.call(promise.catch((error: unknown) => Promise.reject(this.#explain(error, target)))),
     };
-    const caller = this.#interference?.callerOf(system, this.#clients++, plain) ?? plain;
+    const caller = this.#interference?.calls.callerOf(this.#clients++, plain) ?? plain;
     const view: object = driven(system, caller, {
       now: () => this.now(),
       advance: (ms: number) => this.advance(ms),

@@ -35,7 +35,7 @@ export interface PermitRequest extends Limits {
 
 /** The services that `withRetry` needs, which differ between an actor system and plain XState. */
 export interface AttemptHost {
-  /** Starts a timer that does not survive a restart. */
+  /** Starts a timer that does not survive a restart. In a race test, `run` may follow a cancellation at the same instant. */
   after(actor: AnyActorRef, ms: number, run: () => void): Cancel;
   /** Sends the actor an event from its own asynchronous code. An actor system stores the event first. */
   post(actor: AnyActorRef, event: EventObject): void;
@@ -49,8 +49,8 @@ export interface AttemptHost {
   /** Returns whether the result of the actor's current attempt is stored, but has not been delivered. */
   hasResult?(actor: AnyActorRef): boolean;
   traceAttempt?(actor: AnyActorRef, attempt: number): AttemptTrace | undefined;
-  /** Replaces the code of each attempt. Race tests set this to delay it. */
-  wrap?(create: PromiseCreator): PromiseCreator;
+  /** Calls the code of an attempt. In a race test, that may happen later. */
+  call?(create: PromiseCreator, args: Parameters<PromiseCreator>[0]): unknown;
 }
 
 /** The type of the action that inspectors see when an attempt starts. */

@@ -145,10 +145,8 @@ export class Attempt {
         controller.abort(error);
         this.#fail(error);
       });
-    const run = host.wrap?.(create) ?? create;
-    new Promise((resolve) =>
-      resolve(run({ input, self, system, emit, signal: controller.signal, inTrace: this.#trace?.run })),
-    ).then(
+    const args = { input, self, system, emit, signal: controller.signal, inTrace: this.#trace?.run };
+    new Promise((resolve) => resolve(host.call === undefined ? create(args) : host.call(create, args))).then(
       (output) => this.#end() && this.#post({ kind: 'done', output }),
       (error) => this.#end() && this.#fail(error),
     );

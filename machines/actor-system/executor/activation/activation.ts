@@ -33,6 +33,7 @@ import { EmitRecorder } from '../instance/emit-recorder.ts';
 import type { Delivery, Input, StepMode } from '../instance/family.ts';
 import { Instance, type InstanceOptions } from '../instance/instance.ts';
 import type { InstanceFunctions } from '../instance/instance-functions.ts';
+import type { Interception } from '../instance/interception.ts';
 import type { Successors } from '../instance/successors.ts';
 import type { AttributeFunctions, TermTracker } from '../module/attributes.ts';
 import { ActivationMonitor, type MonitorHost } from '../monitoring/activation-monitor.ts';
@@ -60,6 +61,7 @@ interface Loading {
 /** The services that an executor provides to its activations. */
 export interface ActivationHost extends Outgoing, MonitorHost, SnapshotServices {
   readonly settings: ResolvedSettings;
+  readonly interception: Interception | undefined;
   readonly successors: Successors;
   readonly heldEmits: HeldEmits;
   readonly attributes: AttributeFunctions;
@@ -370,6 +372,10 @@ export class Activation implements InstanceOptions {
 
   get outgoing(): Outgoing {
     return this.#host;
+  }
+
+  get interception(): Interception | undefined {
+    return this.#host.interception;
   }
 
   get alarm(): Alarm {

@@ -1,3 +1,4 @@
+import type { ActorKey } from '../../messages/addresses.ts';
 import { packReports } from '../../messages/executor-frames.ts';
 import type { Report, SentReport } from '../../messages/executor-messages.ts';
 import { withTrace } from '../../messages/operations.ts';
@@ -7,12 +8,12 @@ const UNPACKED_MAX = 1024;
 
 /** Buffers what one step sends. A step may send more events than the heap could hold as objects, so it packs them. */
 export class SentReports {
-  readonly #step: { readonly stepTrace: TraceContext | undefined };
+  readonly sender: { readonly key: ActorKey; readonly stepTrace: TraceContext | undefined };
   readonly #packed: Report[] = [];
   #unpacked: SentReport[] = [];
 
-  constructor(step: { readonly stepTrace: TraceContext | undefined }) {
-    this.#step = step;
+  constructor(sender: SentReports['sender']) {
+    this.sender = sender;
   }
 
   add(report: SentReport): void {
@@ -26,7 +27,7 @@ export class SentReports {
   }
 
   #takeUnpacked(): SentReport[] {
-    const reports = this.#unpacked.map((report) => traced(report, this.#step.stepTrace));
+    const reports = this.#unpacked.map((report) => traced(report, this.sender.stepTrace));
     this.#unpacked = [];
     return reports;
   }

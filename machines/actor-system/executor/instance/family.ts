@@ -3,6 +3,7 @@ import { hasStarted, logicOf, parentOf, setIds } from '../../../../actors/xstate
 import { ActorHooks, type ActorHost } from '../../../../actors/xstate/host.ts';
 import { isMachine } from '../../../../actors/xstate/machines.ts';
 import { postponeStart, preventStart } from '../../../../actors/xstate/overrides.ts';
+import { routePromise } from '../../../../actors/xstate/promises.ts';
 import { gateMachine } from '../../api/gated-machine.ts';
 import { type Outgoing, RemoteActor } from '../../api/remote-actor.ts';
 import { waitingAddressOf } from '../../api/responses.ts';
@@ -39,6 +40,7 @@ import {
   stopDescendantsOf,
 } from './children.ts';
 import type { EmitRecorder } from './emit-recorder.ts';
+import type { Interception } from './interception.ts';
 import { completeActors, endAgain, type Restored, startInOrder } from './restore.ts';
 
 /** An event or a due timer for one of the machines of an instance. */
@@ -84,6 +86,7 @@ export interface FamilyOptions {
   readonly outgoing: Outgoing;
   /** Undefined unless the system keeps emitted events. */
   readonly recorder?: EmitRecorder | undefined;
+  readonly interception?: Interception | undefined;
   /**
    * Called with an input that occurs between steps. The instance ignores the input until it is passed to
    * `deliver`.
@@ -298,6 +301,7 @@ export class Family implements ActorHost {
     setIds(root, { sessionId: this.#sessionIdOf(0) });
     this.#hooks.attach(root);
     this.#options.recorder?.attach(root, this);
+    this.#options.interception?.noteRoot(this.#options.key, root);
   }
 
   created(child: AnyActorRef): void {
@@ -322,6 +326,9 @@ export class Family implements ActorHost {
     const snapshot = child.getSnapshot();
     if (isMachineSnapshot(snapshot)) gateMachine(snapshot.machine);
     this.#children.noteStart(child);
+    const { key, interception } = this.#options;
+    if (interception !== undefined && isPromise(child) && !hasStarted(child))
+      routePromise(child, (create, args) => interception.runPromise(key, create, args));
   }
 
   running(actor: AnyActorRef): void {

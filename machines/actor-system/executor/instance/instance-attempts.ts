@@ -2,18 +2,25 @@ import { createHash } from 'node:crypto';
 import type { AnyActorRef, EventObject } from 'xstate';
 import type { Alarm, Cancel } from '../../../../actors/core/world.ts';
 import { logicOf, scheduledEventsOf } from '../../../../actors/xstate/actors.ts';
-import type { AttemptHost, AttemptTrace, PermitRequest } from '../../api/retry/attempt-host.ts';
+import type {
+  AttemptHost,
+  AttemptTrace,
+  PermitRequest,
+  PromiseCreator,
+} from '../../api/retry/attempt-host.ts';
 import type { ActorKey } from '../../messages/addresses.ts';
 import { machineOf } from '../../messages/addresses.ts';
 import { type Claim, ticketOf } from '../../messages/executor-messages.ts';
 import type { LogicLocator } from '../definitions/logic-locator.ts';
 import { staticPathOf } from './children.ts';
 import type { Family, Input } from './family.ts';
+import type { Interception } from './interception.ts';
 
 export interface InstanceAttemptsOptions {
   readonly key: ActorKey;
   readonly logic: LogicLocator;
   readonly alarm: Alarm;
+  readonly interception?: Interception | undefined;
   readonly timeMs: () => number;
   arrived(input: Input): void;
   /** Called after an attempt with a rate has started. */
@@ -72,8 +79,17 @@ export class InstanceAttempts implements AttemptHost {
     if (claim.quota?.rate !== undefined) this.#options.attemptStarted?.(ticket);
   }
 
-  after(_child: AnyActorRef, ms: number, run: () => void): Cancel {
-    return this.#options.alarm(this.#options.timeMs() + ms, run);
+  after(owner: AnyActorRef, delayMs: number, run: () => void): Cancel {
+    const { key, interception, alarm, timeMs } = this.#options;
+    return alarm(
+      timeMs() + delayMs,
+      () => interception?.holdsTimer(key, { kind: 'timeout', owner, delayMs }, run) || run(),
+    );
+  }
+
+  call(create: PromiseCreator, args: Parameters<PromiseCreator>[0]): unknown {
+    const { key, interception } = this.#options;
+    return interception === undefined ? create(args) : interception.runPromise(key, create, args);
   }
 
   post(child: AnyActorRef, event: EventObject): void {

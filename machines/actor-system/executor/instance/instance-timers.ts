@@ -8,8 +8,10 @@ import {
 } from '../../../../actors/xstate/actors.ts';
 import { BadDelayError } from '../../api/errors.ts';
 import type { SavedTimer } from '../../data/saved-machine.ts';
+import type { ActorKey } from '../../messages/addresses.ts';
 import type { Addresses } from './addresses.ts';
 import type { Input } from './family.ts';
+import type { Interception } from './interception.ts';
 
 interface Timer extends Pick<SavedTimer, 'dueMs' | 'number'> {
   readonly scheduled: ScheduledEvent;
@@ -19,6 +21,8 @@ interface Timer extends Pick<SavedTimer, 'dueMs' | 'number'> {
 }
 
 interface InstanceTimersOptions {
+  readonly key: ActorKey;
+  readonly interception?: Interception | undefined;
   readonly alarm: Alarm;
   readonly timeMs: () => number;
   /** Called when a timer is due. The timer stays pending until it is fired or cancelled. */
@@ -51,7 +55,7 @@ export class InstanceTimers {
    * @throws BadDelayError if the delay is NaN.
    */
   start(run: () => void, ms: number): Cancel {
-    const { timeMs } = this.#options;
+    const { key, interception, timeMs } = this.#options;
     const scheduled = scheduledEventsOf(this.#addresses.root!).findLast((event) => !this.#timers.has(event))!;
     if (Number.isNaN(ms)) throw new BadDelayError(scheduled.event.type, ms);
     const { dueMs, number } = this.#resuming ?? { dueMs: timeMs() + Math.max(0, ms), number: ++this.#last };
@@ -61,7 +65,10 @@ export class InstanceTimers {
     };
     const timer: Timer = { scheduled, dueMs, number, fire };
     this.#timers.set(scheduled, timer);
-    if (this.#resuming === undefined) this.#arm(timer);
+    if (this.#resuming === undefined) {
+      interception?.noteTimer(key, number);
+      this.#arm(timer);
+    }
     return () => {
       if (this.#resuming === undefined) this.#remove(timer);
     };
@@ -123,7 +130,19 @@ export class InstanceTimers {
 
   #arm(timer: Timer): void {
     const { alarm } = this.#options;
-    timer.cancelAlarm = alarm(timer.dueMs, () => this.#options.arrived(this.#inputOf(timer)));
+    timer.cancelAlarm = alarm(timer.dueMs, () => this.#isHeld(timer) || this.#arrive(timer));
+  }
+
+  #isHeld(timer: Timer): boolean {
+    const { key, interception } = this.#options;
+    if (interception === undefined) return false;
+    const { scheduled, number, dueMs } = timer;
+    const due = { kind: 'event', owner: scheduled.source, event: scheduled.event, number, dueMs } as const;
+    return interception.holdsTimer(key, due, () => this.#timers.has(scheduled) && this.#arrive(timer));
+  }
+
+  #arrive(timer: Timer): void {
+    this.#options.arrived(this.#inputOf(timer));
   }
 
   #inputOf({ scheduled: { source: receiver, event: delayed }, number }: Timer): Input {

@@ -2,7 +2,7 @@ import type { Operation } from '../../../../machines/actor-system/messages/opera
 import type { Submission } from '../../../actor-system/client/backlog.ts';
 import { CALL_MS } from '../../../actor-system/client/call-limits.ts';
 import { describeOperation } from '../../../actor-system/client/outcomes.ts';
-import type { ShardSession } from '../../../actor-system/client/shard-session.ts';
+import type { CallTransit } from '../../../actor-system/client/shard-session.ts';
 import { ActorReference } from '../../../actor-system/references/actor-reference.ts';
 import { TimeoutError } from '../../../errors.ts';
 import type { Caller } from '../driven.ts';
@@ -27,8 +27,16 @@ const WAITS: ReadonlyMap<string, number> = new Map(
 /** Passes an operation of a caller to the scheduler. Returns false if it is not held. */
 type HoldCall = (operation: Operation, from: string, release: () => void) => boolean;
 
+export interface Unanswered {
+  /** Says who waits for what. */
+  readonly text: string;
+  timeout?: { readonly error: unknown; readonly atMs: number };
+}
+
 /** Makes a scheduler decide when the calls of a test arrive, and when they settle. */
-export class HeldCalls {
+export class HeldCalls implements CallTransit {
+  /** The calls that have not settled, or have timed out. */
+  readonly unanswered: Set<Unanswered> = new Set();
   readonly #scheduler: Scheduler;
   readonly #hold: HoldCall;
   /** Each resolves when its call has been released. */
@@ -41,13 +49,35 @@ export class HeldCalls {
     this.#hold = hold;
   }
 
-  /** Modifies the session. */
-  intercept(session: ShardSession): void {
-    const [submit, afterAccepted] = [session.submit.bind(session), session.afterAccepted.bind(session)];
-    session.submit = (...call) =>
-      this.#holdCall(submit, call) ? ({ sends: 0 } as Submission) : submit(...call);
-    // A query reflects the earlier calls.
-    session.afterAccepted = (resolve) => void Promise.all(this.#pending).then(() => afterAccepted(resolve));
+  holds({ operation, timeoutMs, reject }: Submission, admit: () => void): boolean {
+    const { clock } = this.#scheduler.world.host;
+    const sentMs = clock.now();
+    let noteReleased!: () => void;
+    const released = new Promise<void>((resolve) => {
+      noteReleased = resolve;
+    });
+    const release = (): void => {
+      if (clock.now() === sentMs) cancelTimeout();
+      this.#pending.delete(released);
+      noteReleased();
+      try {
+        admit();
+      } catch (error) {
+        reject(error as Error);
+      }
+    };
+    if (!this.#hold(operation, this.#caller, release)) return false;
+    this.#pending.add(released);
+    // The session counts from the release. That suits the default timeout, but not one that the test has chosen.
+    const timeOut = (): void => reject(new TimeoutError(describeOperation(operation), timeoutMs));
+    const isChosen = timeoutMs !== CALL_MS && Number.isFinite(timeoutMs);
+    const cancelTimeout = isChosen ? clock.after(timeoutMs, timeOut) : () => {};
+    return true;
+  }
+
+  afterHeld(run: () => void): void {
+    if (this.#pending.size === 0) run();
+    else void Promise.all(this.#pending).then(run);
   }
 
   callerOf(client: number, plain: Caller): Caller {
@@ -68,6 +98,16 @@ export class HeldCalls {
             if (!this.#scheduler.hold({ kind: 'return', actor, from, label, data, maxMs: 0, release }))
               release();
           });
+        const call: Unanswered = { text: `${from} waits for ${label}${actor && ` on ${actor}`}` };
+        this.unanswered.add(call);
+        promise.then(
+          () => this.unanswered.delete(call),
+          (error: unknown) => {
+            if (error instanceof TimeoutError)
+              call.timeout = { error, atMs: this.#scheduler.world.elapsedMs };
+            else this.unanswered.delete(call);
+          },
+        );
         // A report shows errors and replies. The other results repeat what its steps show.
         const returned = promise
           .then((result) => hold(label === 'request' ? result : undefined), hold)
@@ -84,34 +124,5 @@ export class HeldCalls {
     if (typeof given !== 'object' || (given.timeoutMs ?? given.timeout) !== undefined) return values;
     const timeoutMs = CALL_MS + 2 * DELAYS_PER_RUN * this.#scheduler.delayMsMax;
     return Object.assign([...values], { [index]: { ...given, timeoutMs } });
-  }
-
-  #holdCall(
-    submit: ShardSession['submit'],
-    [operation, timeoutMs, outcome]: Parameters<ShardSession['submit']>,
-  ): boolean {
-    const { clock } = this.#scheduler.world.host;
-    const sentMs = clock.now();
-    let noteReleased!: () => void;
-    const released = new Promise<void>((resolve) => {
-      noteReleased = resolve;
-    });
-    const release = (): void => {
-      if (clock.now() === sentMs) cancelTimeout();
-      this.#pending.delete(released);
-      noteReleased();
-      try {
-        submit(operation, timeoutMs, outcome);
-      } catch (error) {
-        outcome.reject(error as Error);
-      }
-    };
-    if (!this.#hold(operation, this.#caller, release)) return false;
-    this.#pending.add(released);
-    // The session counts from the release. That suits the default timeout, but not one that the test has chosen.
-    const timeOut = (): void => outcome.reject(new TimeoutError(describeOperation(operation), timeoutMs));
-    const isChosen = timeoutMs !== CALL_MS && Number.isFinite(timeoutMs);
-    const cancelTimeout = isChosen ? clock.after(timeoutMs, timeOut) : () => {};
-    return true;
   }
 }

@@ -1,53 +1,75 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { AnyActorRef, InspectionEvent } from 'xstate';
-import { logicOf, replaceLogic } from '../../../../actors/xstate/actors.ts';
-import { fromPromise } from '../../../../actors/xstate/library.ts';
 import { redirectSnapshot } from '../../../../actors/xstate/overrides.ts';
-import { gates } from '../../../../machines/actor-system/api/gated-machine.ts';
-import {
-  ATTEMPT_STARTED,
-  type PromiseCreator,
-} from '../../../../machines/actor-system/api/retry/attempt-host.ts';
-import { isPromise } from '../../../../machines/actor-system/executor/definitions/logic-kinds.ts';
+import type { PromiseCreator } from '../../../../machines/actor-system/api/retry/attempt-host.ts';
 import { nameOf } from '../activity.ts';
 import { beginTask } from '../machine-scope.ts';
-import type { Scheduler } from './scheduler.ts';
+import type { Task } from '../task.ts';
+import type { Input, Scheduler } from './scheduler.ts';
 
-/** Makes a scheduler decide when a promise runs. XState and `withRetry` announce one just before they call its code. */
-export function holdPromise(scheduler: Scheduler, actor: string, event: InspectionEvent): void {
-  const child = event.actorRef as AnyActorRef;
-  const wrap = (create: PromiseCreator): PromiseCreator => held(scheduler, actor, nameOf(child), create);
-  if (event.type === '@xstate.action' && event.action.type === ATTEMPT_STARTED) {
-    gates.get(child.system)!.attempts.wrap = wrap;
-  } else if (event.type === '@xstate.event' && event.event.type === 'xstate.init' && isPromise(child)) {
-    const logic = logicOf(child)!;
-    const config = logic.config as PromiseCreator;
-    replaceLogic(child, { ...logic, ...fromPromise(wrap(config) as never), config });
-  }
-}
+type Execution = NonNullable<Input['execution']>;
 
 /**
- * A promise stands for a request to a service, which takes effect at some time before the result arrives. It does so
- * even if the actor has stopped waiting or has crashed by then.
+ * Makes a scheduler decide when a promise runs. A promise stands for a request to a service, which takes effect at some
+ * time before the result arrives. It does so even if the actor has stopped waiting or has crashed by then.
  */
-function held(scheduler: Scheduler, actor: string, label: string, create: PromiseCreator): PromiseCreator {
-  const { world, delayMsMax } = scheduler;
-  return (args) =>
-    new Promise((resolve, reject) => {
-      const deadlineMs = world.elapsedMs + delayMsMax;
-      const holdResult = (settle: (value: unknown) => void) => (data: unknown) => {
-        const maxMs = Math.max(0, deadlineMs - world.elapsedMs);
-        scheduler.hold({ kind: 'result', actor, label, data, maxMs, release: () => settle(data) });
-      };
+export class HeldPromises {
+  readonly #scheduler: Scheduler;
+  readonly #onThrown: (place: string, error: unknown) => void;
+  readonly #executions = new WeakMap<Task, Execution>();
+
+  /** @param onThrown Called with the error of each promise that rejects, even if its actor never receives it. */
+  constructor(scheduler: Scheduler, onThrown: (place: string, error: unknown) => void) {
+    this.#scheduler = scheduler;
+    this.#onThrown = onThrown;
+  }
+
+  run(actor: string, create: PromiseCreator, args: Parameters<PromiseCreator>[0]): Promise<unknown> {
+    const scheduler = this.#scheduler;
+    const label = nameOf(args.self);
+    const observed = (result: Promise<unknown>): Promise<unknown> => {
+      result.catch((error: unknown) => this.#onThrown(`${label} of ${actor}`, error));
+      return result;
+    };
+    if (scheduler.letsPass()) return observed(new Promise((resolve) => resolve(create(args))));
+    const execution = this.#begin();
+    const hold = (input: Pick<Input, 'kind' | 'data' | 'hasThrown' | 'release'>): boolean =>
+      scheduler.hold({ ...input, actor, label, execution, maxMs: this.#leftMs(execution) });
+    return new Promise((resolve, reject) => {
       const input = copyOf(args.input);
       const start = starterOf(create, args, input);
       const run = (): void => {
-        beginTask();
-        start().then(holdResult(resolve), holdResult(reject));
+        this.#executions.set(beginTask({ actor, name: label }), execution);
+        observed(start()).then(
+          (data) => hold({ kind: 'result', data, release: () => resolve(data) }),
+          (data) => hold({ kind: 'result', data, hasThrown: true, release: () => reject(data) }),
+        );
       };
-      const release = (): void => world.runMachineCode(run);
-      scheduler.hold({ kind: 'effect', actor, label, data: input, maxMs: delayMsMax, release });
+      hold({ kind: 'effect', data: input, release: () => scheduler.world.runMachineCode(run) });
     });
+  }
+
+  /** See `Interference.holdsTask`. */
+  holdsTask(task: Task, minMs: number, release: () => void): boolean {
+    if (this.#scheduler.isStopped) {
+      // The fake may hold a lock that the next run needs. One that only polls is left behind.
+      if (minMs === 0) release();
+      return true;
+    }
+    if (task.origin === undefined) return false;
+    const { actor, name: label } = task.origin;
+    const execution = this.#executions.get(task) ?? this.#begin();
+    this.#executions.set(task, execution);
+    const maxMs = Math.max(minMs, this.#leftMs(execution));
+    return this.#scheduler.hold({ kind: 'effect', actor, label, execution, isResumed: true, maxMs, release });
+  }
+
+  #begin(): Execution {
+    return { deadlineMs: this.#scheduler.world.elapsedMs + this.#scheduler.delayMsMax };
+  }
+
+  #leftMs({ deadlineMs }: Execution): number {
+    return Math.max(0, deadlineMs - this.#scheduler.world.elapsedMs);
+  }
 }
 
 /** In production, the code starts immediately. So it must start with the input, the attempt and the signal as they are now. */

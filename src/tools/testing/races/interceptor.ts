@@ -1,13 +1,7 @@
-import type { AnyActorRef } from 'xstate';
-import type { WorkerContext } from '../../../../actors/core/worker.ts';
-import type { Alarm, Cancel } from '../../../../actors/core/world.ts';
-import { logicOf, parentOf } from '../../../../actors/xstate/actors.ts';
-import { inspectAsHost } from '../../../../actors/xstate/host.ts';
-import { watchCreations } from '../../../../actors/xstate/machines.ts';
 import { RESPONSE, type Response, requesterOf } from '../../../../machines/actor-system/api/responses.ts';
-import { functionOf } from '../../../../machines/actor-system/api/steps/definition.ts';
-import type { UserData } from '../../../../machines/actor-system/data/user-data.ts';
-import { Executor } from '../../../../machines/actor-system/executor/executor.ts';
+import { UserData } from '../../../../machines/actor-system/data/user-data.ts';
+import type { Interception } from '../../../../machines/actor-system/executor/instance/interception.ts';
+import type { UserCode } from '../../../../machines/actor-system/executor/module/machines-module.ts';
 import {
   type ActorKey,
   callerAt,
@@ -17,12 +11,11 @@ import {
 import { isEnd, isEvent, type Operation } from '../../../../machines/actor-system/messages/operations.ts';
 import { eventOf } from '../../../../machines/actor-system/shard/delivery/call-keys.ts';
 import type { Transit } from '../../../../machines/actor-system/shard/settings.ts';
-import { BaseActorSystem } from '../../../actor-system/system/base-actor-system.ts';
-import type { Caller } from '../driven.ts';
-import { describeMs } from '../repeated-test.ts';
+import type { Task } from '../task.ts';
 import type { Interference } from '../test-world.ts';
 import { HeldCalls } from './held-calls.ts';
-import { holdPromise } from './held-promises.ts';
+import type { HeldPromises } from './held-promises.ts';
+import { HeldTimers } from './held-timers.ts';
 import type { ObservedActors } from './observed-actors.ts';
 import type { Input, Scheduler } from './scheduler.ts';
 
@@ -38,18 +31,22 @@ const RESPONSES: Partial<Record<Response['kind'], string>> = {
 export class Interceptor implements Interference, Transit {
   readonly holder: Scheduler;
   readonly transit: Transit = this;
+  readonly calls: HeldCalls;
   readonly #actors: ObservedActors;
-  readonly #calls: HeldCalls;
+  readonly #promises: HeldPromises;
+  readonly #timers: HeldTimers;
   /** By receiver, the actor that has sent to it during a step. Undefined if that is unknown or ambiguous. */
   readonly #senders = new Map<string, { readonly step: number; readonly actor: string | undefined }>();
   readonly #released = new WeakSet<Operation>();
   #route!: (operation: Operation) => void;
   #data!: UserData;
 
-  constructor(scheduler: Scheduler, actors: ObservedActors) {
+  constructor(scheduler: Scheduler, actors: ObservedActors, promises: HeldPromises) {
     this.holder = scheduler;
     this.#actors = actors;
-    this.#calls = new HeldCalls(scheduler, (...call) => this.#holdOperation('call', ...call));
+    this.#promises = promises;
+    this.#timers = new HeldTimers(scheduler);
+    this.calls = new HeldCalls(scheduler, (...call) => this.#holdOperation('call', ...call));
   }
 
   connect(route: (operation: Operation) => void): void {
@@ -69,62 +66,27 @@ export class Interceptor implements Interference, Transit {
     this.#actors.remove(key.join('/'));
   }
 
-  callerOf(system: object, client: number, plain: Caller): Caller {
-    const { connections } = BaseActorSystem.actorsOf(system as never).client;
-    if (client === 0) for (const { session } of connections) this.#calls.intercept(session);
-    return this.#calls.callerOf(client, plain);
+  holdsTask(task: Task, minMs: number, resume: () => void): boolean {
+    return this.#promises.holdsTask(task, minMs, resume);
   }
 
-  readonly createExecutor: Interference['createExecutor'] = (context, code, settings, hasResources) => {
-    const roots = new Map<number, { readonly actor: string; readonly root: AnyActorRef }>();
-    /** The activation whose code is running synchronously. */
-    let running = -1;
-    const runAs: WorkerContext['runAs'] = (owner, step, run) => {
-      const outer = running;
-      running = owner;
-      try {
-        return context.runAs(owner, step, run);
-      } finally {
-        running = outer;
-      }
+  intercept({ machines, codecs }: UserCode, hasResources: boolean): Interception {
+    this.#actors.noteMachines(machines);
+    this.#data = new UserData({ codecs, outgoing: { sent() {} }, warn() {} });
+    return {
+      noteRoot: (key, root) => this.#actors.observe(key, root),
+      noteReport: (key, report) => this.#actors.noteReport(key, report, this.#data),
+      noteSent: (from, to) => this.#noteSender(to.join('/'), from.join('/')),
+      noteTimer: (key, number) => this.#timers.noteStart(key.join('/'), number),
+      holdsTimer: (key, timer, fire) => this.#timers.holds(key.join('/'), timer, fire),
+      runPromise: (key, create, args) => this.#promises.run(key.join('/'), create, args),
+      noteStopping: () => {
+        this.holder.noteRestart();
+        // The promises may need what `provide` has opened, which is closed next.
+        if (hasResources) this.holder.releaseEffects();
+      },
     };
-    for (const [name, machine] of code.machines)
-      watchCreations(machine, (root) => {
-        if (parentOf(root) !== undefined) return;
-        const actor = `${name}/${root.id}`;
-        roots.set(running, { actor, root });
-        this.#actors.observe(name, root);
-        inspectAsHost(root, (event) => holdPromise(this.holder, actor, event));
-      });
-    this.#actors.noteMachines(code.machines);
-    const alarm: Alarm = (dueMs, run) => {
-      const { actor, root } = roots.get(running) ?? {};
-      // A function continues after a `send` or a `reply` with a timer that is due immediately.
-      const isInternal = dueMs === 0 || (dueMs <= context.timeMs() && root && functionOf(logicOf(root)));
-      return actor === undefined || isInternal
-        ? context.alarm(dueMs, run)
-        : this.#holdTimer(context.alarm, actor, dueMs, run);
-    };
-    const executor = new Executor({ ...context, runAs, alarm }, code, settings);
-    const { report, sent, stop } = executor;
-    this.#data = executor.data;
-    executor.report = (result) => {
-      const root = 'activation' in result ? roots.get(result.activation)?.root : undefined;
-      this.#actors.noteReport(result, root, executor.data);
-      report.call(executor, result);
-    };
-    executor.sent = (to, event, path) => {
-      this.#noteSender(to.join('/'), roots.get(running)?.actor);
-      sent.call(executor, to, event, path);
-    };
-    executor.stop = () => {
-      this.holder.noteRestart();
-      // The promises may need what `provide` has opened, which is closed next.
-      if (hasResources) this.holder.releaseEffects();
-      stop.call(executor);
-    };
-    return executor;
-  };
+  }
 
   #holdOperation(
     kind: Input['kind'],
@@ -148,7 +110,7 @@ export class Interceptor implements Interference, Transit {
     return { label: RESPONSES[kind] ?? `the rejection '${kind}'`, data: value };
   }
 
-  #noteSender(receiver: string, actor: string | undefined): void {
+  #noteSender(receiver: string, actor: string): void {
     const step = this.holder.steps.length;
     const other = this.#senders.get(receiver);
     this.#senders.set(receiver, {
@@ -163,19 +125,5 @@ export class Interceptor implements Interference, Transit {
     if (waiter !== undefined) return keyOf(waiter).join('/');
     const sender = this.#senders.get(keyOf(operation).join('/'));
     return sender?.step === this.holder.steps.length ? sender.actor : undefined;
-  }
-
-  /** A timer is never late, but it competes with the other inputs that are due at the same instant. */
-  #holdTimer(alarm: Alarm, actor: string, dueMs: number, run: () => void): Cancel {
-    const data = describeMs(Math.max(0, dueMs - this.holder.world.now()));
-    let isCancelled = false;
-    const release = (): void => void (isCancelled || run());
-    const cancel = alarm(dueMs, () =>
-      this.holder.hold({ kind: 'timer', actor, from: actor, label: 'a delay', data, maxMs: 0, release }),
-    );
-    return () => {
-      isCancelled = true;
-      cancel();
-    };
   }
 }

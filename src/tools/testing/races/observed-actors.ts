@@ -1,14 +1,12 @@
 import type { AnyActorRef, AnyMachineSnapshot, AnyStateMachine, AnyTransitionDefinition } from 'xstate';
-import { scheduledEventsOf } from '../../../../actors/xstate/actors.ts';
 import { inspectAsHost } from '../../../../actors/xstate/host.ts';
 import { transitionsOf } from '../../../../actors/xstate/inspection.ts';
-import { waitingAddressOf } from '../../../../machines/actor-system/api/responses.ts';
 import type { UserData } from '../../../../machines/actor-system/data/user-data.ts';
-import { isPromise } from '../../../../machines/actor-system/executor/definitions/logic-kinds.ts';
-import { descendantsOf, hasEnded } from '../../../../machines/actor-system/executor/instance/children.ts';
+import type { ActorKey } from '../../../../machines/actor-system/messages/addresses.ts';
 import type { Report } from '../../../../machines/actor-system/messages/executor-messages.ts';
 import { nameOf } from '../activity.ts';
 import type { Coverage } from './coverage.ts';
+import { blockersOf, waitOf } from './waits.ts';
 
 /** One step of an actor. */
 export interface Change {
@@ -21,9 +19,9 @@ export interface Change {
   readonly transitions: readonly AnyTransitionDefinition[];
 }
 
-/** What is known about the step that an actor is taking. */
+/** The latest root of an actor, and the transitions of the step that it is taking. */
 interface OpenStep {
-  readonly machine: string;
+  readonly root: AnyActorRef;
   readonly transitions: AnyTransitionDefinition[];
 }
 
@@ -33,12 +31,16 @@ interface Observed {
   readonly snapshot: AnyMachineSnapshot;
   /** The actors whose replies or outputs it awaits. Empty if a promise or a delay may end its wait. */
   readonly blockers: readonly string[];
+  /** Completes a sentence about what the actor waits for. Undefined once it has finished. */
+  readonly wait: string | undefined;
 }
 
 interface ObservedActorsOptions {
   readonly coverage: Coverage;
   onChange(change: Change): void;
   onFailure(actor: string, error: unknown): void;
+  /** Called with the error of a child, even if its parent handles it. */
+  onThrown(place: string, error: unknown): void;
 }
 
 /** Keeps the latest state of each actor of a run, also while the actor is not in memory. */
@@ -46,7 +48,7 @@ export class ObservedActors {
   machines: ReadonlyMap<string, AnyStateMachine> = new Map();
   readonly #options: ObservedActorsOptions;
   readonly #actors = new Map<string, Observed>();
-  readonly #roots = new WeakMap<AnyActorRef, OpenStep>();
+  readonly #roots = new Map<string, OpenStep>();
 
   constructor(options: ObservedActorsOptions) {
     this.#options = options;
@@ -62,15 +64,22 @@ export class ObservedActors {
     return Object.fromEntries([...this.machines.keys()].map((name) => [name, snapshotsOf(name)]));
   }
 
+  /** A sentence for each actor that has not finished. */
+  get waits(): string[] {
+    return [...this.#actors].flatMap(([actor, { wait }]) => (wait === undefined ? [] : `${actor} ${wait}`));
+  }
+
   noteMachines(machines: ReadonlyMap<string, AnyStateMachine>): void {
     this.machines = machines;
     for (const [name, machine] of machines) this.#options.coverage.add(name, machine);
   }
 
-  observe(machine: string, root: AnyActorRef): void {
-    const current: OpenStep = { machine, transitions: [] };
-    this.#roots.set(root, current);
+  observe([machine, id]: ActorKey, root: AnyActorRef): void {
+    const current: OpenStep = { root, transitions: [] };
+    this.#roots.set(`${machine}/${id}`, current);
     inspectAsHost(root, (inspected) => {
+      if (inspected.type === '@xstate.event' && inspected.event.type.startsWith('xstate.error.actor.'))
+        this.#options.onThrown(`${inspected.event.actorId} of ${machine}/${id}`, inspected.event.error);
       if (inspected.type !== '@xstate.microstep') return;
       for (const transition of transitionsOf(inspected)) {
         const subject = inspected.actorRef as AnyActorRef;
@@ -82,27 +91,27 @@ export class ObservedActors {
     });
   }
 
-  /** @param root The actor that the report is about, unless it has failed before it was created. */
-  noteReport(report: Report, root: AnyActorRef | undefined, data: UserData): void {
-    const current = root && this.#roots.get(root);
-    const actor = current === undefined ? 'an actor' : `${current.machine}/${root!.id}`;
+  noteReport([machine, id]: ActorKey, report: Report, data: UserData): void {
+    const actor = `${machine}/${id}`;
+    const current = this.#roots.get(actor);
     const { kind } = report;
     if (kind === 'threw' || kind === 'failed' || kind === 'unreadable') {
       const failed = this.#actors.get(actor);
-      if (failed !== undefined) this.#actors.set(actor, { ...failed, blockers: [] });
+      if (failed !== undefined) this.#actors.set(actor, { ...failed, blockers: [], wait: 'has failed' });
       this.#options.onFailure(actor, data.unpack(report.error, true));
-    } else if (root && current && (kind === 'stepped' || kind === 'fired' || kind === 'loaded')) {
-      const { machine } = current;
+    } else if (current && (kind === 'stepped' || kind === 'fired' || kind === 'loaded')) {
+      const { root } = current;
       const transitions = current.transitions.splice(0);
       const before = this.#actors.get(actor)?.snapshot;
-      const state = { machine, id: root.id, snapshot: root.getSnapshot() };
-      this.#actors.set(actor, { ...state, blockers: blockersOf(root) });
+      const state = { machine, id, snapshot: root.getSnapshot() };
+      this.#actors.set(actor, { ...state, blockers: blockersOf(root), wait: waitOf(root) });
       if (kind !== 'loaded') this.#options.onChange({ ...state, before, transitions });
     }
   }
 
   remove(actor: string): void {
     this.#actors.delete(actor);
+    this.#roots.delete(actor);
   }
 
   /**
@@ -131,13 +140,4 @@ export class ObservedActors {
     const [name] = [...this.machines].find(([, machine]) => machine.config === config) ?? [];
     return name ?? `${parent}/${config.id === undefined ? nameOf(child) : id}`;
   }
-}
-
-function blockersOf(root: AnyActorRef): string[] {
-  const running = hasEnded(root) ? [] : [...descendantsOf(root)].filter((child) => !hasEnded(child));
-  const isBusy =
-    running.some((child) => isPromise(child) || 'retry' in child.getSnapshot()) ||
-    scheduledEventsOf(root).some(({ delay }) => Number.isFinite(delay));
-  if (isBusy) return [];
-  return running.flatMap((child) => (waitingAddressOf(child) ? child.getSnapshot().target.join('/') : []));
 }

@@ -64,7 +64,8 @@ export function timelineOf(record: RaceRecord, decisions: readonly Decision[]): 
 }
 
 /** Describes the arrival of an input. */
-export function describeInput({ kind, actor, from = 'an actor', label, data }: HeldInput): string {
+export function describeInput(input: HeldInput): string {
+  const { kind, actor, from = 'an actor', label, data } = input;
   switch (kind) {
     case 'call':
     case 'message':
@@ -72,11 +73,11 @@ export function describeInput({ kind, actor, from = 'an actor', label, data }: H
         ? `${actor} is ${OPERATIONS[label]}${briefly(data) && ` with${briefly(data)}`} by ${from}`
         : `${actor} receives ${label}${briefly(data)} from ${from}`;
     case 'effect':
-      return `${label}${briefly(data)} of ${actor} takes effect`;
+      return `${label}${briefly(data)} of ${actor} ${input.isResumed ? 'continues' : 'takes effect'}`;
     case 'result':
-      return `${actor} receives the result${briefly(data)} of ${label}`;
+      return `${actor} receives the ${input.hasThrown ? 'rejection' : 'result'}${briefly(data)} of ${label}`;
     case 'timer':
-      return `a delay of ${data} ends in ${actor}`;
+      return `a delay${data ? ` of ${data}` : ''} ends in ${actor} (${input.purpose})`;
     case 'return':
       return `${from} ${briefly(data) ? `gets${briefly(data)} from` : 'continues after'} ${label}${actor && ` on ${actor}`}`;
     case 'crash':
@@ -89,18 +90,21 @@ function linesOf({ steps, held }: RaceRecord, decisions: readonly Decision[]): L
   const lines: Line[] = [];
   for (const step of steps) {
     const { input } = step;
-    const { kind, label, from, key, cause, actor, data } = input;
+    const { kind, label, from, key, data, execution, hasThrown } = input;
     const line = { step, input, isMarked: isMarked(input, decisions) };
     const isRoutine =
       label === '(read)' ||
       (!briefly(data) && (kind === 'return' || (label === '(start)' && from === TEST && lines.length === 0)));
     if (isRoutine && !line.isMarked && !anchors.has(key)) continue;
     const last = lines.at(-1);
-    const isPrompt = kind === 'result' && last !== undefined && last.step === cause && !line.isMarked;
+    const isPrompt =
+      kind === 'result' && last !== undefined && last.input.execution === execution && !line.isMarked;
     // A result that follows its effect immediately needs no line of its own.
     if (isPrompt) {
-      const returned = briefly(data) && ` and returns${briefly(data)}`;
-      const text = `${label}${briefly(last.input.data)} of ${actor} takes effect${returned}${outcomeOf(step)}`;
+      const ending = hasThrown
+        ? ` and throws${briefly(data)}`
+        : briefly(data) && ` and returns${briefly(data)}`;
+      const text = `${describeInput(last.input)}${ending}${outcomeOf(step)}`;
       lines[lines.length - 1] = { ...last, text };
     } else {
       lines.push({ ...line, text: describeInput(input) + outcomeOf(step) });
@@ -131,7 +135,9 @@ function notesOn(
   const notes = [
     isPromise && meanwhile.some(({ input }) => input.kind === 'crash') && 'from before the restart',
     isMarked && step && step.atMs > input.sentMs && `takes ${describeMs(step.atMs - input.sentMs)}`,
-    isMarked && input.kind !== 'crash' && range && `overtaken by ${decisive ?? range}`,
+    input.isJoined
+      ? `together with ${index}`
+      : isMarked && input.kind !== 'crash' && range && `overtaken by ${decisive ?? range}`,
   ].filter(Boolean);
   return notes.length === 0 ? '' : ` (${notes.join(', ')})`;
 }
@@ -155,7 +161,7 @@ function fateOf(
   if (hasFailed) return 'fails';
   if (actions.length > 0 || Object.hasOwn(OPERATIONS, label)) return false;
   if (kind === 'result') return own.length === 0 && 'result ignored';
-  if (kind === 'timer') return own.length === 0 && 'already cancelled';
+  if (kind === 'timer') return own.length === 0 && 'no longer pending';
   if (kind !== 'call' && kind !== 'message') return false;
   // The actor is missing, has ended or is paused, or no longer waits for this reply.
   if (own.length === 0) return 'not processed';

@@ -1,11 +1,17 @@
 import { types } from 'node:util';
+import type { Cancel } from '../../../../actors/core/world.ts';
+import { realClock } from '../../../../actors/platform/real-time.ts';
 import { BadOptionError } from '../../../../actors/support/errors.ts';
 import { describeThrown } from '../../../../machines/actor-system/api/thrown.ts';
-import { DeadlockError } from '../errors.ts';
+import { TimeoutError } from '../../../errors.ts';
+import { DeadlockError, RunStuckError } from '../errors.ts';
 import { runIn } from '../machine-scope.ts';
 import { type AnyTest, RUN_MS_MAX, within } from '../repeated-test.ts';
 import { TestWorld } from '../test-world.ts';
+import { assertionIn } from './assertions.ts';
 import type { Coverage } from './coverage.ts';
+import type { HeldCalls } from './held-calls.ts';
+import { HeldPromises } from './held-promises.ts';
 import { Interceptor } from './interceptor.ts';
 import { type Change, ObservedActors } from './observed-actors.ts';
 import { type HeldInput, Scheduler, type Step, type Strategy } from './scheduler.ts';
@@ -16,9 +22,12 @@ export type AnyRaceOptions = RaceOptions<unknown>;
 export const DELAY_MS_MAX = 1000;
 /** After the test, inputs are delivered for at most this many delays, because the actors may never rest. */
 const FINAL_DELAYS_MAX = 10;
+/** How long a run must rest in real time to count as stuck, once an earlier run has been stuck. */
+const REST_MS = 100;
+const NO_CALL = 'the test waits for something other than a call. If it is just slow, increase runMsMax';
 
 export interface Failure {
-  readonly kind: 'test' | 'invariant' | 'actor' | 'deadlock';
+  readonly kind: 'test' | 'invariant' | 'assertion' | 'actor' | 'deadlock' | 'stuck';
   /** Completes the sentence "in run 3, …". */
   readonly problem: string;
   readonly cause: unknown;
@@ -37,40 +46,59 @@ export class RaceRun {
   readonly #options: AnyRaceOptions;
   readonly #scheduler: Scheduler;
   readonly #actors: ObservedActors;
+  readonly #calls: HeldCalls;
   readonly #world: TestWorld;
   #record: RaceRecord | undefined;
   #misuse: Error | undefined;
   #onEnd = (): void => {};
+  /** Called with true when the system has become idle, and with false when an input is in flight. */
+  #onRest = (_isAtRest: boolean): void => {};
 
   constructor(options: AnyRaceOptions, strategy: Strategy, coverage: Coverage) {
     const { delayMsMax = DELAY_MS_MAX, onActorFailed } = options;
-    const world = (): TestWorld => this.#world;
-    const scheduler = new Scheduler({ strategy, delayMsMax, world, onRest: () => this.#checkDeadlock() });
+    const scheduler = new Scheduler({
+      strategy,
+      delayMsMax,
+      world: () => this.#world,
+      onInput: () => this.#onRest(false),
+      onRest: () => {
+        this.#checkDeadlock();
+        this.#onRest(true);
+      },
+    });
+    const onThrown = (place: string, error: unknown): void => this.#checkAssertion(place, error);
     const actors = new ObservedActors({
       coverage,
       onChange: (change) => this.#noteChange(change),
+      onThrown,
       onFailure: (actor, cause) => {
         if (this.#record === undefined) Object.assign(scheduler.steps.at(-1) ?? {}, { hasFailed: true });
-        if (onActorFailed === undefined)
-          this.#end({ kind: 'actor', problem: `${actor} fails: ${describeThrown(cause)}`, cause });
+        if (onActorFailed !== undefined) onThrown(actor, cause);
+        else this.#end({ kind: 'actor', problem: `${actor} fails: ${describeThrown(cause)}`, cause });
       },
     });
+    const interceptor = new Interceptor(scheduler, actors, new HeldPromises(scheduler, onThrown));
     this.#options = options;
     this.#scheduler = scheduler;
     this.#actors = actors;
+    this.#calls = interceptor.calls;
     // Without a callback, the failure would also be a warning in each run.
     const quiet = { ...options, onActorFailed: onActorFailed ?? (() => {}) };
-    this.#world = new TestWorld(quiet, new Interceptor(scheduler, actors));
+    this.#world = new TestWorld(quiet, interceptor);
   }
 
-  /** Rejects only if the system cannot be started, or an option is invalid. A failure of the test is part of the record. */
-  async run(test: AnyTest): Promise<RaceRecord> {
+  /**
+   * Rejects only if the system cannot be started, or an option is invalid. A failure of the test is part of the record.
+   * @param mayBeStuck Whether an earlier run was stuck. This one then need not wait for `runMsMax` to show the same.
+   */
+  async run(test: AnyTest, mayBeStuck = false): Promise<RaceRecord> {
     const { delayMsMax = DELAY_MS_MAX, runMsMax = RUN_MS_MAX } = this.#options;
     const world = this.#world;
     const system = await world.open();
     world.onDeed = ({ kind, name }) => kind === 'action' && this.#scheduler.noteAction(name!);
-    const ended = new Promise<void>((resolve) => {
+    const ended = new Promise<void>((resolve, reject) => {
       this.#onEnd = resolve;
+      if (mayBeStuck) this.#rejectAtRest(runMsMax, reject);
     });
     const finish = async (): Promise<void> => {
       await test(system as never);
@@ -87,11 +115,18 @@ export class RaceRun {
     }
     // A deadlock explains more than the timeout or the assertion that it causes.
     this.#checkDeadlock();
+    const waits = this.#record === undefined ? this.#waitsBehind(failure?.cause) : undefined;
     this.#end(failure);
+    let record = this.#record!;
+    if (waits !== undefined && (await this.#staysAtRest())) {
+      const cause = new RunStuckError(waits);
+      const steps = record.steps.filter(({ input }) => input.data !== failure?.cause);
+      record = { ...record, steps, failure: { kind: 'stuck', problem: cause.message, cause } };
+    }
     // A fake that is still running would otherwise change the state of the next run.
     await world.close(true);
     if (this.#misuse !== undefined) throw this.#misuse;
-    return this.#record!;
+    return record;
   }
 
   #end(failure: Failure | undefined): void {
@@ -120,6 +155,17 @@ export class RaceRun {
     }
   }
 
+  /** The actor may retry or handle the error, and the test would then never learn of it. */
+  #checkAssertion(place: string, error: unknown): void {
+    const cause = this.#options.ignoreAssertions ? undefined : assertionIn(error);
+    if (cause === undefined) return;
+    this.#end({
+      kind: 'assertion',
+      problem: `an assertion fails in ${place}: ${describeThrown(cause)}`,
+      cause,
+    });
+  }
+
   #checkDeadlock(): void {
     const pending = [...this.#scheduler.held].filter(({ kind }) => kind !== 'return');
     const busy = new Set(pending.flatMap(({ actor, from }) => [actor, from]));
@@ -127,5 +173,40 @@ export class RaceRun {
     if (cycle === undefined) return;
     const cause = new DeadlockError(cycle);
     this.#end({ kind: 'deadlock', problem: `there is a ${cause.message}`, cause });
+  }
+
+  #rejectAtRest(runMsMax: number, reject: (error: Error) => void): void {
+    const check = (): unknown =>
+      this.#world.isQuiet(runMsMax) && reject(new TimeoutError('the run', REST_MS));
+    let cancel: Cancel | undefined;
+    this.#onRest = (isAtRest) => {
+      cancel?.();
+      cancel = isAtRest ? realClock.after(REST_MS, check, false) : undefined;
+    };
+  }
+
+  /** Returns what the test and the actors wait for, if the test has timed out although nothing is on its way. */
+  #waitsBehind(error: unknown): string[] | undefined {
+    if (!(error instanceof TimeoutError) || this.#world.isClosed) return undefined;
+    const { held, lastInputMs } = this.#scheduler;
+    const calls = [...this.#calls.unanswered].filter(
+      ({ timeout }) => timeout === undefined || timeout.error === error,
+    );
+    const { waits } = this.#actors;
+    // The call may have timed out just before its result.
+    const isLate = calls.some(({ timeout }) => timeout !== undefined && timeout.atMs <= lastInputMs);
+    const isBusy =
+      [...held].some(({ kind }) => kind !== 'return') || !this.#world.isQuiet(Number.POSITIVE_INFINITY);
+    if (isLate || isBusy || waits.length === 0) return undefined;
+    return [...(calls.length === 0 ? [NO_CALL] : new Set(calls.map(({ text }) => text))), ...waits];
+  }
+
+  /** Moves time until it is clear whether a delay, a restart or a rate limit would have ended a wait. */
+  #staysAtRest(): Promise<boolean> {
+    const outcome = new Promise<boolean>((resolve) => {
+      this.#onRest = resolve;
+      this.#world.onDeed = () => resolve(false);
+    });
+    return this.#world.runUntil(outcome).catch(() => false);
   }
 }

@@ -78,11 +78,15 @@ function arrowOf(input: HeldInput): { from: string; to: string; label: string } 
     case 'message':
       return { from, to: actor, label: withData(label) };
     case 'effect':
-      return { from: actor, to: SERVICES, label: withData(label) };
+      return { from: actor, to: SERVICES, label: input.isResumed ? `${label} continues` : withData(label) };
     case 'result':
-      return { from: SERVICES, to: actor, label: withData(`result of ${label}${shown && ':'}`) };
+      return {
+        from: SERVICES,
+        to: actor,
+        label: withData(`${input.hasThrown ? 'rejection' : 'result'} of ${label}${shown && ':'}`),
+      };
     case 'timer':
-      return { from: actor, to: actor, label: `delay of ${data} ends` };
+      return { from: actor, to: actor, label: `delay${data ? ` of ${data}` : ''} ends` };
     case 'return':
       return { from: actor || from, to: from, label: `${label} settles` };
     case 'crash':

@@ -1,7 +1,7 @@
 /*
  * How `testRaces` works. The `Interceptor` holds back everything that is on its way to an actor, a fake or the test. The
- * `Scheduler` releases one such input at a time, and the system then runs until it rests. A `Strategy` chooses the
- * order: at random in the search, or by a list of `Decision`s while a failing run is shrunk and replayed.
+ * `Scheduler` releases one such input at a time, or several promises together, and the system then runs until it rests.
+ * A `Strategy` chooses the order: at random in the search, or by a list of `Decision`s while a failing run is shrunk and replayed.
  */
 import { createHash } from 'node:crypto';
 import type { Cancel } from '../../../../actors/core/world.ts';
@@ -11,6 +11,8 @@ import type { Change } from './observed-actors.ts';
 
 /** An input that has occurred this often belongs to a loop, which must not keep time and other inputs from proceeding. */
 const REPEATS_MAX = 50;
+/** After this many inputs at one instant, even an immediate strategy holds them, because only a delay may end their loop. */
+const PASSES_MAX = 1000;
 /** Once a run has waited for this many times `delayMsMax`, only the order varies. A test can then wait long enough. */
 export const DELAYS_PER_RUN = 50;
 
@@ -19,7 +21,7 @@ export const DELAYS_PER_RUN = 50;
  * the next call arrives, so it is the order in which a test is least likely to fail.
  *
  * - `message`: an operation from another actor.
- * - `effect`: the code of a promise runs, as when a request reaches a service.
+ * - `effect`: the code of a promise runs, as when a request reaches a service, or continues after `interleave`.
  * - `result`: the outcome of that code reaches the actor.
  * - `return`: a call of the test settles.
  */
@@ -39,6 +41,14 @@ export interface Input {
   readonly maxMs: number;
   /** Marks an input that only keeps its place behind earlier ones, such as a subscription. It is not a step. */
   readonly isSilent?: boolean;
+  /** Shared by the effects and the result of one promise, which all arrive by its deadline. */
+  readonly execution?: { readonly deadlineMs: number };
+  /** Says which delay a timer is. Its `data` is the duration, if that is known. */
+  readonly purpose?: string;
+  /** Marks an effect that continues after `interleave`. */
+  readonly isResumed?: boolean;
+  /** Marks a result whose `data` was thrown. */
+  readonly hasThrown?: boolean | undefined;
   release(): void;
 }
 
@@ -52,6 +62,8 @@ export interface HeldInput extends Input {
   readonly cause: Step | undefined;
   /** Whether the plain order would have released the input earlier. */
   isOvertaken: boolean;
+  /** Whether the effect was released together with the previous step, so that the two overlap at their awaits. */
+  isJoined: boolean;
 }
 
 /** The release of one input, and what followed from it. */
@@ -75,7 +87,11 @@ export interface Strategy {
   delayOf(input: HeldInput): number;
   /** Returns the input to release. The candidates are in the plain order. */
   choose(candidates: readonly HeldInput[]): HeldInput;
+  /** Returns an effect to release together with the last one, if any. */
+  join(effects: readonly HeldInput[]): HeldInput | undefined;
   crashes(moment: CrashMoment, step: Step): boolean;
+  /** Set if nothing is held back, so that the run has the order of `createTestSystem`, and no steps. */
+  readonly isImmediate?: boolean;
 }
 
 interface SchedulerOptions {
@@ -83,6 +99,8 @@ interface SchedulerOptions {
   readonly delayMsMax: number;
   readonly world: () => TestWorld;
   readonly onRest: () => void;
+  /** Called whenever an input is on its way to an actor or a fake. */
+  readonly onInput: () => void;
 }
 
 /** Releases inputs in the order of a strategy, within the orders and delays that production allows. */
@@ -90,6 +108,8 @@ export class Scheduler implements Holder {
   readonly steps: Step[] = [];
   /** In the order in which they were sent. */
   readonly held = new Set<HeldInput>();
+  /** The virtual time at which an actor or a fake has last been sent or given an input. */
+  lastInputMs = 0;
   readonly #options: SchedulerOptions;
   readonly #counts = new Map<string, number>();
   readonly #aliases = new Map<string, string>();
@@ -98,6 +118,7 @@ export class Scheduler implements Holder {
   /** Set while all held inputs are waiting for their delays. */
   #wait: { readonly sinceMs: number; readonly cancel: Cancel } | undefined;
   #waitedMs = 0;
+  #passed = 0;
   #isCrashing = false;
   #isStopped = false;
 
@@ -117,9 +138,23 @@ export class Scheduler implements Holder {
     return this.held.size > 0;
   }
 
+  get isStopped(): boolean {
+    return this.#isStopped;
+  }
+
+  /** Returns whether an input proceeds without being held, which happens only under an immediate strategy. */
+  letsPass(): boolean {
+    if (!this.#options.strategy.isImmediate || this.#passed > PASSES_MAX) return false;
+    this.#passed = this.lastInputMs === this.world.elapsedMs ? this.#passed + 1 : 0;
+    return true;
+  }
+
   /** Returns false if the input is not held. The caller must then deliver it. */
   hold(input: Input): boolean {
+    const passes = this.letsPass();
+    this.#noteInput(input);
     if (this.#isStopped) return input.kind !== 'return';
+    if (passes) return false;
     if (input.isSilent && ![...this.held].some((earlier) => mustPrecede(earlier, input))) return false;
     // A crash would not undo the sending of this input.
     if (this.#crashable !== undefined && input.kind === 'message') this.#crashable.hasSent = true;
@@ -155,8 +190,11 @@ export class Scheduler implements Holder {
     }
     const input = strategy.choose(candidates);
     for (const other of candidates.slice(0, candidates.indexOf(input))) other.isOvertaken = true;
-    this.#crashable = { step: this.#addStep(input), hasSent: false };
-    return this.#release(input);
+    for (let next: HeldInput | undefined = input; next !== undefined; next = this.#joinerOf(next)) {
+      this.#crashable = { step: this.#addStep(next), hasSent: false };
+      this.#release(next);
+    }
+    return true;
   }
 
   noteAction(name: string): void {
@@ -181,15 +219,37 @@ export class Scheduler implements Holder {
     this.#options.onRest();
   }
 
-  /** Lets the test unwind, and delivers nothing else. */
+  /** Lets the test and the running fakes unwind, and delivers nothing else. */
   stop(): void {
     this.#isStopped = true;
     this.#crashable = undefined;
     this.#wait?.cancel();
-    for (const input of this.held) if (input.kind === 'return') input.release();
+    for (const input of this.held) if (input.kind === 'return' || input.isResumed) input.release();
+  }
+
+  /** No promise job runs between two releases, so effects that are joined start as on a real executor. */
+  #joinerOf({ kind }: HeldInput): HeldInput | undefined {
+    if (kind !== 'effect' || this.#isStopped || this.#isCrashing) return undefined;
+    const { steps, held, world } = this;
+    const first = steps.findLastIndex(({ input }) => !input.isJoined);
+    // An effect that these steps have sent would let a loop continue forever.
+    const ready = [...held].filter(
+      ({ kind, cause, sentMs, minMs }) =>
+        kind === 'effect' && sentMs + minMs <= world.elapsedMs && !steps.includes(cause!, first),
+    );
+    const joiner = ready.length === 0 ? undefined : this.#options.strategy.join(ready);
+    if (joiner !== undefined) joiner.isJoined = true;
+    return joiner;
+  }
+
+  #noteInput({ kind, isSilent }: Input): void {
+    if (kind === 'return' || isSilent) return;
+    this.lastInputMs = this.world.elapsedMs;
+    this.#options.onInput();
   }
 
   #release(input: HeldInput): true {
+    this.#noteInput(input);
     this.held.delete(input);
     input.release();
     return true;
@@ -231,8 +291,8 @@ export class Scheduler implements Holder {
   }
 
   #identify(input: Input): HeldInput {
-    const { kind, actor, from = '', label, maxMs } = input;
-    const name = [kind, this.#aliasOf(actor), this.#aliasOf(from), label].join(' ');
+    const { kind, actor, from = '', label, maxMs, isResumed } = input;
+    const name = [isResumed ? 'resumed' : kind, this.#aliasOf(actor), this.#aliasOf(from), label].join(' ');
     const count = this.#count(name);
     const isSpent = this.#waitedMs >= DELAYS_PER_RUN * this.delayMsMax;
     const minMs = Math.min(maxMs, isSpent ? 1 : maxMs, Math.max(0, count - REPEATS_MAX));
@@ -244,6 +304,7 @@ export class Scheduler implements Holder {
       maxMs: isSpent ? minMs : maxMs,
       cause: this.steps.at(-1),
       isOvertaken: false,
+      isJoined: false,
     };
   }
 

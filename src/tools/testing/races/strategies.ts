@@ -10,6 +10,8 @@ export interface SearchLimits {
 
 /** The shares of the inputs that take time. Each run has one of them, because delays also hide orders. */
 const SLOW_SHARES = [0, 0, 0.1, 0.3, 0.6, 1];
+/** The shares of the pending effects that start together with another one. Each run has one of them. */
+const JOINED_SHARES = [0, 0, 0.5, 1];
 const DEMOTIONS_MAX = 3;
 
 /** Chooses uniformly among the inputs that are due, and gives some inputs a random delay. */
@@ -17,6 +19,7 @@ export class UniformStrategy implements Strategy {
   protected readonly limits: SearchLimits;
   readonly #slowShare: number;
   readonly #delays = new Map<HeldInput, number>();
+  #joinedShare: number | undefined;
   #crashes = 0;
 
   constructor(limits: SearchLimits) {
@@ -32,6 +35,11 @@ export class UniformStrategy implements Strategy {
 
   choose(candidates: readonly HeldInput[]): HeldInput {
     return this.oneOf(candidates);
+  }
+
+  join(effects: readonly HeldInput[]): HeldInput | undefined {
+    this.#joinedShare ??= this.oneOf(JOINED_SHARES);
+    return this.limits.random.next() < this.#joinedShare ? this.oneOf(effects) : undefined;
   }
 
   crashes(_moment: CrashMoment, _step: Step): boolean {

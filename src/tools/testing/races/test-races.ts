@@ -2,6 +2,7 @@ import {
   callback,
   checkOption,
   checkOptions,
+  flag,
   milliseconds,
   optionsOf,
   required,
@@ -31,6 +32,7 @@ const OPTIONS = required(
     delayMsMax: whole(0, DAY_MS),
     crashesMax: whole(0),
     invariant: callback,
+    ignoreAssertions: flag,
     replay: REPLAY_RULE,
     runMsMax: milliseconds(1, Number.POSITIVE_INFINITY),
   }),
@@ -42,8 +44,8 @@ const OPTIONS = required(
  *
  * @param options The options, or a function that returns them for each run.
  * @param test Must reset the state of its fakes, unless `options` creates them for each run.
- * @throws RaceFoundError at the first run in which the test or the invariant fails, an actor fails although there is no
- * `onActorFailed`, or actors deadlock. The message shows the shrunk run and how to replay it, and `cause` is the failure.
+ * @throws RaceFoundError at the first run in which the test, the invariant or an assertion in a fake fails, an actor fails
+ * although there is no `onActorFailed`, or actors deadlock or are stuck. The message shows the shrunk run and how to replay it, and `cause` is the failure.
  * @throws UnrepeatableTestError if the same order first passes and then fails.
  *
  * @example

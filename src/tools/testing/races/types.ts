@@ -9,7 +9,7 @@ export type Snapshots<Module> = {
 
 /** Options for `testRaces`. */
 export interface RaceOptions<Module> extends Omit<TestSystemOptions<Module>, 'threads'> {
-  /** How many times the test runs. Defaults to 200. */
+  /** How many times the test runs. Defaults to 200. The last of several runs has the order of `createTestSystem`. */
   readonly runs?: number;
   /** The longest virtual time that a call, a message or a promise takes. Defaults to 1,000 ms. */
   readonly delayMsMax?: number;
@@ -25,7 +25,9 @@ export interface RaceOptions<Module> extends Omit<TestSystemOptions<Module>, 'th
    * };
    */
   readonly invariant?: (snapshots: Snapshots<Module>) => unknown;
-  /** Runs only this order. The message of a failure gives the value. */
+  /** Treats a failed assertion in the code of an actor or a fake like any other error, which the actor may handle. */
+  readonly ignoreAssertions?: boolean;
+  /** Runs only this order, unless it no longer fits the code. The message of a failure gives the value. */
   readonly replay?: string;
   /** Fails a run that takes longer than this in real time. Defaults to 10,000 ms, and may be `Infinity`. */
   readonly runMsMax?: number;

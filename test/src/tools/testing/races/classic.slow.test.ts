@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'chai';
 import { testRaces } from 'synod/testing';
 import { isLong } from '../../../../long.ts';
-import { CLASSIC_RACES, raceIn, search } from './classic.ts';
+import { CLASSIC_RACES, raceIn, saidBy, search } from './classic.ts';
 
 const SEEDS = Array.from({ length: 20 }, (_, index) => index + 1);
 const RUNS = isLong ? 10_000 : 200;
@@ -25,14 +25,8 @@ describe('testRaces with its defaults', function () {
   }
 
   it('shows the progress of a long search', async () => {
-    const { write } = process.stderr;
-    const lines: string[] = [];
-    process.stderr.write = (line: string) => lines.push(line) > 0;
-    try {
-      await testRaces({ machines: CLASSIC_RACES[0]![1].fixed, runs: 3 }, () => sleep(2600));
-    } finally {
-      process.stderr.write = write;
-    }
+    const machines = CLASSIC_RACES[0]![1].fixed;
+    const lines = await saidBy(() => testRaces({ machines, runs: 3 }, () => sleep(2600)));
     expect(lines[0]).to.match(/^testRaces: 2 of 3 runs, distinct orders: 1\n$/);
   });
 });

@@ -23,6 +23,19 @@ export async function raceIn(searched: Promise<RaceTestResult>): Promise<RaceFou
   const outcome = await searched.catch((error: RaceFoundError) => error);
   if (!('code' in outcome)) throw new Error(`no race was found in ${outcome.orders} orders`);
   if (outcome.code !== 'SYNOD_RACE_FOUND') throw outcome;
-  rmSync(outcome.traceFile!, { force: true });
+  if (outcome.traceFile !== undefined) rmSync(outcome.traceFile, { force: true });
   return outcome;
+}
+
+/** Resolves with the lines that a search writes to stderr. */
+export async function saidBy(searching: () => Promise<unknown>): Promise<string[]> {
+  const { write } = process.stderr;
+  const lines: string[] = [];
+  process.stderr.write = (line: string) => lines.push(line) > 0;
+  try {
+    await searching();
+  } finally {
+    process.stderr.write = write;
+  }
+  return lines;
 }

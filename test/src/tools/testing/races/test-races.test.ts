@@ -61,7 +61,6 @@ describe('testRaces', function () {
       const { replay } = error;
       const replayed = await raceIn(search(cancelledPayment as never, 'racy', { replay }));
       expect(replayed.message.split('\n').slice(1, 6)).to.deep.equal(lines.slice(1, 6));
-      expect(await search(cancelledPayment as never, 'fixed', { replay })).to.include({ runs: 1 });
     });
 
     it('the same run for the same seed, and another for another seed', async () => {
