@@ -32,6 +32,8 @@ export interface Deed {
   readonly inputs?: unknown;
   /** Whether an action has returned a promise. Set when the action returns. */
   isAsync?: boolean;
+  /** Receives the error with which that promise rejects. Without it, the rejection is unhandled. */
+  onRejected?: (error: unknown) => void;
   /** The durable function that has begun to run. */
   readonly subject?: AnyActorRef;
   /** Why the actor failed, or lost its child. */
@@ -104,7 +106,7 @@ export class Activity {
           const result: unknown = (exec as ((...values: unknown[]) => unknown) | undefined)?.(info, params);
           deed.isAsync = types.isPromise(result);
           // This becomes the promise of the task. Like the result, it leaves a rejection unhandled.
-          if (types.isPromise(result)) void result.then();
+          if (types.isPromise(result)) void result.then(undefined, deed.onRejected);
         } finally {
           beginTask();
         }

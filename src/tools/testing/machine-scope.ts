@@ -91,6 +91,17 @@ export function openScope(scope: Scope): () => void {
   };
 }
 
+/** Calls `listener` for each promise of a scope that rejects without a handler, until the returned function is called. */
+export function onUnhandledIn(scope: Scope, listener: (error: unknown) => void): () => void {
+  const handle = (error: unknown, promise: Promise<unknown>): void => {
+    if (owners.get(promise)?.scope === scope) listener(error);
+    // Without any listener, Node.js would throw it.
+    else if (process.listenerCount('unhandledRejection') === 1) throw error;
+  };
+  process.on('unhandledRejection', handle);
+  return () => process.off('unhandledRejection', handle);
+}
+
 /** Calls `run` in a scope, or outside of all scopes. */
 export function runIn<Result>(scope: Scope | undefined, run: () => Result): Result {
   enter(scope && { scope, task: new Task() });

@@ -24,7 +24,7 @@ import { DelayLoops } from './delay-loops.ts';
 import { Deployment, versionOf } from './deployment.ts';
 import { type Caller, driven } from './driven.ts';
 import { Driver, type Holder } from './driver.ts';
-import { openScope, runIn, type Scope } from './machine-scope.ts';
+import { onUnhandledIn, openScope, runIn, type Scope } from './machine-scope.ts';
 import { CODE_OPTIONS } from './options.ts';
 import { RealWork } from './real-work.ts';
 import type { Task } from './task.ts';
@@ -153,6 +153,11 @@ export class TestWorld {
   /** See {@link RealWork.isQuiet}. */
   isQuiet(withinMs: number): boolean {
     return this.#realWork.isQuiet(withinMs);
+  }
+
+  /** See {@link onUnhandledIn}. */
+  onUnhandled(listener: (error: unknown) => void): () => void {
+    return onUnhandledIn(this.#scope, listener);
   }
 
   /** Moves virtual time for as long as `promise` is pending and anything is left to happen. */

@@ -88,12 +88,14 @@ export function describeInput(input: HeldInput): string {
 function linesOf({ steps, held }: RaceRecord, decisions: readonly Decision[]): Line[] {
   const anchors = new Set(decisions.map(({ after }) => after));
   const lines: Line[] = [];
-  for (const step of steps) {
+  for (const [index, step] of steps.entries()) {
     const { input } = step;
+    const isRepeated = step.changes.length === 0 && isContinued(input, steps, index);
     const { kind, label, from, key, data, execution, hasThrown } = input;
     const line = { step, input, isMarked: isMarked(input, decisions) };
     const isRoutine =
       label === '(read)' ||
+      (kind === 'timer' && isRepeated) ||
       (!briefly(data) && (kind === 'return' || (label === '(start)' && from === TEST && lines.length === 0)));
     if (isRoutine && !line.isMarked && !anchors.has(key)) continue;
     const last = lines.at(-1);
@@ -104,10 +106,10 @@ function linesOf({ steps, held }: RaceRecord, decisions: readonly Decision[]): L
       const ending = hasThrown
         ? ` and throws${briefly(data)}`
         : briefly(data) && ` and returns${briefly(data)}`;
-      const text = `${describeInput(last.input)}${ending}${outcomeOf(step)}`;
+      const text = `${describeInput(last.input)}${ending}${isRepeated ? '' : outcomeOf(step)}`;
       lines[lines.length - 1] = { ...last, text };
     } else {
-      lines.push({ ...line, text: describeInput(input) + outcomeOf(step) });
+      lines.push({ ...line, text: describeInput(input) + (isRepeated ? '' : outcomeOf(step)) });
     }
   }
   const late = held.filter((input) => isMarked(input, decisions));
@@ -115,6 +117,19 @@ function linesOf({ steps, held }: RaceRecord, decisions: readonly Decision[]): L
     ...lines,
     ...late.map((input) => ({ step: undefined, input, text: describeInput(input), isMarked: true })),
   ];
+}
+
+/** Returns whether an input takes effect in a later step: a delay whose actor was evicted, or an error that `retryIf` is judging. */
+function isContinued(input: HeldInput, steps: readonly Step[], index: number): boolean {
+  const { kind, actor, label, purpose, sentMs, hasThrown } = input;
+  const isSequel = (later: HeldInput): boolean =>
+    kind === 'timer'
+      ? later.purpose === purpose && later.sentMs === sentMs
+      : later.label === label && later.isResumed === true;
+  return (
+    (kind === 'timer' || hasThrown === true) &&
+    steps.slice(index + 1).some(({ input }) => input.actor === actor && isSequel(input))
+  );
 }
 
 function notesOn(

@@ -24,6 +24,7 @@ export const DELAY_MS_MAX = 1000;
 const FINAL_DELAYS_MAX = 10;
 /** How long a run must rest in real time to count as stuck, once an earlier run has been stuck. */
 const REST_MS = 100;
+const TOO_BUSY = 'its actors are still busy. Make the test smaller, or increase runMsMax';
 const NO_CALL = 'the test waits for something other than a call. If it is just slow, increase runMsMax';
 
 export interface Failure {
@@ -51,6 +52,7 @@ export class RaceRun {
   #record: RaceRecord | undefined;
   #misuse: Error | undefined;
   #onEnd = (): void => {};
+  #checkTime = (): unknown => undefined;
   /** Called with true when the system has become idle, and with false when an input is in flight. */
   #onRest = (_isAtRest: boolean): void => {};
 
@@ -60,7 +62,10 @@ export class RaceRun {
       strategy,
       delayMsMax,
       world: () => this.#world,
-      onInput: () => this.#onRest(false),
+      onInput: () => {
+        this.#checkTime();
+        this.#onRest(false);
+      },
       onRest: () => {
         this.#checkDeadlock();
         this.#onRest(true);
@@ -95,9 +100,18 @@ export class RaceRun {
     const { delayMsMax = DELAY_MS_MAX, runMsMax = RUN_MS_MAX } = this.#options;
     const world = this.#world;
     const system = await world.open();
-    world.onDeed = ({ kind, name }) => kind === 'action' && this.#scheduler.noteAction(name!);
+    world.onDeed = (deed) => {
+      if (deed.kind !== 'action') return;
+      deed.onRejected = (error) => this.#noteUnhandled(`${deed.name} of ${deed.actor}`, error);
+      this.#scheduler.noteAction(deed.name!);
+    };
+    const stopListening = world.onUnhandled((error) => this.#noteUnhandled("a machine's code", error));
+    const deadlineMs = realClock.now() + runMsMax;
     const ended = new Promise<void>((resolve, reject) => {
       this.#onEnd = resolve;
+      // A busy run gives real timers no turn.
+      this.#checkTime = () =>
+        realClock.now() > deadlineMs && reject(new TimeoutError('the run', runMsMax, TOO_BUSY));
       if (mayBeStuck) this.#rejectAtRest(runMsMax, reject);
     });
     const finish = async (): Promise<void> => {
@@ -113,6 +127,9 @@ export class RaceRun {
     } catch (cause) {
       failure = { kind: 'test', problem: `the test fails: ${describeThrown(cause)}`, cause };
     }
+    // Node.js reports unhandled rejections only between the phases of its event loop.
+    if (this.#record === undefined && failure === undefined && !this.#scheduler.isHolding)
+      await new Promise<void>((resolve) => realClock.soon(resolve));
     // A deadlock explains more than the timeout or the assertion that it causes.
     this.#checkDeadlock();
     const waits = this.#record === undefined ? this.#waitsBehind(failure?.cause) : undefined;
@@ -124,7 +141,7 @@ export class RaceRun {
       record = { ...record, steps, failure: { kind: 'stuck', problem: cause.message, cause } };
     }
     // A fake that is still running would otherwise change the state of the next run.
-    await world.close(true);
+    await world.close(true).finally(stopListening);
     if (this.#misuse !== undefined) throw this.#misuse;
     return record;
   }
@@ -162,6 +179,16 @@ export class RaceRun {
     this.#end({
       kind: 'assertion',
       problem: `an assertion fails in ${place}: ${describeThrown(cause)}`,
+      cause,
+    });
+  }
+
+  /** In production, such an error fails the actor. */
+  #noteUnhandled(place: string, cause: unknown): void {
+    this.#checkAssertion(place, cause);
+    this.#end({
+      kind: 'actor',
+      problem: `a rejection is unhandled in ${place}: ${describeThrown(cause)}`,
       cause,
     });
   }

@@ -231,11 +231,11 @@ export class Scheduler implements Holder {
   #joinerOf({ kind }: HeldInput): HeldInput | undefined {
     if (kind !== 'effect' || this.#isStopped || this.#isCrashing) return undefined;
     const { steps, held, world } = this;
-    const first = steps.findLastIndex(({ input }) => !input.isJoined);
+    const joined = new Set(steps.slice(steps.findLastIndex(({ input }) => !input.isJoined)));
     // An effect that these steps have sent would let a loop continue forever.
     const ready = [...held].filter(
       ({ kind, cause, sentMs, minMs }) =>
-        kind === 'effect' && sentMs + minMs <= world.elapsedMs && !steps.includes(cause!, first),
+        kind === 'effect' && sentMs + minMs <= world.elapsedMs && !joined.has(cause!),
     );
     const joiner = ready.length === 0 ? undefined : this.#options.strategy.join(ready);
     if (joiner !== undefined) joiner.isJoined = true;
@@ -284,7 +284,7 @@ export class Scheduler implements Holder {
     for (const input of this.held) {
       const earlier = earlierByActor.get(input.actor) ?? [];
       if (!earlier.some((other) => mustPrecede(other, input))) heads.push(input);
-      earlier.push(input);
+      if (isOrdered(input)) earlier.push(input);
       earlierByActor.set(input.actor, earlier);
     }
     return heads;
@@ -325,6 +325,10 @@ export class Scheduler implements Holder {
 /** The orders that production keeps: those between one sender and one actor, and that of an actor's timers. */
 function mustPrecede(earlier: Input, later: Input): boolean {
   if (earlier.actor !== later.actor || earlier.kind !== later.kind) return false;
-  if (earlier.kind === 'effect' || earlier.kind === 'result') return false;
+  if (!isOrdered(earlier)) return false;
   return earlier.from === later.from || earlier.from === undefined || later.from === undefined;
+}
+
+function isOrdered({ kind }: Input): boolean {
+  return kind !== 'effect' && kind !== 'result';
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { expect } from 'chai';
 import { fromSteps, type Steps, withRetry } from 'synod/actor';
-import { type RaceOptions, RunStuckError, type TestSystem, testRaces } from 'synod/testing';
+import { interleave, type RaceOptions, RunStuckError, type TestSystem, testRaces } from 'synod/testing';
 import { type AnyStateMachine, createMachine, fromCallback, fromPromise, raise } from 'xstate';
 import { raceIn, saidBy } from './classic.ts';
 
@@ -52,6 +52,11 @@ describe('the verdict of testRaces', function () {
     for (const [line, job] of Object.entries(cases))
       it(`as in "${line}"`, async () => expect(await reportOf(job)).to.include(line));
 
+    it('once, although the actor is evicted at that instant', async () => {
+      const job = createMachine({ initial: 'a', states: { a: { after: { 20000: 'b' } }, b: {} } });
+      expect((await reportOf(job)).match(/a delay/g)).to.have.length(1);
+    });
+
     it('but no timer with which a function only continues', async () => {
       const job = fromSteps(({ send, actorOf }: Steps) =>
         send('note', actorOf('job', 'other'), { type: 'x' }),
@@ -88,6 +93,44 @@ describe('the verdict of testRaces', function () {
     expect(await reportOf(jobOf(() => error))).to.include('takes effect and returns Error: declined');
   });
 
+  it('does not call an error ignored while an async retryIf decides about it', async () => {
+    const retryIf = () => interleave().then(() => false);
+    const job = fromSteps(({ step }: Steps) =>
+      step('charge', () => Promise.reject(new Error()), { retryIf }).catch(() => {}),
+    );
+    expect(await reportOf(job))
+      .to.include('throws')
+      .and.not.include('ignored');
+  });
+
+  it('is a pass for an error whose getters throw', async () => {
+    const error = new Proxy({}, { get: () => assert.fail('read') });
+    const job = createMachine({
+      invoke: {
+        src: withRetry(
+          fromPromise(() => Promise.reject(error)),
+          { attemptsMax: 2 },
+        ),
+        onError: {},
+      },
+    });
+    await searchJob(job, start, { onWarning() {} });
+  });
+
+  it('is a timeout if the actors are busy for longer than runMsMax', async () => {
+    const job = fromSteps(({ step }: Steps) =>
+      step('poll', async () => {
+        for (;;) await interleave();
+      }),
+    );
+    const test: Test = async (system) =>
+      (await start(system)).output({ timeoutMs: Number.POSITIVE_INFINITY });
+    expect((await raceIn(searchJob(job, test, { runMsMax: 300 }))).cause).to.have.property(
+      'code',
+      'SYNOD_TIMEOUT',
+    );
+  });
+
   describe('is a failure if an assertion in a fake fails', () => {
     const fake = (): void => assert.fail('charged twice');
     const retrying = (code: () => void) =>
@@ -107,6 +150,13 @@ describe('the verdict of testRaces', function () {
       "with Jest's kind of error": retrying(() => {
         throw Object.assign(new Error('charged twice'), { matcherResult: {} });
       }),
+      'with a custom matcher of Vitest': retrying(() => {
+        throw new (class JestExtendError extends Error {})('charged twice');
+      }),
+      'in an async action': createMachine(
+        { entry: { type: 'charge' } },
+        { actions: { charge: () => interleave().then(fake) } },
+      ),
       'although the machine handles the error of its callback': createMachine({
         invoke: { id: 'charge', src: fromCallback(fake), onError: {} },
       }),
@@ -117,6 +167,19 @@ describe('the verdict of testRaces', function () {
         const { message } = await raceIn(searchJob(job, start, { onActorFailed() {} }));
         expect(message).to.match(/^in run 1, an assertion fails in (charge of )?job\/j: charged twice/);
       });
+
+    it('in a promise that nothing awaits', async () => {
+      const job = createMachine({ invoke: { src: fromCallback(() => void interleave().then(fake)) } });
+      const runner = process.listeners('unhandledRejection');
+      process.removeAllListeners('unhandledRejection');
+      try {
+        expect((await raceIn(searchJob(job, start))).message).to.include(
+          "an assertion fails in a machine's code",
+        );
+      } finally {
+        for (const listener of runner) process.on('unhandledRejection', listener);
+      }
+    });
 
     it('unless ignoreAssertions is set', async () => {
       await searchJob(retrying(fake), awaitOutput, { ignoreAssertions: true });
