@@ -79,19 +79,12 @@ async function variablesOf(block: Block, postgres: PostgresServer): Promise<Reco
   return { DATABASE_URL: new URL(database, postgres.url).href, KEY_1: randomBytes(32).toString('base64') };
 }
 
-/** Returns the actual and the documented output of a program. An excerpt selects the lines to compare. */
+/** Returns the actual and the documented output of a program. An excerpt may leave out lines. */
 function outputsOf({ text, excerpt }: Block, printed: string): Outputs {
   if (excerpt === undefined) return [printed, printedBy(text)];
-  const lines = new Set(printed.split('\n'));
-  return [
-    excerpt
-      .trimEnd()
-      .split('\n')
-      .every((line) => lines.has(line))
-      ? excerpt
-      : printed,
-    excerpt,
-  ];
+  const missing = excerpt.trimEnd().split('\n');
+  for (const line of printed.split('\n')) if (line === missing[0]) missing.shift();
+  return [missing.length === 0 ? excerpt : printed, excerpt];
 }
 
 async function runBlock(block: Block, folder: string, postgres: PostgresServer): Promise<Outputs> {

@@ -178,6 +178,13 @@ export function scheduledEventsOf({ system }: AnyActorRef): ScheduledEvent[] {
   return Object.values(system.getSnapshot()._scheduledEvents);
 }
 
+/** All copies of this module share the symbol. */
+const SCHEDULING = Symbol.for('synod.scheduling');
+type Scheduling = AnyActorRef['system'] & {
+  [SCHEDULING]?: string | undefined;
+  readonly _snapshot?: ReturnType<AnyActor['system']['getSnapshot']>;
+};
+
 /** Schedules an event as a delayed `sendTo` of `source` does. */
 export function scheduleTimer(
   source: AnyActorRef,
@@ -186,7 +193,20 @@ export function scheduleTimer(
   delayMs: number,
   id: string | undefined,
 ): void {
+  const system: Scheduling = source.system;
+  system[SCHEDULING] = `${source.sessionId}.${id}`;
   source.system.scheduler.schedule(source, target, event, delayMs, id);
+  system[SCHEDULING] = undefined;
+}
+
+/** Returns the event for which XState is calling `setTimeout`. Only after {@link scheduleTimer} does that take constant time. */
+export function newScheduledEventOf(
+  root: AnyActorRef,
+  isNew: (event: ScheduledEvent) => boolean,
+): ScheduledEvent {
+  const system: Scheduling = root.system;
+  const named = system._snapshot!._scheduledEvents[system[SCHEDULING] as never];
+  return named !== undefined && isNew(named) ? named : scheduledEventsOf(root).findLast(isNew)!;
 }
 
 export function cancelTimer(source: AnyActorRef, id: string): void {

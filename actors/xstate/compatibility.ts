@@ -66,6 +66,8 @@ const MEMBERS = {
     '_clock',
     // Resumes stored timers under the ids by which the machine cancels them.
     'scheduler',
+    // Holds the delayed events. `getSnapshot` copies all of them.
+    '_snapshot',
   ],
   // Lists the pending delayed events, which XState does not persist.
   'system snapshot': ['_scheduledEvents'],

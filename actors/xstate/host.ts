@@ -47,6 +47,8 @@ export class ActorHooks {
   acting: AnyActorRef | undefined;
   /** The source of the event that XState is about to deliver. */
   sender: AnyActorRef | undefined;
+  /** How many actions have run that XState does not implement itself. */
+  customActions = 0;
 
   constructor(host: ActorHost) {
     this.host = host;
@@ -85,6 +87,7 @@ export class ActorHooks {
         // XState stops the child only after the transition, which may already create its successor.
         if (child?._parent === actor) this.host.stopping(child);
       }
+      if (!action.type.startsWith('xstate.')) this.customActions += 1;
       execute(action);
     });
   }

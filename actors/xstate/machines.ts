@@ -18,13 +18,16 @@ export function statesOf(state: AnyStateNode): AnyStateNode[] {
   return [state, ...Object.values<AnyStateNode>(state.states).flatMap(statesOf)];
 }
 
+/** The type of the event that cancels an actor. A machine must name it, because a wildcard would swallow it. */
+export const CANCEL = 'synod.cancel';
+
 const withBoundedCache = new WeakSet<object>();
 
 /**
  * Stops the copy of XState that created a machine from caching the candidate transitions for event types that a state
  * does not name. The cache is never cleared, and such types come from clients or contain the ids of children.
- * `next` is undocumented, so a version without it is left alone. This changes no result, so it applies to all machines,
- * including those that `provide` and actions create later.
+ * `next` is undocumented, so a version without it is left alone. This changes no result except for {@link CANCEL}, so it
+ * applies to all machines, including those that `provide` and actions create later.
  */
 export function boundTransitionCache(machine: AnyStateMachine): void {
   const prototype: { next(snapshot: unknown, event: EventObject): unknown } = Object.getPrototypeOf(
@@ -34,6 +37,10 @@ export function boundTransitionCache(machine: AnyStateMachine): void {
   if (typeof next !== 'function' || withBoundedCache.has(prototype)) return;
   withBoundedCache.add(prototype);
   prototype.next = function (this: AnyStateNode, snapshot, event) {
+    if (event.type === CANCEL) {
+      const transitions = new Map([[CANCEL, this.transitions.get(CANCEL) ?? []]]);
+      return next.call(Object.assign(Object.create(this), { transitions }), snapshot, event);
+    }
     if (this.transitions.has(event.type)) return next.call(this, snapshot, event);
     // The cache is a WeakMap by state, so the entry of a temporary copy is collected.
     for (const descriptor of this.transitions.keys())

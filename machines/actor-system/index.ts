@@ -2,6 +2,7 @@
  * The `synod/actor` entry point, for modules that define machines: `import { referenceOf } from
  * 'synod/actor'`.
  */
+export { CancelledError, type StepOutcome } from './api/actor-errors.ts';
 export { actorOf, referenceOf, type StartActorOptions, startActor } from './api/addressing.ts';
 export { type CronDelay, type CronOptions, cron } from './api/cron.ts';
 export { idempotencyKey } from './api/gated-machine.ts';
@@ -19,6 +20,7 @@ export {
 } from './api/retry/with-retry.ts';
 export { fromSteps } from './api/steps/from-steps.ts';
 export type {
+  CallOptions,
   FromStepsOptions,
   ReceiveOptions,
   StepContext,

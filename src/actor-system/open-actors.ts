@@ -94,6 +94,7 @@ export function openActors<Machine extends AnyStateMachine, Values = AttributeVa
     count: (filter, wait) => actors.reader.count(withMachine(filter), wait),
     deadLetters: (filter, wait) => actors.reader.deadLetters(filter, wait),
     retry: (filter, retry) => actors.retry(withMachine(filter), retry),
+    cancel: (filter, cancel) => actors.cancel(withMachine(filter), cancel),
     pause: (filter, pause) => actors.pause(withMachine(filter), pause),
     resume: (filter, resume) => actors.resume(withMachine(filter), resume),
   };

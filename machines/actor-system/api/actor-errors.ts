@@ -23,6 +23,29 @@ export class ActorEndedError extends SynodError {
   }
 }
 
+/** How far a step had come when its function was cancelled. It is `unknown` after a crash or a timeout. */
+export type StepOutcome = 'notStarted' | 'failed' | 'succeeded' | 'unknown';
+
+/** A durable function was cancelled. For a step that has failed, `cause` is its error. */
+export class CancelledError extends SynodError {
+  /** Set if the error rejects a call that a cancelled function was waiting for. */
+  declare readonly outcome?: StepOutcome;
+  /** The result of a call that has `succeeded`. */
+  declare readonly output?: unknown;
+
+  constructor(
+    subject: string,
+    step?: { readonly outcome?: StepOutcome; readonly output?: unknown; readonly error?: unknown },
+  ) {
+    super(
+      'SYNOD_CANCELLED',
+      `${subject} was cancelled`,
+      step?.error === undefined ? undefined : { cause: step.error },
+    );
+    if (step !== undefined) Object.assign(this, { outcome: step.outcome, output: step.output });
+  }
+}
+
 /** The actor's machine threw. `cause` is the thrown value. */
 export class ActorFailedError extends SynodError {
   /** The stack trace of `cause`. Node.js prints this property below the message of a process warning. */
@@ -40,10 +63,12 @@ export class ActorFailedError extends SynodError {
 
 /** The receiver of a request has no transition for the event in its current state, so it will never reply. */
 export class UnhandledRequestError extends SynodError {
-  constructor(actor: string) {
+  constructor(actor: string, isCancel = false) {
     super(
       'SYNOD_UNHANDLED_REQUEST',
-      `${actor} has no transition for the request in its current state: add one that calls \`reply\`, or send the request again later`,
+      isCancel
+        ? `${actor} has no transition for 'synod.cancel' in its current state: add one, or delete the actor`
+        : `${actor} has no transition for the request in its current state: add one that calls \`reply\`, or send the request again later`,
     );
   }
 }

@@ -5,9 +5,10 @@ import { RemoteActor } from './remote-actor.ts';
  * An internal event that a machine sends to a reference. The executor converts it to an operation for the
  * receiver's shard, so no machine receives it. `by` is the sender.
  */
-export type Command = { readonly by: RemoteActor } & (
-  | { readonly type: 'synod.watch' | 'synod.unwatch' }
-  | { readonly type: 'synod.start'; readonly input: unknown }
+export type Command = { readonly by: RemoteActor } /** See `Watcher` for `isCall`. */ & (
+  | { readonly type: 'synod.watch' | 'synod.unwatch'; readonly isCall?: boolean | undefined }
+  | { readonly type: 'synod.start'; readonly input: unknown; readonly isCall?: true }
+  | { readonly type: 'synod.cancelCallee' }
   | { readonly type: 'synod.request'; readonly event: EventObject }
 );
 
@@ -15,6 +16,7 @@ const TYPES: ReadonlySet<string> = new Set<Command['type']>([
   'synod.watch',
   'synod.unwatch',
   'synod.start',
+  'synod.cancelCallee',
   'synod.request',
 ]);
 

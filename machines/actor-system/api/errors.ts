@@ -279,10 +279,10 @@ export class ListenerLostError extends SynodError {
 
 export class UpgradePendingError extends SynodError {
   /** @param use Completes "a function that ...". */
-  constructor(use: string) {
+  constructor(use: string, subject = 'a function') {
     super(
       'SYNOD_UPGRADE_PENDING',
-      `a function that ${use} is waiting, because a process with an earlier release of Synod would misread its data. ` +
+      `${subject} that ${use} is waiting, because a process with an earlier release of Synod would misread its data. ` +
         'It continues by itself once all processes run this release. A member of a cluster that is down counts ' +
         'until it has returned or been removed (docs/upgrading.md)',
     );

@@ -1,13 +1,16 @@
 import type { ActorLogic, AnyActorLogic, AnyActorRef, EventObject, OutputFrom, Snapshot } from 'xstate';
-import { checkOption, optionsOf, type Rule, required } from '../../../actors/support/options.ts';
+import { anything, checkOption, optionsOf, type Rule, required } from '../../../actors/support/options.ts';
 import { afterParentActions, isActor, RECEIVE } from '../../../actors/xstate/actors.ts';
+import { CANCEL } from '../../../actors/xstate/machines.ts';
 import type { ActorKey } from '../messages/addresses.ts';
 import {
   ActorEndedError,
   ActorFailedError,
+  CancelledError,
   NoSuchActorError,
   UnhandledRequestError,
 } from './actor-errors.ts';
+import { actorOf } from './addressing.ts';
 import { sendCommand } from './commands.ts';
 import { gates } from './gated-machine.ts';
 import { findLocalActor, onLocalEnd } from './local-actors.ts';
@@ -36,14 +39,25 @@ interface Input {
   readonly event?: EventObject;
 }
 
+/** The input of a `call`, which starts its target. */
+export interface Callee {
+  readonly machine: string;
+  readonly id: string;
+  readonly input: unknown;
+}
+
 type State = Snapshot<unknown> & {
   /** The input, until the invocation has been stored with its target. */
-  readonly input?: Input;
+  readonly input?: Input | Callee;
   readonly target?: ActorKey;
+  /** Set once a `call` has cancelled its target. */
+  readonly isCancelled?: true;
   readonly [WAITING_AT]?: string;
 };
 
 const BEGIN = 'synod.begin';
+/** Ends the wait of a `call` without cancelling its target. */
+export const DISOWN = 'synod.disown';
 const TO = required({
   expected: 'a reference to a top-level actor, such as the result of `actorOf`',
   accepts(value) {
@@ -112,7 +126,7 @@ export function fromRequest(..._none: unknown[]): AnyActorLogic {
  * state, or immediately if it already has. The caller can be evicted while it waits.
  *
  * The invocation rejects with `SYNOD_NO_SUCH_ACTOR` if the actor does not exist, with `SYNOD_ACTOR_ENDED` if it
- * is stopped, and with `SYNOD_ACTOR_FAILED` if it fails permanently.
+ * is stopped, with `SYNOD_CANCELLED` if it is a function that was cancelled, and with `SYNOD_ACTOR_FAILED` if it fails permanently.
  *
  * @typeParam Target The actor's machine, or the type of its output.
  *
@@ -131,8 +145,13 @@ export function fromOutput<Target = unknown>(): OutputLogic<
   return createLogic(OUTPUT_INPUT, 'done') as AnyActorLogic;
 }
 
+/** Creates the logic of a `call`. It passes {@link CANCEL} on, and its shard cancels the target if it is stopped. */
+export function fromCallee(): AnyActorLogic {
+  return createLogic(anything, 'done') as AnyActorLogic;
+}
+
 /** @param success The kind of response that resolves the invocation. */
-function createLogic(rule: Rule, success: 'reply' | 'done'): ActorLogic<State, EventObject, Input> {
+function createLogic(rule: Rule, success: 'reply' | 'done'): ActorLogic<State, EventObject, Input | Callee> {
   return {
     getInitialSnapshot: (_, input) => ({ status: 'active', output: undefined, error: undefined, input }),
     start(state, { self }) {
@@ -153,10 +172,14 @@ function createLogic(rule: Rule, success: 'reply' | 'done'): ActorLogic<State, E
           return { status: 'error', output: undefined, error };
         }
       }
+      if (event.type === CANCEL && rule === anything) return cancelCallee(self, state);
+      if (event.type === DISOWN) release(self, state, false);
       if (event.type !== RESPONSE && event.type !== 'xstate.stop') return state;
-      release(self, state);
-      if (event.type !== RESPONSE) return { status: 'stopped', output: undefined, error: undefined };
+      // An actor that has finished keeps no watchers.
       const { kind, value } = event as Response;
+      if (kind !== 'done' && kind !== 'cancelled')
+        release(self, state, event.type === RESPONSE ? false : undefined);
+      if (event.type !== RESPONSE) return { status: 'stopped', output: undefined, error: undefined };
       if (kind === success) return { status: 'done', output: value, error: undefined };
       return { status: 'error', output: undefined, error: errorOf(event as Response, state.target!) };
     },
@@ -165,15 +188,18 @@ function createLogic(rule: Rule, success: 'reply' | 'done'): ActorLogic<State, E
   };
 }
 
-function begin(self: AnyActorRef, state: State, { to, event }: Input): State {
+function begin(self: AnyActorRef, state: State, input: Input | Callee): State {
   const gate = gates.get(self.system);
+  const { to, event }: Input = 'to' in input ? input : { to: actorOf(self, input.machine, input.id) };
   if (gate === undefined) return beginLocally(self, state, { to, ...(event && { event }) });
   const { machine, id } = addressOfTarget(to);
   const by = gate.uniqueAddressOf(self);
   const target = gate.referenceTo(machine, id);
+  const isCall = 'to' in input ? undefined : true;
+  if (isCall) sendCommand(target, { type: 'synod.start', by, input: (input as Callee).input, isCall });
   sendCommand(
     target,
-    event === undefined ? { type: 'synod.watch', by } : { type: 'synod.request', by, event },
+    event === undefined ? { type: 'synod.watch', by, isCall } : { type: 'synod.request', by, event },
   );
   return {
     status: 'active',
@@ -204,12 +230,24 @@ function beginLocally(self: AnyActorRef, state: State, { to, event }: Input): St
   return { ...state, target };
 }
 
-/** Removes the invocation's watch from its target. */
-function release(self: AnyActorRef, { target }: State): void {
+function cancelCallee(self: AnyActorRef, state: State): State {
+  const gate = gates.get(self.system);
+  // Under plain XState, a `call` creates no actor.
+  if (gate === undefined) self.send({ type: RESPONSE, kind: 'unhandled' });
+  else
+    sendCommand(gate.referenceTo(...state.target!), {
+      type: 'synod.cancelCallee',
+      by: gate.uniqueAddressOf(self),
+    });
+  return { ...state, isCancelled: true };
+}
+
+/** Removes the invocation's watch from its target. See `Watcher` for `isCall`. */
+function release(self: AnyActorRef, { target }: State, isCall: false | undefined): void {
   unsubscribes.get(self)?.();
   const gate = gates.get(self.system);
   if (gate === undefined || target === undefined) return;
-  sendCommand(gate.referenceTo(...target), { type: 'synod.unwatch', by: gate.uniqueAddressOf(self) });
+  sendCommand(gate.referenceTo(...target), { type: 'synod.unwatch', by: gate.uniqueAddressOf(self), isCall });
 }
 
 function errorOf({ kind, value }: Response, target: ActorKey): unknown {
@@ -221,6 +259,8 @@ function errorOf({ kind, value }: Response, target: ActorKey): unknown {
       return new NoSuchActorError(actor, 'start it with `startActor` or `system.start`');
     case 'failed':
       return new ActorFailedError(actor, value);
+    case 'cancelled':
+      return new CancelledError(actor);
     case 'unhandled':
       return new UnhandledRequestError(actor);
     default:

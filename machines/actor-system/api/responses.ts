@@ -21,7 +21,7 @@ export const WAITING_AT = 'synod.waitingAt';
 export interface Response extends EventObject {
   readonly type: typeof RESPONSE;
   /** `done`: the actor has reached a final state. */
-  readonly kind: 'reply' | 'replyWithError' | 'done' | NoResponse;
+  readonly kind: 'reply' | 'replyWithError' | 'done' | 'cancelled' | NoResponse;
   /** The reply, the output or the error. */
   readonly value: unknown;
 }
@@ -146,7 +146,7 @@ export function rejectionOf(
 }
 
 /** Converts the notification of a watcher to a response. A stopped actor is `done` without an output. */
-export function responseOf({ kind, data, reason }: EndOperation, value: unknown): Response {
+export function responseOf({ kind, data, reason, isCancelled }: EndOperation, value: unknown): Response {
   const end = kind === 'error' ? 'failed' : data === undefined ? 'stopped' : 'done';
-  return { type: RESPONSE, kind: reason ?? end, value };
+  return { type: RESPONSE, kind: isCancelled ? 'cancelled' : (reason ?? end), value };
 }

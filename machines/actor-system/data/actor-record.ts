@@ -49,6 +49,10 @@ export interface ActorRecord {
   failedStart?: Uint8Array | undefined;
   /** Set if the actor is a function, unless an earlier release has saved it. */
   capacity?: Capacity | undefined;
+  /** The actor whose `call` has created this one. See `ownerOf`. */
+  owner?: string | undefined;
+  /** Whether the machine has handled a cancellation. */
+  wasCancelled?: boolean;
 
   // The remaining fields are stored as separate records.
 
@@ -105,12 +109,16 @@ type PackedRecord = [
   hasEmitted?: boolean,
   restartMsIfPaused?: number,
   capacity?: Encoded<Capacity>,
+  owner?: string,
+  wasCancelled?: boolean,
 ];
 
 const ERROR = 4;
 const HAS_EMITTED = 14;
 const RESTART_MS_IF_PAUSED = 15;
 const CAPACITY_FIELD = 16;
+const OWNER = 17;
+const WAS_CANCELLED = 18;
 
 export function actorWrite([machine, id]: ActorKey, record: ActorRecord): JournalWrite {
   const { incarnation, snapshot, steps, dueMs, error, restarts, restartMs, lastChild, watchers } = record;
@@ -134,6 +142,8 @@ export function actorWrite([machine, id]: ActorKey, record: ActorRecord): Journa
   if (record.emitted !== undefined) fields[HAS_EMITTED] = true;
   if (record.isPaused) fields[RESTART_MS_IF_PAUSED] = restartMs;
   if (record.capacity !== undefined) fields[CAPACITY_FIELD] = CAPACITY.encode(record.capacity);
+  if (record.owner !== undefined) fields[OWNER] = record.owner;
+  if (record.wasCancelled) fields[WAS_CANCELLED] = true;
   // Wrapping the fields in a second array reserves one byte for the format marker, which avoids a copy.
   const value = packPooled([fields]);
   value[0] = FORMAT_5;
@@ -153,8 +163,18 @@ export function readActor(journal: JournalView, key: ActorKey, bytes: Uint8Array
     Array.from({ length }, (_, index) => readValue(journal.get([table, ...key, index]), format)!);
   const [incarnation, snapshot, steps, dueMs, error, restarts, restartMs, lastChild, count, ...later] =
     readValue<PackedRecord>(bytes.subarray(1))!;
-  const [reservations, history, held, restartCauses, failedStart, hasEmitted, restartMsIfPaused, capacity] =
-    later;
+  const [
+    reservations,
+    history,
+    held,
+    restartCauses,
+    failedStart,
+    hasEmitted,
+    restartMsIfPaused,
+    capacity,
+    owner,
+    wasCancelled,
+  ] = later;
   const watchers = list(TABLES.watcher, count, WATCHER);
   const record: ActorRecord = {
     incarnation,
@@ -174,6 +194,8 @@ export function readActor(journal: JournalView, key: ActorKey, bytes: Uint8Array
   if (history) record.history = { end: history[0], chunks: history[1], tail: [...STEPS.decode(history[2])] };
   if (failedStart) record.failedStart = failedStart;
   if (capacity) record.capacity = CAPACITY.decode(capacity);
+  if (owner) record.owner = owner;
+  if (wasCancelled) record.wasCancelled = true;
   if (hasEmitted) record.emitted = readLog(journal, key);
   if (held)
     record.heldResponses = list(TABLES.heldResponse, held, operationFormat<EventOperation | EndOperation>());

@@ -1,8 +1,9 @@
 import type { EventObject } from 'xstate';
+import { CANCEL } from '../../../actors/xstate/machines.ts';
 import { INIT } from '../messages/child-events.ts';
 import { NO_EVENT } from '../messages/history.ts';
 import type { StartOperation } from '../messages/operations/start.ts';
-import type { MachineOperation } from '../messages/operations.ts';
+import { isEnd, isEvent, type MachineOperation, type Operation } from '../messages/operations.ts';
 import { UserData } from './user-data.ts';
 
 function ignore(): void {}
@@ -15,6 +16,19 @@ export function eventTypeOf(operation: MachineOperation | undefined): string {
   if (operation?.kind === 'start') return INIT;
   const type: unknown = operation && eventOfOperation(operation)?.type;
   return typeof type === 'string' ? type : NO_EVENT;
+}
+
+/** The packed event that cancels an actor. */
+export const CANCEL_DATA: Uint8Array = new Uint8Array(data.tryPack({ type: CANCEL })!);
+
+/** Returns whether an operation cancels its actor, whichever way it was sent. */
+export function isCancel(operation: Operation): boolean {
+  return (
+    isEvent(operation) &&
+    !isEnd(operation) &&
+    operation.path.length === 0 &&
+    eventTypeOf(operation) === CANCEL
+  );
 }
 
 /** Decodes the event that an operation delivers. Returns undefined if that fails. */

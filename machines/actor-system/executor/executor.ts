@@ -11,9 +11,10 @@ import { machineOf } from '../messages/addresses.ts';
 import type { DeadLetterReason } from '../messages/dead-letters.ts';
 import { packReports, unpackTasks } from '../messages/executor-frames.ts';
 import type { DeliverTask } from '../messages/executor-messages.ts';
-import { ADAPTING, NO_ENTRY, type Report, type Task } from '../messages/executor-messages.ts';
+import { ADAPTING, NO_ENTRY, type Report } from '../messages/executor-messages.ts';
 import { type InspectionChannel, InspectionSender } from '../messages/inspection-channel.ts';
 import { Totals } from '../messages/measurements.ts';
+import { isResult } from '../messages/operations.ts';
 import { placeAmong } from '../messages/placement.ts';
 import type { ResolvedSettings } from '../settings.ts';
 import { Activation, type ActivationHost, type MachineEntry } from './activation/activation.ts';
@@ -237,6 +238,16 @@ export class Executor implements WorkerProgram, ActivationHost {
     return this.isDurable ? this.#context.runAs(activation, ADAPTING, run) : run();
   }
 
+  saveLater(activation: Activation, delayMs: number): void {
+    const queueSave = (): void => {
+      if (activation.isOver) return;
+      this.#queues.push({ kind: 'save', activation: activation.number, sequence: NO_ENTRY });
+      this.#schedule();
+    };
+    if (delayMs === 0) queueSave();
+    else this.clock.after(delayMs, queueSave);
+  }
+
   checkKey(key: ActorKey): void {
     checkActorKey(key, this.#machines);
   }
@@ -287,7 +298,7 @@ export class Executor implements WorkerProgram, ActivationHost {
     if (!this.#isFenced) this.#context.post(packReports({ epoch: this.#epoch, reports }));
   }
 
-  #activationOf(message: Task | Report): Activation | undefined {
+  #activationOf(message: QueuedTask | Report): Activation | undefined {
     return 'activation' in message ? this.#activations.get(message.activation) : undefined;
   }
 
@@ -335,8 +346,16 @@ export class Executor implements WorkerProgram, ActivationHost {
     }
     const activation = this.#activations.get(number);
     if (activation === undefined) return true;
+    if (activation.unsavedSteps !== undefined && queue.progress === undefined && !mayJoin(task, activation))
+      this.#inStep(activation, NO_ENTRY, queue, () => {
+        activation.save();
+        return true;
+      });
+    if (task.kind === 'save') return true;
     if (task.kind === 'deliver') {
+      activation.isResult = isResult(task.operation);
       activation.setChildFloor(task.childFloor ?? 0);
+      activation.isRepeat = task.isRepeat === true;
       const { afterTimersMs } = task;
       const hasTimers = afterTimersMs !== undefined && queue.progress === undefined;
       if (hasTimers && !this.#fireOverdue(activation, afterTimersMs, task, queue)) return false;
@@ -375,8 +394,8 @@ export class Executor implements WorkerProgram, ActivationHost {
     run: () => boolean,
   ): boolean {
     const { progress } = queue;
-    const sent =
-      progress === undefined || progress.kind === 'unpacked' ? new SentReports(activation) : progress.sent;
+    const isNew = progress === undefined || progress.kind === 'unpacked';
+    const sent = isNew ? (activation.unsavedSent ?? new SentReports(activation)) : progress.sent;
     const firstReport = this.#reports.length;
     this.#sentInStep = sent;
     const isComplete = this.#context.runAs(activation.number, sequence, () => {
@@ -390,8 +409,10 @@ export class Executor implements WorkerProgram, ActivationHost {
     this.#sentInStep = undefined;
     if (isComplete) queue.progress = activation.isStepOpen ? { kind: 'open', sent, sequence } : undefined;
     if (activation.isStepOpen) return false;
+    activation.unsavedSent = activation.unsavedSteps && sent;
     // A step that failed is rolled back, together with everything that it has sent.
-    if (!isComplete || (activation.isOver && !activation.hasFinished)) return isComplete;
+    if (!isComplete || activation.unsavedSent || (activation.isOver && !activation.hasFinished))
+      return isComplete;
     // The last events of an actor must arrive before the notification that it has finished.
     const results = activation.hasFinished ? this.#reports.splice(firstReport) : undefined;
     for (const report of sent.take()) this.#reports.push(report);
@@ -506,7 +527,7 @@ export class Executor implements WorkerProgram, ActivationHost {
     if (activation === undefined || !this.#busy!.has(activation)) return false;
     // A suspended task may hold the result of a promise.
     const isSuspended = this.#queues.progressOf(activation.number) !== undefined;
-    if (isSuspended || activation.hasRunningPromises) return true;
+    if (isSuspended || activation.unsavedSteps || activation.hasRunningPromises) return true;
     this.#busy!.delete(activation);
     if (this.#phase === 'draining') this.#shutDown([activation]);
     return false;
@@ -552,4 +573,14 @@ export class Executor implements WorkerProgram, ActivationHost {
     for (const activation of activations)
       this.#context.runAs(activation.number, NO_ENTRY, () => activation.shutDown());
   }
+}
+
+/** Returns whether a task can run before the earlier steps of its activation are saved. */
+function mayJoin(task: QueuedTask, activation: Activation): boolean {
+  if (task.kind !== 'deliver') return task.kind === 'permit';
+  const { operation, afterTimersMs } = task;
+  return (
+    isResult(operation) &&
+    (afterTimersMs === undefined || activation.timersDueBefore(afterTimersMs).length === 0)
+  );
 }

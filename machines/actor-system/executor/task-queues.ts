@@ -1,7 +1,10 @@
 import { Queue } from '../../shared/queue.ts';
 import type { Task } from '../messages/executor-messages.ts';
 
-export type QueuedTask = Exclude<Task, { readonly kind: 'release' }>;
+/** The executor adds a `save` itself, to end a series of joined steps. */
+export type QueuedTask =
+  | Exclude<Task, { readonly kind: 'release' }>
+  | { readonly kind: 'save'; readonly activation: number; readonly sequence: number };
 
 /** The pending tasks of one activation, or a single task that belongs to none. */
 export interface TaskQueue<Progress> {

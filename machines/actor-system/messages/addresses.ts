@@ -103,6 +103,8 @@ export interface Watcher {
    * report could still be in transit when its actor is retried.
    */
   readonly isNotified?: true;
+  /** Marks a `call`. Removing its link cancels the callee, unless the `unwatch` has `false` here. */
+  readonly isCall?: boolean | undefined;
 }
 
 export const WATCHER: Format<Watcher> = tupleOf({
@@ -112,7 +114,14 @@ export const WATCHER: Format<Watcher> = tupleOf({
   isLink: PLAIN,
   isForOutput: PLAIN,
   isNotified: PLAIN,
+  isCall: PLAIN,
 });
+
+/** Identifies the actor that an invocation belongs to, and no later one with its id. Format 4 had no incarnations. */
+export function ownerOf(invocation: Watcher): string {
+  const address = invocation.path[0]!;
+  return address.slice(address.indexOf('@') + 1) || uniqueName(keyOf(invocation));
+}
 
 interface ActorNames {
   readonly machine: string;

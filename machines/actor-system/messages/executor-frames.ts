@@ -29,7 +29,7 @@ import { DEPLOYED_VERSION, VERSION_HISTORY } from './versions.ts';
  * The version of these frames. With partitions, they pass between hosts, so raise it with every change that
  * the other side cannot ignore. A leader then leaves out the executors of other releases.
  */
-export const FRAME_VERSION = 6;
+export const FRAME_VERSION = 7;
 
 const FOR_ACTOR = { activation: PLAIN, sequence: PLAIN } as const;
 const FOR_NO_ACTOR = { unused1: { filler: 0 }, unused2: { filler: 0 } } as const;
@@ -49,6 +49,7 @@ const TASKS = listOf(
       afterTimersMs: PLAIN,
       childFloor: PLAIN,
       isAcknowledged: PLAIN,
+      isRepeat: PLAIN,
     },
     index: { ...FOR_ACTOR, key: PLAIN, snapshot: PLAIN },
     stop: FOR_ACTOR,
@@ -67,7 +68,9 @@ const TASKS = listOf(
   }),
 );
 
-const CLAIMS = listOf(tupleOf<Claim>({ ticket: PLAIN, pool: PLAIN, limit: PLAIN, quota: mapOf() }));
+const CLAIMS = listOf(
+  tupleOf<Claim>({ ticket: PLAIN, pool: PLAIN, limit: PLAIN, quota: mapOf(), isRepeat: PLAIN }),
+);
 const STATE = tupleOf<State>({
   snapshot: PLAIN,
   dueMs: PLAIN,
@@ -82,6 +85,7 @@ const STATE = tupleOf<State>({
   json: PLAIN,
   capacity: CAPACITY,
   isFull: PLAIN,
+  isCancelled: PLAIN,
 });
 const OF_ACTOR = { activation: PLAIN } as const;
 const WITH_STATE = { ...OF_ACTOR, state: STATE } as const;
@@ -108,6 +112,8 @@ const REPORT_FRAME = tupleOf<ReportFrame>({
       loaded: WITH_STATE,
       stepped: WITH_STATE,
       fired: WITH_STATE,
+      joined: { ...OF_ACTOR, type: PLAIN, value: PLAIN },
+      interrupted: OF_ACTOR,
       skipped: OF_ACTOR,
       stopped: OF_ACTOR,
       pinned: OF_ACTOR,

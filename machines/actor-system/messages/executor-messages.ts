@@ -7,7 +7,7 @@ import { type Format, listOf, PLAIN, tupleOf } from './format.ts';
 import type { Total } from './measurements.ts';
 import type { InputOperation } from './operations/input.ts';
 import type { MachineOperation, Operation } from './operations.ts';
-import type { Limits } from './quota-messages.ts';
+import type { Demand } from './quota-messages.ts';
 import type { StateText } from './summary.ts';
 import type { Term } from './terms.ts';
 import type { TraceContext } from './trace-context.ts';
@@ -55,9 +55,13 @@ export interface Load {
   readonly senders?: readonly number[] | undefined;
   /** The results in the mailbox. Their promises do not run again. */
   readonly settled?: readonly StoredResult[] | undefined;
+  /** The tickets of the waiting attempts that are known never to have started. */
+  readonly unstarted?: readonly string[] | undefined;
   /** The number of the failed activation, if this load is a supervised restart. */
   readonly previous: number | undefined;
   readonly isObserved: boolean;
+  /** Set after an `interrupted` report. No step is then joined with the next. */
+  readonly savesEachStep?: boolean;
   /** Limits the events that a function has not received. */
   readonly mailboxMax?: number;
   readonly refusal?: Refusal | undefined;
@@ -128,6 +132,8 @@ export interface DeliverTask extends ActorTask {
   readonly childFloor?: number | undefined;
   /** Whether it is too late to reject the event, because its caller has received a reply or its key is stored. */
   readonly isAcknowledged?: boolean | undefined;
+  /** Whether an earlier activation may have run this step, and the attempts that it starts. */
+  readonly isRepeat?: boolean | undefined;
 }
 
 /** The versions of a machine that have run so far. */
@@ -197,13 +203,19 @@ export interface Claim {
   /** Identifies its logic, and its key if it has one, within the system. */
   readonly pool: string;
   readonly limit: number;
-  /** Set if the logic has a key or a rate. */
-  readonly quota?: Pick<Limits, 'rate'> | undefined;
+  /** Set if the logic has more than a `concurrencyMax`. */
+  readonly quota?: Omit<Demand, 'concurrencyMax'> | undefined;
+  /** Whether an earlier activation may have run the attempt. */
+  readonly isRepeat?: boolean | undefined;
 }
 
 /** Returns the ticket for an attempt of the child with this number. */
 export function ticketOf(child: number, attempt: number): string {
   return `${child}.${attempt}`;
+}
+
+export function childOfTicket(ticket: string): number {
+  return Number.parseInt(ticket, 10);
 }
 
 /**
@@ -260,6 +272,13 @@ export interface State {
   readonly capacity?: Capacity | undefined;
   /** Whether that function had no room for the event of the step. */
   readonly isFull?: boolean | undefined;
+  /** Whether that function has ended by its cancellation. */
+  readonly isCancelled?: boolean | undefined;
+}
+
+/** A step that shares the snapshot of a later one, whose {@link StateReport} follows in the same frame. */
+export interface JoinedReport extends ForActivation, Pick<State, 'type' | 'value'> {
+  readonly kind: 'joined';
 }
 
 export interface StateReport extends ForActivation {
@@ -304,11 +323,14 @@ export interface SentReport {
 }
 
 /**
- * A message from an executor to its shard. Each `deliver` task yields one of `stepped`, `skipped` and
- * `threw`, until the activation ends or fails.
+ * A message from an executor to its shard. Each `deliver` task yields one of `stepped`, `joined`,
+ * `skipped` and `threw`, until the activation ends or fails.
  */
 export type Report =
   | StateReport
+  | JoinedReport
+  /** The actor has failed with steps that were not saved. Only their repetition, one by one, leads to its last good state. */
+  | (ForActivation & { readonly kind: 'interrupted' })
   /** `skipped`: the receiving child does not exist, or the sending child or timer was cancelled. */
   | (ForActivation & { readonly kind: 'skipped' | 'stopped' })
   /** The actor has acquired something between steps that an eviction would lose. */

@@ -11,6 +11,10 @@ export const FEATURES = {
   patched: 11,
   added: 11,
   manyEvents: 11,
+  call: 12,
+  cancel: 12,
+  /** `total` and `priority`, which an earlier coordinator would ignore. */
+  fairQueues: 12,
 } as const;
 
 export type Feature = keyof typeof FEATURES;
@@ -26,6 +30,8 @@ export const STORED_FEATURES = {
   patched: 'calls `patched`',
   added: 'inserts a step with `added`',
   manyEvents: 'has 1,000 events that it has not received',
+  call: 'uses `call`',
+  cancel: 'is cancelled',
 } as const satisfies Partial<Record<Feature, string>>;
 
 export type StoredFeature = keyof typeof STORED_FEATURES;

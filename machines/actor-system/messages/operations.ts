@@ -1,6 +1,7 @@
-import { type ChildPath, isKeyPath } from './addresses.ts';
+import { type ChildPath, isInvocationPath, isKeyPath } from './addresses.ts';
 import { type Format, formatOf, variantsOf } from './format.ts';
 import { disguised, undisguised } from './legacy/disguise.ts';
+import { CANCEL_ACTOR } from './operations/cancel.ts';
 import type { Addressed, Definition, Role } from './operations/definition.ts';
 import { ERASE } from './operations/erase.ts';
 import { END, type EndOperation, EVENT, type EventOperation } from './operations/event.ts';
@@ -36,6 +37,7 @@ export const DEFINITIONS = {
   retry: RETRY,
   pause: PAUSE,
   resume: PAUSE,
+  cancel: CANCEL_ACTOR,
   stop: STOP,
   erase: ERASE,
   unknown: UNKNOWN,
@@ -100,6 +102,12 @@ export function isEnd(operation: Operation): operation is EndOperation {
 export function isInput(operation: Operation): operation is InputOperation {
   const { kind } = operation;
   return kind === 'outcome' || kind === 'input' || kind === 'timer';
+}
+
+/** Returns whether an operation ends something that its actor has started: a child, an attempt, a timer or a request. */
+export function isResult(operation: Operation): boolean {
+  const { kind } = operation;
+  return kind === 'outcome' || kind === 'timer' || (isEvent(operation) && isInvocationPath(operation.path));
 }
 
 /** Returns whether an operation leaves its actor unchanged. */

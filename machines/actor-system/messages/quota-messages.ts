@@ -12,15 +12,37 @@ export interface Limits {
   readonly rate?: Rate | undefined;
 }
 
+/** All that decides when an attempt gets its permit. Its own limits are those of its key. */
+export interface Demand extends Limits {
+  readonly priority?: number | undefined;
+  /** The limits of all keys together, and the name of their semaphore. */
+  readonly total?: (Limits & { readonly pool: string }) | undefined;
+}
+
+/** Returns whether attempts need a permit. */
+export function isLimited({
+  concurrencyMax,
+  rate,
+  total,
+}: Limits & { readonly total?: Limits | undefined }): boolean {
+  return concurrencyMax < Number.POSITIVE_INFINITY || (rate ?? total) !== undefined;
+}
+
+export function hasRate({ rate, total }: Pick<Demand, 'rate' | 'total'>): boolean {
+  return (rate ?? total?.rate) !== undefined;
+}
+
 /** A step of the limiter's FIFO protocol. A ticket is a request for a permit, numbered by its shard's run. */
 export type QuotaNote =
   /** Announces a ticket to the coordinator. Only a coordinator that has restarted receives one that is not waiting. */
-  | (Limits & {
+  | (Demand & {
       readonly kind: 'opened';
       readonly ticket: number;
       /** The name of the semaphore. */
       readonly pool: string;
       readonly state: 'waiting' | 'granted' | 'started';
+      /** When the attempt began to wait, unless that was just now. */
+      readonly sinceMs?: number | undefined;
     })
   | { readonly kind: 'granted' | 'started' | 'closed'; readonly ticket: number }
   /** Follows the tickets that the sender had when it learned the epoch of the receiver. */

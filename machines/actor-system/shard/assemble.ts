@@ -196,6 +196,7 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
     transaction,
     executors,
     clock,
+    supports,
   });
 
   // probation/, mailboxes/, activations/, lifecycle/, supervision/ and deploys/
@@ -371,6 +372,7 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
   });
   const held = new HeldInputs(backend.inbox);
   const intake = new Intake({
+    limiter,
     handlers: HANDLERS,
     keys,
     directory,

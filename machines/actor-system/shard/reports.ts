@@ -1,11 +1,14 @@
+import { CANCEL } from '../../../actors/xstate/machines.ts';
 import { UncaughtError } from '../api/errors.ts';
 import { ALWAYS_DUE, revisionOf } from '../data/actor-record.ts';
 import { DataCodec } from '../data/codec/data-codec.ts';
+import { isCancel } from '../data/event-type.ts';
 import { summaryOfStored } from '../data/stored-snapshot.ts';
 import { machineOf } from '../messages/addresses.ts';
 import type { Reply } from '../messages/client-messages.ts';
-import type { PauseReport, Report, StateReport } from '../messages/executor-messages.ts';
+import type { PauseReport, Report, State, StateReport } from '../messages/executor-messages.ts';
 import { detached, type MachineOperation } from '../messages/operations.ts';
+import type { ActorStatus } from '../messages/summary.ts';
 import type { Activations } from './activations/activations.ts';
 import type { Reindex } from './deploys/reindex.ts';
 import type { Durability } from './durability.ts';
@@ -81,18 +84,25 @@ export class Reports {
   }
 
   #apply(actor: ManagedActor, report: ActorReport): void {
-    const { directory, runner, supervisor, watchers } = this.#options;
+    const { directory, runner, supervisor } = this.#options;
     actor.isAdapting = false;
     if (report.kind === 'loaded' || report.kind === 'stepped' || report.kind === 'fired') {
       this.#applyState(actor, report);
+    } else if (report.kind === 'joined') {
+      const operation = actor.mailbox.at(0)!.operation as MachineOperation;
+      this.#noteStep(actor, report, 'active', operation);
+      endWatch(actor, operation);
+      actor.processed = runner.complete(actor, null).sequence;
+    } else if (report.kind === 'interrupted') {
+      actor.savesEachStep = true;
+      runner.change(actor, 'executorEnded');
     } else if (report.kind === 'paused' || report.kind === 'resumed') {
       this.#applyPause(actor, report);
     } else if (report.kind === 'pinned') {
       actor.record!.dueMs = ALWAYS_DUE;
       directory.noteChanged(actor);
     } else if (report.kind === 'skipped') {
-      watchers.releaseLink(actor, actor.mailbox.at(0)!.operation);
-      runner.discard(actor, 'noActor');
+      this.#applySkip(actor);
     } else if (report.kind === 'threw' || report.kind === 'failed') {
       const record = actor.record!;
       // Only a repetition of the failed step may reuse the idempotency keys of the children that it started.
@@ -110,6 +120,20 @@ export class Reports {
     }
   }
 
+  #applySkip(actor: ManagedActor): void {
+    const { runner, watchers } = this.#options;
+    const { operation } = actor.mailbox.at(0)!;
+    if (!isCancel(operation)) {
+      watchers.releaseLink(actor, operation);
+      runner.discard(actor, 'noActor');
+    } else if (actor.record!.wasCancelled) {
+      runner.complete(actor, null);
+    } else {
+      watchers.rejectRequest(operation, 'unhandled', undefined);
+      runner.complete(actor, { kind: 'unhandled' });
+    }
+  }
+
   #applyPause(actor: ManagedActor, { kind, claims, mayUnload }: PauseReport): void {
     const { runner, limiter, durability } = this.#options;
     // A later task has made the report obsolete.
@@ -120,6 +144,18 @@ export class Reports {
     runner.advance(actor);
     if (mayUnload && durability.evicts && actor.isPaused && actor.state === 'running')
       runner.change(actor, 'pause');
+  }
+
+  #noteStep(
+    actor: ManagedActor,
+    { type, value }: Pick<State, 'type' | 'value'>,
+    status: ActorStatus,
+    operation: MachineOperation | undefined,
+  ): void {
+    const { directory, monitor } = this.#options;
+    directory.setStatus(actor, status, value);
+    directory.addStep(actor, type, operation);
+    monitor.noteEvent(machineOf(actor.key));
   }
 
   #applyState(actor: ManagedActor, { kind, state }: StateReport): void {
@@ -147,9 +183,7 @@ export class Reports {
       );
       monitor.noteState(actor, type);
     } else {
-      directory.setStatus(actor, status, value);
-      directory.addStep(actor, type, operation);
-      monitor.noteEvent(machineOf(actor.key));
+      this.#noteStep(actor, state, status, operation);
       monitor.noteState(actor, type, before);
     }
     if (state.terms !== undefined) this.#options.reindex.noteTerms(actor, state.terms, state.json);
@@ -162,13 +196,15 @@ export class Reports {
       const isAsk = operation.kind === 'ask' && !operation.wantsResponse;
       const hasCaller = actor.mailbox.at(0)!.caller !== undefined;
       if (state.isFull && !hasCaller) runner.reject(actor, operation, 'full');
-      watchers.watchForRequester(actor, operation);
+      if (type === CANCEL) record.wasCancelled = true;
+      watchers.watchForRequester(actor, operation, type === CANCEL);
       endWatch(actor, operation);
       const reply: Reply = state.isFull ? { kind: 'full' } : isAsk ? snapshotReplyOf(actor) : null;
       actor.processed = runner.complete(actor, reply).sequence;
     }
     if (output !== undefined) {
       actor.result = new Uint8Array(output);
+      actor.endedByCancel = state.isCancelled === true;
       runner.change(actor, 'finished');
     } else if (actor.state === 'loading') {
       runner.change(actor, 'loaded');

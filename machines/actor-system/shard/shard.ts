@@ -17,6 +17,7 @@ import { Admission } from './delivery/admission.ts';
 import { rejectedOperation } from './delivery/stored-operations.ts';
 import { Drain } from './executors/drain.ts';
 import type { ExecutorLink } from './executors/executors.ts';
+import type { EvictedActors } from './limiter/limiter.ts';
 import type { ManagedActor } from './state/managed-actor.ts';
 import type { StoredMail } from './state/stored-mail.ts';
 import type { Reads } from './storage/reads.ts';
@@ -159,7 +160,7 @@ export class Shard {
     this.#parts.intake.endTurn();
     inquiries.advance();
     this.#parts.events.advance();
-    if (isServing) limiter.grant(this.#load);
+    if (isServing) limiter.grant(this.#evicted);
     if (isServing) eviction?.check();
     this.#reads.load();
     const hasSentTasks = executors.send();
@@ -216,6 +217,12 @@ export class Shard {
   readonly #advance = (actor: ManagedActor): void => this.#parts.runner.advance(actor);
 
   readonly #isInMemory = (key: ActorKey): boolean => this.#parts.directory.inMemory(key) !== undefined;
+
+  readonly #evicted: EvictedActors = {
+    load: this.#load,
+    wake: (key, lane) => this.#parts.wakeUps.noteInterrupted(key, lane),
+    isInMemory: this.#isInMemory,
+  };
 
   #handleMessage(message: Received<ToShard>): void {
     const { transaction, directory, notices, limiter, senders, outbox, inquiries, backups, balancer } =

@@ -4,6 +4,7 @@ import { formatPath } from '../../../machines/actor-system/data/codec/data-loss.
 export {
   ActorEndedError,
   ActorFailedError,
+  CancelledError,
   CannotRetryError,
   NoSuchActorError,
 } from '../../../machines/actor-system/api/actor-errors.ts';

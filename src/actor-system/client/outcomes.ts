@@ -17,6 +17,7 @@ const NAMES: Partial<Record<Operation['kind'], string>> = {
   stop: 'the stop of',
   erase: 'the erasure of',
   retry: 'the retry of',
+  cancel: 'the cancellation of',
   pause: 'the pause of',
   resume: 'the resumption of',
   read: 'a read of',
@@ -45,7 +46,7 @@ export function rejectionError(operation: Operation, rejection: Rejection, cause
     case 'stopped':
       return new ActorEndedError(actor, rejection === 'stopped');
     case 'unhandled':
-      return new UnhandledRequestError(actor);
+      return new UnhandledRequestError(actor, operation.kind === 'cancel');
     case 'full':
       return new MailboxFullError(actor);
     case 'failed':

@@ -1,5 +1,6 @@
 import { types } from 'node:util';
 import type { EventObject } from 'xstate';
+import { CANCEL } from '../../../actors/xstate/machines.ts';
 import { isPlainObject } from '../../../machines/actor-system/executor/module/config.ts';
 import {
   BadSchemasError,
@@ -36,8 +37,8 @@ export function parse(
     );
   };
   if (what === 'input') return input ? accepted(validate(input, value, `schemas.${key[0]}.input`)) : value;
-  if (events === undefined) return value;
   const { type } = value as EventObject;
+  if (events === undefined || type === CANCEL) return value;
   if (!Object.hasOwn(events, type))
     return accepted(
       { issues: [{ path: ['type'], message: `is not listed in schemas.${key[0]}.events` }] },

@@ -13,11 +13,12 @@ import { limitsOf, WAIT_RULES } from '../client/call-limits.ts';
 import type { WaitOptions } from '../client/types.ts';
 import type { ActorReader } from './actor-reader.ts';
 import { forEachActor } from './for-each-actor.ts';
-import type { ActorFilter, PauseAllOptions } from './types.ts';
+import type { ActorFilter, CancelCounts, PauseAllOptions } from './types.ts';
 
 type Kind = 'pause' | 'resume';
-type Counts<Some extends Kind> = Readonly<Record<`${Some}d`, number>>;
+type Counts<Some> = Some extends Kind ? Readonly<Record<`${Some}d`, number>> : CancelCounts;
 
+const COUNTS = { pause: 'paused', resume: 'resumed', cancel: 'cancelled' } as const;
 const ALL_OPTIONS = optionsOf<PauseAllOptions<unknown>>({ ...WAIT_RULES, onProgress: callback });
 const FILTER = required({ ...object, expected: 'a filter, or {} for all actors' });
 const CONDITION = required({
@@ -33,14 +34,15 @@ export async function pauseOrResume(
   client.accepted(operation, await client.submit(operation, limitsOf(options)));
 }
 
-export async function pauseOrResumeAll<Some extends Kind>(
+/** Pauses, resumes or cancels the active actors that match a filter. */
+export async function changeAll<Some extends keyof typeof COUNTS>(
   client: ActorClient,
   reader: ActorReader,
   kind: Some,
   filter: ActorFilter,
   options?: PauseAllOptions<Counts<Some>>,
 ): Promise<Counts<Some>> {
-  const isPaused = kind === 'resume';
+  const isPaused = kind === 'cancel' ? filter?.isPaused : kind === 'resume';
   checkOption(FILTER, filter, 'filter');
   for (const [name, value] of Object.entries(filter)) checkOption(CONDITION, value, name);
   checkOption(oneOf(['active']), filter.status, 'status');
@@ -51,16 +53,20 @@ export async function pauseOrResumeAll<Some extends Kind>(
   );
   checkOptions(ALL_OPTIONS, options);
   const { onProgress, ...wait } = options ?? {};
-  let count = 0;
-  const counts = () => ({ [`${kind}d`]: count }) as Counts<Some>;
-  await forEachActor(reader.list({ ...filter, status: 'active', isPaused }, wait), async (actor) => {
-    const operation: Operation<Kind> = { kind, machine: actor.machine, id: actor.id };
+  let [count, unhandled] = [0, 0];
+  const counts = () => ({ [COUNTS[kind]]: count, ...(kind === 'cancel' && { unhandled }) }) as Counts<Some>;
+  const active = { ...filter, status: 'active', ...(isPaused !== undefined && { isPaused }) } as const;
+  await forEachActor(reader.list(active, wait), async (actor) => {
+    const operation = { kind, machine: actor.machine, id: actor.id } as Operation;
     const reply = await client.submit(operation, limitsOf(wait));
     // The actor has ended since it was listed.
     if (reply?.kind === 'noActor' || reply?.kind === 'ended' || reply?.kind === 'failed') return;
-    client.accepted(operation, reply);
-    count += 1;
-    onProgress?.(counts(), { ...actor, isPaused: !isPaused });
+    if (reply?.kind === 'unhandled') unhandled += 1;
+    else {
+      client.accepted(operation, reply);
+      count += 1;
+    }
+    onProgress?.(counts(), kind === 'cancel' ? actor : { ...actor, isPaused: !isPaused });
   });
   return counts();
 }

@@ -1,20 +1,23 @@
-import { optionsOf } from '../../../actors/support/options.ts';
+import { optionsOf, type Rule } from '../../../actors/support/options.ts';
 import type { Operation } from '../../../machines/actor-system/messages/operations.ts';
 import type { ActorClient } from '../client/actor-client.ts';
 import { limitsOf, TRANSACTION_RULE, WAIT_RULES } from '../client/call-limits.ts';
 import type { SendOptions, WaitOptions } from '../client/types.ts';
 
-/** Options for `delete` and `erase`. */
+/** Options for `cancel`, `delete` and `erase`. */
 export interface DeleteOptions extends WaitOptions, Pick<SendOptions, 'transaction'> {}
 
-const OPTIONS = optionsOf<DeleteOptions>({ ...WAIT_RULES, transaction: TRANSACTION_RULE });
+export const DELETE_OPTIONS: Rule = optionsOf<DeleteOptions>({
+  ...WAIT_RULES,
+  transaction: TRANSACTION_RULE,
+});
 
 export async function removeActor(
   client: ActorClient,
   operation: Operation<'stop' | 'erase'>,
   options?: DeleteOptions,
 ): Promise<void> {
-  const limits = limitsOf(options, OPTIONS);
+  const limits = limitsOf(options, DELETE_OPTIONS);
   if (options?.transaction !== undefined) await client.writeIn(options.transaction, operation, limits.signal);
   else client.accepted(operation, await client.submit(operation, limits));
 }

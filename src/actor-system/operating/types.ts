@@ -162,7 +162,15 @@ export interface StepDescription
   extends StepName,
     Pick<
       StoredStep,
-      'status' | 'startedAt' | 'endedAt' | 'dueAt' | 'output' | 'error' | 'lastError' | 'isDetached'
+      | 'status'
+      | 'outcome'
+      | 'startedAt'
+      | 'endedAt'
+      | 'dueAt'
+      | 'output'
+      | 'error'
+      | 'lastError'
+      | 'isDetached'
     > {
   /** The number of the current or last attempt, or of the next one during a back-off. Only for the kind `step`. */
   readonly attempts?: number;
@@ -241,10 +249,18 @@ export interface RetryAllOptions extends RetryActorOptions {
   readonly onProgress?: (counts: RetryCounts, actor: ActorSummary, error: Error | undefined) => void;
 }
 
-/** Options for `system.pause` and `system.resume`. `timeoutMs` applies to each actor. */
+/** Options for `system.pause`, `system.resume` and `system.cancel`. `timeoutMs` applies to each actor. */
 export interface PauseAllOptions<Counts> extends WaitOptions {
   /** Called after each actor. Concurrent calls may both count the same actor. */
   readonly onProgress?: (counts: Counts, actor: ActorSummary) => void;
+}
+
+/** The result of `system.cancel`. */
+export interface CancelCounts {
+  /** The number of actors that have accepted the cancellation. They may still be cleaning up. */
+  readonly cancelled: number;
+  /** The number of statecharts that have no transition for it, and so continue. */
+  readonly unhandled: number;
 }
 
 /** The result of `system.pause`. */
@@ -309,6 +325,16 @@ export interface ActorOperations<Name extends string = string, Filter = ActorFil
    * const { retried, failed } = await system.retry({ machine: 'order' });
    */
   retry(filter: Filter, options?: RetryAllOptions): Promise<RetryCounts>;
+
+  /**
+   * Calls `cancel` on each active actor that matches a filter. If the call is interrupted, it is safe to repeat it.
+   *
+   * @throws SynodError with the code `SYNOD_UNSUPPORTED` while a member runs a release that cannot cancel actors.
+   *
+   * @example
+   * const { cancelled } = await system.cancel({ machine: 'order', matches: 'charging' });
+   */
+  cancel(filter: Filter, options?: PauseAllOptions<CancelCounts>): Promise<CancelCounts>;
 
   /**
    * Calls `pause` on each active actor that matches a filter and is not paused yet. Actors that start later are not

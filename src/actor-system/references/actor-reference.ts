@@ -1,5 +1,5 @@
 import { AsyncResource } from 'node:async_hooks';
-import type { AnyStateMachine, EventObject } from 'xstate';
+import type { AnyMachineSnapshot, AnyStateMachine, EventObject } from 'xstate';
 import type { Cancel } from '../../../actors/core/world.ts';
 import { ClosedError, isSynodError, SynodError } from '../../../actors/support/errors.ts';
 import { isolatedCallback } from '../../../actors/support/isolated-callback.ts';
@@ -18,6 +18,7 @@ import { RECEIVE } from '../../../actors/xstate/actors.ts';
 import { RemoteActor } from '../../../machines/actor-system/api/remote-actor.ts';
 import type { ReplyOf, Requests, RequestsOfType } from '../../../machines/actor-system/api/reply-types.ts';
 import { type Response, withOrigin } from '../../../machines/actor-system/api/responses.ts';
+import { isCancelled } from '../../../machines/actor-system/api/steps/definition.ts';
 import type { ActorKey } from '../../../machines/actor-system/messages/addresses.ts';
 import type { Reply, SnapshotReply } from '../../../machines/actor-system/messages/client-messages.ts';
 import type { EventOperation } from '../../../machines/actor-system/messages/operations/event.ts';
@@ -31,7 +32,7 @@ import {
   TRANSACTION_RULE,
   WAIT_RULES,
 } from '../client/call-limits.ts';
-import { ActorEndedError, ActorFailedError, NoSuchActorError } from '../client/errors.ts';
+import { ActorEndedError, ActorFailedError, CancelledError, NoSuchActorError } from '../client/errors.ts';
 import { describeActor } from '../client/outcomes.ts';
 import type {
   ActorRequestOptions,
@@ -47,6 +48,7 @@ import type {
   WaitOptions,
 } from '../client/types.ts';
 import type { ActorReader } from '../operating/actor-reader.ts';
+import { cancelActor } from '../operating/cancel.ts';
 import { pauseOrResume } from '../operating/pause.ts';
 import { type DeleteOptions, removeActor } from '../operating/remove.ts';
 import { retryActor } from '../operating/retry.ts';
@@ -413,14 +415,41 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
    * Waits until the machine reaches a final state, and resolves with its output. Rejects for the same reasons
    * as {@link waitFor}.
    *
+   * @throws CancelledError if the actor is a function that has ended by its cancellation.
+   *
    * @example
    * const invoice = await system.start('invoice', { id: 'i-1', input: { cents: 900 } });
    * await invoice.send({ type: 'pay' });
    * const receipt = await invoice.output({ timeoutMs: 60_000 });
    */
   async output(options?: WaitOptions): Promise<OutputFrom<Machine>> {
-    const { output } = await this.#wait(limitsOf(options), ({ status }) => status === 'done', true);
-    return output as OutputFrom<Machine>;
+    const snapshot: AnyMachineSnapshot = await this.#wait(
+      limitsOf(options),
+      ({ status }) => status === 'done',
+      true,
+    );
+    if (isCancelled(snapshot)) throw new CancelledError(this.#name);
+    return snapshot.output as OutputFrom<Machine>;
+  }
+
+  /**
+   * Sends the event `synod.cancel`. A function then aborts its steps and cancels its callees, and once these have ended, its
+   * pending calls reject, so that `catch` and `finally` can clean up. A statechart needs a transition for the event.
+   *
+   * Resolves when the actor has processed the event, or has stored it if the actor is paused. Use {@link output} to wait for
+   * the cleanup. Cancelling an actor again, or after its end, has no effect.
+   *
+   * @throws UnhandledRequestError if the actor is a statechart that has no transition for the event.
+   * @throws NoSuchActorError if the actor does not exist, unless `transaction` is set.
+   * @throws ActorFailedError if the actor has failed permanently.
+   * @throws SynodError with the code `SYNOD_UNSUPPORTED` while a member runs a release that cannot cancel actors.
+   * @throws TimeoutError if there is no response within `timeoutMs`. The actor may still be cancelled.
+   *
+   * @example
+   * await order.cancel();
+   */
+  cancel(options?: DeleteOptions): Promise<void> {
+    return cancelActor(this.#client, { kind: 'cancel', machine: this.machine, id: this.id }, options);
   }
 
   /**

@@ -24,11 +24,12 @@ import { CALL_MS, TRANSACTION_RULE } from '../client/call-limits.ts';
 import type { MachineName, MachineOf, StartOptions } from '../client/types.ts';
 import { ActorReader } from '../operating/actor-reader.ts';
 import { LiveShard } from '../operating/live-shard.ts';
-import { pauseOrResumeAll } from '../operating/pause.ts';
+import { changeAll } from '../operating/pause.ts';
 import { type DeleteOptions, removeActor } from '../operating/remove.ts';
 import { retryActors } from '../operating/retry.ts';
 import type {
   ActorFilter,
+  CancelCounts,
   PauseAllOptions,
   PauseCounts,
   ResumeCounts,
@@ -145,12 +146,16 @@ export class Actors<Module = Record<string, AnyStateMachine>> {
     return retryActors(this.client, this.reader, filter, options);
   }
 
+  cancel(filter: ActorFilter, options?: PauseAllOptions<CancelCounts>): Promise<CancelCounts> {
+    return changeAll(this.client, this.reader, 'cancel', filter, options);
+  }
+
   pause(filter: ActorFilter, options?: PauseAllOptions<PauseCounts>): Promise<PauseCounts> {
-    return pauseOrResumeAll(this.client, this.reader, 'pause', filter, options);
+    return changeAll(this.client, this.reader, 'pause', filter, options);
   }
 
   resume(filter: ActorFilter, options?: PauseAllOptions<ResumeCounts>): Promise<ResumeCounts> {
-    return pauseOrResumeAll(this.client, this.reader, 'resume', filter, options);
+    return changeAll(this.client, this.reader, 'resume', filter, options);
   }
 
   /** Resolves with the counters of each shard, which are undefined if it does not respond in time. */

@@ -14,6 +14,7 @@ import type {
   ActorFilter,
   ActorOperations,
   ActorSummary,
+  CancelCounts,
   DeadLetter,
   DeadLetterFilter,
   FilterOf,
@@ -167,6 +168,10 @@ export abstract class BaseActorSystem<Module, Status>
 
   retry(filter: FilterOf<Module>, options?: RetryAllOptions): Promise<RetryCounts> {
     return this.#actors.retry(filter as ActorFilter, options);
+  }
+
+  cancel(filter: FilterOf<Module>, options?: PauseAllOptions<CancelCounts>): Promise<CancelCounts> {
+    return this.#actors.cancel(filter as ActorFilter, options);
   }
 
   pause(filter: FilterOf<Module>, options?: PauseAllOptions<PauseCounts>): Promise<PauseCounts> {

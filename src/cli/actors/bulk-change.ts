@@ -30,7 +30,15 @@ const FATAL_CODES: readonly string[] = [
 ];
 
 export interface Change {
-  readonly outcome: 'sent' | 'retried' | 'skipped' | 'paused' | 'resumed' | 'stopped' | 'erased';
+  readonly outcome:
+    | 'sent'
+    | 'retried'
+    | 'skipped'
+    | 'paused'
+    | 'resumed'
+    | 'cancelled'
+    | 'stopped'
+    | 'erased';
   /** Narrows a filter to the actors for which the change is possible. */
   readonly only?: ActorFilter;
   readonly question: (actors: string) => string;

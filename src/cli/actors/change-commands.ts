@@ -85,6 +85,23 @@ export function addChangeCommands(group: CommandGroup): void {
     });
   }
 
+  const cancel = new Command('cancel')
+    .description(
+      'Cancel one actor or all active actors that match a filter. Functions clean up, and then end.',
+    )
+    .arguments('[machine] [id]');
+  addSubcommand<ChangeArguments>(group, withSelection(cancel), (options, operands) => {
+    const { status = 'active' } = options;
+    if (status !== 'active')
+      throw new BadOptionError('status', status, "'active', because only active actors can be cancelled");
+    return workOf(options, operands, {
+      outcome: 'cancelled',
+      only: { status },
+      question: (actors) => `Cancel ${actors}?`,
+      apply: (operator, actor) => operator.cancel(actor),
+    });
+  });
+
   const remove = new Command('delete')
     .alias('stop')
     .description('Stop one actor or all that match a filter, and delete their state and history.')

@@ -22,7 +22,11 @@ export class Calls {
     this.#endpoint = endpoint;
   }
 
-  async make(route: 'send' | 'request', event: EventObject, options: CallOptions = {}): Promise<unknown> {
+  async make(
+    route: 'send' | 'request' | 'cancel',
+    event: EventObject,
+    options: CallOptions = {},
+  ): Promise<unknown> {
     // `randomUUID` exists only in secure contexts.
     const { idempotencyKey = crypto.getRandomValues(new Uint32Array(4)).join('-'), timeoutMs = CALL_MS } =
       options;
@@ -45,7 +49,7 @@ export class Calls {
       return reply;
     });
     // The reply to a request may depend on a later event, which therefore cannot wait for it.
-    if (route === 'send') this.#sent = earlier.then(() => result).catch(() => {});
+    if (route !== 'request') this.#sent = earlier.then(() => result).catch(() => {});
     return result;
   }
 }

@@ -160,6 +160,7 @@ export function connectActor(options: ConnectActorOptions): unknown {
   extendActor(actor.start(), {
     send: (event: AnyEventObject, options?: CallOptions) => calls.make('send', event, options),
     request: (event: AnyEventObject, options?: CallOptions) => calls.make('request', event, options),
+    cancel: (options?: CallOptions) => calls.make('cancel', { type: 'cancel' }, options),
     events,
     getSnapshot() {
       const snapshot = current();

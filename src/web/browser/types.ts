@@ -124,6 +124,17 @@ export interface ConnectedActor<
   request<Value = unknown>(event: EventFromLogic<Machine>, options?: CallOptions): Promise<Value>;
 
   /**
+   * Cancels the actor on the server, after the earlier calls to `send`. The handler must list the machine in `cancellable`.
+   *
+   * @throws ConnectedActorError as for `send`, and with `SYNOD_UNHANDLED_REQUEST` if a statechart has no transition for it.
+   *
+   * @example
+   * const order = connectActor<typeof handler, 'order'>({ url: '/actors', machine: 'order', id: 'o-17' });
+   * await order.cancel();
+   */
+  cancel: (options?: CallOptions) => Promise<void>;
+
+  /**
    * Yields the emitted events that follow `after`, and then each new one. It reconnects without skipping or repeating an
    * offset, and ends when the actor has finished or this reference is stopped.
    *

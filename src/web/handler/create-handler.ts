@@ -130,6 +130,7 @@ class Service {
       const snapshot = await actor.getSnapshot({ signal: request.signal });
       return Response.json(this.#viewer.jsonOf(actor.machine, snapshot, caller));
     }
+    if (call.route === 'cancel') return actor.cancel().then(() => Response.json({}));
     if (!('event' in call)) return this.#stream(request, call, caller);
     // Without the request's signal, a call completes even if its page is reloaded.
     const options = {

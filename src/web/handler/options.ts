@@ -32,8 +32,8 @@ export type ActorCall<Module = Record<string, AnyStateMachine>> = {
   readonly id: string;
 } & (
   | {
-      /** `snapshot` covers both one snapshot and the stream of snapshots. */
-      readonly action: 'snapshot' | 'events';
+      /** `snapshot` covers both one snapshot and the stream of snapshots. `cancel` needs the option `cancellable`. */
+      readonly action: 'snapshot' | 'events' | 'cancel';
       readonly event: undefined;
     }
   | {
@@ -93,6 +93,8 @@ export interface HandlerOptions<Module = Record<string, AnyStateMachine>, View =
    * can then decide who may follow which actor. Defaults to `false`.
    */
   readonly multiplex?: boolean;
+  /** The machines whose actors a client may cancel, if `authorize` allows the action `cancel`. Defaults to none. */
+  readonly cancellable?: readonly MachineName<Module>[];
   /** By machine, a synchronous function that returns the context that clients see. Without one, they see `{}`. */
   readonly view?: View & { readonly [Name in keyof View]: Name extends keyof Module ? unknown : never };
   /** Other origins whose pages may call the handler, with their cookies, such as `https://app.example.com`. */
@@ -114,6 +116,7 @@ export type Settings = Required<HandlerOptions>;
 const DEFAULTS: Omit<Settings, 'authorize'> = {
   basePath: '/',
   multiplex: false,
+  cancellable: [],
   view: {},
   origins: [],
   onError: (error) => console.error(error),
@@ -136,6 +139,7 @@ const OPTIONS = required(
       expected: 'a function that returns true for each call that it allows',
     }),
     multiplex: flag,
+    cancellable: listOf('the names of machines', (name) => typeof name === 'string'),
     view: object,
     origins: listOf(
       "origins without a path, such as 'https://app.example.com'",
@@ -159,5 +163,6 @@ export function settingsOf(system: ServedSystem, options: HandlerOptions): Setti
     // Rejects a misspelled machine, whose clients would silently see no context.
     system.get(machine, 'any');
   }
+  for (const machine of settings.cancellable) system.get(machine, 'any');
   return { ...settings, basePath: new URL(settings.basePath, 'http://host').pathname.replace(/\/*$/, '/') };
 }

@@ -12,7 +12,7 @@ import type { ServedSystem, Settings } from './options.ts';
 import type { ActorRoute } from './routes.ts';
 
 export type Call = { readonly actor: ActorReference } & (
-  | { readonly route: 'snapshot' }
+  | { readonly route: 'snapshot' | 'cancel' }
   | { readonly route: 'snapshots'; readonly lastId: string | undefined }
   | { readonly route: 'events'; readonly after: number | undefined }
   | {
@@ -59,6 +59,16 @@ export async function parseCall(
     // When an `EventSource` reconnects, its URL still has the first offset.
     if (route === 'events')
       return { actor, route, after: offsetOf(lastId ?? new URL(request.url).searchParams.get('after')) };
+    if (route === 'cancel') {
+      if (!settings.cancellable.includes(actor.machine))
+        throw new BadRequestError(
+          403,
+          "the server does not let clients cancel this machine's actors. List it in the option `cancellable`",
+        );
+      // Only a page that may call the handler can send this type of body.
+      await jsonOf(request, settings.bodyBytesMax, settings.stallMs);
+      return { actor, route };
+    }
     const header = request.headers.get('idempotency-key');
     const idempotencyKey = header === null ? undefined : keyInHeader(header);
     checkOption(IDEMPOTENCY_KEY_RULE, idempotencyKey, 'Idempotency-Key');

@@ -4,7 +4,7 @@ import { BadRequestError } from '../requests.ts';
 
 /** `machine` and `id` are still percent-encoded. */
 export interface ActorRoute {
-  readonly name: 'snapshot' | 'snapshots' | 'events' | 'send' | 'request';
+  readonly name: 'snapshot' | 'snapshots' | 'events' | 'send' | 'request' | 'cancel';
   readonly machine: string;
   readonly id: string;
 }
@@ -14,7 +14,9 @@ export type Route = (ActorRoute | { readonly name: 'multiplex' }) & {
   readonly withoutSlash: string | undefined;
 };
 
-const PATH = new RegExp(`^(?:${MULTIPLEX_PATH}|([^/]+)/([^/]+)(?:/(snapshots|events|send|request))?)(/?)$`);
+const PATH = new RegExp(
+  `^(?:${MULTIPLEX_PATH}|([^/]+)/([^/]+)(?:/(snapshots|events|send|request|cancel))?)(/?)$`,
+);
 
 /** The path exists, but not for the method of the request. */
 export class WrongMethodError extends BadRequestError {
@@ -34,7 +36,7 @@ export function routeOf({ url }: Request, basePath: string): Route {
   if (path === undefined)
     throw new BadRequestError(
       404,
-      `unknown path ${pathname}; use ${basePath}MACHINE/ID, optionally followed by /snapshots, /events, /send or /request`,
+      `unknown path ${pathname}; use ${basePath}MACHINE/ID, optionally followed by /snapshots, /events, /send, /request or /cancel`,
     );
   const withoutSlash = slash ? `../${path.split('/').at(-2)}${search}` : undefined;
   if (machine === undefined || id === undefined) return { name: 'multiplex', withoutSlash };
@@ -43,7 +45,7 @@ export function routeOf({ url }: Request, basePath: string): Route {
 
 /** Returns the value of the `Allow` header. */
 export function methodsOf({ name }: Route): string {
-  return ['send', 'request', 'multiplex'].includes(name) ? 'POST, OPTIONS' : 'GET, HEAD, OPTIONS';
+  return ['send', 'request', 'cancel', 'multiplex'].includes(name) ? 'POST, OPTIONS' : 'GET, HEAD, OPTIONS';
 }
 
 export function checkMethod({ method }: Request, route: Route): void {

@@ -3,6 +3,7 @@ import type { Cancel } from '../../../../actors/core/world.ts';
 import { checkOption, type Rule } from '../../../../actors/support/options.ts';
 import { announceAction } from '../../../../actors/xstate/actors.ts';
 import type { Outcome } from '../../messages/child-events.ts';
+import { isLimited } from '../../messages/quota-messages.ts';
 import { AttemptTimeoutError } from '../errors.ts';
 import { idempotencyKey } from '../gated-machine.ts';
 import { describeThrown } from '../thrown.ts';
@@ -39,6 +40,8 @@ export interface AttemptEnded extends EventObject {
   readonly key: string;
   readonly attempt: number;
   readonly result: AttemptResult;
+  /** Set if a step's attempt has failed, but may have taken effect after its timeout or before a crash. */
+  readonly isInDoubt?: true;
 }
 
 /** Returns whether an event reports an attempt that will not be followed by another. */
@@ -60,6 +63,8 @@ export interface AttemptOptions {
   readonly scope: AnyActorScope;
   readonly input: unknown;
   readonly number: number;
+  readonly isRepeat: boolean;
+  readonly reportsDoubt: boolean;
   /** Converts the last error, which would otherwise fail the actor if it cannot be stored. */
   readonly toStored?: ((error: unknown) => unknown) | undefined;
 }
@@ -74,9 +79,12 @@ export class Attempt {
   #trace: AttemptTrace | undefined;
   #hasEnded = false;
   #isDisposed = false;
+  #isLast = false;
+  isInDoubt: boolean;
 
   constructor(options: AttemptOptions) {
     this.#options = options;
+    this.isInDoubt = options.isRepeat;
   }
 
   get hasStarted(): boolean {
@@ -84,9 +92,14 @@ export class Attempt {
   }
 
   begin(): void {
-    const { concurrencyMax, rate } = this.#options.policy;
-    if (concurrencyMax === Number.POSITIVE_INFINITY && rate === undefined) this.#run();
-    else this.#acquire();
+    if (isLimited(this.#options.policy)) this.#acquire();
+    else this.#run();
+  }
+
+  /** Aborts the promise, but still posts its result. */
+  interrupt(reason: unknown): void {
+    this.#isLast = true;
+    if (!this.#hasEnded) this.#controller?.abort(reason);
   }
 
   /** Aborts the promise if it is still running, and releases the permit. */
@@ -98,11 +111,13 @@ export class Attempt {
   }
 
   #acquire(): void {
-    const { policy, host, scope, input, number: attempt } = this.#options;
+    const { policy, host, scope, input, number: attempt, isRepeat } = this.#options;
     const { concurrencyMax, rate, limitName } = policy;
     let key: string | undefined;
+    let priority: number | undefined;
     try {
       key = limitKeyOf(policy, input);
+      priority = priorityOf(policy, input);
     } catch (error) {
       // Another attempt would have the same input. The actor stays in memory until the result has been posted.
       this.#controller = new AbortController();
@@ -117,6 +132,9 @@ export class Attempt {
       limitName,
       concurrencyMax,
       rate,
+      priority,
+      total: policy.total,
+      isRepeat,
       start: () => this.#run(),
     });
   }
@@ -142,6 +160,7 @@ export class Attempt {
       this.#cancelTimeout = host.after(self, policy.timeoutMs, () => {
         if (!this.#end()) return;
         const error = new AttemptTimeoutError(self.id, number, policy.timeoutMs);
+        this.isInDoubt = true;
         controller.abort(error);
         this.#fail(error);
       });
@@ -170,7 +189,7 @@ export class Attempt {
       willRetry ? this.#post({ kind: 'retry', lastError }) : giveUp(error);
     let decision: boolean | PromiseLike<boolean>;
     try {
-      decision = number < policy.attemptsMax && policy.retryIf(error, number);
+      decision = !this.#isLast && number < policy.attemptsMax && policy.retryIf(error, number);
     } catch (thrown) {
       giveUp(thrown);
       return;
@@ -183,11 +202,18 @@ export class Attempt {
     this.#trace?.end();
     // The invocation may have been stopped by an abort listener, or while `retryIf` was deciding.
     if (this.#isDisposed) return;
-    const { host, scope, number, toStored } = this.#options;
+    const { host, scope, number, toStored, reportsDoubt } = this.#options;
     const key = idempotencyKey(scope.self);
     const stored =
       result.kind === 'error' && toStored ? { ...result, error: toStored(result.error) } : result;
-    host.post(scope.self, { type: ATTEMPT_ENDED, key, attempt: number, result: stored } as AttemptEnded);
+    const doubt = reportsDoubt && this.isInDoubt && result.kind !== 'done' && { isInDoubt: true };
+    host.post(scope.self, {
+      type: ATTEMPT_ENDED,
+      key,
+      attempt: number,
+      result: stored,
+      ...doubt,
+    } as AttemptEnded);
   }
 }
 
@@ -227,4 +253,18 @@ function limitKeyOf({ key }: RetryPolicy, input: unknown): string | undefined {
   const value = key({ input });
   checkOption(KEY, value, 'key');
   return String(value);
+}
+
+const PRIORITY: Rule = {
+  expected: 'the function to return a finite number',
+  isRequired: true,
+  accepts: Number.isFinite,
+};
+
+/** Throws like {@link limitKeyOf}. */
+function priorityOf({ priority }: RetryPolicy, input: unknown): number | undefined {
+  if (typeof priority !== 'function') return priority;
+  const value = priority({ input });
+  checkOption(PRIORITY, value, 'priority');
+  return value;
 }

@@ -8,17 +8,20 @@ import { RateWindow } from './rate-window.ts';
 
 interface Ticket extends PermitRequest {
   readonly actor: AnyActorRef;
+  readonly pool: Pool;
 }
 
 interface Pool {
   readonly quota: Quota<Ticket>;
   readonly window: RateWindow;
+  readonly total?: Pool | undefined;
   cancelTimer?: Cancel | undefined;
 }
 
 /** Runs the attempts of one `withRetry` logic under XState's own `createActor`. */
 export class PlainHost implements AttemptHost {
   readonly #pools = new Map<string | undefined, Pool>();
+  #total: Pool | undefined;
   /** The number of pools at which to remove the idle ones. Timers for that would keep the process alive. */
   #sweepSize = 0;
 
@@ -34,9 +37,9 @@ export class PlainHost implements AttemptHost {
   }
 
   acquire(actor: AnyActorRef, request: PermitRequest): Cancel {
-    const ticket = { ...request, actor };
-    const pool = this.#pools.get(request.key) ?? this.#addPool(ticket);
-    const grantSoon = () => void Promise.resolve().then(() => this.#grant(pool));
+    const pool = this.#pools.get(request.key) ?? this.#addPool(actor, request);
+    const ticket = { ...request, actor, pool };
+    const grantSoon = (): void => this.#grantSoon(pool);
     pool.quota.enqueue(ticket);
     grantSoon();
     return () => {
@@ -50,31 +53,40 @@ export class PlainHost implements AttemptHost {
     schedule();
   }
 
-  #addPool({ actor, key, rate }: Ticket): Pool {
+  #addPool(actor: AnyActorRef, { key, rate, total: limits }: PermitRequest): Pool {
     if (this.#pools.size >= this.#sweepSize) {
       const nowMs = timeOf(actor);
       for (const [other, { quota, window }] of this.#pools)
         if (quota.isEmpty && (window.endMs ?? nowMs) <= nowMs) this.#pools.delete(other);
       this.#sweepSize = 2 * this.#pools.size;
     }
-    const pool = { quota: new Quota<Ticket>(), window: new RateWindow(rate?.perMs ?? 0) };
+    this.#total ??= limits && { quota: new Quota(), window: new RateWindow(limits.rate?.perMs ?? 0) };
+    const total = limits && this.#total;
+    const pool = { quota: new Quota<Ticket>(total?.quota), window: new RateWindow(rate?.perMs ?? 0), total };
     this.#pools.set(key, pool);
     return pool;
+  }
+
+  #grantSoon(pool: Pool): void {
+    void Promise.resolve().then(() => this.#grant(pool));
   }
 
   #grant(pool: Pool): void {
     const { quota, window } = pool;
     pool.cancelTimer?.();
     pool.cancelTimer = undefined;
+    // The keys that have changed together are all considered before their total grants a permit.
+    if (pool.total !== undefined) this.#grantSoon(pool.total);
     const actor = quota.first?.actor;
     if (actor === undefined) return;
     const dueMs = quota.grant(window, timeOf(actor), (ticket) => {
-      const counts = quota.noteStart(ticket);
+      const counting = [ticket.pool, ticket.pool.total].filter((each) => each?.quota.noteStart(ticket));
       ticket.start();
-      if (counts) window.add(timeOf(actor), 1);
+      for (const each of counting) each!.window.add(timeOf(actor), 1);
+      if (ticket.pool !== pool) this.#grant(ticket.pool);
     });
-    if (dueMs !== undefined)
-      pool.cancelTimer = this.after(actor, Math.max(0, dueMs - timeOf(actor)), () => this.#grant(pool));
+    if (dueMs === undefined) return;
+    pool.cancelTimer = this.after(actor, Math.max(0, dueMs - timeOf(actor)), () => this.#grant(pool));
   }
 }
 

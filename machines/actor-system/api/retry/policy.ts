@@ -1,4 +1,5 @@
 import { derivedRandom } from '../../../../actors/hosts/simulated/seed.ts';
+import { BadOptionError } from '../../../../actors/support/errors.ts';
 import {
   callback,
   checkOptions,
@@ -11,9 +12,9 @@ import {
   whole,
   withDefaults,
 } from '../../../../actors/support/options.ts';
-import type { Rate } from '../../messages/quota-messages.ts';
+import { isLimited, type Limits, type Rate } from '../../messages/quota-messages.ts';
 
-/** Options for `withRetry`. `Input` is the input of the promise, and matters only for `key`. */
+/** Options for `withRetry`. `Input` is the input of the promise, and matters only for `key` and `priority`. */
 export interface RetryOptions<Input = unknown> {
   /** The maximum number of attempts, including the first. Can be `Infinity`. Defaults to 5. */
   readonly attemptsMax?: number | undefined;
@@ -49,6 +50,13 @@ export interface RetryOptions<Input = unknown> {
    * string nor a number, the invocation fails without an attempt.
    */
   readonly key?: ((args: { readonly input: Input }) => string | number) | undefined;
+  /** Limits the attempts of all keys together. Among equal priorities, the keys take turns. */
+  readonly total?: Pick<RetryOptions, 'concurrencyMax' | 'rate'> | undefined;
+  /**
+   * Orders the attempts that wait for a permit, lowest first, or returns that number. Defaults to 0. It needs
+   * `concurrencyMax`, `rate` or `total`.
+   */
+  readonly priority?: number | ((args: { readonly input: Input }) => number) | undefined;
   /**
    * Identifies the limits across deploys. By default, the first location of the logic in the machines module does, which
    * a deploy can change. In an actor system, all logic with one name shares its limits.
@@ -56,10 +64,10 @@ export interface RetryOptions<Input = unknown> {
   readonly limitName?: string | undefined;
 }
 
-export type RetryPolicy = Pick<RetryOptions, 'rate' | 'key' | 'limitName'> & {
-  readonly [Name in Exclude<keyof RetryOptions, 'rate' | 'key' | 'limitName'>]: NonNullable<
-    RetryOptions[Name]
-  >;
+type Optional = 'rate' | 'key' | 'priority' | 'limitName';
+
+export type RetryPolicy = Pick<RetryOptions, Optional> & { readonly total?: Limits | undefined } & {
+  readonly [Name in Exclude<keyof RetryOptions, Optional | 'total'>]: NonNullable<RetryOptions[Name]>;
 };
 
 const DEFAULTS: RetryPolicy = {
@@ -71,14 +79,23 @@ const DEFAULTS: RetryPolicy = {
   concurrencyMax: Number.POSITIVE_INFINITY,
 };
 
+const LIMIT_RULES = {
+  concurrencyMax: countMax(1),
+  rate: optionsOf<Rate>({ count: required(whole(1)), perMs: required(milliseconds(1)) }),
+};
+
 export const RETRY_RULES: Readonly<Record<keyof RetryPolicy, Rule>> = {
   attemptsMax: countMax(1),
   backOffMs: milliseconds(0),
   backOffMsMax: milliseconds(0),
   timeoutMs: milliseconds(1, Number.POSITIVE_INFINITY),
   retryIf: callback,
-  concurrencyMax: countMax(1),
-  rate: optionsOf<Rate>({ count: required(whole(1)), perMs: required(milliseconds(1)) }),
+  ...LIMIT_RULES,
+  total: optionsOf<Limits>(LIMIT_RULES),
+  priority: {
+    expected: 'a finite number, or a function that returns one',
+    accepts: (value) => typeof value === 'function' || Number.isFinite(value),
+  },
   key: callback,
   limitName: text,
 };
@@ -96,9 +113,21 @@ export function retryPolicy(options: RetryOptions<never> | undefined): RetryPoli
   checkOptions(RETRY_OPTIONS, options);
   const backOffMsMax = Math.max(DEFAULTS.backOffMsMax, options?.backOffMs ?? 0);
   const policy = withDefaults({ ...DEFAULTS, backOffMsMax }, options as Partial<RetryPolicy> | undefined);
-  const { rate } = policy;
-  // The rate is sent to other threads, so it must be plain data.
-  return { ...policy, rate: rate && { count: rate.count, perMs: rate.perMs } };
+  const total = policy.total && limitsOf(policy.total);
+  const complete = { ...policy, ...limitsOf(policy), total: total && isLimited(total) ? total : undefined };
+  if (complete.priority !== undefined && !isLimited(complete))
+    throw new BadOptionError(
+      'priority',
+      complete.priority,
+      '',
+      'priority: has no effect without a limit, because no attempt waits. Add concurrencyMax, rate or total',
+    );
+  return complete;
+}
+
+/** Returns plain data, which can be sent to other threads. */
+function limitsOf({ concurrencyMax = Number.POSITIVE_INFINITY, rate }: Partial<Limits>): Limits {
+  return { concurrencyMax, rate: rate && { count: rate.count, perMs: rate.perMs } };
 }
 
 /**

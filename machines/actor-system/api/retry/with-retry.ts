@@ -9,6 +9,7 @@ import type {
 } from 'xstate';
 import { checkOption, type Rule } from '../../../../actors/support/options.ts';
 import { scheduleTimer } from '../../../../actors/xstate/actors.ts';
+import type { StepOutcome } from '../actor-errors.ts';
 import { gates, idempotencyKey } from '../gated-machine.ts';
 import { Attempt, type AttemptEnded, type AttemptError, type AttemptOptions } from './attempt.ts';
 import { ATTEMPT_ENDED, type AttemptHost, type PromiseCreator } from './attempt-host.ts';
@@ -46,6 +47,8 @@ type Snapshot = RetrySnapshot<unknown, unknown> & {
   readonly retry: RetryProgress;
   /** Set when a failed actor is resumed with the stored result of the last attempt, which must not run again. */
   readonly hasResult?: true;
+  /** See `AttemptEnded`. Any attempt so far counts. */
+  readonly isInDoubt?: true;
 };
 
 /** The type and the timer id of the event that ends a back-off. It is stored with the timer. */
@@ -104,26 +107,33 @@ export interface Retried {
  * Creates the logic of `withRetry`, and of the steps of durable functions.
  * @param config Identifies inline logic after a deploy, with or without the wrapper.
  * @param resolve Calls `use` with the code of an actor, as soon as that is known, unless the actor stops first.
+ * @param isInterrupted Returns whether {@link Interruptible.interrupt} was called for an actor. Only steps have it.
  */
 export function retryingLogic(
   config: PromiseCreator,
   resolve: (scope: AnyActorScope, use: (retried: Retried) => void) => void,
+  isInterrupted?: (self: AnyActorRef) => boolean,
 ): AnyActorLogic {
   const attempts = new WeakMap<AnyActorRef, Attempt>();
+  const restored = new WeakSet<Snapshot>();
   const hostOf = ({ system }: AnyActorScope, { plainHost }: Retried): AttemptHost =>
     gates.get(system)?.attempts ?? plainHost;
 
-  const beginAttempt = ({ input, retry }: Snapshot, scope: AnyActorScope): void =>
+  const beginAttempt = (snapshot: Snapshot, scope: AnyActorScope): void =>
     resolve(scope, (retried) => {
+      const { input, retry } = snapshot;
       const { create, policy, toStored } = retried;
+      const [host, isRestored] = [hostOf(scope, retried), restored.has(snapshot)];
       const attempt = new Attempt({
         create,
         policy,
         toStored,
-        host: hostOf(scope, retried),
+        host,
         scope,
         input,
         number: retry.attempt,
+        isRepeat: host.isRepeat?.(scope.self, retry.attempt, isRestored) ?? isRestored,
+        reportsDoubt: isInterrupted !== undefined,
       });
       attempts.set(scope.self, attempt);
       attempt.begin();
@@ -145,14 +155,16 @@ export function retryingLogic(
     // An earlier release may have stored two results for an attempt: one before a crash, and one from its rerun.
     if (event.attempt !== retry.attempt || event.key !== idempotencyKey(scope.self)) return snapshot;
     endAttempt(scope);
-    const { result } = event;
-    const ended = { ...snapshot, input: undefined };
+    const { result, isInDoubt } = event;
+    const doubt = isInDoubt && { isInDoubt };
+    const ended = { ...snapshot, ...doubt, input: undefined };
     if (result.kind === 'done') return { ...ended, status: 'done', output: result.output } as Snapshot;
     const { lastError } = result;
-    if (result.kind === 'error')
-      return { ...ended, status: 'error', error: result.error, retry: { ...retry, lastError } } as Snapshot;
+    const error = result.kind === 'error' ? result.error : lastError;
+    if (result.kind === 'error' || isInterrupted?.(scope.self))
+      return { ...ended, status: 'error', error, retry: { ...retry, lastError } } as Snapshot;
     beginBackOff(retry.attempt, scope);
-    return { ...snapshot, retry: { attempt: retry.attempt + 1, isBackingOff: true, lastError } };
+    return { ...snapshot, ...doubt, retry: { attempt: retry.attempt + 1, isBackingOff: true, lastError } };
   };
 
   const retrying = {
@@ -166,7 +178,11 @@ export function retryingLogic(
     }),
     getPersistedSnapshot: (snapshot: Snapshot): Snapshot => snapshot,
     // The snapshot has no progress if it was saved before the promise was wrapped.
-    restoreSnapshot: (snapshot: RetrySnapshot<unknown, unknown>): Snapshot => ({ retry: FIRST, ...snapshot }),
+    restoreSnapshot(saved: RetrySnapshot<unknown, unknown>): Snapshot {
+      const snapshot = { retry: FIRST, ...saved };
+      restored.add(snapshot);
+      return snapshot;
+    },
 
     start(snapshot: Snapshot, scope: AnyActorScope): void {
       const { attempt, isBackingOff } = snapshot.retry;
@@ -196,10 +212,26 @@ export function retryingLogic(
       return next;
     },
 
+    interrupt(self: AnyActorRef, reason: unknown): StepOutcome | undefined {
+      const attempt = attempts.get(self);
+      const { retry, isInDoubt, hasResult }: Snapshot = self.getSnapshot();
+      attempt?.interrupt(reason);
+      if (attempt?.hasStarted || hasResult || gates.get(self.system)?.attempts.hasResult?.(self))
+        return undefined;
+      if (isInDoubt || (!retry.isBackingOff && attempt?.isInDoubt !== false)) return 'unknown';
+      return retry.attempt > 1 ? 'failed' : 'notStarted';
+    },
+
     /** Returns whether the actor is only waiting, and can therefore be evicted. */
     isIdle: (self: AnyActorRef): boolean => attempts.get(self)?.hasStarted !== true,
   };
   return retrying as unknown as AnyActorLogic;
+}
+
+/** The method by which a function cancels a step. */
+export interface Interruptible {
+  /** Aborts the running attempt. If no result is going to follow, returns the outcome, and the caller must stop the actor. */
+  interrupt(self: AnyActorRef, reason: unknown): StepOutcome | undefined;
 }
 
 /**

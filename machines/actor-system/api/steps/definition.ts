@@ -1,4 +1,4 @@
-import type { EventObject } from 'xstate';
+import type { AnyMachineSnapshot, EventObject } from 'xstate';
 import type { StepKind, StepName, Steps, StepsImplementations } from './types.ts';
 
 /** One version of a durable function. */
@@ -54,6 +54,21 @@ export const DUE = 'synod.steps.due';
 
 /** The id of the timer after which the actor fails with the error of its function. */
 export const FAILURE = 'synod.steps.failure';
+
+/** The value of the snapshot of a function that has ended by its cancellation. */
+export const CANCELLED = 'cancelled';
+
+export function isCancelled({ status, value, machine }: AnyMachineSnapshot): boolean {
+  return status === 'done' && value === CANCELLED && functionOf(machine) !== undefined;
+}
+
+/** Returns whether an error is that of a cancellation, or what `Promise.any` makes of several. */
+export function isCancellation(error: unknown): boolean {
+  const { code, errors } = Object(error) as { readonly code?: unknown; readonly errors?: unknown };
+  return (
+    code === 'SYNOD_CANCELLED' || (Array.isArray(errors) && errors.length > 0 && errors.every(isCancellation))
+  );
+}
 
 export function isWait(kind: CallName['kind']): boolean {
   return kind === 'sleep' || kind === 'receive';

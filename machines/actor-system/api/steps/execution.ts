@@ -1,5 +1,7 @@
+import { setMaxListeners } from 'node:events';
+import { CancelledError } from '../actor-errors.ts';
 import type { Call } from './call.ts';
-import type { CallName, StepsDefinition } from './definition.ts';
+import { type CallName, describeCall, isCancellation, type StepsDefinition } from './definition.ts';
 import type { Change, StepsHost } from './host.ts';
 import { Insertions, isInserted } from './insertions.ts';
 import { methodsFor, type Request } from './requests.ts';
@@ -42,11 +44,13 @@ export class Execution {
   /** The calls and the answers that the log has yet to take note of. */
   calls: Call[] = [];
   readonly answers: StoredAnswer[] = [];
+  /** The keys of the calls that the function has made or aborted, until their steps have been started or stopped. */
+  readonly changed: Set<string> = new Set();
   hasStarted = false;
   /** How many results the function has received. */
   turn = 0;
-  /** Set once the function has returned or thrown. */
-  end: Result | undefined;
+  /** Whether the function has seen its cancellation. */
+  isCancelled = false;
   /** The call whose result the function has received last. */
   last: Call | undefined;
   /** The errors that it has received since its last call. */
@@ -57,10 +61,13 @@ export class Execution {
   readonly #log: StepLog;
   readonly #onStray: () => void;
   readonly #counts = new Map<string, number>();
-  /** The keys of the waiting calls that have a result. */
+  /** The keys of the waiting calls that have a result, with the earliest result last. */
   readonly #ready: string[] = [];
   /** False while the function can only be waiting for its steps. */
   #isAwake = false;
+  #end: Result | undefined;
+  /** Created on demand, because most functions never read their signal. */
+  #controller: AbortController | undefined;
 
   /** @param onStray Called if something other than a step has woken the function. */
   constructor(environment: Environment, log: StepLog, onStray: () => void = ignore) {
@@ -69,6 +76,19 @@ export class Execution {
     this.#onStray = onStray;
     this.ahead = log.requiredKeys();
     this.insertions = new Insertions(log, this.ahead, environment.isStrict);
+  }
+
+  /**
+   * Set once the function has returned or thrown. After a cancellation, its other branches first finish their cleanups,
+   * because `Promise.all` does not wait for them.
+   */
+  get end(): Result | undefined {
+    const end = this.#end;
+    if (end === undefined || !this.isCancelled || (end.status === 'error' && !isCancellation(end.error)))
+      return end;
+    for (const { request } of this.waiting.values())
+      if (request.kind !== 'receive' || Number.isFinite(request.until)) return undefined;
+    return end;
   }
 
   /** Whether the function has yet to ask for a stored step, or to receive a stored result. */
@@ -101,7 +121,7 @@ export class Execution {
     const call = this.waiting.get(key);
     const order = call && this.insertions.orderFor(call, this.#ready);
     this.#log.end(key, order === undefined ? ending : { ...ending, order });
-    if (call !== undefined) this.#ready.push(key);
+    if (call !== undefined) this.#addReady(key);
   }
 
   #start(): void {
@@ -110,10 +130,20 @@ export class Execution {
       (name, request) => this.#ask(name, request),
       (name, options) => this.#answer(name, options),
     );
-    const steps: Steps = { ...methods, input: copy(input), services: definition.services, self, actorOf };
+    const controller = (): AbortController => this.#ownController();
+    const steps: Steps = {
+      ...methods,
+      input: copy(input),
+      services: definition.services,
+      self,
+      actorOf,
+      get signal() {
+        return controller().signal;
+      },
+    };
     const end = (end: Result): void => {
       this.#checkAwake();
-      this.end = end;
+      this.#end = end;
     };
     this.hasStarted = true;
     // In a context of its own, the function cannot pass a store on to the executor with `enterWith`.
@@ -125,20 +155,62 @@ export class Execution {
     );
   }
 
+  #ownController(): AbortController {
+    if (this.#controller === undefined) {
+      this.#controller = new AbortController();
+      // Any number of calls may listen to it.
+      setMaxListeners(0, this.#controller.signal);
+    }
+    return this.#controller;
+  }
+
   #passResult(): boolean {
-    this.#ready.sort((one, other) => this.#orderOf(other) - this.#orderOf(one));
-    while (this.#ready.length > 0 && !this.waiting.has(this.#ready.at(-1)!)) this.#ready.pop();
-    const call = this.waiting.get(this.#ready.at(-1)!);
+    const call = this.#nextReady();
     if (call === undefined || this.insertions.holdsBack(call)) return false;
+    const isCancelled = (next: Call | undefined): boolean =>
+      this.#log.get(next?.key ?? '')?.status === 'cancelled';
+    this.#pass(call);
+    if (!isCancelled(call)) return true;
+    // No code of the function runs until all pending calls have been rejected, and its signal has been aborted.
+    while (isCancelled(this.#nextReady())) this.#pass(this.#nextReady()!);
+    this.isCancelled = true;
+    scope.run('body', () => this.#ownController().abort(new CancelledError('the function')));
+    return true;
+  }
+
+  #nextReady(): Call | undefined {
+    while (this.#ready.length > 0 && !this.waiting.has(this.#ready.at(-1)!)) this.#ready.pop();
+    return this.waiting.get(this.#ready.at(-1)!);
+  }
+
+  #pass(call: Call): void {
     const { copy } = this.#environment;
     const stored = this.#log.get(this.#ready.pop()!)!;
+    const { status, outcome } = stored;
     this.last = call;
     this.turn += 1;
     this.insertions.notePassed(this.#orderOf(call.key));
-    if (stored.status === 'error') this.failures.push(stored);
+    if (status === 'error') this.failures.push(stored);
     // The function may change its copy.
-    call.settle({ status: stored.status, output: copy(stored.output), error: copy(stored.error) });
-    return true;
+    const result = { status, output: copy(stored.output), error: copy(stored.error) };
+    call.settle(
+      status === 'cancelled'
+        ? {
+            status,
+            error: new CancelledError(`the ${describeCall(stored)}`, { ...result, outcome: outcome! }),
+          }
+        : result,
+    );
+  }
+
+  #addReady(key: string): void {
+    let [low, high] = [0, this.#ready.length];
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      if (this.#orderOf(this.#ready[middle]!) < this.#orderOf(key)) high = middle;
+      else low = middle + 1;
+    }
+    this.#ready.splice(low, 0, key);
   }
 
   #orderOf(key: string): number {
@@ -183,6 +255,7 @@ export class Execution {
       };
       const abort = (): void => {
         this.#checkAwake();
+        this.changed.add(key);
         settle({ status: 'aborted', error: signal!.reason });
       };
       const stored = this.#log.get(key);
@@ -196,7 +269,8 @@ export class Execution {
         this.insertions.add(call, this.last === undefined ? 0 : this.#orderOf(this.last.key));
       this.waiting.set(key, call);
       this.calls.push(call);
-      if (isFinished) this.#ready.push(key);
+      if (isFinished) this.#addReady(key);
+      else this.changed.add(key);
       if (signal?.aborted) abort();
       else signal?.addEventListener('abort', abort);
     });

@@ -38,6 +38,10 @@ export interface StepsHost {
   readonly eventsMax: number;
   /** Whether the current event has already been acknowledged to its sender. */
   readonly isAcknowledged: boolean;
+  /** Identifies the steps since the last save, if the snapshots of some were never published. */
+  readonly unsavedSteps: object | undefined;
+  /** Set by a function that has been cancelled. */
+  hasCancelled: boolean;
   timeMs(actor: AnyActorRef): number;
   /**
    * Returns a value in the form that it would have after a restart.

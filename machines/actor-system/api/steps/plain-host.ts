@@ -12,6 +12,8 @@ export const PLAIN_HOST: StepsHost = {
   // The default of `mailboxMax`.
   eventsMax: 10_000,
   isAcknowledged: false,
+  hasCancelled: false,
+  unsavedSteps: undefined,
   timeMs: timeOf,
   copy: (value) => value,
   copyThrown: (thrown) => thrown,

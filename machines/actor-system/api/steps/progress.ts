@@ -83,6 +83,7 @@ export class Progress {
     const held = this.#needsCheck ? new Set(yield* this.#check(isLoading)) : undefined;
     const { calls } = execution;
     if (execution.answers.length + this.#log.answers.indexes.size > 0) this.#host.useFeature('patched');
+    if (calls.some(({ step }) => step.kind === 'call')) this.#host.useFeature('call');
     if (execution.isBehind && execution.newCalls.some(isAdded)) this.#host.useFeature('added');
     execution.calls = held === undefined ? [] : calls.filter((call) => held.has(call));
     for (const call of calls) if (!held?.has(call)) this.#register(call);
@@ -104,11 +105,12 @@ export class Progress {
 
   /** The name of the oldest running step that the function is waiting for. */
   get currentName(): string | undefined {
-    const log = this.#log;
-    let [oldest, index] = ['', Number.POSITIVE_INFINITY];
-    for (const key of log.running.values())
-      if (log.indexOf(key) < index && !this.isUnreached(key)) [oldest, index] = [key, log.indexOf(key)];
-    return log.get(oldest)?.name;
+    return this.#log.oldestRunning((key) => !this.isUnreached(key))?.name;
+  }
+
+  /** Whether the function has yet to reach stored steps. */
+  get isBehind(): boolean {
+    return this.#needsCheck;
   }
 
   isUnreached(key: string): boolean {
@@ -118,7 +120,7 @@ export class Progress {
   /** The calls of `receive` that have started. */
   get receivers(): Call[] {
     const isReceiving = ({ key, request }: Call) =>
-      request.accepts && this.#log.get(key)?.status === 'running';
+      request.accepts && this.#log.get(key)?.status === 'running' && !this.#log.get(key)!.outcome;
     return [...this.execution.waiting.values()].filter(isReceiving);
   }
 

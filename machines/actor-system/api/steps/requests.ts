@@ -2,6 +2,7 @@ import { types } from 'node:util';
 import type { AnyActorRef, EventObject } from 'xstate';
 import {
   abortSignal,
+  anything,
   callback,
   checkOption,
   checkOptions,
@@ -9,14 +10,17 @@ import {
   optionsOf,
   type Rule,
   required,
+  text,
 } from '../../../../actors/support/options.ts';
 import { RECEIVE } from '../../../../actors/xstate/actors.ts';
 import { startActor } from '../addressing.ts';
 import type { CronDelay } from '../cron.ts';
+import type { Callee } from '../remote-invocation.ts';
 import { AN_EVENT, reply, replyWithError } from '../responses.ts';
 import { RETRY_RULES, type RetryPolicy, retryPolicy } from '../retry/policy.ts';
 import { scheduleOf } from '../schedule.ts';
 import type {
+  CallOptions,
   NameOptions,
   ReceiveOptions,
   StepContext,
@@ -29,13 +33,13 @@ import type {
 /** What a function asks for, in terms of the parts from which all steps are built. */
 export interface Request {
   readonly kind: StepKind;
-  readonly options: WaitingOptions | undefined;
+  readonly options: (WaitingOptions & Pick<StepOptions, 'cancellable'>) | undefined;
   /** Code to run in attempts. */
   readonly attempts?: { readonly run: (context: StepContext) => unknown; readonly policy: RetryPolicy };
   /** The value to send, and its name in warnings. `input` and `effect` receive a copy from the time of the call. */
   readonly message?: { readonly subject: string; readonly value: unknown };
-  /** Returns the input of a `fromRequest` or `fromOutput` child. */
-  readonly input?: (message: unknown) => object;
+  /** Returns the input of a child that waits for another actor. `uniqueId` returns an id for a new one. */
+  readonly input?: (message: unknown, uniqueId: () => string) => object;
   /** When the step ends by itself. */
   readonly until?: number | Date | CronDelay | undefined;
   /** The types of event that a `receive` waits for, and its condition for them. */
@@ -45,7 +49,7 @@ export interface Request {
   readonly effect?: (self: AnyActorRef, message: unknown) => unknown;
 }
 
-export type Methods = Omit<Steps, 'input' | 'services' | 'self' | 'actorOf'>;
+export type Methods = Omit<Steps, 'input' | 'services' | 'self' | 'signal' | 'actorOf'>;
 
 const ID: Rule = {
   expected: 'a string or a finite number',
@@ -58,11 +62,13 @@ const WAITING_OPTIONS = optionsOf<WaitingOptions>(WAITING_RULES);
 const STEP_OPTIONS = optionsOf<StepOptions>({
   ...RETRY_RULES,
   ...WAITING_RULES,
+  cancellable: flag,
   key: {
     expected: `${ID.expected}, or a function`,
     accepts: (key) => typeof key === 'function' || ID.accepts(key),
   },
 });
+const CALL_OPTIONS = optionsOf<CallOptions>({ ...WAITING_RULES, id: text, input: anything });
 const RECEIVE_OPTIONS = required(
   optionsOf<ReceiveOptions<string, unknown>>({
     ...WAITING_RULES,
@@ -166,6 +172,21 @@ export function methodsFor(
         effect: (self, copy) => startActor(self, machine, { ...others, input: copy }),
       });
     },
+    call(name, machine, options) {
+      checkOption(NAME, name, 'name');
+      checkOptions(CALL_OPTIONS, options);
+      const input: Request['input'] = (copy, uniqueId): Callee => ({
+        machine,
+        id: options?.id ?? uniqueId(),
+        input: copy,
+      });
+      return ask(name, {
+        kind: 'call',
+        options,
+        message: { subject: 'input', value: options?.input },
+        input,
+      });
+    },
     request(name, to, event, options) {
       checkOption(NAME, name, 'name');
       checkOption(AN_EVENT, event, 'event');
@@ -186,6 +207,6 @@ export function methodsFor(
 
 function policyOf(options: StepOptions | undefined): RetryPolicy {
   if (options === undefined) return DEFAULT_POLICY;
-  const { id, added, signal, key, ...retry } = options;
+  const { id, added, signal, cancellable, key, ...retry } = options;
   return retryPolicy({ ...retry, key: key === undefined || typeof key === 'function' ? key : () => key });
 }

@@ -1,13 +1,25 @@
 import type { AnyActorRef, AnyActorScope, AnyMachineSnapshot, EventObject } from 'xstate';
 import { logicOf, parentOf } from '../../../../actors/xstate/actors.ts';
+import { CANCEL } from '../../../../actors/xstate/machines.ts';
 import { endingOf, isOutcome } from '../../messages/child-events.ts';
 import type { Capacity } from '../../messages/executor-messages.ts';
+import { CancelledError } from '../actor-errors.ts';
 import { actorOf, referenceOf } from '../addressing.ts';
 import { UpgradePendingError } from '../errors.ts';
 import { gates, idempotencyKey } from '../gated-machine.ts';
 import type { RetryProgress } from '../retry/with-retry.ts';
 import type { Call } from './call.ts';
-import { ADVANCE, DUE, FAILURE, type FunctionCode, previousOf, type StepsDefinition } from './definition.ts';
+import { Cancellation } from './cancellation.ts';
+import {
+  ADVANCE,
+  CANCELLED,
+  DUE,
+  FAILURE,
+  type FunctionCode,
+  isCancellation,
+  previousOf,
+  type StepsDefinition,
+} from './definition.ts';
 import { StepsChangedError, UnrepeatableStepError } from './errors.ts';
 import type { Environment } from './execution.ts';
 import type { HostedRun, StepsHost } from './host.ts';
@@ -24,6 +36,8 @@ import { UnreceivedEvents } from './unreceived-events.ts';
 const EARLIER_EVENTS_MAX = 1000;
 
 const REFUSALS = [StepsChangedError, UnrepeatableStepError, UpgradePendingError];
+
+type Running = readonly [child: string, key: string];
 
 const RUN = Symbol.for('synod.stepsRun');
 
@@ -54,11 +68,14 @@ export class Run implements HostedRun {
   readonly #children: StepChildren;
   readonly #room: Room;
   readonly #events: UnreceivedEvents;
+  readonly #cancellation: Cancellation;
   /** Set while the function is catching up. */
   #work: Generator<void, void> | undefined;
   /** An error that ends the actor, and that the function cannot catch. */
   #fatal: { readonly error: unknown } | undefined;
   #status: 'active' | 'ended' | 'failed' | 'stranded' = 'active';
+  /** Whether only the calls in `Execution.changed` can differ from the children and timers. */
+  #isInSync = false;
   /** What has woken the function. */
   #cause: 'start' | 'event' | 'result' | 'failure' = 'start';
 
@@ -79,10 +96,11 @@ export class Run implements HostedRun {
       copy: (value, subject) => host.copy(value, subject),
     };
     this.#log = new StepLog(context);
+    if (context.cancelledAt !== undefined) host.hasCancelled = true;
     this.#room = new Room(host, this.#log, String(reference.id));
     this.#events = new UnreceivedEvents(context.events, self, host, this.#room);
     this.#children = new StepChildren(
-      snapshot.children as StepChildren['listed'],
+      snapshot.children as Record<string, AnyActorRef>,
       scope,
       host,
       this.#environment,
@@ -94,6 +112,7 @@ export class Run implements HostedRun {
       children: this.#children,
     };
     this.#progress = new Progress({ ...parts, self, host, earlierCode: snapshot.signature }, this);
+    this.#cancellation = new Cancellation(context.cancelledAt, this.#log, this.#children, this.#progress);
     Object.assign(self, { [RUN]: this });
     host.noteRun(self, this);
   }
@@ -121,6 +140,7 @@ export class Run implements HostedRun {
     if (this.#work === undefined && !this.#isOver) this.#advance();
     const { input, definition } = this.#environment;
     const patches = this.#log.answers.items;
+    const cancelledAt = this.#cancellation.requestedAt;
     const next = {
       ...snapshot,
       ...codeLabelOf(definition),
@@ -130,15 +150,19 @@ export class Run implements HostedRun {
         steps: this.#log.steps,
         events: this.#events.list,
         ...(patches.length > 0 && { patches }),
+        ...(cancelledAt !== undefined && { cancelledAt }),
       },
       children: this.#children.listed,
     };
-    const ending = this.#status === 'ended' && {
-      status: 'done',
-      value: 'done',
-      output: this.#progress.execution.end!.output,
-    };
-    return (ending ? { ...next, ...ending } : next) as AnyMachineSnapshot;
+    return (this.#status === 'ended' ? { ...next, ...this.#ending() } : next) as AnyMachineSnapshot;
+  }
+
+  /** A cancellation is an error for the state that has invoked the function, but no failure of an actor. */
+  #ending(): object {
+    const { status, output } = this.#progress.execution.end!;
+    if (status === 'done') return { status, value: 'done', output };
+    if (parentOf(this.#scope.self) === undefined) return { status: 'done', value: CANCELLED };
+    return { status, value: CANCELLED, error: new CancelledError(`the function '${this.#scope.self.id}'`) };
   }
 
   /** See {@link Progress.replay}. Returns undefined while the function is busy. */
@@ -175,10 +199,13 @@ export class Run implements HostedRun {
     } else if (event.type === DUE) {
       const { child, isEarly } = event as DueEvent;
       if (child === FAILURE) this.#cause = 'failure';
-      if (isEarly || child === FAILURE || this.#postpones(child)) this.#children.stop(child);
-      else this.#end(child, { status: 'done' });
+      const isEnd = !(isEarly || child === FAILURE || this.#postpones(child));
+      this.#isInSync &&= isEnd;
+      if (isEnd) this.#end(child, { status: 'done' });
+      else this.#children.stop(child);
     } else {
-      this.#cause = 'event';
+      // The results of a cancellation must be stored before an error of the cleanup fails the actor.
+      if (event.type !== CANCEL) this.#cause = 'event';
       this.#events.add(event);
     }
     if (this.#work === undefined && !this.#isOver) this.#begin(this.#continue());
@@ -199,7 +226,7 @@ export class Run implements HostedRun {
   #end(child: string, result: Result): void {
     const key = this.#log.running.get(child);
     if (key === undefined) return;
-    const actor = this.#children.listed[child];
+    const actor = this.#children.get(child);
     const progress: RetryProgress | undefined = actor?.getSnapshot().retry;
     const hasFailed = result.status === 'error' && progress !== undefined;
     const keyed = hasFailed && {
@@ -207,6 +234,8 @@ export class Run implements HostedRun {
     };
     const retried = progress !== undefined &&
       progress.attempt > 1 && { attempts: progress.attempt, lastError: progress.lastError! };
+    const ending = { ...result, ...retried, ...keyed };
+    if (this.#cancellation.holds(key, ending, actor?.getSnapshot().isInDoubt === true)) return;
     this.#progress.execution.store(key, { ...result, endedAt: this.#nowMs, ...retried, ...keyed });
     this.#children.stop(child);
   }
@@ -218,7 +247,7 @@ export class Run implements HostedRun {
       if (!this.#isOver && this.#resume()) this.#host.afterJobs(resume);
       else if (this.#isOver) return;
       else if (this.#needsAdvance()) this.#scope.self.send(ADVANCE);
-      else this.#supplyCode();
+      else this.#supplyCode(this.#unsynced());
     };
     if (this.#resume()) this.#host.afterJobs(resume);
   }
@@ -246,11 +275,25 @@ export class Run implements HostedRun {
     const patches = log.answers.items;
     if (log.steps !== context.steps || this.#events.list !== context.events) return true;
     if (patches.length > 0 && patches !== context.patches) return true;
-    const isOutOfStep = ([child, key]: [string, string]): boolean =>
+    if (this.#cancellation.requestedAt !== context.cancelledAt) return true;
+    const isOutOfStep = ([child, key]: Running): boolean =>
       waiting.has(key)
-        ? !this.#children.has(child) && !isOpenEnded(log.get(key)!)
+        ? !this.#children.has(child) && !isOpenEnded(log.get(key)!) && !log.get(key)!.outcome
         : !this.#progress.isUnreached(key);
-    return [...log.running].some(isOutOfStep) || this.#children.ids.some((child) => !log.running.has(child));
+    return this.#unsynced().some(isOutOfStep) || this.#orphans().length > 0;
+  }
+
+  /** Returns the running steps whose children or timers may have to start or stop, in the order of their calls. */
+  #unsynced(): Running[] {
+    const [log, { end, changed }] = [this.#log, this.#progress.execution];
+    if (!this.#isInSync || end !== undefined) return [...log.running];
+    const running = [...changed].filter((key) => log.get(key)?.status === 'running');
+    return running.map((key) => [log.get(key)!.child!, key]);
+  }
+
+  /** Returns the children and timers whose steps are no longer running. */
+  #orphans(): string[] {
+    return this.#isInSync ? [] : this.#children.ids.filter((child) => !this.#log.running.has(child));
   }
 
   /** Brings the function up to date with the stored steps, which other code may have written. */
@@ -266,8 +309,20 @@ export class Run implements HostedRun {
   *#continue(isLoading = false): Generator<void, void> {
     // One event at a time, because the winner of a race may abort another `receive`.
     do yield* this.#progress.continue(isLoading);
-    while (this.#progress.execution.end === undefined && this.#passEvent());
+    while (this.#progress.execution.end === undefined && (this.#passCancellation() || this.#passEvent()));
     if (this.#events.list.length >= EARLIER_EVENTS_MAX) this.#host.useFeature('manyEvents');
+  }
+
+  /** Returns whether a cancellation has produced results. */
+  #passCancellation(): boolean {
+    if (this.#events.hasCancel) {
+      this.#host.useFeature('cancel');
+      this.#events.removeCancels();
+      this.#cancellation.requestedAt ??= this.#nowMs;
+    }
+    if (this.#cancellation.requestedAt === undefined) return false;
+    this.#host.hasCancelled = true;
+    return this.#cancellation.advance(() => this.#nowMs);
   }
 
   /** Completes the `receive` that matches the oldest event, if any. */
@@ -279,24 +334,25 @@ export class Run implements HostedRun {
 
   /** Starts and stops children and timers, so that they match what the function is waiting for. */
   #advance(): void {
-    const { end, waiting } = this.#progress.execution;
+    const { end, waiting, isCancelled } = this.#progress.execution;
     if (end === undefined && waiting.size === 0)
       this.#fatal ??= { error: new BadStepError('the function', 'foreign') };
     if (this.#fatal !== undefined) this.#fail(this.#fatal.error);
-    if (end?.status === 'error') {
+    if (end?.status === 'error' && !(isCancelled && isCancellation(end.error))) {
       this.#failOnceStored(end.error);
       return;
     }
-    const hasFailedToSend = this.#startSteps();
-    this.#endAbandonedSteps();
+    const unsynced = this.#unsynced();
+    const hasFailedToSend = this.#startSteps(unsynced);
+    this.#endAbandonedSteps(unsynced);
     this.#events.refuseExcess();
     if (end !== undefined) {
       this.#close('ended');
       return;
     }
     this.#children.startSpawned();
+    this.#supplyCode(unsynced);
     if (hasFailedToSend) this.#begin(this.#continue());
-    this.#supplyCode();
   }
 
   /** Failing rolls the actor's step back, so a result is stored first. An event fails immediately, as in a statechart. */
@@ -309,14 +365,15 @@ export class Run implements HostedRun {
   }
 
   /** Starts the registered steps in the order of their calls. Returns whether a message could not be sent. */
-  #startSteps(): boolean {
+  #startSteps(steps: readonly Running[]): boolean {
     const { end, waiting } = this.#progress.execution;
     let hasFailure = false;
     const timers: [child: string, dueAt: number][] = [];
-    for (const [child, key] of this.#log.running) {
+    for (const [child, key] of steps) {
       const call = waiting.get(key);
       if (call === undefined || this.#children.has(child)) continue;
-      const { dueAt } = this.#log.get(key)!;
+      const { dueAt, outcome } = this.#log.get(key)!;
+      if (outcome !== undefined) continue;
       const { effect, attempts, input } = call.request;
       // A function that has returned still sends the messages that it has not awaited.
       if (effect !== undefined && dueAt === undefined) hasFailure = !this.#send(child, call) || hasFailure;
@@ -349,26 +406,32 @@ export class Run implements HostedRun {
   }
 
   /** Ends the steps whose signal was aborted, or all steps if the function has returned. */
-  #endAbandonedSteps(): void {
+  #endAbandonedSteps(steps: readonly Running[]): void {
     const log = this.#log;
     const { end, waiting } = this.#progress.execution;
-    for (const key of log.running.values()) {
+    for (const [child, key] of steps) {
       const call = waiting.get(key);
       const isNeeded = end === undefined && (call !== undefined || this.#progress.isUnreached(key));
-      if (!isNeeded)
-        log.end(key, { status: call?.request.effect ? 'done' : 'aborted', endedAt: this.#nowMs });
+      if (isNeeded || !log.running.has(child)) continue;
+      log.end(key, { status: call?.request.effect ? 'done' : 'aborted', endedAt: this.#nowMs });
+      this.#children.stop(child);
     }
-    for (const child of this.#children.ids) if (!log.running.has(child)) this.#children.stop(child);
+    for (const child of this.#orphans()) this.#children.stop(child);
   }
 
-  #supplyCode(): void {
-    for (const [child, key] of this.#log.running) {
-      const call = this.#progress.execution.waiting.get(key);
+  /** Completes the start of some steps. */
+  #supplyCode(steps: readonly Running[]): void {
+    const { waiting, changed } = this.#progress.execution;
+    changed.clear();
+    this.#isInSync = !this.#progress.isBehind;
+    for (const [child, key] of steps) {
+      const call = this.#children.has(child) ? waiting.get(key) : undefined;
       if (call !== undefined) this.#children.supplyCode(child, call, this.#log.get(key)!.idempotencyKey);
     }
   }
 
   #fail(error: unknown): never {
+    this.#children.disownCallees();
     this.#close('failed');
     throw error;
   }

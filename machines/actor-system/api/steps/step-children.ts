@@ -1,13 +1,17 @@
+import { createHash } from 'node:crypto';
 import { types } from 'node:util';
 import type { AnyActorLogic, AnyActorRef, AnyActorScope, EventObject } from 'xstate';
 import { currentDateMs } from '../../../../actors/platform/real-time.ts';
 import { cancelTimer, parentOf, scheduledEventsOf, scheduleTimer } from '../../../../actors/xstate/actors.ts';
 import { createActor } from '../../../../actors/xstate/library.ts';
+import { CANCEL } from '../../../../actors/xstate/machines.ts';
+import { isLimited } from '../../messages/quota-messages.ts';
+import { CancelledError, type StepOutcome } from '../actor-errors.ts';
 import { gates, idempotencyKey } from '../gated-machine.ts';
-import { fromOutput, fromRequest } from '../remote-invocation.ts';
+import { DISOWN, fromCallee, fromOutput, fromRequest } from '../remote-invocation.ts';
 import { describeError } from '../retry/attempt.ts';
 import { DELAY_MS_MAX, PlainHost } from '../retry/plain-host.ts';
-import { attemptOf, type Retried, retryingLogic } from '../retry/with-retry.ts';
+import { attemptOf, type Interruptible, type Retried, retryingLogic } from '../retry/with-retry.ts';
 import type { Call } from './call.ts';
 import { DUE, labelOf } from './definition.ts';
 import type { Environment } from './execution.ts';
@@ -25,6 +29,7 @@ export interface DueEvent extends EventObject {
 }
 
 const NONE = Symbol();
+const CALLEE_ID_LENGTH = 32;
 const CHILDREN = Symbol.for('synod.stepChildren');
 type Parent = AnyActorRef & { [CHILDREN]?: StepChildren };
 
@@ -33,9 +38,11 @@ export const STEP_LOGIC: Readonly<Record<string, AnyActorLogic>> = {
   step: retryingLogic(
     () => {},
     ({ self }, use) => (parentOf(self) as Parent)[CHILDREN]!.withCode(self.id, use),
+    (self) => (parentOf(self) as Parent)[CHILDREN]!.interrupted.has(self.id),
   ),
   request: fromRequest(),
   output: fromOutput(),
+  call: fromCallee(),
 };
 
 /** The limits of steps under plain XState, by their function and name. */
@@ -43,8 +50,12 @@ const plainHosts = new WeakMap<object, Map<string, PlainHost>>();
 
 /** Starts and stops the children and timers for which the steps of one function wait. */
 export class StepChildren {
-  /** The `children` of the next snapshot. */
-  listed: Readonly<Record<string, AnyActorRef>>;
+  /** The ids of the children that a cancellation has interrupted. They start no further attempt. */
+  readonly interrupted: Set<string> = new Set();
+  #listed: Record<string, AnyActorRef>;
+  /** Whether a snapshot has `#listed`, and the unsaved steps during which it was copied. */
+  #isShared = true;
+  #copiedIn: object | undefined;
   readonly #scope: AnyActorScope;
   readonly #host: StepsHost;
   readonly #environment: Environment;
@@ -55,13 +66,13 @@ export class StepChildren {
   #unstarted: AnyActorRef[] = [];
 
   constructor(
-    listed: StepChildren['listed'],
+    listed: Record<string, AnyActorRef>,
     scope: AnyActorScope,
     host: StepsHost,
     environment: Environment,
   ) {
     const { self } = scope;
-    this.listed = listed;
+    this.#listed = listed;
     this.#scope = scope;
     this.#host = host;
     this.#environment = environment;
@@ -69,13 +80,23 @@ export class StepChildren {
     (self as Parent)[CHILDREN] = this;
   }
 
+  /** The `children` of the next snapshot. */
+  get listed(): Readonly<Record<string, AnyActorRef>> {
+    this.#isShared = true;
+    return this.#listed;
+  }
+
+  get(id: string): AnyActorRef | undefined {
+    return Object.hasOwn(this.#listed, id) ? this.#listed[id] : undefined;
+  }
+
   /** The ids of all children and timers. */
   get ids(): string[] {
-    return [...Object.keys(this.listed), ...this.#timers];
+    return [...Object.keys(this.#listed), ...this.#timers];
   }
 
   has(id: string): boolean {
-    return Object.hasOwn(this.listed, id) || this.#timers.has(id);
+    return Object.hasOwn(this.#listed, id) || this.#timers.has(id);
   }
 
   /** Returns an id for the child or timer of a step. The labels of two steps can be equal, as for `a:1` and `a` with the id 1. */
@@ -87,10 +108,15 @@ export class StepChildren {
   }
 
   /** Creates the child of a step. A request leaves immediately, to keep its position among the function's messages. */
-  spawn(id: string, { step: { kind }, request, message }: Call): void {
-    const input = request.input?.(message);
+  spawn(id: string, { key, step: { kind }, request, message }: Call): void {
+    const uniqueId = (): string =>
+      createHash('sha256')
+        .update(`${idempotencyKey(this.#scope.self)} ${key}`)
+        .digest('hex')
+        .slice(0, CALLEE_ID_LENGTH);
+    const input = request.input?.(message, uniqueId);
     const child = createActor(STEP_LOGIC[kind]!, { id, parent: this.#scope.self, src: kind, input });
-    this.listed = { ...this.listed, [id]: child };
+    this.#ownListed()[id] = child;
     if (input === undefined) this.#unstarted.push(child);
     else child.start();
   }
@@ -118,20 +144,41 @@ export class StepChildren {
     scheduleTimer(self, self, event, isEarly ? DELAY_MS_MAX : delayMs, id);
   }
 
+  /** Asks the code or the callee of a step to end. Returns the outcome instead if no result is going to follow. */
+  interrupt(id: string, kind: 'step' | 'call'): StepOutcome | undefined {
+    const child = this.get(id);
+    if (child === undefined) return 'notStarted';
+    this.interrupted.add(id);
+    if (kind === 'step')
+      return (STEP_LOGIC.step as unknown as Interruptible).interrupt(
+        child,
+        new CancelledError('the function'),
+      );
+    if (!child.getSnapshot().isCancelled) child.send({ type: CANCEL });
+    return undefined;
+  }
+
+  /** Lets the callees continue after their calls have been stopped. */
+  disownCallees(): void {
+    for (const child of Object.values(this.#listed))
+      if (child.src === 'call' && child.getSnapshot().status === 'active') child.send({ type: DISOWN });
+  }
+
   /** Removes a child or a timer, which aborts a running attempt. */
   stop(id: string): void {
     if (this.#timers.delete(id)) cancelTimer(this.#scope.self, id);
-    if (!Object.hasOwn(this.listed, id)) return;
-    const { [id]: child, ...others } = this.listed;
-    this.listed = others;
+    const child = this.get(id);
+    if (child === undefined) return;
+    delete this.#ownListed()[id];
+    this.interrupted.delete(id);
     this.#code.delete(id);
     this.#needsCode.delete(id);
-    if (child!.getSnapshot().status === 'active') this.#scope.stopChild(child!);
+    if (child.getSnapshot().status === 'active') this.#scope.stopChild(child);
   }
 
   /** Gives the child of a `step` its code, unless it has it. `key` replaces the child's own idempotency key. */
   supplyCode(id: string, call: Call, key: string | undefined): void {
-    if (call.request.attempts === undefined || this.#code.has(id)) return;
+    if (call.request.attempts === undefined || this.#code.has(id) || this.interrupted.has(id)) return;
     const retried = this.#retriedOf(call, key);
     const use = this.#needsCode.get(id);
     this.#code.set(id, retried);
@@ -145,15 +192,26 @@ export class StepChildren {
     else use(retried);
   }
 
+  /** Returns the children for a change. A copy for each of many results would take quadratic time. */
+  #ownListed(): Record<string, AnyActorRef> {
+    const { unsavedSteps } = this.#host;
+    if (this.#isShared && (unsavedSteps === undefined || unsavedSteps !== this.#copiedIn)) {
+      this.#listed = { ...this.#listed };
+      this.#copiedIn = unsavedSteps;
+    }
+    this.#isShared = false;
+    return this.#listed;
+  }
+
   #retriedOf({ step, request, context }: Call, key: string | undefined): Retried {
     const { name, id } = step;
     const { definition, input, copy } = this.#environment;
     const { self: parent, system, emit: emitAsParent } = this.#scope;
     const { policy } = request.attempts!;
+    const { priority } = policy;
     const { steps = {} } = definition;
     const run = Object.hasOwn(steps, name) ? steps[name]! : request.attempts!.run;
-    const isLimited = policy.concurrencyMax < Number.POSITIVE_INFINITY || policy.rate !== undefined;
-    const limitName = policy.limitName ?? (isLimited ? `${this.#host.nameOf(parent)}.${name}` : '');
+    const limitName = policy.limitName ?? (isLimited(policy) ? `${this.#host.nameOf(parent)}.${name}` : '');
     const hosts = plainHosts.get(definition.identity) ?? new Map<string, PlainHost>();
     if (!hosts.has(limitName)) plainHosts.set(definition.identity, hosts.set(limitName, new PlainHost()));
     let unstorable: unknown = NONE;
@@ -187,6 +245,7 @@ export class StepChildren {
         ...policy,
         limitName,
         key: policy.key && (() => policy.key!({ input })),
+        priority: typeof priority === 'function' ? () => priority({ input }) : priority,
         retryIf: (error, attempt) =>
           error !== unstorable &&
           describeError(error).code !== 'SYNOD_BAD_STEP' &&

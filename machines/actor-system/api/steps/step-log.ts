@@ -13,7 +13,7 @@ export function keyOf({ kind, name, id, number = 1 }: CallName): string {
 }
 
 export function hasResult(step: StoredStep | undefined): step is StoredStep {
-  return step?.status === 'done' || step?.status === 'error';
+  return step?.status === 'done' || step?.status === 'error' || step?.status === 'cancelled';
 }
 
 /** Ignores the `order` that a running inserted step has only for the sake of a rollback. */
@@ -26,7 +26,7 @@ export function isOpenEnded({ kind, dueAt }: StoredStep): boolean {
   return dueAt === undefined && isWait(kind);
 }
 
-const STATUSES: readonly unknown[] = ['running', 'done', 'error', 'aborted'];
+const STATUSES: readonly unknown[] = ['running', 'done', 'error', 'aborted', 'cancelled'];
 
 /** @throws Error if a migration has damaged the context of a function. */
 export function checkContext(context: unknown): void {
@@ -59,6 +59,10 @@ class KeyedList<Item extends CallName> {
     return this.#items;
   }
 
+  at(index: number): Item | undefined {
+    return this.#items[index];
+  }
+
   get(key: string): Item | undefined {
     const index = this.indexes.get(key);
     return index === undefined ? undefined : this.#items[index];
@@ -83,7 +87,11 @@ export class StepLog {
   readonly answers: KeyedList<StoredAnswer>;
   /** The highest `order` so far. */
   lastOrder = 0;
+  /** Whether a step is `cancelled`. */
+  hasCancelled = false;
   readonly #steps: KeyedList<StoredStep>;
+  /** No earlier step is running. */
+  #firstRunning = 0;
 
   constructor({ steps, patches = [] }: StepsContext) {
     this.#steps = new KeyedList(steps);
@@ -116,6 +124,16 @@ export class StepLog {
     return this.#steps.get(key);
   }
 
+  /** Returns the running step that has started first, among those that satisfy a condition. */
+  oldestRunning(isWanted: (key: string) => boolean): StoredStep | undefined {
+    for (let index = this.#firstRunning; index < this.size; index++) {
+      const step = this.#steps.at(index)!;
+      if (step.status === 'running' && isWanted(this.running.get(step.child!)!)) return step;
+      if (step.status !== 'running' && index === this.#firstRunning) this.#firstRunning += 1;
+    }
+    return undefined;
+  }
+
   entry(key: string): Entry {
     return this.get(key) ?? this.answers.get(key)!;
   }
@@ -140,7 +158,7 @@ export class StepLog {
 
   /** Stores how a step has ended. By default, its result follows all others. */
   end(key: string, ending: Pick<StoredStep, 'status' | 'endedAt'> & Partial<StoredStep>): void {
-    const { child, order: _, error, output, ...step } = this.get(key)!;
+    const { child, order: _, error, output, outcome, ...step } = this.get(key)!;
     const order = orderOf(this.get(key)) ?? Math.floor(this.lastOrder) + 1;
     const result = ending.status === 'aborted' ? {} : { order, ...(output !== undefined && { output }) };
     this.set(key, { ...step, ...result, ...ending });
@@ -156,8 +174,10 @@ export class StepLog {
   #note(key: string, step: StoredStep): void {
     const { status, child } = step;
     this.lastOrder = Math.max(this.lastOrder, orderOf(step) ?? 0);
+    this.hasCancelled ||= status === 'cancelled';
     if (status !== 'running') return;
     this.running.set(child!, key);
+    this.#firstRunning = Math.min(this.#firstRunning, this.indexOf(key));
     this.withdrawn.delete(key);
   }
 }

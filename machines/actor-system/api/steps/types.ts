@@ -1,5 +1,6 @@
 import type { AnyActorLogic, AnyEventObject, AnyStateMachine, EventObject, OutputFrom } from 'xstate';
 import type { Statechart } from '../../../shared/statechart.ts';
+import type { StepOutcome } from '../actor-errors.ts';
 import type { StartActorOptions } from '../addressing.ts';
 import type { CronDelay } from '../cron.ts';
 import type { EventOf, RemoteActor } from '../remote-actor.ts';
@@ -20,7 +21,7 @@ export interface NameOptions {
 
 /** The options of the methods that wait. */
 export interface WaitingOptions extends NameOptions {
-  /** Ends the wait, which then rejects with the signal's reason. Only the function itself may abort the signal. */
+  /** Ends the wait, which then rejects with the signal's reason. The code of a step is aborted, but not awaited. Only the function itself may abort the signal. */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -28,7 +29,16 @@ export interface WaitingOptions extends NameOptions {
 export interface StepOptions<Input = unknown> extends WaitingOptions, Omit<RetryOptions<Input>, 'key'> {
   /** The key to which `concurrencyMax` and `rate` apply, such as a tenant, or a function that returns it. */
   readonly key?: string | number | RetryOptions<Input>['key'];
+  /** With `false`, the step runs to its end although the function is cancelled. Defaults to `true`. */
+  readonly cancellable?: boolean | undefined;
 }
+
+/** The options of `call`. `input` is required if the machine declares an input. */
+export type CallOptions<Target = unknown> = Omit<StartActorOptions<Target>, 'id'> &
+  Omit<WaitingOptions, 'id'> & {
+    /** The id of the callee, which also distinguishes the step. By default, one is derived that is stable and unique. */
+    readonly id?: string | undefined;
+  };
 
 /** The options of `receive`. */
 export interface ReceiveOptions<Type extends string, Event> extends WaitingOptions {
@@ -47,7 +57,7 @@ export interface ReceiveOptions<Type extends string, Event> extends WaitingOptio
 export interface StepContext<Input = unknown> {
   /** The same for all attempts of this step, also after a crash. Pass it to other services. */
   readonly idempotencyKey: string;
-  /** Aborted when the attempt times out, or its result is no longer needed. */
+  /** Aborted when the attempt times out, the function is cancelled, or the result is no longer needed. */
   readonly signal: AbortSignal;
   /** The number of the attempt, starting at 1. */
   readonly attempt: number;
@@ -81,6 +91,8 @@ export interface Steps<Input = unknown, Event extends EventObject = any, Service
   readonly services: Services;
   /** A reference to this function. Its `id` is that of the top-level actor. */
   readonly self: RemoteActor<Event>;
+  /** Aborted with `SYNOD_CANCELLED` when the function has been cancelled, and its steps and callees have ended. */
+  readonly signal: AbortSignal;
   /** Returns a reference to an actor of the system, without checking that the actor exists. */
   readonly actorOf: <Target = unknown>(machine: string, id: string) => RemoteActor<Target>;
   /**
@@ -184,6 +196,20 @@ export interface Steps<Input = unknown, Event extends EventObject = any, Service
     options: StartActorOptions<Target> & Pick<NameOptions, 'added'>,
   ) => Promise<RemoteActor<Target>>;
   /**
+   * Starts an actor unless its id exists, and resolves with its output. Rejects like `output`. An actor that the call has
+   * created is cancelled when the function is cancelled, returns or is deleted, or when `signal` aborts.
+   *
+   * @example
+   * export const billAll = fromSteps(async ({ input, call }: Steps<number[]>) => {
+   *   return Promise.all(input.map((cents) => call<typeof invoice>('bill', 'invoice', { input: { cents } })));
+   * });
+   */
+  readonly call: <Target = unknown>(
+    name: string,
+    machine: string,
+    options?: CallOptions<Target>,
+  ) => Promise<Target extends AnyActorLogic ? OutputFrom<Target> : unknown>;
+  /**
    * Sends an event exactly once, and resolves with the receiver's reply. Rejects with the error that the receiver
    * passes to `replyWithError`, and if the receiver does not exist, ends, fails or has no transition for the
    * event. There is no timeout.
@@ -202,7 +228,7 @@ export interface Steps<Input = unknown, Event extends EventObject = any, Service
   ) => Promise<ReplyOf<OrUntyped<RequestsOfType<EventOf<Target>, Sent['type']>>>>;
   /**
    * Resolves with the output of an actor once it has reached a final state. Rejects if the actor does not exist,
-   * is deleted or fails permanently. There is no timeout.
+   * is deleted, is cancelled or fails permanently. There is no timeout.
    */
   readonly output: <Target>(
     name: string,
@@ -235,7 +261,16 @@ export interface Steps<Input = unknown, Event extends EventObject = any, Service
 }
 
 /** The method of {@link Steps} that has created a step. `replyWithError` counts as `reply`. */
-export type StepKind = 'step' | 'sleep' | 'receive' | 'send' | 'start' | 'request' | 'output' | 'reply';
+export type StepKind =
+  | 'step'
+  | 'sleep'
+  | 'receive'
+  | 'send'
+  | 'start'
+  | 'call'
+  | 'request'
+  | 'output'
+  | 'reply';
 
 /** What identifies a step. */
 export interface StepName {
@@ -249,7 +284,9 @@ export interface StepName {
 /** A step in the context of a durable function. Times are milliseconds since the Unix epoch. */
 export interface StoredStep extends StepName {
   /** `aborted`: the step's signal was aborted, or the function has ended without it. */
-  readonly status: 'running' | 'done' | 'error' | 'aborted';
+  readonly status: 'running' | 'done' | 'error' | 'aborted' | 'cancelled';
+  /** How far a `cancelled` step has come. A `running` one has it while the function waits for other steps to end. */
+  readonly outcome?: StepOutcome;
   /** When the step started, in milliseconds since the Unix epoch. */
   readonly startedAt: number;
   /** When the step ended, in milliseconds since the Unix epoch. */
@@ -300,6 +337,8 @@ export interface StepsContext<Input = unknown> {
   readonly events: readonly EventObject[];
   /** The answers of `patched`. Absent until there is one. */
   readonly patches?: readonly StoredAnswer[];
+  /** When the function has received its cancellation, if it has. */
+  readonly cancelledAt?: number;
 }
 
 /** What `provide` supplies for a durable function. */

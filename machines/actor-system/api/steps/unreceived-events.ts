@@ -1,6 +1,7 @@
 import type { AnyActorRef, EventObject } from 'xstate';
 import { SynodError } from '../../../../actors/support/errors.ts';
 import { parentOf } from '../../../../actors/xstate/actors.ts';
+import { CANCEL } from '../../../../actors/xstate/machines.ts';
 import type { DeadLetterReason } from '../../messages/dead-letters.ts';
 import type { Capacity } from '../../messages/executor-messages.ts';
 import { replyWithError } from '../responses.ts';
@@ -13,6 +14,8 @@ import type { Result } from './step-log.ts';
 export class UnreceivedEvents {
   /** Oldest first. The array is replaced when it changes. */
   list: readonly EventObject[];
+  /** Whether the list has a cancellation. It waits there while a process runs a release that cannot cancel. */
+  hasCancel: boolean;
   #bytes: number;
   readonly #self: AnyActorRef;
   readonly #host: StepsHost;
@@ -22,6 +25,7 @@ export class UnreceivedEvents {
 
   constructor(list: readonly EventObject[], self: AnyActorRef, host: StepsHost, room: Room) {
     this.list = list;
+    this.hasCancel = list.some(({ type }) => type === CANCEL);
     this.#bytes = list.reduce((sum, event) => sum + host.sizeOf(event), 0);
     this.#self = self;
     this.#host = host;
@@ -38,7 +42,17 @@ export class UnreceivedEvents {
     };
   }
 
+  removeCancels(): void {
+    this.list = this.list.filter(({ type }) => type !== CANCEL);
+    this.hasCancel = false;
+  }
+
   add(given: EventObject): void {
+    if (given.type === CANCEL) {
+      this.list = [...this.list, { type: CANCEL }];
+      this.hasCancel = true;
+      return;
+    }
     const [host, room] = [this.#host, this.#room];
     const event = host.copy(given) as EventObject;
     const bytes = host.sizeOf(event);
@@ -95,6 +109,7 @@ export class UnreceivedEvents {
 
   /** Turns all events into dead letters. */
   discard(reason: DeadLetterReason): void {
+    this.removeCancels();
     for (const event of this.list) this.#host.deadLetter(this.#self, event, reason);
     this.list = [];
     this.#excess.clear();

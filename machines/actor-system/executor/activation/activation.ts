@@ -1,6 +1,7 @@
 import type { AnyActorRef, AnyMachineSnapshot, AnyStateMachine, EventObject } from 'xstate';
 import type { Alarm } from '../../../../actors/core/world.ts';
 import { isSynodError, type SynodError } from '../../../../actors/support/errors.ts';
+import { CANCEL } from '../../../../actors/xstate/machines.ts';
 import {
   ChildLostError,
   DelayLostError,
@@ -14,6 +15,7 @@ import {
 import type { Outgoing } from '../../api/remote-actor.ts';
 import { REPLY_TO } from '../../api/responses.ts';
 import type { AttemptTrace } from '../../api/retry/attempt-host.ts';
+import { isCancellation, isCancelled } from '../../api/steps/definition.ts';
 import { UncheckedDeployError } from '../../api/steps/errors.ts';
 import type { Space } from '../../api/steps/host.ts';
 import type { StoredSnapshot } from '../../data/stored-snapshot.ts';
@@ -25,6 +27,7 @@ import type { Load, Origin, Report, State, StateReport } from '../../messages/ex
 import { STORED_FEATURES, type StoredFeature } from '../../messages/features.ts';
 import type { InputOperation } from '../../messages/operations/input.ts';
 import { type MachineOperation, withTrace } from '../../messages/operations.ts';
+import { stateTextOf } from '../../messages/summary.ts';
 import type { TraceContext } from '../../messages/trace-context.ts';
 import type { ResolvedSettings } from '../../settings.ts';
 import type { LogicLocator } from '../definitions/logic-locator.ts';
@@ -40,7 +43,9 @@ import { ActivationMonitor, type MonitorHost } from '../monitoring/activation-mo
 import type { Reconciled } from '../reconcile/reconcile.ts';
 import { deliveryOf, operationOfInput } from './conversions.ts';
 import type { HeldEmits } from './held-emits.ts';
+import { JoinedSteps } from './joined-steps.ts';
 import { prepareLoad, releaseAbandonedWatches } from './loading.ts';
+import type { SentReports } from './sent-reports.ts';
 import { type SnapshotServices, Snapshots } from './snapshots.ts';
 import { EMITTED, StatePacker } from './state-packer.ts';
 
@@ -71,6 +76,8 @@ export interface ActivationHost extends Outgoing, MonitorHost, SnapshotServices 
   machineNamed(name: string): MachineEntry | undefined;
   /** Runs code that strands the actor, instead of failing it, if the code hangs or crashes the thread. */
   adapt<Result>(activation: number, run: () => Result): Result;
+  /** Calls {@link Activation.save} after a delay, and after the tasks that have arrived by then. */
+  saveLater(activation: Activation, delayMs: number): void;
   report(report: Report): void;
   /** Reports an event that the current step has dropped. Has no effect between steps. */
   dropped(key: ActorKey, path: ChildPath, event: EventObject, reason: DeadLetterReason): void;
@@ -91,6 +98,9 @@ export class Activation implements InstanceOptions {
   readonly #monitor: ActivationMonitor;
   readonly #snapshots: Snapshots;
   readonly #packer: StatePacker;
+  readonly #joined: JoinedSteps;
+  /** The value of `Instance.customActions` before the current step. */
+  #customActions = 0;
   readonly #changedTerms: TermTracker | undefined;
   readonly #reportsPromises: boolean | undefined;
   #instance: Instance | undefined;
@@ -108,6 +118,13 @@ export class Activation implements InstanceOptions {
   readonly eventsMax: number;
   /** See `DeliverTask.isAcknowledged`. */
   isAcknowledged = false;
+  /** What the unsaved steps have sent. */
+  unsavedSent: SentReports | undefined;
+  /** Whether the current step processes a result. Only such steps are joined. */
+  isResult = false;
+  /** See `DeliverTask.isRepeat`. Any load may be one. */
+  isRepeat = true;
+  readonly unstarted: ReadonlySet<string> | undefined;
   readonly #refusal: Load['refusal'];
   /** The rest of a step in which a durable function is running, and how that step is going to be reported. */
   #open: { readonly kind: StateReport['kind']; readonly resume: () => void } | undefined;
@@ -121,6 +138,7 @@ export class Activation implements InstanceOptions {
     const { key, incarnation, recording, reportsPromises } = load;
     this.eventsMax = load.mailboxMax ?? Number.POSITIVE_INFINITY;
     this.#refusal = load.refusal;
+    this.unstarted = load.unstarted && new Set(load.unstarted);
     this.number = number;
     this.key = key;
     this.incarnation = incarnation;
@@ -129,6 +147,7 @@ export class Activation implements InstanceOptions {
     this.#entry = host.machineNamed(machineOf(key));
     this.#snapshots = new Snapshots(key, host);
     this.#packer = new StatePacker(key, this.#snapshots, host.data);
+    this.#joined = new JoinedSteps(load.savesEachStep !== true);
     this.#monitor = new ActivationMonitor(this, host);
     this.recorder =
       recording &&
@@ -179,6 +198,12 @@ export class Activation implements InstanceOptions {
   /** Whether the current step needs {@link continueStep} once the promise jobs have run. */
   get isStepOpen(): boolean {
     return this.#open !== undefined && !this.#isOver;
+  }
+
+  /** Identifies the steps since the last save, if there are any besides the current one. */
+  get unsavedSteps(): object | undefined {
+    const { unsaved } = this.#joined;
+    return unsaved.length === 0 || this.#isOver ? undefined : unsaved;
   }
 
   continueStep(): void {
@@ -238,8 +263,18 @@ export class Activation implements InstanceOptions {
       return true;
     }
     this.#instance?.endStep();
+    if (this.unsavedSteps !== undefined) {
+      this.save();
+      if (this.#isOver) return false;
+    }
     this.#host.report({ kind: 'skipped', activation: this.number });
     return false;
+  }
+
+  /** Reports the steps that were joined. Call it only if there are {@link unsavedSteps}. */
+  save(): void {
+    this.#eventType = this.#joined.unsaved.pop()!.type;
+    this.#save('stepped', true);
   }
 
   setChildFloor(floor: number): void {
@@ -293,6 +328,8 @@ export class Activation implements InstanceOptions {
 
   /** Handles an uncaught exception or an unhandled rejection of the actor's code. */
   uncaught(thrown: unknown, isRejection: boolean): void {
+    // A cancellation also rejects the branches of a function that nothing awaits.
+    if (isRejection && this.#instance?.functions?.hasCancelled && isCancellation(thrown)) return;
     // The error alone would suggest that a `catch` around the later `await` has been skipped.
     const error = isRejection && this.#instance?.functions ? new UnhandledRejectionError(thrown) : thrown;
     if (this.#isAdapting && this.#open?.kind === 'loaded') this.#strand(error);
@@ -302,6 +339,13 @@ export class Activation implements InstanceOptions {
 
   /** Stops the actor and reports the error. `kind` is `threw` if the error occurred during a delivery. */
   fail(kind: 'threw' | 'failed', error: unknown): void {
+    if (this.unsavedSteps !== undefined) {
+      // The repetition may not lead to an error of asynchronous code again.
+      if (kind === 'failed') this.#host.warn(new UncaughtError(error));
+      this.stop();
+      this.#host.report({ kind: 'interrupted', activation: this.number });
+      return;
+    }
     const lastChild = this.#instance?.lastChild ?? 0;
     const reservations = this.#instance?.reservations;
     const bytes = this.#host.data.packThrown(error);
@@ -436,7 +480,7 @@ export class Activation implements InstanceOptions {
   }
 
   arrived(input: Input): void {
-    if (this.isStepOpen) {
+    if (this.unsavedSteps === undefined ? this.isStepOpen : !this.#joined.mayOvertake(input)) {
       this.#instance!.queue(input);
       return;
     }
@@ -490,11 +534,20 @@ export class Activation implements InstanceOptions {
   #deliver(input: Input, mode: StepMode, isObserved: boolean, trace: TraceContext | undefined): boolean {
     const instance = this.#instance;
     this.#eventType = instance?.eventType(input) ?? '';
-    this.#packer.reset(isObserved);
+    this.#customActions = instance?.customActions ?? 0;
+    if (this.unsavedSteps === undefined) this.#packer.reset(isObserved);
+    else this.#packer.join(isObserved);
     this.#monitor.begin(input, this.#eventType, trace);
-    if (instance !== undefined && this.#monitor.tracer.inStep(() => instance.deliver(input, mode)))
+    const isIgnored = this.#eventType === CANCEL && input.path.length === 0 && this.ignores(input);
+    if (
+      instance !== undefined &&
+      !isIgnored &&
+      this.#monitor.tracer.inStep(() => instance.deliver(input, mode))
+    )
       return true;
-    this.#packer.reset();
+    // The subscribers have yet to see the result of the unsaved steps.
+    if (this.unsavedSteps === undefined) this.#packer.reset();
+    else if (instance!.functions?.root !== undefined) this.#packer.noteSnapshot(instance!.snapshot);
     this.#monitor.cancel();
     return false;
   }
@@ -587,8 +640,38 @@ export class Activation implements InstanceOptions {
         this.#reportState(kind, hasChanged || instance.hasChanged, load);
       };
       this.#open = { kind, resume };
-      return;
+    } else if (kind === 'stepped' && this.#mayJoin(instance)) {
+      const { value } = instance.snapshot;
+      if (this.unsavedSteps === undefined) this.#host.saveLater(this, this.#joined.waitMs);
+      this.#joined.unsaved.push({
+        kind: 'joined',
+        activation: this.number,
+        type: this.#eventType,
+        value: stateTextOf(value),
+      });
+      instance.endStep();
+      this.#monitor.end(value);
+    } else {
+      this.#save(kind, hasChanged, load);
     }
+  }
+
+  /**
+   * A later failure loads the actor again and repeats the step, so no part of the actor may be unsaved, and no action may
+   * have run. A statechart shows its subscribers every state.
+   */
+  #mayJoin(instance: Instance): boolean {
+    if (!this.#joined.isWide || !this.isResult || this.retry !== undefined || this.#snapshots.hasLosses)
+      return false;
+    if (instance.unsaved !== undefined) return false;
+    const { snapshot, functions, customActions } = instance;
+    if (snapshot.status !== 'active' || functions?.refusal || customActions > this.#customActions)
+      return false;
+    return functions?.root !== undefined || !this.#packer.hasSnapshots;
+  }
+
+  #save(kind: StateReport['kind'], hasChanged: boolean, load?: Loading): void {
+    const instance = this.#instance!;
     const refusal = instance.functions?.refusal;
     const fail = (error: unknown): void => {
       // This keeps the original failure.
@@ -603,10 +686,13 @@ export class Activation implements InstanceOptions {
       return;
     }
     let state: State;
+    let joined: readonly Report[];
     try {
+      const startMs = this.#host.clock.now();
       const saved = this.#monitor.tracer.save(instance.save());
       const isPinned = this.#checkUnsaved(instance) || !instance.isIdle;
       state = this.#packer.pack(instance, saved, this.#eventType, hasChanged, isPinned);
+      joined = this.#joined.noteSave(saved, this.#host.clock.now() - startMs);
     } catch (cause) {
       fail(cause);
       return;
@@ -616,6 +702,7 @@ export class Activation implements InstanceOptions {
     if (this.#reportsPromises) state = { ...state, hasPromises: instance.hasRunningPromises };
     const capacity = instance.functions?.root?.capacity;
     if (capacity !== undefined) state = { ...state, capacity, isFull: this.#isFull };
+    if (isCancelled(instance.snapshot)) state = { ...state, isCancelled: true };
     if (kind !== 'loaded') instance.endStep();
     this.#isAdapting = false;
     this.#isFull = false;
@@ -626,6 +713,7 @@ export class Activation implements InstanceOptions {
     this.#monitor.end(value);
     this.#hasFinished = status !== 'active';
     if (this.#hasFinished) this.stop();
+    for (const report of joined) this.#host.report(report);
     const emitted = this.recorder?.takeOfStep();
     if (emitted !== undefined) this.#host.report({ kind: 'emitted', activation: this.number, ...emitted });
     this.#host.report({ kind, activation: this.number, state });

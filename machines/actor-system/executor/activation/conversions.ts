@@ -11,7 +11,7 @@ import { describeThrown } from '../../api/thrown.ts';
 import { fitsJournal } from '../../data/records.ts';
 import { EVENT, type PackOptions, type UserData } from '../../data/user-data.ts';
 import type { ActorKey, ChildPath, Watcher } from '../../messages/addresses.ts';
-import { isInvocationPath, keyOf } from '../../messages/addresses.ts';
+import { isInvocationPath, keyOf, ownerOf } from '../../messages/addresses.ts';
 import { isOutcome, isSnapshotOfChild } from '../../messages/child-events.ts';
 import type { SentReport } from '../../messages/executor-messages.ts';
 import { type InputOperation, partiesOf } from '../../messages/operations/input.ts';
@@ -120,14 +120,27 @@ function operationOfCommand(data: UserData, to: ActorKey, command: Command): Ope
   const watcher: Watcher = { machine: by.machine, id: by.id, path: by.path };
   switch (command.type) {
     case 'synod.start':
-      return { kind: 'start', machine, id, data: data.pack(to, command.input, INPUT) };
+      return {
+        kind: 'start',
+        machine,
+        id,
+        data: data.pack(to, command.input, INPUT),
+        owner: command.isCall && ownerOf(watcher),
+      };
+    case 'synod.cancelCallee':
+      return { kind: 'cancel', machine, id, caller: watcher, isAwaited: true };
     case 'synod.request': {
       checkNotStopEvent(command.event);
       const request = data.pack(to, { ...command.event, [REPLY_TO]: by }, EVENT);
       return { kind: 'post', machine, id, data: request, path: [], requester: watcher };
     }
     default:
-      return { kind: command.type === 'synod.watch' ? 'watch' : 'unwatch', machine, id, watcher };
+      return {
+        kind: command.type === 'synod.watch' ? 'watch' : 'unwatch',
+        machine,
+        id,
+        watcher: { ...watcher, isCall: command.isCall },
+      };
   }
 }
 

@@ -21,6 +21,7 @@ export class StatePacker {
   readonly #data: UserData;
   /** Collects snapshots and emitted events during a step. Undefined unless the actor has subscribers. */
   #observations: Observation[] | undefined;
+  readonly #emitted: Observation[] = [];
 
   constructor(key: ActorKey, snapshots: Snapshots, data: UserData) {
     this.#key = key;
@@ -31,6 +32,16 @@ export class StatePacker {
   /** Discards the observations so far, and sets whether to collect further ones. */
   reset(isObserved = false): void {
     this.#observations = isObserved ? [] : undefined;
+  }
+
+  /** Like {@link reset}, for a step that follows an unsaved one. Subscribers still get the events of that one. */
+  join(isObserved: boolean): void {
+    this.#emitted.push(...(this.#observations ?? []).filter((observation) => 'emitted' in observation));
+    this.reset(isObserved);
+  }
+
+  get hasSnapshots(): boolean {
+    return this.#observations?.some((observation) => 'snapshot' in observation) === true;
   }
 
   noteSnapshot(snapshot: AnyMachineSnapshot): void {
@@ -78,8 +89,8 @@ export class StatePacker {
   #packObservations(instance: Instance): readonly StateNotification[] {
     const observations = this.#observations;
     this.#observations = undefined;
-    if (observations === undefined) return NO_NOTIFICATIONS;
-    return observations.map((observation) => {
+    if (observations === undefined && this.#emitted.length === 0) return NO_NOTIFICATIONS;
+    return [...this.#emitted.splice(0), ...(observations ?? [])].map((observation) => {
       if ('emitted' in observation)
         return { kind: 'emitted', data: this.#data.pack(this.#key, observation.emitted, EMITTED) };
       const isLast = observation.snapshot === instance.snapshot;

@@ -2,10 +2,9 @@ import type { AnyActorRef, EventObject } from 'xstate';
 import { parentOf } from '../../../../actors/xstate/actors.ts';
 import { addressOfActor, withActors } from '../../api/references.ts';
 import { type Outgoing, RemoteActor, referenceTo } from '../../api/remote-actor.ts';
-import { waitingAddressOf } from '../../api/responses.ts';
 import type { ChildAlias } from '../../data/saved-machine.ts';
 import type { ActorKey } from '../../messages/addresses.ts';
-import { idOf, isInvocationPath, machineOf } from '../../messages/addresses.ts';
+import { idOf, machineOf } from '../../messages/addresses.ts';
 import { childrenOf, descendantsOf, hasEnded, listedIn, markChanged } from './children.ts';
 
 /** Maps an actor and its descendants to addresses that are stable across restarts. */
@@ -14,6 +13,8 @@ export class Addresses {
   readonly #outgoing: Outgoing;
   /** Undefined until a child has a name other than its id. */
   #aliases: WeakMap<AnyActorRef, ChildAlias> | undefined;
+  /** The names that any descendant has, or has had since {@link forgetNames}. */
+  #names: Set<string> | undefined;
   /** The alias for the next child that is created. */
   #nextAlias: ChildAlias | undefined;
   /** The root actor. Undefined until it has been created. */
@@ -36,6 +37,7 @@ export class Addresses {
   setAlias(child: AnyActorRef, alias: ChildAlias): void {
     this.#aliases ??= new WeakMap();
     this.#aliases.set(child, alias);
+    this.#names?.add(this.nameOf(child));
     markChanged(child);
   }
 
@@ -48,14 +50,25 @@ export class Addresses {
    * because other actors may have its address.
    */
   name(child: AnyActorRef, numberOf: (child: AnyActorRef) => number): void {
+    this.#names ??= new Set(
+      Array.from(descendantsOf(this.root!), (other) => (other === child ? '' : this.nameOf(other))),
+    );
+    const name = this.#nextAlias?.name ?? child.id;
+    const isUnused = !this.#names.has(name);
+    this.#names.add(name);
     if (this.#nextAlias !== undefined) this.setAlias(child, this.#nextAlias);
     this.#nextAlias = undefined;
-    const name = this.nameOf(child);
+    if (isUnused) return;
     for (const sibling of childrenOf(parentOf(child)!)) {
       if (sibling === child || this.nameOf(sibling) !== name) continue;
       const renamed = hasEnded(sibling) ? sibling : child;
       this.setAlias(renamed, { ...this.aliasOf(renamed), name: `${name}#${numberOf(renamed)}` });
     }
+  }
+
+  /** Notes that some descendants are gone. */
+  forgetNames(): void {
+    this.#names = undefined;
   }
 
   childNamed(actor: AnyActorRef, name: string): AnyActorRef | undefined {
@@ -78,13 +91,6 @@ export class Addresses {
     let actor = this.root;
     for (const name of path) actor = actor && this.childNamed(actor, name);
     return actor;
-  }
-
-  /** Like {@link find}, but also resolves the address of an invocation that is waiting for a response. */
-  receiverAt(path: readonly string[]): AnyActorRef | undefined {
-    if (!isInvocationPath(path)) return this.find(path);
-    for (const child of descendantsOf(this.root!)) if (waitingAddressOf(child) === path[0]) return child;
-    return undefined;
   }
 
   addressOf(actor: AnyActorRef): RemoteActor {

@@ -21,6 +21,7 @@ interface Child {
 /** Tracks the data about an instance's descendants that XState does not keep. */
 export class ChildTable {
   readonly #children = new WeakMap<AnyActorRef, Child>();
+  readonly #byNumber = new Map<number, AnyActorRef>();
   readonly #numbers: ChildNumbers;
   /** The number of events that each child has in the mailbox, by the child's number. */
   readonly #queued = new Map<number, number>();
@@ -37,8 +38,17 @@ export class ChildTable {
    */
   numberOf(child: AnyActorRef): number {
     const entry = this.#entryOf(child);
-    entry.number ??= this.#numbers.assign(child);
-    return entry.number;
+    if (entry.number === undefined) this.restoreNumber(child, this.#numbers.assign(child));
+    return entry.number!;
+  }
+
+  childNumbered(number: number): AnyActorRef | undefined {
+    return this.#byNumber.get(number);
+  }
+
+  /** Notes that a child has left the tree. */
+  forget(child: AnyActorRef): void {
+    this.#byNumber.delete(this.knownNumberOf(child)!);
   }
 
   knownNumberOf(child: AnyActorRef): number | undefined {
@@ -47,6 +57,7 @@ export class ChildTable {
 
   restoreNumber(child: AnyActorRef, number: number): void {
     this.#entryOf(child).number = number;
+    this.#byNumber.set(number, child);
   }
 
   /** Records the initial snapshot of a child that is about to start. */

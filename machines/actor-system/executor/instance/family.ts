@@ -12,7 +12,12 @@ import { ATTEMPT_ENDED } from '../../api/retry/attempt-host.ts';
 import { hasReferences } from '../../data/codec/data-codec.ts';
 import { fixed } from '../../data/patches/shadow.ts';
 import { isRunning, type SavedInstance, type SavedMachine } from '../../data/saved-machine.ts';
-import type { ActorKey, ChildPath } from '../../messages/addresses.ts';
+import {
+  type ActorKey,
+  type ChildPath,
+  invocationNumberOf,
+  isInvocationPath,
+} from '../../messages/addresses.ts';
 import {
   endingOf,
   isOutcome,
@@ -183,6 +188,10 @@ export class Family implements ActorHost {
     return this.#numberedList;
   }
 
+  get customActions(): number {
+    return this.#hooks.customActions;
+  }
+
   numberOf(child: AnyActorRef): number {
     return this.#children.numberOf(child);
   }
@@ -216,7 +225,6 @@ export class Family implements ActorHost {
     return restored;
   }
 
-  /** @param holders Returns the values outside the snapshots that may refer to children. */
   step(mode: StepMode, run: () => void, holders: () => unknown): void {
     const root = this.addresses.root!;
     this.#mode = mode;
@@ -228,14 +236,35 @@ export class Family implements ActorHost {
       this.isInStep = false;
       this.#resuming = undefined;
     }
+    if (!this.#numbersLazily) return;
+    this.forgetUnreachable(holders);
+    for (const child of descendantsOf(root)) this.numberOf(child);
+  }
+
+  /**
+   * Removes the children that have ended, and to which nothing refers.
+   * @param holders Returns the values outside the snapshots that may refer to children.
+   */
+  forgetUnreachable(holders: () => unknown): void {
+    const root = this.addresses.root!;
     if (childrenOf(root).size === 0) return;
     const forgotten = forgetUnreachable(
       root,
       (child) => this.#children.isAwaited(child),
       () => [holders(), this.#queuedInStep],
     );
-    for (const child of forgotten) this.#numbered?.delete(child);
-    if (this.#numbersLazily) for (const child of descendantsOf(root)) this.numberOf(child);
+    if (forgotten.size > 0) this.addresses.forgetNames();
+    for (const child of forgotten) {
+      this.#numbered?.delete(child);
+      this.#children.forget(child);
+    }
+  }
+
+  /** Returns the actor at a path, or the invocation that is waiting for a response there. */
+  receiverAt(path: ChildPath): AnyActorRef | undefined {
+    if (!isInvocationPath(path)) return this.addresses.find(path);
+    const child = this.#children.childNumbered(invocationNumberOf(path));
+    return child && waitingAddressOf(child) === path[0] ? child : undefined;
   }
 
   /**
@@ -246,7 +275,7 @@ export class Family implements ActorHost {
     input: Extract<Input, { event: unknown }>,
   ): { receiver: AnyActorRef; event: EventObject } | undefined {
     if (input.child !== undefined) this.#children.countQueued(input.child, -1);
-    const receiver = input.between?.receiver ?? this.addresses.receiverAt(input.path);
+    const receiver = input.between?.receiver ?? this.receiverAt(input.path);
     if (receiver === undefined || hasEnded(receiver)) return undefined;
     if (input.receiver !== undefined && input.receiver !== this.knownNumberOf(receiver)) return undefined;
     if (isLastResult(input.event) && isPromise(receiver)) {
@@ -471,9 +500,8 @@ export class Family implements ActorHost {
   }
 
   #childNumbered(parent: AnyActorRef, number: number | undefined): AnyActorRef | undefined {
-    if (number === undefined) return undefined;
-    for (const child of childrenOf(parent)) if (this.knownNumberOf(child) === number) return child;
-    return undefined;
+    const child = number === undefined ? undefined : this.#children.childNumbered(number);
+    return isChildOf(child, parent) ? child : undefined;
   }
 }
 

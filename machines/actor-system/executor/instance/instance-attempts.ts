@@ -11,6 +11,7 @@ import type {
 import type { ActorKey } from '../../messages/addresses.ts';
 import { machineOf } from '../../messages/addresses.ts';
 import { type Claim, ticketOf } from '../../messages/executor-messages.ts';
+import { hasRate } from '../../messages/quota-messages.ts';
 import type { LogicLocator } from '../definitions/logic-locator.ts';
 import { staticPathOf } from './children.ts';
 import type { Family, Input } from './family.ts';
@@ -22,6 +23,9 @@ export interface InstanceAttemptsOptions {
   readonly alarm: Alarm;
   readonly interception?: Interception | undefined;
   readonly timeMs: () => number;
+  /** See `DeliverTask.isRepeat` and `Load.unstarted`. */
+  readonly isRepeat?: boolean;
+  readonly unstarted?: ReadonlySet<string> | undefined;
   arrived(input: Input): void;
   /** Called after an attempt with a rate has started. */
   attemptStarted?(ticket: string): void;
@@ -69,6 +73,11 @@ export class InstanceAttempts implements AttemptHost {
     return this.#family.hasResult(child);
   }
 
+  isRepeat(child: AnyActorRef, attempt: number, isRestored: boolean): boolean {
+    const { isRepeat = false, unstarted } = this.#options;
+    return isRestored ? !unstarted?.has(ticketOf(this.#family.numberOf(child), attempt)) : isRepeat;
+  }
+
   /** Starts the attempt with this ticket, unless it was cancelled while the permit was in flight. */
   grant(ticket: string): void {
     const request = this.#requests.get(ticket);
@@ -76,7 +85,7 @@ export class InstanceAttempts implements AttemptHost {
     const { claim, start } = request;
     request.start = undefined;
     start?.();
-    if (claim.quota?.rate !== undefined) this.#options.attemptStarted?.(ticket);
+    if (claim.quota !== undefined && hasRate(claim.quota)) this.#options.attemptStarted?.(ticket);
   }
 
   after(owner: AnyActorRef, delayMs: number, run: () => void): Cancel {
@@ -101,13 +110,22 @@ export class InstanceAttempts implements AttemptHost {
   }
 
   acquire(child: AnyActorRef, request: PermitRequest): Cancel {
-    const { attempt, key, limitName, concurrencyMax, rate, start } = request;
+    const { attempt, key, limitName, concurrencyMax: limit, rate, priority, isRepeat, start } = request;
     const ticket = ticketOf(this.#family.numberOf(child), attempt);
     const pool = limitName === undefined ? this.#poolOf(child) : `#${limitName}`;
+    const total = request.total && { ...request.total, pool: quotaNameOf(pool) };
+    const quota = { rate, ...(priority !== undefined && { priority }), ...(total && { total }) };
+    // A key belongs to one total, so its name differs from that of the same key without a total.
     const claim: Claim =
-      key === undefined && rate === undefined && limitName === undefined
-        ? { ticket, pool, limit: concurrencyMax }
-        : { ticket, pool: quotaNameOf(pool, key), limit: concurrencyMax, quota: { rate } };
+      (key ?? rate ?? limitName ?? priority ?? total) === undefined
+        ? { ticket, pool, limit, isRepeat }
+        : {
+            ticket,
+            pool: total ? quotaNameOf(pool, 'total', key) : quotaNameOf(pool, key),
+            limit,
+            quota,
+            isRepeat,
+          };
     this.#requests.set(ticket, { child, claim, start });
     return () => void this.#requests.delete(ticket);
   }
@@ -135,7 +153,7 @@ export class InstanceAttempts implements AttemptHost {
   }
 }
 
-function quotaNameOf(logic: string, key: string | undefined): string {
-  const name = JSON.stringify([logic, key]);
+function quotaNameOf(...parts: (string | undefined)[]): string {
+  const name = JSON.stringify(parts);
   return name.length <= QUOTA_NAME_LENGTH_MAX ? name : createHash('sha256').update(name).digest('base64url');
 }

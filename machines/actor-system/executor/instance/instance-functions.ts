@@ -16,7 +16,7 @@ const RESULT_BYTES_MAX = DATA_BYTES_MAX - HEADROOM_BYTES;
 const SCALAR_BYTES = 9;
 
 export interface InstanceFunctionsOptions
-  extends Partial<Pick<StepsHost, 'retry' | 'eventsMax' | 'isAcknowledged' | 'useFeature'>> {
+  extends Partial<Pick<StepsHost, 'retry' | 'eventsMax' | 'isAcknowledged' | 'unsavedSteps' | 'useFeature'>> {
   readonly key: ActorKey;
   readonly logic: LogicLocator;
   readonly timeMs: () => number;
@@ -41,6 +41,7 @@ export class InstanceFunctions implements StepsHost {
   readonly previous: { readonly name: string; readonly version: string | undefined }[] = [];
   /** Set if the actor itself is a function. */
   root: HostedRun | undefined;
+  hasCancelled = false;
   readonly space: Space;
   readonly #options: InstanceFunctionsOptions;
   readonly #addresses: Addresses;
@@ -69,6 +70,10 @@ export class InstanceFunctions implements StepsHost {
 
   get isAcknowledged(): boolean {
     return this.#options.isAcknowledged === true;
+  }
+
+  get unsavedSteps(): object | undefined {
+    return this.#options.unsavedSteps;
   }
 
   copy(value: unknown, subject?: string): unknown {

@@ -2,6 +2,7 @@ import type { AnyActorRef } from 'xstate';
 import type { Alarm, Cancel } from '../../../../actors/core/world.ts';
 import {
   cancelTimer,
+  newScheduledEventOf,
   type ScheduledEvent,
   scheduledEventsOf,
   scheduleTimer,
@@ -34,6 +35,7 @@ export class InstanceTimers {
   readonly #options: InstanceTimersOptions;
   readonly #addresses: Addresses;
   readonly #timers = new Map<ScheduledEvent, Timer>();
+  readonly #byNumber = new Map<number, Timer>();
   /** The stored timer that is currently being rescheduled with XState. */
   #resuming: SavedTimer | undefined;
   #last: number;
@@ -56,7 +58,7 @@ export class InstanceTimers {
    */
   start(run: () => void, ms: number): Cancel {
     const { key, interception, timeMs } = this.#options;
-    const scheduled = scheduledEventsOf(this.#addresses.root!).findLast((event) => !this.#timers.has(event))!;
+    const scheduled = newScheduledEventOf(this.#addresses.root!, (event) => !this.#timers.has(event));
     if (Number.isNaN(ms)) throw new BadDelayError(scheduled.event.type, ms);
     const { dueMs, number } = this.#resuming ?? { dueMs: timeMs() + Math.max(0, ms), number: ++this.#last };
     const fire = () => {
@@ -65,6 +67,7 @@ export class InstanceTimers {
     };
     const timer: Timer = { scheduled, dueMs, number, fire };
     this.#timers.set(scheduled, timer);
+    this.#byNumber.set(number, timer);
     if (this.#resuming === undefined) {
       interception?.noteTimer(key, number);
       this.#arm(timer);
@@ -90,8 +93,7 @@ export class InstanceTimers {
 
   /** Returns the timer with this number, or undefined if it has fired or was cancelled. */
   find(number: number): Pick<Timer, 'scheduled' | 'fire' | 'dueMs'> | undefined {
-    for (const timer of this.#timers.values()) if (timer.number === number) return timer;
-    return undefined;
+    return this.#byNumber.get(number);
   }
 
   /** Returns the inputs that fire the timers that were due before a time, earliest first. */
@@ -149,7 +151,8 @@ export class InstanceTimers {
     return { path: this.#addresses.pathOf(receiver), timer: number, delayed, between: { receiver } };
   }
 
-  #remove({ scheduled, cancelAlarm }: Timer): void {
+  #remove({ scheduled, number, cancelAlarm }: Timer): void {
+    this.#byNumber.delete(number);
     this.#timers.delete(scheduled);
     cancelAlarm?.();
   }

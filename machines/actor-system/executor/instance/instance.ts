@@ -55,6 +55,7 @@ export class Instance {
   /** Created on demand, because most actors have no timers. */
   #timers: InstanceTimers | undefined;
   readonly #lastTimer: number;
+  readonly #holders = (): unknown => this.#timers?.events;
 
   /**
    * Starts a machine, or resumes a saved one that `reconcile` has fitted to the machine.
@@ -147,6 +148,11 @@ export class Instance {
     return this.#family.hasChanged;
   }
 
+  /** How many of the user's actions have run. */
+  get customActions(): number {
+    return this.#family.customActions;
+  }
+
   get lastChild(): number {
     return this.#family.numbers.last;
   }
@@ -172,7 +178,7 @@ export class Instance {
   }
 
   receiverAt(path: ChildPath): AnyActorRef | undefined {
-    return this.#family.addresses.receiverAt(path);
+    return this.#family.receiverAt(path);
   }
 
   dueMsOf(timer: number): number | undefined {
@@ -262,6 +268,7 @@ export class Instance {
    * after a later step updates its children in place. To keep it for longer, copy it with `detached`.
    */
   save(snapshot: AnyMachineSnapshot = this.snapshot): SavedInstance {
+    this.#family.forgetUnreachable(this.#holders);
     const saved = this.#saver.save(
       snapshot,
       this.#timers?.save() ?? [],
@@ -309,6 +316,6 @@ export class Instance {
   }
 
   #step(mode: StepMode, run: () => void): void {
-    this.#family.step(mode, run, () => this.#timers?.events);
+    this.#family.step(mode, run, this.#holders);
   }
 }

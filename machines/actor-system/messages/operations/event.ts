@@ -51,12 +51,21 @@ export interface EndOperation extends Addressed {
   readonly watched: ActorKey;
   /** Set only for invocations. */
   readonly reason?: NoResponse | undefined;
+  /** Set if the actor is a function that has ended by its cancellation. */
+  readonly isCancelled?: true | undefined;
   /** The event of a rejected request, so that a retry of the requester can send it again. */
   readonly request?: Uint8Array | undefined;
 }
 
 export const END: Definition<EndOperation, 'machine'> = {
-  layout: { ...FOR_PATH, watched: PLAIN, reason: PLAIN, trace: TRACE_CONTEXT, request: PLAIN },
+  layout: {
+    ...FOR_PATH,
+    watched: PLAIN,
+    reason: PLAIN,
+    trace: TRACE_CONTEXT,
+    request: PLAIN,
+    isCancelled: PLAIN,
+  },
   writes: true,
   role: 'machine',
 };

@@ -5,10 +5,12 @@ export interface StartOperation extends Addressed {
   readonly kind: 'start';
   /** The input. */
   readonly data: Uint8Array;
+  /** Set for a `call`. See `ownerOf`. */
+  readonly owner?: string | undefined;
 }
 
 export const START: Definition<StartOperation, 'machine'> = {
-  layout: { ...ADDRESSED, data: PLAIN, ...TRACE_AFTER_4 },
+  layout: { ...ADDRESSED, data: PLAIN, ...TRACE_AFTER_4, owner: PLAIN },
   writes: true,
   role: 'machine',
 };

@@ -80,14 +80,17 @@ export class Activations {
       lastChild,
       senders: sendersIn(actor),
       settled: settledIn(actor),
+      unstarted: this.#options.limiter.unstartedTicketsOf(key),
       ...retryPartsOf(actor),
       previous,
       isObserved,
       mailboxMax: this.#options.mailboxMax,
       ...(refusal && { refusal }),
+      ...(actor.savesEachStep && { savesEachStep: true }),
       ...(probation?.isActive && { reportsPromises: true }),
       ...(recordingFor && { recording: recordingFor(actor) }),
     };
+    actor.savesEachStep = false;
     // Loading resumes the actor's children, so the entries that started them must be durable first.
     const send = (): void => executors.assign(key, { kind: 'load', activation, sequence: processed, load });
     if (probation === undefined) send();
@@ -158,7 +161,9 @@ export class Activations {
         origin,
         isObserved: streams.isObserved(name),
         isAcknowledged: (operation.kind === 'send' || operation.kind === 'ask') && entry.caller === undefined,
+        isRepeat: entry.wasSent,
       };
+      entry.wasSent = true;
       executors.assign(
         key,
         (afterTimersMs ?? childFloor) === undefined ? task : { ...task, afterTimersMs, childFloor },

@@ -10,6 +10,7 @@ import type { ShardClock } from '../clock.ts';
 import type { Durability } from '../durability.ts';
 import type { Executors } from '../executors/executors.ts';
 import type { Runner } from '../lifecycle/runner.ts';
+import type { Limiter } from '../limiter/limiter.ts';
 import type { Mailboxes } from '../mailboxes/mailboxes.ts';
 import type { Watchers } from '../mailboxes/watchers.ts';
 import type { Replies } from '../responses/replies.ts';
@@ -65,6 +66,7 @@ interface IntakeOptions {
   readonly mailboxes: Mailboxes;
   readonly activations: Activations;
   readonly runner: Runner;
+  readonly limiter: Limiter;
   readonly watchers: Watchers;
   readonly executors: Executors;
   readonly replies: Replies;
@@ -168,13 +170,19 @@ export class Intake {
    * of all inputs.
    */
   acceptInput(operation: InputOperation, activation: number, incarnation: string): void {
-    const { directory, mailboxes, activations, runner, held } = this.#options;
+    const { directory, mailboxes, activations, runner, held, limiter } = this.#options;
     // The actor may have been evicted while the input was in flight.
     const actor = activations.actorOf(activation) ?? directory.find(keyOf(operation));
     if (actor === undefined) return;
     held.add(actor, operation.kind === 'timer', () => {
-      if (actor.record?.incarnation === incarnation && actor.stops === 0)
+      if (actor.record?.incarnation === incarnation && actor.stops === 0) {
         mailboxes.offer(actor, operation).producer = activation;
+        const child =
+          operation.kind === 'outcome' && operation.parties.sender === undefined
+            ? operation.parties.receiver
+            : undefined;
+        if (child !== undefined) limiter.noteResult(actor, child);
+      }
       runner.advance(actor);
     });
   }

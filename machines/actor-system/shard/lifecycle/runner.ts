@@ -1,4 +1,5 @@
 import { requesterOf } from '../../api/responses.ts';
+import { isCancel } from '../../data/event-type.ts';
 import type { Reply } from '../../messages/client-messages.ts';
 import type { DeadLetterReason } from '../../messages/dead-letters.ts';
 import {
@@ -135,7 +136,7 @@ export class Runner {
   ): void {
     const { directory, notices, watchers } = this.#options;
     if (reason === 'failed' && isEvent(operation)) holdResponse(directory, actor!, detached(operation));
-    notices.deadLetter(operation, reason);
+    if (reason !== 'ended' || !isCancel(operation)) notices.deadLetter(operation, reason);
     const error = reason === 'failed' ? actor!.record!.error : undefined;
     if (reason !== 'full' && reason !== 'rejected') watchers.rejectRequest(operation, reason, error);
   }
@@ -213,7 +214,7 @@ export class Runner {
         actor.replaceHead({ ...operation, isRepeated: undefined });
       }
     } else if (state === 'absent' && operation.kind === 'start') {
-      this.#options.directory.begin(actor, head.incarnation!);
+      this.#options.directory.begin(actor, head.incarnation!, operation.owner);
       this.change(actor, 'load');
     } else {
       this.discard(actor, state === 'absent' ? 'noActor' : state === 'done' ? 'ended' : 'failed');

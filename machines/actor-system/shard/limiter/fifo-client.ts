@@ -1,7 +1,15 @@
-import type { QuotaNote, QuotaNotes } from '../../messages/quota-messages.ts';
+import { UpgradePendingError } from '../../api/errors.ts';
+import { hasRate, type QuotaNote, type QuotaNotes } from '../../messages/quota-messages.ts';
 import { FifoChannels } from './fifo-channels.ts';
 import { FifoCoordinator } from './fifo-coordinator.ts';
-import { coordinatorOf, type PermitClient, type PermitRequest, type ProtocolOptions } from './protocol.ts';
+import {
+  coordinatorOf,
+  type PermitClient,
+  type PermitRequest,
+  type ProtocolOptions,
+  RESEND_MS,
+  throttle,
+} from './protocol.ts';
 import type { RateRecords } from './rate-records.ts';
 
 /** A request, with the number and the state by which its coordinator knows it. */
@@ -22,10 +30,19 @@ export class FifoClient implements PermitClient {
   readonly #byRequest = new Map<PermitRequest, Ticket>();
   /** The tickets whose permits have arrived in this turn. */
   readonly #granted = new Set<Ticket>();
+  /** The tickets that an earlier release would misread, for as long as a process may run one. */
+  readonly #withheld = new Set<Ticket>();
+  readonly #scheduleTurn: () => void;
+  #hasWarned = false;
+  /** The shards that wait for all of this shard's tickets, including those of its stored waiters. */
+  readonly #incomplete = new Set<string>();
+  /** Whether this shard has made requests for all its stored waiters. No permit is granted before. */
+  hasAllWaiters = false;
   #lastTicket = 0;
 
   constructor(options: ProtocolOptions, rates: RateRecords) {
     this.#options = options;
+    this.#scheduleTurn = throttle(options.clock, RESEND_MS, () => {});
     this.#channels = new FifoChannels(options, {
       connected: (node) => this.#connected(node),
       received: (node, note) => this.#handle(node, note),
@@ -35,17 +52,26 @@ export class FifoClient implements PermitClient {
     this.#coordinator = new FifoCoordinator(options, rates, this.#channels.mayHaveRestarted ? others : []);
   }
 
+  /** Whether anything waits for {@link hasAllWaiters}. */
+  get isInUse(): boolean {
+    return this.#byNumber.size + this.#incomplete.size > 0 || !this.#coordinator.isEmpty;
+  }
+
   acquire(request: PermitRequest): void {
-    const coordinator = coordinatorOf(request.semaphore, this.#options.nodes);
+    const { total, priority } = request.limits;
+    const coordinator = coordinatorOf(total?.pool ?? request.semaphore, this.#options.nodes);
     const ticket: Ticket = { number: ++this.#lastTicket, request, coordinator, state: 'waiting' };
     this.#byNumber.set(ticket.number, ticket);
     this.#byRequest.set(request, ticket);
-    this.#announce(ticket);
+    const isNew = (total ?? priority) !== undefined;
+    if (isNew && (this.#withheld.size > 0 || !this.#options.supports('fairQueues')))
+      this.#withheld.add(ticket);
+    else this.#announce(ticket, request.isResumed);
   }
 
   noteStarted(request: PermitRequest): void {
     const ticket = this.#byRequest.get(request)!;
-    if (ticket.state !== 'granted' || request.limits.rate === undefined) return;
+    if (ticket.state !== 'granted' || !hasRate(request.limits)) return;
     ticket.state = 'started';
     this.#send(ticket.coordinator, { kind: 'started', ticket: ticket.number });
   }
@@ -56,7 +82,8 @@ export class FifoClient implements PermitClient {
     this.#byNumber.delete(ticket.number);
     this.#byRequest.delete(request);
     this.#granted.delete(ticket);
-    this.#send(ticket.coordinator, { kind: 'closed', ticket: ticket.number });
+    if (!this.#withheld.delete(ticket))
+      this.#send(ticket.coordinator, { kind: 'closed', ticket: ticket.number });
   }
 
   receive(from: string, message: QuotaNotes): void {
@@ -65,24 +92,54 @@ export class FifoClient implements PermitClient {
 
   advance(granted: (request: PermitRequest) => void): void {
     const { node: self, origin, transaction } = this.#options;
+    const isComplete = this.#announceWithheld() && this.hasAllWaiters;
+    for (const node of isComplete ? this.#incomplete : []) this.#channels.push(node, { kind: 'complete' });
+    if (isComplete) this.#incomplete.clear();
     do {
-      this.#coordinator.grant(({ node, number, rate }) => {
-        const send = (): void => this.#send(node, { kind: 'granted', ticket: number });
-        // Like a message to another shard, the permit must wait until the rate has counted it on disk.
-        if (node === self && origin === 0 && rate !== undefined) transaction.afterDurable(send);
-        else send();
-      });
+      if (isComplete)
+        this.#coordinator.grant((ticket) => {
+          const { node, number } = ticket;
+          const send = (): void => this.#send(node, { kind: 'granted', ticket: number });
+          // Like a message to another shard, the permit must wait until the rate has counted it on disk.
+          if (node === self && origin === 0 && hasRate(ticket)) transaction.afterDurable(send);
+          else send();
+        });
       for (const ticket of this.#granted) {
         this.#granted.delete(ticket);
         granted(ticket.request);
       }
       // An actor that cannot be loaded has just released its permit.
-    } while (this.#coordinator.hasChanged);
+    } while (isComplete && this.#coordinator.hasChanged);
     this.#channels.flush();
   }
 
-  #announce({ number, request: { semaphore, limits }, coordinator, state }: Ticket): void {
-    this.#send(coordinator, { kind: 'opened', ticket: number, pool: semaphore, state, ...limits });
+  /** Returns false while it is unknown which releases are running. */
+  #announceWithheld(): boolean {
+    if (this.#withheld.size === 0) return true;
+    const isSupported = this.#options.supports('fairQueues');
+    if (isSupported) {
+      for (const ticket of this.#withheld) this.#announce(ticket, true);
+      this.#withheld.clear();
+      return true;
+    }
+    this.#scheduleTurn();
+    if (isSupported === undefined) return false;
+    if (!this.#hasWarned)
+      this.#options.transaction.warn(new UpgradePendingError('uses `total` or `priority`', 'an attempt'));
+    this.#hasWarned = true;
+    return true;
+  }
+
+  #announce({ number, request, coordinator, state }: Ticket, isLate: boolean): void {
+    const { semaphore: pool, limits, sinceMs } = request;
+    this.#send(coordinator, {
+      kind: 'opened',
+      ticket: number,
+      pool,
+      state,
+      ...limits,
+      ...(isLate && { sinceMs }),
+    });
   }
 
   #send(to: string, note: QuotaNote): void {
@@ -104,7 +161,8 @@ export class FifoClient implements PermitClient {
 
   #connected(node: string): void {
     this.#coordinator.forget(node);
-    for (const ticket of this.#byNumber.values()) if (ticket.coordinator === node) this.#announce(ticket);
-    this.#channels.push(node, { kind: 'complete' });
+    for (const ticket of this.#byNumber.values())
+      if (ticket.coordinator === node && !this.#withheld.has(ticket)) this.#announce(ticket, true);
+    this.#incomplete.add(node);
   }
 }

@@ -1,11 +1,11 @@
 import type { Cancel } from '../../../../actors/core/world.ts';
 import { Quota } from '../../api/retry/quota.ts';
-import type { Limits, QuotaNote } from '../../messages/quota-messages.ts';
-import type { ProtocolOptions } from './protocol.ts';
+import type { Demand, QuotaNote } from '../../messages/quota-messages.ts';
+import { arrivalAfter, type ProtocolOptions } from './protocol.ts';
 import type { RateRecords, StoredWindow } from './rate-records.ts';
 
 /** The coordinator's copy of a request, which is a waiter until it holds a permit. */
-interface Ticket extends Limits {
+interface Ticket extends Demand {
   readonly node: string;
   readonly number: number;
   readonly semaphore: Semaphore;
@@ -14,6 +14,7 @@ interface Ticket extends Limits {
 interface Semaphore {
   readonly name: string;
   readonly queue: Quota<Ticket>;
+  readonly total: Semaphore | undefined;
   /** Set once a ticket has had a rate. */
   perMs?: number | undefined;
   /** Undefined without a rate, and until the record has been read. */
@@ -24,7 +25,7 @@ interface Semaphore {
 }
 
 /**
- * Grants the permits of this shard's semaphores in order of arrival. A semaphore exists only while it has tickets, and
+ * Grants the permits of this shard's semaphores. See `Quota` for their order. A semaphore exists only while it has tickets, and
  * tickets are not stored. After a restart, the coordinator grants nothing until every shard has listed its tickets.
  */
 export class FifoCoordinator {
@@ -37,6 +38,7 @@ export class FifoCoordinator {
   /** The semaphores whose windows are being loaded. */
   readonly #loading = new Set<Semaphore>();
   readonly #awaited: Set<string>;
+  #arrivalMs = 0;
 
   /** @param awaited The shards that may hold permits from an earlier run. */
   constructor(options: ProtocolOptions, rates: RateRecords, awaited: readonly string[]) {
@@ -83,7 +85,7 @@ export class FifoCoordinator {
   /** Grants the free permits of the semaphores that have changed. Called on every turn. */
   grant(granted: (ticket: Ticket) => void): void {
     const { reads, clock } = this.#options;
-    if (!reads.isLoading) for (const semaphore of this.#loading) this.#changed.add(semaphore);
+    if (!reads.isLoading) for (const semaphore of this.#loading) this.#noteChanged({ semaphore });
     if (!this.hasChanged) return;
     for (const semaphore of this.#changed) {
       this.#changed.delete(semaphore);
@@ -96,11 +98,15 @@ export class FifoCoordinator {
       this.#loading.delete(semaphore);
       this.#updateWindow(semaphore);
       const nowMs = Math.floor(clock.timeMs());
-      const dueMs = queue.grant(semaphore.window, nowMs, granted);
+      const dueMs = queue.grant(semaphore.window, nowMs, (ticket) => {
+        // This loop still reaches the key, whose rate must count the permit in the same commit.
+        if (ticket.semaphore !== semaphore) this.#changed.add(ticket.semaphore);
+        granted(ticket);
+      });
       this.#updateWindow(semaphore);
       semaphore.cancelAlarm?.();
       semaphore.cancelAlarm =
-        dueMs === undefined ? dueMs : clock.alarm(Math.ceil(dueMs), () => this.#changed.add(semaphore));
+        dueMs === undefined ? dueMs : clock.alarm(Math.ceil(dueMs), () => this.#noteChanged({ semaphore }));
       if (!queue.isEmpty) continue;
       this.#semaphores.delete(name);
       if (semaphore.window !== undefined) this.#rates.close(semaphore.window);
@@ -108,32 +114,56 @@ export class FifoCoordinator {
   }
 
   #open(node: string, note: Extract<QuotaNote, { readonly kind: 'opened' }>): void {
-    const { ticket: number, pool: name, state, concurrencyMax, rate } = note;
-    const semaphore = this.#semaphores.get(name) ?? { name, queue: new Quota<Ticket>(), starts: 0 };
-    const ticket = { node, number, semaphore, concurrencyMax, rate };
-    this.#semaphores.set(name, semaphore);
+    const { ticket: number, pool, state, concurrencyMax, rate, priority, total, sinceMs } = note;
+    const semaphore = this.#semaphoreOf(
+      pool,
+      rate,
+      total && this.#semaphoreOf(total.pool, total.rate, undefined),
+    );
+    const ticket = { node, number, semaphore, concurrencyMax, rate, priority, total };
     this.#tickets.set(node, (this.#tickets.get(node) ?? new Map()).set(number, ticket));
-    semaphore.perMs ??= rate?.perMs;
-    if (state === 'waiting') semaphore.queue.enqueue(ticket);
+    this.#arrivalMs = arrivalAfter(this.#arrivalMs, this.#options.clock);
+    if (state === 'waiting') semaphore.queue.enqueue(ticket, sinceMs ?? this.#arrivalMs);
     else semaphore.queue.hold(ticket);
-    // The stored window has this start already, at least as a pending one.
-    if (state === 'started') semaphore.queue.noteStart(ticket);
-    this.#changed.add(semaphore);
+    // The stored windows have this start already, at least as a pending one.
+    if (state === 'started') for (const { queue } of semaphoresOf(ticket)) queue.noteStart(ticket);
+    this.#noteChanged(ticket);
+  }
+
+  #semaphoreOf(name: string, rate: Demand['rate'], total: Semaphore | undefined): Semaphore {
+    const semaphore = this.#semaphores.get(name) ?? {
+      name,
+      queue: new Quota<Ticket>(total?.queue),
+      total,
+      starts: 0,
+    };
+    this.#semaphores.set(name, semaphore);
+    semaphore.perMs ??= rate?.perMs;
+    return semaphore;
   }
 
   #noteStart(ticket: Ticket): void {
-    const { semaphore } = ticket;
-    if (semaphore.queue.noteStart(ticket)) semaphore.starts += 1;
+    for (const semaphore of semaphoresOf(ticket)) {
+      if (semaphore.queue.noteStart(ticket)) semaphore.starts += 1;
+      // A shard that is closing grants nothing any more, but still stores what its executors report.
+      this.#updateWindow(semaphore);
+    }
+    this.#noteChanged(ticket);
+  }
+
+  /** Keeps a total behind its keys, because it must know their next attempts before it grants a permit. */
+  #noteChanged({ semaphore }: Pick<Ticket, 'semaphore'>): void {
     this.#changed.add(semaphore);
-    // A shard that is closing grants nothing any more, but still stores what its executors report.
-    this.#updateWindow(semaphore);
+    if (semaphore.total === undefined) return;
+    this.#changed.delete(semaphore.total);
+    this.#changed.add(semaphore.total);
   }
 
   #close(ticket: Ticket): void {
     const { node, number, semaphore } = ticket;
     this.#tickets.get(node)!.delete(number);
     semaphore.queue.remove(ticket);
-    this.#changed.add(semaphore);
+    this.#noteChanged(ticket);
   }
 
   #updateWindow(semaphore: Semaphore): void {
@@ -141,4 +171,8 @@ export class FifoCoordinator {
     this.#rates.update(semaphore.window, semaphore.starts, semaphore.queue.unstarted);
     semaphore.starts = 0;
   }
+}
+
+function semaphoresOf({ semaphore }: Ticket): Semaphore[] {
+  return semaphore.total === undefined ? [semaphore] : [semaphore, semaphore.total];
 }

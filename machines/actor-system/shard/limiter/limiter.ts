@@ -1,27 +1,39 @@
 import type { Cancel } from '../../../../actors/core/world.ts';
 import type { JournalWrite } from '../../../../actors/storage/journal.ts';
-import { ALWAYS_DUE } from '../../data/actor-record.ts';
+import { ALWAYS_DUE, type DuePosition } from '../../data/actor-record.ts';
 import type { Writes } from '../../data/records.ts';
 import { type ActorKey, uniqueName } from '../../messages/addresses.ts';
 import type { PermitDemand, PermitGrant } from '../../messages/client-messages.ts';
-import { type Claim, NO_ENTRY } from '../../messages/executor-messages.ts';
-import type { QuotaNotes } from '../../messages/quota-messages.ts';
+import { type Claim, childOfTicket, NO_ENTRY } from '../../messages/executor-messages.ts';
+import type { Demand, QuotaNotes } from '../../messages/quota-messages.ts';
 import type { Executors } from '../executors/executors.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
 import { CountingClient } from './counting-client.ts';
 import { FifoClient } from './fifo-client.ts';
-import type { PermitRequest, ProtocolOptions } from './protocol.ts';
+import { ARRIVAL_MS, arrivalAfter, type PermitRequest, type ProtocolOptions } from './protocol.ts';
 import { RateRecords } from './rate-records.ts';
+import { encodeWaiter, type StoredWaiter, StoredWaiters, termsOf } from './stored-waiters.ts';
 
-/** A lane is stored with each waiting actor, so its name must not grow with the number of the actor's claims. */
-const LANE_SEMAPHORES_MAX = 4;
+/** What is stored with the due time of a waiting actor must not grow with the number of its claims. */
+const STORED_CLAIMS_MAX = 4;
 
 /** An actor that has claims. Unlike its `ManagedActor`, this entry stays in memory when it is evicted. */
 interface Claimant {
   readonly requests: readonly PermitRequest[];
   /** The due time of the actor's next timer. */
   readonly timerMs: number | undefined;
+  /** Set if the requests are from a `StoredWaiter`, until the actor has been loaded. */
+  readonly isStored?: boolean | undefined;
   cancelAlarm?: Cancel;
+}
+
+/** How the limiter reaches the actors that are not loaded. */
+export interface EvictedActors {
+  /** Loads an actor if it is evicted, and returns it unless its records must be read first. */
+  load(key: ActorKey): ManagedActor | undefined;
+  /** Loads an actor when there is room. */
+  wake(key: ActorKey, lane?: string): void;
+  isInMemory(key: ActorKey): boolean;
 }
 
 interface LimiterOptions extends Omit<ProtocolOptions, 'persist'> {
@@ -29,22 +41,22 @@ interface LimiterOptions extends Omit<ProtocolOptions, 'persist'> {
 }
 
 /**
- * Enforces `concurrencyMax` and `rate` of `withRetry`. Each logic and key has one semaphore for the whole system,
+ * Enforces `concurrencyMax`, `rate`, `total` and `priority` of `withRetry`. Each logic and key has one semaphore for the whole system,
  * and an attempt runs only while it holds one of its permits. Messages and records call a semaphore a pool or a quota.
  *
  * Executors report the attempts that need a permit as claims. This class turns each claim into a request to the
  * semaphore's coordinator, which is the shard that its name hashes to, and passes the permit to the executor. One of
  * two protocols carries the request:
  *
- * - Logic with a `key`, a `rate` or a `limitName` uses `FifoClient`. It sends each request over `FifoChannels` to
+ * - Logic with any option but `concurrencyMax`, or a step, uses `FifoClient`. It sends each request over `FifoChannels` to
  *   `FifoCoordinator`, which serves the waiters in order. `RateRecords` stores the sliding window of each rate.
  * - Other logic uses `CountingClient`. It sends only the number of its waiters to `CountingCoordinator`, which
  *   serves the shards round-robin. Earlier releases use this protocol for such logic, and the protocols share no
  *   permits, so changing it would allow twice the limit during a rolling deploy.
  *
  * Permits are not stored, so none can leak in a crash or a failover. Instead, an actor with claims is stored as
- * overdue since it began to wait. The next run of the shard therefore loads these actors in their original
- * order, and they report their claims again. Each run has a higher epoch, which invalidates the messages of earlier
+ * overdue since it began to wait. The next run of the shard makes its requests again from a `StoredWaiter`, or else
+ * loads the actor, which then reports its claims. Each run has a higher epoch, which invalidates the messages of earlier
  * runs. A protocol stores its epoch on first use, so a system without limits stores nothing.
  */
 export class Limiter {
@@ -52,8 +64,11 @@ export class Limiter {
   readonly #counting: CountingClient;
   readonly #fifo: FifoClient;
   readonly #rates: RateRecords;
+  readonly #stored: StoredWaiters;
   readonly #writes: JournalWrite[] = [];
   readonly #claimants = new Map<string, Claimant>();
+  #hasStoredWaiters = false;
+  #arrivalMs = 0;
 
   constructor(options: LimiterOptions) {
     this.#options = options;
@@ -65,6 +80,8 @@ export class Limiter {
     this.#rates = new RateRecords(shared);
     this.#counting = new CountingClient(shared);
     this.#fifo = new FifoClient(shared, this.#rates);
+    this.#stored = new StoredWaiters(shared);
+    this.#fifo.hasAllWaiters = options.origin !== 0;
   }
 
   receive(node: string, message: PermitDemand | PermitGrant | QuotaNotes): void {
@@ -95,6 +112,20 @@ export class Limiter {
     return claimant?.requests.filter(isWaiting).map(({ ticket }) => ticket);
   }
 
+  /** Returns the tickets of an actor's attempts that are known never to have started. */
+  unstartedTicketsOf(key: ActorKey): string[] | undefined {
+    const requests = this.#claimants.get(uniqueName(key))?.requests;
+    return requests
+      ?.filter(({ state, isRepeat }) => (state === 'waiting' || state === 'granted') && !isRepeat)
+      .map(({ ticket }) => ticket);
+  }
+
+  /** Returns whether the limiter is going to find an overdue actor with a `StoredWaiter`. If not, it must be loaded. */
+  takesStoredWaiter({ dueMs }: DuePosition): boolean {
+    this.#hasStoredWaiters = true;
+    return !this.#fifo.hasAllWaiters && !this.#stored.hasPassed(dueMs);
+  }
+
   isHeldBy({ name }: ManagedActor): boolean {
     return this.#claimants.get(name)?.requests.every(isWaiting) === false;
   }
@@ -105,15 +136,33 @@ export class Limiter {
     claims: readonly Claim[] | undefined,
     dueMs: number | undefined,
   ): number | undefined {
-    actor.lane = dueMs === ALWAYS_DUE ? undefined : claims && laneOf(claims);
+    const { requests: earlier = [], isStored } = this.#claimants.get(actor.name) ?? {};
+    const added = new Map(claims?.map((claim) => [claim.ticket, claim]));
+    const isCurrent = (request: PermitRequest): boolean => {
+      const claim = added.get(request.ticket);
+      return claim !== undefined && (!isStored || termsOf([request]) === termsOf([requestedBy(claim)]));
+    };
+    const requests = this.#retain(
+      actor,
+      (request) => isCurrent(request) && added.delete(request.ticket),
+      true,
+    );
     if (claims === undefined) {
-      this.#retain(actor, () => false);
+      actor.lane = undefined;
       return dueMs;
     }
-    const added = new Map(claims.map((claim) => [claim.ticket, claim]));
-    const requests = this.#retain(actor, ({ ticket }) => added.delete(ticket));
-    for (const claim of added.values()) requests.push(this.#acquire(actor, claim));
+    // The attempts with which an actor is loaded have been waiting since it became due.
+    const loadedMs = actor.state === 'loading' ? actor.record!.dueMs || undefined : undefined;
+    for (const claim of added.values()) {
+      const storedMs = isStored ? earlier.find(({ ticket }) => ticket === claim.ticket)?.sinceMs : undefined;
+      const sinceMs = storedMs ?? (loadedMs && loadedMs + requests.length * ARRIVAL_MS);
+      const client = claim.quota === undefined ? this.#counting : this.#fifo;
+      requests.push(
+        this.#acquire({ ...requestedBy(claim), key: actor.key, client }, sinceMs, claim.isRepeat === true),
+      );
+    }
     this.#claimants.set(actor.name, { requests, timerMs: dueMs });
+    actor.lane = dueMs === ALWAYS_DUE ? undefined : this.#laneOf({ requests, timerMs: dueMs });
     for (const request of requests) if (request.state === 'granted') this.#send(actor, request);
     const nowMs = Math.max(ALWAYS_DUE + 1, Math.floor(this.#options.clock.timeMs()));
     return Math.min(dueMs ?? nowMs, actor.record!.dueMs || nowMs, nowMs);
@@ -121,7 +170,15 @@ export class Limiter {
 
   noteStarted({ name }: ManagedActor, ticket: string): void {
     const request = this.#claimants.get(name)?.requests.find((other) => other.ticket === ticket);
-    request?.client.noteStarted?.(request);
+    if (request?.state === 'sent') request.client.noteStarted?.(request);
+  }
+
+  /** Releases the permit of an attempt once its result is stored. An actor with many claims reports them only now and then. */
+  noteResult({ name }: ManagedActor, child: number): void {
+    const { requests = [] } = this.#claimants.get(name) ?? {};
+    if (requests.length < 2) return;
+    const request = requests.find(({ state, ticket }) => state === 'sent' && childOfTicket(ticket) === child);
+    if (request !== undefined) this.#options.transaction.afterDurable(() => release(request));
   }
 
   /** Releases the permits that an actor cannot use in the lifecycle state that it has entered. */
@@ -140,7 +197,7 @@ export class Limiter {
    * Takes over the wake-up of an evicted actor that is waiting for a permit, because its stored due time hides
    * that of its next timer. Returns false if the actor is not waiting.
    */
-  park({ key, name }: ManagedActor, wake: (key: ActorKey) => void): boolean {
+  park({ key, name }: Pick<ManagedActor, 'key' | 'name'>, wake: (key: ActorKey) => void): boolean {
     const claimant = this.#claimants.get(name);
     if (claimant?.timerMs !== undefined) {
       claimant.cancelAlarm?.();
@@ -149,26 +206,72 @@ export class Limiter {
     return claimant !== undefined;
   }
 
-  /**
-   * Grants the free permits. `load` loads the actor with this key if it is evicted, and returns it unless its
-   * records must be read first.
-   */
-  grant(load: (key: ActorKey) => ManagedActor | undefined): void {
+  /** Grants the free permits. */
+  grant(actors: EvictedActors): void {
+    const fifo = this.#fifo;
+    if (!fifo.hasAllWaiters && (fifo.isInUse || this.#hasStoredWaiters))
+      fifo.hasAllWaiters = this.#stored.scan((key, waiter) => this.#restore(key, waiter, actors));
     const granted = (request: PermitRequest): void => {
       request.state = 'granted';
-      const actor = load(request.key);
+      const actor = actors.load(request.key);
       if (actor?.state === 'running') this.#send(actor, request);
     };
     this.#counting.advance(granted);
-    this.#fifo.advance(granted);
+    fifo.advance(granted);
+    if (this.#stored.toLoad.length === 0) return;
+    for (const [key, lane] of this.#stored.toLoad.splice(0)) actors.wake(key, lane);
+    this.#options.clock.requestTurn();
   }
 
-  #acquire({ key }: ManagedActor, { ticket, pool: semaphore, limit, quota }: Claim): PermitRequest {
-    const client = quota === undefined ? this.#counting : this.#fifo;
-    const limits = { concurrencyMax: limit, rate: quota?.rate };
-    const request: PermitRequest = { key, ticket, semaphore, limits, client, state: 'waiting' };
+  #restore(key: ActorKey, { requests: stored, timerMs }: StoredWaiter, actors: EvictedActors): void {
+    if (actors.isInMemory(key) || this.hasClaims(key)) return;
+    const name = uniqueName(key);
+    // An attempt may have had its permit when the earlier run ended.
+    const requests = stored.map(({ sinceMs, ...request }) =>
+      this.#acquire({ ...request, key, client: this.#fifo }, sinceMs, true),
+    );
+    this.#claimants.set(name, { requests, timerMs, isStored: true });
+    this.park({ key, name }, actors.wake);
+    this.#stored.check(key, termsOf(requests));
+  }
+
+  #acquire(
+    {
+      key,
+      ticket,
+      semaphore,
+      limits,
+      client,
+    }: Pick<PermitRequest, 'key' | 'ticket' | 'semaphore' | 'limits' | 'client'>,
+    earlierMs: number | undefined,
+    isRepeat: boolean,
+  ): PermitRequest {
+    this.#arrivalMs = arrivalAfter(this.#arrivalMs, this.#options.clock);
+    const [sinceMs, isResumed] = [earlierMs ?? this.#arrivalMs, earlierMs !== undefined];
+    const request: PermitRequest = {
+      key,
+      ticket,
+      semaphore,
+      limits,
+      client,
+      sinceMs,
+      isResumed,
+      isRepeat,
+      state: 'waiting',
+    };
     client.acquire(request);
     return request;
+  }
+
+  /** Returns what to store with the due time. A restarted shard loads from all lanes in turn, so no key starves another. */
+  #laneOf(claimant: Claimant): string | undefined {
+    const { requests } = claimant;
+    const queued = requests.filter(({ client }) => client === this.#fifo);
+    if (queued.length === requests.length && requests.length <= STORED_CLAIMS_MAX)
+      return encodeWaiter(claimant);
+    return (
+      [...new Set(queued.map(({ semaphore }) => semaphore))].slice(0, STORED_CLAIMS_MAX).join() || undefined
+    );
   }
 
   #send({ key, activation }: ManagedActor, request: PermitRequest): void {
@@ -182,27 +285,43 @@ export class Limiter {
   }
 
   /** Releases the requests of an actor that `keeps` rejects, and returns the others. */
-  #retain({ name }: ManagedActor, keeps: (request: PermitRequest) => boolean): PermitRequest[] {
+  #retain(
+    { name }: ManagedActor,
+    keeps: (request: PermitRequest) => boolean,
+    isLoaded = false,
+  ): PermitRequest[] {
     const claimant = this.#claimants.get(name);
     if (claimant === undefined) return [];
     claimant.cancelAlarm?.();
     const requests: PermitRequest[] = [];
     for (const request of claimant.requests) {
       if (keeps(request)) requests.push(request);
-      else request.client.release(request);
+      else release(request);
     }
+    const isSame = requests.length === claimant.requests.length;
+    if (claimant.isStored && (isLoaded || !isSame))
+      this.#stored.noteChecked(termsOf(claimant.requests), isSame);
     if (requests.length === 0) this.#claimants.delete(name);
-    else this.#claimants.set(name, { requests, timerMs: claimant.timerMs });
+    else this.#claimants.set(name, { ...claimant, requests });
     return requests;
   }
+}
+
+function release(request: PermitRequest): void {
+  if (request.state !== 'released') request.client.release(request);
+  request.state = 'released';
 }
 
 function isWaiting({ state }: PermitRequest): boolean {
   return state === 'waiting';
 }
 
-/** Names the lane of a waiting actor. A restarted shard loads from all lanes in turn, so no key starves another. */
-function laneOf(claims: readonly Claim[]): string | undefined {
-  const semaphores = new Set(claims.flatMap(({ pool, quota }) => (quota === undefined ? [] : pool)));
-  return [...semaphores].slice(0, LANE_SEMAPHORES_MAX).join() || undefined;
+function requestedBy({
+  ticket,
+  pool,
+  limit,
+  quota,
+}: Claim): Pick<PermitRequest, 'ticket' | 'semaphore' | 'limits'> {
+  const limits: Demand = { concurrencyMax: limit, ...quota };
+  return { ticket, semaphore: pool, limits };
 }

@@ -1,7 +1,8 @@
 import type { JournalView, JournalWrite } from '../../../../actors/storage/journal.ts';
 import type { ActorKey } from '../../messages/addresses.ts';
 import { placeActor } from '../../messages/placement.ts';
-import type { Limits } from '../../messages/quota-messages.ts';
+import type { Demand } from '../../messages/quota-messages.ts';
+import type { ShardBackend } from '../backend.ts';
 import type { ShardClock } from '../clock.ts';
 import type { ActorRecords } from '../storage/actor-records.ts';
 import type { Reads } from '../storage/reads.ts';
@@ -17,7 +18,8 @@ export interface ProtocolOptions {
   readonly origin: number;
   readonly journal: JournalView;
   readonly reads: Reads;
-  readonly records: Pick<ActorRecords, 'settle'>;
+  readonly records: Pick<ActorRecords, 'settle' | 'due'>;
+  readonly supports: ShardBackend['supports'];
   readonly transaction: Transaction;
   readonly clock: ShardClock;
   /** Adds a write to the next commit, which the messages of this turn wait for. */
@@ -30,10 +32,15 @@ export interface PermitRequest {
   /** Identifies the attempt within its actor. */
   readonly ticket: string;
   readonly semaphore: string;
-  readonly limits: Limits;
+  readonly limits: Demand;
+  /** When the attempt began to wait, and whether that was before this request was made. */
+  readonly sinceMs: number;
+  readonly isResumed: boolean;
+  /** See `Claim`. */
+  readonly isRepeat: boolean;
   readonly client: PermitClient;
-  /** `granted`: the permit is reserved while the actor loads. `sent`: the executor may run the attempt. */
-  state: 'waiting' | 'granted' | 'sent';
+  /** `granted`: the permit is reserved while the actor loads. `sent`: the executor may run the attempt. `released`: its result is stored. */
+  state: 'waiting' | 'granted' | 'sent' | 'released';
 }
 
 /** A shard's side of one protocol. It also hosts the coordinators that the shard runs for that protocol. */
@@ -45,6 +52,14 @@ export interface PermitClient {
   release(request: PermitRequest): void;
   /** Processes the messages and changes of this turn, and calls `granted` for each request that gets a permit. */
   advance(granted: (request: PermitRequest) => void): void;
+}
+
+/** The distance between arrivals within one millisecond. A time since the epoch has room for it. */
+export const ARRIVAL_MS = 0.001;
+
+/** Returns the current time, or a slightly later one, so that no two arrivals are equal. */
+export function arrivalAfter(lastMs: number, clock: ShardClock): number {
+  return Math.max(lastMs + ARRIVAL_MS, Math.floor(clock.timeMs()));
 }
 
 /** Returns the shard that grants the permits of a semaphore. */

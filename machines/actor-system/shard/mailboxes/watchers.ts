@@ -54,15 +54,18 @@ export class Watchers {
     if (rejection !== undefined) this.#outgoing.push(rejection);
   }
 
-  /** Makes the sender of a processed request wait, because the reply may follow in a later step. */
-  watchForRequester(actor: ManagedActor, operation: Operation): void {
+  /**
+   * Makes the sender of a processed request wait, because the reply may follow in a later step.
+   * @param mayBeWatching Whether the request may come from a `call`.
+   */
+  watchForRequester(actor: ManagedActor, operation: Operation, mayBeWatching: boolean): void {
     const entry = actor.mailbox.at(0)!;
     if (operation.kind === 'ask' && operation.wantsResponse && entry.caller !== undefined) {
       this.#replies.awaitResponse(entry.caller, actor.key);
       entry.caller = undefined;
     }
     const requester = requesterOf(operation);
-    if (requester === undefined) return;
+    if (requester === undefined || (mayBeWatching && actor.hasWatcher(requester))) return;
     // A retried request was rejected when it first failed. Only an idempotency key has been reopened since.
     const isNotified = entry.retry !== undefined && !isKeyPath(requester.path);
     actor.record!.watchers.push(isNotified ? asNotified(requester) : requester);
@@ -93,7 +96,7 @@ export class Watchers {
     if (link === undefined) return;
     caller.removeWatcher(link);
     this.#directory.noteChanged(caller);
-    this.#outgoing.push(unwatchOf(link, caller.key));
+    this.#unlink(link, caller.key);
   }
 
   /** Repeats the watch or the request that has led to a notification. */
@@ -177,8 +180,10 @@ export class Watchers {
       isLink: true,
       isForOutput: operation.kind === 'watch',
     };
-    if (operation.kind === 'unwatch') caller.removeWatcher(link);
-    else caller.record.watchers.push(link);
+    if (operation.kind !== 'unwatch')
+      caller.record.watchers.push(watcher.isCall ? { ...link, isCall: true } : link);
+    else if (caller.removeWatcher(link)?.isCall && watcher.isCall !== false)
+      this.#cancelCallee(link, caller.key);
     this.#directory.noteChanged(caller);
   }
 
@@ -186,24 +191,42 @@ export class Watchers {
    * Notifies a watcher that an actor has finished or failed, and returns the watcher to keep, if any. A failed actor can
    * be resumed, so its own invocations keep waiting, and those of other actors still receive its output.
    */
-  #notifyOfEnd({ key, record, result }: ManagedActor, watcher: Watcher): Watcher | undefined {
+  #notifyOfEnd({ key, record, result, endedByCancel }: ManagedActor, watcher: Watcher): Watcher | undefined {
     const { error } = record!;
     const { path, isLink, isNotified } = watcher;
-    if (error === undefined) this.#notify(key, watcher, 'done', result);
+    if (error === undefined) this.#notify(key, watcher, 'done', result, endedByCancel || undefined);
     else if (!isLink && !isNotified) this.#notify(key, watcher, 'error', error);
     if (error === undefined || !(isLink || isInvocationPath(path))) return undefined;
     return isLink ? watcher : asNotified(watcher);
   }
 
-  #notify(key: ActorKey, watcher: Watcher, kind: 'done' | 'error', data: Uint8Array | undefined): void {
+  #notify(
+    key: ActorKey,
+    watcher: Watcher,
+    kind: 'done' | 'error',
+    data: Uint8Array | undefined,
+    isCancelled?: true,
+  ): void {
     const { machine, id, path, isLink } = watcher;
-    this.#outgoing.push(isLink ? unwatchOf(watcher, key) : { kind, machine, id, data, path, watched: key });
+    if (isLink) this.#unlink(watcher, key);
+    else this.#outgoing.push({ kind, machine, id, data, path, watched: key, isCancelled });
+  }
+
+  /** Removes the watch to which a link of the actor `caller` refers. */
+  #unlink(link: Watcher, caller: ActorKey): void {
+    const { machine, id, path } = link;
+    if (link.isCall) this.#cancelCallee(link, caller);
+    this.#outgoing.push({ kind: 'unwatch', machine, id, watcher: { ...namesOf(caller), path } });
+  }
+
+  #cancelCallee({ machine, id, path }: Watcher, caller: ActorKey): void {
+    this.#outgoing.push({ kind: 'cancel', machine, id, caller: { ...namesOf(caller), path } });
   }
 }
 
-/** Removes the link of a `watch` once its actor has processed the end of the watched actor. */
+/** Removes the link of a `watch` or an invocation once its actor has processed the end of the watched actor. */
 export function endWatch(actor: ManagedActor, operation: Operation): void {
-  if (isEnd(operation) && !isInvocationPath(operation.path))
+  if (isEnd(operation) && (operation.kind === 'done' || !isInvocationPath(operation.path)))
     actor.removeWatcher({ ...namesOf(operation.watched), path: operation.path, isLink: true });
 }
 
@@ -215,9 +238,4 @@ export function linkOf({ record }: ManagedActor, [address]: ChildPath): Watcher 
 /** Returns a watcher that has been notified of a failure. */
 function asNotified({ machine, id, path }: Watcher): Watcher {
   return { machine, id, path, isNotified: true };
-}
-
-/** Returns the operation that removes the watch to which a link of the actor `caller` refers. */
-function unwatchOf({ machine, id, path }: Watcher, caller: ActorKey): Operation {
-  return { kind: 'unwatch', machine, id, watcher: { ...namesOf(caller), path } };
 }

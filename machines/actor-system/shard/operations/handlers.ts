@@ -1,4 +1,5 @@
 import type { Kind } from '../../messages/operations.ts';
+import { cancel } from './cancel.ts';
 import { erase } from './erase.ts';
 import { event } from './event.ts';
 import type { Handler } from './handler.ts';
@@ -33,6 +34,7 @@ export const HANDLERS: { readonly [Some in Kind]: Handler<Some> } = {
   retry,
   pause,
   resume,
+  cancel,
   stop,
   erase,
   unknown,

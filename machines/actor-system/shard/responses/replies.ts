@@ -330,5 +330,5 @@ export function replyOf(operation: EventOperation | EndOperation): Reply {
   if (!isEnd(operation)) return { kind: 'response', data: operation.data };
   const { kind } = responseOf(operation, undefined);
   if (kind === 'failed') return { kind, error: operation.data };
-  return { kind: kind === 'done' ? 'ended' : (kind as NoResponse) };
+  return { kind: kind === 'done' || kind === 'cancelled' ? 'ended' : (kind as NoResponse) };
 }

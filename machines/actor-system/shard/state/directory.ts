@@ -148,8 +148,9 @@ export class Directory {
   }
 
   /** Creates the record of an actor that is being started. */
-  begin(actor: ManagedActor, incarnation: string): void {
+  begin(actor: ManagedActor, incarnation: string, owner: string | undefined): void {
     actor.record = newRecord(incarnation);
+    if (owner !== undefined) actor.record.owner = owner;
     this.setStatus(actor, 'active');
     this.noteChanged(actor);
   }

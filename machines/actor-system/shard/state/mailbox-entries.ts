@@ -19,6 +19,8 @@ export interface Entry extends StoredEntry {
   subscription?: Subscription;
   /** The activation that produced this input and still holds the original value. */
   producer?: number;
+  /** Whether an executor may have received the entry, in this run of the shard or an earlier one. */
+  wasSent?: boolean;
   /** The number of times that processing this entry has crashed or hung the executor thread. */
   crashes?: number;
   /** The crash reason. Set once the entry must not be processed again. */
@@ -52,6 +54,8 @@ export class MailboxEntries {
   /** The records of the postponed entries that the journal does not have yet, by sequence number. */
   readonly #packed = new Map<number, Uint8Array>();
   #processed: number[] = [];
+  /** The last entry of earlier runs. */
+  readonly #recovered: number;
   #last: number;
   #confirmed: number;
   /** The last entry that a commit has included. */
@@ -64,6 +68,7 @@ export class MailboxEntries {
     this.#run = run;
     this.unloaded = mail.read(journal).unloaded;
     this.#last = mail.last;
+    this.#recovered = mail.last;
     this.#size = mail.count;
     this.#confirmed = this.#last;
     this.#collected = this.#last;
@@ -78,7 +83,12 @@ export class MailboxEntries {
   read(sequences: readonly number[], journal: JournalView = this.#journal): Entry[] {
     return sequences.map((sequence) => {
       const bytes = this.#packed.get(sequence) ?? journal.get([TABLES.mailbox, sequence])!;
-      const entry = { sequence, ...readEntry(bytes), isStored: sequence <= this.#collected };
+      const entry = {
+        sequence,
+        ...readEntry(bytes),
+        isStored: sequence <= this.#collected,
+        wasSent: sequence <= this.#recovered,
+      };
       this.#packed.delete(sequence);
       if (!entry.isStored) this.#unwritten.add(entry);
       return entry;
@@ -129,7 +139,16 @@ export class MailboxEntries {
     const needsFloor = operation.kind !== 'start' && !record?.incarnation.startsWith(run.nonce);
     const childFloor = needsFloor ? Math.floor(run.startMs) * CHILDREN_PER_MS : undefined;
     const sequence = ++this.#last;
-    const entry = { sequence, operation, caller, incarnation, afterTimersMs, childFloor, isStored: false };
+    const entry = {
+      sequence,
+      operation,
+      caller,
+      incarnation,
+      afterTimersMs,
+      childFloor,
+      isStored: false,
+      wasSent: false,
+    };
     this.#size += 1;
     // Subscriptions do not survive a restart of the shard, so they are not stored.
     if (operation.kind !== 'subscribe') this.#unwritten.add(entry);

@@ -50,6 +50,8 @@ export class ManagedActor {
   bytes = 0;
   /** Whether the executor has reported that it is trying new code on the actor. */
   isAdapting = false;
+  /** See `Load.savesEachStep`. */
+  savesEachStep = false;
   /** Set if the current activation has needed a feature that is withheld. */
   awaitedFeature: StoredFeature | undefined;
   /** Whether the current activation was instructed to start no attempts, and whether it has responded. */
@@ -61,6 +63,8 @@ export class ManagedActor {
   loadMs = 0;
   /** The output if the actor is `done`, or the error if it is `unreadable`. */
   result: Uint8Array | undefined;
+  /** See `State.isCancelled`. Matters only while the actor is `done`. */
+  endedByCancel = false;
   cancelRestart: Cancel | undefined;
   /** Counts the recent thread crashes caused by the actor's asynchronous code. */
   crashes: { readonly count: number; readonly lastMs: number } | undefined;
@@ -182,18 +186,19 @@ export class ManagedActor {
     return isInvocationPath(watcher.path) && this.#indexOf(watcher) >= 0;
   }
 
-  /** Removes a watcher or a link. Returns false if there is none. */
-  removeWatcher(watcher: Watcher): boolean {
+  /** Removes and returns a watcher or a link, if there is one. */
+  removeWatcher(watcher: Watcher): Watcher | undefined {
     const watchers = this.record?.watchers ?? [];
     const index = this.#indexOf(watcher);
-    if (index < 0) return false;
+    if (index < 0) return undefined;
+    const removed = watchers[index];
     // Fill the gap with the last watcher, so that only one record has to be rewritten.
     watchers[index] = watchers.at(-1)!;
     watchers.pop();
     this.#currentWatchers = Math.min(this.#currentWatchers, watchers.length);
     this.#replacedWatchers ??= new Set();
     this.#replacedWatchers.add(index);
-    return true;
+    return removed;
   }
 
   /** Adds the writes that bring the journal up to date. Returns whether records of a snapshot may have been deleted. */

@@ -59,6 +59,10 @@ export class HttpOperator implements Operator, Disposable {
     await this.#json('retry', request);
   }
 
+  async cancel(request: ActorName): Promise<void> {
+    await this.#json('cancel', request);
+  }
+
   async pause(request: ActorName): Promise<void> {
     await this.#json('pause', request);
   }

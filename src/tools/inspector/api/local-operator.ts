@@ -25,6 +25,7 @@ import { ActorFailedError } from '../../../actor-system/client/errors.ts';
 import { describeActor } from '../../../actor-system/client/outcomes.ts';
 import type { WaitOptions } from '../../../actor-system/client/types.ts';
 import type { ActorReader } from '../../../actor-system/operating/actor-reader.ts';
+import { cancelActor } from '../../../actor-system/operating/cancel.ts';
 import { countsOf } from '../../../actor-system/operating/counts.ts';
 import type {
   ActorFilter,
@@ -177,6 +178,14 @@ export class LocalOperator implements Operator {
       id: request.id,
       isSkipping: request.skip ?? false,
     }).catch(this.#explain(key));
+  }
+
+  async cancel(request: ActorName): Promise<void> {
+    const client = this.#client;
+    const key = keyOf(ACTOR, request);
+    await cancelActor(client, { kind: 'cancel', machine: request.machine, id: request.id }).catch(
+      this.#explain(key),
+    );
   }
 
   pause(request: ActorName): Promise<void> {

@@ -82,6 +82,7 @@ export interface Operator {
    */
   send(request: SendRequest): Promise<SendResult>;
   retry(request: ActorName & { readonly skip?: boolean }): Promise<void>;
+  cancel(request: ActorName): Promise<void>;
   pause(request: ActorName): Promise<void>;
   resume(request: ActorName): Promise<void>;
   /** Rejects if the actor does not exist, so that a mistyped id does not look like a success. */

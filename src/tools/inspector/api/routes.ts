@@ -16,7 +16,7 @@ import { argumentsOf } from './query.ts';
 const FAILURES_MAX = 100;
 const NO_ARGUMENTS = optionsOf({});
 const RETRY_ALL = required(optionsOf({ filter: anything, skip: flag }));
-const PAUSE_ALL = required(optionsOf({ filter: anything }));
+const CHANGE_ALL = required(optionsOf({ filter: anything }));
 
 export interface ApiError extends ReturnType<typeof issuesOf> {
   readonly code: string;
@@ -43,10 +43,12 @@ export class ApiRoutes {
       ['send', ['POST', operator.send.bind(operator)]],
       ['retry', ['POST', operator.retry.bind(operator)]],
       ['retry-all', ['POST', (request, signal) => retryAll(actors, request, signal)]],
+      ['cancel', ['POST', operator.cancel.bind(operator)]],
+      ['cancel-all', ['POST', (request, signal) => changeAll(actors, 'cancel', request, signal)]],
       ['pause', ['POST', operator.pause.bind(operator)]],
-      ['pause-all', ['POST', (request, signal) => pauseOrResumeAll(actors, 'pause', request, signal)]],
+      ['pause-all', ['POST', (request, signal) => changeAll(actors, 'pause', request, signal)]],
       ['resume', ['POST', operator.resume.bind(operator)]],
-      ['resume-all', ['POST', (request, signal) => pauseOrResumeAll(actors, 'resume', request, signal)]],
+      ['resume-all', ['POST', (request, signal) => changeAll(actors, 'resume', request, signal)]],
       ['stop', ['POST', operator.stop.bind(operator)]],
       ['erase', ['POST', operator.erase.bind(operator)]],
     ]);
@@ -133,13 +135,13 @@ async function machines(actors: Actors, request: object): Promise<MachineCharts>
   return machineChartsOf(actors.machines);
 }
 
-async function pauseOrResumeAll(
+async function changeAll(
   actors: Actors,
-  kind: 'pause' | 'resume',
+  kind: 'pause' | 'resume' | 'cancel',
   request: { readonly filter: ActorFilter },
   signal: AbortSignal,
 ): Promise<object> {
-  checkOptions(PAUSE_ALL, request);
+  checkOptions(CHANGE_ALL, request);
   // Each call in flight listens to the signal.
   setMaxListeners(0, signal);
   return actors[kind](request.filter, { signal });

@@ -21,6 +21,7 @@ const OPERATIONS: Readonly<Record<string, string>> = {
   '(stop)': 'deleted',
   '(erase)': 'erased',
   '(retry)': 'retried',
+  '(cancel)': 'cancelled',
   '(pause)': 'paused',
   '(resume)': 'resumed',
 };

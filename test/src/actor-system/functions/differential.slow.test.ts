@@ -5,10 +5,21 @@ import { fromSteps, type StepContext } from '../../../../machines/actor-system/i
 import { CrashRun } from '../../../../src/tools/testing/crash-run.ts';
 import type { TestSystem } from '../../../../src/tools/testing/index.ts';
 import { isLong } from '../../../long.ts';
-import { EVENT_TYPES, interpret, model, type Observation, performerOf, pick, programOf } from './programs.ts';
+import {
+  EVENT_TYPES,
+  interpret,
+  isCancellation,
+  model,
+  type Observation,
+  type Perform,
+  performerOf,
+  pick,
+  programOf,
+} from './programs.ts';
 
 const FIRST_SEED = Number(process.env.SYNOD_SEED ?? 1);
 const SEEDS = Number(process.env.SYNOD_RUNS ?? (isLong ? 5000 : 120));
+const CANCELLED_SEEDS = isLong ? 500 : 15;
 const IDLE_MS = 1000;
 
 const sink = createMachine({
@@ -16,8 +27,11 @@ const sink = createMachine({
   on: { note: { actions: assign({ labels: ({ context, event }) => [...context.labels, event.label] }) } },
 });
 
-/** Runs one generated function under crashes and evictions, and compares it with the model. */
-async function check(seed: number): Promise<{ executions: number; hasCrashed: boolean }> {
+/**
+ * Runs one generated function under crashes and evictions, and compares it with the model.
+ * @param cancelTurn The turn of the test at which to cancel the function.
+ */
+async function check(seed: number, cancelTurn?: number) {
   const random = seededRandom(seed);
   const program = programOf(random);
   /** One trace for each time that the function has run from its start. */
@@ -25,7 +39,13 @@ async function check(seed: number): Promise<{ executions: number; hasCrashed: bo
   const starts: (Observation & { key: string })[] = [];
   const repeated: string[] = [];
   let running: (() => void)[] = [];
-  const attempt = (call: Observation, { idempotencyKey: key }: StepContext) =>
+  /** The attempts whose code has not ended, each with the execution that has started it. */
+  const unended = new Map<AbortSignal, Observation[]>();
+  const outcomes = new Map<string, { outcome: string; output: unknown }>();
+  const overtaken: string[] = [];
+  const successes = new Set<string>();
+  let turns = 0;
+  const attempt = (call: Observation, { idempotencyKey: key, signal }: StepContext) =>
     new Promise((resolve, reject) => {
       if (
         traces.flat().some(({ label, result }) => label === call.label && result && result.value !== 'lost')
@@ -33,13 +53,28 @@ async function check(seed: number): Promise<{ executions: number; hasCrashed: bo
         repeated.push(call.label);
       // No two attempts have the same result, so a result that was lost changes all later states.
       const number = starts.push({ ...call, key });
-      running.push(() =>
-        random.next() < 0.2 ? reject(new Error(`failure ${number}`)) : resolve({ number }),
-      );
+      unended.set(signal, traces.at(-1)!);
+      running.push(() => {
+        unended.delete(signal);
+        if (random.next() < 0.2) return reject(new Error(`failure ${number}`));
+        successes.add(call.label);
+        resolve({ number });
+      });
     });
   const body = fromSteps((steps) => {
     traces.push([]);
-    return interpret(program, performerOf(steps, attempt), traces.at(-1)!);
+    const [trace, performer] = [traces.at(-1)!, performerOf(steps, attempt)];
+    steps.signal.addEventListener('abort', () => {
+      for (const [signal, execution] of unended)
+        if (execution === trace && (!signal.aborted || signal.reason.code === 'SYNOD_CANCELLED'))
+          overtaken.push('a step');
+    });
+    const perform: Perform = (leaf, call, signal) => {
+      const result = performer(leaf, call, signal);
+      result.catch((error) => error.outcome && outcomes.set(call.label, error));
+      return result;
+    };
+    return interpret(program, perform, trace);
   });
   const parent = createMachine({
     context: {},
@@ -51,7 +86,9 @@ async function check(seed: number): Promise<{ executions: number; hasCrashed: bo
           src: body,
           onDone: { target: 'done', actions: assign({ output: ({ event }) => event.output }) },
         },
-        on: Object.fromEntries(EVENT_TYPES.map((type) => [type, { actions: forwardTo('body') }])),
+        on: Object.fromEntries(
+          [...EVENT_TYPES, 'synod.cancel'].map((type) => [type, { actions: forwardTo('body') }]),
+        ),
       },
       done: { type: 'final' },
     },
@@ -74,8 +111,9 @@ async function check(seed: number): Promise<{ executions: number; hasCrashed: bo
       await system.crash();
     };
     const wait = () => system.advance(pick(random, [0, 100, 400, 3 * IDLE_MS]));
-    for (let turn = 0; (await actor.describe()).status === 'active'; turn++) {
-      expect(turn, 'turns').to.be.below(2000);
+    for (; (await actor.describe()).status === 'active'; turns++) {
+      expect(turns, 'turns').to.be.below(2000);
+      if (turns === cancelTurn) await actor.cancel();
       // Several results often reach the actor together.
       for (let count = random.integer(0, 2); count > 0; count--) finish();
       await pick(random, [send, send, wait, wait, wait, wait, wait, crash])();
@@ -109,15 +147,34 @@ async function check(seed: number): Promise<{ executions: number; hasCrashed: bo
     count(starts.map(({ label, key }) => label + key)),
   ]).to.deep.equal([labels, labels]);
   expect(actual.labels).to.deep.equal(
-    calls.map(({ label }) => label).filter((label) => label.startsWith('send')),
+    calls
+      .map(({ label }) => label)
+      .filter((label) => label.startsWith('send') && outcomes.get(label)?.outcome !== 'notStarted'),
   );
+  expect(overtaken, 'work that a cleanup has overtaken').to.deep.equal([]);
+  for (const [label, { outcome, output }] of outcomes) {
+    if (!label.startsWith('step')) continue;
+    if (outcome === 'notStarted') expect(starts.map(({ label }) => label)).not.to.include(label);
+    if (outcome === 'failed') expect([...successes], 'steps that have taken effect').not.to.include(label);
+    if (outcome === 'succeeded')
+      expect(starts[(output as { number: number }).number - 1]!.label).to.equal(label);
+  }
+  const isCancelled = actual.trace.some(({ result }) => isCancellation(result));
+  const ended = new Set(actual.trace.flatMap(({ label, result }) => (result ? label : [])));
+  const lost = calls.filter(({ label }) => !ended.has(label) && !/^(receive|end)/.test(label));
+  if (isCancelled) expect(lost, 'cleanups that were lost').to.deep.equal([]);
   for (const type of EVENT_TYPES) {
     const received = expected.trace.flatMap(({ label, result }) =>
       label.startsWith(`receive ${type}`) && result?.isError === false ? (result.value ?? []) : [],
     );
     expect(received).to.deep.equal(sent.filter((event) => event.type === type).slice(0, received.length));
   }
-  return { executions: traces.length, hasCrashed };
+  return {
+    executions: traces.length,
+    hasCrashed,
+    turns,
+    outcomes: [...outcomes.values()].map(({ outcome }) => outcome),
+  };
 }
 
 describe('generated durable functions', () => {
@@ -133,4 +190,20 @@ describe('generated durable functions', () => {
     if (isLong) console.log(totals);
     expect(totals.executions).to.be.at.least(SEEDS > 100 ? 2 * SEEDS : SEEDS);
   }).timeout(30_000 + SEEDS * 1000);
+
+  it('clean up only after their work has ended, and lose no cleanup, wherever they are cancelled', async () => {
+    const seen = new Set<string>();
+    for (let seed = FIRST_SEED; seed < FIRST_SEED + Math.min(SEEDS, CANCELLED_SEEDS); seed++) {
+      const { turns } = await check(seed);
+      for (let turn = 0; turn < turns; turn++) {
+        const { outcomes } = await check(seed, turn).catch((error) => {
+          throw Object.assign(error, {
+            message: `SYNOD_SEED=${seed} SYNOD_RUNS=1, turn ${turn}: ${error.message}`,
+          });
+        });
+        for (const outcome of outcomes) seen.add(outcome);
+      }
+    }
+    if (SEEDS > 100) expect([...seen]).to.have.members(['notStarted', 'failed', 'succeeded', 'unknown']);
+  }).timeout(60_000 + CANCELLED_SEEDS * 10_000);
 });

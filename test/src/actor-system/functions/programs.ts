@@ -64,6 +64,10 @@ export interface Observation {
   readonly result?: { readonly isError: boolean; readonly value: unknown };
 }
 
+export function isCancellation(result: Observation['result']): boolean {
+  return result?.isError === true && String(result.value).endsWith('was cancelled');
+}
+
 /** Performs a leaf of a program. */
 export type Perform = (leaf: Leaf, call: Observation, signal?: AbortSignal) => Promise<unknown>;
 
@@ -184,9 +188,12 @@ export async function model(
   void interpret(program, perform, trace).then((value) => {
     output = value;
   });
+  let wasCancellation = false;
   for (const { label, result } of results) {
     if (result === undefined || result.value === 'lost') continue;
-    await new Promise(setImmediate);
+    // A cancellation rejects all pending calls at once.
+    if (!(wasCancellation && isCancellation(result))) await new Promise(setImmediate);
+    wasCancellation = isCancellation(result);
     if (result.isError) pending.get(label)?.reject(new Error(result.value as string));
     else pending.get(label)?.resolve(result.value);
   }

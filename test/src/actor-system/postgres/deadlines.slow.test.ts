@@ -1,9 +1,10 @@
 import { expect } from 'chai';
+import pg from 'pg';
 import { connectActorSystem, createActorSystem, restoreBackup } from 'synod';
 import { INBOX } from '../../../../src/actor-system/backends/postgres/sql/schema.ts';
 import { moduleBeside } from '../../../files.ts';
 import { usePostgres } from '../../../postgres-server.ts';
-import { PATIENT, STEADY_LEASE, temporaryPaths, until } from '../harness.ts';
+import { codeOf, PATIENT, STEADY_LEASE, temporaryPaths, until } from '../harness.ts';
 
 type Machines = typeof import('./deadline-machines.ts');
 
@@ -25,6 +26,31 @@ describe('a deadline on PostgreSQL', () => {
     `SELECT ${schema}.send('${machine}', '${id}', '{"type": "note", "text": "${text}"}');`;
   const fill = (count: number): string =>
     `SELECT ${schema}.send('ledger', 'filler', '{"type": "ignored"}') FROM generate_series(1, ${count});`;
+
+  it('is not reached by a function that a committed transaction or SQL has cancelled', async () => {
+    await using system = await createActorSystem<Machines>(optionsOf());
+    const [kept, committed, bySql] = await Promise.all(
+      ['kept', 'committed', 'sql'].map((id) => system.start('offer', { id, input: 600_000, ...PATIENT })),
+    );
+    const transaction = new pg.Client(server().url);
+    await transaction.connect();
+    try {
+      for (const [actor, end] of [
+        [kept, 'ROLLBACK'],
+        [committed, 'COMMIT'],
+      ] as const) {
+        await transaction.query('BEGIN');
+        await actor!.cancel({ transaction });
+        await transaction.query(end);
+      }
+    } finally {
+      await transaction.end();
+    }
+    await server().query(`SELECT ${schema}.send('offer', 'sql', '{"type": "synod.cancel"}')`);
+    for (const actor of [committed, bySql])
+      expect(await codeOf(actor!.output(PATIENT))).to.equal('SYNOD_CANCELLED');
+    expect((await kept!.getSnapshot(PATIENT)).value).to.equal('answer');
+  });
 
   /** Leaves actors with deadlines, and commits events before those. Starts over if the host was too slow for that. */
   async function commitInTime(delayMs: number): Promise<void> {

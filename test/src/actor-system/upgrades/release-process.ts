@@ -19,6 +19,7 @@ const commands = {
   close: () => system.close(),
   start: async (machine: string, id: string) => void (await system.start(machine, { id, ...PATIENT })),
   send: (machine: string, id: string, event: object) => system.get(machine, id).send(event as never, PATIENT),
+  cancel: (machine: string, id: string) => system.get(machine, id).cancel(PATIENT),
   state: async (machine: string, id: string) => (await system.get(machine, id).getSnapshot(PATIENT)).value,
   output: (machine: string, id: string) => system.get(machine, id).output(PATIENT),
   steps: async (machine: string, id: string) =>

@@ -63,3 +63,9 @@ export const race = fromSteps(async ({ receive, step }: Steps) => {
   await receive('end', { type: 'end' });
   return winner;
 });
+
+export const calling = fromSteps(({ call }: Steps) => call('approval', 'queued'));
+
+export const queued = fromSteps(({ step }: Steps) =>
+  step('work', () => 'served', { total: { concurrencyMax: 1 } }),
+);

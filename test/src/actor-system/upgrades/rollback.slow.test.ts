@@ -115,10 +115,10 @@ describe(`this release beside ${PREVIOUS}`, function () {
     return started;
   }
 
-  async function expectRejection(options: object, code: string): Promise<void> {
+  async function expectRejection(options: object, code: string, format = 11): Promise<void> {
     const error = await rejectionOf(open(previous(), options));
     expect(error.code).to.equal(code);
-    expect(error.message).to.match(/(format is|has version) 11/);
+    expect(error.message).to.match(new RegExp(`(format is|has version) ${format}`));
   }
 
   /** Upgrades processes one at a time under load, rolls them back, and upgrades them again. */
@@ -217,6 +217,38 @@ describe(`this release beside ${PREVIOUS}`, function () {
       await current.call('restore', { file, ...restored });
       await expectRejection(restored, 'SYNOD_POSTGRES_SCHEMA');
       expect(await (await open(CURRENT, restored)).call('output', 'patching', `${id}`)).to.equal('patched');
+    });
+
+    it('rejects a cancellation, and holds calls and queues back, until the old process has exited', async () => {
+      const options = newSchema();
+      const old = await open(previous(), { postgres: { ...options.postgres, leaseMs: 60_000 } });
+      const current = await open(CURRENT, options);
+      const shardsOf = async (): Promise<number[]> =>
+        (
+          await server().query(
+            `SELECT shards FROM ${options.postgres.schema}.processes WHERE pid = ${current.pid}`,
+          )
+        ).rows[0]?.shards ?? [];
+      await until(async () => (await shardsOf()).length === SHARDS / 2);
+      const shards = await shardsOf();
+      const idOf = (machine: string, isOwn = true): string =>
+        [...'abcdefghijklmnopqrstuvwxyz'].find(
+          (id) => shards.includes(placeAmong([machine, id], SHARDS)) === isOwn,
+        )!;
+      for (const id of [idOf('collector'), idOf('collector', false)]) {
+        await current.call('start', 'collector', id);
+        expect(await codeOf(current.call('cancel', 'collector', id))).to.equal('SYNOD_UNSUPPORTED');
+      }
+      for (const [index, machine] of ['calling', 'queued'].entries()) {
+        await current.call('start', machine, idOf(machine));
+        await until(() => current.warnings.filter((code) => code === PENDING).length > index);
+      }
+      await old.close();
+      for (const machine of ['calling', 'queued'])
+        expect(await current.call('output', machine, idOf(machine))).to.equal('served');
+      await current.call('cancel', 'collector', idOf('collector', false));
+      expect(await current.call('state', 'collector', idOf('collector', false))).to.equal('cancelled');
+      await expectRejection(options, 'SYNOD_POSTGRES_SCHEMA', 12);
     });
   });
 

@@ -206,6 +206,15 @@ describe('synod actors --url', () => {
     expect((await actor!.waitFor(({ context }) => context.value === 1)).value).to.equal('filed');
   });
 
+  it('cancels one actor or those that match, and names those that cannot be cancelled', async () => {
+    const [, filed] = await start('x-1', 'x-2', 'x-3');
+    await filed!.ask({ type: 'file' });
+    expect((await run('cancel note x-1')).stdout).to.equal('note x-1: cancelled\n');
+    const { status, stdout } = await run('cancel --id-prefix x- --yes');
+    expect(status).to.equal(1);
+    expect(stdout).to.match(/^note 'x-2' has no transition for 'synod.cancel'.*\n2 cancelled, 1 failed\n$/);
+  });
+
   it('pauses only active actors that are not paused, and resumes only paused actors', async () => {
     const [paused, deleted] = await start('m-1', 'm-2', 'm-3');
     await Promise.all([paused!.pause(), fail('m-4')]);

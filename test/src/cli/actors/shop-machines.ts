@@ -49,7 +49,12 @@ export const note = setup({}).createMachine({
     },
   },
   states: {
-    open: { initial: 'draft', states: { draft: {} }, on: { file: 'filed' }, after: { 86400000: 'filed' } },
+    open: {
+      initial: 'draft',
+      states: { draft: {} },
+      on: { file: 'filed', 'synod.cancel': 'filed' },
+      after: { 86400000: 'filed' },
+    },
     filed: {},
   },
 });

@@ -35,7 +35,7 @@ export const subscription = setup({
   initial: 'trial',
   on: { changePlan: { actions: assign({ plan: 'enterprise' }) } },
   states: {
-    trial: { on: { subscribe: 'paying' } },
+    trial: { on: { subscribe: 'paying', 'synod.cancel': 'cancelled' } },
     paying: {
       initial: 'current',
       on: { cancel: 'cancelled', refund: { actions: assign(book) } },

@@ -356,6 +356,14 @@ describe('the actor console, on a restarted system', () => {
     await button(page, 'Pause').waitFor();
   });
 
+  it('cancels an actor', async () => {
+    await system.start('subscription', { id: 'unwanted' });
+    await go({ machine: 'subscription', id: 'unwanted' });
+    await confirm(page, 'Cancel actor');
+    await isActive(page, 'subscription.cancelled');
+    await system.get('subscription', 'unwanted').delete();
+  });
+
   it('shows markup in ids, states, events, errors and contexts as text', async () => {
     await system
       .get('note', `${MARKUP}/#&é`)

@@ -1,6 +1,7 @@
 import { pack } from '../../../../../actors/encoding/codec.ts';
 import { freshId } from '../../../../../actors/platform/real-time.ts';
 import { SynodError } from '../../../../../actors/support/errors.ts';
+import { CANCEL_DATA } from '../../../../../machines/actor-system/data/event-type.ts';
 import { keyOf } from '../../../../../machines/actor-system/messages/addresses.ts';
 import { FEATURES } from '../../../../../machines/actor-system/messages/features.ts';
 import { type Kind, OPERATION } from '../../../../../machines/actor-system/messages/operations.ts';
@@ -58,7 +59,23 @@ const DELETION: LaterKind = {
       `a deletion in a transaction was rejected, because a process with an earlier release of Synod has a lease, or the schema ${schema} has not been migrated to version 4. Upgrade all processes that run actors, and repeat the transaction`,
     ),
 };
-const LATER_KINDS: Partial<Record<Kind, LaterKind>> = { keyed: KEYED, stop: DELETION, erase: DELETION };
+/** Its row has an ordinary event, which even an earlier release keeps for a function. */
+const CANCELLATION: LaterKind = {
+  kind: 'NULL',
+  conditionIn: (s) =>
+    `NOT EXISTS (SELECT FROM ${s}.members WHERE ${levelSql('release')} < ${FEATURES.cancel})`,
+  errorIn: () =>
+    new SynodError(
+      'SYNOD_UNSUPPORTED',
+      'a cancellation in a transaction was rejected, because a process with an earlier release of Synod has a lease. Upgrade all processes that run actors, and repeat the transaction',
+    ),
+};
+const LATER_KINDS: Partial<Record<Kind, LaterKind>> = {
+  keyed: KEYED,
+  cancel: CANCELLATION,
+  stop: DELETION,
+  erase: DELETION,
+};
 
 /** Takes the name of the key to write with, or undefined if the schema is too old to have keys. */
 export type InboxWriter = (
@@ -80,7 +97,11 @@ export function inboxWriter(schema: string, encryption?: EncryptionOptions): Inb
     const textOf = (offset: string): string => `INSERT INTO ${quoted(schema)}.inbox (shard, operation, kind)
       SELECT ${offset} + $1::bigint % (SELECT shards FROM ${quoted(schema)}.settings WHERE ${condition}), decode($2, 'base64'), ${kind} ${guard}`;
     // Every client can pass a number and a string.
-    const packed = Buffer.from(cipher.encryptOperation(pack(OPERATION.encode(operation)))).toString('base64');
+    const written =
+      operation.kind === 'cancel'
+        ? ({ ...operation, kind: 'post', data: CANCEL_DATA, path: [] } as const)
+        : operation;
+    const packed = Buffer.from(cipher.encryptOperation(pack(OPERATION.encode(written)))).toString('base64');
     const values = [placeAmong(keyOf(operation), 2 ** 32), packed];
     try {
       await insert(transaction, { textOf, values });

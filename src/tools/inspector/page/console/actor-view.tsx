@@ -53,7 +53,7 @@ export function ActorView({ machine, id, charts }: ActorName & { readonly charts
           {actor && <Status status={actor.status} isPaused={actor.isPaused} />}
           {canChange ? (
             <Repairs
-              repairs={['Retry', 'Skip', 'Pause', 'Resume']}
+              repairs={['Retry', 'Skip', 'Pause', 'Resume', 'Cancel actor']}
               actor={actor}
               valueBytesMax={VALUE_BYTES[level]}
             />

@@ -14,6 +14,8 @@ const REPAIRS = {
   Skip: 'The actor resumes from its last good state, and the failed event is dropped.',
   Pause: 'The actor stores its events, but processes none and fires no timer until it is resumed.',
   Resume: 'The actor processes its stored events and its overdue timers.',
+  'Cancel actor':
+    'A function aborts its steps, cancels its callees, and cleans up. A statechart receives synod.cancel.',
   Delete: 'The actor, its state and its history are deleted. This cannot be undone.',
   Erase: 'The actor, its state, history, dead letters and stored replies are erased. This cannot be undone.',
 } as const;
@@ -59,6 +61,7 @@ export function Repairs({
     Skip: actor.failedEvent !== undefined,
     Pause: actor.status === 'active' && !actor.isPaused,
     Resume: actor.isPaused,
+    'Cancel actor': actor.status === 'active',
     Delete: actor.status !== undefined,
     Erase: true,
   };
@@ -110,6 +113,7 @@ function Confirmation({
     if (skipped && hasChanged(await readOnce<JsonDescription>('show', { machine, id, valueBytesMax })))
       throw new Error(FAILURE_CHANGED);
     if (repair === 'Delete') await post('stop', { machine, id });
+    else if (repair === 'Cancel actor') await post('cancel', { machine, id });
     else if (repair === 'Retry' || repair === 'Skip')
       await post('retry', { machine, id, skip: repair === 'Skip' });
     else await post(repair.toLowerCase(), { machine, id });

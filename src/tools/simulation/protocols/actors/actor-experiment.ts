@@ -26,6 +26,7 @@ import { ProbeWorkload } from './partitions/probe-workload.ts';
 import { PauseWorkload } from './pauses/pause-workload.ts';
 import { InboxWorkload } from './postgres/inbox-workload.ts';
 import { postgresStrikes } from './postgres/postgres-faults.ts';
+import { QueueWorkload } from './queues/queue-workload.ts';
 import { checkWhenSettled, type SettleLimits } from './recorder/check-history.ts';
 import { countSituations } from './recorder/count-situations.ts';
 import type { Call, Observed } from './recorder/history.ts';
@@ -96,6 +97,7 @@ const OPTIONAL = {
   growth: GrowthWorkload,
   keys: KeyWorkload,
   schedules: ScheduleWorkload,
+  queues: QueueWorkload,
   pauses: PauseWorkload,
   erasures: ErasureWorkload,
   streams: StreamWorkload,
@@ -117,6 +119,7 @@ const CHECKED_WITH_HISTORY = [
   'growth',
   'keys',
   'schedules',
+  'queues',
   'pauses',
   'erasures',
   'streams',
@@ -164,6 +167,7 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
       settings.growth ||
       settings.streams ||
       settings.keys ||
+      settings.queues ||
       settings.pauses ||
       settings.overload ||
       settings.fleet
@@ -262,6 +266,7 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
         if (effect.kind === 'action') leases?.noteAction(effect.entry);
       },
       pay: (request) => this.#optional.retries!.pay(request),
+      work: (job) => this.#optional.queues!.work(job),
       tickets: () => this.#optional.operator!,
       links: () => this.#optional.chains!,
       wallets: () => this.#optional.restores!,
@@ -292,6 +297,10 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
     for (const name of ['growth', 'keys', 'pauses', 'overload'] as const)
       if (settings[name]) this.#runInBackground(this.#add(name).run([...clients.values()]));
     if (settings.deploys) await this.#add('deploys').start();
+    if (settings.queues) {
+      await this.#add('queues').start();
+      this.#runInBackground(this.#optional.queues!.run());
+    }
     if (settings.search) {
       await this.#add('search').start();
       this.#runInBackground(this.#optional.search!.run());

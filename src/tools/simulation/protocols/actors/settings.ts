@@ -73,6 +73,8 @@ export interface ActorExperimentSettings extends Limits {
   readonly growth: boolean;
   /** Whether further actors follow a cron schedule. No seed draws this workload, and it replaces the drawn ones. */
   readonly schedules: boolean;
+  /** Whether functions wait in queues with a total and priorities. No seed draws this workload, and it runs alone. */
+  readonly queues: boolean;
   /** Whether actors are paused and resumed. No seed draws this workload, and it runs alone. */
   readonly pauses: boolean;
   /** Whether actors are erased. No seed draws this workload, and it replaces the drawn ones. */
@@ -130,6 +132,7 @@ export const ACTOR_EXPERIMENT_RULE: Rule = optionsOf<ActorExperimentSettings>({
   growth: flag,
   keys: flag,
   schedules: flag,
+  queues: flag,
   pauses: flag,
   erasures: flag,
   streams: flag,
@@ -174,6 +177,7 @@ function drawSettings(random: Random, later: Random): ActorExperimentSettings {
     growth: false,
     keys: false,
     schedules: false,
+    queues: false,
     pauses: false,
     erasures: false,
     streams: false,
@@ -239,7 +243,7 @@ export function settingsOf(seed: number, given: Partial<ActorExperimentSettings>
   const adapt = partitioned ? partitionedFrom : given.mode === 'postgres' ? postgresFrom : undefined;
   const settings = { ...(adapt?.(drawn, random) ?? drawn), ...given, partitioned };
   if (settings.overload) return { ...settings, ...NO_WORKLOADS, ...PREDICTABLE, ...OVERLOAD };
-  if (settings.streams || settings.schedules || settings.erasures)
+  if (settings.streams || settings.schedules || settings.queues || settings.erasures)
     return { ...settings, ...NO_WORKLOADS, growth: false };
   if (settings.pauses)
     return { ...settings, ...NO_WORKLOADS, ...PREDICTABLE, backOffMs: settings.backOffMs, growth: false };

@@ -43,6 +43,8 @@ interface Environments {
   readonly timeMs: () => number;
   readonly record: (effect: SideEffect) => void;
   readonly pay: PaymentService;
+  /** Runs the step of a queued job. */
+  readonly work: (job: string) => Promise<void>;
   readonly tickets: () => TicketEnvironment;
   readonly links: () => LinkEnvironment;
   readonly wallets: () => WalletEnvironment;

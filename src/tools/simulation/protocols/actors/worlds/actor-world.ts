@@ -27,6 +27,7 @@ import { KEY_MACHINES_URL, till } from '../keys/key-machines.ts';
 import { OVERLOAD_MACHINES_URL, tally } from '../overload/overload-machines.ts';
 import type { LeaseWatch } from '../partitions/lease-watch.ts';
 import { clerk, PAUSE_MACHINES_URL } from '../pauses/pause-machines.ts';
+import { QUEUE_MACHINES_URL, queuedJob } from '../queues/queue-machines.ts';
 import { groupBy } from '../recorder/evidence.ts';
 import { callError, History, type Observed } from '../recorder/history.ts';
 import type { ActorClient } from '../recorder/sender.ts';
@@ -51,6 +52,7 @@ export const CLIENT_CODE: { readonly machines: Record<string, AnyStateMachine>; 
     label,
     narrator,
     ticker,
+    queuedJob,
     clerk,
     till,
     patient,
@@ -67,6 +69,7 @@ function machinesUrlOf({
   keys,
   schedules,
   pauses,
+  queues,
   erasures,
   streams,
   chains,
@@ -76,6 +79,7 @@ function machinesUrlOf({
   if (overload) return OVERLOAD_MACHINES_URL;
   if (streams) return STREAM_MACHINES_URL;
   if (schedules) return SCHEDULE_MACHINES_URL;
+  if (queues) return QUEUE_MACHINES_URL;
   if (pauses) return PAUSE_MACHINES_URL;
   if (keys || erasures) return KEY_MACHINES_URL;
   if (growth) return GROWTH_MACHINES_URL;

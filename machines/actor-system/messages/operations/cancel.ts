@@ -1,0 +1,18 @@
+import { WATCHER, type Watcher } from '../addresses.ts';
+import { PLAIN } from '../format.ts';
+import { type Addressed, BARE, type Definition } from './definition.ts';
+
+/** Queues the event that cancels an actor. Unlike that event, the operation is rejected by an earlier release. */
+export interface CancelOperation extends Addressed {
+  readonly kind: 'cancel';
+  /** The invocation of a `call`. The operation then concerns only an actor that this caller has created. */
+  readonly caller?: Watcher | undefined;
+  /** Whether that invocation waits for the end of the actor, and must be notified if none is going to follow. */
+  readonly isAwaited?: true | undefined;
+}
+
+export const CANCEL_ACTOR: Definition<CancelOperation, 'none'> = {
+  layout: { ...BARE, caller: WATCHER, isAwaited: PLAIN },
+  writes: true,
+  role: 'none',
+};

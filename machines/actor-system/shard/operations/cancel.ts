@@ -1,0 +1,45 @@
+import { CANCEL_DATA } from '../../data/event-type.ts';
+import { ownerOf } from '../../messages/addresses.ts';
+import type { EventOperation } from '../../messages/operations/event.ts';
+import type { ManagedActor } from '../state/managed-actor.ts';
+import type { Handler } from './handler.ts';
+
+export const cancel: Handler<'cancel'> = {
+  // A `call` has shut out the earlier releases, and would not repeat a rejected operation.
+  needs: { actor: true, inbox: 'ifMissing', feature: ({ caller }) => (caller ? undefined : 'cancel') },
+  isPostponable: false,
+
+  /** No limit of the mailbox applies, because a backlog is a common reason to cancel. */
+  accept({ machine, id, trace, caller: invocation, isAwaited }, actor, { caller }, { intake, watchers }) {
+    const requester = isAwaited && invocation;
+    const event: EventOperation = {
+      kind: 'post',
+      machine,
+      id,
+      trace,
+      data: CANCEL_DATA,
+      path: [],
+      requester,
+    };
+    if (actor?.exists !== true) return invocation ? null : intake.reject(actor, event, 'noActor');
+    const state = actor.stops === 0 ? actor.state : undefined;
+    // A waiting invocation has been notified of the end or the failure.
+    if (state === 'done' || (state === 'failed' && invocation !== undefined)) return null;
+    if (invocation !== undefined && ownerOf(invocation) !== creatorOf(actor)) {
+      watchers.rejectRequest(event, 'unhandled', undefined);
+      return null;
+    }
+    if (caller !== undefined && (state === 'failed' || (state === 'unreadable' && !actor.awaitsUpgrade)))
+      return intake.reply(caller, actor, { kind: 'failed', error: actor.record?.error ?? actor.result });
+    // Only its step shows whether a statechart handles the event, but that of a paused actor may never come.
+    return caller === undefined || (state !== undefined && actor.isBlocked)
+      ? intake.enqueue(actor, event, undefined)
+      : intake.enqueue(actor, { ...event, kind: 'ask' }, caller);
+  },
+};
+
+/** Returns the owner of the actor that exists once the mailbox has been processed. */
+function creatorOf({ mailbox, record }: ManagedActor): string | undefined {
+  const start = mailbox.slice(0).findLast(({ operation }) => operation.kind === 'start')?.operation;
+  return start?.kind === 'start' ? start.owner : record?.owner;
+}

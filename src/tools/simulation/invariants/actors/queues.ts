@@ -1,0 +1,74 @@
+import { type Job, type Jobs, LIMITS } from '../../protocols/actors/queues/jobs.ts';
+import type { ActorInvariant } from './invariant.ts';
+
+/** Wall clocks have a resolution of one millisecond. */
+const RESOLUTION_MS = 1;
+
+const jobsFinish: ActorInvariant<Jobs> = {
+  name: 'Queued jobs run',
+  *violations({ jobs }) {
+    for (const { id, runs } of jobs) if (runs.length === 0) yield `${id} is still waiting for a permit`;
+  },
+};
+
+/** A job that has run twice has lost a permit in a crash, which its first run does not notice. */
+const limitsHold: ActorInvariant<Jobs> = {
+  name: 'Limits hold for each key and in all',
+  *violations({ jobs }) {
+    const limited = jobs.filter(({ queue }) => queue === 'limited');
+    for (const tenant of [undefined, ...new Set(limited.map(({ tenant }) => tenant))]) {
+      const { concurrencyMax, rate } = tenant === undefined ? LIMITS.limited.total : LIMITS.limited;
+      const own = limited.filter((job) => (tenant ?? job.tenant) === job.tenant);
+      const who = tenant === undefined ? 'all tenants' : `tenant ${tenant}`;
+      const single = own.flatMap(({ runs }) => (runs.length === 1 ? runs : []));
+      for (const { startMs: atMs } of single)
+        if (single.filter(({ startMs, endMs }) => startMs <= atMs && atMs < endMs).length > concurrencyMax)
+          yield `${who} had more than ${concurrencyMax} running jobs at ${atMs} ms`;
+      const starts = own.flatMap(({ runs }) => runs.map(({ startMs }) => startMs)).sort((a, b) => a - b);
+      for (const [index, lastMs] of starts.slice(rate.count).entries())
+        if (lastMs - starts[index]! + RESOLUTION_MS < rate.perMs)
+          yield `${who} started ${rate.count + 1} jobs from ${starts[index]} ms to ${lastMs} ms`;
+    }
+  },
+};
+
+/** Yields each job that was served, with each that was still waiting then. */
+function* pairsOf({ served }: Jobs): Iterable<readonly [first: Job, later: Job]> {
+  for (const [index, first] of served.entries())
+    for (const later of served.slice(index + 1)) yield [first, later];
+}
+
+const prioritiesComeFirst: ActorInvariant<Jobs> = {
+  name: 'Jobs start by priority, and each key keeps its order',
+  *violations(observed) {
+    for (const [first, later] of pairsOf(observed)) {
+      const isOlder =
+        first.tenant === later.tenant && observed.jobs.indexOf(later) < observed.jobs.indexOf(first);
+      if (later.priority < first.priority || (later.priority === first.priority && isOlder))
+        yield `${first.id} has overtaken ${later.id}`;
+    }
+  },
+};
+
+const keysTakeTurns: ActorInvariant<Jobs> = {
+  name: 'Keys take turns',
+  *violations({ served }) {
+    for (const [index, { tenant, priority }] of served.entries()) {
+      const later = served
+        .slice(index + 1)
+        .filter((job) => job.priority === priority)
+        .map((job) => job.tenant);
+      const next = later.indexOf(tenant);
+      const skipped = next < 0 ? undefined : later.find((other) => later.indexOf(other) > next);
+      if (skipped !== undefined) yield `tenant ${tenant} had two turns while tenant ${skipped} was waiting`;
+    }
+  },
+};
+
+/** The guarantees of `total` and `priority`. */
+export const QUEUE_INVARIANTS: readonly ActorInvariant<Jobs>[] = [
+  limitsHold,
+  prioritiesComeFirst,
+  keysTakeTurns,
+  jobsFinish,
+];

@@ -1,0 +1,30 @@
+/** The order of starts is observable only with a single permit, so one queue tests the order, and one the limits. */
+export const LIMITS = {
+  ordered: { total: { concurrencyMax: 1 } },
+  limited: {
+    concurrencyMax: 1,
+    rate: { count: 3, perMs: 600 },
+    total: { concurrencyMax: 2, rate: { count: 6, perMs: 600 } },
+  },
+} as const;
+
+export interface JobInput {
+  readonly run: string;
+  readonly id: string;
+  readonly queue: keyof typeof LIMITS;
+  readonly tenant: string;
+  readonly priority: number;
+}
+
+export interface Job extends JobInput {
+  /** After a crash, the step may run again. `endMs` is `Infinity` until a run has ended. */
+  readonly runs: { readonly startMs: number; endMs: number }[];
+}
+
+/** What the invariants of queues are checked against. */
+export interface Jobs {
+  /** In the order in which they were enqueued. */
+  readonly jobs: readonly Job[];
+  /** The jobs of the `ordered` queue that were waiting when its first job ended, in the order of their starts. */
+  readonly served: readonly Job[];
+}

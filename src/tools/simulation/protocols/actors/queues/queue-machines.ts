@@ -1,0 +1,14 @@
+// The machines module of runs with `queues`.
+import type { EventObject } from 'xstate';
+import { fromSteps, type Steps, type StepsLogic } from '../../../../../../machines/actor-system/index.ts';
+import { environmentsOf } from '../simulated-machines.ts';
+import { type JobInput, LIMITS } from './jobs.ts';
+
+export * from '../simulated-machines.ts';
+
+export const QUEUE_MACHINES_URL: string = import.meta.url;
+
+export const queuedJob: StepsLogic<JobInput, EventObject, void> = fromSteps(
+  ({ input: { run, id, queue, tenant, priority }, step }: Steps<JobInput, EventObject>) =>
+    step(queue, () => environmentsOf(run).work(id), { ...LIMITS[queue], key: tenant, priority }),
+);

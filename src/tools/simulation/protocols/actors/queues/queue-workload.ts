@@ -1,0 +1,80 @@
+import { pause } from '../../../../../../actors/core/world.ts';
+import type { Actors } from '../../../../../actor-system/references/actors.ts';
+import { assertInvariants } from '../../../invariants/actors/invariant.ts';
+import { QUEUE_INVARIANTS } from '../../../invariants/actors/queues.ts';
+import { pick } from '../../../pick.ts';
+import { NO_TIMEOUT, OptionalWorkload } from '../optional-workload.ts';
+import type { Job } from './jobs.ts';
+import type { queuedJob } from './queue-machines.ts';
+
+type QueueClient = Pick<Actors<{ readonly queuedJob: typeof queuedJob }>, 'start' | 'get'>;
+
+const JOBS = { ordered: 12, limited: 24 };
+const TENANTS = ['a', 'a', 'b', 'c'];
+const WORK_MS_MAX = 120;
+/** Longer than a request takes to reach its coordinator in a healthy system. */
+const ARRIVAL_MS = 150;
+const SETTLE_MS = 2000;
+
+/** Fills one queue before the faults, and serves it after them. A second queue is served during the faults. */
+export class QueueWorkload extends OptionalWorkload<QueueClient> {
+  readonly #jobs = new Map<string, Job>();
+  readonly #served: Job[] = [];
+  /** Ends the jobs that block the `ordered` queue. Undefined once it is being served. */
+  #blocked: (() => void)[] | undefined = [];
+
+  get counts(): Readonly<Record<string, number>> {
+    return { queuedJobs: this.#jobs.size, servedInOrder: this.#served.length };
+  }
+
+  /** The code of a job's step. */
+  async work(id: string): Promise<void> {
+    const job = this.#jobs.get(id)!;
+    const run = { startMs: this.clock.now(), endMs: Number.POSITIVE_INFINITY };
+    const blocked = job.queue === 'ordered' ? this.#blocked : undefined;
+    job.runs.push(run);
+    if (job.queue === 'ordered' && blocked === undefined) this.#served.push(job);
+    await (blocked === undefined
+      ? pause(this.clock, this.random.integer(0, WORK_MS_MAX))
+      : new Promise<void>((end) => blocked.push(end)));
+    run.endMs = this.clock.now();
+  }
+
+  async start(): Promise<void> {
+    for (let count = 0; count < JOBS.ordered; count++) {
+      await this.#enqueue('ordered');
+      await pause(this.clock, ARRIVAL_MS);
+    }
+  }
+
+  async run(): Promise<void> {
+    for (let count = 0; count < JOBS.limited && !this.isStopped; count++) {
+      await this.#enqueue('limited');
+      await pause(this.clock, pick(this.random, [0, 0, 0, 500]));
+    }
+  }
+
+  /** @throws Violation if a limit or the order was not kept, or a job has not run. */
+  async check(patienceMs: number): Promise<void> {
+    if (this.#blocked !== undefined) await pause(this.clock, SETTLE_MS);
+    const blocked = this.#blocked ?? [];
+    this.#blocked = undefined;
+    for (const end of blocked) end();
+    // Reading a job loads it, which would hide a waiter that a restart has lost.
+    const observed = { jobs: [...this.#jobs.values()], served: this.#served };
+    await this.eventually(patienceMs, async () => assertInvariants(QUEUE_INVARIANTS, observed));
+  }
+
+  async #enqueue(queue: Job['queue']): Promise<void> {
+    const id = `job-${this.#jobs.size}`;
+    const input = {
+      run: this.runName,
+      id,
+      queue,
+      tenant: pick(this.random, TENANTS),
+      priority: this.random.integer(0, 1),
+    };
+    this.#jobs.set(id, { ...input, runs: [] });
+    await this.client.start('queuedJob', { id, input, ...NO_TIMEOUT });
+  }
+}
