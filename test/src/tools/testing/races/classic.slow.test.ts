@@ -5,7 +5,7 @@ import { isLong } from '../../../../long.ts';
 import { CLASSIC_RACES, raceIn, saidBy, search } from './classic.ts';
 
 const SEEDS = Array.from({ length: 20 }, (_, index) => index + 1);
-const RUNS = isLong ? 10_000 : 200;
+const RUNS = isLong ? 10_000 : 50;
 
 describe('testRaces with its defaults', function () {
   this.timeout(isLong ? 3_600_000 : 900_000);

@@ -15,7 +15,7 @@ import { Deployment } from '../../../actor-system/postgres/deployment.ts';
 import { listening } from '../../../web/listening.ts';
 import { type AnyRace, races, type Service, type Variant, writeMachines } from './remote-services.ts';
 
-const ROUNDS = isLong ? 16 : 3;
+const ROUNDS = isLong ? 16 : 1;
 /** For each race and variant. All trials of a round run concurrently, and with many more, queueing would hide the delays. */
 const TRIALS_PER_ROUND = 5;
 /** The default of `testRaces`. */

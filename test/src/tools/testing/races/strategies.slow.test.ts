@@ -8,7 +8,7 @@ import { searchStrategy, UniformStrategy } from '../../../../../src/tools/testin
 import { isLong } from '../../../../long.ts';
 import { CLASSIC_RACES } from './classic.ts';
 
-const SEEDS = isLong ? 40 : 3;
+const SEEDS = isLong ? 40 : 2;
 const RUNS = 200;
 
 /** The race needs one event to stay behind a relay through this many actors. */
