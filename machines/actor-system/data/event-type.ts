@@ -31,6 +31,11 @@ export function isCancel(operation: Operation): boolean {
   );
 }
 
+/** Like {@link isCancel}, but decodes only the events that have the size of a cancellation without further fields. */
+export function isPlainCancel(operation: Operation): boolean {
+  return isEvent(operation) && operation.data?.byteLength === CANCEL_DATA.byteLength && isCancel(operation);
+}
+
 /** Decodes the event that an operation delivers. Returns undefined if that fails. */
 export function eventOfOperation(
   operation: Exclude<MachineOperation, StartOperation>,

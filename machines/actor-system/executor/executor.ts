@@ -370,6 +370,7 @@ export class Executor implements WorkerProgram, ActivationHost {
     if (task.kind === 'pause' || task.kind === 'resume') {
       // The promises that an earlier step has held back must start before the pause is confirmed.
       if (activation.held !== 'none' && !this.#isDurableUpTo(sequence)) return false;
+      if (task.kind === 'resume') activation.isCancelQueued = task.isCancelQueued === true;
       activation.setPaused(task.kind === 'pause');
       return true;
     }

@@ -55,7 +55,7 @@ const TASKS = listOf(
     stop: FOR_ACTOR,
     unload: FOR_ACTOR,
     pause: FOR_ACTOR,
-    resume: FOR_ACTOR,
+    resume: { ...FOR_ACTOR, isCancelQueued: PLAIN },
     receipt: FOR_ACTOR,
     permit: { ...FOR_ACTOR, ticket: PLAIN },
     release: { ...FOR_NO_ACTOR, count: PLAIN, partitions: PLAIN },

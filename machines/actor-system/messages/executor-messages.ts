@@ -62,6 +62,8 @@ export interface Load {
   readonly isObserved: boolean;
   /** Set after an `interrupted` report. No step is then joined with the next. */
   readonly savesEachStep?: boolean;
+  /** Whether the mailbox holds a cancellation. A function starts no step until that has been delivered. */
+  readonly isCancelQueued?: boolean;
   /** Limits the events that a function has not received. */
   readonly mailboxMax?: number;
   readonly refusal?: Refusal | undefined;
@@ -150,7 +152,8 @@ export type Task =
   | (ActorTask & { readonly kind: 'index'; readonly key: ActorKey; readonly snapshot: Uint8Array })
   | (ActorTask & { readonly kind: 'stop' | 'unload' })
   /** Makes the actor ignore permits, or use them again. The executor responds with a {@link PauseReport}. */
-  | (ActorTask & { readonly kind: 'pause' | 'resume' })
+  | (ActorTask & { readonly kind: 'pause' })
+  | (ActorTask & Pick<Load, 'isCancelQueued'> & { readonly kind: 'resume' })
   /** Confirms that an {@link EmitBatch} is durable. */
   | (ActorTask & { readonly kind: 'receipt' })
   /** Grants the permit for the {@link Claim} with this ticket. */

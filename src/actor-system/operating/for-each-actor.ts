@@ -6,7 +6,7 @@ const IN_FLIGHT_MAX = 128;
  * work in progress, and rejects with that error.
  */
 export async function forEachActor<Actor>(
-  actors: AsyncIterable<Actor>,
+  actors: AsyncIterable<Actor> | Iterable<Actor>,
   work: (actor: Actor) => Promise<void>,
 ): Promise<void> {
   const inFlight = new Set<Promise<void>>();

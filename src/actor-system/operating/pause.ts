@@ -7,16 +7,22 @@ import {
   optionsOf,
   required,
 } from '../../../actors/support/options.ts';
+import type { Lineage } from '../../../machines/actor-system/messages/operations/cancel.ts';
 import type { Operation } from '../../../machines/actor-system/messages/operations.ts';
 import type { ActorClient } from '../client/actor-client.ts';
 import { limitsOf, WAIT_RULES } from '../client/call-limits.ts';
 import type { WaitOptions } from '../client/types.ts';
 import type { ActorReader } from './actor-reader.ts';
 import { forEachActor } from './for-each-actor.ts';
-import type { ActorFilter, CancelCounts, PauseAllOptions } from './types.ts';
+import type { ActorFilter, ActorSummary, CancelCounts, PauseAllOptions } from './types.ts';
 
 type Kind = 'pause' | 'resume';
 type Counts<Some> = Some extends Kind ? Readonly<Record<`${Some}d`, number>> : CancelCounts;
+
+interface Callee {
+  readonly actor: ActorSummary;
+  readonly lineage: Lineage;
+}
 
 const COUNTS = { pause: 'paused', resume: 'resumed', cancel: 'cancelled' } as const;
 const ALL_OPTIONS = optionsOf<PauseAllOptions<unknown>>({ ...WAIT_RULES, onProgress: callback });
@@ -56,17 +62,39 @@ export async function changeAll<Some extends keyof typeof COUNTS>(
   let [count, unhandled] = [0, 0];
   const counts = () => ({ [COUNTS[kind]]: count, ...(kind === 'cancel' && { unhandled }) }) as Counts<Some>;
   const active = { ...filter, status: 'active', ...(isPaused !== undefined && { isPaused }) } as const;
-  await forEachActor(reader.list(active, wait), async (actor) => {
-    const operation = { kind, machine: actor.machine, id: actor.id } as Operation;
+  const callees: Callee[] = [];
+  const change = async (actor: ActorSummary, sparesCallee: boolean): Promise<void> => {
+    const operation = {
+      kind,
+      machine: actor.machine,
+      id: actor.id,
+      ...(sparesCallee && { sparesCallee }),
+    } as Operation;
     const reply = await client.submit(operation, limitsOf(wait));
+    if (reply?.kind === 'response') {
+      callees.push({ actor, lineage: client.data.unpack(reply.data) as Lineage });
+      return;
+    }
     // The actor has ended since it was listed.
-    if (reply?.kind === 'noActor' || reply?.kind === 'ended' || reply?.kind === 'failed') return;
-    if (reply?.kind === 'unhandled') unhandled += 1;
+    if (reply?.kind === 'noActor' || reply?.kind === 'ended') return;
+    if (reply?.kind === 'failed' && kind !== 'cancel') return;
+    if (reply?.kind === 'unhandled' || reply?.kind === 'failed') unhandled += 1;
     else {
       client.accepted(operation, reply);
       count += 1;
     }
     onProgress?.(counts(), kind === 'cancel' ? actor : { ...actor, isPaused: !isPaused });
-  });
+  };
+  await forEachActor(reader.list(active, wait), (actor) => change(actor, kind === 'cancel'));
+  // A caller would fail if its callee were cancelled before it.
+  for (const level of levelsOf(callees)) await forEachActor(level, ({ actor }) => change(actor, false));
   return counts();
+}
+
+/** Groups callees so that each follows its caller. */
+function* levelsOf(callees: readonly Callee[]): Generator<readonly Callee[]> {
+  const byOwner = new Map(callees.map(({ lineage: [own] }): [string, Callee[]] => [own, []]));
+  let level: Callee[] = [];
+  for (const callee of callees) (byOwner.get(callee.lineage[1]) ?? level).push(callee);
+  for (; level.length > 0; level = level.flatMap(({ lineage: [own] }) => byOwner.get(own)!)) yield level;
 }

@@ -259,7 +259,7 @@ export interface PauseAllOptions<Counts> extends WaitOptions {
 export interface CancelCounts {
   /** The number of actors that have accepted the cancellation. They may still be cleaning up. */
   readonly cancelled: number;
-  /** The number of statecharts that have no transition for it, and so continue. */
+  /** The number of statecharts that have no transition for it, and of actors that are stranded or have just failed. */
   readonly unhandled: number;
 }
 

@@ -218,7 +218,9 @@ export function retryingLogic(
       attempt?.interrupt(reason);
       if (attempt?.hasStarted || hasResult || gates.get(self.system)?.attempts.hasResult?.(self))
         return undefined;
-      if (isInDoubt || (!retry.isBackingOff && attempt?.isInDoubt !== false)) return 'unknown';
+      const mayHaveRun =
+        attempt?.isInDoubt ?? gates.get(self.system)?.attempts.isRepeat?.(self, retry.attempt, true) ?? true;
+      if (isInDoubt || (!retry.isBackingOff && mayHaveRun)) return 'unknown';
       return retry.attempt > 1 ? 'failed' : 'notStarted';
     },
 

@@ -62,9 +62,11 @@ export class Cancellation {
     const step = this.#log.get(key)!;
     if (!this.#isPending || isInserted(step)) return false;
     const hasFailed = step.kind === 'call' ? isEndOfCallee(result.error) : !isInDoubt;
+    // This only says that the callee is not going to end.
+    const continues = step.kind === 'call' && codeOf(result.error) === 'SYNOD_UNHANDLED_REQUEST';
     this.#note(
       key,
-      { ...step, ...result },
+      continues ? step : { ...step, ...result },
       status === 'done' ? 'succeeded' : hasFailed ? 'failed' : 'unknown',
     );
     return true;
@@ -108,5 +110,9 @@ function isProtected({ request }: Call): boolean {
 }
 
 function isEndOfCallee(error: unknown): boolean {
-  return isSynodError(error) && (error.code === 'SYNOD_CANCELLED' || error.code === 'SYNOD_ACTOR_FAILED');
+  return codeOf(error) === 'SYNOD_CANCELLED' || codeOf(error) === 'SYNOD_ACTOR_FAILED';
+}
+
+function codeOf(error: unknown): string | undefined {
+  return isSynodError(error) ? error.code : undefined;
 }

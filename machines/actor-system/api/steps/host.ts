@@ -38,6 +38,8 @@ export interface StepsHost {
   readonly eventsMax: number;
   /** Whether the current event has already been acknowledged to its sender. */
   readonly isAcknowledged: boolean;
+  /** Set if the mailbox held a cancellation when the actor was loaded or resumed. */
+  readonly isCancelQueued: boolean;
   /** Identifies the steps since the last save, if the snapshots of some were never published. */
   readonly unsavedSteps: object | undefined;
   /** Set by a function that has been cancelled. */

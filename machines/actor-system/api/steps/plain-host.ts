@@ -12,6 +12,7 @@ export const PLAIN_HOST: StepsHost = {
   // The default of `mailboxMax`.
   eventsMax: 10_000,
   isAcknowledged: false,
+  isCancelQueued: false,
   hasCancelled: false,
   unsavedSteps: undefined,
   timeMs: timeOf,

@@ -207,7 +207,9 @@ export class Progress {
     }
     // A call that a later result has aborted must be stored, or a replay would take it for an inserted step.
     if (!isPending && turn === execution.turn) return;
-    if (stored === undefined && log.size >= STEPS_MAX) throw new TooManyStepsError(STEPS_MAX);
+    // The cleanup may need a step for each of the others.
+    const stepsMax = execution.isCancelled ? 2 * STEPS_MAX : STEPS_MAX;
+    if (stored === undefined && log.size >= stepsMax) throw new TooManyStepsError(stepsMax);
     this.#room.addStep(step);
     const { until } = call.request;
     const startedAt = Math.floor(this.#host.timeMs(this.#self));

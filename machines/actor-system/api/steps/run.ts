@@ -379,12 +379,19 @@ export class Run implements HostedRun {
       if (effect !== undefined && dueAt === undefined) hasFailure = !this.#send(child, call) || hasFailure;
       else if (end !== undefined) continue;
       else if (dueAt !== undefined) timers.push([child, dueAt]);
-      else if (attempts ?? input) this.#children.spawn(child, call);
+      else if ((attempts ?? input) && !this.#isHeld(call)) this.#children.spawn(child, call);
     }
     // Postponed timers are all overdue, and fire in the order in which they start.
     for (const [child, dueAt] of timers.sort(([, one], [, other]) => one - other))
       if (dueAt > this.#nowMs + 1 || !this.#postpones(child)) this.#children.schedule(child, dueAt);
     return hasFailure;
+  }
+
+  /** A cancellation waits behind earlier events, as after a pause. These must not start the work that it is going to abort. */
+  #isHeld({ step: { kind }, request }: Call): boolean {
+    if (!this.#host.isCancelQueued || this.#cancellation.requestedAt !== undefined) return false;
+    const isCancellable = (kind === 'step' || kind === 'call') && request.options?.cancellable !== false;
+    return isCancellable && parentOf(this.#scope.self) === undefined;
   }
 
   /** Returns false if the step has failed. */
@@ -426,7 +433,8 @@ export class Run implements HostedRun {
     this.#isInSync = !this.#progress.isBehind;
     for (const [child, key] of steps) {
       const call = this.#children.has(child) ? waiting.get(key) : undefined;
-      if (call !== undefined) this.#children.supplyCode(child, call, this.#log.get(key)!.idempotencyKey);
+      if (call !== undefined && !this.#isHeld(call))
+        this.#children.supplyCode(child, call, this.#log.get(key)!.idempotencyKey);
     }
   }
 

@@ -207,7 +207,9 @@ export interface Steps<Input = unknown, Event extends EventObject = any, Service
   readonly call: <Target = unknown>(
     name: string,
     machine: string,
-    options?: CallOptions<Target>,
+    ...options: object extends CallOptions<Target>
+      ? [options?: CallOptions<Target>]
+      : [options: CallOptions<Target>]
   ) => Promise<Target extends AnyActorLogic ? OutputFrom<Target> : unknown>;
   /**
    * Sends an event exactly once, and resolves with the receiver's reply. Rejects with the error that the receiver

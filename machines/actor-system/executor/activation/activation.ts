@@ -118,6 +118,8 @@ export class Activation implements InstanceOptions {
   readonly eventsMax: number;
   /** See `DeliverTask.isAcknowledged`. */
   isAcknowledged = false;
+  /** See `Load.isCancelQueued`. */
+  isCancelQueued: boolean;
   /** What the unsaved steps have sent. */
   unsavedSent: SentReports | undefined;
   /** Whether the current step processes a result. Only such steps are joined. */
@@ -138,6 +140,7 @@ export class Activation implements InstanceOptions {
     const { key, incarnation, recording, reportsPromises } = load;
     this.eventsMax = load.mailboxMax ?? Number.POSITIVE_INFINITY;
     this.#refusal = load.refusal;
+    this.isCancelQueued = load.isCancelQueued === true;
     this.unstarted = load.unstarted && new Set(load.unstarted);
     this.number = number;
     this.key = key;

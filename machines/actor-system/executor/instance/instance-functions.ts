@@ -16,7 +16,12 @@ const RESULT_BYTES_MAX = DATA_BYTES_MAX - HEADROOM_BYTES;
 const SCALAR_BYTES = 9;
 
 export interface InstanceFunctionsOptions
-  extends Partial<Pick<StepsHost, 'retry' | 'eventsMax' | 'isAcknowledged' | 'unsavedSteps' | 'useFeature'>> {
+  extends Partial<
+    Pick<
+      StepsHost,
+      'retry' | 'eventsMax' | 'isAcknowledged' | 'isCancelQueued' | 'unsavedSteps' | 'useFeature'
+    >
+  > {
   readonly key: ActorKey;
   readonly logic: LogicLocator;
   readonly timeMs: () => number;
@@ -70,6 +75,10 @@ export class InstanceFunctions implements StepsHost {
 
   get isAcknowledged(): boolean {
     return this.#options.isAcknowledged === true;
+  }
+
+  get isCancelQueued(): boolean {
+    return this.#options.isCancelQueued === true;
   }
 
   get unsavedSteps(): object | undefined {

@@ -9,10 +9,15 @@ export interface CancelOperation extends Addressed {
   readonly caller?: Watcher | undefined;
   /** Whether that invocation waits for the end of the actor, and must be notified if none is going to follow. */
   readonly isAwaited?: true | undefined;
+  /** Makes a callee respond with its {@link Lineage} instead, so that a filter can cancel its caller first. */
+  readonly sparesCallee?: true | undefined;
 }
 
+/** The incarnations of a callee and of its caller. */
+export type Lineage = readonly [own: string, owner: string];
+
 export const CANCEL_ACTOR: Definition<CancelOperation, 'none'> = {
-  layout: { ...BARE, caller: WATCHER, isAwaited: PLAIN },
+  layout: { ...BARE, caller: WATCHER, isAwaited: PLAIN, sparesCallee: PLAIN },
   writes: true,
   role: 'none',
 };

@@ -1,5 +1,7 @@
+import { DataCodec } from '../../data/codec/data-codec.ts';
 import { CANCEL_DATA } from '../../data/event-type.ts';
 import { ownerOf } from '../../messages/addresses.ts';
+import type { Lineage } from '../../messages/operations/cancel.ts';
 import type { EventOperation } from '../../messages/operations/event.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
 import type { Handler } from './handler.ts';
@@ -10,7 +12,12 @@ export const cancel: Handler<'cancel'> = {
   isPostponable: false,
 
   /** No limit of the mailbox applies, because a backlog is a common reason to cancel. */
-  accept({ machine, id, trace, caller: invocation, isAwaited }, actor, { caller }, { intake, watchers }) {
+  accept(
+    { machine, id, trace, caller: invocation, isAwaited, sparesCallee },
+    actor,
+    { caller },
+    { intake, watchers },
+  ) {
     const requester = isAwaited && invocation;
     const event: EventOperation = {
       kind: 'post',
@@ -28,6 +35,10 @@ export const cancel: Handler<'cancel'> = {
     if (invocation !== undefined && ownerOf(invocation) !== creatorOf(actor)) {
       watchers.rejectRequest(event, 'unhandled', undefined);
       return null;
+    }
+    if (sparesCallee && actor.record?.owner !== undefined) {
+      const data = new DataCodec().pack([actor.record.incarnation, actor.record.owner] satisfies Lineage);
+      return intake.reply(caller!, actor, { kind: 'response', data });
     }
     if (caller !== undefined && (state === 'failed' || (state === 'unreadable' && !actor.awaitsUpgrade)))
       return intake.reply(caller, actor, { kind: 'failed', error: actor.record?.error ?? actor.result });

@@ -165,6 +165,39 @@ describe('a cancelled function', () => {
     expect((await errorOf(actor.output())).code).to.equal(CANCELLED);
   });
 
+  it('starts no step between a resume and a cancellation that was stored during the pause', async () => {
+    const { ran, does } = recorder();
+    const work = gated();
+    const bodies: Record<string, Body> = {
+      overdue: ({ sleep, step }) => sleep('delay', 1000).then(() => outcomeOf(step('mail', does('overdue')))),
+      loaded: ({ step }) => step('work', work.code).then(() => outcomeOf(step('mail', does('loaded')))),
+      crashed: ({ step }) => outcomeOf(step('mail', () => new Promise(() => ran.push('before the crash')))),
+    };
+    const outcomes: unknown[] = [];
+    for (const [name, body] of Object.entries(bodies)) {
+      const { actor, system } = await started(body);
+      await actor.pause();
+      await (name === 'crashed' ? system.crash() : system.advance(2000));
+      if (name === 'loaded') work.end(1);
+      await actor.cancel();
+      await actor.resume();
+      outcomes.push(await actor.output());
+    }
+    expect([ran, outcomes]).to.deep.equal([['before the crash'], ['notStarted', 'notStarted', 'unknown']]);
+  });
+
+  it('starts no step after a resume while another step is still running', async () => {
+    const { ran, does } = recorder();
+    const { actor, system } = await started(({ sleep, step }) =>
+      Promise.all([step('work', untilAborted), sleep('delay', 1000).then(() => step('mail', does('mail')))]),
+    );
+    await actor.pause();
+    await system.advance(2000);
+    await actor.cancel();
+    await actor.resume();
+    expect([(await errorOf(actor.output())).code, ran]).to.deep.equal([CANCELLED, []]);
+  });
+
   it('cleans up under plain XState too', async () => {
     const actor = createActor(fromSteps(({ step }: Steps) => outcomeOf(step('a', untilAborted)))).start();
     await new Promise(setImmediate);
@@ -261,6 +294,19 @@ describe('`call`', () => {
         expect(await stateOf(system, 'c')).to.equal(expected);
       }
     });
+
+  it('is cancelled by a filter after its caller, which therefore does not fail', async () => {
+    const tree = fromSteps(({ input, call, sleep }: Steps<number>) =>
+      input === 0 ? sleep('pause', DAY_MS) : call('part', 'tree', { input: input - 1 }),
+    );
+    for (const idPrefix of [undefined, 'z']) {
+      const { system, failures } = await started(() => 1, { machines: { tree }, threads: 3 });
+      for (let number = 0; number < 10; number++) await system.start('tree', { id: `z${number}`, input: 3 });
+      await system.cancel(idPrefix ? { idPrefix } : {});
+      const { total } = await system.count({ machine: 'tree', matches: 'cancelled' });
+      expect([total, failures]).to.deep.equal([40, []]);
+    }
+  });
 
   it('fails a caller that does not catch the cancellation of its callee', async () => {
     const { system, failures } = await started(({ call }) => call('part', 'callee', { id: 'c' }), {
