@@ -7,6 +7,7 @@ import { type ProtocolOptions, RESEND_MS, throttle } from './protocol.ts';
 
 /** Each message repeats the unacknowledged notes. This window keeps it small when a shard has a large backlog. */
 const NOTES_PER_MESSAGE_MAX = 500;
+const BACKLOG_PERIODS = 12;
 
 interface Channel {
   readonly node: string;
@@ -14,8 +15,10 @@ interface Channel {
   readonly epoch: number;
   readonly unacknowledged: Queue<QuotaNote>;
   acknowledged: number;
-  /** The number of notes that were sent at least once. */
+  /** The number of notes that were sent, and are not taken for lost. */
   sent: number;
+  /** The number of periods of `RESEND_MS` since the other shard last acknowledged a note. */
+  silence: number;
   received: number;
 }
 
@@ -77,6 +80,7 @@ export class FifoChannels {
     this.#hasChanged = true;
     if (peerEpoch !== this.#epoch || notes.length > 0) this.#due.add(channel);
     if (peerEpoch !== this.#epoch) return;
+    if (channel.acknowledged < received) channel.silence = 0;
     for (; channel.acknowledged < received; channel.acknowledged++) channel.unacknowledged.shift();
     // A message starts with the first unacknowledged note, so it never leaves a gap.
     for (const note of notes.slice(channel.received - offset)) {
@@ -92,9 +96,10 @@ export class FifoChannels {
     for (const channel of this.#channels.values()) {
       const { node, epoch: peerEpoch, unacknowledged, acknowledged: offset, received } = channel;
       const count = Math.min(unacknowledged.length, NOTES_PER_MESSAGE_MAX);
-      if (!this.#due.delete(channel) && offset + count === channel.sent) continue;
+      const hasUnsent = offset + count > channel.sent;
+      if (!this.#due.delete(channel) && !hasUnsent) continue;
       channel.sent = offset + count;
-      const notes = unacknowledged.slice(0, count);
+      const notes = hasUnsent ? unacknowledged.slice(0, count) : [];
       const epochs = { epoch: this.#epoch, peerEpoch };
       const message: QuotaNotes = { type: 'quotaNotes', ...epochs, offset, received, notes };
       this.#options.transaction.send(addressOf(node, SHARD), message);
@@ -108,7 +113,7 @@ export class FifoChannels {
   }
 
   #open(node: string, epoch: number): Channel {
-    const counts = { acknowledged: 0, sent: 0, received: 0 };
+    const counts = { acknowledged: 0, sent: 0, silence: 0, received: 0 };
     const channel: Channel = { node, epoch, unacknowledged: new Queue(), ...counts };
     this.#channels.set(node, channel);
     this.#due.add(channel);
@@ -119,8 +124,14 @@ export class FifoChannels {
   #resend(): void {
     // An in-memory shard that has restarted does not know that it must reconnect, so the others poll it.
     const mustPoll = this.#options.origin !== 0 && this.#listener.isBusy();
-    for (const channel of this.#channels.values())
-      if (mustPoll || channel.epoch === 0 || channel.unacknowledged.length > 0) this.#due.add(channel);
+    for (const channel of this.#channels.values()) {
+      const { length } = channel.unacknowledged;
+      if (mustPoll || channel.epoch === 0 || length > 0) this.#due.add(channel);
+      // Repeating a long backlog in each period would only slow down a shard that is working it off.
+      channel.silence = length === 0 ? 0 : channel.silence + 1;
+      if (length < NOTES_PER_MESSAGE_MAX || channel.silence % BACKLOG_PERIODS === 0)
+        channel.sent = channel.acknowledged;
+    }
     this.#hasChanged ||= this.#due.size > 0;
   }
 }

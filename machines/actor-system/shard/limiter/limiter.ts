@@ -99,6 +99,11 @@ export class Limiter {
     return this.#claimants.has(uniqueName(key));
   }
 
+  /** The number of actors that are waiting for a permit or hold one. */
+  get claimantCount(): number {
+    return this.#claimants.size;
+  }
+
   /** The number of attempts that are waiting for a permit. */
   get waitingCount(): number {
     let count = 0;
@@ -218,6 +223,7 @@ export class Limiter {
     };
     this.#counting.advance(granted);
     fifo.advance(granted);
+    if (fifo.hasAllWaiters) this.#stored.beginChecks();
     if (this.#stored.toLoad.length === 0) return;
     for (const [key, lane] of this.#stored.toLoad.splice(0)) actors.wake(key, lane);
     this.#options.clock.requestTurn();

@@ -1,10 +1,12 @@
 import type { DuePosition } from '../../data/actor-record.ts';
 import type { ActorKey } from '../../messages/addresses.ts';
-import type { Demand } from '../../messages/quota-messages.ts';
+import type { Demand, Limits } from '../../messages/quota-messages.ts';
 import type { PermitRequest, ProtocolOptions } from './protocol.ts';
 
 /** Bounds the work of one turn. */
 const PER_TURN_MAX = 1000;
+/** All shards together load this many waiters for their terms in each period, so that the checks delay no permit. */
+const CHECKS = { count: 256, perMs: 1000 };
 
 type StoredRequest = Pick<PermitRequest, 'ticket' | 'semaphore' | 'limits' | 'sinceMs'>;
 
@@ -28,14 +30,19 @@ export function isWaiter(lane: string | undefined): lane is string {
 }
 
 function decodeWaiter(lane: string): StoredWaiter {
-  const { requests, timerMs } = JSON.parse(lane, (_, value) => value ?? Number.POSITIVE_INFINITY);
+  const { requests, timerMs } = JSON.parse(lane);
   const decode = ([ticket, semaphore, limits, sinceMs]: [string, string, Demand, number]): StoredRequest => ({
     ticket,
     semaphore,
-    limits,
+    limits: limits.total ? { ...unbounded(limits), total: unbounded(limits.total) } : unbounded(limits),
     sinceMs,
   });
-  return { requests: requests.map(decode), timerMs };
+  return { requests: requests.map(decode), timerMs: timerMs ?? undefined };
+}
+
+/** JSON turns `Infinity` into null. A reviver would take a fifth of the time of a restart. */
+function unbounded<Some extends Limits>(limits: Some): Some {
+  return { ...limits, concurrencyMax: limits.concurrencyMax ?? Number.POSITIVE_INFINITY };
 }
 
 /** Returns a text that is equal for the actors that wait for the same semaphores on the same terms. */
@@ -53,6 +60,9 @@ export class StoredWaiters {
   readonly #options: ProtocolOptions;
   /** By their terms, the waiters that depend on the load of another. */
   readonly #unchecked = new Map<string, ActorKey[]>();
+  /** The waiters that stand for the others with their terms, and that have yet to be loaded. */
+  readonly #samples = new Map<string, ActorKey>();
+  #isResting = false;
   #from: DuePosition = { dueMs: 0 };
 
   constructor(options: ProtocolOptions) {
@@ -82,12 +92,29 @@ export class StoredWaiters {
   check(key: ActorKey, terms: string): void {
     if (this.#unchecked.get(terms)?.push(key)) return;
     this.#unchecked.set(terms, []);
-    this.toLoad.push([key, terms]);
+    this.#samples.set(terms, key);
+  }
+
+  /** Adds the next samples to {@link toLoad}, unless it is too early. */
+  beginChecks(): void {
+    if (this.#isResting || this.#samples.size === 0) return;
+    const { clock, nodes } = this.#options;
+    let left = Math.ceil(CHECKS.count / nodes.length);
+    for (const [terms, key] of this.#samples) {
+      if (left-- === 0) break;
+      this.#samples.delete(terms);
+      this.toLoad.push([key, terms]);
+    }
+    this.#isResting = true;
+    clock.after(CHECKS.perMs, () => {
+      this.#isResting = false;
+    });
   }
 
   /** Notes whether the code of a waiter still has its stored terms. Pass false if that is unknown. */
   noteChecked(terms: string, isSame: boolean): void {
     if (!isSame) for (const key of this.#unchecked.get(terms) ?? []) this.toLoad.push([key, terms]);
+    if (isSame) this.#samples.delete(terms);
     this.#unchecked.delete(terms);
   }
 }

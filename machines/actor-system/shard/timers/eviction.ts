@@ -13,6 +13,8 @@ import type { WakeUps } from './wake-ups.ts';
 /** The fraction of `inMemoryMax` to free when the limit is exceeded. */
 const FREED_FRACTION = 0.1;
 const SWEEP_MS_MIN = 100;
+/** As fractions of `inMemoryMax`: how many waiting actors make a long queue, and how many of them are evicted together. */
+const LONG_QUEUE = { length: 0.2, batch: 0.05 };
 
 interface EvictionOptions {
   readonly directory: Directory;
@@ -28,7 +30,7 @@ interface EvictionOptions {
 
 /**
  * Evicts durable actors from memory after they have been idle for between one and two times `idleMs`, or
- * earlier if `inMemoryMax` is exceeded.
+ * earlier if `inMemoryMax` is exceeded or if they wait in a long queue.
  */
 export class Eviction {
   readonly #options: EvictionOptions;
@@ -36,6 +38,8 @@ export class Eviction {
   #isSweepDue = false;
   /** Whether an eviction is waiting for the actors' records to become durable. */
   #isEvicting = false;
+  /** The lowest number of actors in memory since the last search for those in a long queue. */
+  #lowestSize = 0;
 
   constructor(options: EvictionOptions) {
     this.#options = options;
@@ -56,6 +60,7 @@ export class Eviction {
     if (this.#isEvicting) return;
     let candidates = this.#isSweepDue ? this.#sweep() : [];
     if (candidates.length === 0 && directory.isFull) candidates = this.#oldest();
+    if (candidates.length === 0) candidates = this.#queued();
     if (candidates.length === 0) return;
     this.#isEvicting = true;
     transaction.afterDurable(() => this.#evict(candidates));
@@ -95,6 +100,20 @@ export class Eviction {
     directory.capacity = Math.max(settings.inMemoryMax, Math.ceil(pinned * (1 + FREED_FRACTION)));
     if (!directory.isFull) clock.requestTurn();
     return oldest;
+  }
+
+  /** Most actors in a long queue would get no permit within `idleMs`, so they need not stay in memory until then. */
+  #queued(): ManagedActor[] {
+    const { directory, limiter, settings } = this.#options;
+    this.#lowestSize = Math.min(this.#lowestSize, directory.size);
+    if (limiter.claimantCount <= LONG_QUEUE.length * settings.inMemoryMax) return [];
+    if (directory.size - this.#lowestSize <= LONG_QUEUE.batch * settings.inMemoryMax) return [];
+    this.#lowestSize = directory.size;
+    const queued = [...directory.all].filter(
+      (actor) => limiter.hasClaims(actor.key) && !wouldChange(actor) && this.#isIdle(actor),
+    );
+    for (const actor of queued) actor.isUsed = false;
+    return queued;
   }
 
   #evict(actors: readonly ManagedActor[]): void {
