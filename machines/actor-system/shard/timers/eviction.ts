@@ -14,7 +14,7 @@ import type { WakeUps } from './wake-ups.ts';
 const FREED_FRACTION = 0.1;
 const SWEEP_MS_MIN = 100;
 /** As fractions of `inMemoryMax`: how many waiting actors make a long queue, and how many of them are evicted together. */
-const LONG_QUEUE = { length: 0.2, batch: 0.05 };
+const LONG_QUEUE = { length: 0.5, batch: 0.05 };
 
 interface EvictionOptions {
   readonly directory: Directory;
