@@ -15,6 +15,8 @@ export type ProbationEvent =
   | 'finished'
   | 'release'
   | 'durable'
+  /** The shard has released the step lock after holding it for a long time. */
+  | 'overstayed'
   | 'elapsed';
 
 export type ProbationAction =
@@ -61,7 +63,7 @@ const chart: Statechart<MachineContext, { readonly type: ProbationEvent }> = set
         marking: { entry: 'storeMarker', on: { durable: 'trying' } },
         trying: { entry: 'startTrial', on: { finished: { target: 'holdingLock', actions: 'endTrial' } } },
         /** The trial of another shard must not start before the last marker is durably gone. */
-        unmarking: { entry: 'releaseLock', on: { durable: 'yielding' } },
+        unmarking: { entry: 'releaseLock', on: { durable: 'idle', overstayed: 'yielding' } },
         /** The other shards have their chance to take the locks. */
         yielding: { entry: 'pause', on: { elapsed: 'idle' } },
       },

@@ -86,7 +86,7 @@ export class Probation {
     releaseLock: () =>
       this.#options.transaction.afterDurable(() => {
         this.#options.locks.release('step');
-        this.#send('durable');
+        this.#send(this.#hasHadItsTurn ? 'overstayed' : 'durable');
       }),
     pause: () => this.#options.clock.after(POLL_MS, () => this.#send('elapsed')),
   };
@@ -179,7 +179,7 @@ export class Probation {
       this.#send(this.#queued.size > 0 && locks.take('step') ? 'locked' : 'blocked');
     }
     if (this.#isIn('holdingLock'))
-      this.#send(this.#queued.size > 0 && clock.now() - this.#lockedMs < TICK_MS ? 'begin' : 'release');
+      this.#send(this.#queued.size > 0 && !this.#hasHadItsTurn ? 'begin' : 'release');
   }
 
   /** Handles the death of another process, on whose executors the actors with some keys were running. */
@@ -203,6 +203,10 @@ export class Probation {
     const [state, actions] = stepProbation(this.#state, type);
     this.#state = state;
     for (const action of actions) this.#actions[action.type as ProbationAction]();
+  }
+
+  get #hasHadItsTurn(): boolean {
+    return this.#options.clock.now() - this.#lockedMs >= TICK_MS;
   }
 
   #isIn(state: 'idle' | 'holdingLock' | 'trying'): boolean {
