@@ -45,7 +45,7 @@ const LAYERS = [
   ),
   ...within(
     'machines/actor-system/executor/',
-    'module/ definitions/ reconcile/ instance/ monitoring/ activation/',
+    'module/ definitions/ reconcile/ instance/ monitoring/ caller/ activation/',
   ),
   ...within(
     'machines/actor-system/',
@@ -61,7 +61,7 @@ const LAYERS = [
   'src/applications/',
   ...within(
     'src/actor-system/',
-    'client/ operating/ references/ monitoring/ inspection/ system/ opening/ stored/ backends/',
+    'client/ operating/ references/ monitoring/ inspection/ services/ system/ opening/ stored/ backends/',
   ),
   ...within('src/actor-system/', 'create-actor-system.ts connect-actor-system.ts open-actors.ts'),
   'src/on-demand.ts',

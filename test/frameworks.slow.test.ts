@@ -74,6 +74,10 @@ describe('the packed package in a framework', () => {
     run('next', 'check.js', 'standalone', postgres().socketUrl, postgres().newSchema());
   });
 
+  it('lets a step use a provider of NestJS, and ends after app.close()', () => {
+    run('next', 'nest/main.js');
+  });
+
   it('shares or replaces systems when Vite reloads their module, and runs from a build', () => {
     run('vite', 'vite.js');
   });

@@ -19,6 +19,8 @@ export interface WorkerReference {
 
 /** What the host provides to the code of a worker. */
 export interface WorkerContext {
+  /** Identifies the worker within its host. A replacement has the same name. Provided only on threads. */
+  readonly name?: string;
   readonly clock: Clock;
   /** Returns the wall-clock time in milliseconds since 1970. */
   readonly timeMs: () => number;

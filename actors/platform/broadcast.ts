@@ -31,6 +31,11 @@ export class BroadcastReceiver<Message> {
     this.#port.onmessage = (event) => listener((event as { readonly data: Message }).data);
   }
 
+  /** Sends a message to the other ports of the channel. */
+  reply(message: unknown): void {
+    this.#port.postMessage(message);
+  }
+
   /** Delivers the messages that are still in transit. */
   drain(): void {
     const next = () => receiveMessageOnPort(this.#port as never);

@@ -93,3 +93,11 @@ export function nextTurn(): Promise<void> {
 export function promiseJobs(): Promise<void> {
   return new Promise((resolve) => nextTick(resolve));
 }
+
+/** A web stream closes in a `nextTick` callback, so a pipeline needs one for each of its stages. */
+const TICKS_MAX = 16;
+
+/** Like {@link promiseJobs}, but also waits for the chains of `nextTick` callbacks that libraries have among their jobs. */
+export async function jobsAndTicks(): Promise<void> {
+  for (let tick = 0; tick < TICKS_MAX; tick++) await promiseJobs();
+}

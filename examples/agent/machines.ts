@@ -1,24 +1,32 @@
 // The machines module. Synod's threads import it, and each export's name identifies its machine on disk.
-import type { Provide } from 'synod/actor';
+import { createOpenAICompatible } from '@ai-sdk/openai-compatible';
+import type { AsyncServices, ProvideContext } from 'synod/actor';
 import type { SnapshotFrom } from 'xstate';
-import { connectModel, connectShop } from './clients.ts';
+import type { Shop } from './answer.ts';
 import type { conversation } from './conversation.ts';
-import type { digest } from './digest.ts';
-import { actorsFor } from './services.ts';
+import { scriptedModel } from './stand-in.ts';
 
+export { answer } from './answer.ts';
 export { conversation } from './conversation.ts';
-export { digest } from './digest.ts';
 
-export type Config = Record<'modelUrl' | 'modelKey' | 'model' | 'shopUrl', string>;
+export const strictDeploys = true;
 
-export const provide: Provide<{ conversation: typeof conversation; digest: typeof digest }, Config> = (
-  config,
-) => {
-  const model = connectModel(config.modelUrl, config.modelKey, config.model);
-  const { answer, callShop } = actorsFor(model, connectShop(config.shopUrl));
-  return { conversation: { actors: { answer, callShop } }, digest: { actors: { callShop } } };
-};
+type Config = { baseURL: string | undefined; apiKey: string; model: string };
+
+/** A stream cannot pass between threads, so the model's client is created here. The shop belongs to the application. */
+export function provide(
+  { baseURL, apiKey, model }: Config,
+  { services: { shop } }: ProvideContext<AsyncServices<{ shop: Shop }>>,
+) {
+  const client = baseURL
+    ? createOpenAICompatible({ name: 'model', baseURL, apiKey })(model)
+    : scriptedModel(150);
+  return { answer: { services: { model: client, shop } } };
+}
 
 export const attributes = {
-  conversation: ({ context }: SnapshotFrom<typeof conversation>) => ({ tenant: context.tenant }),
+  conversation: ({ context }: SnapshotFrom<typeof conversation>) => ({
+    tenant: context.tenant,
+    needsApproval: Boolean(context.progress?.approvals.length),
+  }),
 };

@@ -4,26 +4,30 @@ import { fileURLToPath } from 'node:url';
 import { serve } from '@hono/node-server';
 import { build } from 'esbuild';
 import { Hono } from 'hono';
+import { pino } from 'pino';
 import { createActorSystem } from 'synod';
+import { currentActor } from 'synod/actor';
 import { createHandler } from 'synod/http';
 import type * as machines from './machines.ts';
-import { startStandIn } from './stand-in.ts';
+import { createShop } from './stand-in.ts';
 import { isAllowed, viewOf } from './web.ts';
 
-const standIn = await startStandIn();
 const {
   DATA = './data',
   DATABASE_URL,
   PORT = '0',
-  MODEL_URL = standIn,
+  MODEL_URL,
   MODEL_KEY = 'none',
-  MODEL = 'stand-in',
+  MODEL = 'default',
 } = process.env;
 
+const logger = pino({ mixin: () => currentActor() ?? {} });
 const options = {
   machines: new URL('./machines.ts', import.meta.url),
   emitted: { eventsMax: 10_000 },
-  config: { modelUrl: MODEL_URL, modelKey: MODEL_KEY, model: MODEL, shopUrl: `${standIn}/shop` },
+  config: { baseURL: MODEL_URL, apiKey: MODEL_KEY, model: MODEL },
+  services: { shop: createShop((order) => logger.info({ order }, 'refunded')) },
+  onAttemptFailed: (_: unknown, err: unknown) => logger.warn({ err }, 'an attempt has failed'),
 };
 const system = DATABASE_URL
   ? await createActorSystem<typeof machines>({ ...options, postgres: DATABASE_URL })
@@ -32,6 +36,7 @@ const system = DATABASE_URL
 export const handler = createHandler(system, {
   basePath: '/actors',
   multiplex: true,
+  cancellable: ['conversation'],
   view: { conversation: viewOf },
   // A real service would also identify the user here, and let only its staff approve a refund.
   async authorize({ machine, id, event }) {
@@ -46,9 +51,8 @@ const app = new Hono();
 app.all('/actors/*', ({ req }) => handler(req.raw));
 app.get('/approvals/:tenant', async ({ req, json }) => {
   const ids: string[] = [];
-  const attributes = { tenant: req.param('tenant') };
-  for await (const { id } of system.list({ machine: 'conversation', matches: 'approval', attributes }))
-    ids.push(id);
+  const attributes = { tenant: req.param('tenant'), needsApproval: true };
+  for await (const { id } of system.list({ machine: 'conversation', attributes })) ids.push(id);
   return json(ids);
 });
 

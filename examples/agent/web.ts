@@ -2,20 +2,12 @@
 import type { SnapshotFrom } from 'xstate';
 import type { conversation } from './conversation.ts';
 
-export function viewOf({ context: { messages, unread, calls } }: SnapshotFrom<typeof conversation>) {
-  return {
-    // The results of tools stay on the server.
-    lines: messages.flatMap(({ role, content }) =>
-      role !== 'tool' && content ? [{ role, text: content }] : [],
-    ),
-    unread: unread.map(({ content }) => content ?? ''),
-    /** Identifies the tokens of the current answer. */
-    turn: messages.length,
-    call: calls[0] && { id: calls[0].id, arguments: calls[0].function.arguments },
-  };
+export function viewOf({ context: { messages, unread, progress } }: SnapshotFrom<typeof conversation>) {
+  return { messages, unread, progress };
 }
 
-export function isAllowed({ type, text, call }: Record<string, unknown>): boolean {
-  if (type === 'message') return typeof text === 'string' && text.trim() !== '' && text.length <= 4000;
-  return (type === 'approve' || type === 'reject') && typeof call === 'string';
+export function isAllowed({ type, id, text, toolCallId, approved }: Record<string, unknown>): boolean {
+  if (type === 'decision') return typeof toolCallId === 'string' && typeof approved === 'boolean';
+  const hasId = typeof id === 'string' && /^[a-z\d]{1,64}$/i.test(id);
+  return type === 'message' && hasId && typeof text === 'string' && text.trim() !== '' && text.length <= 4000;
 }

@@ -5,7 +5,7 @@ import type * as machines from './machines.ts';
 
 const { DATABASE_URL, HOST = '127.0.0.1', PORT = '3000' } = process.env;
 
-const options = { machines: new URL('./machines.ts', import.meta.url) };
+const options = { machines: new URL('./machines.ts', import.meta.url), onAttemptFailed: console.warn };
 const system =
   DATABASE_URL === undefined
     ? await createActorSystem<typeof machines>({ ...options, dataDir: './data' })

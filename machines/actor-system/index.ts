@@ -18,6 +18,8 @@ export {
   type RetrySnapshot,
   withRetry,
 } from './api/retry/with-retry.ts';
+export { type CurrentActor, currentActor } from './api/scope.ts';
+export type { AsyncServices } from './api/services.ts';
 export { fromSteps } from './api/steps/from-steps.ts';
 export type {
   CallOptions,

@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { type Chart, chartOf } from '../../actors/core/inspection/chart.ts';
 import { assertNotOnNodeThread } from '../../actors/hosts/threads/nodes/nested-host.ts';
+import { nextTurn } from '../../actors/platform/real-time.ts';
 import { BadOptionError } from '../../actors/support/errors.ts';
 import {
   anything,
@@ -13,6 +14,7 @@ import {
 } from '../../actors/support/options.ts';
 import { shallowCopyOf } from '../../actors/support/shallow-copy.ts';
 import type { ConfigOf } from '../../machines/actor-system/api/provide.ts';
+import type { ServicesOf } from '../../machines/actor-system/api/services.ts';
 import { packConfig } from '../../machines/actor-system/executor/module/config.ts';
 import { ACTOR_RULES, type ActorSettings, actorSettings } from '../../machines/actor-system/settings.ts';
 import { GROUP_RULES, NodeGroup } from '../cluster/node-group.ts';
@@ -29,13 +31,15 @@ import { InspectionReceiver } from './inspection/receiver.ts';
 import { LISTEN_METRICS } from './monitoring/system-metrics.ts';
 import type { ListenMetricsOptions } from './monitoring/types.ts';
 import { type OnOpenOption, openSystem } from './opening/open-system.ts';
+import { SERVICE_RULES, type ServiceOptions } from './services/options.ts';
 import { ActorSystem } from './system/actor-system.ts';
 import type { ActorSystemEvents } from './system/base-actor-system.ts';
 
 /** Options for {@link createActorSystem}. */
-export interface CreateActorSystemOptions<Config = never>
+export interface CreateActorSystemOptions<Config = never, Services = object>
   extends ActorSystemEvents,
     ActorSettings,
+    ServiceOptions<Services>,
     ListenMetricsOptions,
     Omit<ThreadOptions, 'journal' | 'trace' | 'seed'> {
   /** The folder in which the actors are stored. Without it, they exist only in memory. */
@@ -66,7 +70,8 @@ export interface CreateActorSystemOptions<Config = never>
 }
 
 /** Options for a replicated actor system. Every node stores all actors, and the leader's threads run them. */
-export interface CreateReplicatedActorSystemOptions<Config = never> extends CreateActorSystemOptions<Config> {
+export interface CreateReplicatedActorSystemOptions<Config = never, Services = object>
+  extends CreateActorSystemOptions<Config, Services> {
   /**
    * Replicates the actors with Raft or Multi-Paxos. Set `nodes` to run all nodes in this process, or `node` and
    * `members` to run one of them.
@@ -75,8 +80,8 @@ export interface CreateReplicatedActorSystemOptions<Config = never> extends Crea
 }
 
 /** Options for an actor system whose processes are identical, and share the actors through PostgreSQL. */
-export interface CreatePostgresActorSystemOptions<Config = never>
-  extends Omit<CreateActorSystemOptions<Config>, 'dataDir' | 'journalBytesMax'> {
+export interface CreatePostgresActorSystemOptions<Config = never, Services = object>
+  extends Omit<CreateActorSystemOptions<Config, Services>, 'dataDir' | 'journalBytesMax'> {
   /** A connection string, or options. An undefined or empty value is rejected. Needs the package `pg`. */
   readonly postgres: PostgresTarget;
 }
@@ -86,6 +91,7 @@ type AnyOptions<Config> = CreateActorSystemOptions<Config> &
   Partial<CreateReplicatedActorSystemOptions<Config> & CreatePostgresActorSystemOptions<Config>>;
 
 const loadPostgres = () => import('./backends/postgres/start-postgres.ts');
+const loadServices = () => import('./services/service-host.ts');
 /** Only a system with `replicate` loads the replication protocols. */
 const loadReplication = () => import('./backends/replicated/start-replicated.ts');
 
@@ -107,6 +113,7 @@ const optionsRule = (replicate: Rule): Rule =>
       listenMetrics: LISTEN_METRICS,
       threads: whole(1),
       ...ACTOR_RULES,
+      ...SERVICE_RULES,
       replicate,
       postgres: anything,
     }),
@@ -137,7 +144,8 @@ const optionsRule = (replicate: Rule): Rule =>
  * await order.send({ type: 'pay', card: '4242' });
  */
 export function createActorSystem<Module>(
-  options: CreateReplicatedActorSystemOptions<ConfigOf<Module>> & OnOpenOption<ReplicatedActorSystem<Module>>,
+  options: CreateReplicatedActorSystemOptions<ConfigOf<Module>, ServicesOf<Module>> &
+    OnOpenOption<ReplicatedActorSystem<Module>>,
 ): Promise<ReplicatedActorSystem<Module>>;
 /**
  * Starts an actor system that stores its actors in PostgreSQL, and shares them with all processes that use the
@@ -157,7 +165,8 @@ export function createActorSystem<Module>(
  * await system.start('order', { id: 'o-17', input: { item: 'book' } });
  */
 export function createActorSystem<Module>(
-  options: CreatePostgresActorSystemOptions<ConfigOf<Module>> & OnOpenOption<PostgresActorSystem<Module>>,
+  options: CreatePostgresActorSystemOptions<ConfigOf<Module>, ServicesOf<Module>> &
+    OnOpenOption<PostgresActorSystem<Module>>,
 ): Promise<PostgresActorSystem<Module>>;
 /**
  * Starts an actor system that runs XState machines on worker threads of this process. Rejects if the data of a
@@ -181,7 +190,7 @@ export function createActorSystem<Module>(
  * await order.send({ type: 'pay', card: '4242' });
  */
 export function createActorSystem<Module>(
-  options: CreateActorSystemOptions<ConfigOf<Module>> & OnOpenOption<ActorSystem<Module>>,
+  options: CreateActorSystemOptions<ConfigOf<Module>, ServicesOf<Module>> & OnOpenOption<ActorSystem<Module>>,
 ): Promise<ActorSystem<Module>>;
 export async function createActorSystem<Module>(
   given: AnyOptions<unknown>,
@@ -195,7 +204,7 @@ async function create<Module>(
 ): Promise<ActorSystem<Module> | ReplicatedActorSystem<Module>> {
   const replicateRule = given?.replicate === undefined ? anything : (await loadReplication()).REPLICATE_RULE;
   checkOptions(optionsRule(replicateRule), given);
-  const { inspect, onOpen: _, ...options } = given;
+  const { inspect, onOpen: _, services, onAttemptFailed, ...options } = given;
   const module = await loadMachines(options.machines);
   const receiver = new InspectionReceiver(options.onWarning);
   if (inspect !== undefined) {
@@ -203,14 +212,26 @@ async function create<Module>(
     for (const [name, machine] of Object.entries(module.machines)) charts.set(name, chartOf(machine));
     receiver.listen('option', new ObserverAdapter(inspect, (name) => charts.get(name)).listener);
   }
+  const host = (services ?? onAttemptFailed) && (await loadServices()).ServiceHost.of(given);
+  let noteOpened: (later: Promise<void>) => void = () => {};
+  const opened = new Promise<void>((resolve) => {
+    noteOpened = resolve;
+  });
+  const stopServing = host?.listen(module.codecs, opened);
+  const close = (): void => {
+    receiver.close();
+    stopServing?.();
+  };
   try {
-    const system = await startSystem<Module>(options, module, receiver);
+    const channels = { inspection: receiver.channel, callerChannel: host?.channel };
+    const system = await startSystem<Module>(options, module, channels);
     const group = ActorSystem.groupOf<Module>(system);
     NodeGroup.inspectHostedWith(group, (listener) => receiver.listen('method', listener));
-    NodeGroup.monitoringOf(group).onClose(() => receiver.close());
+    NodeGroup.monitoringOf(group).onClose(close);
+    if (host !== undefined) noteOpened(nextTurn());
     return system;
   } catch (error) {
-    receiver.close();
+    close();
     throw error;
   }
 }
@@ -218,7 +239,7 @@ async function create<Module>(
 async function startSystem<Module>(
   given: AnyOptions<unknown>,
   module: MachinesModule,
-  { channel: inspection }: InspectionReceiver,
+  channels: Pick<BackendOptions['shards'], 'inspection' | 'callerChannel'>,
 ): Promise<ActorSystem<Module> | ReplicatedActorSystem<Module>> {
   const { url, machines, codecs, schemas, provide } = module;
   // Only the executors receive `config`.
@@ -229,7 +250,7 @@ async function startSystem<Module>(
     shards: {
       machines: url,
       config: packConfig(config, provide),
-      inspection,
+      ...channels,
       threads,
       ...settings,
     },

@@ -1,7 +1,11 @@
+import { useChat } from '@ai-sdk/react';
 import { useSelector } from '@xstate/react';
-import { type SubmitEvent, useEffect, useState } from 'react';
+import { generateId, isToolUIPart, type UIMessage } from 'ai';
+import { type SubmitEvent, useEffect, useReducer, useState } from 'react';
 import { createRoot } from 'react-dom/client';
 import { connectActor } from 'synod/browser';
+import { waitFor } from 'xstate';
+import { AnswerTransport, type Progress } from '../ai-sdk.ts';
 import type { handler } from '../server.ts';
 
 const id = new URLSearchParams(location.search).get('id') ?? 'acme.c-1';
@@ -13,58 +17,101 @@ const CONNECTIONS = {
   reconnecting: 'Reconnecting…',
   closed: 'Closed',
 };
-const NO_DRAFT = { run: '', turn: -1, text: '', hasFailed: false };
+const PROBLEMS = { stopped: 'Stopped.', failed: 'The agent is unavailable.' };
 
-/** Follows the latest answer as it is written. A new `run` means that the answer has started again. */
-function useDraft(): typeof NO_DRAFT {
-  const [draft, setDraft] = useState(NO_DRAFT);
-  useEffect(() => {
-    const stop = new AbortController();
-    const read = async (): Promise<void> => {
-      for await (const { event, run } of actor.events({ signal: stop.signal }))
-        setDraft((last) =>
-          event.type === 'token'
-            ? { ...NO_DRAFT, run, turn: event.turn, text: (run === last.run ? last.text : '') + event.text }
-            : { ...last, hasFailed: event.type === 'unavailable' },
-        );
-    };
-    const follow = (): unknown => read().catch(({ code }) => code === 'SYNOD_EVENTS_GONE' && follow());
-    follow();
-    return () => stop.abort();
-  }, []);
-  return draft;
+const transport = new AnswerTransport(async ({ id, parts }) => {
+  const text = parts.map((part) => (part.type === 'text' ? part.text : '')).join('');
+  await actor.send({ type: 'message', id, text }, { idempotencyKey: id });
+  await waitFor(actor, ({ context: { messages = [], unread = [] } }) =>
+    [...messages, ...unread].some((message) => message.id === id),
+  );
+});
+actor.subscribe({
+  next: ({ context }) => transport.noteProgress(context.progress as Progress | undefined),
+  error() {},
+});
+
+async function followTokens(): Promise<void> {
+  for await (const { event, run } of actor.events()) transport.noteToken(event, run);
+}
+const follow = (): unknown => followTokens().catch(({ code }) => code === 'SYNOD_EVENTS_GONE' && follow());
+follow();
+
+function Message({
+  message: { role, parts, metadata },
+  report,
+}: {
+  message: UIMessage;
+  report: (call: Promise<unknown>) => void;
+}) {
+  const { problem } = (metadata ?? {}) as { problem?: keyof typeof PROBLEMS };
+  const decide = (toolCallId: string, approved: boolean) =>
+    report(actor.send({ type: 'decision', toolCallId, approved }));
+  return (
+    <>
+      {parts.map((part, index) =>
+        part.type === 'text' && part.text !== '' ? (
+          <li key={index} className={part.state === 'streaming' && !problem ? `${role} draft` : role}>
+            {part.text}
+          </li>
+        ) : (
+          isToolUIPart(part) &&
+          part.state === 'approval-requested' && (
+            <li key={index} className="approval">
+              <span>
+                Approve this refund? <code>{JSON.stringify(part.input)}</code>
+              </span>
+              <button type="button" onClick={() => decide(part.toolCallId, true)}>
+                Approve
+              </button>
+              <button type="button" className="plain" onClick={() => decide(part.toolCallId, false)}>
+                Reject
+              </button>
+            </li>
+          )
+        ),
+      )}
+      {problem && <li className="note">{PROBLEMS[problem]}</li>}
+    </>
+  );
 }
 
 function Chat() {
-  const { context, connection, matches } = useSelector(actor, (snapshot) => snapshot);
-  const { lines = [], unread = [], turn, call } = context;
-  const draft = useDraft();
-  const [unsent, setUnsent] = useState<string[]>([]);
+  const { context, connection } = useSelector(actor, (snapshot) => snapshot);
+  const [streams, countStream] = useReducer((count) => count + 1, 0);
+  const { messages, status, error, sendMessage, setMessages, resumeStream } = useChat({
+    id,
+    transport,
+    onFinish: countStream,
+  });
   const [problem, setProblem] = useState('');
-  const send = (event: Parameters<typeof actor.send>[0]) =>
-    actor.send(event).then(
+  const report = (call: Promise<unknown>) =>
+    void call.then(
       () => setProblem(''),
       (error: Error) => setProblem(`Not confirmed: ${error.message}`),
     );
+
+  // Between two streams, the page takes the history from the actor, and so also shows what other tabs have sent.
+  const isFree = status === 'ready' || status === 'error';
+  useEffect(() => {
+    if (!isFree) return;
+    const [history = [], answer] = [context.messages as UIMessage[] | undefined, context.progress?.id];
+    setMessages((shown) => [...history, ...shown.filter((message) => message.id === answer)]);
+    if (answer !== undefined) void resumeStream();
+  }, [isFree, streams, context, setMessages, resumeStream]);
 
   function submit(event: SubmitEvent<HTMLFormElement>): void {
     event.preventDefault();
     const text = String(new FormData(event.currentTarget).get('text'));
     event.currentTarget.reset();
-    setUnsent((texts) => [...texts, text]);
-    void send({ type: 'message', text }).then(() => setUnsent((texts) => texts.slice(1)));
+    // `useChat` has one request at a time, so a message during an answer goes straight to the actor.
+    if (isFree) void sendMessage({ text });
+    else report(actor.send({ type: 'message', id: generateId(), text }));
   }
 
-  const bubbles = [
-    ...lines,
-    ...(matches('answering')
-      ? [{ role: 'assistant draft', text: draft.turn === turn ? draft.text : '' }]
-      : []),
-    ...(matches('calling') ? [{ role: 'note', text: 'Asking the shop…' }] : []),
-    ...(matches('idle') && draft.hasFailed ? [{ role: 'note', text: 'The agent is unavailable.' }] : []),
-    ...unread.map((text) => ({ role: 'user', text })),
-    ...unsent.map((text) => ({ role: 'user unsent', text })),
-  ];
+  const unread = ((context.unread ?? []) as UIMessage[]).filter(
+    ({ id }) => !messages.some((shown) => shown.id === id),
+  );
   return (
     <>
       <header>
@@ -74,28 +121,13 @@ function Chat() {
       </header>
       <section>
         <ol aria-live="polite">
-          {bubbles.length === 0 && <li className="note">Try “Where is o-1?” or “Please refund o-1”.</li>}
-          {bubbles.map(({ role, text }, index) => (
-            <li key={index} className={role}>
-              {text}
-            </li>
+          {messages.length === 0 && <li className="note">Try “Where is o-1?” or “Please refund o-1”.</li>}
+          {[...messages, ...unread].map((message) => (
+            <Message key={message.id} message={message} report={report} />
           ))}
-          {matches('approval') && call && (
-            <li className="approval">
-              <span>
-                Approve this refund? <code>{call.arguments}</code>
-              </span>
-              <button type="button" onClick={() => send({ type: 'approve', call: call.id })}>
-                Approve
-              </button>
-              <button type="button" className="plain" onClick={() => send({ type: 'reject', call: call.id })}>
-                Reject
-              </button>
-            </li>
-          )}
         </ol>
       </section>
-      {problem && <p role="alert">{problem}</p>}
+      {(problem || error) && <p role="alert">{problem || error?.message}</p>}
       <form onSubmit={submit}>
         <input
           name="text"
@@ -105,6 +137,11 @@ function Chat() {
           maxLength={4000}
           required
         />
+        {context.progress && (
+          <button type="button" className="plain" onClick={() => report(actor.cancel())}>
+            Stop
+          </button>
+        )}
         <button type="submit">Send</button>
       </form>
     </>

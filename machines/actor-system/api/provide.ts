@@ -1,7 +1,18 @@
 import type { ActorLogic, AnyStateMachine, EventObject, PromiseActorLogic, Snapshot } from 'xstate';
 
-/** The second argument of a {@link Provide} function. */
-export interface ProvideContext {
+/**
+ * The second argument of a {@link Provide} function.
+ * @typeParam Services The `AsyncServices` of the system.
+ */
+export type ProvideContext<Services = unknown> = Closing &
+  (unknown extends Services ? Partial<WithServices<Services>> : WithServices<Services>);
+
+interface WithServices<Services> {
+  /** The `services` of the system, whose methods run on the calling thread. Empty without that option. */
+  readonly services: Services;
+}
+
+interface Closing {
   /**
    * Registers a function that releases what `provide` has opened. The functions run in reverse order when the
    * system closes, after the cleanups of the actors, or immediately if `provide` fails.
@@ -80,9 +91,9 @@ export type Provided<Machines> = {
  *   return { invoice: { actors: { save: fromPromise(({ input }) => saveInvoice(pool, input)) } } };
  * };
  */
-export type Provide<Machines, Config = undefined> = (
+export type Provide<Machines, Config = undefined, Services = unknown> = (
   config: Config,
-  context: ProvideContext,
+  context: ProvideContext<Services>,
 ) => Provided<Machines> | Promise<Provided<Machines>>;
 
 /**
@@ -102,6 +113,6 @@ export type AnyProvide = (config: never, context: ProvideContext) => unknown;
 /** The type of the `config` that the `provide` function of a machines module accepts. */
 export type ConfigOf<Module> = [keyof Module] extends [never]
   ? unknown
-  : Module extends { readonly provide: (config: infer Config, context: ProvideContext) => unknown }
+  : Module extends { readonly provide: (config: infer Config, context: never) => unknown }
     ? Config
     : undefined;

@@ -3,10 +3,13 @@ import { inspect } from 'node:util';
 import { isError } from '../../../actors/support/realms.ts';
 
 const CHARACTERS_MAX = 1000;
+const FRAMES_MAX = 6;
+const LINE_CHARACTERS_MAX = 250;
+const FRAMEWORKS = /node_modules.(xstate|piscina)./;
 
 /** Matches the paths of this package's own code, whether it runs from source or from the build. */
 const OWN_CODE = new RegExp(
-  `${new URL('../../../', import.meta.url).pathname.replace(/[.*+?^${}()|[\]\\]/g, '\\$&')}(actors|machines|src)/`,
+  `${new URL('../../../', import.meta.url).pathname.replace(/dist\/$/, '').replace(/[.*+?^${}()|[\]\\]/g, '\\$&')}(dist/)?(actors|machines|src)/`,
 );
 
 /** Returns a short description of any value that user code may throw. Never throws. */
@@ -29,15 +32,28 @@ export function stackOf(thrown: unknown): string | undefined {
   }
 }
 
+function userFramesOf(thrown: unknown): { readonly line: string; readonly location: string }[] {
+  return (stackOf(thrown) ?? '').split('\n').flatMap((line) => {
+    const location = /^\s+at (?:.*? \(|async )?(.+:\d+:\d+)\)?$/.exec(line)?.[1];
+    const isUsers = location !== undefined && !location.startsWith('node:') && !OWN_CODE.test(location);
+    return isUsers ? [{ line, location }] : [];
+  });
+}
+
+/** Returns a stack trace that is small enough for every snapshot, or undefined if it has no frame of user code. */
+export function shortStackOf(thrown: unknown): string | undefined {
+  const frames = userFramesOf(thrown).filter(({ location }) => !FRAMEWORKS.test(location));
+  if (frames.length === 0) return undefined;
+  const lines = [stackOf(thrown)!.split('\n', 1)[0], ...frames.slice(0, FRAMES_MAX).map(({ line }) => line)];
+  return lines.map((line) => line!.slice(0, LINE_CHARACTERS_MAX)).join('\n');
+}
+
 /** Describes a thrown value and, if it has a stack trace, appends the innermost location in user code. */
 export function describeFailure(thrown: unknown): string {
-  const locations = (stackOf(thrown) ?? '')
-    .split('\n')
-    .flatMap((line) => /^\s+at (?:.*? \(|async )?(.+:\d+:\d+)\)?$/.exec(line)?.[1] ?? [])
-    .filter((location) => !location.startsWith('node:') && !OWN_CODE.test(location));
+  const locations = userFramesOf(thrown).map(({ location }) => location);
   const location =
     locations.find((candidate) => !candidate.includes('node_modules')) ??
-    locations.find((candidate) => !/node_modules.(xstate|piscina)./.test(candidate));
+    locations.find((candidate) => !FRAMEWORKS.test(candidate));
   return location === undefined ? describeThrown(thrown) : `${describeThrown(thrown)} (at ${location})`;
 }
 

@@ -8,7 +8,7 @@ import { executorOf, shardProgram } from './shard-program.ts';
 /** Options for the program that runs on each thread of an actor system. For a real thread, they must be plain data. */
 export interface ActorSystemProgramOptions
   extends ActorSettings,
-    Pick<ShardSettings, 'resultsWaitMs' | 'transit' | 'checksReads' | 'inspection'> {
+    Pick<ShardSettings, 'resultsWaitMs' | 'transit' | 'checksReads' | 'inspection' | 'callerChannel'> {
   /** The URL of the module that exports the machines. */
   readonly machines: string;
   /** The argument for the module's `provide` function, from `packConfig`. */
@@ -32,9 +32,17 @@ export const program: LoadProgram = async (context, options) => {
     transit,
     checksReads,
     inspection,
+    callerChannel,
     ...overrides
   } = options as ActorSystemProgramOptions;
-  const settings = { ...actorSettings(overrides), resultsWaitMs, transit, checksReads, inspection };
+  const settings = {
+    ...actorSettings(overrides),
+    resultsWaitMs,
+    transit,
+    checksReads,
+    inspection,
+    callerChannel,
+  };
   if (context.startWorker === undefined) throw new TypeError('the host cannot start workers');
   const workers = [await context.startWorker(executorOf(machines, { ...settings, isDurable }, config))];
   const locks = trialMemory && new TrialLocks(trialMemory, context.nodes.indexOf(context.node));

@@ -27,7 +27,7 @@ export type ActorsApplication = Application<never, unknown, ActorQuery, Encoded<
 
 export interface ReplicatedSettings
   extends ActorSettings,
-    Pick<ShardSettings, 'resultsWaitMs' | 'checksReads' | 'inspection' | 'partitions'> {
+    Pick<ShardSettings, 'resultsWaitMs' | 'checksReads' | 'inspection' | 'callerChannel' | 'partitions'> {
   /** The number of executors on each node. Defaults to 1. */
   readonly threads?: number | undefined;
 }
@@ -57,8 +57,15 @@ export function replicatedActors({
   config,
   settings: overrides,
 }: ReplicatedActorsOptions): ActorsApplication {
-  const { resultsWaitMs, checksReads, inspection, partitions } = overrides;
-  const settings = { ...actorSettings(overrides), resultsWaitMs, checksReads, inspection, partitions };
+  const { resultsWaitMs, checksReads, inspection, callerChannel, partitions } = overrides;
+  const settings = {
+    ...actorSettings(overrides),
+    resultsWaitMs,
+    checksReads,
+    inspection,
+    callerChannel,
+    partitions,
+  };
   return replicatedProgram({
     name,
     module,

@@ -15,8 +15,8 @@ export function executorOf(
   config?: Uint8Array,
 ): WorkerReference {
   const module = new URL(`../executor/worker${extname(import.meta.url)}`, import.meta.url).href;
-  const { isDurable, isShared, timeMemory, inspection, hungMs } = settings;
-  const own = { source, config, isDurable, isShared, timeMemory, inspection };
+  const { isDurable, isShared, timeMemory, inspection, callerChannel, hungMs } = settings;
+  const own = { source, config, isDurable, isShared, timeMemory, inspection, callerChannel };
   return { module, options: { ...actorSettings(settings), ...own } satisfies ExecutorOptions, hungMs };
 }
 

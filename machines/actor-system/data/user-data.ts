@@ -49,7 +49,7 @@ export interface PackOptions {
    */
   readonly isTolerant?: boolean;
   readonly bytesMax?: number;
-  readonly onLoss?: () => void;
+  readonly onLoss?: (loss: DataLoss) => void;
   /** Makes the result a patch for the previous value of this writer, if that is smaller. */
   readonly patches?: PatchWriter | undefined;
 }
@@ -153,7 +153,7 @@ export class UserData {
     const path = pathOf(loss.path);
     if (this.#options.settings?.strictData || !(loss.wasAccepted || isTolerant))
       throw new DataLossError(ownerOf(actor), formatPath(path), `is ${loss.what}, which cannot be stored`);
-    onLoss?.();
+    onLoss?.(loss);
     warn(path, loss);
   }
 

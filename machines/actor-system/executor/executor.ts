@@ -5,6 +5,7 @@ import type { Alarm, Cancel } from '../../../actors/core/world.ts';
 import type { SynodError } from '../../../actors/support/errors.ts';
 import { UncaughtError } from '../api/errors.ts';
 import { rejectionOf, requesterOf } from '../api/responses.ts';
+import { scope } from '../api/scope.ts';
 import { UserData } from '../data/user-data.ts';
 import type { ActorKey, ChildPath } from '../messages/addresses.ts';
 import { machineOf } from '../messages/addresses.ts';
@@ -22,6 +23,7 @@ import { checkActorKey, reportOfSent } from './activation/conversions.ts';
 import { HeldEmits } from './activation/held-emits.ts';
 import { SentReports, traced } from './activation/sent-reports.ts';
 import { storedTermsOf } from './activation/stored-terms.ts';
+import type { CallerLink } from './caller/caller-link.ts';
 import { DeployedVersions } from './definitions/deployed-versions.ts';
 import { LogicLocator } from './definitions/logic-locator.ts';
 import { PureEvents } from './definitions/pure-events.ts';
@@ -50,6 +52,7 @@ export interface ExecutorSettings extends ResolvedSettings {
   readonly isDurable: boolean;
   readonly inspection?: InspectionChannel | undefined;
   readonly interception?: Interception | undefined;
+  readonly caller?: CallerLink | undefined;
 }
 
 /** The saved progress of a task that has to wait. */
@@ -69,6 +72,7 @@ export class Executor implements WorkerProgram, ActivationHost {
   readonly code: UserCode;
   readonly settings: ExecutorSettings;
   readonly interception: Interception | undefined;
+  readonly caller: CallerLink | undefined;
   readonly logic: LogicLocator;
   readonly data: UserData;
   readonly versions: DeployedVersions;
@@ -121,6 +125,7 @@ export class Executor implements WorkerProgram, ActivationHost {
     const { isDurable, inspection } = settings;
     this.settings = settings;
     this.interception = settings.interception;
+    this.caller = settings.caller;
     this.#config = config;
     this.#context = context;
     this.isDurable = isDurable;
@@ -192,7 +197,7 @@ export class Executor implements WorkerProgram, ActivationHost {
   uncaught(error: unknown, owner: number, isRejection = false): void {
     const activation = this.#activations.get(owner);
     if (activation?.isOver === false) {
-      this.#context.runAs(owner, NO_ENTRY, () => activation.uncaught(error, isRejection));
+      this.#runAs(activation, NO_ENTRY, () => activation.uncaught(error, isRejection));
       return;
     }
     const warning = new UncaughtError(error, this.#config);
@@ -256,10 +261,14 @@ export class Executor implements WorkerProgram, ActivationHost {
     this.report({ kind: 'warning', code: code as `SYNOD_${string}`, message });
   }
 
+  #runAs<Result>({ number, key }: Activation, sequence: number, run: () => Result): Result {
+    return this.#context.runAs(number, sequence, () => scope.run({ key }, run));
+  }
+
   #schedule(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    this.#context.clock.soon(() => this.#work());
+    this.#context.clock.soon(() => scope.run(undefined, () => this.#work()));
   }
 
   #work(): void {
@@ -375,14 +384,12 @@ export class Executor implements WorkerProgram, ActivationHost {
       return true;
     }
     if (task.kind === 'permit') {
-      this.#context.runAs(number, NO_ENTRY, () => activation.grant(task.ticket));
+      this.#runAs(activation, NO_ENTRY, () => activation.grant(task.ticket));
       return true;
     }
     if (task.kind === 'stop' && activation.hasActiveChildren && !this.#isDurableUpTo(sequence)) return false;
     this.#activations.delete(number);
-    this.#context.runAs(number, NO_ENTRY, () =>
-      task.kind === 'stop' ? activation.stop() : activation.unload(),
-    );
+    this.#runAs(activation, NO_ENTRY, () => (task.kind === 'stop' ? activation.stop() : activation.unload()));
     if (task.kind === 'stop') this.report({ kind: 'stopped', activation: number });
     return true;
   }
@@ -399,7 +406,7 @@ export class Executor implements WorkerProgram, ActivationHost {
     const sent = isNew ? (activation.unsavedSent ?? new SentReports(activation)) : progress.sent;
     const firstReport = this.#reports.length;
     this.#sentInStep = sent;
-    const isComplete = this.#context.runAs(activation.number, sequence, () => {
+    const isComplete = this.#runAs(activation, sequence, () => {
       try {
         return run();
       } catch (error) {
@@ -419,7 +426,7 @@ export class Executor implements WorkerProgram, ActivationHost {
     for (const report of sent.take()) this.#reports.push(report);
     if (results !== undefined) for (const report of results) this.#reports.push(report);
     if (activation.instance?.functions?.refusal !== undefined)
-      this.#context.runAs(activation.number, NO_ENTRY, () => activation.strandAfterStep());
+      this.#runAs(activation, NO_ENTRY, () => activation.strandAfterStep());
     return true;
   }
 
@@ -504,8 +511,7 @@ export class Executor implements WorkerProgram, ActivationHost {
     const held = this.#held;
     this.#held = held.filter(({ sequence }) => sequence > this.#durable);
     for (const { activation, sequence } of held)
-      if (sequence <= this.#durable)
-        this.#context.runAs(activation.number, NO_ENTRY, () => activation.startHeld(false));
+      if (sequence <= this.#durable) this.#runAs(activation, NO_ENTRY, () => activation.startHeld(false));
   }
 
   /**
@@ -571,8 +577,7 @@ export class Executor implements WorkerProgram, ActivationHost {
   #shutDown(activations: readonly Activation[]): void {
     if (this.#phase !== 'serving') this.#hasCleanups ||= activations.some((actor) => actor.hasActiveChildren);
     for (const { number } of activations) this.#activations.delete(number);
-    for (const activation of activations)
-      this.#context.runAs(activation.number, NO_ENTRY, () => activation.shutDown());
+    for (const activation of activations) this.#runAs(activation, NO_ENTRY, () => activation.shutDown());
   }
 }
 

@@ -6,6 +6,8 @@ import {
   type ApplicationReference,
   loadApplications,
 } from '../../replication/application/load-applications.ts';
+import { type CallerChannel, connectToCaller } from '../messages/caller-channel.ts';
+import { CallerLink } from './caller/caller-link.ts';
 import { Executor, type ExecutorSettings } from './executor.ts';
 import { unpackConfig } from './module/config.ts';
 import { type UserCode, userCodeOf } from './module/machines-module.ts';
@@ -16,6 +18,7 @@ import { prepareThreadSdk } from './monitoring/tracing/thread-sdk.ts';
 export type MachinesSource = string | ApplicationReference;
 
 export interface ExecutorOptions extends ExecutorSettings {
+  readonly callerChannel?: CallerChannel | undefined;
   readonly source: MachinesSource;
   /** The argument for the module's `provide` function, from `packConfig`. */
   readonly config?: Uint8Array | undefined;
@@ -27,9 +30,13 @@ export interface ExecutorOptions extends ExecutorSettings {
 
 /** The entry point of an executor thread. */
 export const worker: LoadWorker = async (context, options) => {
-  const { source, config, isShared, timeMemory, ...settings } = options as ExecutorOptions;
+  const { source, config, isShared, timeMemory, callerChannel, ...settings } = options as ExecutorOptions;
+  // This comes first, because it also aborts the calls of the thread that this one replaces.
+  const port = callerChannel && (await connectToCaller(callerChannel, context.name!));
   await prepareThreadSdk();
-  const loaded = await loadCode(source);
+  const module = await loadCode(source);
+  const caller = port && new CallerLink(callerChannel, port, { ...module, settings, warn: context.warn! });
+  const loaded = { ...module, services: caller?.services };
   let onUncaught: (error: unknown) => void;
   const uncaught = new Promise<{ readonly error: unknown }>((resolve) => {
     onUncaught = (error) => resolve({ error });
@@ -39,7 +46,7 @@ export const worker: LoadWorker = async (context, options) => {
   const { code, close } = await provideCode(loaded, unpackConfig(config), loaded.provide, uncaught);
   const { timeMs, alarm } = timeMemory === undefined ? context : new SharedTime(context, timeMemory);
   const executorFor = (shard: WorkerContext): Executor =>
-    new Executor({ ...shard, timeMs, alarm }, code, settings, unpackConfig(config));
+    new Executor({ ...shard, timeMs, alarm }, code, { ...settings, caller }, unpackConfig(config));
   const executor = isShared ? new ChannelPrograms(context, executorFor) : executorFor(context);
   onUncaught = (error) => executor.uncaught(error, 0);
   return {

@@ -1,4 +1,5 @@
 import type { ActorKey } from '../messages/addresses.ts';
+import type { CallerChannel } from '../messages/caller-channel.ts';
 import type { InspectionChannel } from '../messages/inspection-channel.ts';
 import type { Operation } from '../messages/operations.ts';
 import type { ResolvedSettings } from '../settings.ts';
@@ -23,4 +24,6 @@ export interface ShardSettings extends ResolvedSettings {
   readonly partitions?: number | undefined;
   /** The channel to the observers of the system, if it runs on threads. */
   readonly inspection?: InspectionChannel | undefined;
+  /** Set if the system has `services` or `onAttemptFailed`, and runs on threads. */
+  readonly callerChannel?: CallerChannel | undefined;
 }

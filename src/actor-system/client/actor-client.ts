@@ -47,7 +47,7 @@ import { parse } from './validation.ts';
 
 const INPUT: PackOptions = { pathOf: (path) => ['input', ...path] };
 
-interface ActorName {
+export interface ActorName {
   readonly machine: string;
   readonly id: string;
 }

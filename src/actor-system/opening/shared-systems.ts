@@ -19,6 +19,7 @@ type BundledUrl = URL & { readonly bundle: MachinesBundle };
 export interface BundledOptions {
   readonly machines: BundledUrl;
   readonly dataDir?: unknown;
+  readonly services?: object | undefined;
   readonly postgres?: unknown;
 }
 
@@ -64,7 +65,8 @@ async function findOrOpen<Options extends BundledOptions, System extends AnySyst
 ): Promise<System> {
   const { machines, ...rest } = options;
   const { opener, revision, evaluation, isDevelopment } = machines.bundle;
-  const settings = textOf({ ...rest, machines: basename(machines.pathname), inspect: undefined });
+  const services = Object.keys(options.services ?? {});
+  const settings = textOf({ ...rest, machines: basename(machines.pathname), inspect: undefined, services });
   const storage = textOf([options.dataDir, options.postgres]);
   const others = [...systems].filter(
     (other) => other.opener === opener && !other.evaluations.has(evaluation),

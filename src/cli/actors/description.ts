@@ -45,6 +45,12 @@ export function descriptionLines(actor: JsonDescription, lastError?: Json): stri
     ...section('Last error', lastError === undefined ? [] : errorLines(lastError)),
     ...section(`Timers${suspended}`, aligned(timers)),
     ...section(`Invocations${suspended}`, aligned(invocations)),
+    ...actor.invocations.flatMap(({ path, lastError }) =>
+      section(
+        `Last error of ${path.map(nameText).join('/')}`,
+        lastError?.stack ? errorLines({ $error: { name: 'Error', ...lastError } }) : [],
+      ),
+    ),
     ...section('Steps', stepLines(actor.steps)),
     ...actor.invocations.flatMap(({ path, steps }) =>
       section(`Steps of ${path.map(nameText).join('/')}`, stepLines(steps)),

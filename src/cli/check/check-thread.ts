@@ -1,14 +1,17 @@
 // The tasks of the thread on which `synod actors check` runs the user's code.
+
 import { Console } from 'node:console';
 import { flushOutput } from '../../../actors/platform/flush-output.ts';
 import { nextTurn } from '../../../actors/platform/real-time.ts';
 import { messageOf, type PackedError, packError } from '../../../actors/platform/thread-errors.ts';
 import { importModule } from '../../../actors/support/import-module.ts';
 import { UnhandledRejectionError } from '../../../machines/actor-system/api/errors.ts';
+import { scope } from '../../../machines/actor-system/api/scope.ts';
+import { BadServiceCallError } from '../../../machines/actor-system/api/services.ts';
 import { functionOf } from '../../../machines/actor-system/api/steps/definition.ts';
-import { scope } from '../../../machines/actor-system/api/steps/scope.ts';
 import type { MachineApplication } from '../../../machines/actor-system/backends/from-machine.ts';
 import { ACTORS } from '../../../machines/actor-system/backends/replicated.ts';
+import { serviceProxy } from '../../../machines/actor-system/executor/caller/service-proxy.ts';
 import { checkMigrations } from '../../../machines/actor-system/executor/module/check-migrations.ts';
 import { type UserCode, userCodeOf } from '../../../machines/actor-system/executor/module/machines-module.ts';
 import {
@@ -52,7 +55,8 @@ export async function open({ url, config, provides, nowMs }: OpenTask): Promise<
   // What the machines module logs must not mix with the result.
   globalThis.console = new Console(process.stderr);
   try {
-    for (const [application, code] of applicationsOf(await importModule(url))) {
+    for (const [application, exported] of applicationsOf(await importModule(url))) {
+      const code = { ...exported, services: serviceProxy([], rejectCall) };
       provided.push(await (provides ? provideCode(code, config) : withoutServices(code)));
       checkers.set(application, new ActorChecker(provided.at(-1)!.code, nowMs, warn));
     }
@@ -94,10 +98,14 @@ export async function close(): Promise<void> {
   await flushOutput();
 }
 
+async function rejectCall(path: readonly string[]): Promise<never> {
+  throw new BadServiceCallError(path, 'belongs to the application, so `synod check` cannot call it');
+}
+
 /** Gives each function services that only note their use, so that the code is not blamed for what follows from it. */
 function withoutServices(code: UserCode): Promise<ProvidedCode> {
   const use = (): undefined => {
-    if (scope.getStore() !== 'body') return undefined;
+    if (scope.getStore()?.part !== 'body') return undefined;
     hasReadServices = true;
     throw new Error('there are no services');
   };

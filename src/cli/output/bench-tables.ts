@@ -71,6 +71,11 @@ export function drawRows(rows: readonly AnyRow[]): string {
       ['bytes per step of 100', (row) => grouped(row.shortBytes)],
       ['of 1,000', (row) => grouped(row.longBytes)],
     ]),
+    drawTable(rowsOf('services'), [
+      ['services, step ms', (row) => row.stepMs.toFixed(2)],
+      ['call ms', (row) => row.callMs.toFixed(2)],
+      ['call / step', (row) => row.stepRatio.toFixed(2)],
+    ]),
     drawTable(rowsOf('partitions'), PARTITIONS, { compact: true }),
     drawTable(rowsOf('postgres'), [
       ['workload', (row) => row.workload],

@@ -57,9 +57,9 @@ export class Deployment {
   }
 
   /** Returns private copies of the machines for one executor, with all implementations applied. */
-  async provide(): Promise<ProvidedCode> {
+  async provide(services: object | undefined): Promise<ProvidedCode> {
     const { code, config, overrides } = this.#version;
-    const provided = await provideCode(code, unpackConfig(config));
+    const provided = await provideCode({ ...code, services }, unpackConfig(config));
     try {
       return { ...provided, code: (await provideCode(provided.code, undefined, () => overrides)).code };
     } catch (error) {

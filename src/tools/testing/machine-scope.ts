@@ -1,5 +1,6 @@
 import { type AsyncHook, createHook, executionAsyncResource } from 'node:async_hooks';
 import { virtualDate } from '../../../actors/support/virtual-date.ts';
+import { scope as actorScope } from '../../../machines/actor-system/api/scope.ts';
 import { CALL_CONTEXT } from '../../../machines/actor-system/api/steps/scope.ts';
 import { writtenSocket } from './socket-writes.ts';
 import { Task } from './task.ts';
@@ -106,7 +107,7 @@ export function onUnhandledIn(scope: Scope, listener: (error: unknown) => void):
 export function runIn<Result>(scope: Scope | undefined, run: () => Result): Result {
   enter(scope && { scope, task: new Task() });
   try {
-    return run();
+    return scope === undefined ? actorScope.run(undefined, run) : run();
   } finally {
     leave();
   }

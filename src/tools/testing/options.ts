@@ -13,6 +13,7 @@ import {
 import { machinesOf } from '../../../machines/actor-system/executor/module/machines-module.ts';
 import { ACTOR_RULES } from '../../../machines/actor-system/settings.ts';
 import { REPLICATE_RULE } from '../../actor-system/backends/replicated/start-replicated.ts';
+import { SERVICE_RULES } from '../../actor-system/services/options.ts';
 import type { AnyTestOptions, TestCode } from './types.ts';
 
 const MACHINES: Rule = required({
@@ -38,6 +39,7 @@ export const TEST_RULES: Rules<AnyTestOptions> = {
   startMs: milliseconds(0),
   realWaitMs: milliseconds(0),
   ...ACTOR_RULES,
+  ...SERVICE_RULES,
   onActorFailed: callback,
   onDeadLetter: callback,
   onWarning: callback,

@@ -1,8 +1,8 @@
-import { promiseJobs } from '../../../actors/platform/real-time.ts';
+import { jobsAndTicks } from '../../../actors/platform/real-time.ts';
+import { scope } from '../../../machines/actor-system/api/scope.ts';
 import { labelOf } from '../../../machines/actor-system/api/steps/definition.ts';
 import type { Difference } from '../../../machines/actor-system/api/steps/progress.ts';
 import { type Run, runOf } from '../../../machines/actor-system/api/steps/run.ts';
-import { scope } from '../../../machines/actor-system/api/steps/scope.ts';
 import type { Deed } from './activity.ts';
 import { runIn } from './machine-scope.ts';
 
@@ -41,7 +41,7 @@ export async function replayFunctions(deeds: readonly Deed[], nowMs: number): Pr
 async function replay(run: Run, nowMs: number, number: number): Promise<Difference | undefined> {
   const { random } = Math;
   let left = FIXED_RANDOMS_MAX;
-  Math.random = () => (scope.getStore() === 'body' && left-- > 0 ? number : random());
+  Math.random = () => (scope.getStore()?.part === 'body' && left-- > 0 ? number : random());
   try {
     return await runIn(
       { now: () => nowMs, noteResource() {}, interleave: (_, resume) => resume() },
@@ -49,7 +49,7 @@ async function replay(run: Run, nowMs: number, number: number): Promise<Differen
         const work = run.replay();
         for (let next = work.next(); ; next = work.next()) {
           if (next.done) return next.value;
-          await Promise.resolve().then(promiseJobs);
+          await jobsAndTicks();
         }
       },
     );

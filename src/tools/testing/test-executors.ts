@@ -1,15 +1,21 @@
 import type { WorkerContext, WorkerProgram, WorkerReference } from '../../../actors/core/worker.ts';
+import { CallerLink } from '../../../machines/actor-system/executor/caller/caller-link.ts';
 import { Executor, type ExecutorSettings } from '../../../machines/actor-system/executor/executor.ts';
 import type { Interception } from '../../../machines/actor-system/executor/instance/interception.ts';
 import type { UserCode } from '../../../machines/actor-system/executor/module/machines-module.ts';
+import type { CallerPort, ServiceResult } from '../../../machines/actor-system/messages/caller-channel.ts';
+import type { Connection, ServiceHost } from '../../actor-system/services/service-host.ts';
 import type { Activity } from './activity.ts';
 import type { Deployment } from './deployment.ts';
 
 export interface TestExecutorsOptions {
   readonly deployment: Deployment;
   readonly activity: Activity;
+  readonly services: ServiceHost | undefined;
   /** Calls machine code. */
   run<Result>(code: () => Result): Result;
+  /** Returns whether the body of a function has called `process.nextTick` since the last call. */
+  takeTicks(): boolean;
   warn(warning: Error): void;
   /** See `Interference`. */
   intercept(code: UserCode, hasResources: boolean): Interception | undefined;
@@ -27,15 +33,24 @@ export class TestExecutors {
   }
 
   async load(reference: WorkerReference, context: WorkerContext, node: string): Promise<WorkerProgram> {
-    const { deployment, activity, run, warn, intercept } = this.#options;
+    const { deployment, activity, services, run, takeTicks, warn, intercept } = this.#options;
     await this.#stopped;
-    const { code, close } = await deployment.provide();
+    const settings = reference.options as ExecutorSettings;
+    const { caller, connection } = services ? connect(services, deployment.version.code, settings) : {};
+    const { code, close } = await deployment.provide(caller?.services);
     for (const [name, machine] of code.machines) activity.observe(name, machine);
-    const scoped: WorkerContext = { ...context, runAs: (_owner, _step, step) => run(step) };
+    // On a real thread, `soon` follows all `nextTick` callbacks, on which a function may depend between its steps.
+    const soon = (work: () => void): void => context.clock.soon(() => (takeTicks() ? soon(work) : work()));
+    const scoped: WorkerContext = {
+      ...context,
+      clock: { ...context.clock, soon },
+      runAs: (_owner, _step, step) => run(step),
+    };
     const interception = intercept(code, deployment.version.code.provide !== undefined);
-    const executor = new Executor(scoped, code, { ...(reference.options as ExecutorSettings), interception });
+    const executor = new Executor(scoped, code, { ...settings, interception, caller });
     const stop = async (): Promise<void> => {
       executor.stop();
+      connection?.close();
       await close();
     };
     this.#stops.set(node, [...(this.#stops.get(node) ?? []), () => stop().catch(warn)]);
@@ -56,4 +71,21 @@ export class TestExecutors {
   async closed(): Promise<void> {
     await this.#stopped;
   }
+}
+
+/** Services run as part of the machine code that calls them, so they see virtual time, and can `interleave`. */
+function connect(
+  host: ServiceHost,
+  { codecs }: UserCode,
+  settings: ExecutorSettings,
+): { readonly caller?: CallerLink; readonly connection?: Connection } {
+  let respond: (result: ServiceResult) => void;
+  const connection = host.connect(codecs, (result) => respond(result));
+  const port: CallerPort = {
+    post: connection.receive,
+    listen(listener) {
+      respond = listener;
+    },
+  };
+  return { caller: new CallerLink(host.channel, port, { codecs, settings, warn: host.warn }), connection };
 }

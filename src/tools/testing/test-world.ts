@@ -2,6 +2,7 @@ import type { ProgramReference } from '../../../actors/core/program.ts';
 import { pause } from '../../../actors/core/world.ts';
 import { SimulatedHost } from '../../../actors/hosts/simulated/simulated-host.ts';
 import { checkOption, checkOptions, milliseconds, required } from '../../../actors/support/options.ts';
+import { scope as actorScope } from '../../../machines/actor-system/api/scope.ts';
 import { actorSystemProgram } from '../../../machines/actor-system/backends/local.ts';
 import { replicatedSystem } from '../../../machines/actor-system/backends/replicated.ts';
 import type { Interception } from '../../../machines/actor-system/executor/instance/interception.ts';
@@ -13,6 +14,7 @@ import { openReplicated } from '../../actor-system/backends/replicated/replicate
 import { settingsInProcess } from '../../actor-system/backends/replicated/start-replicated.ts';
 import type { CallTransit } from '../../actor-system/client/shard-session.ts';
 import { ActorReference } from '../../actor-system/references/actor-reference.ts';
+import { ServiceHost } from '../../actor-system/services/service-host.ts';
 import { ActorSystem } from '../../actor-system/system/actor-system.ts';
 import { CallScope } from '../../cluster/call-scope.ts';
 import { Cluster } from '../../cluster/cluster.ts';
@@ -92,9 +94,13 @@ export class TestWorld {
       if (loop !== undefined) this.#driver.fail(loop);
       this.onDeed?.(deed);
     });
+    let hasTicks = false;
     this.#scope = {
       now: () => this.now(),
-      noteResource: realWork.noteResource.bind(realWork),
+      noteResource: (type, resource, task) => {
+        hasTicks ||= type === 'TickObject' && actorScope.getStore()?.part === 'body';
+        realWork.noteResource(type, resource, task);
+      },
       interleave: (task, resume) => {
         const minMs = ++task.pauses > PAUSES_MAX ? 1 : 0;
         if (!interference?.holdsTask(task, minMs, resume)) this.host.clock.after(minMs, resume);
@@ -104,7 +110,13 @@ export class TestWorld {
     this.#executors = new TestExecutors({
       deployment: this.#deployment,
       activity: this.#activity,
+      services: ServiceHost.of(options),
       run: (code) => this.runMachineCode(code),
+      takeTicks() {
+        const had = hasTicks;
+        hasTicks = false;
+        return had;
+      },
       warn: onWarning,
       intercept: (...values) => interference?.intercept(...values),
     });

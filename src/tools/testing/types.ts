@@ -1,8 +1,10 @@
 import type { AnyStateMachine } from 'xstate';
 import type { ConfigOf, Provided } from '../../../machines/actor-system/api/provide.ts';
+import type { ServicesOf } from '../../../machines/actor-system/api/services.ts';
 import type { ActorSettings } from '../../../machines/actor-system/settings.ts';
 import type { ReplicatedActorSystem } from '../../actor-system/backends/replicated/replicated-backend.ts';
 import type { ReplicateOptions } from '../../actor-system/backends/replicated/start-replicated.ts';
+import type { ServiceOptions } from '../../actor-system/services/options.ts';
 import type { ActorSystem } from '../../actor-system/system/actor-system.ts';
 import type { ActorSystemEvents } from '../../actor-system/system/base-actor-system.ts';
 
@@ -29,6 +31,7 @@ type NoInference<Type> = [Type][Type extends unknown ? 0 : never];
 export interface TestSystemOptions<Module>
   extends TestCode<Module>,
     ActorSettings,
+    ServiceOptions<ServicesOf<NoInference<Module>>>,
     Pick<ActorSystemEvents, 'onActorFailed' | 'onDeadLetter' | 'onWarning'> {
   /** An integer that determines Synod's random choices, such as jitter and idempotency keys. Defaults to 1. */
   readonly seed?: number;

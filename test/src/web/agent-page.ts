@@ -6,7 +6,7 @@ import { json } from 'node:stream/consumers';
 import { expect } from 'chai';
 import type { Browser, Page } from 'playwright-core';
 import { usePostgres } from '../../postgres-server.ts';
-import { until } from '../actor-system/harness.ts';
+import { temporaryPaths, until } from '../actor-system/harness.ts';
 import { openPage, startBrowser } from '../tools/inspector/browser.ts';
 import { listening } from './listening.ts';
 
@@ -42,6 +42,9 @@ async function startBalancer(backend: string) {
 export function testAgentPage(folder: () => string): void {
   const postgres = usePostgres();
   const services: ChildProcess[] = [];
+  /** The lines that the services have logged. */
+  const log: string[] = [];
+  const newPath = temporaryPaths();
   let browser: Browser;
   before(async function () {
     browser = await startBrowser(this);
@@ -55,30 +58,52 @@ export function testAgentPage(folder: () => string): void {
   async function start(env: Record<string, string>) {
     const service = spawn(process.execPath, ['--import', 'tsx', 'server.ts'], {
       cwd: folder(),
-      env: { ...process.env, DATABASE_URL: '', ...env },
+      env: { ...process.env, DATABASE_URL: '', DATA: newPath(), ...env },
       stdio: ['ignore', 'pipe', 'inherit'],
     });
     services.push(service);
-    return { service, url: String(await once(service.stdout, 'data')).trim() };
+    const url = String(await once(service.stdout, 'data')).trim();
+    service.stdout.on('data', (data) => log.push(...String(data).trim().split('\n')));
+    return { service, url };
   }
 
-  it('refunds an order after an approval, and exits while the page is open', async () => {
-    const { service, url } = await start({});
-    const { page, faults } = await openPage(browser, url);
+  it('refunds once and answers once, if it is killed and the page reloads during an approval and in a stream', async () => {
+    const env = { DATA: newPath() };
+    let { service, url } = await start(env);
+    using balancer = await startBalancer(url);
+    const { page } = await openPage(browser, balancer.url);
+    const kill = async (): Promise<void> => {
+      service.kill('SIGKILL');
+      await once(service, 'close');
+      ({ service, url } = await start(env));
+      balancer.backend = url;
+      await page.reload();
+    };
     await say(page, 'Please refund o-1');
+    await page.getByRole('button', { name: 'Approve' }).waitFor();
+    await kill();
     await page.getByRole('button', { name: 'Approve' }).waitFor();
     expect(await (await fetch(`${url}/approvals/acme`)).json()).to.deep.equal(['acme.c-1']);
     await page.getByRole('button', { name: 'Approve' }).click();
+    await page.locator('.draft').waitFor();
+    await kill();
     await page.locator('.assistant:not(.draft)').waitFor();
-    expect([await bubblesOf(page), faults]).to.deep.equal([
-      ['Please refund o-1', 'The order has been refunded. Is there anything else I can do for you?'],
-      [],
+    await page.getByRole('button', { name: 'Stop' }).waitFor({ state: 'detached' });
+    expect(await bubblesOf(page)).to.deep.equal([
+      'Please refund o-1',
+      'The order has been refunded. Is there anything else I can do for you?',
     ]);
+    expect(
+      log
+        .splice(0)
+        .map((line) => JSON.parse(line))
+        .map(({ msg, id, step }) => [msg, id, step]),
+    ).to.deep.equal([['refunded', 'acme.c-1', 'refund']]);
     service.kill('SIGTERM');
     expect(await once(service, 'exit')).to.deep.equal([0, null]);
   });
 
-  it('shows one answer in two tabs on two replicas, and applies a message of the outage once, if a replica is killed', async () => {
+  it('shows one answer in two tabs on two replicas, applies a message of the outage once, and stops an answer, if a replica is killed', async () => {
     /** The replica of each request to the model, and a function that ends its answer. */
     const answers: { readonly replica: number; finish(): void }[] = [];
     using model = await listening(async (request, response) => {
@@ -126,8 +151,8 @@ export function testAgentPage(folder: () => string): void {
     expect(balancer.acceptedPosts).to.be.at.least(2);
     answers[1]!.finish();
     await untilBothShow('Hello', 'You said: Hello', 'Anyone?', 'You said:');
-    answers[2]!.finish();
-    await untilBothShow('Hello', 'You said: Hello', 'Anyone?', 'You said: Anyone?');
+    await tabs[1]!.getByRole('button', { name: 'Stop' }).click();
+    await untilBothShow('Hello', 'You said: Hello', 'Anyone?', 'You said:', 'Stopped.');
     for (const tab of tabs) {
       await tab.locator('.draft').waitFor({ state: 'detached' });
       expect(await tab.locator('output').textContent()).to.equal('Live');

@@ -26,11 +26,12 @@ export function importThreadWorker(): Promise<typeof threadWorker> {
 
 /** Manages the workers of one node, and relays their requests to the host. */
 export class NodeWorkers {
-  readonly #home: WorkerHome;
+  readonly #home: Omit<WorkerHome, 'index'>;
   readonly #notify: (message: NodeMessage) => void;
   readonly #workers: threadWorker.ThreadWorker[] = [];
   /** Queries to the host that are in flight, by thread id. A thread has at most one. */
   readonly #probes = new Map<number, (isPaused: boolean) => void>();
+  #created = 0;
   #starting = 0;
 
   constructor(
@@ -56,7 +57,7 @@ export class NodeWorkers {
   /** Implements `StartWorker`. */
   async start(reference: WorkerReference): Promise<NodeWorker> {
     const module = await importThreadWorker();
-    const worker = new module.ThreadWorker(reference, this.#home);
+    const worker = new module.ThreadWorker(reference, { ...this.#home, index: this.#created++ });
     this.#countStarting(1);
     try {
       await worker.start();

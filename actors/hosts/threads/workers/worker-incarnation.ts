@@ -24,6 +24,8 @@ let loading = 0;
 /** The services that a worker needs from its node. */
 export interface WorkerHome extends WorkerLimits {
   readonly node: string;
+  /** The position of the worker among those of its node. */
+  readonly index: number;
   /** The number of nodes in this process, which may all be loading workers. */
   readonly nodeCount: number;
   isPaused(threadId: number): Promise<boolean>;
@@ -101,7 +103,8 @@ export class WorkerIncarnation {
   #spawn(): Worker | undefined {
     this.#thread = takeThread(this.#home.memoryMbMax);
     const port = this.#channel.port2;
-    const task: WorkerTask = { reference: this.#reference, port, marker: this.#marker.memory };
+    const name = `${this.#home.node}/${this.#home.index}`;
+    const task: WorkerTask = { name, reference: this.#reference, port, marker: this.#marker.memory };
     this.#thread.live(task, { transferList: [port] }).catch((cause: unknown) => this.#exited(cause));
     return this.#thread.worker;
   }

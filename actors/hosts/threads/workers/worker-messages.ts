@@ -11,6 +11,7 @@ export interface WorkerLimits {
 
 /** The startup data of a worker's thread. */
 export interface WorkerTask {
+  readonly name: string;
   readonly reference: WorkerReference;
   readonly port: MessagePort;
   /** The shared memory of the worker's `OwnerMarker`. */

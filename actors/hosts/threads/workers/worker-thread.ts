@@ -27,7 +27,7 @@ export async function prepare(module: string): Promise<void> {
 }
 
 async function start(
-  { reference, port, marker }: WorkerTask,
+  { name, reference, port, marker }: WorkerTask,
   notify: (message: FromWorker) => void,
 ): Promise<void> {
   const owners = new OwnerTracker(new OwnerMarker(marker));
@@ -39,6 +39,7 @@ async function start(
     uncaught = listener;
   };
   const program = await loadWorker(reference, {
+    name,
     clock: realClock,
     timeMs,
     alarm: (dueMs, run) => alarms.set(dueMs, run),

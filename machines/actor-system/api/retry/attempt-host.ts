@@ -37,6 +37,16 @@ export interface PermitRequest extends Limits {
   readonly start: () => void;
 }
 
+/** The third argument of `onAttemptFailed`. */
+export interface FailedAttempt {
+  /** The name of the step, or the id of the `withRetry` invocation. */
+  readonly step: string;
+  /** The number of the attempt, starting at 1. */
+  readonly attempt: number;
+  /** Whether another attempt follows. */
+  readonly willRetry: boolean;
+}
+
 /** The services that `withRetry` needs, which differ between an actor system and plain XState. */
 export interface AttemptHost {
   /** Starts a timer that does not survive a restart. In a race test, `run` may follow a cancellation at the same instant. */
@@ -56,7 +66,12 @@ export interface AttemptHost {
   isRepeat?(actor: AnyActorRef, attempt: number, isRestored: boolean): boolean;
   traceAttempt?(actor: AnyActorRef, attempt: number): AttemptTrace | undefined;
   /** Calls the code of an attempt. In a race test, that may happen later. */
-  call?(create: PromiseCreator, args: Parameters<PromiseCreator>[0]): unknown;
+  call?(
+    create: PromiseCreator,
+    args: Parameters<PromiseCreator>[0],
+    attempt: Omit<FailedAttempt, 'willRetry'>,
+  ): unknown;
+  noteFailure?(error: unknown, attempt: FailedAttempt): void;
 }
 
 /** The type of the action that inspectors see when an attempt starts. */

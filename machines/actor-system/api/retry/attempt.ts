@@ -6,7 +6,7 @@ import type { Outcome } from '../../messages/child-events.ts';
 import { isLimited } from '../../messages/quota-messages.ts';
 import { AttemptTimeoutError } from '../errors.ts';
 import { idempotencyKey } from '../gated-machine.ts';
-import { describeThrown } from '../thrown.ts';
+import { describeThrown, shortStackOf } from '../thrown.ts';
 import {
   ATTEMPT_ENDED,
   ATTEMPT_STARTED,
@@ -24,6 +24,8 @@ export interface AttemptError {
   readonly message: string;
   readonly name?: string;
   readonly code?: string | number;
+  /** The innermost frames of the stack trace, without those of Node.js and Synod. */
+  readonly stack?: string;
 }
 
 export type AttemptResult =
@@ -57,6 +59,8 @@ export function outcomeOfAttempt(event: EventObject, actorId: string): Outcome {
 }
 
 export interface AttemptOptions {
+  /** The name of the step, or the id of the invocation. */
+  readonly name: string;
   readonly create: PromiseCreator;
   readonly policy: RetryPolicy;
   readonly host: AttemptHost;
@@ -122,7 +126,7 @@ export class Attempt {
       // Another attempt would have the same input. The actor stays in memory until the result has been posted.
       this.#controller = new AbortController();
       void Promise.resolve().then(() =>
-        this.#post({ kind: 'error', lastError: describeError(error), error }),
+        this.#post({ kind: 'error', lastError: describeError(error), error }, error),
       );
       return;
     }
@@ -147,7 +151,7 @@ export class Attempt {
   }
 
   #call(): void {
-    const { create, policy, host, scope, input, number } = this.#options;
+    const { name, create, policy, host, scope, input, number } = this.#options;
     const { self, system } = scope;
     // The events of an attempt that has timed out would otherwise mix with those of the next one.
     const emit = (event: EventObject): void => {
@@ -165,7 +169,11 @@ export class Attempt {
         this.#fail(error);
       });
     const args = { input, self, system, emit, signal: controller.signal, inTrace: this.#trace?.run };
-    new Promise((resolve) => resolve(host.call === undefined ? create(args) : host.call(create, args))).then(
+    new Promise((resolve) =>
+      resolve(
+        host.call === undefined ? create(args) : host.call(create, args, { step: name, attempt: number }),
+      ),
+    ).then(
       (output) => this.#end() && this.#post({ kind: 'done', output }),
       (error) => this.#end() && this.#fail(error),
     );
@@ -184,12 +192,14 @@ export class Attempt {
     const { policy, number } = this.#options;
     this.#trace?.fail(error);
     const lastError = describeError(error);
-    const giveUp = (error: unknown): void => this.#post({ kind: 'error', lastError, error });
+    const giveUp = (thrown: unknown): void => this.#post({ kind: 'error', lastError, error: thrown }, error);
     const decide = (willRetry: boolean): void =>
-      willRetry ? this.#post({ kind: 'retry', lastError }) : giveUp(error);
+      willRetry ? this.#post({ kind: 'retry', lastError }, error) : giveUp(error);
     let decision: boolean | PromiseLike<boolean>;
     try {
-      decision = !this.#isLast && number < policy.attemptsMax && policy.retryIf(error, number);
+      // Another attempt would only repeat the effects of this one.
+      const isFutile = lastError.code === 'SYNOD_BAD_SERVICE_CALL';
+      decision = !this.#isLast && !isFutile && number < policy.attemptsMax && policy.retryIf(error, number);
     } catch (thrown) {
       giveUp(thrown);
       return;
@@ -198,11 +208,13 @@ export class Attempt {
     else Promise.resolve(decision).then(decide, giveUp);
   }
 
-  #post(result: AttemptResult): void {
+  #post(result: AttemptResult, error?: unknown): void {
     this.#trace?.end();
     // The invocation may have been stopped by an abort listener, or while `retryIf` was deciding.
     if (this.#isDisposed) return;
-    const { host, scope, number, toStored, reportsDoubt } = this.#options;
+    const { name, host, scope, number, toStored, reportsDoubt } = this.#options;
+    if (result.kind !== 'done' && !(this.#isLast && isAbort(result.lastError)))
+      host.noteFailure?.(error, { step: name, attempt: number, willRetry: result.kind === 'retry' });
     const key = idempotencyKey(scope.self);
     const stored =
       result.kind === 'error' && toStored ? { ...result, error: toStored(result.error) } : result;
@@ -217,14 +229,20 @@ export class Attempt {
   }
 }
 
+/** A step that obeys a cancellation has not failed. */
+function isAbort({ name, code }: AttemptError): boolean {
+  return code === 'SYNOD_CANCELLED' || name === 'AbortError';
+}
+
 export function describeError(error: unknown): AttemptError {
-  const message = describeThrown(error);
+  const [message, stack] = [describeThrown(error), shortStackOf(error)];
   try {
     const { name, code } = Object(error) as { readonly name?: unknown; readonly code?: unknown };
     return {
       message,
       ...(typeof name === 'string' && { name: describeThrown(name) }),
       ...(typeof code === 'string' ? { code: describeThrown(code) } : typeof code === 'number' && { code }),
+      ...(stack !== undefined && { stack }),
     };
   } catch {
     return { message };

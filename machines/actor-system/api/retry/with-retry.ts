@@ -97,6 +97,8 @@ export function withRetry<Output, Input, Emitted extends EventObject = EventObje
 
 /** The code and the limits of one actor's attempts. */
 export interface Retried {
+  /** The name of a step. */
+  readonly name?: string;
   readonly create: PromiseCreator;
   readonly policy: RetryPolicy;
   readonly plainHost: PlainHost;
@@ -122,9 +124,10 @@ export function retryingLogic(
   const beginAttempt = (snapshot: Snapshot, scope: AnyActorScope): void =>
     resolve(scope, (retried) => {
       const { input, retry } = snapshot;
-      const { create, policy, toStored } = retried;
+      const { name = scope.self.id, create, policy, toStored } = retried;
       const [host, isRestored] = [hostOf(scope, retried), restored.has(snapshot)];
       const attempt = new Attempt({
+        name,
         create,
         policy,
         toStored,

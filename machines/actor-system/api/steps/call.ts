@@ -10,6 +10,8 @@ export interface Call {
   readonly request: Request;
   /** How many results the function had received before the call. */
   readonly turn: number;
+  /** Whether the result was already stored at the time of the call. */
+  readonly isReplayed: boolean;
   /** The message as it was at the time of the call, and the async context for the code of a step. */
   readonly message: unknown;
   readonly context: CallContext | undefined;

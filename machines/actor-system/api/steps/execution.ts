@@ -1,18 +1,23 @@
 import { setMaxListeners } from 'node:events';
 import { CancelledError } from '../actor-errors.ts';
+import { type Scope, scope } from '../scope.ts';
 import type { Call } from './call.ts';
 import { type CallName, describeCall, isCancellation, type StepsDefinition } from './definition.ts';
 import type { Change, StepsHost } from './host.ts';
 import { Insertions, isInserted } from './insertions.ts';
 import { methodsFor, type Request } from './requests.ts';
-import { BadStepError, captureContext, scope } from './scope.ts';
+import { BadStepError, captureContext } from './scope.ts';
 import { hasResult, keyOf, type Result, type StepLog } from './step-log.ts';
 import type { NameOptions, StepName, Steps, StoredAnswer, StoredStep } from './types.ts';
 
 /** All that an execution needs besides the stored steps. */
-export interface Environment extends Pick<Steps, 'input' | 'self' | 'actorOf'>, Pick<StepsHost, 'copy'> {
+export interface Environment
+  extends Pick<Steps, 'input' | 'services' | 'self' | 'actorOf'>,
+    Pick<StepsHost, 'key' | 'copy'> {
   readonly definition: StepsDefinition;
   readonly isStrict: boolean;
+  /** Whether an operator's retry has loaded the actor. */
+  readonly isRetried: boolean;
 }
 
 /** An execution that can make no further progress with the stored results. */
@@ -51,6 +56,10 @@ export class Execution {
   turn = 0;
   /** Whether the function has seen its cancellation. */
   isCancelled = false;
+  /** Whether the function has already run the code that follows its last result. */
+  isReplaying: boolean;
+  /** The last value of `setState`, unless that call was replayed. */
+  published: { readonly state: unknown } | undefined;
   /** The call whose result the function has received last. */
   last: Call | undefined;
   /** The errors that it has received since its last call. */
@@ -58,6 +67,7 @@ export class Execution {
   /** The last error that it has followed up with a call, and that call. */
   handled: readonly [failed: StepName, later: StepName] | undefined;
   readonly #environment: Environment;
+  readonly #scope: Scope;
   readonly #log: StepLog;
   readonly #onStray: () => void;
   readonly #counts = new Map<string, number>();
@@ -74,6 +84,8 @@ export class Execution {
     this.#environment = environment;
     this.#log = log;
     this.#onStray = onStray;
+    this.#scope = { key: environment.key, part: 'body', execution: this };
+    this.isReplaying = log.size > 0;
     this.ahead = log.requiredKeys();
     this.insertions = new Insertions(log, this.ahead, environment.isStrict);
   }
@@ -125,7 +137,7 @@ export class Execution {
   }
 
   #start(): void {
-    const { definition, input, self, actorOf, copy } = this.#environment;
+    const { definition, input, services, self, actorOf, copy } = this.#environment;
     const methods = methodsFor(
       (name, request) => this.#ask(name, request),
       (name, options) => this.#answer(name, options),
@@ -134,7 +146,8 @@ export class Execution {
     const steps: Steps = {
       ...methods,
       input: copy(input),
-      services: definition.services,
+      services,
+      setState: (state) => this.#setState(state),
       self,
       actorOf,
       get signal() {
@@ -148,11 +161,19 @@ export class Execution {
     this.hasStarted = true;
     // In a context of its own, the function cannot pass a store on to the executor with `enterWith`.
     const call = (): unknown =>
-      captureContext().runInAsyncScope(() => scope.run('body', definition.run, steps));
+      captureContext().runInAsyncScope(() => scope.run(this.#scope, definition.run, steps));
     new Promise((resolve) => resolve(call())).then(
       (output) => end({ status: 'done', output }),
       (error) => end({ status: 'error', error }),
     );
+  }
+
+  #setState(state: unknown): void {
+    const { isRetried, copy } = this.#environment;
+    if (scope.getStore()?.part === 'step') throw new BadStepError('setState', 'nested');
+    this.#checkAwake();
+    // A retry takes the function back to a point before the state that it has set last.
+    if (!this.isReplaying || isRetried) this.published = { state: copy(state, 'state') };
   }
 
   #ownController(): AbortController {
@@ -174,7 +195,7 @@ export class Execution {
     // No code of the function runs until all pending calls have been rejected, and its signal has been aborted.
     while (isCancelled(this.#nextReady())) this.#pass(this.#nextReady()!);
     this.isCancelled = true;
-    scope.run('body', () => this.#ownController().abort(new CancelledError('the function')));
+    scope.run(this.#scope, () => this.#ownController().abort(new CancelledError('the function')));
     return true;
   }
 
@@ -188,6 +209,7 @@ export class Execution {
     const stored = this.#log.get(this.#ready.pop()!)!;
     const { status, outcome } = stored;
     this.last = call;
+    this.isReplaying = call.isReplayed;
     this.turn += 1;
     this.insertions.notePassed(this.#orderOf(call.key));
     if (status === 'error') this.failures.push(stored);
@@ -223,7 +245,7 @@ export class Execution {
     name: string,
     { id }: NameOptions = {},
   ): CallName & { readonly kind: Kind } {
-    if (scope.getStore() === 'step') throw new BadStepError(`${kind}('${name}')`, 'nested');
+    if (scope.getStore()?.part === 'step') throw new BadStepError(`${kind}('${name}')`, 'nested');
     this.#checkAwake();
     const first = { kind, name, ...(id !== undefined && { id: String(id) }) };
     const number = (this.#counts.get(keyOf(first)) ?? 0) + 1;
@@ -262,7 +284,16 @@ export class Execution {
       const isFinished = hasResult(stored);
       const message = isFinished ? undefined : this.#messageOf(request);
       const context = isFinished || request.attempts === undefined ? undefined : captureContext();
-      const call: Call = { key, step, request, turn: this.turn, message, context, settle };
+      const call: Call = {
+        key,
+        step,
+        request,
+        turn: this.turn,
+        isReplayed: isFinished,
+        message,
+        context,
+        settle,
+      };
       this.ahead.delete(key);
       const isUnfinished = stored?.status === 'running' || this.#log.withdrawn.has(key);
       if (stored === undefined ? this.isBehind : isUnfinished && isInserted(stored))

@@ -56,10 +56,11 @@ export function fromSteps<
   Input = unknown,
   Event extends EventObject = AnyEventObject,
   Services = unknown,
+  State = unknown,
 >(
-  run: (steps: Steps<Input, Event, Services>) => Output | PromiseLike<Output>,
+  run: (steps: Steps<Input, Event, Services, State>) => Output | PromiseLike<Output>,
   options?: FromStepsOptions,
-): StepsLogic<Input, Accepted<Event>, Output, Services> {
+): StepsLogic<Input, Accepted<Event>, Output, Services, State> {
   checkOption(required(callback), run, 'run');
   checkOptions(OPTIONS, options);
   const { version } = options ?? {};

@@ -1,4 +1,5 @@
 import type { AnyActorRef, EventObject } from 'xstate';
+import type { ActorKey } from '../../messages/addresses.ts';
 import type { DeadLetterReason } from '../../messages/dead-letters.ts';
 import type { Capacity } from '../../messages/executor-messages.ts';
 import type { StoredFeature } from '../../messages/features.ts';
@@ -30,6 +31,9 @@ export interface HostedRun {
 
 /** The services that a durable function needs, which differ between an actor system and plain XState. */
 export interface StepsHost {
+  readonly key: ActorKey | undefined;
+  /** The `services` of the system. */
+  readonly services: unknown;
   /** Set if an operator's retry has loaded the actor. */
   readonly retry: { readonly isSkipping: boolean } | undefined;
   readonly strictDeploys: boolean;

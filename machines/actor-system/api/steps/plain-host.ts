@@ -1,4 +1,4 @@
-import { promiseJobs } from '../../../../actors/platform/real-time.ts';
+import { jobsAndTicks } from '../../../../actors/platform/real-time.ts';
 import { timeOf } from '../retry/plain-host.ts';
 import type { StepsHost } from './host.ts';
 
@@ -6,6 +6,8 @@ function ignore(): void {}
 
 /** Runs functions under XState's own `createActor`, which stores nothing. */
 export const PLAIN_HOST: StepsHost = {
+  key: undefined,
+  services: undefined,
   retry: undefined,
   strictDeploys: false,
   space: { spareBytes: Number.POSITIVE_INFINITY },
@@ -19,8 +21,7 @@ export const PLAIN_HOST: StepsHost = {
   copy: (value) => value,
   copyThrown: (thrown) => thrown,
   sizeOf: () => 0,
-  // A `nextTick` callback follows the promise jobs only if one of them has scheduled it.
-  afterJobs: (run) => void Promise.resolve().then(promiseJobs).then(run),
+  afterJobs: (run) => void jobsAndTicks().then(run),
   nameOf: () => '',
   deadLetter: ignore,
   beginAdapting: () => true,

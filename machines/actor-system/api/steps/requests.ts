@@ -49,7 +49,7 @@ export interface Request {
   readonly effect?: (self: AnyActorRef, message: unknown) => unknown;
 }
 
-export type Methods = Omit<Steps, 'input' | 'services' | 'self' | 'signal' | 'actorOf'>;
+export type Methods = Omit<Steps, 'input' | 'services' | 'setState' | 'self' | 'signal' | 'actorOf'>;
 
 const ID: Rule = {
   expected: 'a string or a finite number',

@@ -90,7 +90,10 @@ export class Run implements HostedRun {
     this.#environment = {
       definition,
       isStrict: host.strictDeploys,
+      isRetried: host.retry !== undefined,
+      key: host.key,
       input: context.input,
+      services: definition.services ?? host.services,
       self: reference as Steps['self'],
       actorOf: (machine, id) => actorOf(self, machine, id),
       copy: (value, subject) => host.copy(value, subject),
@@ -141,6 +144,7 @@ export class Run implements HostedRun {
     const { input, definition } = this.#environment;
     const patches = this.#log.answers.items;
     const cancelledAt = this.#cancellation.requestedAt;
+    const { state } = this.#progress.execution.published ?? (snapshot.context as StepsContext);
     const next = {
       ...snapshot,
       ...codeLabelOf(definition),
@@ -149,6 +153,7 @@ export class Run implements HostedRun {
         input,
         steps: this.#log.steps,
         events: this.#events.list,
+        ...(state !== undefined && { state }),
         ...(patches.length > 0 && { patches }),
         ...(cancelledAt !== undefined && { cancelledAt }),
       },
@@ -269,7 +274,8 @@ export class Run implements HostedRun {
   #needsAdvance(): boolean {
     const { value, context, signature } = this.#scope.self.getSnapshot();
     const log = this.#log;
-    const { end, waiting } = this.#progress.execution;
+    const { end, waiting, published = context } = this.#progress.execution;
+    if (published.state !== context.state) return true;
     if (this.#fatal !== undefined || end !== undefined || this.#progress.currentName !== value) return true;
     if (signature !== this.#environment.definition.signature || this.#events.hasExcess) return true;
     const patches = log.answers.items;

@@ -1,5 +1,6 @@
-import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks';
+import { AsyncResource } from 'node:async_hooks';
 import { SynodError } from '../../../../actors/support/errors.ts';
+import { scope } from '../scope.ts';
 
 const PROBLEMS = {
   nested:
@@ -8,6 +9,8 @@ const PROBLEMS = {
     'awaits something other than its steps, such as a timer, a request or a signal that other code aborts, which a restart could not repeat. Move that work into a step, or use `sleep`',
   repeated:
     'would take effect again whenever a durable function runs from its start. Use the `send`, `start` or `reply` that the function receives',
+  service:
+    'was called between steps, and would be called again whenever the function runs from its start. Call it inside a `step`',
 };
 
 /** A durable function does something that cannot be recovered. */
@@ -17,18 +20,9 @@ export class BadStepError extends SynodError {
   }
 }
 
-/** Which part of a durable function the running code belongs to. */
-type Scope = 'body' | 'step' | undefined;
-
-/** All copies of this module share the storage. It costs nothing until the first function runs. */
-const STORAGE = Symbol.for('synod.stepsScope');
-const globals = globalThis as { [STORAGE]?: AsyncLocalStorage<Scope> };
-globals[STORAGE] ??= new AsyncLocalStorage();
-export const scope: AsyncLocalStorage<Scope> = globals[STORAGE];
-
 /** @throws BadStepError if the body of a durable function is running. */
-export function checkNotInBody(what: string): void {
-  if (scope.getStore() === 'body') throw new BadStepError(what, 'repeated');
+export function checkNotInBody(what: string, problem: 'repeated' | 'service' = 'repeated'): void {
+  if (scope.getStore()?.part === 'body') throw new BadStepError(what, problem);
 }
 
 /** The stores of all `AsyncLocalStorage` instances at the time of a call. */

@@ -12,12 +12,12 @@ import { DISOWN, fromCallee, fromOutput, fromRequest } from '../remote-invocatio
 import { describeError } from '../retry/attempt.ts';
 import { DELAY_MS_MAX, PlainHost } from '../retry/plain-host.ts';
 import { attemptOf, type Interruptible, type Retried, retryingLogic } from '../retry/with-retry.ts';
+import { scope } from '../scope.ts';
 import type { Call } from './call.ts';
 import { DUE, labelOf } from './definition.ts';
 import type { Environment } from './execution.ts';
 import type { StepsHost } from './host.ts';
 import type { Request } from './requests.ts';
-import { scope } from './scope.ts';
 import type { StepContext, StepName } from './types.ts';
 
 export interface DueEvent extends EventObject {
@@ -216,6 +216,7 @@ export class StepChildren {
     if (!hosts.has(limitName)) plainHosts.set(definition.identity, hosts.set(limitName, new PlainHost()));
     let unstorable: unknown = NONE;
     return {
+      name,
       create: async ({ self, signal, emit, inTrace }) => {
         const argument: StepContext = {
           get idempotencyKey() {
@@ -231,7 +232,8 @@ export class StepChildren {
           },
         };
         // Only the user's code gets the context of the call. The executor would pass it on to other actors.
-        const call = (): unknown => scope.run('step', run, argument);
+        const inStep = { ...scope.getStore(), part: 'step' } as const;
+        const call = (): unknown => scope.run(inStep, run, argument);
         const result = await context!.runInAsyncScope(() => (inTrace === undefined ? call() : inTrace(call)));
         try {
           return copy(result, `the result of step '${name}'`);

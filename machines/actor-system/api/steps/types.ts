@@ -81,14 +81,34 @@ type Received<Event extends EventObject, Type extends string> = string extends E
  *
  * @typeParam Input The input of the actor.
  * @typeParam Event The events that the function receives.
- * @typeParam Services What `provide` returns as `services`.
+ * @typeParam Services What `provide` returns as `services`, or else the `AsyncServices` of the system.
+ * @typeParam State What the function passes to `setState`.
  */
-// biome-ignore lint/suspicious/noExplicitAny: a helper that takes plain `Steps` must accept those of every function
-export interface Steps<Input = unknown, Event extends EventObject = any, Services = unknown> {
+export interface Steps<
+  Input = unknown,
+  // biome-ignore lint/suspicious/noExplicitAny: a helper that takes plain `Steps` must accept those of every function
+  Event extends EventObject = any,
+  Services = unknown,
+  State = unknown,
+> {
   /** The input with which the actor was started or invoked. */
   readonly input: Input;
-  /** The `services` that `provide` has supplied for this function. Call them only inside a `step`. */
+  /** The `services` that `provide` has supplied for this function, or else those of the system. Call them only inside a `step`. */
   readonly services: Services;
+  /**
+   * Publishes a copy of a value as `snapshot.context.state`. It is stored with the function's next step, wait or end.
+   * A call that is replayed has no effect.
+   * @throws BadStepError if it is called inside a step.
+   *
+   * @example
+   * export const upload = fromSteps(async ({ step, setState }: Steps<void, never, unknown, { done: number }>) => {
+   *   for (let done = 0; done < 3; done++) {
+   *     setState({ done });
+   *     await step('part', () => console.log('uploading'));
+   *   }
+   * });
+   */
+  setState(this: void, state: State): void;
   /** A reference to this function. Its `id` is that of the top-level actor. */
   readonly self: RemoteActor<Event>;
   /** Aborted with `SYNOD_CANCELLED` when the function has been cancelled, and its steps and callees have ended. */
@@ -331,8 +351,10 @@ export interface StoredAnswer extends Omit<StepName, 'kind'> {
 }
 
 /** The context of a durable function. A migration can rename or drop its `steps`. */
-export interface StepsContext<Input = unknown> {
+export interface StepsContext<Input = unknown, State = unknown> {
   readonly input: Input;
+  /** The last value of `setState`. Absent until there is one. */
+  readonly state?: State;
   /** In the order in which they have started. */
   readonly steps: readonly StoredStep[];
   /** The events that the function has not received yet, oldest first. */
@@ -357,9 +379,12 @@ export type StepsLogic<
   Event extends EventObject = AnyEventObject,
   Output = unknown,
   Services = unknown,
-> = Statechart<StepsContext<Input>, Event, Input, Output, string> & {
+  State = unknown,
+> = Statechart<StepsContext<Input, State>, Event, Input, Output, string> & {
   /** Returns a copy of the logic with these services and replaced steps. The original is unchanged. */
-  provide(implementations: StepsImplementations<Input, Services>): StepsLogic<Input, Event, Output, Services>;
+  provide(
+    implementations: StepsImplementations<Input, Services>,
+  ): StepsLogic<Input, Event, Output, Services, State>;
 };
 
 /** Options for `fromSteps`. */

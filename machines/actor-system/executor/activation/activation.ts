@@ -14,7 +14,7 @@ import {
 } from '../../api/errors.ts';
 import type { Outgoing } from '../../api/remote-actor.ts';
 import { REPLY_TO } from '../../api/responses.ts';
-import type { AttemptTrace } from '../../api/retry/attempt-host.ts';
+import type { AttemptTrace, FailedAttempt } from '../../api/retry/attempt-host.ts';
 import { isCancellation, isCancelled } from '../../api/steps/definition.ts';
 import { UncheckedDeployError } from '../../api/steps/errors.ts';
 import type { Space } from '../../api/steps/host.ts';
@@ -30,6 +30,7 @@ import { type MachineOperation, withTrace } from '../../messages/operations.ts';
 import { stateTextOf } from '../../messages/summary.ts';
 import type { TraceContext } from '../../messages/trace-context.ts';
 import type { ResolvedSettings } from '../../settings.ts';
+import type { CallerLink } from '../caller/caller-link.ts';
 import type { LogicLocator } from '../definitions/logic-locator.ts';
 import type { PureEvents } from '../definitions/pure-events.ts';
 import { EmitRecorder } from '../instance/emit-recorder.ts';
@@ -67,6 +68,7 @@ interface Loading {
 export interface ActivationHost extends Outgoing, MonitorHost, SnapshotServices {
   readonly settings: ResolvedSettings;
   readonly interception: Interception | undefined;
+  readonly caller: CallerLink | undefined;
   readonly successors: Successors;
   readonly heldEmits: HeldEmits;
   readonly attributes: AttributeFunctions;
@@ -445,6 +447,10 @@ export class Activation implements InstanceOptions {
     this.#host.report({ kind: 'started', activation: this.number, ticket });
   }
 
+  attemptFailed(error: unknown, attempt: FailedAttempt): void {
+    this.#host.caller?.reportAttempt(this.key, error, attempt);
+  }
+
   traceAttempt(child: AnyActorRef, attempt: number): AttemptTrace {
     return this.#monitor.tracer.traceAttempt(child, attempt);
   }
@@ -455,6 +461,10 @@ export class Activation implements InstanceOptions {
 
   get space(): Space {
     return this.#snapshots;
+  }
+
+  get services(): unknown {
+    return this.#host.code.services;
   }
 
   get strictDeploys(): boolean {

@@ -1,5 +1,5 @@
 import type { AnyActorRef, AnyStateMachine, InspectionEvent } from 'xstate';
-import { promiseJobs } from '../../../../actors/platform/real-time.ts';
+import { jobsAndTicks } from '../../../../actors/platform/real-time.ts';
 import { interceptActions, logicOf } from '../../../../actors/xstate/actors.ts';
 import { isMachine } from '../../../../actors/xstate/machines.ts';
 import { preventStart } from '../../../../actors/xstate/overrides.ts';
@@ -86,6 +86,7 @@ export class DryRun {
     const functions = {
       data,
       beginAdapting,
+      services: code.services,
       strictDeploys: code.strictDeploys === true,
       exportNameOf: (child: AnyStateMachine) => versions.nameOf(child),
     };
@@ -95,7 +96,7 @@ export class DryRun {
     );
     previous.push(...(instance.functions?.previous ?? []));
     while (instance.isStepOpen) {
-      await Promise.resolve().then(promiseJobs);
+      await jobsAndTicks();
       instance.continueStep();
     }
     const { refusal: refused, changes: ofFunctions = [] } = instance.functions ?? {};

@@ -2,13 +2,14 @@ import type { AnyActorRef, EventObject, Subscription } from 'xstate';
 import { hasStarted, logicOf, parentOf, setIds } from '../../../../actors/xstate/actors.ts';
 import { ActorHooks, type ActorHost } from '../../../../actors/xstate/host.ts';
 import { isMachine } from '../../../../actors/xstate/machines.ts';
-import { postponeStart, preventStart } from '../../../../actors/xstate/overrides.ts';
+import { postponeStart, preventStart, wrapStart } from '../../../../actors/xstate/overrides.ts';
 import { routePromise } from '../../../../actors/xstate/promises.ts';
 import { gateMachine } from '../../api/gated-machine.ts';
 import { type Outgoing, RemoteActor } from '../../api/remote-actor.ts';
 import { waitingAddressOf } from '../../api/responses.ts';
 import { isLastResult, outcomeOfAttempt } from '../../api/retry/attempt.ts';
 import { ATTEMPT_ENDED } from '../../api/retry/attempt-host.ts';
+import { scope } from '../../api/scope.ts';
 import { hasReferences } from '../../data/codec/data-codec.ts';
 import { fixed } from '../../data/patches/shadow.ts';
 import { isRunning, type SavedInstance, type SavedMachine } from '../../data/saved-machine.ts';
@@ -340,6 +341,8 @@ export class Family implements ActorHost {
     const { id, sessionId } = child;
     const logic = logicOf(child);
     if (isMachine(logic)) gateMachine(logic);
+    else if (isPromise(child))
+      wrapStart(child, (start) => scope.run({ key: this.#options.key, step: child.id, attempt: 1 }, start));
     if (this.#isRestoring) return;
     // XState takes both ids from a counter of the thread, so they would change when a step is repeated.
     if (id === sessionId) setIds(child, { id: this.#sessionIdOf(this.numberOf(child)) });

@@ -5,9 +5,11 @@ import { logicOf, scheduledEventsOf } from '../../../../actors/xstate/actors.ts'
 import type {
   AttemptHost,
   AttemptTrace,
+  FailedAttempt,
   PermitRequest,
   PromiseCreator,
 } from '../../api/retry/attempt-host.ts';
+import { type Scope, scope } from '../../api/scope.ts';
 import type { ActorKey } from '../../messages/addresses.ts';
 import { machineOf } from '../../messages/addresses.ts';
 import { type Claim, ticketOf } from '../../messages/executor-messages.ts';
@@ -29,6 +31,7 @@ export interface InstanceAttemptsOptions {
   arrived(input: Input): void;
   /** Called after an attempt with a rate has started. */
   attemptStarted?(ticket: string): void;
+  attemptFailed?(error: unknown, attempt: FailedAttempt): void;
   traceAttempt?(child: AnyActorRef, attempt: number): AttemptTrace;
 }
 
@@ -96,9 +99,15 @@ export class InstanceAttempts implements AttemptHost {
     );
   }
 
-  call(create: PromiseCreator, args: Parameters<PromiseCreator>[0]): unknown {
+  call(create: PromiseCreator, args: Parameters<PromiseCreator>[0], attempt: Scope): unknown {
     const { key, interception } = this.#options;
-    return interception === undefined ? create(args) : interception.runPromise(key, create, args);
+    return scope.run({ key, ...attempt }, () =>
+      interception === undefined ? create(args) : interception.runPromise(key, create, args),
+    );
+  }
+
+  noteFailure(error: unknown, attempt: FailedAttempt): void {
+    this.#options.attemptFailed?.(error, attempt);
   }
 
   post(child: AnyActorRef, event: EventObject): void {

@@ -19,7 +19,7 @@ export interface InstanceFunctionsOptions
   extends Partial<
     Pick<
       StepsHost,
-      'retry' | 'eventsMax' | 'isAcknowledged' | 'isCancelQueued' | 'unsavedSteps' | 'useFeature'
+      'services' | 'retry' | 'eventsMax' | 'isAcknowledged' | 'isCancelQueued' | 'unsavedSteps' | 'useFeature'
     >
   > {
   readonly key: ActorKey;
@@ -59,6 +59,14 @@ export class InstanceFunctions implements StepsHost {
 
   timeMs(): number {
     return this.#options.timeMs();
+  }
+
+  get key(): ActorKey {
+    return this.#options.key;
+  }
+
+  get services(): unknown {
+    return this.#options.services;
   }
 
   get retry(): StepsHost['retry'] {

@@ -42,6 +42,8 @@ export interface UserCode {
   readonly schemas?: unknown;
   /** Supplies implementations for the machines. `provideCode` applies it. */
   readonly provide?: AnyProvide | undefined;
+  /** The `services` of the system, which are no export. */
+  readonly services?: object | undefined;
   /** All exports of the module. They are searched for the logic of unnamed children. */
   readonly exported: ModuleExports;
 }

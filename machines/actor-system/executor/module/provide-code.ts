@@ -40,7 +40,7 @@ export async function provideCode(
   const close = (withinMs = CLOSE_MS): Promise<void> => closeAll(closers, config, withinMs);
   if (provide === undefined) return { code, close };
   try {
-    const called = call(provide, config, closers);
+    const called = call(provide, config, code.services ?? {}, closers);
     // The function may be waiting for a connection whose failure caused that error.
     const interrupted = uncaught?.then(({ error }) => {
       const problem = redact(describeFailure(error), config);
@@ -56,14 +56,19 @@ export async function provideCode(
   }
 }
 
-async function call(provide: AnyProvide, config: unknown, closers: (() => unknown)[]): Promise<unknown> {
+async function call(
+  provide: AnyProvide,
+  config: unknown,
+  services: object,
+  closers: (() => unknown)[],
+): Promise<unknown> {
   const onClose = (closer: () => unknown): void => {
     if (typeof closer !== 'function')
       throw new TypeError(`onClose expects a function, but received ${describeType(closer)}`);
     closers.push(closer);
   };
   try {
-    return await provide(config as never, { onClose });
+    return await provide(config as never, { onClose, services });
   } catch (error) {
     const remedy =
       config === undefined && provide.length > 0

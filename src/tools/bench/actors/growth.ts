@@ -9,7 +9,7 @@ import { mappedMegabytes } from './many-actors.ts';
 import { type ActorBenchOptions, LIMITS, SYSTEM_SETTINGS, type WorkloadMachines } from './runtime.ts';
 import { batch, MESSAGE_BYTES } from './workload-machines.ts';
 
-export const GROWTH_OPERATIONS = ['footprint', 'append-5mb', 'fan-in', 'long-function'] as const;
+export const GROWTH_OPERATIONS = ['footprint', 'append-5mb', 'fan-in', 'long-function', 'services'] as const;
 type GrowthOperation = (typeof GROWTH_OPERATIONS)[number];
 
 /** The number of actors of each machine in `footprint`, of messages in the conversation, of promises and of steps. */
@@ -25,6 +25,8 @@ interface Figures {
   readonly 'fan-in': { readonly plainMs: number; readonly durableMs: number; readonly plainRatio: number };
   /** The median time of the steps around the 10th and of the last ones, and the bytes per step of the whole run and of a tenth. */
   readonly 'long-function': Readonly<Record<'earlyMs' | 'lateMs' | 'shortBytes' | 'longBytes', number>>;
+  /** The median time of a step that does nothing, and of a call to a service inside a step. */
+  readonly services: Readonly<Record<'stepMs' | 'callMs' | 'stepRatio', number>>;
 }
 
 export type GrowthRow = {
@@ -48,11 +50,13 @@ export async function* benchGrowth(
     'append-5mb': measureAppends,
     'fan-in': measureFanIn,
     'long-function': measureSteps,
+    services: measureServices,
   };
   for (const operation of GROWTH_OPERATIONS.filter((name) => operations.includes(name))) {
     options.progress(operation, 0);
     await using system = await createActorSystem<WorkloadMachines>({
       ...SYSTEM_SETTINGS,
+      ...(operation === 'services' && { services: { echo: (value: unknown) => value } }),
       threads: options.threads,
       inMemoryMax: 2 * (sizes.counter + sizes.cart),
       dataDir: join(options.dataDir, operation),
@@ -150,4 +154,23 @@ async function measureSteps(system: System, _: Options, { steps }: Sizes): Promi
     shortBytes: short.bytes,
     longBytes: long.bytes,
   };
+}
+
+async function measureServices(
+  system: System,
+  options: Options,
+  { steps }: Sizes,
+): Promise<Figures['services']> {
+  let next = 0;
+  const subjectOf = (machine: 'sequence' | 'serviceCalls'): Subject<number> => {
+    const measure = async (): Promise<number> => {
+      const actor = await system.start(machine, { id: String(next++), input: steps / 5, ...LIMITS });
+      const times = await actor.output(LIMITS);
+      return median(times.slice(1).map((time, index) => time - times[index]!));
+    };
+    return { label: `services, ${machine}`, warmUp: measure, measure };
+  };
+  const times = await measureInTurns([subjectOf('sequence'), subjectOf('serviceCalls')], options);
+  const [stepMs, callMs] = times.map(median) as [number, number];
+  return { stepMs: rounded(stepMs), callMs: rounded(callMs), stepRatio: rounded(callMs / stepMs) };
 }

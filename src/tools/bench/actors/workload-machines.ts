@@ -185,3 +185,16 @@ export const sequence: StepsLogic<number, AnyEventObject, number[]> = fromSteps(
     return times;
   },
 );
+
+type Echo = { echo(value: unknown): Promise<unknown> };
+
+/** Calls a service as often as its input says, within one step, and returns when each call ended. */
+export const serviceCalls: StepsLogic<number, AnyEventObject, number[], Echo> = fromSteps(
+  ({ input, step, services }: Steps<number, AnyEventObject, Echo>) =>
+    step('call', async () => {
+      const times: number[] = [];
+      while (times.length < input)
+        times.push(await services.echo({ id: 'o-17', cents: 900 }).then(() => performance.now()));
+      return times;
+    }),
+);

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { redirectSnapshot } from '../../../../actors/xstate/overrides.ts';
 import type { PromiseCreator } from '../../../../machines/actor-system/api/retry/attempt-host.ts';
+import { scope } from '../../../../machines/actor-system/api/scope.ts';
 import { nameOf } from '../activity.ts';
 import { beginTask } from '../machine-scope.ts';
 import type { Task } from '../task.ts';
@@ -79,13 +80,13 @@ function starterOf(
   input: unknown,
 ): () => Promise<unknown> {
   const { self, signal } = args;
-  const snapshot = self.getSnapshot();
+  const [snapshot, store] = [self.getSnapshot(), scope.getStore()];
   return () => {
     const controller = new AbortController();
     const unchanged = isDeepStrictEqual(input, args.input) ? args.input : input;
     const restore = redirectSnapshot(self, () => snapshot);
     const result = new Promise((resolve) =>
-      resolve(create({ ...args, input: unchanged, signal: controller.signal })),
+      resolve(scope.run(store, create, { ...args, input: unchanged, signal: controller.signal })),
     );
     restore();
     const abort = (): void => controller.abort(signal.reason);

@@ -34,7 +34,8 @@ describe('withRetry under createActor', () => {
     });
     expect([errors.length, keys.size]).to.deep.equal([5, 1]);
     expect(error).to.equal(errors[4]);
-    const lastError = { name: 'TypeError', message: 'failure 5', code: 503 };
+    const lastError = { name: 'TypeError', message: 'failure 5', code: 503, stack: retry!.lastError!.stack };
+    expect(lastError.stack).to.match(/^TypeError: failure 5\n[^\n]*with-retry\.test\.[^\n]*$/);
     expect(retry).to.deep.equal({ attempt: 5, isBackingOff: false, lastError });
   });
 

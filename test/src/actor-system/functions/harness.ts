@@ -4,7 +4,7 @@ import { createTestSystem } from '../../../../src/tools/testing/index.ts';
 import { errorOf } from '../operating/systems.ts';
 
 // biome-ignore lint/suspicious/noExplicitAny: the tests read results of many shapes
-type Any = any;
+export type Any = any;
 export type Body = (steps: Steps<Any, Any, Any>) => unknown;
 
 export const never = (): Promise<never> => new Promise(() => {});

@@ -106,7 +106,9 @@ describeEachSystem('describe', (open) => {
     });
     expect(timers.map(({ child }) => child)).to.deep.equal([['payment'], undefined]);
     expect(timers[1]!.dueAt).to.equal(enteredAt + 86_400_000);
-    const lastError = { message: 'declined', name: 'Error', code: 'E_CARD' };
+    const { stack } = invocations[0]!.lastError!;
+    expect(stack).to.match(/^Error: declined\n +at /);
+    const lastError = { message: 'declined', name: 'Error', code: 'E_CARD', stack };
     expect(invocations).to.deep.equal([
       { id: 'payment', path: ['payment'], src: 'charge', attempt: 2, isBackingOff: true, lastError },
     ]);

@@ -33,6 +33,14 @@ export function activeTrace(): TraceContext | undefined {
   return span !== undefined && api!.isSpanContextValid(span) ? toTraceContext(span) : undefined;
 }
 
+/** Calls `run` with the span of another thread as the active one. */
+export function inTrace<Result>(parent: TraceContext | undefined, run: () => Result): Result {
+  const api = isRegistered('context') ? loadApi() : undefined;
+  if (api === undefined) return run();
+  const { context, trace, ROOT_CONTEXT } = api;
+  return context.with(parent ? trace.setSpanContext(ROOT_CONTEXT, toSpanContext(parent)) : ROOT_CONTEXT, run);
+}
+
 export function toTraceContext({
   traceId,
   spanId,

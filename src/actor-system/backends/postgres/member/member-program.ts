@@ -94,10 +94,19 @@ export async function memberProgram(
 
 async function startExecutors(
   { startWorker }: Required<ProgramContext>,
-  { release, threads, machines, config, resultsWaitMs, inspection, ...overrides }: MemberActors,
+  {
+    release,
+    threads,
+    machines,
+    config,
+    resultsWaitMs,
+    inspection,
+    callerChannel,
+    ...overrides
+  }: MemberActors,
   timeMemory: SharedArrayBuffer,
 ): Promise<MemberOptions['actors']> {
-  const settings = { ...actorSettings(overrides), resultsWaitMs, inspection };
+  const settings = { ...actorSettings(overrides), resultsWaitMs, inspection, callerChannel };
   const executor = executorOf(machines, { ...settings, isDurable: true, isShared: true, timeMemory }, config);
   const workers: NodeWorker[] = await Promise.all(
     Array.from({ length: threads }, () => startWorker(executor)),

@@ -122,6 +122,11 @@ function Invocation({
         {isWaitingForPermit && ', waiting for a permit'}
       </p>
       {lastError && <p class="failing">Last error: {lastError.message}</p>}
+      {lastError?.stack && (
+        <div class="stack">
+          <pre>{lastError.stack.replace(/^.*\n/, '').replace(/^ +/gm, '')}</pre>
+        </div>
+      )}
       {context === undefined ? null : <ValueTree json={context} />}
     </div>
   );

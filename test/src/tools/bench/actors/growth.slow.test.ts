@@ -9,7 +9,7 @@ import {
 } from '../../../../../src/tools/bench/actors/growth.ts';
 
 describe('the benchmarks of large actors', () => {
-  it('measure memory, the bytes from one whole snapshot to the next, a fan-in and a long function', async () => {
+  it('measure memory, the bytes from one whole snapshot to the next, a fan-in, a long function and services', async () => {
     await using folder = await temporaryFolder(tmpdir());
     const { signal } = new AbortController();
     const options = { dataDir: folder.path, threads: 1, seconds: 1, rounds: 1, signal, progress: () => {} };
@@ -25,6 +25,6 @@ describe('the benchmarks of large actors', () => {
     expect(bytesPerEvent).to.be.below(5000);
     expect(plainRatio).to.be.above(0);
     expect(longBytes, 'the bytes per step of a function').to.be.within(1, 1.5 * shortBytes);
-    expect(drawRows(rows)).to.match(/small context.*bytes per event.*plain XState/s);
+    expect(drawRows(rows)).to.match(/small context.*bytes per event.*plain XState.*call \/ step/s);
   });
 });

@@ -1,0 +1,49 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
+import type { ActorKey } from '../messages/addresses.ts';
+
+/** Says for whom the running code works. Promises, timers and I/O inherit it. */
+export interface Scope {
+  /** Undefined under XState's own `createActor`. */
+  readonly key?: ActorKey | undefined;
+  readonly step?: string | undefined;
+  readonly attempt?: number | undefined;
+  /** The part of a durable function, if the code belongs to one. */
+  readonly part?: 'body' | 'step' | undefined;
+  /** Set in the body of a function. */
+  readonly execution?: { readonly isReplaying: boolean };
+}
+
+/** All copies of this module share the storage. It costs nothing on a thread that runs no actor. */
+const STORAGE = Symbol.for('synod.scope');
+const globals = globalThis as { [STORAGE]?: AsyncLocalStorage<Scope | undefined> };
+globals[STORAGE] ??= new AsyncLocalStorage();
+export const scope: AsyncLocalStorage<Scope | undefined> = globals[STORAGE];
+
+/** The result of {@link currentActor}. */
+export interface CurrentActor {
+  /** The machine of the top-level actor, also in the code of its children. */
+  readonly machine: string;
+  /** The id of the top-level actor. */
+  readonly id: string;
+  /** The name of the step, or the id of the invoked promise. Undefined in actions and between steps. */
+  readonly step: string | undefined;
+  /** The number of the attempt, starting at 1. Undefined where `step` is. */
+  readonly attempt: number | undefined;
+  /** Whether a function is running code between its steps again, after a restart or an eviction. */
+  readonly isReplaying: boolean;
+}
+
+/**
+ * Returns the actor whose action, promise, step or function is running, also inside a service that it has called.
+ * Returns undefined in any other code. Each call returns a new object.
+ *
+ * @example
+ * export function log(message: string): void {
+ *   const actor = currentActor();
+ *   if (!actor?.isReplaying) console.log(actor?.id, actor?.step, message);
+ * }
+ */
+export function currentActor(): CurrentActor | undefined {
+  const { key, step, attempt, execution } = scope.getStore() ?? {};
+  return key && { machine: key[0], id: key[1], step, attempt, isReplaying: execution?.isReplaying === true };
+}

@@ -1,0 +1,87 @@
+import type { FailedAttempt } from '../../api/retry/attempt-host.ts';
+import { scope } from '../../api/scope.ts';
+import type { ActorKey } from '../../messages/addresses.ts';
+import {
+  type CallerChannel,
+  type CallerPort,
+  REPORT_CELLS,
+  type ServiceResult,
+} from '../../messages/caller-channel.ts';
+import { activeTrace } from '../monitoring/tracing/open-telemetry.ts';
+import { ServiceData, type ServiceDataOptions } from './service-data.ts';
+import { serviceProxy } from './service-proxy.ts';
+
+const PENDING_BYTES_MAX = 16 * 1024 * 1024;
+/** The estimated size of a report without its error. */
+const REPORT_BYTES = 1024;
+
+/** Lets the actors of an executor thread call the system's services, and reports their failed attempts. */
+export class CallerLink {
+  readonly services: object | undefined;
+  readonly #reports: Int32Array | undefined;
+  readonly #port: CallerPort;
+  readonly #data: ServiceData;
+  readonly #pending = new Map<number, (result: ServiceResult) => void>();
+  #calls = 0;
+
+  constructor({ services, reports }: CallerChannel, port: CallerPort, options: ServiceDataOptions) {
+    this.#reports = reports;
+    this.#port = port;
+    this.#data = new ServiceData(options);
+    const call = this.#call.bind(this);
+    this.services =
+      services && Object.fromEntries(services.map((name) => [name, serviceProxy([name], call)]));
+    port.listen((result) => this.#pending.get(result.number)?.(result));
+  }
+
+  /** Drops the report while `onAttemptFailed` lags too far behind. */
+  reportAttempt(key: ActorKey, thrown: unknown, attempt: FailedAttempt): void {
+    const cells = this.#reports;
+    if (cells === undefined) return;
+    if (Atomics.load(cells, REPORT_CELLS.pendingBytes) >= PENDING_BYTES_MAX) {
+      Atomics.add(cells, REPORT_CELLS.dropped, 1);
+      return;
+    }
+    const error = this.#data.packThrown(thrown, true);
+    const bytes = REPORT_BYTES + error.byteLength;
+    Atomics.add(cells, REPORT_CELLS.pendingBytes, bytes);
+    this.#port.post({ kind: 'attemptFailed', key, error, bytes, ...attempt });
+  }
+
+  async #call(path: readonly string[], values: unknown[]): Promise<unknown> {
+    const { key, step, attempt } = scope.getStore() ?? {};
+    const [number, signals] = [++this.#calls, [] as AbortSignal[]];
+    const data = this.#data.pack(key, path, values, signals);
+    const reasonOf = ({ reason }: AbortSignal): Uint8Array => this.#data.packThrown(reason);
+    const reasons = signals.map((signal) => (signal.aborted ? reasonOf(signal) : undefined));
+    const listeners = signals.map((signal, index) =>
+      addAbortListener(signal, () =>
+        this.#port.post({ kind: 'abort', number, signal: index, reason: reasonOf(signal) }),
+      ),
+    );
+    const result = await new Promise<ServiceResult>((resolve) => {
+      if (this.#pending.set(number, resolve).size === 1) this.#port.setBusy?.(true);
+      this.#port.post({
+        kind: 'call',
+        number,
+        path,
+        data,
+        reasons,
+        key,
+        step,
+        attempt,
+        trace: activeTrace(),
+      });
+    });
+    this.#pending.delete(number);
+    if (this.#pending.size === 0) this.#port.setBusy?.(false);
+    for (const remove of listeners) remove();
+    if (result.isError) throw this.#data.unpackThrown(result.data);
+    return this.#data.unpack(result.data);
+  }
+}
+
+function addAbortListener(signal: AbortSignal, listener: () => void): () => void {
+  signal.addEventListener('abort', listener);
+  return () => signal.removeEventListener('abort', listener);
+}

@@ -1,0 +1,35 @@
+import { callback, checkOption, object, type Rules } from '../../../actors/support/options.ts';
+import type { FailedAttempt } from '../../../machines/actor-system/api/retry/attempt-host.ts';
+import type { ActorName } from '../client/actor-client.ts';
+
+/** The options that connect machines to the application. */
+export interface ServiceOptions<Services = object> {
+  /**
+   * Objects and functions of this thread that steps can call, by name. A function receives them as `services`, and
+   * `provide` in its second argument. Their methods become async, and arguments and results are copied.
+   */
+  readonly services?: Services | undefined;
+  /**
+   * Called with each failed attempt of a step or of `withRetry` that has run in this process. While about 10,000 calls
+   * are waiting or unfinished, further reports are dropped with a warning. By default, nothing is reported.
+   */
+  readonly onAttemptFailed?: ((actor: ActorName, error: unknown, attempt: FailedAttempt) => void) | undefined;
+}
+
+const SERVICE = {
+  expected: 'an object or a function',
+  accepts: (value: unknown) => Object(value) === value,
+  isRequired: true,
+};
+
+export const SERVICE_RULES: Rules<ServiceOptions> = {
+  services: {
+    expected: 'an object with a property for each service',
+    accepts: (value) =>
+      object.accepts(value) && !(Symbol.iterator in (value as object)) && !('then' in (value as object)),
+    checkInside(services: object, name: string): void {
+      for (const [key, service] of Object.entries(services)) checkOption(SERVICE, service, `${name}.${key}`);
+    },
+  },
+  onAttemptFailed: callback,
+};

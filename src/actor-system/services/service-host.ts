@@ -1,0 +1,113 @@
+import { BroadcastReceiver } from '../../../actors/platform/broadcast.ts';
+import { freshId } from '../../../actors/platform/real-time.ts';
+import { SynodError } from '../../../actors/support/errors.ts';
+import { isolatedCallback } from '../../../actors/support/isolated-callback.ts';
+import { scope } from '../../../machines/actor-system/api/scope.ts';
+import type { Codecs } from '../../../machines/actor-system/data/codec/data-codec.ts';
+import { ServiceData } from '../../../machines/actor-system/executor/caller/service-data.ts';
+import {
+  type AttemptReport,
+  type CallerChannel,
+  type Greeting,
+  REPORT_CELLS,
+  type ServiceResult,
+  type ToCaller,
+} from '../../../machines/actor-system/messages/caller-channel.ts';
+import type { CallerSettings } from '../../../machines/actor-system/settings.ts';
+import type { ServiceOptions } from './options.ts';
+import { ServiceCalls } from './service-calls.ts';
+
+type HostOptions = ServiceOptions &
+  CallerSettings & { readonly onWarning?: ((warning: Error) => void) | undefined };
+
+/** The calling thread's end of its connection to one executor. */
+export interface Connection {
+  receive(message: ToCaller): void;
+  /** Aborts the signals of the calls that are still running. */
+  close(): void;
+}
+
+/** Serves the executors of one system: runs their calls of services, and passes on their failed attempts. */
+export class ServiceHost {
+  readonly channel: CallerChannel;
+  readonly warn: (warning: Error) => void;
+  readonly #options: HostOptions;
+  readonly #report: (report: AttemptReport, data: ServiceData) => void;
+
+  /** Returns undefined if the system needs none. */
+  static of(options: HostOptions): ServiceHost | undefined {
+    return (options.services ?? options.onAttemptFailed) && new ServiceHost(options);
+  }
+
+  private constructor(options: HostOptions) {
+    const { services, onAttemptFailed, onWarning = (warning) => process.emitWarning(warning) } = options;
+    const bytes = Object.keys(REPORT_CELLS).length * Int32Array.BYTES_PER_ELEMENT;
+    this.#options = options;
+    this.warn = isolatedCallback('onWarning', onWarning);
+    this.#report = isolatedCallback('onAttemptFailed', this.#reportAttempt.bind(this));
+    this.channel = {
+      name: `synod.caller.${freshId()}`,
+      services: services && Object.keys(services),
+      reports: onAttemptFailed && new Int32Array(new SharedArrayBuffer(bytes)),
+    };
+  }
+
+  connect(
+    codecs: Codecs | undefined,
+    post: (result: ServiceResult) => void,
+    opened?: Promise<void>,
+  ): Connection {
+    const data = new ServiceData({ codecs, settings: this.#options, warn: this.warn });
+    const calls = new ServiceCalls(this.#options.services ?? {}, data, post);
+    return {
+      receive: (message) => {
+        if (message.kind === 'attemptFailed') this.#report(message, data);
+        else if (message.kind === 'call') void calls.run(message, opened);
+        else calls.abort(message.number, message.signal, message.reason);
+      },
+      close: () => calls.close(),
+    };
+  }
+
+  /**
+   * Accepts executor threads until the returned function is called.
+   * @param opened Resolves when the application has the system, which a service may call.
+   */
+  listen(codecs: Codecs | undefined, opened: Promise<void>): () => void {
+    const closers = new Map<string, () => void>();
+    const greetings = new BroadcastReceiver<Greeting>(this.channel.name, ({ worker, channel }) => {
+      closers.get(worker)?.();
+      const port = new BroadcastReceiver<ToCaller>(channel, (message) => connection.receive(message));
+      const connection = this.connect(codecs, (result) => port.reply(result), opened);
+      closers.set(worker, () => {
+        port.close();
+        connection.close();
+      });
+      port.reply(undefined);
+    });
+    return () => {
+      greetings.close();
+      for (const close of closers.values()) close();
+    };
+  }
+
+  async #reportAttempt(report: AttemptReport, data: ServiceData): Promise<void> {
+    const { key, step, attempt, willRetry } = report;
+    const [[machine, id], error, cells] = [key, data.unpackThrown(report.error), this.channel.reports!];
+    try {
+      await scope.run({ key, step, attempt }, this.#options.onAttemptFailed!, { machine, id }, error, {
+        step,
+        attempt,
+        willRetry,
+      });
+    } finally {
+      const isLast = Atomics.sub(cells, REPORT_CELLS.pendingBytes, report.bytes) === report.bytes;
+      if (isLast) this.#warnOfDropped(Atomics.exchange(cells, REPORT_CELLS.dropped, 0));
+    }
+  }
+
+  #warnOfDropped(count: number): void {
+    const message = `${count} failed attempts were not reported, because onAttemptFailed is slower than the actors. Do less work in it`;
+    if (count > 0) this.warn(new SynodError('SYNOD_REPORTS_DROPPED', message));
+  }
+}

@@ -1,0 +1,46 @@
+import { setup } from 'xstate';
+import {
+  type AsyncServices,
+  fromSteps,
+  type Provide,
+  type Steps,
+} from '../../../machines/actor-system/index.ts';
+import { createActorSystem } from '../../../src/index.ts';
+import { createTestSystem } from '../../../src/tools/testing/index.ts';
+
+declare class Billing {
+  readonly url: string;
+  readonly invoices: { count(): number };
+  charge(cents: number): string;
+  find<Row>(query: string): Promise<Row>;
+}
+type Services = AsyncServices<{ billing: Billing }>;
+
+const checkout = fromSteps(async (steps: Steps<number, { type: 'go' }, Services, { done: number }>) => {
+  const { billing } = steps.services;
+  const [receipt, count, row]: [Promise<string>, Promise<number>, Promise<Date>] = [
+    billing.charge(1),
+    billing.invoices.count(),
+    billing.find<Date>(''),
+  ];
+  // @ts-expect-error Data cannot be read.
+  void billing.url;
+  // @ts-expect-error The state has a type.
+  steps.setState({ done: 'all' });
+  await (({ sleep }: Steps) => sleep('in a helper', 1))(steps);
+  // @ts-expect-error The callee needs an input.
+  await steps.call<typeof page>('count', 'page');
+  return [receipt, count, row];
+});
+const page = setup({ types: { input: '' as string } }).createMachine({});
+declare const provide: Provide<{ checkout: typeof checkout }, undefined, AsyncServices<{ mail(): void }>>;
+declare const billing: Billing;
+type Machines = { checkout: typeof checkout; page: typeof page; provide: typeof provide };
+
+const system = await createActorSystem<Machines>({ machines: '', services: { billing, mail() {} } });
+export const done: number | undefined = (await system.get('checkout', '1').getSnapshot()).context.state?.done;
+// @ts-expect-error `provide` needs another service.
+await createActorSystem<Machines>({ machines: '', services: { billing } });
+// @ts-expect-error A method is missing.
+await createTestSystem({ machines: { checkout }, services: { billing: {} } });
+await createTestSystem({ machines: { page }, services: { anything: billing } });
