@@ -8,11 +8,12 @@ type Stream = Awaited<ReturnType<Model['doStream']>>['stream'];
 type Part = Stream extends ReadableStream<infer Item> ? Item : never;
 type ToolOptions = StepOptions & { approvalMs?: number };
 
-export type Decision = { type: 'decision'; toolCallId: string; approved: boolean };
+export type Decision = { type: 'decision'; approvalId: string; approved: boolean };
 /** A piece of the text of a model call that is still running. */
 export type Token = { type: 'token'; answer: string; call: number; text: string };
+type Approval = { approvalId: string; toolCallId: string };
 /** The stored part of an answer, the number of its finished model calls, and the tool calls that wait for a decision. */
-export type Progress = { id: string; chunks: UIMessageChunk[]; calls: number; approvals: string[] };
+export type Progress = { id: string; chunks: UIMessageChunk[]; calls: number; approvals: Approval[] };
 
 /** Returns the means to write one answer. Each must be used between the steps of the function. */
 export function durable(steps: Steps<unknown, Decision, unknown, Progress>, id: string) {
@@ -48,11 +49,13 @@ export function durable(steps: Steps<unknown, Decision, unknown, Progress>, id: 
   });
 
   async function approve(id: string, timeoutMs: number): Promise<void> {
-    progress.approvals.push(id);
+    // A model may repeat its ids, and a decision must apply only to the request that the person has seen.
+    const approvalId = await step('request approval', () => crypto.randomUUID(), { id });
+    progress.approvals.push({ approvalId, toolCallId: id });
     setState(progress);
-    const where = ({ toolCallId }: Decision) => toolCallId === id;
+    const where = (event: Decision) => event.approvalId === approvalId;
     const decision = await receive('approval', { type: 'decision', id, where, timeoutMs }).finally(() => {
-      progress.approvals = progress.approvals.filter((other) => other !== id);
+      progress.approvals = progress.approvals.filter((other) => other.approvalId !== approvalId);
       setState(progress);
     });
     if (decision === undefined) throw new Error('Nobody approved the request.');
@@ -165,8 +168,7 @@ export class AnswerTransport implements ChatTransport<UIMessage> {
       start: (controller) => {
         own = this.#stream = controller;
         for (const chunk of [{ type: 'start', messageId } as const, ...chunks]) own.enqueue(chunk);
-        for (const toolCallId of approvals)
-          own.enqueue({ type: 'tool-approval-request', approvalId: toolCallId, toolCallId });
+        for (const approval of approvals) own.enqueue({ type: 'tool-approval-request', ...approval });
         own.enqueue({ type: 'text-start', id: 'draft' });
         own.enqueue({ type: 'text-delta', id: 'draft', delta });
       },

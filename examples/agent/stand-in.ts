@@ -18,10 +18,7 @@ function partsFor({ prompt }: Parameters<Model['doStream']>[0]) {
   if (order !== undefined) {
     const toolName = /refund/i.test(last!.text!) ? 'refund' : 'track';
     const input = JSON.stringify({ order });
-    return [
-      { type: 'tool-call', toolCallId: `call-${prompt.length}`, toolName, input } as const,
-      finish('tool-calls'),
-    ];
+    return [{ type: 'tool-call', toolCallId: 'call', toolName, input } as const, finish('tool-calls')];
   }
   const text = last!.output
     ? `${last!.output.value} Is there anything else I can do for you?`

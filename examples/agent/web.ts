@@ -6,8 +6,8 @@ export function viewOf({ context: { messages, unread, progress } }: SnapshotFrom
   return { messages, unread, progress };
 }
 
-export function isAllowed({ type, id, text, toolCallId, approved }: Record<string, unknown>): boolean {
-  if (type === 'decision') return typeof toolCallId === 'string' && typeof approved === 'boolean';
+export function isAllowed({ type, id, text, approvalId, approved }: Record<string, unknown>): boolean {
+  if (type === 'decision') return typeof approvalId === 'string' && typeof approved === 'boolean';
   const hasId = typeof id === 'string' && /^[a-z\d]{1,64}$/i.test(id);
   return type === 'message' && hasId && typeof text === 'string' && text.trim() !== '' && text.length <= 4000;
 }

@@ -1,3 +1,4 @@
+import { AsyncResource } from 'node:async_hooks';
 import { randomUUID } from 'node:crypto';
 import { type Chart, chartOf } from '../../actors/core/inspection/chart.ts';
 import { assertNotOnNodeThread } from '../../actors/hosts/threads/nodes/nested-host.ts';
@@ -89,6 +90,9 @@ export interface CreatePostgresActorSystemOptions<Config = never, Services = obj
 type AnyOptions<Config> = CreateActorSystemOptions<Config> &
   OnOpenOption<never> &
   Partial<CreateReplicatedActorSystemOptions<Config> & CreatePostgresActorSystemOptions<Config>>;
+
+/** Services must not inherit the `AsyncLocalStorage` of a request that happens to open the system. */
+const OUTSIDE_REQUESTS = new AsyncResource('SynodServices', { requireManualDestroy: true });
 
 const loadPostgres = () => import('./backends/postgres/start-postgres.ts');
 const loadServices = () => import('./services/service-host.ts');
@@ -217,7 +221,9 @@ async function create<Module>(
   const opened = new Promise<void>((resolve) => {
     noteOpened = resolve;
   });
-  const stopServing = host?.listen(module.codecs, opened);
+  let group: NodeGroup | undefined;
+  const state = { opened, isClosing: () => group !== undefined && NodeGroup.isClosing(group) };
+  const stopServing = host && OUTSIDE_REQUESTS.runInAsyncScope(() => host.listen(module.codecs, state));
   const close = (): void => {
     receiver.close();
     stopServing?.();
@@ -225,7 +231,7 @@ async function create<Module>(
   try {
     const channels = { inspection: receiver.channel, callerChannel: host?.channel };
     const system = await startSystem<Module>(options, module, channels);
-    const group = ActorSystem.groupOf<Module>(system);
+    group = ActorSystem.groupOf<Module>(system);
     NodeGroup.inspectHostedWith(group, (listener) => receiver.listen('method', listener));
     NodeGroup.monitoringOf(group).onClose(close);
     if (host !== undefined) noteOpened(nextTurn());

@@ -123,6 +123,11 @@ export abstract class NodeGroup implements AsyncDisposable {
     });
   }
 
+  /** Not for direct use. Returns whether `close` has been called. */
+  static isClosing(group: NodeGroup): boolean {
+    return group.isClosed;
+  }
+
   /** Not for direct use. */
   static monitoringOf(group: NodeGroup): Monitoring {
     return group.#monitoring;

@@ -45,8 +45,8 @@ function Message({
   report: (call: Promise<unknown>) => void;
 }) {
   const { problem } = (metadata ?? {}) as { problem?: keyof typeof PROBLEMS };
-  const decide = (toolCallId: string, approved: boolean) =>
-    report(actor.send({ type: 'decision', toolCallId, approved }));
+  const decide = (approvalId: string, approved: boolean) =>
+    report(actor.send({ type: 'decision', approvalId, approved }));
   return (
     <>
       {parts.map((part, index) =>
@@ -61,10 +61,10 @@ function Message({
               <span>
                 Approve this refund? <code>{JSON.stringify(part.input)}</code>
               </span>
-              <button type="button" onClick={() => decide(part.toolCallId, true)}>
+              <button type="button" onClick={() => decide(part.approval.id, true)}>
                 Approve
               </button>
-              <button type="button" className="plain" onClick={() => decide(part.toolCallId, false)}>
+              <button type="button" className="plain" onClick={() => decide(part.approval.id, false)}>
                 Reject
               </button>
             </li>
@@ -135,6 +135,7 @@ function Chat() {
           placeholder="Write a message"
           autoComplete="off"
           maxLength={4000}
+          pattern=".*\S.*"
           required
         />
         {context.progress && (

@@ -40,7 +40,7 @@ async function say(system: System, text: string) {
 async function askForRefund(system: System, order = 'o-1') {
   const actor = await say(system, `Please refund ${order}`);
   const { context } = await actor.waitFor(({ context }) => Boolean(context.progress?.approvals.length));
-  return { actor, toolCallId: context.progress!.approvals[0]! };
+  return { actor, approvalId: context.progress!.approvals[0]!.approvalId };
 }
 
 const textOf = ({ parts }: UIMessage) =>
@@ -55,8 +55,8 @@ test('a crash at any point leaves one refund and one complete answer', async () 
   await testCrashes(
     () => options(),
     async (system) => {
-      const { actor, toolCallId } = await askForRefund(system);
-      await actor.send({ type: 'decision', toolCallId, approved: true });
+      const { actor, approvalId } = await askForRefund(system);
+      await actor.send({ type: 'decision', approvalId, approved: true });
       assert.deepEqual((await historyOf(system)).map(textOf), ['Please refund o-1', REFUNDED]);
       assert.deepEqual(refunds, ['o-1']);
     },
@@ -78,10 +78,10 @@ test('a refund waits three days for its approval', async () => {
 
 test('a repeated approval does not apply to the next refund', async () => {
   await using system = await createTestSystem(options());
-  const { actor, toolCallId } = await askForRefund(system);
-  await actor.send({ type: 'decision', toolCallId, approved: true });
+  const { actor, approvalId } = await askForRefund(system);
+  await actor.send({ type: 'decision', approvalId, approved: true });
   await askForRefund(system, 'o-2');
-  await actor.send({ type: 'decision', toolCallId, approved: true });
+  await actor.send({ type: 'decision', approvalId, approved: true });
   assert.deepEqual(refunds, ['o-1']);
 });
 
@@ -89,9 +89,9 @@ test('if an approval crosses a stop, the history says what the shop has done', a
   await testRaces(
     () => ({ ...options(), runs: 30 }),
     async (system) => {
-      const { actor, toolCallId } = await askForRefund(system);
+      const { actor, approvalId } = await askForRefund(system);
       await Promise.all([
-        actor.send({ type: 'decision', toolCallId, approved: true }),
+        actor.send({ type: 'decision', approvalId, approved: true }),
         system.client().get('conversation', actor.id).cancel(),
       ]);
       const isRefunded = JSON.stringify(await historyOf(system)).includes('has been refunded');

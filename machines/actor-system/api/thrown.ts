@@ -23,6 +23,16 @@ export function describeThrown(thrown: unknown): string {
   }
 }
 
+/** Returns whether a thrown value or one of its causes has a code. Never throws. */
+export function isCausedBy(thrown: unknown, code: `SYNOD_${string}`, depthMax = 8): boolean {
+  try {
+    const { code: own, cause } = thrown as { readonly code?: unknown; readonly cause?: unknown };
+    return own === code || (cause !== undefined && depthMax > 0 && isCausedBy(cause, code, depthMax - 1));
+  } catch {
+    return false;
+  }
+}
+
 export function stackOf(thrown: unknown): string | undefined {
   try {
     const stack = (thrown as { readonly stack?: unknown } | null | undefined)?.stack;

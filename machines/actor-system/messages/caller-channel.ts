@@ -11,6 +11,8 @@ export interface CallerChannel {
   readonly name: string;
   /** The keys of the `services` option, if it is set. */
   readonly services: readonly string[] | undefined;
+  /** The names of the properties of services that are known to be no methods, such as `services.mail.isEnabled`. */
+  readonly dataPaths: readonly string[];
   /** Shared memory with the {@link REPORT_CELLS}, if `onAttemptFailed` is set. */
   readonly reports: Int32Array | undefined;
 }

@@ -1,5 +1,6 @@
-import { callback, checkOption, object, type Rules } from '../../../actors/support/options.ts';
+import { callback, checkOption, type Rules } from '../../../actors/support/options.ts';
 import type { FailedAttempt } from '../../../machines/actor-system/api/retry/attempt-host.ts';
+import { isPlainObject } from '../../../machines/actor-system/executor/module/config.ts';
 import type { ActorName } from '../client/actor-client.ts';
 
 /** The options that connect machines to the application. */
@@ -24,9 +25,8 @@ const SERVICE = {
 
 export const SERVICE_RULES: Rules<ServiceOptions> = {
   services: {
-    expected: 'an object with a property for each service',
-    accepts: (value) =>
-      object.accepts(value) && !(Symbol.iterator in (value as object)) && !('then' in (value as object)),
+    expected: 'a plain object with a property for each service',
+    accepts: isPlainObject,
     checkInside(services: object, name: string): void {
       for (const [key, service] of Object.entries(services)) checkOption(SERVICE, service, `${name}.${key}`);
     },

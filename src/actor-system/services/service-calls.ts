@@ -1,63 +1,87 @@
-import { SynodError } from '../../../actors/support/errors.ts';
-import { scope } from '../../../machines/actor-system/api/scope.ts';
+import type { SynodError } from '../../../actors/support/errors.ts';
+import { type Scope, scope } from '../../../machines/actor-system/api/scope.ts';
 import { BadServiceCallError } from '../../../machines/actor-system/api/services.ts';
+import { isCausedBy } from '../../../machines/actor-system/api/thrown.ts';
 import type { ServiceData } from '../../../machines/actor-system/executor/caller/service-data.ts';
 import { describeType } from '../../../machines/actor-system/executor/module/config.ts';
 import { inTrace } from '../../../machines/actor-system/executor/monitoring/tracing/open-telemetry.ts';
 import type { ServiceCall, ServiceResult } from '../../../machines/actor-system/messages/caller-channel.ts';
 
+/** The state of a system, which matters because its services may call it. */
+export interface SystemState {
+  /** Resolves when the application has the system. */
+  readonly opened: Promise<void> | undefined;
+  isClosing(): boolean;
+}
+
+interface RunningCall {
+  readonly caller: Scope;
+  readonly controllers: readonly AbortController[];
+  /** Reports a failure that waits until the executor has aborted the attempt. */
+  release?: () => void;
+}
+
 /** Runs the calls of one executor on the application's services. */
 export class ServiceCalls {
   readonly #services: object;
+  readonly #system: SystemState;
   readonly #data: ServiceData;
   readonly #post: (result: ServiceResult) => void;
-  /** The controllers of the signals of each running call. */
-  readonly #running = new Map<number, AbortController[]>();
+  readonly #running = new Map<number, RunningCall>();
 
-  constructor(services: object, data: ServiceData, post: (result: ServiceResult) => void) {
+  constructor(
+    services: object,
+    system: SystemState,
+    data: ServiceData,
+    post: (result: ServiceResult) => void,
+  ) {
     this.#services = services;
+    this.#system = system;
     this.#data = data;
     this.#post = post;
   }
 
-  /**
-   * Never rejects.
-   * @param opened Holds back the calls of actors, but not those of `provide`, which the opening waits for.
-   */
-  async run(call: ServiceCall, opened?: Promise<void>): Promise<void> {
-    const { number, path, data, reasons, key, step, attempt, trace } = call;
-    const controllers = reasons.map(() => new AbortController());
-    this.#running.set(number, controllers);
+  /** Never rejects. */
+  async run({ number, path, data, reasons, key, step, attempt, trace }: ServiceCall): Promise<void> {
+    const call: RunningCall = {
+      caller: { key, step, attempt },
+      controllers: reasons.map(() => new AbortController()),
+    };
+    const signals = call.controllers.map(({ signal }) => signal);
+    const end = (isError: boolean, data: Uint8Array): void => {
+      if (this.#running.delete(number)) this.#post({ number, isError, data });
+    };
+    this.#running.set(number, call);
     for (const [index, reason] of reasons.entries())
       if (reason !== undefined) this.abort(number, index, reason);
-    if (opened !== undefined && key !== undefined) await opened;
+    // The opening waits for the calls of `provide`, which belong to no actor.
+    if (key !== undefined && this.#system.opened !== undefined) await this.#system.opened;
     if (!this.#running.has(number)) return;
-    let result: ServiceResult;
     try {
-      const values = this.#data.unpack(
-        data,
-        controllers.map(({ signal }) => signal),
-      ) as unknown[];
-      const output = await scope.run({ key, step, attempt }, () =>
-        inTrace(trace, () => this.#call(path, values)),
-      );
-      result = { number, isError: false, data: this.#data.pack(key, path, output) };
+      const values = this.#data.unpack(data, signals) as unknown[];
+      const output = await scope.run(call.caller, () => inTrace(trace, () => this.#call(path, values)));
+      end(false, this.#data.pack(key, path, output));
     } catch (error) {
-      result = { number, isError: true, data: this.#data.packThrown(error) };
+      call.release = () => end(true, this.#data.packThrown(error));
+      // Closing must not use up an attempt, so this one remains unfinished, and runs again at the next start.
+      const isInterrupted = this.#system.isClosing() && isCausedBy(error, 'SYNOD_CLOSED');
+      if (!isInterrupted || signals.some(({ aborted }) => aborted)) call.release();
     }
-    if (this.#running.delete(number)) this.#post(result);
   }
 
   abort(number: number, signal: number, reason: Uint8Array): void {
-    this.#running.get(number)?.[signal]?.abort(this.#data.unpackThrown(reason));
+    const call = this.#running.get(number);
+    if (call === undefined) return;
+    scope.run(call.caller, () => call.controllers[signal]!.abort(this.#data.unpackThrown(reason)));
+    call.release?.();
   }
 
   /** Aborts all signals, and discards the results that are still to come. */
-  close(): void {
-    const controllers = [...this.#running.values()].flat();
+  close(reason: SynodError): void {
+    const calls = [...this.#running.values()];
     this.#running.clear();
-    const message = 'the executor that called this service has stopped, so the result is no longer needed';
-    for (const controller of controllers) controller.abort(new SynodError('SYNOD_CLOSED', message));
+    for (const { caller, controllers } of calls)
+      for (const controller of controllers) scope.run(caller, () => controller.abort(reason));
   }
 
   #call(path: readonly string[], values: unknown[]): unknown {

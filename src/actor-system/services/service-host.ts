@@ -1,8 +1,10 @@
+import { types } from 'node:util';
 import { BroadcastReceiver } from '../../../actors/platform/broadcast.ts';
 import { freshId } from '../../../actors/platform/real-time.ts';
 import { SynodError } from '../../../actors/support/errors.ts';
 import { isolatedCallback } from '../../../actors/support/isolated-callback.ts';
 import { scope } from '../../../machines/actor-system/api/scope.ts';
+import { nameOfService } from '../../../machines/actor-system/api/services.ts';
 import type { Codecs } from '../../../machines/actor-system/data/codec/data-codec.ts';
 import { ServiceData } from '../../../machines/actor-system/executor/caller/service-data.ts';
 import {
@@ -15,7 +17,11 @@ import {
 } from '../../../machines/actor-system/messages/caller-channel.ts';
 import type { CallerSettings } from '../../../machines/actor-system/settings.ts';
 import type { ServiceOptions } from './options.ts';
-import { ServiceCalls } from './service-calls.ts';
+import { ServiceCalls, type SystemState } from './service-calls.ts';
+
+const UNNEEDED = 'so the result of this call is no longer needed';
+/** Bounds the search for the data properties of services. */
+const SEARCH = { depthMax: 3, keysMax: 100 };
 
 type HostOptions = ServiceOptions &
   CallerSettings & { readonly onWarning?: ((warning: Error) => void) | undefined };
@@ -24,7 +30,7 @@ type HostOptions = ServiceOptions &
 export interface Connection {
   receive(message: ToCaller): void;
   /** Aborts the signals of the calls that are still running. */
-  close(): void;
+  close(reason?: SynodError): void;
 }
 
 /** Serves the executors of one system: runs their calls of services, and passes on their failed attempts. */
@@ -48,6 +54,7 @@ export class ServiceHost {
     this.channel = {
       name: `synod.caller.${freshId()}`,
       services: services && Object.keys(services),
+      dataPaths: Object.entries(services ?? {}).flatMap(([name, service]) => dataPathsIn(service, [name])),
       reports: onAttemptFailed && new Int32Array(new SharedArrayBuffer(bytes)),
     };
   }
@@ -55,33 +62,33 @@ export class ServiceHost {
   connect(
     codecs: Codecs | undefined,
     post: (result: ServiceResult) => void,
-    opened?: Promise<void>,
+    system: SystemState = { opened: undefined, isClosing: () => false },
   ): Connection {
     const data = new ServiceData({ codecs, settings: this.#options, warn: this.warn });
-    const calls = new ServiceCalls(this.#options.services ?? {}, data, post);
+    const calls = new ServiceCalls(this.#options.services ?? {}, system, data, post);
     return {
       receive: (message) => {
         if (message.kind === 'attemptFailed') this.#report(message, data);
-        else if (message.kind === 'call') void calls.run(message, opened);
+        else if (message.kind === 'call') void calls.run(message);
         else calls.abort(message.number, message.signal, message.reason);
       },
-      close: () => calls.close(),
+      close: (reason = new SynodError('SYNOD_CLOSED', `the system has closed, ${UNNEEDED}`)) =>
+        calls.close(reason),
     };
   }
 
-  /**
-   * Accepts executor threads until the returned function is called.
-   * @param opened Resolves when the application has the system, which a service may call.
-   */
-  listen(codecs: Codecs | undefined, opened: Promise<void>): () => void {
-    const closers = new Map<string, () => void>();
+  /** Accepts executor threads until the returned function is called. */
+  listen(codecs: Codecs | undefined, system: SystemState): () => void {
+    const closers = new Map<string, Connection['close']>();
     const greetings = new BroadcastReceiver<Greeting>(this.channel.name, ({ worker, channel }) => {
-      closers.get(worker)?.();
+      closers.get(worker)?.(
+        new SynodError('SYNOD_EXECUTOR_ENDED', `the calling executor was replaced, ${UNNEEDED}`),
+      );
       const port = new BroadcastReceiver<ToCaller>(channel, (message) => connection.receive(message));
-      const connection = this.connect(codecs, (result) => port.reply(result), opened);
-      closers.set(worker, () => {
+      const connection = this.connect(codecs, (result) => port.reply(result), system);
+      closers.set(worker, (reason) => {
         port.close();
-        connection.close();
+        connection.close(reason);
       });
       port.reply(undefined);
     });
@@ -110,4 +117,14 @@ export class ServiceHost {
     const message = `${count} failed attempts were not reported, because onAttemptFailed is slower than the actors. Do less work in it`;
     if (count > 0) this.warn(new SynodError('SYNOD_REPORTS_DROPPED', message));
   }
+}
+
+/** Finds the properties that hold plain values, without running a getter. An executor would otherwise take them for methods. */
+function dataPathsIn(value: unknown, path: readonly string[]): string[] {
+  if (Object(value) !== value) return value === undefined || value === null ? [] : [nameOfService(path)];
+  if (path.length >= SEARCH.depthMax || types.isProxy(value) || Symbol.iterator in (value as object))
+    return [];
+  return Object.keys(value as object)
+    .slice(0, SEARCH.keysMax)
+    .flatMap((key) => dataPathsIn(Object.getOwnPropertyDescriptor(value, key)?.value, [...path, key]));
 }

@@ -6,7 +6,7 @@ import type { Outcome } from '../../messages/child-events.ts';
 import { isLimited } from '../../messages/quota-messages.ts';
 import { AttemptTimeoutError } from '../errors.ts';
 import { idempotencyKey } from '../gated-machine.ts';
-import { describeThrown, shortStackOf } from '../thrown.ts';
+import { describeThrown, isCausedBy, shortStackOf } from '../thrown.ts';
 import {
   ATTEMPT_ENDED,
   ATTEMPT_STARTED,
@@ -198,7 +198,7 @@ export class Attempt {
     let decision: boolean | PromiseLike<boolean>;
     try {
       // Another attempt would only repeat the effects of this one.
-      const isFutile = lastError.code === 'SYNOD_BAD_SERVICE_CALL';
+      const isFutile = isCausedBy(error, 'SYNOD_BAD_SERVICE_CALL');
       decision = !this.#isLast && !isFutile && number < policy.attemptsMax && policy.retryIf(error, number);
     } catch (thrown) {
       giveUp(thrown);

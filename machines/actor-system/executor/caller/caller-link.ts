@@ -1,3 +1,5 @@
+import { setMaxListeners } from 'node:events';
+import { SynodError } from '../../../../actors/support/errors.ts';
 import type { FailedAttempt } from '../../api/retry/attempt-host.ts';
 import { scope } from '../../api/scope.ts';
 import type { ActorKey } from '../../messages/addresses.ts';
@@ -22,15 +24,21 @@ export class CallerLink {
   readonly #port: CallerPort;
   readonly #data: ServiceData;
   readonly #pending = new Map<number, (result: ServiceResult) => void>();
+  readonly #warn: ServiceDataOptions['warn'];
   #calls = 0;
 
-  constructor({ services, reports }: CallerChannel, port: CallerPort, options: ServiceDataOptions) {
+  constructor(
+    { services, dataPaths, reports }: CallerChannel,
+    port: CallerPort,
+    options: ServiceDataOptions,
+  ) {
     this.#reports = reports;
     this.#port = port;
+    this.#warn = options.warn;
     this.#data = new ServiceData(options);
-    const call = this.#call.bind(this);
+    const [call, known] = [this.#call.bind(this), new Set(dataPaths)];
     this.services =
-      services && Object.fromEntries(services.map((name) => [name, serviceProxy([name], call)]));
+      services && Object.fromEntries(services.map((name) => [name, serviceProxy([name], call, known)]));
     port.listen((result) => this.#pending.get(result.number)?.(result));
   }
 
@@ -39,7 +47,11 @@ export class CallerLink {
     const cells = this.#reports;
     if (cells === undefined) return;
     if (Atomics.load(cells, REPORT_CELLS.pendingBytes) >= PENDING_BYTES_MAX) {
-      Atomics.add(cells, REPORT_CELLS.dropped, 1);
+      // The calling thread names the number once the callback has caught up, which it may never do.
+      const message =
+        'failed attempts are not reported until onAttemptFailed has caught up. Do less work in it';
+      if (Atomics.add(cells, REPORT_CELLS.dropped, 1) === 0)
+        this.#warn(new SynodError('SYNOD_REPORTS_DROPPED', message));
       return;
     }
     const error = this.#data.packThrown(thrown, true);
@@ -82,6 +94,8 @@ export class CallerLink {
 }
 
 function addAbortListener(signal: AbortSignal, listener: () => void): () => void {
+  // A step may pass its signal to any number of calls.
+  setMaxListeners(0, signal);
   signal.addEventListener('abort', listener);
   return () => signal.removeEventListener('abort', listener);
 }

@@ -1,9 +1,11 @@
 import { types } from 'node:util';
-import { SynodError } from '../../../../actors/support/errors.ts';
+import { RecordTooLargeError, SynodError } from '../../../../actors/support/errors.ts';
+import { DataLossError } from '../../api/errors.ts';
 import type { Outgoing } from '../../api/remote-actor.ts';
 import { BadServiceCallError, nameOfService } from '../../api/services.ts';
 import { describeThrown } from '../../api/thrown.ts';
 import { type Codec, type Codecs, formatPath } from '../../data/codec/data-codec.ts';
+import type { Path } from '../../data/codec/data-loss.ts';
 import { DATA_BYTES_MAX, UserData } from '../../data/user-data.ts';
 import type { ActorKey } from '../../messages/addresses.ts';
 import type { CallerSettings } from '../../settings.ts';
@@ -71,16 +73,29 @@ export class ServiceData {
   ): Uint8Array {
     const subject = `the ${signals ? 'arguments' : 'result'} of ${nameOfService(method)}`;
     this.#signals = signals;
+    // The results of libraries often have helper functions beside their data. Their instances cause a warning instead.
+    const instances = new Set<string>();
+    const isInInstance = (path: Path): boolean =>
+      path.some((_, length) => instances.has(formatPath(path.slice(0, length))));
     try {
       return this.#values.pack(key ?? NO_ACTOR, value, {
         pathOf: (path) => [subject, ...path],
-        onLoss({ path, what }) {
-          if (what === 'a function') throw new TypeError(`${formatPath([subject, ...path])} is a function`);
+        onLoss({ path, what, becomes }) {
+          if (becomes === 'a plain object') instances.add(formatPath(path));
+          if (what === 'a function' && !isInInstance(path))
+            throw new TypeError(`${formatPath([subject, ...path])} is a function`);
         },
       });
     } catch (error) {
-      const problem = `${signals ? 'was not called' : 'has run, but its result is lost'}, because only data can pass between threads: ${describeThrown(error)}`;
-      throw new BadServiceCallError(method, `${problem}. Use plain data such as an id, or export a codec`);
+      const reason =
+        error instanceof RecordTooLargeError
+          ? 'more than 15 MiB cannot pass between threads'
+          : `only data can pass between threads: ${describeThrown(error)}`;
+      const remedy = error instanceof DataLossError ? '' : '. Use plain data, such as an id';
+      throw new BadServiceCallError(
+        method,
+        `${signals ? 'was not called' : 'has run, but its result is lost'}, because ${reason}${remedy}`,
+      );
     } finally {
       this.#signals = undefined;
     }

@@ -1,3 +1,4 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { once } from 'node:events';
 import { trace } from '@opentelemetry/api';
 import { expect } from 'chai';
@@ -64,6 +65,22 @@ describe('services on real threads', () => {
       onAttemptFailed: (_: unknown, error: unknown) => failures.push(error),
     });
     expect([await second.get('job', 'j').output(PATIENT), failures]).to.deep.equal([1, []]);
+  });
+
+  it('use up no attempt by calling a system that closes, and see no context of the code that opened it', async () => {
+    const [dataDir, request, seen] = [newPath(), new AsyncLocalStorage<string>(), [] as unknown[]];
+    const work = async (): Promise<never> => {
+      seen.push(request.getStore());
+      for (;;) await first.count();
+    };
+    await using first = await request.run('tenant', () =>
+      open(work, { dataDir, onAttemptFailed: () => seen.push('failure') }),
+    );
+    await first.start('job', { id: 'j', input: 'a' });
+    await until(() => seen.length > 0);
+    await first.close();
+    await using second = await open(() => currentActor()!.attempt, { dataDir });
+    expect([await second.get('job', 'j').output(PATIENT), seen]).to.deep.equal([1, [undefined]]);
   });
 
   it('run, and report their failures, in the process that runs the actor', async () => {

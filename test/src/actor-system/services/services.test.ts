@@ -73,14 +73,16 @@ describe('the services of a system', () => {
   it('receive signals that follow those of the step, with their reasons', async () => {
     const reasons: unknown[] = [];
     const wait = (early: AbortSignal, { signal }: { signal: AbortSignal }) => {
-      signal.addEventListener('abort', () => reasons.push(early.reason, signal.reason.code));
+      signal.addEventListener('abort', () =>
+        reasons.push(early.reason, signal.reason.code, currentActor()?.step),
+      );
       return never();
     };
     await called({ wait }, (services, { signal }) => services.wait(AbortSignal.abort('early'), { signal }), {
       timeoutMs: 10,
       attemptsMax: 1,
     });
-    expect(reasons).to.deep.equal(['early', 'SYNOD_ATTEMPT_TIMEOUT']);
+    expect(reasons).to.deep.equal(['early', 'SYNOD_ATTEMPT_TIMEOUT', 'call']);
   });
 
   for (const [title, code, text, runs] of [
@@ -97,6 +99,32 @@ describe('the services of a system', () => {
       expect([result.code, count]).to.deep.equal(['SYNOD_BAD_SERVICE_CALL', runs]);
       expect(result.message).to.include('services.mail.send').and.include(text);
     });
+
+  it('return the data of an instance that holds functions, and can be bound', async () => {
+    const found = Object.assign(new Money(1), { rows: [1], parsers: [() => {}] });
+    const pool = {
+      query: () => Object.setPrototypeOf({ ...found }, class Result {}.prototype),
+      call: (text: string) => text,
+    };
+    const { result, warnings } = await called({ pool }, async ({ pool }) => [
+      (await pool.query.bind(pool)()).rows,
+      await pool.call.apply(pool, ['own']),
+      await pool.call('too'),
+    ]);
+    expect([result, warnings[0].code]).to.deep.equal([[[1], 'own', 'too'], 'SYNOD_DATA_LOSS']);
+  });
+
+  it('refuse to read a flag, and cause no retry if that error is wrapped', async () => {
+    let attempts = 0;
+    const { result } = await called({ mail: { settings: { isDry: false } } }, ({ mail }) => {
+      try {
+        return ++attempts && mail.settings.isDry;
+      } catch (cause) {
+        throw new Error('wrapped', { cause });
+      }
+    });
+    expect([result.cause.code, attempts]).to.deep.equal(['SYNOD_BAD_SERVICE_CALL', 1]);
+  });
 
   it('cannot be called between steps', async () => {
     const { failures } = await started(({ services }: Any) => services.ping(), {
@@ -282,6 +310,7 @@ describe('onAttemptFailed', () => {
       { onAttemptFailed: () => new Promise<void>((resolve) => ends.push(resolve)) },
     );
     await actor.output();
+    expect(warnings.splice(0).map(({ code }) => code)).to.deep.equal(['SYNOD_REPORTS_DROPPED']);
     for (const end of ends) end();
     await system.advance(0);
     expect(ends.length).to.be.within(200, 399);
