@@ -202,7 +202,7 @@ describe('limits per key and rates in an actor system', () => {
     expect(starts.map(({ tenant }) => tenant)).to.deep.equal(['a', 'b']);
   });
 
-  it('load the waiting actors of all keys in turns when the system restarts', async () => {
+  it('load only one waiting actor of each key when the system restarts', async () => {
     const loaded: string[] = [];
     const noteLoad = ({ input: { tenant } }: { input: Job }) => {
       loaded.push(tenant);
@@ -214,7 +214,20 @@ describe('limits per key and rates in an actor system', () => {
     await world.start('b', 2, 'hang');
     loaded.length = 0;
     await world.system.crash();
-    expect(loaded.join('')).to.equal(`abab${'a'.repeat(18)}`);
+    expect(loaded.join('')).to.equal('ab');
+  });
+
+  it('evict the actors in a long queue before they are idle, and check 256 keys a second after a restart', async () => {
+    const loaded = new Set<string>();
+    const noteLoad = ({ input: { tenant } }: { input: Job }) => (loaded.add(tenant) && tenant) as string;
+    await using world = await open({ key: noteLoad, total: { concurrencyMax: 1 } }, { inMemoryMax: 400 });
+    for (let tenant = 0; tenant < 300; tenant++) await world.start(String(tenant), 1, 'hang');
+    expect((await world.system.status()).threads[0]!.inMemory).to.be.below(30);
+    loaded.clear();
+    await world.system.crash();
+    expect(loaded.size).to.be.within(256, 257);
+    await world.system.advance(1000);
+    expect(loaded.size).to.equal(300);
   });
 
   it('accept numbers and long keys, and fail only the invocation for any other key', async () => {
