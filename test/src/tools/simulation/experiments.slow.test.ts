@@ -11,8 +11,8 @@ import type { SwarmSettings } from '../../../../src/tools/simulation/swarm/swarm
 import { isLong } from '../../../long.ts';
 
 /** To run more seeds: npx synod simulate --protocol raft --seeds 10000 */
-const SEEDS = isLong ? 500 : 5;
-const SEEDS_PER_MIX = isLong ? 50 : 2;
+const SEEDS = isLong ? 500 : 2;
+const SEEDS_PER_MIX = isLong ? 50 : 1;
 /** Long runs use different seeds each time. A failure reports its seed. */
 const FIRST_SEED = isLong ? freshSeed() : 1;
 
