@@ -15,6 +15,8 @@ import { testAgentPage } from './src/web/agent-page.ts';
 import { useFolderOnce } from './temporary-folder.ts';
 
 const root = fileURLToPath(ROOT);
+const MOCHA = 'node_modules/mocha/bin/mocha.js';
+const EMIT = ['--noEmit', 'false', '--rewriteRelativeImportExtensions', '--outDir', 'out'];
 
 /** Runs a script of an example, expects it to succeed, and returns its output. */
 function npmRunIn(folder: string, script: string): string {
@@ -32,7 +34,7 @@ function npmRunIn(folder: string, script: string): string {
 describe('with the packed package', () => {
   const installed = useFolderOnce(async (folder) => {
     installPackage(packPackage(folder), folder);
-    for (const example of ['agent', 'orders', 'chain-replication']) {
+    for (const example of ['abd-register', 'agent', 'orders', 'chain-replication']) {
       cpSync(join(root, 'examples', example), join(folder, example), { recursive: true });
       symlinkSync(join(folder, 'node_modules'), join(folder, example, 'node_modules'));
     }
@@ -40,8 +42,20 @@ describe('with the packed package', () => {
 
   describe('the orders example', () => testOrders(() => join(installed(), 'orders')));
   describe('the agent example', () => testAgent(() => join(installed(), 'agent')));
+  describe('the ABD example', () => testRegister(() => join(installed(), 'abd-register')));
   describe('the chain replication example', () => testChain(() => join(installed(), 'chain-replication')));
 });
+
+function testRegister(folder: () => string): void {
+  it('type-checks, survives a crash on threads, and passes its own tests', async () => {
+    const node = (...args: readonly string[]) => run(process.execPath, args, folder());
+    expect(await node('node_modules/typescript/bin/tsc', ...EMIT)).to.deep.equal({ printed: '', status: 0 });
+    expect((await node('out/main.js')).printed).to.equal(
+      printedBy(readFileSync(join(folder(), 'main.ts'), 'utf8')),
+    );
+    expect((await node(MOCHA, '--timeout', '200000', 'out/abd.test.js')).printed).to.include('3 passing');
+  });
+}
 
 function testChain(folder: () => string): void {
   const blocks = blocksOf('docs/protocols/own-protocol.md');
@@ -50,7 +64,6 @@ function testChain(folder: () => string): void {
     .text.split('\n')
     .map((line) => line.slice(1)) as [string, string];
   const textOf = (name: string) => readFileSync(join(folder(), name), 'utf8');
-  const MOCHA = 'node_modules/mocha/bin/mocha.js';
   const MAIN = 'node_modules/synod/dist/src/cli/main.js';
   const node = (...args: readonly string[]) => run(process.execPath, args, folder());
   /** Runs a command line in which `npx synod` is the installed CLI. */
@@ -62,8 +75,7 @@ function testChain(folder: () => string): void {
     mkdirSync(join(folder(), 'with bug'));
     for (const name of ['chain.ts', 'protocol.ts'])
       writeFileSync(join(folder(), 'with bug', name), textOf(name).replace(fix, bug));
-    const emit = ['--noEmit', 'false', '--rewriteRelativeImportExtensions', '--outDir', 'out'];
-    expect(await node('node_modules/typescript/bin/tsc', ...emit)).to.deep.equal({ printed: '', status: 0 });
+    expect(await node('node_modules/typescript/bin/tsc', ...EMIT)).to.deep.equal({ printed: '', status: 0 });
   });
 
   it('has the code that the tutorial shows', () => {
@@ -78,9 +90,17 @@ function testChain(folder: () => string): void {
     expect(await node('out/main.js')).to.deep.equal({ printed: printedBy(textOf('main.ts')), status: 0 });
   });
 
-  it('passes its own test', async () => {
-    const { printed } = await node(MOCHA, '--timeout', '60000', 'out/chain.test.js');
-    expect(printed).to.include('1 passing');
+  it('has a bug that the exploration of the tutorial finds, and no other within its bounds', async () => {
+    const [found, complete] = blocks
+      .filter(({ text }) => text.startsWith('$ npx synod explore'))
+      .map(({ text }) => commandsIn(text)[0]!);
+    for (const [{ command, printed }, module] of [
+      [found!, 'out/planted-bug.js'],
+      [complete!, 'out/protocol.js'],
+    ] as const) {
+      const output = await shell(command.replace('protocol.ts', module));
+      for (const part of printed.split(/…|\n/)) expect(output.printed).to.include(part.trim());
+    }
   });
 
   it('has a bug that the search of the tutorial finds, and that the printed command reproduces', async () => {
@@ -102,10 +122,9 @@ function testChain(folder: () => string): void {
 
   it('runs its scripts from the TypeScript files', async () => {
     expect(npmRunIn(folder(), 'start')).to.include(printedBy(textOf('main.ts')));
-    expect(npmRunIn(folder(), 'test')).to.include('1 passing');
     // With `require`, tsx gives the test and the protocol separate copies of Synod.
-    const { printed } = await node(MOCHA, '--require', 'tsx', '--timeout', '60000', 'chain.test.ts');
-    expect(printed).to.include('1 passing');
+    const { printed } = await node(MOCHA, '--require', 'tsx', '--timeout', '200000', 'chain.test.ts');
+    expect(printed).to.include('2 passing');
   });
 
   it('violates no invariant in the simulator', async () => {

@@ -1,3 +1,4 @@
+import { channel } from 'node:diagnostics_channel';
 import { types } from 'node:util';
 import type { JournalWrite } from '../storage/journal.ts';
 import { BadOptionError } from '../support/errors.ts';
@@ -43,7 +44,7 @@ export type Effects = Effect | readonly Effect[] | undefined;
  * ```
  */
 export function send<M extends Message>(to: Address, message: M): Effect {
-  return { effect: 'send', to, message, when: 'durable' };
+  return sendEffect(to, message, 'durable');
 }
 
 /**
@@ -52,7 +53,7 @@ export function send<M extends Message>(to: Address, message: M): Effect {
  * to a local actor is delivered in the next turn, after the current turn has issued its writes and sends.
  */
 export function sendLazily<M extends Message>(to: Address, message: M): Effect {
-  return { effect: 'send', to, message, when: 'lazy' };
+  return sendEffect(to, message, 'lazy');
 }
 
 /**
@@ -61,7 +62,15 @@ export function sendLazily<M extends Message>(to: Address, message: M): Effect {
  * use it for a promise, a vote, a decision or a commit index.
  */
 export function sendEarly<M extends Message>(to: Address, message: M): Effect {
-  return { effect: 'send', to, message, when: 'early' };
+  return sendEffect(to, message, 'early');
+}
+
+/** Publishes each recipient while the sender's code is on the stack, so that a simulation can locate a wrong address. */
+export const RECIPIENTS = channel('synod:recipient');
+
+function sendEffect(to: Address, message: Message, when: 'durable' | 'lazy' | 'early'): Effect {
+  if (RECIPIENTS.hasSubscribers) RECIPIENTS.publish(to);
+  return { effect: 'send', to, message, when };
 }
 
 /**

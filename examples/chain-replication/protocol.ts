@@ -20,6 +20,16 @@ export const protocol = defineProtocol({
       end('ok', { value });
     }
   },
+  operations: (nodes) => [
+    { to: '0/replica', message: { type: 'write', value: 1 }, call: { f: 'write', value: 1 } },
+    { to: '0/replica', message: { type: 'write', value: 2 }, call: { f: 'write', value: 2 } },
+    {
+      to: `${nodes.at(-1)}/replica`,
+      message: { type: 'read' },
+      call: { f: 'read' },
+      result: ({ value }) => ({ value }),
+    },
+  ],
   invariants: {
     'committed entries are on every node'({ actors }) {
       const replicas = actors<Replica>('replica');

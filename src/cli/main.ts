@@ -12,6 +12,7 @@ import { EXIT_BAD_INPUT, EXIT_FAILED, EXIT_OK, UsageError } from '../support/exi
 import { versionOfPackage } from '../support/version.ts';
 import { BadHistoryError } from '../tools/checks/history.ts';
 import { BadScenarioError } from '../tools/scenario/errors.ts';
+import { isMistake } from '../tools/simulation/own-protocol/mistakes.ts';
 import { BadTraceError, NotReplayableError } from '../traces/errors.ts';
 import { exitOnClosedOutput } from './closed-output.ts';
 import { rejectEmptyPaths } from './empty-paths.ts';
@@ -61,13 +62,13 @@ function statusOf(error: unknown): number {
   const isUsage = [UsageError, BadOptionError, NotReplayableError, BadBackupError, CertificateError].some(
     (kind) => error instanceof kind,
   );
-  return isBadInput(error) || isUsage ? EXIT_BAD_INPUT : EXIT_FAILED;
+  return isBadInput(error) || isUsage || isMistake(error) ? EXIT_BAD_INPUT : EXIT_FAILED;
 }
 
 function messageOf(error: unknown): string {
   if (isBadInput(error)) return error.message;
   if (error instanceof UsageError) return `synod: ${error.message}`;
-  if (error instanceof SynodError) return `synod: ${messageWithCode(error)}`;
+  if (error instanceof SynodError || isMistake(error)) return `synod: ${messageWithCode(error)}`;
   return `synod: ${isError(error) ? (error.stack ?? error.message) : String(error)}`;
 }
 

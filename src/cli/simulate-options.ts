@@ -7,11 +7,13 @@ import type { SimulatedProtocol } from '../tools/simulation/system.ts';
 
 /** Parses `--protocol` into the name of a built-in protocol or the URL of a module. */
 export function protocolReference(text: string): string {
-  if (SIMULATED_PROTOCOL_NAMES.some((name) => name === text)) return text;
+  return protocolAmong(SIMULATED_PROTOCOL_NAMES, text);
+}
+
+export function protocolAmong(names: readonly string[], text: string): string {
+  if (names.includes(text)) return text;
   if (text.startsWith('file:') || moduleExists(text)) return moduleUrlOf(text);
-  throw new UsageError(
-    `--protocol: "${text}" is neither a file nor one of ${SIMULATED_PROTOCOL_NAMES.join(', ')}`,
-  );
+  throw new UsageError(`--protocol: "${text}" is neither a file nor one of ${names.join(', ')}`);
 }
 
 /**

@@ -2,6 +2,7 @@ import { anyText, checkOption, type Rule, required } from '../../actors/support/
 import { isError } from '../../actors/support/realms.ts';
 import { linesOf } from '../support/text.ts';
 import { BadTraceError } from './errors.ts';
+import { movedModule } from './relative-module.ts';
 import {
   type RunOutcome,
   TRACE_VERSION,
@@ -19,7 +20,8 @@ export const TRACE: Rule = required({
 });
 
 /**
- * Parses and validates the content of a trace file. `file` is used only in error messages.
+ * Parses and validates the content of a trace file. `file` appears in error messages, and locates the module of a
+ * user's protocol that has moved together with the trace.
  *
  * @throws BadTraceError if the content is not a trace, has an unsupported version, was edited, or is
  * truncated.
@@ -39,7 +41,7 @@ export function readTrace(file: string, content: string): Trace {
     .map((text, index) => ({ line: index + 1, text: text.trim() }))
     .filter(({ text }) => text !== '');
   const { line: top, text: heading } = lines[0] ?? { line: 1, text: '' };
-  const header = readHeader(heading, (problem) => fail(top, problem));
+  const header = readHeader(file, heading, (problem) => fail(top, problem));
   const checked = new TraceLines();
   const records: TraceFileRecord[] = [];
   let outcome: RunOutcome | undefined;
@@ -66,7 +68,7 @@ export function readTrace(file: string, content: string): Trace {
   );
 }
 
-function readHeader(line: string, fail: (problem: string) => never): TraceHeader {
+function readHeader(file: string, line: string, fail: (problem: string) => never): TraceHeader {
   let value: unknown;
   try {
     value = JSON.parse(line);
@@ -83,7 +85,9 @@ function readHeader(line: string, fail: (problem: string) => never): TraceHeader
     );
   if (typeof program !== 'string' || !isRun(run))
     return fail('the trace header does not describe a valid run');
-  return { trace: 'synod', version, program, run };
+  const moved =
+    run.world === 'simulated' ? { ...run, protocol: movedModule(file, run.protocol, value.module) } : run;
+  return { trace: 'synod', version, program, run: moved };
 }
 
 function checkedValue(lines: TraceLines, text: string, fail: (problem: string) => never): unknown {

@@ -2,6 +2,7 @@ import { closeSync, openSync, writeSync } from 'node:fs';
 import { BadOptionError } from '../errors.ts';
 import { versionOfPackage } from '../support/version.ts';
 import { TraceFailedError } from './errors.ts';
+import { relativeModule } from './relative-module.ts';
 import { type RunOutcome, TRACE_VERSION, type TraceFileRecord, type TraceHeader } from './trace.ts';
 import { TraceLines } from './trace-lines.ts';
 
@@ -31,7 +32,7 @@ export class TraceFile implements Disposable {
       throw new BadOptionError('trace', path, `a writable file (${String(cause)})`);
     }
     const header: TraceHeader = { trace: 'synod', version: TRACE_VERSION, program: versionOfPackage(), run };
-    this.#write(header);
+    this.#write({ ...header, module: relativeModule(path, run.protocol) });
   }
 
   /** Writes an event. Events after {@link close} are ignored. */

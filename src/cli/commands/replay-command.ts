@@ -5,7 +5,7 @@ import { shortened } from '../../support/text.ts';
 import { RecordedSession } from '../../tools/inspector/recorded-session.ts';
 import type { Strengths } from '../../tools/simulation/faults/index.ts';
 import { traceExperiment } from '../../tools/simulation/record.ts';
-import { type Divergence, type Replayed, replay } from '../../tools/simulation/replay.ts';
+import { checkModuleOf, type Divergence, type Replayed, replay } from '../../tools/simulation/replay.ts';
 import { readTrace } from '../../traces/read-trace.ts';
 import { showRecord, showValue } from '../../traces/show-record.ts';
 import { type RunOutcome, TRACE_VERSION, type Trace, type TraceFileRecord } from '../../traces/trace.ts';
@@ -65,7 +65,12 @@ async function replayRun(
 ): Promise<number> {
   const trace = await traceOf(path, options, signal);
   if (!options.inspect) return replayTrace(trace, options, signal);
-  await showPage(new RecordedSession(trace), options, signal);
+  const { header } = trace;
+  const { protocol = header.run.protocol } = options;
+  const run = header.run.world === 'simulated' ? { ...header.run, protocol } : header.run;
+  const shown = { ...trace, header: { ...header, run } };
+  checkModuleOf(shown);
+  await showPage(new RecordedSession(shown), options, signal);
   return EXIT_OK;
 }
 
@@ -97,6 +102,7 @@ async function replayTrace(trace: Trace, options: ReplayArguments, signal: Abort
   if (step && !(await stepThrough(events))) return EXIT_OK;
   if (verbose && !step) for (const [index, record] of events.entries()) print(lineOf(index + 1, record));
   printResult(trace, replayed, verbose);
+  if (replayed.unseeded !== undefined) print(replayed.unseeded);
   return isAsRecorded(replayed) ? EXIT_OK : EXIT_FAILED;
 }
 

@@ -127,7 +127,8 @@ function lineOf(
 
 function explanationOf({ message, strikes, strikesBefore, lines }: Explained, replay: string): string[] {
   return [
-    message.split('\n', 1)[0]!,
+    message.trimEnd(),
+    ...(message.includes('\n') && lines.length > 0 ? ['last steps:'] : []),
     ...lines.map((line) => `  ${line}`),
     `inspect: ${replay} --inspect`,
     `${strikes} of ${strikesBefore} injected faults are needed; reproduce: ${replay}`,

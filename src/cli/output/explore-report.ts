@@ -4,11 +4,6 @@ import type { SearchProgress } from '../../tools/simulation/small-worlds/search.
 
 interface World {
   readonly protocol: string;
-  readonly nodes: number;
-  readonly operations: number;
-  readonly timers: number;
-  readonly crashes: number;
-  readonly cuts: number;
   readonly anyOrder: boolean;
   readonly seconds: number;
 }
@@ -21,19 +16,38 @@ export function showProgress(protocol: string, { states, depth, bySurprises }: S
 
 /** Formats the result of an exploration: its size, whether it was complete, and what the bounds excluded. */
 export function showExplored(explored: Explored, world: World, json: boolean): string {
-  const { states, events, depth, found } = explored;
-  const { protocol, nodes, operations, seconds } = world;
+  const {
+    states,
+    events,
+    depth,
+    found,
+    bounds: { nodes, operations, ...limits },
+  } = explored;
+  const { protocol, seconds } = world;
   if (json) return jsonOf(explored, world);
   const size = `${protocol}, ${counted(nodes, 'node')}, ${counted(operations, 'operation')}`;
   const seen = `${counted(states, 'state')}, ${counted(events, 'event')}, maximum depth ${depth}`;
   const lines = [`${size}: ${seen}; ${seconds.toFixed(1)} s`];
-  if (found !== undefined) return [...lines, showExplanation(found.story)].join('\n');
-  return [...lines, 'no violations', coverageOf(explored, world), ...leftOutOf(explored, world)].join('\n');
+  const flags = Object.entries(limits).flatMap(([name, max]) =>
+    max === undefined ? [] : [`--${name} ${max}`],
+  );
+  const bounds = `bounds: ${flags.join(' ')}`;
+  if (found !== undefined) return [...lines, showExplanation(found.story), bounds].join('\n');
+  const notes = explored.caveats.map((caveat) => `note: ${caveat}`);
+  return [
+    ...lines,
+    'no violations',
+    coverageOf(explored, world),
+    ...leftOutOf(explored),
+    bounds,
+    ...notes,
+  ].join('\n');
 }
 
 export function showExplanation({ violation, lines }: Explanation): string {
   const title = violation === undefined ? 'no violations' : `VIOLATED: ${violation.message}`;
-  return [title, ...lines.map((line) => `  ${line}`)].join('\n');
+  const heading = title.includes('\n') && lines.length > 0 ? ['', 'steps:'] : [];
+  return [title, ...heading, ...lines.map((line) => `  ${line}`)].join('\n');
 }
 
 function coverageOf({ isWhole, bySurprises }: Explored, { anyOrder }: World): string {
@@ -45,19 +59,18 @@ function coverageOf({ isWhole, bySurprises }: Explored, { anyOrder }: World): st
   return isWhole ? `complete: ${done}` : `incomplete: ${done}, and some runs with more`;
 }
 
-function leftOutOf({ leftOut }: Explored, world: World): string[] {
-  const bounds = (['timers', 'crashes', 'cuts'] as const).filter((bound) => leftOut[bound] > 0);
-  return bounds.map(
+function leftOutOf({ leftOut, bounds }: Explored): string[] {
+  const reached = (['timers', 'crashes', 'cuts', 'reorders'] as const).filter((bound) => leftOut[bound] > 0);
+  return reached.map(
     (bound) =>
-      `limited by --${bound} ${world[bound]}: events were skipped in ${counted(leftOut[bound], 'state')}`,
+      `limited by --${bound} ${bounds[bound]}: events were skipped in ${counted(leftOut[bound], 'state')}`,
   );
 }
 
-function jsonOf({ found, ...explored }: Explored, { anyOrder, seconds, ...world }: World): string {
-  const { protocol, nodes, operations, timers, crashes, cuts } = world;
-  const bounds = { nodes, operations, timers, crashes, cuts, anyOrder };
+function jsonOf({ found, ...explored }: Explored, { protocol, anyOrder, seconds }: World): string {
+  const bounds = { ...explored.bounds, anyOrder };
   const violation = found && { message: found.story.violation?.message, story: found.story.lines };
-  return JSON.stringify({ protocol, bounds, ...explored, seconds: Number(seconds.toFixed(1)), violation });
+  return JSON.stringify({ protocol, ...explored, bounds, seconds: Number(seconds.toFixed(1)), violation });
 }
 
 /** Formats a number with its noun, such as `1,000 states`. */

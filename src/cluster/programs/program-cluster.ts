@@ -38,7 +38,7 @@ const ADDRESS: Rule = required({
   expected: "an address such as '0/server'",
   accepts: (value) => typeof value === 'string' && /^[^/]+\/[^/]/.test(value),
 });
-const MESSAGE: Rule = required({
+export const MESSAGE: Rule = required({
   expected: 'an object with a string `type`',
   accepts: (value) => typeof (value as Partial<Message> | null | undefined)?.type === 'string',
 });

@@ -1,6 +1,7 @@
 import type { Trace } from '../../traces/trace.ts';
 import { loadProtocol } from '../simulation/protocols/index.ts';
 import { replay } from '../simulation/replay.ts';
+import type { EventTrace } from '../simulation/small-worlds/event-trace.ts';
 import { isShown } from './events.ts';
 import { History } from './history.ts';
 import type { ClockStatus, Introduction, LookAnswer, LookRequest } from './messages.ts';
@@ -13,9 +14,12 @@ export class RecordedSession implements Session {
   readonly history = new History(Number.POSITIVE_INFINITY);
   readonly clock: ClockStatus;
   readonly #trace: Trace;
+  readonly #actorsAfter: EventTrace['actorsAfter'] | undefined;
   #lastReplay: Promise<unknown> = Promise.resolve();
 
-  constructor(trace: Trace) {
+  /** @param actorsAfter Recovers the actors of a trace that the simulator cannot replay. */
+  constructor(trace: Trace, actorsAfter?: EventTrace['actorsAfter']) {
+    this.#actorsAfter = actorsAfter;
     this.#trace = trace;
     for (const [index, record] of trace.records.entries())
       if (isShown(record)) this.history.add(record, index + 1);
@@ -46,12 +50,13 @@ export class RecordedSession implements Session {
     if (this.#trace.header.run.world !== 'simulated') return undefined;
     const until = this.history.markOf(at ?? this.history.end - 1) ?? this.#trace.records.length;
     // Serialize the requests, because each one runs a simulation.
-    const replaying = this.#lastReplay.then(() => {
+    const replaying = this.#lastReplay.then(async () => {
       signal?.throwIfAborted();
-      return replay(this.#trace, { until, selection, ...(signal && { signal }) });
+      if (this.#actorsAfter !== undefined) return this.#actorsAfter(until, selection);
+      return (await replay(this.#trace, { until, selection, ...(signal && { signal }) })).actors;
     });
     this.#lastReplay = replaying.catch(() => {});
-    const { actors } = await replaying;
+    const actors = await replaying;
     return Object.fromEntries([...actors].filter(([, views]) => views.length > 0));
   }
 

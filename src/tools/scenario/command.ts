@@ -54,12 +54,17 @@ export function bindCommand<Scope, Run>(
   line: LineReader,
   scope: Scope,
 ): Act<Run> {
-  try {
-    return bind(line, scope);
-  } catch (error) {
-    if (!(error instanceof UsageError)) throw error;
-    throw new LineError(`${error.message}; write "${`${name} ${synopsis}`.trim()}"`);
+  let failure: unknown;
+  for (const reading of [line, ...line.readings()]) {
+    try {
+      return bind(reading, scope);
+    } catch (error) {
+      if (!(error instanceof LineError)) throw error;
+      failure = error;
+    }
   }
+  if (!(failure instanceof UsageError)) throw failure;
+  throw new LineError(`${failure.message}; write "${`${name} ${synopsis}`.trim()}"`);
 }
 
 /** Defines an argument that is a single word. */

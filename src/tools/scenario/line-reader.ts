@@ -4,13 +4,19 @@ import { LineError } from './errors.ts';
 /** Matches a double-quoted string, in which `\"` is a quote and `\\` is a backslash. */
 const QUOTED = /^"([^"\\]*(?:\\.[^"\\]*)*)"/s;
 
+/** Matches each word or double-quoted string. */
+const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"(?!\S)|\S+/gs;
+
 /**
  * Tokenizes a line from left to right. Spaces and tabs separate words, and trailing whitespace is ignored.
  */
 export class LineReader {
+  /** Whether the keys and values of a script may contain spaces. */
+  readonly allowsSpaces: boolean;
   #rest: string;
 
-  constructor(line: string) {
+  constructor(line: string, allowsSpaces = false) {
+    this.allowsSpaces = allowsSpaces;
     this.#rest = line.trim();
   }
 
@@ -44,7 +50,20 @@ export class LineReader {
 
   /** Returns an independent reader for the rest of the line. */
   fork(): LineReader {
-    return new LineReader(this.#rest);
+    return new LineReader(this.#rest, this.allowsSpaces);
+  }
+
+  /**
+   * Returns readers for the further meanings of the rest of the line, with a comment or with spaces. They apply
+   * only if the line is invalid as it stands, so they never change the meaning of a valid line.
+   */
+  readings(): LineReader[] {
+    const tokens = [...this.#rest.matchAll(TOKEN)];
+    const before = (comment: RegExp) =>
+      this.#rest.slice(0, tokens.find(([token]) => comment.test(token))?.index);
+    // In a value, `#5` is more likely text than a comment.
+    const command = before(/^#+$/);
+    return [new LineReader(command), new LineReader(command, true), new LineReader(before(/^#/), true)];
   }
 
   /** Returns the rest of the line with its spaces preserved, or undefined at the end of the line. */

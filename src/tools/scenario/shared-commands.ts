@@ -1,8 +1,9 @@
 import type { ChatService } from '../../applications/chat-service/client.ts';
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../client/limits.ts';
 import { serviceCommands } from './chat/service-commands.ts';
-import { type Argument, bounded, type Command, command, word } from './command.ts';
+import { type Argument, bounded, type Command, command } from './command.ts';
 import { type LinkRun, linkCommands } from './link-commands.ts';
+import { scriptKey, scriptValue } from './store-arguments.ts';
 
 /**
  * The key-value store of a script's client. Each method returns `unreachable` if no majority (or no server)
@@ -28,8 +29,8 @@ export interface SharedRun extends LinkRun {
   readonly service: ChatService;
 }
 
-const key = bounded(word('key'), KEY_BYTES_MAX);
-const value = bounded(word('value'), VALUE_BYTES_MAX);
+const key = bounded(scriptKey, KEY_BYTES_MAX);
+const value = bounded(scriptValue, VALUE_BYTES_MAX);
 
 /**
  * Returns the commands common to all replicated-log protocols. A grammar supplies its own id arguments and

@@ -3,6 +3,7 @@ import type { EventualClient } from '../../client/eventual/eventual-client.ts';
 import type { StoreValue } from '../../client/eventual/steps.ts';
 import type { EventualCluster } from '../../cluster/eventual/eventual-cluster.ts';
 import { type Commands, command, wholeNumber } from '../scenario/command.ts';
+import { key, prefix, value } from '../scenario/store-arguments.ts';
 import {
   linkCommand,
   node,
@@ -11,7 +12,7 @@ import {
   type ShellScope,
   withHelpAndExit,
 } from './shell-language.ts';
-import { entryLine, key, prefix, printEntries, value } from './shell-values.ts';
+import { entryLine, printEntries } from './shell-values.ts';
 
 /** Timeout of the interactive `stabilize` command. */
 const STABILIZE_MS_MAX = 15_000;

@@ -6,6 +6,7 @@ import type { Client } from '../../client/client.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
 import { serviceCommands } from '../scenario/chat/service-commands.ts';
 import { type Argument, type Commands, command, text } from '../scenario/command.ts';
+import { key, prefix, value } from '../scenario/store-arguments.ts';
 import {
   faultCommands,
   node,
@@ -14,7 +15,7 @@ import {
   type ShellScope,
   withHelpAndExit,
 } from './shell-language.ts';
-import { entryLine, key, prefix, printEntries, value } from './shell-values.ts';
+import { entryLine, printEntries } from './shell-values.ts';
 
 /** Thrown when a command needs a majority and none is connected. */
 class NothingDoneError extends SynodError {
@@ -180,5 +181,6 @@ export async function printReplicationStatus(
     const role = leads ? 'leads' : member === 'learner' ? 'learns' : 'up';
     return [id, up ? role : 'down', applied ?? '', durable ?? ''];
   });
-  printStatus(output, ['node', 'state', 'applied', 'durable'], rows, cut);
+  // An acknowledged write is durable in the journals long before a store has it in a checkpoint.
+  printStatus(output, ['node', 'state', 'applied', 'checkpoint'], rows, cut);
 }

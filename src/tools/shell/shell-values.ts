@@ -1,11 +1,10 @@
 import { isBinary } from '../../../actors/encoding/plain-data.ts';
 import type { StoreValue } from '../../client/eventual/steps.ts';
 import { escaped } from '../../support/text.ts';
-import { type Argument, present } from '../scenario/command.ts';
 import type { ShellOutput } from './shell-language.ts';
 
 /*
- * Parses and formats keys and values for the shell. They are written verbatim, or as JSON strings if they
+ * Formats keys and values for the shell. They are written verbatim, or as JSON strings if they
  * would otherwise be ambiguous. Any string that the shell prints can be typed back in the same form.
  */
 
@@ -14,44 +13,9 @@ const NOTHING = 'None';
 /** Maximum number of bytes shown for a binary value. */
 const BINARY_BYTES_MAX = 32;
 
-/** Matches input that consists of exactly one double-quoted string. */
-const QUOTED = /^"[^"\\]*(?:\\.[^"\\]*)*"$/s;
-const ESCAPE = /\\(?:u([0-9a-fA-F]{4})|(.))/gs;
-const ESCAPES: Readonly<Record<string, string>> = {
-  '"': '"',
-  '\\': '\\',
-  n: '\n',
-  r: '\r',
-  t: '\t',
-  b: '\b',
-  f: '\f',
-};
-
 /** Matches line breaks and control characters that a terminal would interpret. */
 const CONTROLS = /(?!\t)[\p{Cc}\u2028\u2029]/u;
 const CONTROLS_LEFT_BY_JSON = /[\x7F-\x9F\u2028\u2029]/g;
-
-/** A key. Keys that contain spaces must be double-quoted. */
-export const key: Argument<unknown, string> = {
-  label: 'K',
-  read: (line) => present(line.quotable(unescaped), 'K'),
-};
-
-/** A value: the rest of the line. Enclose it in double quotes to enter an empty value or leading spaces. */
-export const value: Argument<unknown, string> = {
-  label: 'V',
-  read(line) {
-    const text = present(line.text(), 'V');
-    const word = text.trimStart();
-    return QUOTED.test(word) ? unescaped(word.slice(1, -1)) : text;
-  },
-};
-
-/** An optional key prefix. If omitted, all keys match. */
-export const prefix: Argument<unknown, string> = {
-  label: '[PREFIX]',
-  read: (line) => line.quotable(unescaped) ?? '',
-};
 
 /** Formats an entry as `KEY = VALUE`, or `KEY = None` if the key is missing. */
 export function entryLine(name: string, stored: StoreValue | undefined): string {
@@ -89,11 +53,4 @@ function isPlain(text: string): boolean {
 
 function quoted(text: string): string {
   return JSON.stringify(text).replace(CONTROLS_LEFT_BY_JSON, escaped);
-}
-
-/** Decodes the escapes in a quoted string. Unknown escapes are kept as written. */
-function unescaped(content: string): string {
-  return content.replace(ESCAPE, (whole, code: string | undefined, sign: string | undefined) =>
-    code === undefined ? (ESCAPES[sign ?? ''] ?? whole) : String.fromCharCode(Number.parseInt(code, 16)),
-  );
 }

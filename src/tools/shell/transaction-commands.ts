@@ -9,6 +9,7 @@ import {
   UnknownTransactionError,
 } from '../../errors.ts';
 import { type Commands, command } from '../scenario/command.ts';
+import { key, prefix, value } from '../scenario/store-arguments.ts';
 import { journalLine } from '../scenario/transactions/transaction-run.ts';
 import {
   faultCommands,
@@ -18,7 +19,7 @@ import {
   type ShellScope,
   withHelpAndExit,
 } from './shell-language.ts';
-import { entryLine, key, prefix, printEntries, value } from './shell-values.ts';
+import { entryLine, printEntries } from './shell-values.ts';
 
 const LEADER = 0;
 const ABORT_REASONS: Readonly<Record<AbortReason, string>> = {

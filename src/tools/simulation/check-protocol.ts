@@ -4,6 +4,7 @@ import { checkOption, checkOptions, optionsOf, whole } from '../../../actors/sup
 import { MODULE } from '../../cluster/programs/start-program.ts';
 import { DRAWN_RULES, experiment } from './experiment.ts';
 import { isDefinedProtocol } from './own-protocol/define-protocol.ts';
+import { isMistake } from './own-protocol/mistakes.ts';
 import { loadProtocol } from './protocols/index.ts';
 import { inspectCommandFor } from './swarm/commands.ts';
 import { failureOf } from './swarm/examine.ts';
@@ -31,6 +32,7 @@ const CHECK_OPTIONS = optionsOf<CheckProtocolOptions>({
  * @param module The URL or path of a module that exports `protocol`.
  * @throws Violation for the first seed that fails. Its message has a command that opens the run in the
  * inspector, and its `cause` is the original error.
+ * @throws BadProtocolError if an invariant or an address has a mistake.
  * @throws BadOptionError if the protocol has a `model`, but its workload never calls `invoke`.
  * @example
  * ```ts
@@ -50,6 +52,7 @@ export async function checkProtocol(module: URL | string, options: CheckProtocol
       const { counts } = await experiment({ protocol, seed, ...size });
       calls += counts.calls ?? 0;
     } catch (cause) {
+      if (isMistake(cause)) throw cause;
       const { invariant, message } = failureOf(cause, []);
       const detail = cause instanceof Violation ? message.slice(`${invariant}: `.length) : message;
       const command = inspectCommandFor({ protocol: url, ...size }, seed);

@@ -201,6 +201,9 @@ export async function experiment(options: ExperimentOptions): Promise<Experiment
     const { struck } = injector;
     const endMs = system.host.clock.now();
     return { seed, nodes: nodes.length, faults, struck, recoveryMs, endMs, counts: system.counts };
+  } catch (error) {
+    if (error instanceof Violation) system.diagnose?.(error);
+    throw error;
   } finally {
     const { record } = injector;
     options.look?.(system, { nodes: nodes.length, recorded: { faults, storm: record, ...world } });

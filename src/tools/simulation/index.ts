@@ -17,10 +17,12 @@ export * from '../../traces/index.ts';
 export * from '../checks/index.ts';
 export { type CheckProtocolOptions, checkProtocol } from './check-protocol.ts';
 export { type ExperimentOptions, type ExperimentResult, experiment } from './experiment.ts';
+export { type ExploreProtocolOptions, exploreProtocol } from './explore-protocol.ts';
 export type { Fault } from './faults/fault.ts';
 export { FAULT_NAMES, FAULTS, type FaultName, type Strengths } from './faults/index.ts';
 export { type DefinedProtocol, defineProtocol } from './own-protocol/define-protocol.ts';
 export type * from './own-protocol/definition.ts';
+export { BadProtocolError } from './own-protocol/mistakes.ts';
 export {
   SIMULATED_PROTOCOL_NAMES,
   SIMULATED_PROTOCOLS,

@@ -14,6 +14,7 @@ import type { ExperimentRecord } from '../../traces/experiment-record.ts';
 import { type RunOutcome, type SimulatedRun, TRACE_VERSION, type Trace } from '../../traces/trace.ts';
 import { TraceFile } from '../../traces/trace-file.ts';
 import { DRAWN_RULES, experiment, INSTRUMENTS, type RecordedExperiment } from './experiment.ts';
+import { isMistake } from './own-protocol/mistakes.ts';
 import { loadProtocol } from './protocols/index.ts';
 import { failureOf } from './swarm/examine.ts';
 import type { SimulatedProtocol } from './system.ts';
@@ -112,6 +113,7 @@ export async function outcomeOf(running: Promise<unknown>): Promise<RunOutcome> 
     await running;
     return { violated: false };
   } catch (error) {
+    if (isMistake(error)) throw error;
     const { invariant, message } = failureOf(error, []);
     return { violated: true, invariant, message };
   }

@@ -1,4 +1,5 @@
 import type { ActorSelection, ActorView } from '../../../actors/core/inspection/views.ts';
+import { moduleExists, pathOf } from '../../../actors/support/module-files.ts';
 import {
   abortSignal,
   checkOption,
@@ -13,6 +14,7 @@ import { type ExperimentRecord, recordedFaultsIn } from '../../traces/experiment
 import { TRACE } from '../../traces/read-trace.ts';
 import { type RunOutcome, type SimulatedRun, TRACE_VERSION, type Trace } from '../../traces/trace.ts';
 import { experiment, INSTRUMENTS, type RecordedExperiment } from './experiment.ts';
+import { unseededCallIn } from './own-protocol/unseeded.ts';
 import { loadProtocol } from './protocols/index.ts';
 import { outcomeOf } from './record.ts';
 import type { System } from './system.ts';
@@ -60,6 +62,8 @@ export type Replayed = {
   readonly endMs: number;
   /** The actors of each node when the replay stopped, by node name. */
   readonly actors: ReadonlyMap<string, readonly ActorView[]>;
+  /** If the replay differs from the recording: a call of the protocol to `Math.random` or `Date`, and its location. */
+  readonly unseeded?: string;
 } & (
   | { readonly kind: 'same'; readonly outcome: RunOutcome }
   /** All events matched the recording, but the outcome did not. */
@@ -87,8 +91,16 @@ class ReplayEnded extends Error {}
 export async function replay(trace: Trace, options: ReplayOptions = {}): Promise<Replayed> {
   checkOption(TRACE, trace, 'trace');
   checkOptions(REPLAY_OPTIONS, options);
+  const replayed = await rerun(trace, options);
+  if (replayed.kind === 'same' || replayed.kind === 'stopped') return replayed;
+  const unseeded = await unseededCallIn(() => rerun(trace, options));
+  return unseeded === undefined ? replayed : { ...replayed, unseeded };
+}
+
+async function rerun(trace: Trace, options: ReplayOptions): Promise<Replayed> {
   const { until = Number.POSITIVE_INFINITY, instruments = [], selection, signal } = options;
   const { run, recorded, records, workloads } = simulatedIn(trace);
+  if (options.protocol === undefined) checkModuleOf(trace);
   const protocol = await loadProtocol(options.protocol ?? run.protocol);
   const added = protocol.workloads?.filter((name) => !workloads.includes(name)) ?? [];
   const settings = { ...Object.fromEntries(added.map((name) => [name, false])), ...run.settings };
@@ -135,6 +147,17 @@ export async function replay(trace: Trace, options: ReplayOptions = {}): Promise
     return { ...seen, kind: 'departs', departure: { n: events + 1, recorded: next, now: undefined } };
   if (!isSame(outcome, trace.outcome)) return { ...seen, kind: 'differs', recorded: trace.outcome, outcome };
   return { ...seen, kind: 'same', outcome };
+}
+
+/** @throws BadTraceError if the trace is that of a user's protocol whose module no longer exists. */
+export function checkModuleOf({ file, header: { run } }: Trace): void {
+  const path = pathOf(run.protocol);
+  if (path === undefined || moduleExists(path)) return;
+  throw new BadTraceError(
+    file,
+    1,
+    `the protocol was at ${path}, which does not exist. Name its module with --protocol`,
+  );
 }
 
 interface SimulatedTrace {

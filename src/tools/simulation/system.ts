@@ -3,6 +3,7 @@ import type { Rule } from '../../../actors/support/options.ts';
 import type { WeightedStrikes } from './faults/fault.ts';
 import type { FaultName, Strengths } from './faults/index.ts';
 import type { Abstraction, LegacyAbstraction } from './search/abstraction.ts';
+import type { Violation } from './violation.ts';
 import type { Instrument } from './watch/instrumented-program.ts';
 import type { ViolationRecorder } from './watch/violation-recorder.ts';
 
@@ -145,6 +146,11 @@ export interface System extends LegacyNames, AsyncDisposable {
    * @throws Violation if a history is incorrect.
    */
   judge(): Promise<void>;
+  /**
+   * Called with the violation that ends an experiment, in order to add its likely cause to the message.
+   * @throws An error to report instead, if the violation only results from a mistake in the test.
+   */
+  diagnose?(violation: Violation): void;
   /** Counters that show what an experiment has covered. */
   readonly counts: Readonly<Record<string, number>>;
   /** The same as `[Symbol.asyncDispose]()`. The built-in systems have it; other systems may omit it. */

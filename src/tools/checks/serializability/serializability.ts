@@ -14,12 +14,13 @@ import {
   OUT_OF_MEMORY,
   OUT_OF_TIME,
 } from '../verdict.ts';
-import { type CycleAnomaly, cycleAnomalies } from './cycle-anomalies.ts';
+import { CYCLE_NAMES, type CycleAnomaly, cycleAnomalies } from './cycle-anomalies.ts';
 import { type Dependency, DependencyGraph } from './dependency-graph.ts';
+import { lostUpdateIn } from './lost-update.ts';
 import { readAnomalies } from './read-anomalies.ts';
 import { searchSerialOrder } from './serial-search.ts';
 import { type KeyHistory, keysOf, seenBy, type Transaction, transactionsOf } from './transactions.ts';
-import { chooseVersions } from './version-order.ts';
+import { allVersionOrders, chooseVersions } from './version-order.ts';
 import {
   findFork,
   type ListKey,
@@ -77,7 +78,8 @@ export function checkSerializability(
       return { verdict: violations.length > 0 ? 'violated' : 'unknown', violations, reason: OUT_OF_MEMORY };
   }
   const operations = committed.map(({ operation }) => operation);
-  violations.push(...cycleAnomalies(history, graph, operations, realTime, deadline));
+  const lostUpdate = lostUpdateIn(keys.values(), numbers);
+  violations.push(...cycleAnomalies(graph, { history, operations, realTime, deadline, lostUpdate }));
   if (violations.length > 0) return { verdict: 'violated', violations };
   if (deadline()) return { verdict: 'unknown', violations, reason: OUT_OF_TIME };
   if (registers.length === 0) return OK;
@@ -108,15 +110,32 @@ function checkRegisters(problem: RegisterProblem): Findings<Anomaly | CycleAnoma
   const searchDeadline = realTime ? deadline : atMost(CHECKS_MAX, deadline);
   const { result, stuck } = searchSerialOrder(graph, operations, registers, searchDeadline);
   if (result === 'found') return OK;
-  const choice = chooseVersions(graph, registers, realTime, deadline);
+  const choice = chooseVersions(graph.copy(), registers, realTime, deadline);
   if (choice === 'ordered') return OK;
-  if (choice instanceof DependencyGraph) {
-    const cycles = cycleAnomalies(history, choice, operations, realTime, () => false);
-    return { verdict: 'violated', violations: [...cycles] };
-  }
+  if (choice instanceof DependencyGraph)
+    return { verdict: 'violated', violations: [certainAnomaly(problem, choice)] };
   if (!realTime || result !== 'none') return { verdict: 'unknown', violations: [], reason: choice };
   const among = stuck.map((index) => operations[index]!);
   return { verdict: 'violated', violations: [noOrder(history, among)] };
+}
+
+/**
+ * Names a history in which every version order has a cycle. The orders may differ in their anomalies, so only the
+ * mildest one is certain. `example` is one order, for a history that has too many to compare.
+ */
+function certainAnomaly(problem: RegisterProblem, example: DependencyGraph): CycleAnomaly {
+  const rankOf = ({ name }: Anomaly): number => CYCLE_NAMES.indexOf(name);
+  const worstIn = (graph: DependencyGraph): CycleAnomaly =>
+    [...cycleAnomalies(graph, { ...problem, deadline: () => false })].sort(
+      (a, b) => rankOf(a) - rankOf(b),
+    )[0]!;
+  const [mildest] = Array.from(allVersionOrders(problem.graph, problem.registers), worstIn).sort(
+    (a, b) => rankOf(b) - rankOf(a),
+  );
+  if (mildest !== undefined) return mildest;
+  const { drawing, ...anomaly } = worstIn(example);
+  const headline = 'no serial order: every order of the writes has a cycle, but not always this one:';
+  return { ...anomaly, name: 'no serial order', drawing: drawing.replace(/.*/, headline) };
 }
 
 function noOrder(history: History, operations: readonly Operation[]): Anomaly {

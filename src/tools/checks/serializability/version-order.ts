@@ -48,6 +48,38 @@ export function chooseVersions(
   });
 }
 
+/** The number of dependencies in all graphs of {@link allVersionOrders} together. */
+const ALL_ORDERS_EDGES_MAX = 100_000;
+
+/** Yields the graph of every version order, or nothing if there are too many. */
+export function* allVersionOrders(
+  graph: DependencyGraph,
+  registers: readonly RegisterKey[],
+): Generator<DependencyGraph, void, undefined> {
+  const versions = registers.map(versionsOf).filter(({ length }) => length > 1);
+  const orders = versions
+    .flatMap((ofKey) => [...ofKey.keys()])
+    .reduce((product, index) => product * (index + 1), 1);
+  if (orders * (graph.size + graph.edges) > ALL_ORDERS_EDGES_MAX) return;
+  for (let order = 0; order < orders; order++) {
+    const whole = graph.copy();
+    // The number of an order is read in the factorial number system.
+    let digits = order;
+    for (const ofKey of versions) {
+      const left = [...ofKey];
+      for (let previous: Version | undefined; left.length > 0; ) {
+        const { length } = left;
+        const [next] = left.splice(digits % length, 1) as [Version];
+        digits = Math.floor(digits / length);
+        if (previous !== undefined)
+          for (const dependency of orderOf(previous, next, false)) whole.add(dependency);
+        previous = next;
+      }
+    }
+    yield whole;
+  }
+}
+
 /** A partial solution: the dependencies so far and the remaining choices. */
 interface PartialSolution {
   readonly graph: DependencyGraph;

@@ -33,7 +33,7 @@ export interface Level {
  * machine has no states, has rows of its own to show, or is the target of a transition.
  */
 export function aroundStates(chart: Chart, detail: Detail): ChartState {
-  const isBare = chart.states.length > 0 && rowsOf(chart, detail, chart.isHosted).length === 0;
+  const isBare = chart.states.length > 0 && rowsOf(chart, detail).length === 0;
   return isBare && !chart.states.some((state) => targets(state, chart.id)) ? chart : parentOf(chart);
 }
 

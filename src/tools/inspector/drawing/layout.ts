@@ -39,8 +39,7 @@ export async function layoutsOf(chart: Chart, options: LayoutOptions): Promise<D
   const links = linksOf(top, detail);
   const open = new Set(links.flatMap(({ crossed }) => crossed));
   const regions = new Set(regionsIn(top));
-  const boxOf = (state: ChartState) =>
-    emptyBox(state, rowsOf(state, detail, chart.isHosted), regions.has(state), options);
+  const boxOf = (state: ChartState) => emptyBox(state, rowsOf(state, detail), regions.has(state), options);
   const membersOf = (state: ChartState): ChartState[] =>
     state.states.flatMap((child) => [child, ...(open.has(child) ? membersOf(child) : [])]);
 

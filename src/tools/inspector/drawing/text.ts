@@ -92,17 +92,14 @@ export function textOf(line: Line): string {
   return line.map(({ text }) => text).join('');
 }
 
-/**
- * Returns the lines shown below the name of a state.
- * @param withHandlers Whether `events` includes the transitions without a target. Protocol roles have too many.
- */
-export function rowsOf(state: ChartState, detail: Detail, withHandlers = false): Line[] {
+/** Returns the lines shown below the name of a state. */
+export function rowsOf(state: ChartState, detail: Detail): Line[] {
   if (state.type === 'history') return [[plain(state.history === 'deep' ? 'deep history' : 'history')]];
   if (detail === 'states') return [];
   const selfTransitions = state.transitions.filter(({ target }) => target?.every((id) => id === state.id));
   const runs: Line[] = state.invoke.length === 0 ? [] : [[plain('runs '), actions(state.invoke)]];
   if (detail === 'events') {
-    const handlers = withHandlers ? state.transitions.filter(({ target }) => target === undefined) : [];
+    const handlers = state.transitions.filter(({ target }) => target === undefined);
     const events = handlers.filter(({ trigger }) => trigger === 'event');
     return [
       ...runs,

@@ -106,3 +106,8 @@ function regionsInWords(chart: ChartState, value: unknown, regions: readonly str
   });
   return words.join(', ');
 }
+
+/** Returns the CSS class for text that may be a table or a drawing, whose lines must not wrap. */
+export function alignmentOf(text: string): string {
+  return /[│├]/.test(text) ? 'aligned' : '';
+}

@@ -1,13 +1,14 @@
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../../../machines/eventual/encoding/operations.ts';
-import { bounded, command, wholeNumber, word } from '../command.ts';
+import { bounded, command, wholeNumber } from '../command.ts';
 import type { Grammar } from '../grammar.ts';
 import { SLEEP_MS_MAX } from '../link-commands.ts';
+import { scriptKey, scriptValue } from '../store-arguments.ts';
 import { type Connection, client, connection, SharedIds, server } from './eventual-ids.ts';
 import { EventualRun, type EventualRunOptions } from './eventual-run.ts';
 
-const key = bounded(word('key'), KEY_BYTES_MAX);
+const key = bounded(scriptKey, KEY_BYTES_MAX);
 /** Leaves room for the header of the encoded value. */
-const value = bounded(word('value'), VALUE_BYTES_MAX - 8);
+const value = bounded(scriptValue, VALUE_BYTES_MAX - 8);
 
 /**
  * Commands unique to this grammar. A script that starts with one of them is detected as an `eventual` script.

@@ -4,11 +4,12 @@ import {
   type TransactionMessageType,
 } from '../../../cluster/transactions/transaction-cluster.ts';
 import { excerpt } from '../../../support/text.ts';
-import { type Argument, bounded, type Commands, command, present, wholeNumber, word } from '../command.ts';
+import { type Argument, bounded, type Commands, command, present, wholeNumber } from '../command.ts';
 import { LineError } from '../errors.ts';
 import type { Grammar } from '../grammar.ts';
 import { linkCommands } from '../link-commands.ts';
 import { clientCount } from '../server-ids.ts';
+import { scriptKey, scriptValue } from '../store-arguments.ts';
 import { anyServer, client, follower, followerCount, TransactionScope } from './transaction-ids.ts';
 import { type OpenTransactionCluster, TransactionRun } from './transaction-run.ts';
 
@@ -17,8 +18,8 @@ const DELAY_MS_MAX = 600_000;
 /** Common alternative names for two of the messages. */
 const ALIASES: Readonly<Record<string, TransactionMessageType>> = { PREPARE: 'VOTE-REQ', ROLLBACK: 'ABORT' };
 
-const key = bounded(word('key'), KEY_BYTES_MAX);
-const value = bounded(word('value'), VALUE_BYTES_MAX);
+const key = bounded(scriptKey, KEY_BYTES_MAX);
+const value = bounded(scriptValue, VALUE_BYTES_MAX);
 const message: Argument<unknown, TransactionMessageType> = {
   label: 'MESSAGE',
   read(line) {

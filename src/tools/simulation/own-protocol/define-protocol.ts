@@ -47,6 +47,11 @@ const DEFINITION = required(
       isRequired: false,
       accepts: (value) => callback.accepts(value) || INVARIANTS.accepts(value),
     },
+    operations: {
+      expected: 'an array of operations, or a function that returns one',
+      accepts: (value) => callback.accepts(value) || Array.isArray(value),
+    },
+    times: listOf('field names', text.accepts),
     model: oneOf(['register', 'kv']),
     sizes: nonEmptyListOf('positive integers', whole(1).accepts),
     clients: whole(1),
@@ -56,8 +61,8 @@ const DEFINITION = required(
 );
 
 /**
- * Describes how to test a program in the simulator. Export the result as `protocol`, and pass the module to
- * `synod simulate`, `synod search` or `checkProtocol`.
+ * Describes how to test a program in the simulator and the model checker. Export the result as `protocol`, and pass the module to
+ * `synod simulate`, `synod search`, `synod explore`, `checkProtocol` or `exploreProtocol`.
  *
  * @throws BadOptionError if an option is invalid.
  * @example

@@ -1,8 +1,8 @@
-import type { Address } from '../../../../actors/core/address.ts';
+import type { Address, Message } from '../../../../actors/core/address.ts';
 import type { Random } from '../../../../actors/core/world.ts';
 import type { ProgramCluster } from '../../../cluster/programs/program-cluster.ts';
 import type { ProgramOptions } from '../../../cluster/programs/start-program.ts';
-import type { Call, EndCall } from '../../checks/history.ts';
+import type { Call, EndCall, Ending, Outcome } from '../../checks/history.ts';
 import type { FaultName } from '../faults/index.ts';
 
 /** The argument of `defineProtocol`. */
@@ -21,6 +21,15 @@ export interface ProtocolDefinition extends ProgramOptions {
   readonly invariants?: Invariants | (() => Invariants);
   /** The operations that the workload records with `invoke` must be linearizable under this model. */
   readonly model?: 'register' | 'kv';
+  /** The operations of the model checker, which start in this order. Each is a single request. */
+  readonly operations?:
+    | readonly ClientOperation[]
+    | ((nodes: readonly string[]) => readonly ClientOperation[]);
+  /**
+   * The names of all context fields that hold times from the node's clock. The model checker then treats states
+   * that differ only in the current time as equal. Omit this option if messages or journals hold times.
+   */
+  readonly times?: readonly string[];
   /** The cluster sizes from which each seed draws one. Defaults to `[3]`. */
   readonly sizes?: readonly number[];
   /** The number of concurrent clients. Defaults to 3. */
@@ -29,6 +38,21 @@ export interface ProtocolDefinition extends ProgramOptions {
   readonly faults?: readonly FaultName[];
   /** Operations must complete within this much virtual time after the last fault. Defaults to 10,000 ms. */
   readonly recoveryMsMax?: number;
+}
+
+/** A request that a client of the model checker sends. */
+export interface ClientOperation {
+  /** An address, or only a role, in which case every node is tried. */
+  readonly to: string;
+  /** The request. The second member admits object literals with further properties. */
+  readonly message: Message | (Message & Readonly<Record<string, unknown>>);
+  /** The operation for the `model`, as for {@link WorkloadClient.invoke}. */
+  readonly call?: Omit<Call, 'process'>;
+  /** Interprets the response. Reads require it. The `outcome` defaults to `ok`. */
+  readonly result?: (
+    // biome-ignore lint/suspicious/noExplicitAny: only the author knows the fields of a response.
+    response: Message & Readonly<Record<string, any>>,
+  ) => Ending & { readonly outcome?: Outcome };
 }
 
 /** A simulated client. A workload must not use any other source of time, randomness or I/O. */

@@ -7,11 +7,12 @@ import { BadOptionError } from '../../../errors.ts';
 import { type Call, type EndCall, HistoryRecorder } from '../../checks/history.ts';
 import { checkLinearizability } from '../../checks/linearizability/linearizability.ts';
 import type { System, SystemOptions } from '../system.ts';
-import { expectOk } from '../violation.ts';
+import { expectOk, type Violation } from '../violation.ts';
 import { instrumentedProgram } from '../watch/instrumented-program.ts';
 import { ViolationRecorder } from '../watch/violation-recorder.ts';
 import type { ProtocolDefinition, WorkloadClient } from './definition.ts';
 import { invariantChecker } from './invariant-checker.ts';
+import { Recipients } from './recipients.ts';
 
 const CLIENTS_DEFAULT = 3;
 /** The longest pause of a client between two operations. */
@@ -27,6 +28,8 @@ export class ProgramSystem implements System {
   readonly #definition: ProtocolDefinition;
   readonly #instrumented: ReturnType<typeof instrumentedProgram> | undefined;
   readonly #recorder = new HistoryRecorder();
+  readonly #recipients: Recipients;
+  #watching: Disposable | undefined;
   readonly #clients: readonly WorkloadClient[];
   readonly #idleProcesses: number[] = [];
   #processes = 0;
@@ -40,6 +43,7 @@ export class ProgramSystem implements System {
   ) {
     this.#definition = definition;
     this.nodes = nodes;
+    this.#recipients = new Recipients(nodes);
     const program = referenceTo(definition);
     this.#instrumented =
       instruments.length === 0 ? undefined : instrumentedProgram(program, instruments, { isComplete: true });
@@ -67,9 +71,16 @@ export class ProgramSystem implements System {
   }
 
   async start(): Promise<void> {
+    this.#watching = this.#recipients.watch();
     await this.cluster.start();
     const roles = Object.keys(await this.cluster.charts());
-    this.#checkInvariants = invariantChecker(this.#definition, this.host, roles);
+    const actors = this.nodes.flatMap((node) => this.host.stateOf(node)?.actors ?? []);
+    this.#recipients.declare(
+      roles,
+      actors.map(({ address }) => address),
+    );
+    const check = invariantChecker(this.#definition, this.nodes, roles);
+    this.#checkInvariants = () => check((node) => this.host.stateOf(node));
     this.#checkInvariants();
   }
 
@@ -111,7 +122,13 @@ export class ProgramSystem implements System {
     if (model !== undefined) expectOk('linearizability', checkLinearizability(this.#recorder.history, model));
   }
 
+  diagnose(violation: Violation): void {
+    const doubt = this.#recipients.check(violation);
+    if (doubt !== undefined && violation.invariant === 'liveness') violation.message += `\n${doubt}`;
+  }
+
   async close(): Promise<void> {
+    this.#watching?.[Symbol.dispose]();
     this.#isFinishing = true;
     await this.cluster[Symbol.asyncDispose]();
     this.#instrumented?.[Symbol.dispose]();
@@ -131,7 +148,10 @@ export class ProgramSystem implements System {
       client,
       nodes: this.nodes,
       random: derivedRandom(seed, 'client', String(client)),
-      request: this.cluster.request.bind(this.cluster),
+      request: (to, message, options) => {
+        this.#recipients.note(to, true);
+        return this.cluster.request(to, message, options);
+      },
       invoke: (call) => this.#invoke(call),
     };
   }

@@ -1,6 +1,7 @@
 import { threadFile } from '../../../../actors/platform/worker-threads.ts';
 import { STORM_MS } from '../experiment.ts';
 import type { FaultName } from '../faults/index.ts';
+import { throwMistake } from '../swarm/examine.ts';
 import { simulationThreads } from '../swarm/simulation-threads.ts';
 import type { SwarmSettings } from '../swarm/swarm.ts';
 import type { WholeSchedule } from './mutation.ts';
@@ -42,9 +43,11 @@ export async function guidedSwarm(options: GuidedSwarmOptions): Promise<Search> 
     await runSearch({
       search,
       window: WINDOW,
-      examine: (schedule) => {
+      examine: async (schedule) => {
         const task: ScheduleTask = { ...settings, stormMs, schedule };
-        return pool.run(task, { signal }) as Promise<Examined>;
+        const examined: Examined = await pool.run(task, { signal });
+        throwMistake(examined.failure);
+        return examined;
       },
       ...(runsMax === undefined ? {} : { runsMax }),
       ...(untilMs === undefined ? {} : { untilMs }),

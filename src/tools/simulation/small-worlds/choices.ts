@@ -1,7 +1,8 @@
 import type { ClientHistories } from './client-histories.ts';
+import type { NodeState } from './node-states.ts';
 import type { World } from './world.ts';
 import { bitOfLink, bitOfNode, isLate, type Link, type WorldEvent } from './world-events.ts';
-import { busyLinks, type WorldState } from './world-state.ts';
+import { busyLinks, heldOf, type WorldState } from './world-state.ts';
 
 /** Limits on the events that the model checker explores. */
 export interface Bounds {
@@ -11,6 +12,8 @@ export interface Bounds {
   readonly crashes: number;
   /** The maximum number of times that a link loses all its frames. */
   readonly cuts: number;
+  /** The maximum number of frames that arrive out of order or twice. If undefined, links are reliable and ordered. */
+  readonly reorders: number | undefined;
   /**
    * The maximum number of deviations ("surprises") from the default schedule. If undefined, there is no
    * default schedule and any event may come next.
@@ -19,7 +22,7 @@ export interface Bounds {
 }
 
 /** For each bound, the number of states in which it excluded events. */
-export type LeftOut = { -readonly [bound in 'timers' | 'crashes' | 'cuts']: number };
+export type LeftOut = { -readonly [bound in 'timers' | 'crashes' | 'cuts' | 'reorders']: number };
 
 /**
  * Enumerates the events that may come next.
@@ -30,18 +33,21 @@ export type LeftOut = { -readonly [bound in 'timers' | 'crashes' | 'cuts']: numb
  * With a bound, there is a default schedule, as in delay-bounded scheduling (Emmi, Qadeer and Rakamarić,
  * 2011): frames arrive immediately, link by link, and when no frame is in flight, time advances equally at
  * all nodes. A surprise is a deviation from that schedule. While no frame is in flight, a node may crash or
- * be delayed with all its links, or clients may wait before their next calls; each of these costs 1. While
- * frames are in flight, the next link may be delayed or the next receiver may crash; each of these costs 2,
- * because there are many more such states. The search therefore covers long runs with few faults first.
+ * be delayed with all its links, or clients may wait before their next calls or repeat them; each of these
+ * costs 1. While frames are in flight, the next link may be delayed, the next frame may be held back, or the
+ * next receiver may crash; each of these costs 2, because there are many more such states. The search therefore
+ * covers long runs with few faults first.
  */
 export class Choices {
-  readonly leftOut: LeftOut = { timers: 0, crashes: 0, cuts: 0 };
+  readonly leftOut: LeftOut = { timers: 0, crashes: 0, cuts: 0, reorders: 0 };
   readonly #nodes: number;
   readonly #bounds: Bounds;
   readonly #clients: ClientHistories;
   readonly #hasRest: boolean;
+  readonly #mayDuplicate: boolean;
 
-  constructor(nodes: number, bounds: Bounds, world: Pick<World, 'clients' | 'hasRest'>) {
+  constructor(nodes: number, bounds: Bounds, world: Pick<World, 'clients' | 'hasRest'>, mayDuplicate = true) {
+    this.#mayDuplicate = mayDuplicate;
     this.#nodes = nodes;
     this.#bounds = bounds;
     this.#clients = world.clients;
@@ -54,7 +60,7 @@ export class Choices {
     if (this.#bounds.surprises === undefined) return this.#allEvents(state, busy);
     const next = this.#nextOf(state, busy);
     if (next !== undefined) return [{ kind: 'deliver', ...next }];
-    const events: WorldEvent[] = [];
+    const events = releases(state);
     if (state.late !== 0) this.#addHealing(events, state, busy);
     const calls = this.#clientCalls(state);
     events.push(...calls);
@@ -74,24 +80,24 @@ export class Choices {
     if (next !== undefined) {
       // Crash only the next receiver. For any other node, a later crash has the same effect.
       const { from, to } = next;
-      const delay: WorldEvent = { kind: 'delay', from, to };
-      return mayCrash
-        ? [delay, { kind: 'deliver', from, to, losesFlush: true }, { kind: 'crash', node: to }]
-        : [delay];
+      const events: WorldEvent[] = [{ kind: 'delay', from, to }, ...this.#holds(state, [next])];
+      if (mayCrash) events.push({ kind: 'deliver', from, to, losesFlush: true }, { kind: 'crash', node: to });
+      return events;
     }
     const events: WorldEvent[] = mayCrash ? this.#crashes(state) : [];
     for (const node of state.nodes.keys())
       if ((state.late & bitOfNode(node, this.#nodes)) === 0) events.push({ kind: 'isolate', node });
-    if (this.#clientCalls(state).length > 0 && !state.isWaiting) events.push({ kind: 'wait' });
-    return events;
+    const calls = this.#clientCalls(state);
+    if (calls.length > 0 && !state.isWaiting) events.push({ kind: 'wait' });
+    return [...events, ...this.#repeated(state, calls)];
   }
 
   #allEvents(state: WorldState, busy: readonly Link[]): WorldEvent[] {
-    const operation = this.#clients.next(state.clients);
     const nodes = [...state.nodes.keys()];
     const events: WorldEvent[] = busy.map((link) => ({ kind: 'deliver', ...link }));
     if (this.#hasRest && busy.length === 0) events.push({ kind: 'rest' });
-    if (operation !== undefined) for (const node of nodes) events.push({ kind: 'ask', operation, node });
+    const calls = this.#clientCalls(state, () => true);
+    events.push(...calls, ...this.#repeated(state, calls), ...this.#holds(state, busy), ...releases(state));
     if (this.#isWithinBound('timers', state)) for (const node of nodes) events.push({ kind: 'time', node });
     if (this.#isWithinBound('crashes', state)) {
       for (const event of [...events])
@@ -108,13 +114,24 @@ export class Choices {
   }
 
   /** Returns the calls that clients may make now. */
-  #clientCalls({ clients, nodes }: WorldState): WorldEvent[] {
+  #clientCalls({ clients, nodes }: WorldState, isAsked = (node: NodeState) => node.isLeading): Ask[] {
     const operation = this.#clients.next(clients);
     if (operation === undefined) return [];
     const { of } = this.#clients.operationAt(operation);
     return nodes
-      .filter(({ node, isLeading }) => (of === undefined ? isLeading : of.includes(node)))
+      .filter((node) => of?.includes(node.node) ?? isAsked(node))
       .map((node) => ({ kind: 'ask', operation, node: nodes.indexOf(node) }));
+  }
+
+  #repeated(state: WorldState, calls: readonly Ask[]): WorldEvent[] {
+    if (calls.length === 0 || !this.#mayDuplicate || !this.#isWithinBound('reorders', state)) return [];
+    return calls.map((call) => ({ ...call, isRepeated: true }));
+  }
+
+  #holds(state: WorldState, links: readonly Link[]): WorldEvent[] {
+    if (links.length === 0 || !this.#isWithinBound('reorders', state)) return [];
+    const kinds = this.#mayDuplicate ? [false, true] : [false];
+    return links.flatMap((link) => kinds.map((isCopy) => ({ kind: 'hold', ...link, isCopy })));
   }
 
   #crashes({ nodes }: WorldState): WorldEvent[] {
@@ -137,8 +154,15 @@ export class Choices {
   }
 
   #isWithinBound(bound: keyof LeftOut, state: WorldState): boolean {
-    const isWithinBound = state[bound] < this.#bounds[bound];
-    if (!isWithinBound) this.leftOut[bound] += 1;
-    return isWithinBound;
+    const max = this.#bounds[bound];
+    if (max === undefined) return false;
+    if (state[bound] >= max) this.leftOut[bound] += 1;
+    return state[bound] < max;
   }
+}
+
+type Ask = Extract<WorldEvent, { readonly kind: 'ask' }>;
+
+function releases({ held }: WorldState): WorldEvent[] {
+  return held.map((code, index) => ({ kind: 'release', node: heldOf(code).to, index }));
 }

@@ -11,7 +11,7 @@ type Progress =
    * `ahead` means that the operation has not started. `failed` means that it had no effect and never will.
    */
   | { readonly kind: 'ahead' | 'failed' }
-  | { readonly kind: 'asked' | 'refused'; readonly invoked: number }
+  | { readonly kind: 'asked' | 'refused' | 'unknown'; readonly invoked: number }
   | {
       readonly kind: 'answered';
       readonly invoked: number;
@@ -71,12 +71,14 @@ export class ClientHistories {
   receive(history: ClientHistory, response: Envelope): ClientHistory {
     for (const [index, operation] of this.#operations.entries()) {
       const before = history.operations[index]!;
-      if (!('invoked' in before) || before.kind === 'answered') continue;
+      if (!('invoked' in before) || before.kind === 'answered' || before.kind === 'unknown') continue;
       const action = operation.outcomeOf(response);
       if (action === undefined) continue;
       const { invoked } = before;
-      if (action === 'again')
-        return this.#intern(history.operations.with(index, { kind: 'refused', invoked }), history.moments);
+      if (action === 'again' || action === 'unknown') {
+        const kind = action === 'again' ? 'refused' : action;
+        return this.#intern(history.operations.with(index, { kind, invoked }), history.moments);
+      }
       if (action === 'nothing')
         return this.#intern(history.operations.with(index, { kind: 'failed' }), history.moments);
       const after: Progress = { kind: 'answered', invoked, completed: history.moments, action };
@@ -87,27 +89,34 @@ export class ClientHistories {
 
   /** Returns whether the history is still linearizable if the action `last` follows all other operations. */
   explains({ operations, moments }: ClientHistory, last: Action): boolean {
-    const calls = [...this.#callsOf(operations), { action: last, invoked: moments, completed: moments + 1 }];
+    const calls = [...this.#callsOn(operations), { action: last, invoked: moments, completed: moments + 1 }];
     return searchOrder(calls, () => false) !== 'none';
   }
 
   #intern(operations: readonly Progress[], moments: number): ClientHistory {
     const create = (number: number): ClientHistory => {
-      const isLinearizable = searchOrder(this.#callsOf(operations), () => false) !== 'none';
+      const isLinearizable = [...new Set(this.#operations.map(({ key }) => key))].every(
+        (key) => searchOrder(this.#callsOn(operations, key), () => false) !== 'none',
+      );
       const isRefused = operations.some(({ kind }) => kind === 'refused');
       return { number, operations, moments, isLinearizable, isRefused };
     };
     return this.at(this.#all.numberOf(JSON.stringify(operations), create));
   }
 
-  #callsOf(operations: readonly Progress[]): Call[] {
-    return operations.flatMap((progress, index) => {
-      if (!('invoked' in progress)) return [];
-      if (progress.kind === 'answered') return [progress];
+  #callsOn(operations: readonly Progress[], key?: string): Call[] {
+    return this.callsOf(operations).flatMap((call, index) =>
+      call !== undefined && this.#operations[index]!.key === key ? [call] : [],
+    );
+  }
+
+  /** Returns the call of each operation, or undefined for an operation that cannot have had an effect. */
+  callsOf(operations: readonly Progress[]): (Call | undefined)[] {
+    return operations.map((progress, index) => {
+      if (!('invoked' in progress)) return undefined;
+      if (progress.kind === 'answered') return progress;
       const { unanswered: action } = this.#operations[index]!;
-      return action === undefined
-        ? []
-        : [{ action, invoked: progress.invoked, completed: Number.POSITIVE_INFINITY }];
+      return action && { action, invoked: progress.invoked, completed: Number.POSITIVE_INFINITY };
     });
   }
 }

@@ -1,16 +1,16 @@
 import type { Violation } from '../violation.ts';
 import { causeOf, consequencesOf, formatAction, type NodeAction } from './node-actions.ts';
 import type { Step } from './node-states.ts';
-import { isViolation, type SmallWorld } from './small-world.ts';
+import { afterSaved, isViolation, type SmallWorld } from './small-world.ts';
 import type { Next, WorldListener } from './world.ts';
-import type { WorldEvent } from './world-events.ts';
-import type { WorldState } from './world-state.ts';
+import type { Link, WorldEvent } from './world-events.ts';
+import { FROM_CLIENT, heldOf, type WorldState } from './world-state.ts';
 
 /** A violation and the actions that led to it. */
 export interface Explanation {
   /** The violation, or undefined if no invariant was violated. */
   readonly violation: Violation | undefined;
-  /** The most relevant actions, in at most 20 lines. */
+  /** The most relevant actions, in at most 20 lines, or 40 for a user's protocol. */
   readonly lines: readonly string[];
 }
 
@@ -18,6 +18,7 @@ export interface Explanation {
 export type Story = Explanation;
 
 const LINES_MAX = 20;
+const OWN_LINES_MAX = 40;
 
 /**
  * Replays events and explains the resulting violation by its causes. If there is no violation, shows the last
@@ -28,15 +29,23 @@ export async function explain(small: SmallWorld, events: readonly WorldEvent[]):
   const recorder = new ActionRecorder(small);
   let state = small.start;
   world.listener = recorder;
+  let violation: Violation | undefined;
   for (const event of events) {
-    const next = await world.after(state, event);
-    if (next === undefined)
-      throw new Error(`event ${JSON.stringify(event)} is not possible in the current state`);
-    if (isViolation(next))
-      return { violation: next, lines: linesOf(recorder.actions, causesOf(next, recorder.actions)) };
+    const next = await afterSaved(world, state, event);
+    if (isViolation(next)) {
+      violation = next;
+      break;
+    }
     state = next;
   }
-  return { violation: undefined, lines: linesOf(recorder.actions, recorder.actions.toReversed()) };
+  const { actions } = recorder;
+  const ranked = violation === undefined ? actions.toReversed() : causesOf(violation, actions);
+  if (small.protocol.own === undefined) return { violation, lines: linesOf(actions, ranked, LINES_MAX) };
+  // A user's invariant may read any node, so every action is a possible cause.
+  return {
+    violation,
+    lines: linesOf(actions, [...new Set([...ranked, ...actions.toReversed()])], OWN_LINES_MAX),
+  };
 }
 
 /** Records the actions of nodes, with their causes. */
@@ -48,21 +57,37 @@ class ActionRecorder implements WorldListener {
   readonly #senders: (NodeAction | undefined)[][];
   #event: WorldEvent = { kind: 'wait' };
   #frames: readonly number[] = [];
+  #from: string | undefined;
   #sender: NodeAction | undefined;
+  /** The actions that sent the held frames, by frame. */
+  readonly #heldSenders = new Map<number, NodeAction | undefined>();
 
   constructor(small: SmallWorld) {
     this.#small = small;
     this.#senders = small.start.links.map((frames) => frames.map(() => undefined));
   }
 
-  happens({ links }: WorldState, event: WorldEvent): void {
+  happens({ links, held }: WorldState, event: WorldEvent): void {
     this.#event = event;
     this.#frames = [];
     this.#sender = undefined;
+    this.#from = undefined;
+    const { names } = this.#small;
     if (event.kind === 'deliver') {
       const link = this.#linkOf(event.from, event.to);
       this.#frames = links[link]!.slice(0, 1);
+      this.#from = names[event.from];
       this.#sender = this.#senders[link]!.shift();
+    } else if (event.kind === 'hold') {
+      const link = this.#linkOf(event.from, event.to);
+      this.#heldSenders.set(links[link]![0]!, this.#senders[link]![0]);
+      if (!event.isCopy) this.#senders[link]!.shift();
+      this.#addWithoutStep(event, links[link]!.slice(0, 1), event, []);
+    } else if (event.kind === 'release') {
+      const { frame, from } = heldOf(held[event.index]!);
+      this.#frames = [frame];
+      this.#from = from === FROM_CLIENT ? 'a client' : names[from];
+      this.#sender = this.#heldSenders.get(frame);
     } else if (event.kind === 'cut') this.#lose(event, links, event.from, event.to);
     else if (event.kind === 'cutOff')
       for (const other of this.#small.names.keys()) {
@@ -74,20 +99,28 @@ class ActionRecorder implements WorldListener {
   #lose(event: WorldEvent, links: WorldState['links'], from: number, to: number): void {
     const link = this.#linkOf(from, to);
     const lost = links[link]!;
-    if (lost.length === 0) return;
+    if (lost.length > 0) this.#addWithoutStep(event, lost, { from, to }, this.#senders[link]!);
+    this.#senders[link] = [];
+  }
+
+  #addWithoutStep(
+    event: WorldEvent,
+    frames: readonly number[],
+    { from, to }: Link,
+    senders: readonly (NodeAction | undefined)[],
+  ): void {
     const { names } = this.#small;
     this.actions.push({
       event,
       node: names[to]!,
-      cause: causeOf(this.#small, event, lost),
+      cause: causeOf(this.#small, event, frames),
       senders: [names[from]!],
       consequences: [],
       claims: [],
       hasAnswered: false,
       isViolation: false,
-      causes: this.#senders[link]!.filter((sender) => sender !== undefined),
+      causes: senders.filter((sender) => sender !== undefined),
     });
-    this.#senders[link] = [];
   }
 
   steps(index: number, step: Step, next: Next): void {
@@ -100,7 +133,7 @@ class ActionRecorder implements WorldListener {
       event,
       node,
       cause: causeOf(this.#small, event, this.#frames),
-      senders: event.kind === 'deliver' ? [names[event.from]!] : [],
+      senders: this.#from === undefined ? [] : [this.#from],
       consequences: consequencesOf(this.#small, event, step),
       claims: step.claims,
       hasAnswered: step.answers.length > 0,
@@ -109,6 +142,7 @@ class ActionRecorder implements WorldListener {
     };
     this.actions.push(action);
     this.#last.set(node, action);
+    if (action.isViolation) return;
     for (const { to } of step.sent) this.#senders[this.#linkOf(index, names.indexOf(to))]!.push(action);
   }
 
@@ -131,7 +165,7 @@ function causesOf({ invariant }: Violation, actions: readonly NodeAction[]): rea
   const isPart = (action: NodeAction) =>
     action === end ||
     contradicts(action) ||
-    ['cut', 'cutOff'].includes(action.event.kind) ||
+    ['cut', 'cutOff', 'hold'].includes(action.event.kind) ||
     (invariant === 'linearizable' && action.hasAnswered);
   const shown = new Set(actions.filter(isPart).reverse());
   // The set grows during the iteration.
@@ -160,15 +194,19 @@ interface Line {
 }
 
 /** Formats actions in chronological order. If there are too many, keeps those that come first in `ranked`. */
-function linesOf(actions: readonly NodeAction[], ranked: readonly NodeAction[]): readonly string[] {
+function linesOf(
+  actions: readonly NodeAction[],
+  ranked: readonly NodeAction[],
+  linesMax: number,
+): readonly string[] {
   const ranks = new Map(ranked.map((action, rank) => [action, rank]));
   const lines: Line[] = [];
   for (const action of actions) {
     const rank = ranks.get(action);
     if (rank !== undefined) addTo(lines, { action, rank });
   }
-  if (lines.length <= LINES_MAX) return lines.map(({ action }) => formatAction(action));
-  const shown = new Set(lines.toSorted((a, b) => a.rank - b.rank).slice(0, LINES_MAX - 1));
+  if (lines.length <= linesMax) return lines.map(({ action }) => formatAction(action));
+  const shown = new Set(lines.toSorted((a, b) => a.rank - b.rank).slice(0, linesMax - 1));
   const formatted = lines.filter((line) => shown.has(line)).map(({ action }) => formatAction(action));
   return [`(${lines.length - shown.size} less relevant steps omitted)`, ...formatted];
 }

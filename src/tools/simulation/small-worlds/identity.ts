@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import { types } from 'node:util';
+import type { AnyMachineSnapshot } from 'xstate';
 import type { NodeState } from '../../../../actors/core/node.ts';
 import { isBinary } from '../../../../actors/encoding/plain-data.ts';
 import { PRIVATE_STATE } from '../../../../actors/support/private-state.ts';
@@ -33,8 +34,11 @@ const LONG_AGO_MS = 10_000;
 export class Identities {
   readonly #description: StateDescription;
   readonly #timestampFields: ReadonlySet<string>;
+  readonly #isExact: boolean;
 
-  constructor(description: StateDescription) {
+  /** @param isExact Whether to compare even the parts that never matter in the built-in protocols. */
+  constructor(description: StateDescription, isExact = false) {
+    this.#isExact = isExact;
     this.#description = description;
     this.#timestampFields = new Set(description.moments);
   }
@@ -44,12 +48,16 @@ export class Identities {
     for (const { address, snapshot } of state.actors) {
       hash.update(`${address} ${JSON.stringify(snapshot.value)}`);
       hash.update(this.#serialize(snapshot.context, nowMs, false));
+      if (this.#isExact) hash.update(historyOf(snapshot));
     }
-    const timers = state.timers.map(
-      ({ address, id, event, dueMs }) =>
-        `${dueMs - nowMs} ${address} ${id ?? this.#serialize(event, nowMs, false)}`,
-    );
-    hash.update(timers.sort().join());
+    // Timers that are due at the same time fire in the order in which they were started.
+    const timers = state.timers
+      .toSorted((a, b) => a.dueMs - b.dueMs)
+      .map(
+        ({ address, id, event, dueMs }) =>
+          `${dueMs - nowMs} ${address} ${id} ${this.#serialize(event, nowMs, false)}`,
+      );
+    hash.update((this.#isExact ? timers : timers.sort()).join());
     return hash.digest('base64');
   }
 
@@ -57,9 +65,10 @@ export class Identities {
     if (typeof value === 'number')
       return isTimestamp ? String(Math.max(value - nowMs, -LONG_AGO_MS)) : String(value);
     if (typeof value === 'string') return JSON.stringify(value);
+    if (typeof value === 'bigint') return `${value}n`;
     if (typeof value !== 'object' || value === null) return String(value);
     if (isBinary(value))
-      return Buffer.from(value.buffer, value.byteOffset, value.byteLength).toString('latin1');
+      return `${value.byteLength}b${Buffer.from(value.buffer, value.byteOffset, value.byteLength).toString('latin1')}`;
     if (Array.isArray(value))
       return `[${value.map((item) => this.#serialize(item, nowMs, isTimestamp)).join()}]`;
     if (types.isSet(value))
@@ -89,15 +98,21 @@ export class Identities {
   #serializeFields(object: object, nowMs: number): string {
     let text = '{';
     for (const [key, item] of Object.entries(object)) {
-      if (!CONSTANT.has(key))
+      if (this.#isExact || !CONSTANT.has(key))
         text += `${key}:${this.#serialize(item, nowMs, this.#timestampFields.has(key))},`;
     }
     return `${text}}`;
   }
 }
 
+function historyOf({ historyValue }: AnyMachineSnapshot): string {
+  return Object.entries(historyValue)
+    .map(([id, states]) => `${id}:${states.map((state) => state.id).join()}`)
+    .join(' ');
+}
+
 /** Returns a fingerprint of a node's disks. */
-export function identityOfImage({ journal, store, starts }: DiskImage): string {
+export function identityOfImage({ journal, store, starts, nowMs }: DiskImage): string {
   const hash = createHash('md5');
   for (const records of [journal, store]) {
     for (const { encoded, value } of records.from('')) {
@@ -106,5 +121,5 @@ export function identityOfImage({ journal, store, starts }: DiskImage): string {
     }
     hash.update('|');
   }
-  return `${starts} ${hash.digest('base64')}`;
+  return `${starts} ${nowMs} ${hash.digest('base64')}`;
 }

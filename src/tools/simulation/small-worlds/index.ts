@@ -19,6 +19,7 @@ export {
   exploreSmallWorld,
   replaySmallWorld,
   type SmallWorldSettings,
+  type WorldBounds,
 } from './explore.ts';
 export { SMALL_PROTOCOL_NAMES, SMALL_PROTOCOLS, type SmallProtocolName } from './protocols/index.ts';
 export type { Asked, SmallOperation, SmallProtocol } from './small-protocol.ts';

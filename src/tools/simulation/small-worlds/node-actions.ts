@@ -1,4 +1,7 @@
-import type { Envelope, Message } from '../../../../actors/core/address.ts';
+import { inspect } from 'node:util';
+import { type Message, roleOf } from '../../../../actors/core/address.ts';
+import { shortened } from '../../../support/text.ts';
+import { showValue } from '../../../traces/show-record.ts';
 import type { Claim } from './claims.ts';
 import type { Step } from './node-states.ts';
 import type { SmallWorld } from './small-world.ts';
@@ -26,6 +29,10 @@ export function causeOf(small: SmallWorld, event: WorldEvent, frames: readonly n
   switch (event.kind) {
     case 'deliver':
       return `receives ${messagesIn(small, frames)}`;
+    case 'release':
+      return `belatedly receives ${messagesIn(small, frames)}`;
+    case 'hold':
+      return `does not yet receive ${event.isCopy ? 'a duplicate of ' : ''}${messagesIn(small, frames)}`;
     case 'cut':
     case 'cutOff':
       return `never receives ${messagesIn(small, frames)}`;
@@ -39,19 +46,27 @@ export function causeOf(small: SmallWorld, event: WorldEvent, frames: readonly n
 }
 
 export function consequencesOf(
-  { frames }: SmallWorld,
+  small: SmallWorld,
   event: WorldEvent,
-  { sent, answers, claims }: Step,
+  { sent, answers, claims, changes }: Step,
 ): string[] {
+  const { frames, protocol } = small;
   const receivers = new Map<string, string[]>();
   for (const { to, frame } of sent) {
-    const names = namesOf(frames.envelopesOf(frame));
+    const names = messagesIn(small, [frame]);
     receivers.set(names, [...(receivers.get(names) ?? []), to]);
   }
-  const responses = answers.flatMap((frame) => frames.envelopesOf(frame)).map(({ message }) => message.type);
+  const responses = answers
+    .flatMap((frame) => frames.envelopesOf(frame))
+    .map(({ message }) => (protocol.own === undefined ? message.type : showMessage(message)));
+  const entered =
+    protocol.own === undefined
+      ? []
+      : changes.filter(({ before, after }) => before !== null && after !== null);
   return [
     ...('losesFlush' in event && event.losesFlush === true ? ['crashes before its flush'] : []),
     ...claims.map(({ subject, value }) => `${subject}: ${value}`),
+    ...entered.map(({ actor, after }) => `${roleOf(actor)} enters ${showValue(after)}`),
     ...Array.from(receivers, ([names, to]) => `sends ${names} to ${to.join(' and ')}`),
     ...(responses.length === 0 ? [] : [`sends ${responses.join(', ')} to a client`]),
   ];
@@ -62,13 +77,20 @@ export function formatAction({ node, cause, senders, consequences }: NodeAction)
   return [`${node} ${trigger}`, ...consequences].join('; ');
 }
 
-function messagesIn({ frames }: SmallWorld, numbers: readonly number[]): string {
-  return namesOf(numbers.flatMap((frame) => frames.envelopesOf(frame)));
+/** Formats the distinct messages in these frames. */
+function messagesIn({ frames, protocol }: SmallWorld, numbers: readonly number[]): string {
+  const show = protocol.own === undefined ? nameOf : showMessage;
+  const envelopes = numbers.flatMap((frame) => frames.envelopesOf(frame));
+  return [...new Set(envelopes.map(({ message }) => show(message)))].join(', ');
 }
 
-/** Formats the distinct types of these messages, with their terms or ballots. */
-function namesOf(envelopes: readonly Envelope[]): string {
-  return [...new Set(envelopes.map(({ message }) => nameOf(message)))].join(', ');
+const FIELDS_LENGTH_MAX = 100;
+
+/** Formats a message of a user's protocol, in which any field may matter. */
+export function showMessage({ type, ...fields }: Message): string {
+  if (Object.keys(fields).length === 0) return type;
+  const text = inspect(fields, { breakLength: Number.POSITIVE_INFINITY, compact: true, depth: 4 });
+  return `${type} ${shortened(text, FIELDS_LENGTH_MAX)}`;
 }
 
 interface Ballot {
@@ -76,6 +98,7 @@ interface Ballot {
   readonly leader: string;
 }
 
+/** Formats a message of a built-in protocol by its type, and its term or ballot. */
 function nameOf(message: Message): string {
   const { type, term, ballot } = message as Message & {
     readonly term?: number;

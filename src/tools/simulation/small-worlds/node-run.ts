@@ -1,10 +1,12 @@
+import type { StateChange } from '../../../../actors/core/inspection/trace.ts';
+import type { ActorSelection, ActorView } from '../../../../actors/core/inspection/views.ts';
 import { Node, type NodeState } from '../../../../actors/core/node.ts';
-import type { Program, ProgramContext } from '../../../../actors/core/program.ts';
 import type { Clock, Random, World } from '../../../../actors/core/world.ts';
 import type { Journal, JournalKey } from '../../../../actors/storage/journal.ts';
 import { MemoryDisk, MemoryJournal } from '../../../../actors/storage/memory-journal.ts';
 import type { SortedRecords } from '../../../../actors/storage/sorted-records.ts';
 import { type DiskListener, watchDisk } from '../watch/disk-watch.ts';
+import type { LoadNode, OwnProtocol } from './small-protocol.ts';
 
 /** The content of a node's disks after a crash. */
 export interface DiskImage {
@@ -12,6 +14,8 @@ export interface DiskImage {
   readonly store: SortedRecords;
   /** The number of times that the node has started. */
   readonly starts: number;
+  /** The time at which the node starts again. It is 0 unless the protocol depends on the time. */
+  readonly nowMs: number;
 }
 
 /** A frame that a node has sent. */
@@ -32,9 +36,10 @@ export interface NodeRunOptions {
   /** The disks to start from, or undefined for the node's first start. */
   readonly image: DiskImage | undefined;
   readonly watchers: readonly DiskListener[];
+  readonly own: Pick<OwnProtocol, 'run' | 'needsTime'> | undefined;
+  /** Whether to record the changes of state values. */
+  readonly isTraced: boolean;
 }
-
-export type LoadNode = (context: ProgramContext) => Promise<Program>;
 
 /**
  * After this many consecutive timers without an effect, the node is considered to have nothing to wait for.
@@ -55,14 +60,18 @@ export class NodeRun implements World {
   readonly journal: Journal;
   readonly store: Journal;
   readonly inspect = undefined;
+  readonly traceState: World['traceState'];
+  /** The changes of state values that the caller has not removed yet. */
+  readonly changes: StateChange[] = [];
   readonly name: string;
+  readonly #own: NodeRunOptions['own'];
   readonly #nodes: readonly string[];
   readonly #node: Node;
   readonly #starts: number;
   readonly #disks = { journal: new MemoryDisk(), store: new MemoryDisk() };
   readonly #turns: (() => void)[] = [];
   readonly #flushes: (() => void)[] = [];
-  #nowMs = 0;
+  #nowMs: number;
   #wakeUp: { readonly atMs: number; readonly run: () => void } | undefined;
   #sent: SentFrame[] = [];
   #written: WrittenRecord[] = [];
@@ -70,7 +79,10 @@ export class NodeRun implements World {
   /** The number of frames sent before the first flush completed. */
   #early: number | undefined;
 
-  constructor({ name, nodes, image, watchers }: NodeRunOptions) {
+  constructor({ name, nodes, image, watchers, own, isTraced }: NodeRunOptions) {
+    this.#own = own;
+    this.#nowMs = image?.nowMs ?? 0;
+    this.traceState = isTraced ? (change) => this.changes.push(change) : undefined;
     this.name = name;
     this.#nodes = nodes;
     this.#starts = (image?.starts ?? 0) + 1;
@@ -110,7 +122,7 @@ export class NodeRun implements World {
         inject,
       }),
     );
-    this.#node.begin();
+    this.#turns.push(() => this.#node.begin());
     this.#settle();
   }
 
@@ -214,7 +226,12 @@ export class NodeRun implements World {
   /** The content that the disks would have if the node crashed now. */
   get image(): DiskImage {
     const { journal, store } = this.#disks;
-    return { journal: journal.records.copy(), store: store.records.copy(), starts: this.#starts };
+    const nowMs = this.#own?.needsTime ? this.#nowMs : 0;
+    return { journal: journal.records.copy(), store: store.records.copy(), starts: this.#starts, nowMs };
+  }
+
+  actors(selection: ActorSelection): readonly ActorView[] {
+    return this.#node.actors(selection);
   }
 
   requestTurn(turn: () => void): void {
@@ -260,13 +277,17 @@ export class NodeRun implements World {
     for (let runs = 0; runs < RUNS_MAX; runs++) {
       const next = this.#turns.shift() ?? this.#flushes.shift();
       if (next === undefined) return;
-      next();
+      if (this.#own === undefined) next();
+      else this.#own.run(next);
     }
     this.failed(new Error('the node never becomes idle, although it receives no input'));
   }
 
   #activity(): string {
-    const values = this.#node.state.actors.map(({ snapshot }) => snapshot.value);
+    const { actors, timers } = this.#node.state;
+    // A user's timer may change only a context, for example to count ticks.
+    if (this.#own !== undefined) return timers.map(({ sequence }) => sequence).join();
+    const values = actors.map(({ snapshot }) => snapshot.value);
     return `${this.#sent.length} ${this.journal.flushes} ${JSON.stringify(values)}`;
   }
 }

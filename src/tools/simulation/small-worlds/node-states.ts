@@ -1,11 +1,14 @@
 import { CLIENTS } from '../../../../actors/core/host.ts';
+import type { StateChange } from '../../../../actors/core/inspection/trace.ts';
+import type { ActorSelection, ActorView } from '../../../../actors/core/inspection/views.ts';
+import { BadProtocolError } from '../own-protocol/mistakes.ts';
 import type { Claim, ClaimCollector } from './claims.ts';
 import type { FactSets } from './facts.ts';
 import type { Frames } from './frames.ts';
 import { Identities, identityOfImage, type StateDescription } from './identity.ts';
 import { Interned } from './interned.ts';
-import { type DiskImage, type LoadNode, NodeRun } from './node-run.ts';
-import type { SmallProtocol } from './small-protocol.ts';
+import { type DiskImage, NodeRun } from './node-run.ts';
+import type { LoadNode, SmallProtocol } from './small-protocol.ts';
 
 /** An event at a single node. */
 export type NodeEvent =
@@ -36,6 +39,8 @@ export interface Step extends Output {
   /** The output before the first flush, or undefined if nothing was written. */
   readonly early: Output | undefined;
   readonly claims: readonly Claim[];
+  /** The changes of state values, if they are traced. */
+  readonly changes: readonly StateChange[];
   /** Whether the node sent or wrote anything, or a role changed its state. */
   readonly isActive: boolean;
   /** The error that made the node fail, if any. */
@@ -73,7 +78,9 @@ interface NodeStatesOptions {
   readonly frames: Frames;
   readonly claims: ClaimCollector;
   readonly facts: FactSets;
-  readonly protocol: Pick<SmallProtocol, 'isLeading' | 'watchers' | 'view' | 'judging'> & StateDescription;
+  readonly protocol: Pick<SmallProtocol, 'isLeading' | 'watchers' | 'view' | 'judging' | 'own'> &
+    StateDescription;
+  readonly isTraced: boolean;
 }
 
 /** The maximum number of runs that are cached so that they can continue from their last state. */
@@ -95,7 +102,7 @@ export class NodeStates {
 
   constructor(options: NodeStatesOptions) {
     this.#options = options;
-    this.#identities = new Identities(options.protocol);
+    this.#identities = new Identities(options.protocol, options.protocol.own !== undefined);
   }
 
   get size(): number {
@@ -129,6 +136,13 @@ export class NodeStates {
     });
   }
 
+  /** Returns the actors of a node in this state, as the inspector shows them. */
+  async actorsOf(state: NodeState, selection: ActorSelection): Promise<readonly ActorView[]> {
+    const run = await this.#runAt(state);
+    this.#keep(state, run);
+    return run.actors(selection);
+  }
+
   /** Crashes the node and restarts it from its disks. */
   async restart({ node, image }: NodeState): Promise<Step> {
     const identity = `${node} ${identityOfImage(image)}`;
@@ -155,8 +169,8 @@ export class NodeStates {
   }
 
   #runOf(name: string, image: DiskImage | undefined): NodeRun {
-    const { nodes, protocol } = this.#options;
-    return new NodeRun({ name, nodes, image, watchers: protocol.watchers() });
+    const { nodes, protocol, isTraced } = this.#options;
+    return new NodeRun({ name, nodes, image, watchers: protocol.watchers(), own: protocol.own, isTraced });
   }
 
   /** Returns a run in this state for the caller's exclusive use. */
@@ -174,7 +188,25 @@ export class NodeStates {
     await run.start(this.#options.load);
     for (const event of events.reverse()) this.#applyEvent(run, event);
     this.#take(run);
+    if (
+      this.#options.protocol.own !== undefined &&
+      !this.#states.is(this.#identify(run).identity, state.number)
+    )
+      throw new BadProtocolError(
+        `node ${state.node} is not deterministic: the same events led to another state. Keep all state in contexts that a ` +
+          'function creates, and use no real timers, I/O, Math.random or Date',
+      );
     return run;
+  }
+
+  #identify(run: NodeRun): { readonly identity: string; readonly image: DiskImage; readonly copy: unknown } {
+    const { name, nowMs, image, state } = run;
+    const copy = this.#options.protocol.own?.copy(state, nowMs);
+    return {
+      identity: `${name} ${this.#identities.of(copy ?? state, nowMs)} ${identityOfImage(image)}`,
+      image,
+      copy,
+    };
   }
 
   #applyEvent(run: NodeRun, event: NodeEvent): boolean {
@@ -186,8 +218,8 @@ export class NodeStates {
 
   #arrive(run: NodeRun, node: string, origin: NodeState['origin']): Omit<Step, 'isActive'> {
     const taken = this.#take(run);
-    const { image, nextTimerMs } = run;
-    const identity = `${node} ${this.#identities.of(run.state, run.nowMs)} ${identityOfImage(image)}`;
+    const { nextTimerMs } = run;
+    const { identity, image, copy } = this.#identify(run);
     const create = (number: number): NodeState => {
       const isLeading = this.#options.protocol.isLeading(run.state);
       const state = {
@@ -195,7 +227,7 @@ export class NodeStates {
         node,
         nextTimerMs,
         isLeading,
-        ...this.#viewOf(run),
+        ...(copy === undefined ? this.#viewOf(run) : { view: copy, broken: undefined }),
         image,
         origin,
         steps: new Map(),
@@ -228,6 +260,7 @@ export class NodeStates {
       facts: [...(before?.facts ?? []), ...written, ...after.facts],
       early: before,
       claims: claims.take(),
+      changes: run.changes.splice(0),
       failure: run.failure,
     };
   }

@@ -33,10 +33,10 @@ export class PackedStates {
     this.#put(state.timers);
     this.#put(state.crashes);
     this.#put(state.cuts);
-    for (const frames of state.links) {
-      this.#put(frames.length);
-      for (const frame of frames) this.#put(frame);
-    }
+    this.#put(state.reorders);
+    this.#put(state.past);
+    this.#putFrames(state.held);
+    for (const frames of state.links) this.#putFrames(frames);
     return String.fromCharCode(...this.#codes);
   }
 
@@ -56,6 +56,9 @@ export class PackedStates {
       timers: this.#read(),
       crashes: this.#read(),
       cuts: this.#read(),
+      reorders: this.#read(),
+      past: this.#read(),
+      held: this.#readFrames(),
       links: Array.from({ length: nodes * nodes }, () => this.#readFrames()),
     };
   }
@@ -63,6 +66,11 @@ export class PackedStates {
   #put(number: number): void {
     if (number >= SMALL) this.#codes.push(SMALL + (number >>> 15));
     this.#codes.push(number & (SMALL - 1));
+  }
+
+  #putFrames(frames: readonly number[]): void {
+    this.#put(frames.length);
+    for (const frame of frames) this.#put(frame);
   }
 
   #read(): number {

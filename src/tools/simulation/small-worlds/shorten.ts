@@ -13,9 +13,6 @@ export function shorten(
     const applied: WorldEvent[] = [];
     let state = start;
     for (const event of current.toSpliced(first, count)) {
-      if (event.kind === 'deliver' && state.links[event.from * state.nodes.length + event.to]!.length === 0)
-        continue;
-      if (event.kind === 'ask' && world.clients.next(state.clients) !== event.operation) continue;
       const next = await world.after(state, event);
       if (next === undefined) continue;
       applied.push(event);

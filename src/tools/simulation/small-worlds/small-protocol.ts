@@ -1,7 +1,8 @@
 import { type Address, addressOf, type Envelope, type Message } from '../../../../actors/core/address.ts';
 import { CLIENTS } from '../../../../actors/core/host.ts';
 import type { NodeState } from '../../../../actors/core/node.ts';
-import type { ProgramReference } from '../../../../actors/core/program.ts';
+import type { Program, ProgramContext, ProgramReference } from '../../../../actors/core/program.ts';
+import type { Call } from '../../checks/linearizability/calls.ts';
 import type { Action } from '../../checks/linearizability/sequential-models.ts';
 import type { DiskListener } from '../watch/disk-watch.ts';
 import type { Instrument } from '../watch/instrumented-program.ts';
@@ -40,8 +41,41 @@ export interface SmallProtocol extends StateDescription {
    */
   view?(state: NodeState, node: string): unknown;
   readonly settle?: Settle;
+  /** Set by the adapter for a protocol from `defineProtocol`. */
+  readonly own?: OwnProtocol;
   /** Returns the client operations, in the order in which they start. */
   operations(count: number, nodes: readonly string[]): readonly SmallOperation[];
+}
+
+/** Builds the program of a node. */
+export type LoadNode = (context: ProgramContext) => Promise<Program>;
+
+/**
+ * The parts of a user's protocol. The model checker assumes nothing about such roles: it compares every field,
+ * counts every timer, and explores the first messages too.
+ */
+export interface OwnProtocol {
+  /** Builds the program of a node, instead of {@link SmallProtocol.program}. */
+  readonly load: LoadNode;
+  /** Runs the code of roles, and throws if it has a mistake. */
+  run(code: () => void): void;
+  /** Returns a copy of a node's state that later steps do not change. It also serves as the node's view. */
+  copy(state: NodeState, nowMs: number): NodeState;
+  /** Whether states differ by the time on the clock. */
+  readonly needsTime: boolean;
+  /** Whether the invariants depend on the earlier states of a run. */
+  readonly remembers: boolean;
+  /** Whether a frame may arrive twice. */
+  readonly mayDuplicate: boolean;
+  /**
+   * Checks the invariants against successive states, each of which has the views of all nodes.
+   * @throws Violation if an invariant does not hold.
+   */
+  check(states: readonly (readonly unknown[])[]): void;
+  /** Shows a history that is not linearizable. `calls` has the call of each operation that may have had an effect. */
+  draw(calls: readonly (Call | undefined)[]): string;
+  /** Returns the limits of a finished exploration that its bounds do not show. */
+  caveats(): readonly string[];
 }
 
 /**
@@ -64,15 +98,17 @@ export interface SmallOperation extends Asked {
   readonly name: string;
   /**
    * Interprets a response. Returns the operation's effect on the register; `nothing` if it had no effect and
-   * never will; `again` if the node rejected it and the client may retry; or undefined if the response
+   * never will; `unknown` if the client gives up; `again` if the node rejected it and the client may retry; or undefined if the response
    * belongs to another operation.
    */
-  outcomeOf(answer: Envelope): Action | 'nothing' | 'again' | undefined;
+  outcomeOf(answer: Envelope): Action | 'nothing' | 'unknown' | 'again' | undefined;
   /**
    * The effect that the operation may have if it never gets a response, or undefined if it has no visible
    * effect.
    */
   readonly unanswered: Action | undefined;
+  /** Identifies the register, if there are several. */
+  readonly key?: string;
   /** The nodes that the operation may be sent to. Defaults to the leaders. */
   readonly of?: readonly string[];
   /**

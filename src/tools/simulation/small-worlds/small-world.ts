@@ -1,5 +1,6 @@
 import { CLIENTS } from '../../../../actors/core/host.ts';
 import { loadProgram, type Program, type ProgramReference } from '../../../../actors/core/program.ts';
+import { BadOptionError } from '../../../../actors/support/errors.ts';
 import { isError } from '../../../../actors/support/realms.ts';
 import type { Violation } from '../violation.ts';
 import {
@@ -11,9 +12,8 @@ import {
 import { ClaimCollector } from './claims.ts';
 import { FactSets } from './facts.ts';
 import { Frames } from './frames.ts';
-import type { LoadNode } from './node-run.ts';
 import { NodeStates } from './node-states.ts';
-import type { SmallOperation, SmallProtocol } from './small-protocol.ts';
+import type { LoadNode, SmallOperation, SmallProtocol } from './small-protocol.ts';
 import { type Next, World } from './world.ts';
 import type { WorldEvent } from './world-events.ts';
 import type { WorldState } from './world-state.ts';
@@ -25,6 +25,8 @@ export interface SmallWorldOptions {
   readonly instruments: readonly Instrument[];
   /** Events to apply before the exploration starts. */
   readonly after: readonly WorldEvent[];
+  /** Whether steps record the changes of state values. */
+  readonly isTraced: boolean;
 }
 
 /** The maximum number of frames to deliver in one step of the setup. */
@@ -32,6 +34,7 @@ const FIRST_FRAMES_MAX = 10_000;
 
 /** A small cluster with its clients, and the initial state of the exploration. */
 export interface SmallWorld {
+  readonly protocol: SmallProtocol;
   readonly names: readonly string[];
   readonly operations: readonly SmallOperation[];
   readonly frames: Frames;
@@ -45,21 +48,26 @@ export interface SmallWorld {
  * @throws Violation if an invariant is violated during the setup.
  */
 export async function createSmallWorld(options: SmallWorldOptions): Promise<SmallWorld> {
-  const { protocol, instruments } = options;
+  const { protocol, instruments, isTraced } = options;
+  const { own, settle } = protocol;
   const names = Array.from({ length: options.nodes }, (_, node) => String(node));
   const operations = protocol.operations(options.operations, names);
   const claims = new ClaimCollector();
   const frames = new Frames();
-  const load = nodeLoader(protocol.program(names), [...instruments, ...protocol.claims(claims.claim)]);
+  const load =
+    own?.load ?? nodeLoader(protocol.program(names), [...instruments, ...protocol.claims(claims.claim)]);
   const facts = new FactSets(() => protocol.judging?.judge(names));
-  const nodes = new NodeStates({ nodes: names, load, frames, claims, facts, protocol });
-  const world = new World({ names, operations, frames, nodes, facts, settle: protocol.settle });
+  const nodes = new NodeStates({ nodes: names, load, frames, claims, facts, protocol, isTraced });
+  const world = new World({ names, operations, frames, nodes, facts, settle, own });
   const started = [];
   for (const name of names) started.push(await nodes.start(name));
   let start: WorldState = {
     nodes: started.map(({ next }) => next),
     links: names.flatMap(() => names.map(() => [])),
+    held: [],
     late: 0,
+    past: 0,
+    reorders: 0,
     clients: world.clients.first,
     isWaiting: false,
     claims: 0,
@@ -69,16 +77,27 @@ export async function createSmallWorld(options: SmallWorldOptions): Promise<Smal
     cuts: 0,
   };
   for (const [node, step] of started.entries()) start = stateOrThrow(world.take(start, node, step));
-  start = await settled(world, start);
+  if (own === undefined) start = await settled(world, start);
   for (const { role, client, message } of protocol.prepare(options.operations)) {
     const frame = frames.numberOfMessage(`${names[0]!}/${role}`, client, message);
     const step = await nodes.step(start.nodes[0]!, { kind: 'frame', frame, from: CLIENTS });
     start = await settled(world, stateOrThrow(world.take(start, 0, step!)));
   }
-  for (const event of options.after) start = stateOrThrow((await world.after(start, event))!);
+  for (const event of options.after) start = stateOrThrow(await afterSaved(world, start, event));
   // Setup events do not count toward the bounds.
-  start = { ...start, timers: 0, crashes: 0, cuts: 0 };
-  return { names, operations, frames, nodes, world, start };
+  start = { ...start, timers: 0, crashes: 0, cuts: 0, reorders: 0 };
+  return { protocol, names, operations, frames, nodes, world, start };
+}
+
+/**
+ * Applies an event of an earlier exploration.
+ * @throws BadOptionError if the event is impossible.
+ */
+export async function afterSaved(world: World, state: WorldState, event: WorldEvent): Promise<Next> {
+  const next = await world.after(state, event);
+  if (next !== undefined) return next;
+  const problem = `the event ${JSON.stringify(event)} is not possible in the current state`;
+  throw new BadOptionError('events', event, '', `${problem}. If the protocol has changed, explore it again`);
 }
 
 /** Delivers frames until all links are empty. */

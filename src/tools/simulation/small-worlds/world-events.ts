@@ -14,6 +14,10 @@ export type WorldEvent =
   | (Link & { readonly kind: 'catchUp' })
   /** A link loses all its frames. */
   | (Link & { readonly kind: 'cut' })
+  /** The oldest frame on a link, or a duplicate of it, is held back, so that later frames may overtake it. */
+  | (Link & { readonly kind: 'hold'; readonly isCopy: boolean })
+  /** The held frame with this index arrives at its receiver, `node`. */
+  | { readonly kind: 'release'; readonly node: number; readonly index: number }
   /** The equivalents of `delay`, `catchUp` and `cut` for all links to and from a node. */
   | { readonly kind: 'isolate' | 'rejoin' | 'cutOff'; readonly node: number }
   /** Time advances at all nodes until a timer has an effect. */
@@ -22,15 +26,18 @@ export type WorldEvent =
   | { readonly kind: 'time'; readonly node: number; readonly losesFlush?: boolean }
   /** A node crashes and restarts from its disks. */
   | { readonly kind: 'crash'; readonly node: number }
-  /** A client sends an operation to a node. */
-  | { readonly kind: 'ask'; readonly operation: number; readonly node: number }
+  /** A client sends an operation to a node. With `isRepeated`, a duplicate of the request is held back. */
+  | { readonly kind: 'ask'; readonly operation: number; readonly node: number; readonly isRepeated?: boolean }
   /** Checks that all nodes settle once faults stop. This event does not change the state. */
   | { readonly kind: 'rest' }
   /** Clients wait before their next operation. */
   | { readonly kind: 'wait' };
 
 /** An event that occurs at a single node. */
-export type EventAtNode = Extract<WorldEvent, { readonly kind: 'deliver' | 'time' | 'crash' | 'ask' }>;
+export type EventAtNode = Extract<
+  WorldEvent,
+  { readonly kind: 'deliver' | 'release' | 'time' | 'crash' | 'ask' }
+>;
 
 export function nodeOfEvent(event: EventAtNode): number {
   return event.kind === 'deliver' ? event.to : event.node;

@@ -2,6 +2,7 @@ import { types } from 'node:util';
 import type { Message } from '../../../../actors/core/address.ts';
 import { CLIENTS } from '../../../../actors/core/host.ts';
 import { isError } from '../../../../actors/support/realms.ts';
+import { userLocationOf } from '../own-protocol/mistakes.ts';
 import { Violation } from '../violation.ts';
 import { ClaimSets } from './claims.ts';
 import { ClientHistories, type ClientHistory } from './client-histories.ts';
@@ -9,9 +10,10 @@ import type { FactSets } from './facts.ts';
 import type { Frames } from './frames.ts';
 import { LivenessCheck } from './liveness.ts';
 import type { NodeEvent, NodeStates, Step } from './node-states.ts';
-import type { Settle, SmallOperation } from './small-protocol.ts';
+import type { OwnProtocol, Settle, SmallOperation } from './small-protocol.ts';
+import { StateChecks } from './state-checks.ts';
 import { bitOfLink, bitOfNode, type EventAtNode, nodeOfEvent, type WorldEvent } from './world-events.ts';
-import type { WorldState } from './world-state.ts';
+import { FROM_CLIENT, heldOf, holding, type WorldState } from './world-state.ts';
 
 interface WorldOptions {
   readonly names: readonly string[];
@@ -20,6 +22,7 @@ interface WorldOptions {
   readonly nodes: NodeStates;
   readonly facts: FactSets;
   readonly settle: Settle | undefined;
+  readonly own: OwnProtocol | undefined;
 }
 
 /** The state after an event, or the violation that the event causes. */
@@ -45,10 +48,12 @@ export class World {
   listener: WorldListener | undefined;
   readonly #options: WorldOptions;
   readonly #liveness: LivenessCheck | undefined;
+  readonly #checks: StateChecks | undefined;
 
   constructor(options: WorldOptions) {
     this.#options = options;
     this.clients = new ClientHistories(options.operations);
+    this.#checks = options.own && new StateChecks(options.own);
     if (options.settle !== undefined)
       this.#liveness = new LivenessCheck(options.settle, this.clients, async (state, event) =>
         this.after(state, event),
@@ -65,6 +70,7 @@ export class World {
    * promise if roles must run.
    */
   after(state: WorldState, event: WorldEvent): Next | undefined | Promise<Next | undefined> {
+    if (!this.#isPossible(state, event)) return undefined;
     this.listener?.happens(state, event);
     const { length } = state.nodes;
     switch (event.kind) {
@@ -88,6 +94,12 @@ export class World {
         const links = state.links.map((frames, link) => (isOfNode(link) ? [] : frames));
         return { ...state, links, cuts: state.cuts + 1 };
       }
+      case 'hold': {
+        const link = this.#linkOf(event.from, event.to);
+        const frames = state.links[link]!;
+        const links = event.isCopy ? state.links : state.links.with(link, frames.slice(1));
+        return holding({ ...state, links }, { ...event, frame: frames[0]! });
+      }
       case 'wait':
         return { ...state, isWaiting: true };
       case 'pass':
@@ -101,6 +113,15 @@ export class World {
     }
   }
 
+  /** An event may be impossible in a shortened run, or in a saved run of a protocol that has changed. */
+  #isPossible({ links, held, clients }: WorldState, event: WorldEvent): boolean {
+    if (event.kind === 'deliver' || event.kind === 'hold')
+      return links[this.#linkOf(event.from, event.to)]!.length > 0;
+    if (event.kind === 'release')
+      return event.index < held.length && heldOf(held[event.index]!).to === event.node;
+    return event.kind !== 'ask' || this.clients.next(clients) === event.operation;
+  }
+
   /** Returns the world state after a node has taken a step. */
   take(state: WorldState, node: number, step: Step): Next {
     const next = this.#take(state, node, step);
@@ -109,13 +130,18 @@ export class World {
   }
 
   #take(state: WorldState, node: number, step: Step): Next {
-    const { names } = this.#options;
+    const { names, own } = this.#options;
     const { next, sent, answers, claims, failure } = step;
     if (failure instanceof Violation) return failure;
     if (failure !== undefined)
       return new Violation('nodes do not fail', `${names[node]}: ${messageOf(failure)}`);
+    const nodes = state.nodes.with(node, next);
+    const past = this.#checks?.after(state.past, nodes) ?? 0;
+    if (typeof past !== 'number') return past;
     let { links, claims: set } = state;
     for (const { to, frame } of sent) {
+      // A user's role may send to a node that does not exist, which the next check of a state reports.
+      if (!names.includes(to)) continue;
       const link = this.#linkOf(node, names.indexOf(to));
       links = links.with(link, [...links[link]!, frame]);
     }
@@ -132,7 +158,8 @@ export class World {
     if (!clients.isLinearizable)
       return new Violation(
         'linearizable',
-        'no order of the operations explains the responses that clients received',
+        own?.draw(this.clients.callsOf(clients.operations)) ??
+          'no order of the operations explains the responses that clients received',
       );
     const known = this.#addFacts(state.facts, step);
     if (known instanceof Violation) return known;
@@ -140,7 +167,8 @@ export class World {
     const isWaiting = state.isWaiting || (clients !== state.clients && clients.isRefused);
     return {
       ...state,
-      nodes: state.nodes.with(node, next),
+      nodes,
+      past,
       links,
       claims: set,
       facts: known,
@@ -166,10 +194,19 @@ export class World {
    * Sends a client's operation. If the client must open a session first, the operation follows as soon as the
    * node responds.
    */
-  async #ask(state: WorldState, { node, operation }: Extract<WorldEvent, { kind: 'ask' }>): Promise<Next> {
+  async #ask(
+    state: WorldState,
+    { node, operation, isRepeated }: Extract<WorldEvent, { kind: 'ask' }>,
+  ): Promise<Next> {
     const { message, next } = this.#options.operations[operation]!;
     const clients = this.clients.ask(state.clients, operation);
-    const first = await this.#send({ ...state, clients, isWaiting: false }, node, operation, message);
+    const first = await this.#send(
+      { ...state, clients, isWaiting: false },
+      node,
+      operation,
+      message,
+      isRepeated,
+    );
     if (next === undefined || first.after instanceof Violation) return first.after;
     const answers = first.step.answers.flatMap((frame) => this.#options.frames.envelopesOf(frame));
     const further = answers.map((answer) => next(answer)).find((each) => each !== undefined);
@@ -182,12 +219,14 @@ export class World {
     node: number,
     operation: number,
     message: Message,
+    isRepeated = false,
   ): Promise<{ step: Step; after: Next }> {
     const { names, operations, frames, nodes } = this.#options;
     const { role, client } = operations[operation]!;
     const frame = frames.numberOfMessage(`${names[node]!}/${role}`, client, message);
     const step = (await nodes.step(state.nodes[node]!, { kind: 'frame', frame, from: CLIENTS }))!;
-    return { step, after: this.take(state, node, step) };
+    const before = isRepeated ? holding(state, { frame, from: FROM_CLIENT, to: node }) : state;
+    return { step, after: this.take(before, node, step) };
   }
 
   /** Advances all clocks together, from timer to timer, until a timer has an effect. */
@@ -252,6 +291,8 @@ export class World {
         const link = this.#linkOf(event.from, event.to);
         return { ...state, links: state.links.with(link, state.links[link]!.slice(1)), crashes };
       }
+      case 'release':
+        return { ...state, held: state.held.toSpliced(event.index, 1) };
       case 'time':
         return { ...state, timers: state.timers + 1, crashes };
       case 'crash':
@@ -259,10 +300,13 @@ export class World {
     }
   }
 
-  #nodeEvent({ links }: WorldState, event: Exclude<EventAtNode, { kind: 'crash' | 'ask' }>): NodeEvent {
+  #nodeEvent({ links, held }: WorldState, event: Exclude<EventAtNode, { kind: 'crash' | 'ask' }>): NodeEvent {
     if (event.kind === 'time') return { kind: 'time' };
-    const frame = links[this.#linkOf(event.from, event.to)]![0]!;
-    return { kind: 'frame', frame, from: this.#options.names[event.from]! };
+    const { frame, from } =
+      event.kind === 'release'
+        ? heldOf(held[event.index]!)
+        : { frame: links[this.#linkOf(event.from, event.to)]![0]!, from: event.from };
+    return { kind: 'frame', frame, from: this.#options.names[from] ?? CLIENTS };
   }
 
   #receive(history: ClientHistory, answers: readonly number[]): ClientHistory {
@@ -276,7 +320,9 @@ export class World {
   }
 }
 
-/** Returns only the first line, because the messages of role errors include stack traces. */
+/** Reduces the stack trace in the message of a role's error to the location in the user's code. */
 function messageOf(error: unknown): string {
-  return (isError(error) ? error.message : String(error)).split('\n')[0]!;
+  const stack = isError(error) ? error.message : String(error);
+  const location = userLocationOf({ stack });
+  return stack.split('\n')[0]! + (location === undefined ? '' : ` (${location})`);
 }

@@ -28,6 +28,24 @@ export function replayCommandFor(protocol: string, file: string): string {
   return `${synodFor(protocol)} replay ${shellQuoted(file)}`;
 }
 
+/** Returns the command that repeats an exploration, and opens its counterexample in the inspector. */
+export function exploreCommandFor(
+  protocol: string,
+  bounds: Readonly<Record<string, number | undefined>>,
+): string {
+  const flags = Object.entries(bounds).flatMap(([name, max]) =>
+    Number.isFinite(max) ? [`--${name} ${max}`] : [],
+  );
+  if (bounds.surprises === undefined) flags.push('--any-order');
+  return [
+    synodFor(protocol),
+    'explore --protocol',
+    shellQuoted(protocol),
+    ...flags,
+    '--until 1h --inspect',
+  ].join(' ');
+}
+
 /** Matches a Node.js option that can register a loader, and its value. */
 const LOADER = /(?<=^| )(?:--import|--require|-r|--loader|--experimental-loader)[= ](?:"[^"]*"|\S+)/g;
 

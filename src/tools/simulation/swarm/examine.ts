@@ -1,6 +1,8 @@
 import { isError } from '../../../../actors/support/realms.ts';
 import type { ExperimentRecord } from '../../../traces/experiment-record.ts';
 import { type ExperimentOptions, type ExperimentResult, experiment } from '../experiment.ts';
+import { BadProtocolError, isMistake } from '../own-protocol/mistakes.ts';
+import { unseededCallIn } from '../own-protocol/unseeded.ts';
 import { Violation } from '../violation.ts';
 
 /** The result of running one seed. */
@@ -17,6 +19,8 @@ export interface Failure {
   readonly invariant: string;
   readonly message: string;
   readonly stack: string | undefined;
+  /** Set if the error was `SYNOD_BAD_PROTOCOL`. */
+  readonly isMistake?: true;
   /** The last events before the failure was detected, in chronological order. */
   readonly lastSteps: readonly ExperimentRecord[];
 }
@@ -53,23 +57,28 @@ export async function examine(options: Omit<ExperimentOptions, 'trace'>): Promis
   await experiment({ ...options, trace }).catch((thrown: unknown) => {
     again = thrown;
   });
-  const failure = again === undefined ? nondeterminism(error) : failureOf(error, steps);
-  return { seed, result: undefined, failure };
+  const failure = failureOf(error, steps);
+  if (again !== undefined || failure.isMistake) return { seed, result: undefined, failure };
+  const cause = await unseededCallIn(() => experiment(options));
+  return { seed, result: undefined, failure: nondeterminism(failure, cause) };
 }
 
 /** Converts an error thrown by an experiment to a failure. */
 export function failureOf(error: unknown, lastSteps: readonly ExperimentRecord[]): Failure {
   const { message, stack } = isError(error) ? error : new Error(String(error));
-  return { invariant: error instanceof Violation ? error.invariant : 'error', message, stack, lastSteps };
+  const invariant = error instanceof Violation ? error.invariant : 'error';
+  return { invariant, message, stack, lastSteps, ...(isMistake(error) && { isMistake: true }) };
+}
+
+/** Throws a mistake in a protocol again, after it has crossed threads as a failure. No other seed can succeed. */
+export function throwMistake(failure: Failure | undefined): void {
+  if (failure?.isMistake) throw new BadProtocolError(failure.message);
 }
 
 /**
  * Reports a failure that did not recur. The same seed must produce the same result with and without tracing.
  */
-function nondeterminism(error: unknown): Failure {
-  const { message } = failureOf(error, []);
-  return failureOf(
-    new Violation('determinism', `the failure did not recur when the seed was rerun: ${message}`),
-    [],
-  );
+function nondeterminism({ message }: Failure, cause: string | undefined): Failure {
+  const detail = `the failure did not recur when the seed was rerun: ${message}`;
+  return failureOf(new Violation('determinism', cause === undefined ? detail : `${detail}\n${cause}`), []);
 }

@@ -12,7 +12,7 @@ import {
 } from '../../../../actors/support/options.ts';
 import { DRAWN_RULES } from '../experiment.ts';
 import type { Strengths } from '../faults/index.ts';
-import type { Verdict } from './examine.ts';
+import { throwMistake, type Verdict } from './examine.ts';
 import { simulationThreads } from './simulation-threads.ts';
 
 /** The options shared by all experiments of a swarm. */
@@ -67,6 +67,7 @@ const SEEDS_PER_TASK = 4;
  * Runs one experiment per seed in parallel, with one thread per processor. Resolves when all experiments have
  * finished or were aborted.
  *
+ * @throws BadProtocolError if an invariant or an address of a user's protocol has a mistake.
  * @example
  * ```ts
  * await swarm({
@@ -96,7 +97,10 @@ export async function swarm(options: SwarmOptions): Promise<void> {
       next += size;
       const task: SeedsTask = { ...settings, seeds };
       const verdicts: readonly Verdict[] = await pool.run(task, { signal });
-      for (const verdict of verdicts) onVerdict(verdict);
+      for (const verdict of verdicts) {
+        throwMistake(verdict.failure);
+        onVerdict(verdict);
+      }
     }
   };
   try {

@@ -80,7 +80,7 @@ describe('script parser', () => {
     ['a missing message text', 'sendMessage 0   ', /missing argument text; write "sendMessage c text"/],
     ['a missing value', 'put 0 k', /missing argument value; write "put c key value"/],
     ['an extra argument', 'crashServer 1 2', /unexpected extra argument "2"/],
-    ['a value with spaces', 'put 0 k v w', /unexpected extra argument "w"/],
+    ['a comment instead of a value', 'put 0 k # v', /missing argument value/],
     ['a second start', 'start 3 1', /duplicate start/],
     ['an unquoted name with spaces', 'create two words', /unexpected extra argument "words"/],
     ['an unclosed quote', 'create "two words', /missing closing quote: "two words/],

@@ -10,7 +10,7 @@ import { useDrawing, useSize } from './use-drawing.ts';
 const DETAILS: readonly { readonly detail: Detail; readonly name: string; readonly title: string }[] = [
   { detail: 'states', name: 'States', title: 'States and arrows' },
   { detail: 'events', name: 'Events', title: 'Also show events and delays' },
-  { detail: 'all', name: 'All', title: 'Also show guards, actions and targetless transitions' },
+  { detail: 'all', name: 'All', title: 'Also show guards and actions' },
 ];
 
 /** An actor's name plus the count of other actors is as wide as this many node tokens. */

@@ -7,7 +7,7 @@ export function StartButton() {
   if (introduction.value?.world !== 'simulated' || isPlaying.value || past.value !== undefined) return null;
   return (
     <button type="button" class="start-simulation" onClick={togglePlay}>
-      The simulation is paused. Click here or press Space to run it.
+      The simulation is paused: run it
     </button>
   );
 }

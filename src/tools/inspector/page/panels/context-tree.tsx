@@ -98,6 +98,9 @@ function abbreviate(value: unknown): string {
   if (value === undefined) return '–';
   if (typeof value === 'string') return value === '' ? '""' : value;
   if (typeof value !== 'object' || value === null) return String(value);
-  const text = JSON.stringify(value).replaceAll('"', '');
+  // The spaces between fields let a line wrap there, instead of inside a name.
+  const text = JSON.stringify(value, null, 1)
+    .replace(/,\n */g, ', ')
+    .replace(/\n *|"/g, '');
   return text.length > 60 ? `${text.slice(0, 59)}…` : text;
 }

@@ -21,7 +21,7 @@ export function InFlight() {
     <>
       <h2>In flight</h2>
       {all.length === 0 ? <p class="hint">No messages in flight. Press → to advance one event.</p> : null}
-      <ul class="log">
+      <ul class="flights">
         {all.slice(0, SHOWN_MAX).map(({ id, name }) => (
           <li key={id} class="actions">
             <span>{name}</span>

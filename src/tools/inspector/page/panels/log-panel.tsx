@@ -3,7 +3,7 @@ import type { HistoryRecord } from '../../messages.ts';
 import { nodeColour } from '../colours.ts';
 import { introduction, moment, role, timeline, version } from '../state.ts';
 import { goTo } from '../timeline/clock.ts';
-import { changeInWords, describeEvent, eventInWords } from '../words.ts';
+import { alignmentOf, changeInWords, describeEvent, eventInWords } from '../words.ts';
 
 /** The maximum number of lines to show, and of recent records to search for them. */
 const [LINES_MAX, RECORDS_MAX] = [150, 30_000];
@@ -57,7 +57,7 @@ export function LogPanel() {
           <li key={at} class={kind} style={{ '--c': node === '' ? 'var(--dim)' : nodeColour(node) }}>
             <button type="button" onClick={() => goTo(at + 1)}>
               <b class="who">{node}</b>
-              <span>{text}</span>
+              <span class={alignmentOf(text)}>{text}</span>
               <small class="when">
                 {atMs.toLocaleString('en-US', { minimumFractionDigits: 1, maximumFractionDigits: 1 })} ms
                 {detail === '' ? '' : ` · ${detail}`}

@@ -1,6 +1,7 @@
 import { useState } from 'preact/hooks';
 import type { HistoryRecord } from '../../messages.ts';
 import { introduction, moment, order, promptLine, timeline, version } from '../state.ts';
+import { alignmentOf } from '../words.ts';
 
 /** A prompt for the commands of the `synod start` shell, with the outcome of the last command. */
 export function Prompt() {
@@ -71,7 +72,9 @@ function Outcome() {
   return (
     <output class={outcome?.failed ? 'failed' : ''}>
       <b>{lastOrder.text}</b>
-      <pre>{outcome === undefined ? 'pending: waiting for time to advance' : outcome.text || 'done'}</pre>
+      <pre class={alignmentOf(outcome?.text ?? '')}>
+        {outcome === undefined ? 'pending: waiting for time to advance' : outcome.text || 'done'}
+      </pre>
     </output>
   );
 }

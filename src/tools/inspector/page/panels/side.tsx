@@ -2,6 +2,7 @@ import { signal } from '@preact/signals';
 import { features } from '../features.ts';
 import { introduction } from '../state.ts';
 import { isUserMachine } from '../timeline/lanes.ts';
+import { alignmentOf } from '../words.ts';
 import { ActorList, ActorPanel } from './actor-panel.tsx';
 import { ContentsPanel } from './contents-panel.tsx';
 import { LinksPanel } from './links-panel.tsx';
@@ -47,7 +48,13 @@ export function Side() {
       {violation === undefined ? null : (
         <details class="violation">
           <summary>Violated: {violation.invariant}</summary>
-          <pre>{violation.message}</pre>
+          <div>
+            {violation.message.split('\n\n').map((part) => (
+              <pre key={part} class={alignmentOf(part)}>
+                {part}
+              </pre>
+            ))}
+          </div>
         </details>
       )}
       {features.value.hasConsole && isUserMachine() ? (

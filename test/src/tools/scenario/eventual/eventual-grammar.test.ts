@@ -51,14 +51,14 @@ describe('parsing scripts for the eventually consistent store', () => {
 
   it('reports every invalid line with its number and the correct usage', () => {
     expect(
-      mistakes('joinServer', 'fly 0', '', 'put 5 k', 'get x k', 'put 5 k v w', 'stabilize 1', 'sleep -1'),
+      mistakes('joinServer', 'fly 0', '', 'put 5 k', 'get x k', 'get 5 k w', 'stabilize 1', 'sleep -1'),
     ).to.deep.equal([
       'f:1: missing argument s; write "joinServer s"',
       'f:2: unknown command "fly". Use one of breakConnection, createConnection, delete, get, joinClient, joinServer, ' +
         'killServer, printStore, put, restoreConnection, sleep, stabilize',
       'f:4: missing argument value; write "put c key value"',
       'f:5: id c must be a non-negative integer, not "x"',
-      'f:6: unexpected extra argument "w"; write "put c key value"',
+      'f:6: unexpected extra argument "w"; write "get c key"',
       'f:7: unexpected extra argument "1"; write "stabilize"',
       'f:8: ms must be a non-negative integer, not "-1"',
     ]);

@@ -92,9 +92,9 @@ describe('transaction scripts', () => {
     ],
     ['a missing value', ['start 1 1', 'put 0 key'], '3: missing argument value; write "put c key value"'],
     [
-      'a two-word value',
-      ['start 1 1', 'put 0 key two words'],
-      '3: unexpected extra argument "words"; write "put c key value"',
+      'an unquoted two-word key',
+      ['start 1 1', 'get 0 two words'],
+      '3: unexpected extra argument "words"; write "get c key"',
     ],
     [
       'an oversized key',

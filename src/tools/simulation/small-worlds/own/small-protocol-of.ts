@@ -1,0 +1,198 @@
+import { types } from 'node:util';
+import { addressOf } from '../../../../../actors/core/address.ts';
+import type { NodeState } from '../../../../../actors/core/node.ts';
+import { loadProgram, type Program, type ProgramContext } from '../../../../../actors/core/program.ts';
+import { referenceTo } from '../../../../cluster/programs/start-program.ts';
+import type { Call } from '../../../checks/linearizability/calls.ts';
+import type { FaultName } from '../../faults/index.ts';
+import type { ProtocolDefinition } from '../../own-protocol/definition.ts';
+import { invariantChecker } from '../../own-protocol/invariant-checker.ts';
+import { BadProtocolError, located, userLocationOf } from '../../own-protocol/mistakes.ts';
+import { Recipients } from '../../own-protocol/recipients.ts';
+import { UnseededWatch } from '../../own-protocol/unseeded.ts';
+import {
+  applyInstruments,
+  changedRoles,
+  changedStart,
+  type Instrument,
+} from '../../watch/instrumented-program.ts';
+import type { OwnProtocol, SmallOperation, SmallProtocol } from '../small-protocol.ts';
+import { ClientOperations } from './client-operations.ts';
+import { StateCopies } from './state-copies.ts';
+
+/** For each bound, the faults of the simulator that have the same effect. */
+const FAULTS = {
+  crashes: ['crash', 'bomb', 'mid-turn', 'half-flush'],
+  cuts: ['loss', 'cut', 'partition'],
+  reorders: ['reordering', 'duplication', 'late'],
+} as const;
+
+function tolerates({ faults }: ProtocolDefinition, names: readonly FaultName[]): boolean {
+  return faults?.some((name) => names.includes(name)) ?? true;
+}
+
+function namesOf(nodes: number): string[] {
+  return Array.from({ length: nodes }, (_, node) => String(node));
+}
+
+/** Returns the bounds that follow from a definition: one fault of each kind that the protocol claims to tolerate. */
+export function defaultBoundsOf(
+  definition: ProtocolDefinition,
+  nodes: number = Math.min(...(definition.sizes ?? [3])),
+): Record<'nodes' | 'operations' | keyof typeof FAULTS, number> {
+  const boundOf = (bound: keyof typeof FAULTS): number => Number(tolerates(definition, FAULTS[bound]));
+  const operations = new ClientOperations(definition, namesOf(nodes)).all.length;
+  return {
+    nodes,
+    operations,
+    crashes: boundOf('crashes'),
+    cuts: boundOf('cuts'),
+    reorders: boundOf('reorders'),
+  };
+}
+
+/** Describes a protocol from `defineProtocol` for one exploration. */
+export function smallProtocolOf(
+  definition: ProtocolDefinition,
+  nodes: number,
+  instruments: readonly Instrument[],
+): SmallProtocol {
+  const own = new UserProtocol(definition, namesOf(nodes), instruments);
+  return {
+    name: definition.name,
+    own,
+    program: () => referenceTo(definition),
+    operations: (count) => own.operations(count),
+    // The copies of states already count times from the present.
+    moments: [],
+    describe: (object) => (types.isDate(object) ? ['date', object.getTime()] : undefined),
+    claims: () => [],
+    watchers: () => [],
+    prepare: () => [],
+    isLeading: () => true,
+  };
+}
+
+class UserProtocol implements OwnProtocol {
+  readonly remembers: boolean;
+  readonly mayDuplicate: boolean;
+  readonly #definition: ProtocolDefinition;
+  readonly #nodes: readonly string[];
+  readonly #instruments: readonly Instrument[];
+  readonly #operations: ClientOperations;
+  readonly #copies: StateCopies;
+  readonly #recipients: Recipients;
+  readonly #roles = new Set<string>();
+  #readsTime = false;
+  #drawsNumbers = false;
+
+  constructor(definition: ProtocolDefinition, nodes: readonly string[], instruments: readonly Instrument[]) {
+    this.#definition = definition;
+    this.#nodes = nodes;
+    this.#instruments = instruments;
+    this.remembers = typeof definition.invariants === 'function';
+    this.mayDuplicate =
+      tolerates(definition, ['duplication', 'late']) || !tolerates(definition, ['reordering']);
+    this.#operations = new ClientOperations(definition, nodes);
+    this.#copies = new StateCopies(definition.times ?? []);
+    this.#recipients = new Recipients(nodes);
+  }
+
+  get needsTime(): boolean {
+    return this.#readsTime && this.#definition.times === undefined;
+  }
+
+  operations(count: number): SmallOperation[] {
+    const operations = this.#operations.first(count);
+    for (const { to } of this.#operations.all.slice(0, count))
+      for (const node of this.#nodes) this.#recipients.note(to.includes('/') ? to : `${node}/${to}`, true);
+    return operations;
+  }
+
+  readonly load = async (given: ProgramContext): Promise<Program> => {
+    const context = this.#watched(given);
+    const program = await loadProgram(referenceTo(this.#definition), context);
+    // The node reports an invalid program when it loads it.
+    if (!Array.isArray(program?.start)) return program;
+    const roles = Object.keys(program.roles ?? {});
+    for (const role of roles) this.#roles.add(role);
+    this.#recipients.declare(
+      roles,
+      program.start.map(({ role }) => addressOf(context.node, role)),
+    );
+    const open = applyInstruments(program, this.#instruments, context);
+    return { ...program, roles: changedRoles(open), start: changedStart(open) };
+  };
+
+  /** Returns an environment that notes whether the program depends on time or randomness. */
+  #watched({ random: constants, clock: { now }, ...rest }: ProgramContext): ProgramContext {
+    const draw =
+      <Values extends number[]>(from: (...values: Values) => number) =>
+      (...values: Values) => {
+        this.#drawsNumbers = true;
+        return from(...values);
+      };
+    const random = { next: draw(constants.next), integer: draw(constants.integer) };
+    const clock = { now, soon: rejectTimer, after: rejectTimer };
+    for (const part of [random, random.next, random.integer, clock, now]) this.#copies.stateless.add(part);
+    // States must differ by their time from the start, and not only after a role has first read the clock.
+    const reading = (value: unknown): PropertyDescriptor => ({
+      enumerable: true,
+      get: () => {
+        this.#readsTime = true;
+        return value;
+      },
+    });
+    return Object.defineProperties(
+      { ...rest, random, clock },
+      { clock: reading(clock), timeMs: reading(now) },
+    );
+  }
+
+  run(code: () => void): void {
+    using _ = this.#recipients.watch();
+    using unseeded = new UnseededWatch();
+    code();
+    if (unseeded.found !== undefined) throw new BadProtocolError(unseeded.found);
+  }
+
+  copy(state: NodeState, nowMs: number): NodeState {
+    return this.#copies.of(state, nowMs);
+  }
+
+  check(states: readonly (readonly unknown[])[]): void {
+    this.#recipients.check();
+    const check = invariantChecker(this.#definition, this.#nodes, [...this.#roles]);
+    for (const views of states) check((node) => views[Number(node)] as NodeState);
+  }
+
+  draw(calls: readonly (Call | undefined)[]): string {
+    return this.#operations.draw(calls);
+  }
+
+  caveats(): string[] {
+    const doubt = this.#recipients.check();
+    const { invariants = {}, model } = this.#definition;
+    const checksNothing = model === undefined && !this.remembers && Object.keys(invariants).length === 0;
+    return [
+      ...(checksNothing
+        ? ['the protocol has neither invariants nor a model, so only exceptions were detected']
+        : []),
+      ...Array.from(this.#operations.unanswered, ({ name }) => `no run had a response to ${name}`),
+      ...Array.from(this.#copies.unusedTimes, (name) => `times: no context had a field named ${name}`),
+      ...(doubt === undefined ? [] : [doubt]),
+      ...(this.#drawsNumbers
+        ? ['each node always drew the same random numbers; other numbers were not explored']
+        : []),
+    ];
+  }
+}
+
+function rejectTimer(): never {
+  throw new BadProtocolError(
+    located(
+      userLocationOf(new Error()),
+      'the model checker cannot compare callbacks. Use `after` or a delayed `raise`',
+    ),
+  );
+}
