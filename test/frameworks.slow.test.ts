@@ -62,11 +62,7 @@ describe('the packed package in a framework', () => {
     expect(status, stdout + stderr).to.equal(0);
   }
 
-  it('streams snapshots from Next.js, and picks up changed machines in a hot reload', () => {
-    run('next', 'check.js', 'reload');
-  });
-
-  it('streams snapshots from Next.js on PostgreSQL, also after a hot reload', () => {
+  it('streams snapshots from Next.js on PostgreSQL, and picks up changed machines in a hot reload', () => {
     run('next', 'check.js', 'reload', postgres().socketUrl, postgres().newSchema());
   });
 

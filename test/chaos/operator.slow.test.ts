@@ -78,13 +78,13 @@ describe('an operator who makes random mistakes', function () {
     it(`never loses a ${protocol} write without an error that names the cause, in the simulator`, async () => {
       for (let seed = 1; seed <= SEEDS; seed++) await simulate(protocol, seed);
     });
-
-    for (const seed of isLong ? [1, 2, 3, 4] : [1])
-      it(`never loses a ${protocol} write without an error that names the cause, on processes: seed ${seed}`, async () => {
-        await using site = new ProcessSite(protocol);
-        await new Operator(site, seededRandom(seed)).run(isLong ? ROUNDS : 1);
-      });
   }
+
+  for (const seed of isLong ? [1, 2, 3, 4] : [1])
+    it(`never loses a raft write without an error that names the cause, on processes: seed ${seed}`, async () => {
+      await using site = new ProcessSite('raft');
+      await new Operator(site, seededRandom(seed)).run(isLong ? ROUNDS : 1);
+    });
 
   it('produces the same simulated run for the same seed', async () => {
     expect(await simulate('raft', 1)).to.deep.equal(await simulate('raft', 1));

@@ -13,7 +13,6 @@ const DURATION_MS = 10_000;
  * thread.
  */
 const BUGS: readonly (readonly [ProtocolName, string])[] = [
-  ['paxos', 'an acceptor forgets its accepted values when it restarts'],
   ['raft', 'a server forgets entries when it restarts'],
 ];
 

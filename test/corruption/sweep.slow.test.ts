@@ -125,7 +125,8 @@ describe('corruption of one sector in a data folder', function () {
   const seed = Number(process.env.SYNOD_SEED ?? 1);
 
   for (const { subject, sectorBytes, samples } of SWEEPS) {
-    for (const isKilled of [false, true]) {
+    // After a kill, a folder of actors has every kind of file that it has after a clean close.
+    for (const isKilled of subject.endsWith('actors') ? [true] : [false, true]) {
       it(`yields correct data or a corruption error for ${subject} after a ${isKilled ? 'kill' : 'clean close'}`, async () => {
         using child = new SubjectProcess();
         const random = seededRandom(seed + Number(isKilled));

@@ -29,26 +29,24 @@ describe("the simulator's actor workload on real threads", function () {
     });
   });
 
-  for (const protocol of ['raft', 'paxos'] as const) {
-    it(`satisfies all invariants in a system replicated by ${protocol} while leaders crash`, async () => {
-      using rounds = new WorkloadRounds();
-      await using system = await createActorSystem({
-        ...SYSTEM_OPTIONS,
-        ...rounds.listener('system'),
-        dataDir: join(rounds.folder, 'data'),
-        replicate: { protocol, nodes: NODES },
-        threads: 2,
-      });
-      await rounds.run({
-        systems: { system },
-        durationMs: DURATION_MS / 2,
-        hasElections: true,
-        async crash() {
-          const { leader = 0 } = await system.status();
-          await system.cluster.crash(leader);
-          await system.cluster.restart(leader);
-        },
-      });
+  it('satisfies all invariants in a system replicated by Paxos while leaders crash', async () => {
+    using rounds = new WorkloadRounds();
+    await using system = await createActorSystem({
+      ...SYSTEM_OPTIONS,
+      ...rounds.listener('system'),
+      dataDir: join(rounds.folder, 'data'),
+      replicate: { protocol: 'paxos', nodes: NODES },
+      threads: 2,
     });
-  }
+    await rounds.run({
+      systems: { system },
+      durationMs: DURATION_MS / 2,
+      hasElections: true,
+      async crash() {
+        const { leader = 0 } = await system.status();
+        await system.cluster.crash(leader);
+        await system.cluster.restart(leader);
+      },
+    });
+  });
 });

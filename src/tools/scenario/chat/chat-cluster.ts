@@ -26,7 +26,7 @@ export function openChatCluster(protocol: ProtocolName): OpenChatSystem {
   };
 }
 
-class ClusterSystem implements ChatSystem {
+export class ClusterSystem implements ChatSystem {
   readonly #cluster: Cluster;
   /**
    * All members share one session, so that their messages stay in script order even when some are retried.

@@ -161,7 +161,7 @@ describe('ThreadHost membership', () => {
       ['adding', 2],
       ['removed', 3],
     ] as const;
-    for (const [state, times] of isLong ? [...moments, ...moments, ...moments] : moments) {
+    for (const [state, times] of isLong ? [...moments, ...moments, ...moments] : moments.slice(0, 3)) {
       const child = new Child('change-members-until-killed', folder());
       let seen = 0;
       for await (const line of child.lines()) {

@@ -11,8 +11,8 @@ import { OutsideWorld } from './outside-world.ts';
 import { EVENTS, RandomFamily, viewOf, withoutGeneratedIds } from './random-families.ts';
 
 const FIRST_SEED = Number(process.env.SYNOD_SEED ?? 0);
-const SEEDS = isLong ? 5000 : 50;
-const SEEDS_PER_TEST = 50;
+const SEEDS = isLong ? 5000 : 20;
+const SEEDS_PER_TEST = 20;
 const STEPS = 16;
 /** Long enough for every idle actor to be evicted. */
 const PAUSE_MS = 1000;

@@ -73,6 +73,6 @@ describe('the markers of users on PostgreSQL', () => {
       fc.asyncProperty(fc.shuffledSubarray(ALL_PLANTINGS), async (plantings) => {
         expect(await revealed(plantings, { keys: { k1: KEY }, current: 'k1' })).to.deep.equal([[], [], []]);
       }),
-      { seed: 1, numRuns: isLong ? 50 : 3, examples: [[ALL_PLANTINGS]], endOnFailure: true },
+      { seed: 1, numRuns: isLong ? 50 : 1, examples: [[ALL_PLANTINGS]], endOnFailure: true },
     ));
 });

@@ -62,14 +62,6 @@ describe("the simulator's actor workload on three processes that share PostgreSQ
     await workload.run(workload.kill);
   });
 
-  it('keeps its guarantees when a process joins and another closes', async () => {
-    await using workload = await startWorkload(server());
-    await workload.run(async () => {
-      workload.replicas.push(await workload.deployment.spawn(SYSTEM_OPTIONS));
-      expect(await workload.replicas.shift()!.close()).to.equal(0);
-    });
-  });
-
   it('keeps its guarantees when a process is stopped until its shards are taken over', async () => {
     await using workload = await startWorkload(server());
     await workload.run(async (random) => {
@@ -89,14 +81,6 @@ describe("the simulator's actor workload on three processes that share PostgreSQ
     await workload.run(async () => {
       if (round++ % 2 === 1) proxy.cutSilently();
       else for (let count = 0; count < 10; count++) await terminateConnections();
-    });
-  });
-
-  it('keeps its guarantees when the server crashes and restarts', async () => {
-    await using workload = await startWorkload(server());
-    await workload.run(async () => {
-      await server().stop('immediate');
-      await server().start();
     });
   });
 

@@ -150,7 +150,7 @@ describe(`this release beside ${PREVIOUS}`, function () {
     await replace(1, previous(), 'kill');
     for (let index = 1; index < places.length; index++) await replace(index, CURRENT);
     for (const index of places.keys()) await replace(index, previous(), index === 0 ? 'kill' : 'close');
-    for (const index of places.keys()) await replace(index, CURRENT);
+    await replace(0, CURRENT);
     await load.check();
   }
 

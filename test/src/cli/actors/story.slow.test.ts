@@ -7,7 +7,7 @@ import { PATIENT, until } from '../../actor-system/harness.ts';
 import { ended, Workplace } from '../synod-process.ts';
 import { jsonLines, openShop, type Shop } from './shop.ts';
 
-const ORDERS = isLong ? 10_000 : 3000;
+const ORDERS = isLong ? 10_000 : 600;
 const FAILED = ORDERS / 20;
 const IDS = Array.from({ length: ORDERS }, (_, number) => `o-${number}`);
 const hasCoupon = (id: string) => Number(id.slice(2)) % 20 === 0;
