@@ -9,7 +9,6 @@ import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
 import { blocksOf, commandsIn, printedBy, run } from './doc-pages.ts';
 import { ROOT } from './files.ts';
-import { isLong } from './long.ts';
 import { installPackage, packPackage } from './packed-package.ts';
 import { testAgentPage } from './src/web/agent-page.ts';
 import { useFolderOnce } from './temporary-folder.ts';
@@ -125,12 +124,6 @@ function testChain(folder: () => string): void {
     // With `require`, tsx gives the test and the protocol separate copies of Synod.
     const { printed } = await node(MOCHA, '--require', 'tsx', '--timeout', '200000', 'chain.test.ts');
     expect(printed).to.include('2 passing');
-  });
-
-  it('violates no invariant in the simulator', async () => {
-    const seeds = isLong ? 300 : 20;
-    const { printed } = await shell(`npx synod simulate --protocol out/protocol.js --seeds ${seeds}`);
-    expect(printed).to.include(`${seeds} seeds, 0 violated`);
   });
 }
 

@@ -65,11 +65,11 @@ export function sendEarly<M extends Message>(to: Address, message: M): Effect {
   return sendEffect(to, message, 'early');
 }
 
-/** Publishes each recipient while the sender's code is on the stack, so that a simulation can locate a wrong address. */
+/** Publishes each message while the sender's code is on the stack, so that a simulation can locate a wrong address. */
 export const RECIPIENTS = channel('synod:recipient');
 
 function sendEffect(to: Address, message: Message, when: 'durable' | 'lazy' | 'early'): Effect {
-  if (RECIPIENTS.hasSubscribers) RECIPIENTS.publish(to);
+  if (RECIPIENTS.hasSubscribers) RECIPIENTS.publish({ to, message });
   return { effect: 'send', to, message, when };
 }
 

@@ -117,6 +117,11 @@ function toEnvelope(value: unknown): Envelope {
   if (Array.isArray(value) && value.length === 3) {
     const [to, from, message] = value as unknown[];
     if (isAddress(to) && isAddress(from) && isMessage(message)) return { to, from, message };
+    const type = (message as Partial<Envelope['message']> | null)?.type;
+    if (typeof type === 'string' && isReserved(type))
+      throw new BadFrameError(
+        `a frame contains an invalid envelope, because the message type "${type}" is reserved`,
+      );
   }
   throw new BadFrameError('a frame contains an invalid envelope');
 }
@@ -139,6 +144,6 @@ function isMessage(value: unknown): value is Envelope['message'] {
  * Returns whether only the local node may send this event type. From outside, such an event could stop an
  * actor or fire its timers.
  */
-function isReserved(type: string): boolean {
+export function isReserved(type: string): boolean {
   return type === 'done' || type === 'persisted' || type === '*' || type.startsWith('xstate.');
 }

@@ -159,8 +159,7 @@ async function explore(options: ExploreArguments, signal: AbortSignal): Promise<
   if (explored.found === undefined) return EXIT_OK;
   const settings = { ...world, nodes: explored.bounds.nodes, operations: explored.bounds.operations };
   const run: SavedRun = { smallWorld: 1, settings, events: explored.found.events };
-  if (save !== undefined)
-    writeFileSync(save, `${JSON.stringify({ ...run, module: relativeModule(save, world.protocol) })}\n`);
+  if (save !== undefined) saveRun(save, run);
   if (options.inspect) await inspect(run, options, signal);
   else if (!json) process.stderr.write('synod: add --inspect to open this run in the inspector\n');
   return EXIT_FAILED;
@@ -206,6 +205,17 @@ async function settingsOf({ protocol, ...world }: SavedRun['settings']): Promise
 /** Returns settings that start the exploration at the final state of a saved run. */
 function settingsAfter({ settings, events }: SavedRun): SavedRun['settings'] {
   return { ...settings, after: [...(settings.after ?? []), ...events] };
+}
+
+function saveRun(file: string, run: SavedRun): void {
+  try {
+    writeFileSync(
+      file,
+      `${JSON.stringify({ ...run, module: relativeModule(file, run.settings.protocol) })}\n`,
+    );
+  } catch (error) {
+    throw new UsageError(`--save: ${isError(error) ? error.message : String(error)}`);
+  }
 }
 
 function savedRun(file: string, options: ExploreArguments): SavedRun {

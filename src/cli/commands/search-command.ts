@@ -125,11 +125,17 @@ function lineOf(
   return `${protocol}: ${runCount} runs reached ${reached} states, ${kept} runs kept; ${end}; ${seconds.toFixed(1)} s`;
 }
 
-function explanationOf({ message, strikes, strikesBefore, lines }: Explained, replay: string): string[] {
+function explanationOf(
+  { message, strikes, strikesBefore, isAfterRestarts, lines }: Explained,
+  replay: string,
+): string[] {
   return [
     message.trimEnd(),
     ...(message.includes('\n') && lines.length > 0 ? ['last steps:'] : []),
     ...lines.map((line) => `  ${line}`),
+    ...(isAfterRestarts
+      ? ['the last crashes are not injected faults: every run ends by restarting all nodes']
+      : []),
     `inspect: ${replay} --inspect`,
     `${strikes} of ${strikesBefore} injected faults are needed; reproduce: ${replay}`,
   ];

@@ -32,8 +32,8 @@ export function showExplored(explored: Explored, world: World, json: boolean): s
     max === undefined ? [] : [`--${name} ${max}`],
   );
   const bounds = `bounds: ${flags.join(' ')}`;
-  if (found !== undefined) return [...lines, showExplanation(found.story), bounds].join('\n');
   const notes = explored.caveats.map((caveat) => `note: ${caveat}`);
+  if (found !== undefined) return [...lines, showExplanation(found.story), bounds, ...notes].join('\n');
   return [
     ...lines,
     'no violations',

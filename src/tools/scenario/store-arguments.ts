@@ -35,7 +35,14 @@ export const prefix: Argument<unknown, string> = {
   read: (line) => line.quotable(unescaped) ?? '',
 };
 
-export const scriptKey = inScripts(key, 'key');
+/** A quoted key without spaces keeps its quotes, as it does in a line that is valid with single words. */
+export const scriptKey = inScripts(
+  {
+    ...key,
+    read: (line, scope) => (/^".*"$/.test(line.fork().word()!) ? line.word()! : key.read(line, scope)),
+  },
+  'key',
+);
 export const scriptValue = inScripts(value, 'value');
 
 /**

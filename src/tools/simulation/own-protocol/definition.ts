@@ -46,9 +46,9 @@ export interface ClientOperation {
   readonly to: string;
   /** The request. The second member admits object literals with further properties. */
   readonly message: Message | (Message & Readonly<Record<string, unknown>>);
-  /** The operation for the `model`, as for {@link WorkloadClient.invoke}. */
-  readonly call?: Omit<Call, 'process'>;
-  /** Interprets the response. Reads require it. The `outcome` defaults to `ok`. */
+  /** The operation for the `model`, as for {@link WorkloadClient.invoke}, or null if the request is none. */
+  readonly call?: Omit<Call, 'process'> | null;
+  /** Interprets the response. Reads and `cas` require it. The `outcome` defaults to `ok`. */
   readonly result?: (
     // biome-ignore lint/suspicious/noExplicitAny: only the author knows the fields of a response.
     response: Message & Readonly<Record<string, any>>,

@@ -149,7 +149,7 @@ export class ProgramSystem implements System {
       nodes: this.nodes,
       random: derivedRandom(seed, 'client', String(client)),
       request: (to, message, options) => {
-        this.#recipients.note(to, true);
+        this.#recipients.note({ to, message }, true);
         return this.cluster.request(to, message, options);
       },
       invoke: (call) => this.#invoke(call),

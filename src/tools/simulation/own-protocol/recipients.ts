@@ -1,6 +1,7 @@
 import { type Address, nodeOf, roleOf } from '../../../../actors/core/address.ts';
 import { RECIPIENTS } from '../../../../actors/core/effects.ts';
 import { isClients } from '../../../../actors/core/host.ts';
+import { isReserved } from '../../../../actors/encoding/codec.ts';
 import { BadProtocolError, located, userLocationOf } from './mistakes.ts';
 
 interface Recipient {
@@ -8,6 +9,12 @@ interface Recipient {
   readonly location: string | undefined;
   /** Whether a client sent the message, and therefore waits for a response. */
   readonly isRequest: boolean;
+}
+
+/** User code may pass anything, which the node rejects later. */
+interface Sent {
+  readonly to: unknown;
+  readonly message?: { readonly type?: unknown };
 }
 
 /** The key of a spawned actor, which may legitimately have stopped. */
@@ -19,6 +26,7 @@ export class Recipients {
   readonly #roles = new Set<string>();
   readonly #started = new Set<string>();
   readonly #recipients = new Map<string, Recipient>();
+  #reserved: string | undefined;
 
   constructor(nodes: readonly string[]) {
     this.#nodes = nodes;
@@ -32,12 +40,18 @@ export class Recipients {
 
   /** Records the recipients of all roles, until the result is disposed. */
   watch(): Disposable {
-    const listener = (address: unknown): void => this.note(address, false);
+    const listener = (sent: unknown): void => this.note(sent as Sent, false);
     RECIPIENTS.subscribe(listener);
     return { [Symbol.dispose]: () => void RECIPIENTS.unsubscribe(listener) };
   }
 
-  note(address: unknown, isRequest: boolean): void {
+  note({ to: address, message }: Sent, isRequest: boolean): void {
+    const type = message?.type;
+    if (typeof type === 'string' && isReserved(type))
+      this.#reserved ??= located(
+        userLocationOf(new Error()),
+        `the message type "${type}" is reserved, so no other node or client accepts it. Rename it`,
+      );
     if (typeof address !== 'string' || isClients(nodeOf(address as Address))) return;
     const key = `${isRequest} ${address.replace(KEY, '')}`;
     if (this.#recipients.has(key)) return;
@@ -48,12 +62,18 @@ export class Recipients {
     });
   }
 
+  /** @throws BadProtocolError if a message had a reserved type. */
+  checkTypes(cause?: unknown): void {
+    if (this.#reserved !== undefined) throw new BadProtocolError(this.#reserved, { cause });
+  }
+
   /**
    * Checks the recorded addresses. A role may broadcast to a role that only some nodes start, so such an address
    * is only described in the result.
-   * @throws BadProtocolError if no actor can ever have an address.
+   * @throws BadProtocolError if no actor can ever have an address, or a message has a reserved type.
    */
   check(cause?: unknown): string | undefined {
+    this.checkTypes(cause);
     let doubt: string | undefined;
     for (const { address, location, isRequest } of this.#recipients.values()) {
       if (this.#started.has(address)) continue;

@@ -22,6 +22,8 @@ export interface Explained {
   /** The number of fault injections after minimization. `strikesBefore` is the original number. */
   readonly strikes: number;
   readonly strikesBefore: number;
+  /** Whether the failure came only in the restarts that end every experiment, or after them. */
+  readonly isAfterRestarts: boolean;
   /** A summary of the events that led to the failure. */
   readonly lines: readonly string[];
 }
@@ -51,6 +53,7 @@ export async function explain(failing: Failing, options: ExplainOptions): Promis
     message: outcome.violated ? outcome.message : shortest.failure.message,
     strikes: schedule.recorded.storm.strikes.length,
     strikesBefore: failing.schedule.recorded.storm.strikes.length,
+    isAfterRestarts: records.some((record) => record.event === 'strike' && record.fault === 'restart'),
     lines: summarize(records, protocol.steps),
   };
 }

@@ -1,5 +1,6 @@
 import type { ClientHistories } from './client-histories.ts';
 import type { NodeState } from './node-states.ts';
+import type { OwnProtocol } from './small-protocol.ts';
 import type { World } from './world.ts';
 import { bitOfLink, bitOfNode, isLate, type Link, type WorldEvent } from './world-events.ts';
 import { busyLinks, heldOf, type WorldState } from './world-state.ts';
@@ -33,8 +34,8 @@ export type LeftOut = { -readonly [bound in 'timers' | 'crashes' | 'cuts' | 'reo
  * With a bound, there is a default schedule, as in delay-bounded scheduling (Emmi, Qadeer and Rakamarić,
  * 2011): frames arrive immediately, link by link, and when no frame is in flight, time advances equally at
  * all nodes. A surprise is a deviation from that schedule. While no frame is in flight, a node may crash or
- * be delayed with all its links, or clients may wait before their next calls or repeat them; each of these
- * costs 1. While frames are in flight, the next link may be delayed, the next frame may be held back, or the
+ * be delayed with all its links, or clients may wait before their next calls or repeat them, and in a user's
+ * protocol time may pass without a timer; each of these costs 1. While frames are in flight, the next link may be delayed, the next frame may be held back, or the
  * next receiver may crash; each of these costs 2, because there are many more such states. The search therefore
  * covers long runs with few faults first.
  */
@@ -45,9 +46,16 @@ export class Choices {
   readonly #clients: ClientHistories;
   readonly #hasRest: boolean;
   readonly #mayDuplicate: boolean;
+  readonly #mayIdle: boolean;
 
-  constructor(nodes: number, bounds: Bounds, world: Pick<World, 'clients' | 'hasRest'>, mayDuplicate = true) {
-    this.#mayDuplicate = mayDuplicate;
+  constructor(
+    nodes: number,
+    bounds: Bounds,
+    world: Pick<World, 'clients' | 'hasRest'>,
+    own: Pick<OwnProtocol, 'mayDuplicate'> | undefined,
+  ) {
+    this.#mayDuplicate = own?.mayDuplicate ?? true;
+    this.#mayIdle = own !== undefined;
     this.#nodes = nodes;
     this.#bounds = bounds;
     this.#clients = world.clients;
@@ -89,6 +97,8 @@ export class Choices {
       if ((state.late & bitOfNode(node, this.#nodes)) === 0) events.push({ kind: 'isolate', node });
     const calls = this.#clientCalls(state);
     if (calls.length > 0 && !state.isWaiting) events.push({ kind: 'wait' });
+    const isAwaited = calls.length > 0 || state.held.length > 0 || busyLinks(state).length > 0;
+    if (this.#mayIdle && isAwaited && this.#isWithinBound('timers', state)) events.push({ kind: 'idle' });
     return [...events, ...this.#repeated(state, calls)];
   }
 
@@ -99,6 +109,7 @@ export class Choices {
     const calls = this.#clientCalls(state, () => true);
     events.push(...calls, ...this.#repeated(state, calls), ...this.#holds(state, busy), ...releases(state));
     if (this.#isWithinBound('timers', state)) for (const node of nodes) events.push({ kind: 'time', node });
+    if (this.#mayIdle && state.timers < this.#bounds.timers) events.push({ kind: 'idle' });
     if (this.#isWithinBound('crashes', state)) {
       for (const event of [...events])
         if (event.kind === 'deliver' || event.kind === 'time') events.push({ ...event, losesFlush: true });

@@ -1,5 +1,5 @@
 import type { Violation } from '../violation.ts';
-import { causeOf, consequencesOf, formatAction, type NodeAction } from './node-actions.ts';
+import { ADVANCES, causeOf, consequencesOf, formatAction, type NodeAction } from './node-actions.ts';
 import type { Step } from './node-states.ts';
 import { afterSaved, isViolation, type SmallWorld } from './small-world.ts';
 import type { Next, WorldListener } from './world.ts';
@@ -127,12 +127,13 @@ class ActionRecorder implements WorldListener {
     const event = this.#event;
     // When time advances at all nodes, only some of them act.
     if (event.kind === 'pass' && !step.isActive && !isViolation(next)) return;
+    if (event.kind === 'idle' && index > 0) return;
     const { names } = this.#small;
     const node = names[index]!;
     const action: NodeAction = {
       event,
-      node,
-      cause: causeOf(this.#small, event, this.#frames),
+      node: event.kind === 'idle' ? 'every node' : node,
+      cause: causeOf(this.#small, event, this.#frames, step.elapsedMs),
       senders: this.#from === undefined ? [] : [this.#from],
       consequences: consequencesOf(this.#small, event, step),
       claims: step.claims,
@@ -214,7 +215,7 @@ function linesOf(
 function addTo(lines: Line[], { action, rank }: Line): void {
   const index = lines.findLastIndex((line) => line.action.node === action.node);
   const before = lines[index];
-  const isIdle = action.consequences.length === 0 && ['pass', 'time'].includes(action.event.kind);
+  const isIdle = action.consequences.length === 0 && action.cause === ADVANCES;
   if (before !== undefined && before.action.event === action.event) {
     // Merge two steps of one event, in which a client opens a session and then sends its operation.
     const consequences = [...before.action.consequences, ...action.consequences];

@@ -136,12 +136,7 @@ export async function exploreSmallWorld(options: ExploreOptions): Promise<Explor
   const { own } = small.protocol;
   const { surprises, statesMax = STATES_MAX, isOver = () => false } = options;
   const searchWithin = async (timers: number, limits: Pick<SearchOptions, 'statesMax' | 'isOver'>) => {
-    const choices = new Choices(
-      bounds.nodes,
-      { ...bounds, timers, surprises },
-      small.world,
-      own?.mayDuplicate,
-    );
+    const choices = new Choices(bounds.nodes, { ...bounds, timers, surprises }, small.world, own);
     const result = await search({
       ...limits,
       world: small.world,
@@ -164,8 +159,8 @@ export async function exploreSmallWorld(options: ExploreOptions): Promise<Explor
         });
   const { found, ...seen } = first?.found ? first : await searchWithin(bounds.timers, { statesMax, isOver });
   const { size: nodeStates, steps: nodeSteps } = small.nodes;
-  const counts = { ...seen, bounds, caveats: [], nodeStates, nodeSteps };
-  if (found === undefined) return { ...counts, caveats: own?.caveats() ?? [], found };
+  const counts = { ...seen, bounds, caveats: own?.caveats(found !== undefined) ?? [], nodeStates, nodeSteps };
+  if (found === undefined) return { ...counts, found };
   const events = await shorten(small, eventsOf(found.trail), found.violation);
   const story = await replaySmallWorld(options, events);
   if (story.violation === undefined)

@@ -3,9 +3,19 @@ import { types } from 'node:util';
 import type { AnyMachineSnapshot } from 'xstate';
 import type { NodeState } from '../../../../actors/core/node.ts';
 import { isBinary } from '../../../../actors/encoding/plain-data.ts';
+import type { SortedRecords } from '../../../../actors/storage/sorted-records.ts';
 import { PRIVATE_STATE } from '../../../../actors/support/private-state.ts';
 import { isObjectLiteral } from '../../../../actors/support/realms.ts';
-import type { DiskImage } from './node-run.ts';
+
+/** The content of a node's disks after a crash. */
+export interface DiskImage {
+  readonly journal: SortedRecords;
+  readonly store: SortedRecords;
+  /** The number of times that the node has started. */
+  readonly starts: number;
+  /** The time at which the node starts again. It is 0 unless the protocol depends on the time. */
+  readonly nowMs: number;
+}
 
 /** Describes how to compare the states of a protocol. */
 export interface StateDescription {
@@ -55,7 +65,7 @@ export class Identities {
       .toSorted((a, b) => a.dueMs - b.dueMs)
       .map(
         ({ address, id, event, dueMs }) =>
-          `${dueMs - nowMs} ${address} ${id} ${this.#serialize(event, nowMs, false)}`,
+          `${roundedMs(dueMs - nowMs)} ${address} ${id} ${this.#serialize(event, nowMs, false)}`,
       );
     hash.update((this.#isExact ? timers : timers.sort()).join());
     return hash.digest('base64');
@@ -103,6 +113,11 @@ export class Identities {
     }
     return `${text}}`;
   }
+}
+
+/** Rounds a difference of times to microseconds, so that it does not depend on the size of the times. */
+export function roundedMs(ms: number): number {
+  return Math.round(ms * 1000) / 1000;
 }
 
 function historyOf({ historyValue }: AnyMachineSnapshot): string {

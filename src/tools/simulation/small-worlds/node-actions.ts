@@ -3,6 +3,7 @@ import { type Message, roleOf } from '../../../../actors/core/address.ts';
 import { shortened } from '../../../support/text.ts';
 import { showValue } from '../../../traces/show-record.ts';
 import type { Claim } from './claims.ts';
+import { roundedMs } from './identity.ts';
 import type { Step } from './node-states.ts';
 import type { SmallWorld } from './small-world.ts';
 import type { WorldEvent } from './world-events.ts';
@@ -24,8 +25,15 @@ export interface NodeAction {
   readonly causes: readonly NodeAction[];
 }
 
+export const ADVANCES = 'advances its clock';
+
 /** Describes the trigger of an action. `frames` are the frames that arrive or are lost. */
-export function causeOf(small: SmallWorld, event: WorldEvent, frames: readonly number[]): string {
+export function causeOf(
+  small: SmallWorld,
+  event: WorldEvent,
+  frames: readonly number[],
+  elapsedMs = 0,
+): string {
   switch (event.kind) {
     case 'deliver':
       return `receives ${messagesIn(small, frames)}`;
@@ -41,7 +49,7 @@ export function causeOf(small: SmallWorld, event: WorldEvent, frames: readonly n
     case 'crash':
       return 'crashes and restarts';
     default:
-      return 'advances its clock';
+      return small.protocol.own === undefined ? ADVANCES : `${ADVANCES} by ${roundedMs(elapsedMs)} ms`;
   }
 }
 

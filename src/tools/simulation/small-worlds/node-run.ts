@@ -4,19 +4,9 @@ import { Node, type NodeState } from '../../../../actors/core/node.ts';
 import type { Clock, Random, World } from '../../../../actors/core/world.ts';
 import type { Journal, JournalKey } from '../../../../actors/storage/journal.ts';
 import { MemoryDisk, MemoryJournal } from '../../../../actors/storage/memory-journal.ts';
-import type { SortedRecords } from '../../../../actors/storage/sorted-records.ts';
 import { type DiskListener, watchDisk } from '../watch/disk-watch.ts';
+import { type DiskImage, roundedMs } from './identity.ts';
 import type { LoadNode, OwnProtocol } from './small-protocol.ts';
-
-/** The content of a node's disks after a crash. */
-export interface DiskImage {
-  readonly journal: SortedRecords;
-  readonly store: SortedRecords;
-  /** The number of times that the node has started. */
-  readonly starts: number;
-  /** The time at which the node starts again. It is 0 unless the protocol depends on the time. */
-  readonly nowMs: number;
-}
 
 /** A frame that a node has sent. */
 export interface SentFrame {
@@ -39,6 +29,8 @@ export interface NodeRunOptions {
   readonly own: Pick<OwnProtocol, 'run' | 'needsTime'> | undefined;
   /** Whether to record the changes of state values. */
   readonly isTraced: boolean;
+  /** Sets the clock ahead from the start. */
+  readonly shiftMs: number;
 }
 
 /**
@@ -79,9 +71,9 @@ export class NodeRun implements World {
   /** The number of frames sent before the first flush completed. */
   #early: number | undefined;
 
-  constructor({ name, nodes, image, watchers, own, isTraced }: NodeRunOptions) {
+  constructor({ name, nodes, image, watchers, own, isTraced, shiftMs }: NodeRunOptions) {
     this.#own = own;
-    this.#nowMs = image?.nowMs ?? 0;
+    this.#nowMs = (image?.nowMs ?? 0) + shiftMs;
     this.traceState = isTraced ? (change) => this.changes.push(change) : undefined;
     this.name = name;
     this.#nodes = nodes;
@@ -155,8 +147,9 @@ export class NodeRun implements World {
     const before = this.#activity();
     this.#nowMs += ms;
     const due = this.#wakeUp;
-    if (due !== undefined && due.atMs <= this.#nowMs) {
+    if (due !== undefined && roundedMs(due.atMs - this.#nowMs) <= 0) {
       this.#wakeUp = undefined;
+      this.#nowMs = Math.max(this.#nowMs, due.atMs);
       due.run();
       this.#settle();
     }

@@ -5,9 +5,9 @@ import { BadProtocolError } from '../own-protocol/mistakes.ts';
 import type { Claim, ClaimCollector } from './claims.ts';
 import type { FactSets } from './facts.ts';
 import type { Frames } from './frames.ts';
-import { Identities, identityOfImage, type StateDescription } from './identity.ts';
+import { type DiskImage, Identities, identityOfImage, type StateDescription } from './identity.ts';
 import { Interned } from './interned.ts';
-import { type DiskImage, NodeRun } from './node-run.ts';
+import { NodeRun } from './node-run.ts';
 import type { LoadNode, SmallProtocol } from './small-protocol.ts';
 
 /** An event at a single node. */
@@ -43,6 +43,8 @@ export interface Step extends Output {
   readonly changes: readonly StateChange[];
   /** Whether the node sent or wrote anything, or a role changed its state. */
   readonly isActive: boolean;
+  /** How far the node's clock advanced. */
+  readonly elapsedMs: number;
   /** The error that made the node fail, if any. */
   readonly failure: unknown;
 }
@@ -82,6 +84,8 @@ interface NodeStatesOptions {
     StateDescription;
   readonly isTraced: boolean;
 }
+
+const SHIFT_MS = 3_600_000;
 
 /** The maximum number of runs that are cached so that they can continue from their last state. */
 const RUNS_MAX = 50;
@@ -138,8 +142,7 @@ export class NodeStates {
 
   /** Returns the actors of a node in this state, as the inspector shows them. */
   async actorsOf(state: NodeState, selection: ActorSelection): Promise<readonly ActorView[]> {
-    const run = await this.#runAt(state);
-    this.#keep(state, run);
+    const run = await this.#runAt(state, false);
     return run.actors(selection);
   }
 
@@ -156,25 +159,38 @@ export class NodeStates {
     // Discard the claims of replayed events, which were already handled.
     this.#options.claims.take();
     this.#steps += 1;
+    const { nowMs } = run;
     const isActive = this.#applyEvent(run, event);
     if (!isActive && event.kind === 'time') return undefined;
-    return { ...this.#arrive(run, state.node, { before: state, event }), isActive };
+    return {
+      ...this.#arrive(run, state.node, { before: state, event }),
+      isActive,
+      elapsedMs: run.nowMs - nowMs,
+    };
   }
 
   async #start(node: string, image: DiskImage | undefined): Promise<Step> {
     const run = this.#runOf(node, image);
     this.#options.claims.take();
     await run.start(this.#options.load);
-    return { ...this.#arrive(run, node, { image }), isActive: true };
+    return { ...this.#arrive(run, node, { image }), isActive: true, elapsedMs: 0 };
   }
 
-  #runOf(name: string, image: DiskImage | undefined): NodeRun {
+  #runOf(name: string, image: DiskImage | undefined, shiftMs = 0): NodeRun {
     const { nodes, protocol, isTraced } = this.#options;
-    return new NodeRun({ name, nodes, image, watchers: protocol.watchers(), own: protocol.own, isTraced });
+    return new NodeRun({
+      name,
+      nodes,
+      image,
+      watchers: protocol.watchers(),
+      own: protocol.own,
+      isTraced,
+      shiftMs,
+    });
   }
 
   /** Returns a run in this state for the caller's exclusive use. */
-  async #runAt(state: NodeState): Promise<NodeRun> {
+  async #runAt(state: NodeState, mayShift = true): Promise<NodeRun> {
     const kept = this.#runs.get(state);
     this.#runs.delete(state);
     if (kept !== undefined) return kept;
@@ -184,26 +200,28 @@ export class NodeStates {
       events.push(origin.event);
       origin = origin.before.origin;
     }
-    const run = this.#runOf(state.node, origin.image);
+    const { own } = this.#options.protocol;
+    // States that differ only in their time count as equal. A replay at another time shows whether they are.
+    const isShifted = mayShift && own?.readsTime === true && !own.needsTime;
+    const run = this.#runOf(state.node, origin.image, isShifted ? SHIFT_MS : 0);
     await run.start(this.#options.load);
     for (const event of events.reverse()) this.#applyEvent(run, event);
     this.#take(run);
-    if (
-      this.#options.protocol.own !== undefined &&
-      !this.#states.is(this.#identify(run).identity, state.number)
-    )
-      throw new BadProtocolError(
-        `node ${state.node} is not deterministic: the same events led to another state. Keep all state in contexts that a ` +
-          'function creates, and use no real timers, I/O, Math.random or Date',
-      );
-    return run;
+    if (own === undefined || this.#states.is(this.#identify(run).identity, state.number)) return run;
+    throw new BadProtocolError(
+      isShifted
+        ? `node ${state.node} reached another state when the same events occurred later. List every field that holds a time ` +
+            'in `times`, and use -Infinity or undefined instead of 0 for no time. Or omit `times`'
+        : `node ${state.node} is not deterministic: the same events led to another state. Keep all state in contexts that a ` +
+            'function creates, and use no real timers, I/O, Math.random or Date',
+    );
   }
 
   #identify(run: NodeRun): { readonly identity: string; readonly image: DiskImage; readonly copy: unknown } {
     const { name, nowMs, image, state } = run;
     const copy = this.#options.protocol.own?.copy(state, nowMs);
     return {
-      identity: `${name} ${this.#identities.of(copy ?? state, nowMs)} ${identityOfImage(image)}`,
+      identity: `${name} ${this.#identities.of(copy ?? state, nowMs)} ${copy?.aliases} ${identityOfImage(image)}`,
       image,
       copy,
     };
@@ -216,7 +234,7 @@ export class NodeStates {
     return true;
   }
 
-  #arrive(run: NodeRun, node: string, origin: NodeState['origin']): Omit<Step, 'isActive'> {
+  #arrive(run: NodeRun, node: string, origin: NodeState['origin']): Omit<Step, 'isActive' | 'elapsedMs'> {
     const taken = this.#take(run);
     const { nextTimerMs } = run;
     const { identity, image, copy } = this.#identify(run);
@@ -247,7 +265,7 @@ export class NodeStates {
     }
   }
 
-  #take(run: NodeRun): Omit<Step, 'next' | 'isActive'> {
+  #take(run: NodeRun): Omit<Step, 'next' | 'isActive' | 'elapsedMs'> {
     const { frames, claims } = this.#options;
     const { sent: all, early } = run.takeSent();
     const sent = all.map(({ to, frame }) => ({ to, frame: frames.numberOf(frame) }));

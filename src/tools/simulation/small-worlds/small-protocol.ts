@@ -50,6 +50,12 @@ export interface SmallProtocol extends StateDescription {
 /** Builds the program of a node. */
 export type LoadNode = (context: ProgramContext) => Promise<Program>;
 
+/** A copy of the state of a node. */
+export interface StateCopy extends NodeState {
+  /** Lists the fields that refer to the same object, which a later change in place would reveal. */
+  readonly aliases: string;
+}
+
 /**
  * The parts of a user's protocol. The model checker assumes nothing about such roles: it compares every field,
  * counts every timer, and explores the first messages too.
@@ -60,7 +66,9 @@ export interface OwnProtocol {
   /** Runs the code of roles, and throws if it has a mistake. */
   run(code: () => void): void;
   /** Returns a copy of a node's state that later steps do not change. It also serves as the node's view. */
-  copy(state: NodeState, nowMs: number): NodeState;
+  copy(state: NodeState, nowMs: number): StateCopy;
+  /** Whether the program uses the clock. */
+  readonly readsTime: boolean;
   /** Whether states differ by the time on the clock. */
   readonly needsTime: boolean;
   /** Whether the invariants depend on the earlier states of a run. */
@@ -75,7 +83,7 @@ export interface OwnProtocol {
   /** Shows a history that is not linearizable. `calls` has the call of each operation that may have had an effect. */
   draw(calls: readonly (Call | undefined)[]): string;
   /** Returns the limits of a finished exploration that its bounds do not show. */
-  caveats(): readonly string[];
+  caveats(isViolated: boolean): readonly string[];
 }
 
 /**

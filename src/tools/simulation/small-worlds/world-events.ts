@@ -22,6 +22,8 @@ export type WorldEvent =
   | { readonly kind: 'isolate' | 'rejoin' | 'cutOff'; readonly node: number }
   /** Time advances at all nodes until a timer has an effect. */
   | { readonly kind: 'pass' }
+  /** Time advances at all nodes until just before the next timer, or by an hour if there is none. */
+  | { readonly kind: 'idle' }
   /** Time advances at a single node until a timer has an effect. */
   | { readonly kind: 'time'; readonly node: number; readonly losesFlush?: boolean }
   /** A node crashes and restarts from its disks. */

@@ -41,6 +41,8 @@ export interface WorldListener {
  */
 const IDLE_PASSES_MAX = 60;
 
+const HOUR_MS = 3_600_000;
+
 /** Computes the state after each event and checks all invariants. */
 export class World {
   readonly clients: ClientHistories;
@@ -104,6 +106,8 @@ export class World {
         return { ...state, isWaiting: true };
       case 'pass':
         return this.#pass(state);
+      case 'idle':
+        return this.#idle(state);
       case 'rest':
         return this.#liveness?.check(state).then((violation) => violation ?? state);
       case 'ask':
@@ -235,17 +239,34 @@ export class World {
     for (let passes = 0; passes < IDLE_PASSES_MAX; passes++) {
       const ms = Math.min(...state.nodes.map(({ nextTimerMs }) => nextTimerMs));
       if (ms === Number.POSITIVE_INFINITY) return undefined;
-      let isActive = false;
-      for (const [node, before] of state.nodes.entries()) {
-        const step = (await this.#options.nodes.step(before, { kind: 'pass', ms }))!;
-        const next = this.take(state, node, step);
-        if (next instanceof Violation) return next;
-        state = next;
-        isActive ||= step.isActive;
-      }
-      if (isActive) return state;
+      const steps = await this.#stepsAfter(state, ms);
+      const next = this.#takeAll(state, steps);
+      if (next instanceof Violation || steps.some(({ isActive }) => isActive)) return next;
+      state = next;
     }
     return undefined;
+  }
+
+  async #idle(start: WorldState): Promise<Next | undefined> {
+    const nextMs = Math.min(...start.nodes.map(({ nextTimerMs }) => nextTimerMs));
+    const withoutTimersMs = this.#options.own?.readsTime ? HOUR_MS : 0;
+    const ms = nextMs === Number.POSITIVE_INFINITY ? withoutTimersMs : nextMs - 1;
+    if (ms <= 0) return undefined;
+    return this.#takeAll({ ...start, timers: start.timers + 1 }, await this.#stepsAfter(start, ms));
+  }
+
+  async #stepsAfter({ nodes }: WorldState, ms: number): Promise<Step[]> {
+    const steps: Step[] = [];
+    for (const before of nodes) steps.push((await this.#options.nodes.step(before, { kind: 'pass', ms }))!);
+    return steps;
+  }
+
+  /** Takes a step at each node. Invariants may compare times, so they see the new times of all nodes at once. */
+  #takeAll(start: WorldState, steps: readonly Step[]): Next {
+    let state: Next = this.#checks === undefined ? start : { ...start, nodes: steps.map(({ next }) => next) };
+    for (const [node, step] of steps.entries())
+      if (!(state instanceof Violation)) state = this.take(state, node, step);
+    return state;
   }
 
   #atNode(
@@ -324,5 +345,7 @@ export class World {
 function messageOf(error: unknown): string {
   const stack = isError(error) ? error.message : String(error);
   const location = userLocationOf({ stack });
-  return stack.split('\n')[0]! + (location === undefined ? '' : ` (${location})`);
+  return (
+    stack.split(/\n\s+at /, 1)[0]!.replaceAll('\n', ' ') + (location === undefined ? '' : ` (${location})`)
+  );
 }

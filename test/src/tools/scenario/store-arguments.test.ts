@@ -16,6 +16,7 @@ describe('the keys and values of a script', () => {
     '"my key" "a # b"': ['my key', 'a # b'],
     'k v # a "comment': ['k', 'v'],
     'k issue #5 # a comment': ['k', 'issue #5'],
+    '"k" two words': ['"k"', 'two words'],
     // These lines were valid before values could contain spaces.
     'k "v"': ['k', '"v"'],
     'k #': ['k', '#'],

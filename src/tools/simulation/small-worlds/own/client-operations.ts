@@ -59,7 +59,8 @@ export class ClientOperations {
 
   /** @throws BadOptionError if the operations are missing or invalid. */
   constructor({ operations, model }: ProtocolDefinition, nodes: readonly string[]) {
-    const all = typeof operations === 'function' ? operations(nodes) : operations;
+    const all =
+      typeof operations === 'function' ? guarded('operations', () => operations(nodes)) : operations;
     if (!Array.isArray(all))
       throw new BadOptionError(
         'operations',
@@ -71,18 +72,24 @@ export class ClientOperations {
     this.#nodes = nodes;
     for (const [index, operation] of this.all.entries()) {
       const name = `operations[${index}]`;
-      checkOption(OPERATION, operation, name);
-      if (operation.call === undefined) continue;
+      checkOption(OPERATION, { ...operation, call: operation?.call ?? undefined }, name);
+      if (operation.call === undefined && model !== undefined)
+        throw new BadOptionError(
+          `${name}.call`,
+          undefined,
+          'the operation for the model, or null if it is none',
+        );
+      if (operation.call === undefined || operation.call === null) continue;
       if (model === undefined)
         throw new BadOptionError('model', model, `'register' or 'kv', because ${name} has a call`);
-      if (READS.includes(operation.call.f) && operation.result === undefined)
+      if ([...READS, 'cas'].includes(operation.call.f) && operation.result === undefined)
         throw new BadOptionError(
           `${name}.result`,
           undefined,
-          'a function that returns the { value } of a response',
+          'a function that returns the { value } or { applied } of a response',
         );
     }
-    if (model !== undefined && this.all.every(({ call }) => call === undefined))
+    if (model !== undefined && this.all.every(({ call }) => call === null))
       throw new BadOptionError('model', model, 'no model unless an operation has a call');
   }
 
@@ -131,7 +138,7 @@ export class ClientOperations {
         // A client ignores `refused`, which comes from a full mailbox.
         if (response.to !== operation.client || response.message.type === 'refused') return undefined;
         this.unanswered.delete(operation);
-        const { outcome = 'ok', ...ending } = this.#guarded(index, () => {
+        const { outcome = 'ok', ...ending } = guarded(`operations[${index}]`, () => {
           const interpreted = result === undefined ? {} : result(response.message);
           checkOption(RESULT, interpreted, 'result');
           if (READS.includes(call?.f ?? '') && (interpreted.outcome ?? 'ok') === 'ok')
@@ -147,8 +154,8 @@ export class ClientOperations {
 
   #actionOf(index: number, outcome: Outcome, ending: Ending): EndedAction | undefined {
     const { call } = this.all[index]!;
-    if (call === undefined) return undefined;
-    return this.#guarded(index, () => {
+    if (!call) return undefined;
+    return guarded(`operations[${index}]`, () => {
       const recorder = new HistoryRecorder();
       recorder.invoke({ ...call, process: index })(outcome, ending);
       const { history } = recorder;
@@ -156,14 +163,14 @@ export class ClientOperations {
       return action && { ...action, ending };
     });
   }
+}
 
-  #guarded<Result>(index: number, run: () => Result): Result {
-    try {
-      return run();
-    } catch (cause) {
-      if (!isError(cause)) throw cause;
-      const problem = `operations[${index}] has a mistake: ${cause.message.replace(/^history:\d+: /, '')}`;
-      throw new BadProtocolError(located(userLocationOf(cause), problem), { cause });
-    }
+function guarded<Result>(name: string, run: () => Result): Result {
+  try {
+    return run();
+  } catch (cause) {
+    if (!isError(cause)) throw cause;
+    const problem = `${name} has a mistake: ${cause.message.replace(/^history:\d+: /, '')}`;
+    throw new BadProtocolError(located(userLocationOf(cause), problem), { cause });
   }
 }

@@ -16,7 +16,7 @@ import {
   changedStart,
   type Instrument,
 } from '../../watch/instrumented-program.ts';
-import type { OwnProtocol, SmallOperation, SmallProtocol } from '../small-protocol.ts';
+import type { OwnProtocol, SmallOperation, SmallProtocol, StateCopy } from '../small-protocol.ts';
 import { ClientOperations } from './client-operations.ts';
 import { StateCopies } from './state-copies.ts';
 
@@ -83,7 +83,7 @@ class UserProtocol implements OwnProtocol {
   readonly #copies: StateCopies;
   readonly #recipients: Recipients;
   readonly #roles = new Set<string>();
-  #readsTime = false;
+  readsTime = false;
   #drawsNumbers = false;
 
   constructor(definition: ProtocolDefinition, nodes: readonly string[], instruments: readonly Instrument[]) {
@@ -94,18 +94,19 @@ class UserProtocol implements OwnProtocol {
     this.mayDuplicate =
       tolerates(definition, ['duplication', 'late']) || !tolerates(definition, ['reordering']);
     this.#operations = new ClientOperations(definition, nodes);
-    this.#copies = new StateCopies(definition.times ?? []);
+    this.#copies = new StateCopies(definition.times);
     this.#recipients = new Recipients(nodes);
   }
 
   get needsTime(): boolean {
-    return this.#readsTime && this.#definition.times === undefined;
+    return this.readsTime && this.#definition.times === undefined;
   }
 
   operations(count: number): SmallOperation[] {
     const operations = this.#operations.first(count);
-    for (const { to } of this.#operations.all.slice(0, count))
-      for (const node of this.#nodes) this.#recipients.note(to.includes('/') ? to : `${node}/${to}`, true);
+    for (const { to, message } of this.#operations.all.slice(0, count))
+      for (const node of this.#nodes)
+        this.#recipients.note({ to: to.includes('/') ? to : `${node}/${to}`, message }, true);
     return operations;
   }
 
@@ -134,12 +135,12 @@ class UserProtocol implements OwnProtocol {
       };
     const random = { next: draw(constants.next), integer: draw(constants.integer) };
     const clock = { now, soon: rejectTimer, after: rejectTimer };
-    for (const part of [random, random.next, random.integer, clock, now]) this.#copies.stateless.add(part);
+    this.#copies.declare({ random, clock });
     // States must differ by their time from the start, and not only after a role has first read the clock.
     const reading = (value: unknown): PropertyDescriptor => ({
       enumerable: true,
       get: () => {
-        this.#readsTime = true;
+        this.readsTime = true;
         return value;
       },
     });
@@ -154,9 +155,10 @@ class UserProtocol implements OwnProtocol {
     using unseeded = new UnseededWatch();
     code();
     if (unseeded.found !== undefined) throw new BadProtocolError(unseeded.found);
+    this.#recipients.checkTypes();
   }
 
-  copy(state: NodeState, nowMs: number): NodeState {
+  copy(state: NodeState, nowMs: number): StateCopy {
     return this.#copies.of(state, nowMs);
   }
 
@@ -170,7 +172,11 @@ class UserProtocol implements OwnProtocol {
     return this.#operations.draw(calls);
   }
 
-  caveats(): string[] {
+  caveats(isViolated: boolean): string[] {
+    const random = this.#drawsNumbers
+      ? ['each node always drew the same random numbers; other numbers were not explored']
+      : [];
+    if (isViolated) return random;
     const doubt = this.#recipients.check();
     const { invariants = {}, model } = this.#definition;
     const checksNothing = model === undefined && !this.remembers && Object.keys(invariants).length === 0;
@@ -181,8 +187,9 @@ class UserProtocol implements OwnProtocol {
       ...Array.from(this.#operations.unanswered, ({ name }) => `no run had a response to ${name}`),
       ...Array.from(this.#copies.unusedTimes, (name) => `times: no context had a field named ${name}`),
       ...(doubt === undefined ? [] : [doubt]),
-      ...(this.#drawsNumbers
-        ? ['each node always drew the same random numbers; other numbers were not explored']
+      ...random,
+      ...(this.readsTime
+        ? ['roles read the clock only at timers, just before them, and after an hour without any']
         : []),
     ];
   }

@@ -255,6 +255,23 @@ describe("exploring a user's protocol", () => {
     expect(found?.events.map(({ kind }) => kind)).to.deep.equal(['time', 'ask', 'ask']);
   });
 
+  it('tells states apart by which fields share an object', async () => {
+    const machine = createMachine({
+      context: () => ({ a: [] as number[], b: [] as number[] }),
+      after: { 10: { actions: assign({ b: ({ context }) => context.a }) } },
+      on: { go: { actions: ({ context }) => void context.a.push(1) } },
+    });
+    const operations = [{ to: '0/peer', message: { type: 'go' } }];
+    const { states } = await explore(only(machine), { operations }, { nodes: 1, timers: 1 });
+    const copying = createMachine({
+      ...machine.config,
+      after: { 10: { actions: assign({ b: ({ context }) => (context.a.length > 0 ? [1] : context.a) }) } },
+    });
+    expect((await explore(only(copying), { operations }, { nodes: 1, timers: 1 })).states).to.equal(
+      states + 1,
+    );
+  });
+
   it('checks invariants that remember along every order of events', async () => {
     const blinking = createMachine({
       initial: 'off',
@@ -294,15 +311,42 @@ describe("exploring a user's protocol", () => {
         never(({ sinceMs }) => sinceMs === 30),
         { nodes: 1 },
       );
-      expect(found?.events).to.have.length(4);
+      expect(found?.story.lines.join()).to.match(/^(0 advances its clock by 10 ms,){3}0 is asked to go$/);
       const [absolute, relative] = [await explore(stamping), await explore(stamping, { times: ['sinceMs'] })];
       expect(relative.nodeStates).to.be.below(absolute.nodeStates / 3);
     });
 
+    it('lets a message arrive just before a timer', async () => {
+      const { found } = await explore(
+        stamping,
+        never(({ sinceMs }) => sinceMs % 10 === 9),
+        { nodes: 1, surprises: 1 },
+      );
+      expect(found?.story.lines).to.deep.equal(['every node advances its clock by 9 ms', '0 is asked to go']);
+    });
+
+    it('lets time pass without any timer, and shows the clock to invariants', async () => {
+      const load: LoadProgram = (context) =>
+        only(
+          createMachine({ context: () => ({ clock: context.clock, untilMs: context.clock.now() + 100 }) }),
+        )(context, undefined);
+      for (const times of [{}, { times: ['untilMs'] }])
+        expect(
+          (await explore(load, { ...never(({ clock, untilMs }) => clock.now() > untilMs), ...times })).found
+            ?.events,
+        ).to.deep.equal([{ kind: 'idle' }]);
+    });
+
+    it('rejects a field that holds a time but is not named', async () => {
+      expect((await errorOf(explore(stamping, { times: [] }))).message).to.include(
+        'List every field that holds a time',
+      );
+    });
+
     it('notes what the exploration could not show', async () => {
-      const { caveats } = await explore(stamping, { times: ['sinceMS'] }, { nodes: 1 });
+      const { caveats } = await explore(stamping, { times: ['sinceMs', 'sinceMS'] }, { nodes: 1 });
       expect(caveats.join('\n')).to.match(
-        /neither invariants.*\nno run had a response to go\ntimes: .* sinceMS$/,
+        /neither invariants.*\nno run had a response to go\ntimes: .* sinceMS\nroles read the clock/,
       );
     });
   });
@@ -326,6 +370,10 @@ describe("exploring a user's protocol", () => {
       'an unknown role': [
         reacting(() => send('1/pear', { type: 'go' })),
         /\.test\.\w+:\d+:\d+: .*"1\/pear".*0\/peer, 1\/peer$/,
+      ],
+      'a reserved type': [
+        reacting(() => send('clients/0', { type: 'done' })),
+        /\.test\.\w+:\d+:\d+: .*"done" is reserved/,
       ],
       'an unknown node': [reacting(() => send('7/peer', { type: 'go' })), /"7\/peer"/],
       'an address without a node': [reacting(() => send('peer' as Address, { type: 'go' })), /"peer"/],
@@ -355,7 +403,8 @@ describe("exploring a user's protocol", () => {
     const read = { to: 'register', message: { type: 'read' } };
     for (const [operations, name] of [
       [undefined, 'operations'],
-      [[read], 'model'],
+      [[read], 'operations[0].call'],
+      [[{ ...read, call: null }], 'model'],
       [[{ ...read, call: { f: 'read' } }], 'operations[0].result'],
       [[{ to: 'register' }], 'operations[0].message'],
     ] as const) {
