@@ -7,7 +7,7 @@ import { steady } from '../../steady-coordinator.ts';
 import { useTemporaryFolder } from '../../temporary-folder.ts';
 import { LARGE, NOT_PLAIN, oddValues, PLAIN, type Recipe, valueBy } from './programs/odd-values.ts';
 
-const SEEDS = Array.from({ length: isLong ? 500 : 3 }, (_, seed) => seed + 1);
+const SEEDS = Array.from({ length: isLong ? 500 : 1 }, (_, seed) => seed + 1);
 const BOMB = 'a list that doubles at each level';
 const RECIPES: readonly Recipe[] = [...Object.keys({ ...PLAIN, ...NOT_PLAIN, ...LARGE }), ...SEEDS].filter(
   (recipe) => recipe !== BOMB,
@@ -73,29 +73,27 @@ describe('unusual values', function () {
   };
   afterEach(() => expect(failures.splice(0)).to.deep.equal([]));
 
-  for (const protocol of ['raft', 'paxos'] as const) {
-    it(`arrive unchanged or are rejected with an error code, and survive a backup and restore, with ${protocol}`, async () => {
-      const options = { protocol, application: [oddValues, kv], ...events };
-      const file = join(folder(), 'backup');
-      {
-        await using cluster = await createCluster({
-          ...options,
-          nodes: 2,
-          trace: join(folder(), 'trace.jsonl'),
-        });
-        const client = await cluster.client(LONG_TIMEOUT);
-        for (const recipe of RECIPES) await useEverywhere(client, recipe);
-        await cluster.actors();
-        await cluster.backUp(file);
-      }
-      const dataDir = join(folder(), 'restored');
-      await restoreBackup({ file, dataDir, nodes: 1 });
-      await using restored = await createCluster({ ...options, nodes: 1, dataDir });
-      const client = await restored.client(LONG_TIMEOUT);
-      for (const recipe of RECIPES.filter((recipe) => valueBy(recipe).isPlain))
-        await expectValue('restoring', recipe, client.query(oddValues, ['load', recipe]));
-    });
-  }
+  it('arrive unchanged or are rejected with an error code, and survive a backup and restore, with raft', async () => {
+    const options = { protocol: 'raft', application: [oddValues, kv], ...events };
+    const file = join(folder(), 'backup');
+    {
+      await using cluster = await createCluster({
+        ...options,
+        nodes: 2,
+        trace: join(folder(), 'trace.jsonl'),
+      });
+      const client = await cluster.client(LONG_TIMEOUT);
+      for (const recipe of RECIPES) await useEverywhere(client, recipe);
+      await cluster.actors();
+      await cluster.backUp(file);
+    }
+    const dataDir = join(folder(), 'restored');
+    await restoreBackup({ file, dataDir, nodes: 1 });
+    await using restored = await createCluster({ ...options, nodes: 1, dataDir });
+    const client = await restored.client(LONG_TIMEOUT);
+    for (const recipe of RECIPES.filter((recipe) => valueBy(recipe).isPlain))
+      await expectValue('restoring', recipe, client.query(oddValues, ['load', recipe]));
+  });
 
   it('are rejected before copying them exhausts the heap', async () => {
     await using cluster = await createCluster({

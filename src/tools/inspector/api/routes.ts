@@ -1,4 +1,4 @@
-/* The server side of the HTTP API. See docs/actors/http-api.md. */
+/* The server side of the HTTP API. See docs/reference/http-api.md. */
 import { once, setMaxListeners } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { isSynodError } from '../../../../actors/support/errors.ts';

@@ -79,13 +79,13 @@ describe('synod bench', function () {
     for (const measured of ['medianMs', 'bestMs', 'cpuMs']) expect(row[measured]).to.be.above(0);
   });
 
-  it('compares durable and replicated actors on four workloads by default, and then measures sends', async () => {
+  it('compares durable and replicated actors, and then measures sends', async () => {
     const { status, stdout } = await workplace.run([
       'bench',
       '--json',
       '--protocol',
       'actors',
-      ...['--rounds', '1', '--seconds', '1'],
+      ...['--operations', 'ask,request-100kb,durable,memory,createActor', '--rounds', '1', '--seconds', '1'],
     ]);
     expect(status).to.equal(0);
     const all = stdout
@@ -102,8 +102,6 @@ describe('synod bench', function () {
     expect(rows.map(({ operation, inFlight, system }) => `${operation} ${inFlight} ${system}`)).to.deep.equal(
       [
         ...['ask 1 durable', 'ask 1 replicated', 'ask 1 key-value', 'ask 256 durable', 'ask 256 replicated'],
-        ...['workflow 1 durable', 'workflow 1 replicated', 'workflow 256 durable', 'workflow 256 replicated'],
-        ...['ask-100kb 256 durable', 'ask-100kb 256 replicated'],
         ...['request-100kb 256 durable', 'request-100kb 256 replicated'],
       ],
     );

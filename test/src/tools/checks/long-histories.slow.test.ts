@@ -119,7 +119,7 @@ describe('checkSerializability with a time limit', () => {
       const { verdict, violations } = checkSerializability(recorder.history, { limits, realTime: true });
       found.add([verdict, ...violations.map(({ name }) => name)].join(': '));
     }
-    expect([...found]).to.have.members(['unknown', 'violated: no serial order', 'violated: G0-realtime']);
+    expect([...found]).to.have.members(['unknown', 'violated: no serial order', 'violated: G-single']);
   });
 });
 

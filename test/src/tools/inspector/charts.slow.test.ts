@@ -146,13 +146,16 @@ describe('chart export', () => {
     expect(toDot(lamp, 'events')).to.equal(`digraph "lamp" {
   compound=true
   node [shape=box, style=rounded]
-  "lamp.off" [label="off"]
-  subgraph "cluster lamp.on" {
-    label="on"
-    "lamp.on.dim" [label="dim"]
-    "lamp.on.bright" [label="bright"]
+  subgraph "cluster lamp" {
+    label="lamp\\non count"
+    "lamp.off" [label="off"]
+    subgraph "cluster lamp.on" {
+      label="on"
+      "lamp.on.dim" [label="dim"]
+      "lamp.on.bright" [label="bright"]
+    }
+    "lamp.broken" [label="broken", peripheries=2]
   }
-  "lamp.broken" [label="broken", peripheries=2]
   "lamp.off" -> "lamp.on.dim" [label="press", lhead="cluster lamp.on"]
   "lamp.on.dim" -> "lamp.off" [label="a <b> \\"c\\";", ltail="cluster lamp.on"]
   "lamp.on.dim" -> "lamp.on.bright" [label="after 50 ms"]

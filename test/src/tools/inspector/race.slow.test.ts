@@ -28,7 +28,7 @@ describe('synod replay with the trace of a race', () => {
       await page.locator('.marked > text', { hasText: 'quote' }).click();
       await page.locator('.race-step', { hasText: "receives quote { item: 'piano'" }).waitFor();
       await basket.locator('[data-state="basket.priced"].active').waitFor();
-      await basket.locator('dd.changed', { hasText: 'pencil:9000' }).waitFor();
+      await basket.locator('dd.changed', { hasText: 'pencil: 9000' }).waitFor();
       expect(await basket.locator('.lit .wire').count()).to.equal(2);
       expect(await page.locator('.lanes text').allTextContents()).to.deep.equal([
         'the test',

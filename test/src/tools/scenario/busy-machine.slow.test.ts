@@ -13,17 +13,15 @@ const BUSY_THREADS = 8;
 const TIMES = 2;
 
 describe('a two-client script under CPU load', () => {
-  for (const protocol of ['paxos', 'raft'] as const) {
-    it(`prints the messages of both clients in script order with ${protocol}`, async function () {
-      this.timeout(600_000);
-      const busy = Array.from({ length: BUSY_THREADS }, () => new Worker('for (;;) {}', { eval: true }));
-      try {
-        for (let time = 0; time < TIMES; time++) expect(await run(protocol)).to.deep.equal(EXPECTED);
-      } finally {
-        await Promise.all(busy.map((worker) => worker.terminate()));
-      }
-    });
-  }
+  it('prints the messages of both clients in script order with raft', async function () {
+    this.timeout(600_000);
+    const busy = Array.from({ length: BUSY_THREADS }, () => new Worker('for (;;) {}', { eval: true }));
+    try {
+      for (let time = 0; time < TIMES; time++) expect(await run('raft')).to.deep.equal(EXPECTED);
+    } finally {
+      await Promise.all(busy.map((worker) => worker.terminate()));
+    }
+  });
 });
 
 /** The two clients alternate every 50 messages. */

@@ -1,4 +1,4 @@
-/* The console's client of the HTTP API. See docs/actors/http-api.md. */
+/* The console's client of the HTTP API. See docs/reference/http-api.md. */
 import { signal } from '@preact/signals';
 import { useEffect, useState } from 'preact/hooks';
 import { loadFeatures } from '../features.ts';
