@@ -30,7 +30,7 @@
  */
 
 export type { InspectionEvent } from '../actors/core/inspection/inspection.ts';
-export { SynodError } from '../actors/support/errors.ts';
+export { SynodError, type Warning } from '../actors/support/errors.ts';
 export type {
   ConfigOf,
   Implementations,

@@ -9,6 +9,7 @@ export const PAGES: readonly string[] = [
   'README.md',
   'CHANGELOG.md',
   'CONTRIBUTING.md',
+  'SECURITY.md',
   ...filesUnder('docs').filter((file) => file.endsWith('.md')),
 ];
 

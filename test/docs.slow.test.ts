@@ -32,8 +32,6 @@ const node = (args: readonly string[], folder: string, variables = {}) =>
   run(process.execPath, args, folder, variables);
 const MOCHA = join(root, 'node_modules/mocha/bin/mocha.js');
 const TYPESCRIPT = join(root, 'node_modules/typescript/bin/tsc');
-/** Number of blocks that run concurrently. CI has two cores. */
-const CONCURRENCY = 2;
 
 /** test/tutorial.slow.test.ts follows this page in a project of its own. */
 const TUTORIAL = 'docs/actors/tutorial.md';
@@ -115,28 +113,14 @@ async function optionsOf(name: string): Promise<(string | undefined)[]> {
   return [command, ...command.commands].flatMap(({ options }) => options.map(({ long }) => long));
 }
 
-describe('the code blocks of the docs', function () {
-  // A test waits for all earlier blocks, each of which has its own timeout.
-  this.timeout(600_000);
-
+describe('the code blocks of the docs', () => {
   const postgres = usePostgres();
   let folder: string;
   let types: string;
-  const outcomes = new Map<Block, Promise<Outputs>>();
 
   before(async () => {
     folder = makeFolder();
     types = (await node([TYPESCRIPT, '-p', folder], folder)).printed;
-    const lanes = Array.from({ length: CONCURRENCY }, () => Promise.resolve());
-    for (const [index, block] of [...programs, ...sessions].entries()) {
-      const lane = index % CONCURRENCY;
-      const outcome = lanes[lane]!.then(() => runBlock(block, folder, postgres()));
-      outcomes.set(block, outcome);
-      lanes[lane] = outcome.then(
-        () => {},
-        () => {},
-      );
-    }
   });
   after(() => rmSync(folder, { recursive: true, force: true }));
 
@@ -154,7 +138,7 @@ describe('the code blocks of the docs', function () {
 
   for (const block of [...programs, ...sessions]) {
     it(`${titleOf(block)} prints the documented output`, async () => {
-      const [actual, expected] = await outcomes.get(block)!;
+      const [actual, expected] = await runBlock(block, folder, postgres());
       expect(withoutFigures(actual)).to.equal(withoutFigures(expected));
     });
   }
@@ -193,6 +177,11 @@ describe('the pages of the docs', () => {
     expect(PAGES.filter((page) => textOf(page).split(/\s+/).length > (limits[page] ?? 2500))).to.deep.equal(
       [],
     );
+  });
+
+  it('keep the actor manual within 36,000 words', () => {
+    const manual = PAGES.filter((page) => page.startsWith('docs/actors/')).map(textOf);
+    expect(manual.join('').split(/\s+/).length).to.be.at.most(36_000);
   });
 
   it('are all in the index of their manual, and in llms.txt in the same order', () => {

@@ -33,7 +33,7 @@ const ENTRY_POINTS: Readonly<Record<string, readonly string[]>> = {
   'machines/actor-system/backends/local': ['msgpackr', 'xstate'],
   'machines/actor-system/executor/worker': ['msgpackr', 'xstate'],
 };
-const FILES_MAX = 60;
+const FILES_MAX = 64;
 
 describe('startup', () => {
   const folder = useTemporaryFolder();

@@ -95,7 +95,7 @@ describe('the tutorial', function () {
     // Without a terminal, curl shows its progress.
     writeFileSync(join(folder, '.curlrc'), 'no-progress-meter');
     const main = join(cache, 'node_modules/synod/dist/src/cli/main.js');
-    actual.set('npx --package /path/to/synod-0.1.0.tgz synod', `node '${main}'`);
+    actual.set('npx --package /path/to/synod.tgz synod', `node '${main}'`);
   });
   before(async function () {
     needs(this, 'curl', isInstalled('curl'));

@@ -1,20 +1,44 @@
-# The quick tests on three systems. `.ci/run` runs the whole suite on Linux. See docs/platforms.md.
-name: Quick tests
+# Every lane of `.ci/run` on Linux, and the quick tests on two more systems. See docs/platforms.md.
+name: Tests
 
 on:
   push:
     branches: [main]
   pull_request:
+  workflow_call:
 
 permissions:
   contents: read
 
 jobs:
-  test:
+  lane:
     strategy:
       fail-fast: false
       matrix:
-        os: [ubuntu-latest, macos-latest, windows-latest]
+        lane: [quick, simulations, package, postgres, clusters]
+    runs-on: ubuntu-latest
+    # The lanes install Debian's packages, and create network namespaces and mounts.
+    container:
+      image: node:20-bookworm
+      options: --privileged
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - if: matrix.lane == 'quick' || matrix.lane == 'package'
+        uses: mamba-org/setup-micromamba@v2
+      - if: matrix.lane == 'package'
+        run: apt-get update
+      - run: .ci/run ${{ matrix.lane }}
+
+  platform:
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [macos-latest, windows-latest]
         node: [20, 24]
     runs-on: ${{ matrix.os }}
     timeout-minutes: 30

@@ -26,6 +26,20 @@ export function isSynodError(error: unknown): error is SynodError {
   );
 }
 
+/** The argument of `onWarning`. */
+export interface Warning extends Error {
+  /** One of Synod's error codes, such as `SYNOD_LEASE_LOST`, or the code of a system error. */
+  readonly code: string;
+}
+
+/** Gives a code to a warning that has none, such as an error of a dependency. */
+export function asWarning(error: Error): Warning {
+  const hasCode = typeof (error as Partial<Warning> | undefined)?.code === 'string';
+  return hasCode
+    ? (error as Warning)
+    : new SynodError('SYNOD_WARNING', error?.message ?? String(error), { cause: error });
+}
+
 /**
  * A message fragment that says which copies a node's files may be restored from. An older copy of a single
  * node would lack the promises that the node has made since.

@@ -1,5 +1,5 @@
 import { types } from 'node:util';
-import { CallbackFailedError } from './errors.ts';
+import { asWarning, CallbackFailedError, type Warning } from './errors.ts';
 
 /**
  * Wraps a user callback so that its failures do not affect the caller. An exception or rejection becomes a
@@ -23,4 +23,11 @@ export function isolatedCallback<Args extends readonly unknown[]>(
       report(error);
     }
   };
+}
+
+/** Wraps the option `onWarning` like {@link isolatedCallback}. Without it, warnings become process warnings. */
+export function warningCallback(
+  onWarning: (warning: Warning) => void = (warning) => process.emitWarning(warning),
+): (warning: Error) => void {
+  return isolatedCallback('onWarning', (warning: Error) => onWarning(asWarning(warning)));
 }

@@ -3,7 +3,7 @@ import { locate } from '../../actors/hosts/members/locate.ts';
 import { clientsOfThisProcess, MemberHost } from '../../actors/hosts/members/member-host.ts';
 import { openTransport } from '../../actors/network/transports/open-transport.ts';
 import { freshSeed, realClock } from '../../actors/platform/real-time.ts';
-import { NotReachedError } from '../../actors/support/errors.ts';
+import { asWarning, NotReachedError } from '../../actors/support/errors.ts';
 import {
   checkOption,
   checkOptions,
@@ -136,7 +136,7 @@ export async function connectAny(
   let lastWarning: Error | undefined;
   const warn = (error: Error) => {
     lastWarning = error;
-    group.onWarning?.(error);
+    group.onWarning?.(asWarning(error));
   };
   const world = { clock: realClock, random: seededRandom(freshSeed()) };
   const { found, isReached, failures } = await locate(

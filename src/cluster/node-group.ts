@@ -5,7 +5,7 @@ import { type NodeTally, sumOfTallies } from '../../actors/core/inspection/tally
 import type { TraceOptions, TraceRecord } from '../../actors/core/inspection/trace.ts';
 import { ACTOR_SELECTION, type ActorSelection, type ActorView } from '../../actors/core/inspection/views.ts';
 import { pause } from '../../actors/core/world.ts';
-import { isSynodError, NoSuchNodeError } from '../../actors/support/errors.ts';
+import { asWarning, isSynodError, NoSuchNodeError, type Warning } from '../../actors/support/errors.ts';
 import { isolatedCallback } from '../../actors/support/isolated-callback.ts';
 import {
   callback,
@@ -34,7 +34,7 @@ export interface ClusterEvents {
   /** Called when a failed node has been restarted automatically. */
   readonly onNodeRestarted?: (node: number) => void;
   /** Called for a problem that does not fail any call, usually one that has already been corrected. */
-  readonly onWarning?: (warning: Error) => void;
+  readonly onWarning?: (warning: Warning) => void;
 }
 
 /** The restart policy and event callbacks of a cluster. */
@@ -119,7 +119,7 @@ export abstract class NodeGroup implements AsyncDisposable {
       ended: (node, error) => this.noteFailed(node, error),
       started: (node) => this.#noteReached(node),
       restored: () => this.noteRestored(),
-      warn: (error) => events.onWarning?.(error),
+      warn: (error) => events.onWarning?.(asWarning(error)),
     });
   }
 

@@ -6,7 +6,7 @@ import { ThreadHost } from '../../actors/hosts/threads/thread-host.ts';
 import { type MemberPolicy, OPEN_POLICY } from '../../actors/network/identity/member-list.ts';
 import { parseAddress } from '../../actors/network/tls/credentials.ts';
 import { openTransport } from '../../actors/network/transports/open-transport.ts';
-import { isSynodError } from '../../actors/support/errors.ts';
+import type { Warning } from '../../actors/support/errors.ts';
 import {
   abortSignal,
   flag,
@@ -148,8 +148,8 @@ export async function startMember<Group extends AnyCluster>(
   warnOfInsecurity(options);
   const group = groupOptionsOf(options);
   let lastWait: Error | undefined;
-  const onWarning = (warning: Error): void => {
-    if (isSynodError(warning) && warning.code === 'SYNOD_WAITING') lastWait = warning;
+  const onWarning = (warning: Warning): void => {
+    if (warning.code === 'SYNOD_WAITING') lastWait = warning;
     group.onWarning?.(warning);
   };
   const member = make(host, { ...group, onWarning }, async () => {});

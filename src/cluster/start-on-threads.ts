@@ -4,8 +4,8 @@ import { assertNotOnNodeThread } from '../../actors/hosts/threads/nodes/nested-h
 import { ThreadHost } from '../../actors/hosts/threads/thread-host.ts';
 import type { ThreadHostOptions } from '../../actors/hosts/threads/thread-host-options.ts';
 import { JOURNAL_KINDS, type JournalKind } from '../../actors/storage/memory.ts';
-import { isSynodError } from '../../actors/support/errors.ts';
-import { isolatedCallback } from '../../actors/support/isolated-callback.ts';
+import type { Warning } from '../../actors/support/errors.ts';
+import { isolatedCallback, warningCallback } from '../../actors/support/isolated-callback.ts';
 import { flag, number, oneOf, type Rules, text, whole } from '../../actors/support/options.ts';
 import { receiveSpans } from '../../machines/actor-system/executor/monitoring/tracing/span-channel.ts';
 import { BadOptionError } from '../errors.ts';
@@ -184,7 +184,7 @@ export function groupOptionsOf({
     restartsMax: restartsMax ?? RESTARTS_MAX,
     onNodeEnded: isolatedCallback('onNodeEnded', onNodeEnded ?? warnOfEnd),
     ...(onNodeRestarted && { onNodeRestarted: isolatedCallback('onNodeRestarted', onNodeRestarted) }),
-    onWarning: isolatedCallback('onWarning', withoutRepeatedDeploys(onWarning ?? emitIfImportant)),
+    onWarning: warningCallback(withoutRepeatedDeploys(onWarning ?? emitIfImportant)),
   };
 }
 
@@ -218,18 +218,17 @@ const IMPORTANT: ReadonlySet<string> = new Set([
 ]);
 
 /** Each shard reports the same change of a function. */
-function withoutRepeatedDeploys(warn: (warning: Error) => unknown): (warning: Error) => unknown {
+function withoutRepeatedDeploys(warn: (warning: Warning) => unknown): (warning: Warning) => unknown {
   const reported = new Set<string>();
   return (warning) => {
     if (reported.has(warning.message)) return undefined;
-    if (isSynodError(warning) && warning.code === 'SYNOD_STEPS_CHANGED') reported.add(warning.message);
+    if (warning.code === 'SYNOD_STEPS_CHANGED') reported.add(warning.message);
     return warn(warning);
   };
 }
 
-function emitIfImportant(warning: Error): void {
-  if (isSynodError(warning) && (IMPORTANT.has(warning.code) || /^SYNOD_POSTGRES_/.test(warning.code)))
-    process.emitWarning(warning);
+function emitIfImportant(warning: Warning): void {
+  if (IMPORTANT.has(warning.code) || /^SYNOD_POSTGRES_/.test(warning.code)) process.emitWarning(warning);
 }
 
 async function dataFolderOf(journal: JournalKind, dataDir: string | undefined): Promise<DataFolder> {

@@ -48,6 +48,12 @@ export interface ClusterFile {
   readonly incarnations: Readonly<Record<string, Incarnations>>;
 }
 
+/** Returns the format of a data folder, even one that this release cannot open, or undefined if it is none. */
+export function readFolderFormat(path: string): unknown {
+  const content = readCheckedJson(join(path, FILE))?.content;
+  return content !== undefined && 'formatVersion' in content ? content.formatVersion : undefined;
+}
+
 /**
  * Reads the `cluster.json` of a data folder. Returns undefined if the file does not exist.
  * @throws CorruptFolderError, WrongFolderError, or a disk error.

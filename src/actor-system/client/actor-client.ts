@@ -1,7 +1,7 @@
 import type { AnyMachineSnapshot, AnyStateMachine, EventObject } from 'xstate';
 import type { Cancel } from '../../../actors/core/world.ts';
-import { BadOptionError, isSynodError, SynodError } from '../../../actors/support/errors.ts';
-import { isolatedCallback } from '../../../actors/support/isolated-callback.ts';
+import { BadOptionError, isSynodError, SynodError, type Warning } from '../../../actors/support/errors.ts';
+import { isolatedCallback, warningCallback } from '../../../actors/support/isolated-callback.ts';
 import { DataLossError } from '../../../machines/actor-system/api/errors.ts';
 import type { Outgoing } from '../../../machines/actor-system/api/remote-actor.ts';
 import { checkNotStopEvent, withOrigin } from '../../../machines/actor-system/api/responses.ts';
@@ -74,7 +74,7 @@ export interface ClientSettings {
   /** Leaves failures and dead letters unacknowledged, for the application's own clients to report. */
   readonly ignoresNotices?: boolean | undefined;
   /** Called with warnings about data loss. Defaults to `process.emitWarning`. */
-  readonly onWarning?: ((warning: Error) => void) | undefined;
+  readonly onWarning?: ((warning: Warning) => void) | undefined;
 }
 
 export interface ActorClientOptions extends ClientSettings {
@@ -114,10 +114,7 @@ export class ActorClient implements Outgoing {
   /** @param others Additional gateway users that join under the client's name. */
   constructor(options: ActorClientOptions, ...others: readonly GatewayUser[]) {
     const { gateway, name, clientId, nodes, codecs, onActorFailed, onDeadLetter } = options;
-    const warn = isolatedCallback(
-      'onWarning',
-      options.onWarning ?? ((warning: Error) => process.emitWarning(warning)),
-    );
+    const warn = warningCallback(options.onWarning);
     this.gateway = gateway;
     this.#machines = options.machines;
     this.#codecs = codecs;

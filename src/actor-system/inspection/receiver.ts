@@ -2,8 +2,8 @@ import { randomUUID } from 'node:crypto';
 import type { Chart } from '../../../actors/core/inspection/chart.ts';
 import type { InspectionEvent } from '../../../actors/core/inspection/inspection.ts';
 import { BroadcastReceiver, broadcast } from '../../../actors/platform/broadcast.ts';
-import { SynodError } from '../../../actors/support/errors.ts';
-import { isolatedCallback } from '../../../actors/support/isolated-callback.ts';
+import { SynodError, type Warning } from '../../../actors/support/errors.ts';
+import { isolatedCallback, warningCallback } from '../../../actors/support/isolated-callback.ts';
 import {
   attachmentsOf,
   CELLS,
@@ -28,8 +28,8 @@ export class InspectionReceiver {
   #port: BroadcastReceiver<InspectionBatch> | undefined;
   #hasWarned = false;
 
-  constructor(onWarning: (warning: Error) => void = (warning) => process.emitWarning(warning)) {
-    this.#warn = isolatedCallback('onWarning', onWarning);
+  constructor(onWarning?: (warning: Warning) => void) {
+    this.#warn = warningCallback(onWarning);
   }
 
   /** Sets or removes the listener of the `inspect` option or of the `inspect` method. */

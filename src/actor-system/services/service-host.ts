@@ -1,8 +1,8 @@
 import { types } from 'node:util';
 import { BroadcastReceiver } from '../../../actors/platform/broadcast.ts';
 import { freshId } from '../../../actors/platform/real-time.ts';
-import { SynodError } from '../../../actors/support/errors.ts';
-import { isolatedCallback } from '../../../actors/support/isolated-callback.ts';
+import { SynodError, type Warning } from '../../../actors/support/errors.ts';
+import { isolatedCallback, warningCallback } from '../../../actors/support/isolated-callback.ts';
 import { scope } from '../../../machines/actor-system/api/scope.ts';
 import { nameOfService } from '../../../machines/actor-system/api/services.ts';
 import type { Codecs } from '../../../machines/actor-system/data/codec/data-codec.ts';
@@ -24,7 +24,7 @@ const UNNEEDED = 'so the result of this call is no longer needed';
 const SEARCH = { depthMax: 3, keysMax: 100 };
 
 type HostOptions = ServiceOptions &
-  CallerSettings & { readonly onWarning?: ((warning: Error) => void) | undefined };
+  CallerSettings & { readonly onWarning?: ((warning: Warning) => void) | undefined };
 
 /** The calling thread's end of its connection to one executor. */
 export interface Connection {
@@ -46,10 +46,10 @@ export class ServiceHost {
   }
 
   private constructor(options: HostOptions) {
-    const { services, onAttemptFailed, onWarning = (warning) => process.emitWarning(warning) } = options;
+    const { services, onAttemptFailed, onWarning } = options;
     const bytes = Object.keys(REPORT_CELLS).length * Int32Array.BYTES_PER_ELEMENT;
     this.#options = options;
-    this.warn = isolatedCallback('onWarning', onWarning);
+    this.warn = warningCallback(onWarning);
     this.#report = isolatedCallback('onAttemptFailed', this.#reportAttempt.bind(this));
     this.channel = {
       name: `synod.caller.${freshId()}`,

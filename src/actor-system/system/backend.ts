@@ -17,7 +17,7 @@ export interface Backend<Status> {
   /** Resolves with a client once the shards can serve it. */
   open<Module>(options: ClientOptions): Promise<Actors<Module>>;
   /** @param count Resolves with the counters of each shard, which are undefined if it does not respond in time. */
-  status(count: () => Promise<readonly (Counted | undefined)[]>): Promise<Status>;
+  status(count: () => Promise<readonly (Counted | undefined)[]>): Promise<Omit<Status, 'version'>>;
   /**
    * Writes a consistent copy of all journals. `backUpShards` does so if each shard can read a snapshot of its journal
    * synchronously. Any other backend takes its own snapshot, and passes the pages to `writeBackup`.

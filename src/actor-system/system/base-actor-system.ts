@@ -1,4 +1,5 @@
 import { NodeGroup, type NodeGroupOptions } from '../../cluster/node-group.ts';
+import { versionOfPackage } from '../../support/version.ts';
 import type { ActorFailedHandler, DeadLetterHandler } from '../client/actor-client.ts';
 import type { MachineName, MachineOf, StartOptions, WaitOptions } from '../client/types.ts';
 import { SystemMetrics } from '../monitoring/system-metrics.ts';
@@ -43,6 +44,8 @@ export interface ActorSystemEvents extends NodeGroupOptions {
 
 /** The result of `system.status()`. */
 export interface ActorSystemStatus {
+  /** The version of Synod in this process. */
+  readonly version: string;
   readonly threads: readonly {
     readonly thread: number;
     readonly up: boolean;
@@ -198,8 +201,9 @@ export abstract class BaseActorSystem<Module, Status>
    * Reports which threads or nodes are up, and the numbers of actors in memory and of dead letters. A number is
    * undefined if its thread or the leader does not respond in time.
    */
-  status(): Promise<Status> {
-    return this.#backend.status(() => this.#actors.counters(STATUS_MS));
+  async status(): Promise<Status> {
+    const status = await this.#backend.status(() => this.#actors.counters(STATUS_MS));
+    return { version: versionOfPackage(), ...status } as Status;
   }
 
   /**

@@ -60,9 +60,7 @@ function init(folder: string): string {
   const commands = [
     ...(folder === process.cwd() ? [] : [`cd ${shellQuoted(folder)}`]),
     ...(changes.length > 0 ? [`npm pkg set ${assignments.join(' ')}`] : []),
-    'npm install',
-    'npm test',
-    'npm start',
+    ...installCommands(),
   ];
   return [
     `Created ${[...files.keys()].join(', ')}`,
@@ -76,6 +74,14 @@ function init(folder: string): string {
     ...commands.map((command) => `  ${command}`),
     '',
   ].join('\n');
+}
+
+/** Returns the commands of the package manager that has started this process. */
+function installCommands(): string[] {
+  const manager = /^(?:pnpm|yarn|bun)(?=\/)/.exec(process.env.npm_config_user_agent ?? '')?.[0] ?? 'npm';
+  // `bun test` would start Bun's own test runner.
+  const run = manager === 'bun' ? 'bun run' : manager;
+  return [`${manager} install`, `${run} test`, `${run} start`];
 }
 
 /** Unlike `existsSync`, also finds a symbolic link whose target is missing. */
@@ -133,11 +139,15 @@ function specifierIn(folder: string): string | undefined {
 function ownSpecifier(folder: string): string {
   const [installer] = PACKAGE.split(`${sep}node_modules${sep}`) as [string];
   // In a workspace, the package is installed at the root, but a member depends on it.
-  const specifier = specifierIn(installer) ?? specifierIn(folder);
-  if (specifier !== undefined) return specifier;
+  const members = [folder];
+  for (let at = process.cwd(); at.startsWith(installer + sep); at = dirname(at)) members.push(at);
+  for (const project of [installer, ...members]) {
+    const specifier = specifierIn(project);
+    if (specifier !== undefined) return specifier;
+  }
   // A link to a checkout would bring its own version of XState, whose types conflict with those of the project's.
   throw new UsageError(
-    `a new project cannot depend on ${PACKAGE}, which is a checkout or a global installation. Build a tarball with npm pack, and run: npx --package TARBALL synod init`,
+    `a new project cannot depend on ${PACKAGE}, which is a checkout or a global installation, or belongs to another member of a workspace. Run synod init in that member. Or build a tarball with npm pack, and run: npx --package TARBALL synod init`,
   );
 }
 

@@ -4,7 +4,7 @@ import { Cluster } from '../../cluster/cluster.ts';
 import { connectAny } from '../../cluster/connect-cluster.ts';
 import { EventualCluster } from '../../cluster/eventual/eventual-cluster.ts';
 import type { Members } from '../../cluster/network/network-options.ts';
-import { EXIT_FAILED, EXIT_OK } from '../../support/exit-status.ts';
+import { EXIT_FAILED, EXIT_OK, UsageError } from '../../support/exit-status.ts';
 import { printEventualStatus } from '../../tools/shell/eventual-commands.ts';
 import { printReplicationStatus } from '../../tools/shell/shell-commands.ts';
 import { printTransactionStatus } from '../../tools/shell/transaction-commands.ts';
@@ -15,10 +15,15 @@ import {
   withNetworkOptions,
 } from '../network-arguments.ts';
 import { messageWithCode } from '../output/service-log.ts';
+import { type PostgresArguments, postgresOptionsOf, withPostgresOptions } from '../postgres-arguments.ts';
+import { describeFolder, describeSchema } from '../stored-format.ts';
 
-interface StatusArguments extends NetworkArguments {
-  readonly connect: Members | readonly string[];
+interface StatusArguments extends NetworkArguments, PostgresArguments {
+  readonly data?: string;
+  readonly connect?: Members | readonly string[];
 }
+
+const print = (line: string): void => void process.stdout.write(`${line}\n`);
 
 /**
  * `synod status`: prints the output of the shell's `status` command, and why nodes are down. Needs only one
@@ -26,13 +31,21 @@ interface StatusArguments extends NetworkArguments {
  */
 export function statusCommand(setExitStatus: (status: number) => void): Command {
   const command = new Command('status')
-    .description('Show the nodes of a cluster: which are up, which is the leader, and the progress of each.')
-    .requiredOption(
-      '--connect <addresses>',
-      'addresses of one or more nodes: host0:7400,host1:7400',
-      addressList,
-    );
-  return withNetworkOptions(command).action(async ({ connect: members, ...options }: StatusArguments) => {
+    .description(
+      'Show the nodes of a cluster: which are up, which is the leader, and the progress of each. With --data or --postgres, show the format of the stored data instead.',
+    )
+    .option('--data <folder>', 'a data folder, which may be in use')
+    .option('--connect <addresses>', 'addresses of one or more nodes: host0:7400,host1:7400', addressList);
+  return withNetworkOptions(withPostgresOptions(command)).action(async (options: StatusArguments) => {
+    const { connect: members, data } = options;
+    const given = (['connect', 'data'] as const).filter((name) => options[name] !== undefined);
+    if (given.length > 1) throw new UsageError('--connect and --data cannot be used together');
+    const postgres = postgresOptionsOf(options, given, process.env);
+    if (members === undefined) {
+      if (data === undefined && postgres === undefined)
+        throw new UsageError('specify --connect, --data or --postgres');
+      return print(data === undefined ? await describeSchema(postgres!) : describeFolder(data));
+    }
     const note = (line: string): void => void process.stderr.write(`${line}\n`);
     const events = { onNodeEnded: () => {}, onWarning: (warning: Error) => note(messageWithCode(warning)) };
     await using cluster = await connectAny(
@@ -41,8 +54,7 @@ export function statusCommand(setExitStatus: (status: number) => void): Command 
     );
     const id = cluster.id === undefined ? '' : ` in cluster ${cluster.id}`;
     note(`synod: ${await countMembers(cluster)} nodes running ${cluster.protocol}${id}`);
-    const print = (line: string): void => void process.stdout.write(`${line}\n`);
-    const isServing = await printStatusOf(cluster, print);
+    const isServing = await printStatusOf(cluster);
     for (const node of cluster.nodes) {
       const reason = cluster.whyDown(node);
       if (reason !== undefined) print(`node ${node} is down (${reason})`);
@@ -63,7 +75,7 @@ async function countMembers(cluster: AnyCluster): Promise<number> {
 }
 
 /** Prints the status and returns whether enough nodes are up to serve requests. */
-async function printStatusOf(cluster: AnyCluster, print: (line: string) => void): Promise<boolean> {
+async function printStatusOf(cluster: AnyCluster): Promise<boolean> {
   if (cluster instanceof EventualCluster) {
     await printEventualStatus({ print }, cluster);
     return true;

@@ -30,7 +30,9 @@ export class LocalBackend extends NodeGroup implements Backend<ActorSystemStatus
     return actors;
   }
 
-  status(count: () => Promise<readonly (Counted | undefined)[]>): Promise<ActorSystemStatus> {
+  status(
+    count: () => Promise<readonly (Counted | undefined)[]>,
+  ): Promise<Omit<ActorSystemStatus, 'version'>> {
     return this.calls.run('the status request', async () => {
       const counters = await count();
       const threads = this.host.nodes.map((node, index) => {

@@ -101,7 +101,9 @@ export class PostgresBackend extends NodeGroup implements Backend<PostgresActorS
     return actors;
   }
 
-  status(count: () => Promise<readonly (Counted | undefined)[]>): Promise<PostgresActorSystemStatus> {
+  status(
+    count: () => Promise<readonly (Counted | undefined)[]>,
+  ): Promise<Omit<PostgresActorSystemStatus, 'version'>> {
     return this.calls.run('the status request', async () => {
       const counters = await count();
       const link = this.#link;

@@ -88,7 +88,9 @@ export class ReplicatedBackend implements Backend<ReplicatedActorSystemStatus> {
     return connectActors<Module>(await this.#client, { ...options, application: ACTORS });
   }
 
-  async status(count: () => Promise<readonly (Counted | undefined)[]>): Promise<ReplicatedActorSystemStatus> {
+  async status(
+    count: () => Promise<readonly (Counted | undefined)[]>,
+  ): Promise<Omit<ReplicatedActorSystemStatus, 'version'>> {
     const [status, [counted]] = await Promise.all([this.group.status(), count()]);
     const { inMemory, deadLetters, executors } = counted ?? {};
     return { ...status, inMemory, deadLetters, ...(executors && { executors }) };

@@ -3,6 +3,7 @@ import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { createActorSystem, type PostgresActorSystem, type PostgresOptions, restoreBackup } from 'synod';
+import { versionOfPackage } from '../../../../src/support/version.ts';
 import { moduleBeside } from '../../../files.ts';
 import { usePostgres } from '../../../postgres-server.ts';
 import { Workplace } from '../../cli/synod-process.ts';
@@ -249,7 +250,8 @@ describe('the view of processes', () => {
     await untilBalanced(system, 2);
     const select = `SELECT *, lease_expires_at > now() AS has_lease FROM ${deployment.schema}.processes ORDER BY id`;
     const { rows } = await server().query(select);
-    const { processes } = await system.status();
+    const { processes, version } = await system.status();
+    expect([version, ...rows.map((row) => row.version)]).to.deep.equal(Array(4).fill(versionOfPackage()));
     expect(
       rows.map(({ id, release, shards }) => [id, release ?? undefined, shards.length]),
     ).to.have.deep.members(processes.map(({ id, release, shards }) => [id, release, shards]));

@@ -4,6 +4,7 @@ import { createActorSystem } from 'synod';
 import { lacksRevision, migrationSql } from '../../../../src/actor-system/backends/postgres/sql/schema.ts';
 import { moduleBeside, ROOT } from '../../../files.ts';
 import { usePostgres } from '../../../postgres-server.ts';
+import { Workplace } from '../../cli/synod-process.ts';
 import { PATIENT, STEADY_LEASE, until } from '../harness.ts';
 
 type Machines = typeof import('../upgrades/released-data-machines.ts');
@@ -45,8 +46,13 @@ describe('a revision of the PostgreSQL schema', () => {
   });
 
   it('is added by the first process that runs actors', async () => {
-    await using _system = await open();
-    expect(await isRevised()).to.equal(true);
+    using workplace = new Workplace();
+    const report = async () => (await workplace.run(['status', '--postgres', server().url])).stdout;
+    expect(await report()).to.equal('schema 4, revision 0\n');
+    await using system = await open();
+    expect(await report()).to.equal('schema 4, revision 2\n');
+    const { version } = await system.status();
+    await until(async () => (await rowsOf('SELECT version FROM synod.processes'))[0]?.version === version);
   });
 
   it('is not needed by a role that may not add it, which gets a warning', async () => {

@@ -12,8 +12,8 @@ describe('the PostgreSQL schema', () => {
     const hash = createHash('sha256').update(sql.replaceAll(/\s+/g, ' ')).digest('hex').slice(0, 16);
     expect({ version: SCHEMA_VERSION, revision: SCHEMA_REVISION, hash }).to.deep.equal({
       version: 4,
-      revision: 1,
-      hash: '477f2b663dc011a0',
+      revision: 2,
+      hash: 'e7fc4b5b6f70d9e0',
     });
   });
 });

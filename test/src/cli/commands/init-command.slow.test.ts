@@ -35,9 +35,10 @@ describe('synod init', () => {
   const main = () => join(installer(), 'node_modules/synod/dist/src/cli/main.js');
   beforeEach(() => saveManifest(installer(), { dependencies: { synod: 'file:my packages/synod.tgz' } }));
 
-  const init = (args: readonly string[] = [], cwd = folder()) =>
+  const init = (args: readonly string[] = [], cwd = folder(), manager = 'npm') =>
     spawnSync(process.execPath, [main(), 'init', ...args], {
       cwd,
+      env: { ...process.env, npm_config_user_agent: `${manager}/1.0.0 npm/? node/v20.15.0` },
       encoding: 'utf8',
       timeout: 60_000,
       killSignal: 'SIGKILL',
@@ -90,7 +91,7 @@ describe('synod init', () => {
   it('rejects a run from a checkout', async () => {
     using workplace = new Workplace();
     const { status, stderr } = await workplace.run(['init', folder()]);
-    expect(stderr).to.include('Build a tarball with npm pack');
+    expect(stderr).to.include('build a tarball with npm pack');
     expect(status).to.equal(2);
   });
 
@@ -188,5 +189,21 @@ describe('synod init', () => {
     expect(stderr).to.include('EFBIG');
     expect(status).to.equal(2);
     expect(readdirSync(folder())).to.deep.equal([]);
+  });
+
+  it('prints the commands of the package manager that runs it', () => {
+    expect(init(['a'], folder(), 'pnpm').stdout).to.match(/ pnpm install\n {2}pnpm test\n {2}pnpm start\n$/);
+    expect(init(['b'], folder(), 'bun').stdout).to.match(
+      / bun install\n {2}bun run test\n {2}bun run start\n$/,
+    );
+  });
+
+  it('creates a sibling of the workspace member that depends on Synod', () => {
+    const member = join(installer(), 'packages/api');
+    mkdirSync(join(member, 'src'), { recursive: true });
+    saveManifest(installer(), { workspaces: ['packages/*'] });
+    saveManifest(member, { dependencies: { synod: 'file:../../my packages/synod.tgz' } });
+    expect(init(['../../worker'], join(member, 'src')).status).to.equal(0);
+    expect(manifestIn(join(installer(), 'packages/worker')).dependencies.synod).to.equal(tarball());
   });
 });

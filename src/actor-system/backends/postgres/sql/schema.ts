@@ -11,7 +11,7 @@ import { keyRoutines, keyTables } from '../encryption/schema.ts';
  * A release rejects a later version, but ignores a later revision. So a change that only adds is a revision, and must
  * keep the routines' signatures and their results for earlier callers. Processes must also run without it, because their
  * role may not own the schema. Revision 1 adds the time of each inbox row, makes `write` check its deletions, and makes
- * `renew` check the version.
+ * `renew` check the version. Revision 2 adds the version of Synod to the view of processes.
  *
  * The version rises above 4 only when a shard stores data that earlier releases would misread. It is then the feature
  * level of that data, so a future incompatible schema also takes its version from the feature levels.
@@ -22,7 +22,7 @@ import { keyRoutines, keyTables } from '../encryption/schema.ts';
  */
 
 export const SCHEMA_VERSION = 4;
-export const SCHEMA_REVISION = 1;
+export const SCHEMA_REVISION = 2;
 
 /** While a revision waits for the lock on a table, all other users of that table wait behind it. */
 const REVISION_LOCK_TIMEOUT = '500ms';
@@ -117,10 +117,15 @@ END $revision$;
 `;
 }
 
-/** Returns an SQL condition. The revision is in a comment, which any role can read, and whose change blocks no query. */
+/** Returns an SQL condition. */
 export function lacksRevision(schema: string): string {
+  return `${revisionOf(schema)} < ${SCHEMA_REVISION}`;
+}
+
+/** Returns an SQL expression. The revision is in a comment, which any role can read, and whose change blocks no query. */
+export function revisionOf(schema: string): string {
   const comment = `obj_description('${quoted(schema)}.settings'::regclass, 'pg_class')`;
-  return `coalesce(substring(${comment} FROM '^revision ([0-9]+)$')::integer, 0) < ${SCHEMA_REVISION}`;
+  return `coalesce(substring(${comment} FROM '^revision ([0-9]+)$')::integer, 0)`;
 }
 
 /** Returns the changes of all revisions, other than those to routines. Each can be repeated. */
@@ -128,6 +133,8 @@ function revisions(s: string): string {
   return `-- A default in the first statement would rewrite the table, and give its rows a wrong time.
 ALTER TABLE ${s}.inbox ADD COLUMN IF NOT EXISTS written_at timestamptz;
 ALTER TABLE ${s}.inbox ALTER COLUMN written_at SET DEFAULT clock_timestamp();
+ALTER TABLE ${s}.member_details ADD COLUMN IF NOT EXISTS version text;
+${processesView(s)}
 COMMENT ON TABLE ${s}.settings IS 'revision ${SCHEMA_REVISION}';
 `;
 }
@@ -223,12 +230,16 @@ CREATE TABLE ${s}.inbox (
 function memberDetails(s: string): string {
   return `-- Where each member runs, and the keys that it has. The name '' stands for no current key.
 CREATE TABLE ${s}.member_details (id text PRIMARY KEY, host text, pid integer, verifiers jsonb, current_key text,
-  wants_actor_table boolean);
+  wants_actor_table boolean, version text);
 
--- For applications: the processes that have a lease. One without a release runs no actors.
-CREATE VIEW ${s}.processes AS
+${processesView(s)}`;
+}
+
+function processesView(s: string): string {
+  return `-- For applications: the processes that have a lease. One without a release runs no actors.
+CREATE OR REPLACE VIEW ${s}.processes AS
 SELECT m.id, d.host, d.pid, m.release, array(SELECT shard FROM ${s}.shards WHERE owner = m.id ORDER BY shard) AS shards,
-  m.is_leaving, m.expires_at AS lease_expires_at
+  m.is_leaving, m.expires_at AS lease_expires_at, d.version
 FROM ${s}.members m LEFT JOIN ${s}.member_details d USING (id) WHERE m.expires_at > clock_timestamp();
 `;
 }
@@ -380,6 +391,8 @@ BEGIN
       (details -> 'actorTable')::boolean)
     ON CONFLICT DO NOTHING;
   END IF;
+  -- A member may have joined before the revision that added this column.
+  UPDATE ${s}.member_details SET version = details ->> 'version' WHERE id = member_id AND version IS NULL AND details ->> 'version' IS NOT NULL;
   IF release_id IS NOT NULL AND NOT EXISTS (SELECT FROM ${s}.members WHERE id = member_id) THEN
     INSERT INTO ${s}.releases SELECT release_id, coalesce(max(rank), 0) + 1, machine_names FROM ${s}.releases
     ON CONFLICT (id) DO UPDATE SET rank = excluded.rank WHERE is_joining;

@@ -4,6 +4,7 @@ import { realClock } from '../../../../../actors/platform/real-time.ts';
 import { isSynodError } from '../../../../../actors/support/errors.ts';
 import { transitMs } from '../../../../../machines/actor-system/messages/client-messages.ts';
 import { Keyring } from '../../../../support/keyring.ts';
+import { versionOfPackage } from '../../../../support/version.ts';
 import {
   type Database,
   type Exchanged,
@@ -71,7 +72,14 @@ export class SqlDatabase implements Database {
     warn: (warning: Error) => void = () => {},
   ) {
     const { verifiers, current = '' } = new Keyring(encryption);
-    this.#details = JSON.stringify({ host: hostname(), pid: process.pid, verifiers, current, actorTable });
+    this.#details = JSON.stringify({
+      host: hostname(),
+      pid: process.pid,
+      version: versionOfPackage(),
+      verifiers,
+      current,
+      actorTable,
+    });
     this.#shards = shards;
     this.#warn = warn;
     this.#revise = () => reviseSchema(this.#exchanges, schema);
