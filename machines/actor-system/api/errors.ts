@@ -16,7 +16,7 @@ interface Saved {
 export class UnreadableActorError extends SynodError {
   constructor(actor: string, { snapshot, version }: Saved, now: string | undefined, cause: unknown) {
     const state = JSON.stringify((snapshot as { readonly value?: unknown } | undefined)?.value);
-    const saved = `was saved in state ${state} by version ${version ?? 'none'} of its machine`;
+    const saved = `was saved in state ${state} by ${version === undefined ? 'a machine without a version' : `version ${version} of its machine`}`;
     const problem =
       cause instanceof UndecodableError ||
       cause instanceof IncompleteSnapshotError ||
@@ -25,7 +25,7 @@ export class UnreadableActorError extends SynodError {
         ? `cannot be loaded: ${cause.message}`
         : cause instanceof NewerVersionError || cause instanceof NotExportedError
           ? `${saved}, but ${cause.message} (docs/actors/versioning.md)`
-          : `${saved}, and version ${now ?? 'none'} cannot continue from there${explain(cause)}`;
+          : `${saved}, and ${now === undefined ? 'the current code' : `version ${now}`} cannot continue from there${explain(cause)}`;
     super('SYNOD_ACTOR_UNREADABLE', `${actor} ${problem}; the stored data is unchanged`, { cause });
   }
 }

@@ -17,3 +17,8 @@ export interface Call {
   readonly context: CallContext | undefined;
   settle(result: Result): void;
 }
+
+/** Returns whether a call runs to its end in spite of a cancellation. */
+export function isProtected({ request }: Call): boolean {
+  return request.options?.cancellable === false;
+}

@@ -1,6 +1,6 @@
 import { isSynodError } from '../../../../actors/support/errors.ts';
 import type { StepOutcome } from '../actor-errors.ts';
-import type { Call } from './call.ts';
+import { isProtected } from './call.ts';
 import { isWait } from './definition.ts';
 import { isInserted } from './insertions.ts';
 import type { Progress } from './progress.ts';
@@ -103,10 +103,6 @@ export class Cancellation {
     this.#children.stop(step.child!);
     this.#busy.delete(key);
   }
-}
-
-function isProtected({ request }: Call): boolean {
-  return request.options?.cancellable === false;
 }
 
 function isEndOfCallee(error: unknown): boolean {

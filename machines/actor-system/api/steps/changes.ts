@@ -1,11 +1,11 @@
-import type { Call } from './call.ts';
+import { type Call, isProtected } from './call.ts';
 import { describeCall } from './definition.ts';
 import { type Deviation, StepsChangedError } from './errors.ts';
 import type { Execution, Standstill } from './execution.ts';
 import type { Change } from './host.ts';
 import { isInserted } from './insertions.ts';
 import { guessAtDeploy } from './legacy/guessed-deploys.ts';
-import type { Entry, Result, StepLog } from './step-log.ts';
+import { type Entry, keyOf, type Result, type StepLog } from './step-log.ts';
 import type { StoredStep } from './types.ts';
 
 /**
@@ -18,6 +18,7 @@ export function* checkPath(standstill: Standstill): Generator<void, readonly Cal
   const { execution, log, isLoading, noteChange } = standstill;
   const { isStrict } = standstill.environment;
   const { ahead, end, newCalls } = execution;
+  if (log.hasCancelled) checkCleanupComesLast(standstill);
   const undeclared = newCalls.filter((call) => !isAdded(call));
   if (undeclared.length === 0 && isRollback(standstill)) detachAnswers(execution, log);
   // The results that the function has yet to receive may abort these calls again.
@@ -44,6 +45,18 @@ export function* checkPath(standstill: Standstill): Generator<void, readonly Cal
   const missed = isStrict ? [...ahead] : yield* guessAtDeploy(standstill, deviation);
   if (missed.length === 0) return execution.isBehind ? aborted : [];
   throw errorFor(standstill, missed, deviation);
+}
+
+/** A step that a deploy inserts before a stored cancellation would take effect after the cleanup, even with `added`. */
+function checkCleanupComesLast(standstill: Standstill): void {
+  const { execution, log } = standstill;
+  const late = execution.newCalls.find(
+    (call) => call.turn < execution.cancelledTurn && log.get(call.key) === undefined && !isProtected(call),
+  );
+  if (late === undefined) return;
+  const cancelled = log.steps.filter(({ status }) => status === 'cancelled').map(keyOf);
+  const missed = [...new Set([...execution.ahead, ...cancelled])];
+  throw errorFor(standstill, missed, { kind: 'starts', step: late.step, isBeforeCancellation: true });
 }
 
 function errorFor(

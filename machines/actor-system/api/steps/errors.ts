@@ -24,9 +24,15 @@ export class FunctionTooLargeError extends SynodError {
   }
 }
 
+interface Start {
+  readonly kind: 'starts';
+  readonly step: StepName;
+  readonly isBeforeCancellation?: boolean;
+}
+
 /** What a function does instead of reaching a stored step. `restarts`: it waits for a step that it had aborted. */
 export type Deviation =
-  | { readonly kind: 'starts'; readonly step: StepName }
+  | Start
   | { readonly kind: 'throws'; readonly error: unknown }
   | { readonly kind: 'ends' | 'waits' | 'restarts' };
 
@@ -40,7 +46,7 @@ export class StepsChangedError extends SynodError {
     const remedies = [
       deviation.kind === 'throws' && 'Correct the code',
       answer && `This run has received false from patched(${JSON.stringify(answer.name)}), so keep that call`,
-      deviation.kind === 'starts' && declarationsFor(deviation.step),
+      deviation.kind === 'starts' && declarationsFor(deviation),
       deviation.kind !== 'throws' && first !== answer && migrationsFor(first, deviation, isWholeName),
       'To keep the old code for this run, raise the version and list the old function in `previous`',
       'If the code has not changed, its path depends on something outside its steps',
@@ -66,13 +72,19 @@ function problemOf(deviation: Deviation, stored: string): string {
   }
 }
 
-function declarationsFor({ name }: StepName): string {
-  return `If the new step was inserted, pass it { added: true } to run it now, or skip it with if (patched(${JSON.stringify(name)}))`;
+function declarationsFor({ step: { name, number }, isBeforeCancellation }: Start): string {
+  const skip = `skip it with if (patched(${JSON.stringify(name)}))`;
+  const declarations = isBeforeCancellation
+    ? `This run was cancelled, so the step would follow its cleanup. If it was inserted, ${skip}, or pass it { added: true, cancellable: false } to run it all the same`
+    : `If the new step was inserted, pass it { added: true } to run it now, or ${skip}`;
+  return number === undefined
+    ? declarations
+    : `${declarations}. Calls with one name are told apart by their order, so an inserted one needs its own name or id`;
 }
 
 /** The conditions must spare the steps that the function still reaches, or these would run again. */
 function migrationsFor(
-  { kind, name, id, number = 1 }: Entry,
+  { kind, name, id, number = 1, status }: Entry,
   deviation: Deviation,
   isWholeName: boolean,
 ): string {
@@ -80,7 +92,15 @@ function migrationsFor(
   if (!isWholeName) conditions.push(`s.id === ${JSON.stringify(id)}`);
   if (!isWholeName && number > 1) conditions.push(`s.number >= ${number}`);
   const matches = conditions.join(' && ');
-  const removal = `If the stored step was removed, raise the version, export the function, and let its migration set context.steps to steps.filter((s) => !(${matches}))`;
+  const migration = 'raise the version, export the function, and let its migration set context.steps to';
+  // Without this step, the function would not see its cancellation.
+  if (status === 'cancelled' && deviation.kind === 'starts') {
+    const fields = (['kind', 'name', 'id', 'number'] as const).map(
+      (field) => `${field}: ${JSON.stringify(deviation.step[field])}`,
+    );
+    return `If the new step replaces the cancelled one, ${migration} steps.map((s) => s.status === "cancelled" && ${matches} ? { ...s, ${fields.join(', ')} } : s)`;
+  }
+  const removal = `If the stored step was removed, and not just moved, ${migration} steps.filter((s) => !(${matches}))`;
   if (deviation.kind !== 'starts' || deviation.step.kind !== kind) return removal;
   const { step } = deviation;
   return isWholeName && step.id === id && (step.number ?? 1) === number

@@ -54,8 +54,8 @@ export class Execution {
   hasStarted = false;
   /** How many results the function has received. */
   turn = 0;
-  /** Whether the function has seen its cancellation. */
-  isCancelled = false;
+  /** The turn in which the function has seen its cancellation. */
+  cancelledTurn: number = Number.POSITIVE_INFINITY;
   /** Whether the function has already run the code that follows its last result. */
   isReplaying: boolean;
   /** The last value of `setState`, unless that call was replayed. */
@@ -101,6 +101,10 @@ export class Execution {
     for (const { request } of this.waiting.values())
       if (request.kind !== 'receive' || Number.isFinite(request.until)) return undefined;
     return end;
+  }
+
+  get isCancelled(): boolean {
+    return this.cancelledTurn <= this.turn;
   }
 
   /** Whether the function has yet to ask for a stored step, or to receive a stored result. */
@@ -194,7 +198,7 @@ export class Execution {
     if (!isCancelled(call)) return true;
     // No code of the function runs until all pending calls have been rejected, and its signal has been aborted.
     while (isCancelled(this.#nextReady())) this.#pass(this.#nextReady()!);
-    this.isCancelled = true;
+    this.cancelledTurn = this.turn;
     scope.run(this.#scope, () => this.#ownController().abort(new CancelledError('the function')));
     return true;
   }

@@ -104,6 +104,8 @@ export interface MemberRow {
   /** Higher for a release that has joined later. Null for a member that runs no actors. */
   readonly rank: number | null;
   readonly isLeaving: boolean;
+  /** True for a release before 0.2.0. A schema without revision 2 does not tell. */
+  readonly lacksVersion?: boolean;
 }
 
 export interface ShardRow {

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { assign, createActor, createMachine, forwardTo, toPromise } from 'xstate';
 import { fromSteps, type Steps } from '../../../../machines/actor-system/index.ts';
 import { errorOf } from '../operating/systems.ts';
-import { type Body, fails, never, recorder, started } from './harness.ts';
+import { type Any, type Body, fails, never, recorder, started } from './harness.ts';
 
 const DAY_MS = 86_400_000;
 const CANCELLED = 'SYNOD_CANCELLED';
@@ -136,6 +136,59 @@ describe('a cancelled function', () => {
     await system.advance(DAY_MS);
     expect([ran, await value()]).to.deep.equal([['1', '2', '3'], 'cancelled']);
   });
+
+  for (const strictDeploys of [true, false])
+    it(`runs no step that a deploy inserts before its cancellation, with strictDeploys: ${strictDeploys}`, async () => {
+      const { ran, does } = recorder();
+      const around =
+        (work: Body): Body =>
+        async (steps) => {
+          try {
+            await work(steps);
+          } finally {
+            await steps.step('undo', does('undo'));
+            await steps.sleep('grace', DAY_MS);
+          }
+        };
+      const wait: Body = ({ receive }) => receive('go', { type: 'go' });
+      const index = ({ step }: Steps, options: object) => step('index', does('index'), options);
+      const { actor, system, deploy, value, whyStranded } = await started(around(wait), {
+        machines: { strictDeploys },
+      });
+      await actor.cancel();
+      await system.advance(0);
+      for (const work of [
+        (steps) => index(steps, {}).then(() => wait(steps)),
+        (steps) => index(steps, { added: true }).then(() => wait(steps)),
+        (steps) => Promise.all([index(steps, { added: true }), wait(steps)]),
+      ] satisfies Body[]) {
+        await deploy(around(work));
+        expect(await whyStranded()).to.contain('This run was cancelled');
+      }
+      expect(ran).to.deep.equal(['undo']);
+      await deploy(
+        around((steps) => index(steps, { added: true, cancellable: false }).then(() => wait(steps))),
+      );
+      expect([ran, await value()]).to.deep.equal([['undo', 'index'], 'grace']);
+
+      await deploy(
+        around((steps) => index(steps, { added: true }).then(() => steps.step('next', does('next')))),
+      );
+      const migrate = new Function('steps', `return ${/steps\.map.*? : s\)/.exec(await whyStranded())![0]}`);
+      const migrations = {
+        run: (snapshot: Any) => ({
+          ...snapshot,
+          context: { ...snapshot.context, steps: migrate(snapshot.context.steps) },
+        }),
+      };
+      await deploy(
+        around((steps) => index(steps, {}).then(() => steps.step('next', does('next')))),
+        '2',
+        { migrations },
+      );
+      await system.advance(DAY_MS);
+      expect([ran, await value()]).to.deep.equal([['undo', 'index'], 'cancelled']);
+    });
 
   it('fails if its cleanup fails, and a retry repeats only the cleanup', async () => {
     let isBroken = true;

@@ -1,6 +1,6 @@
 // Runs a system of the release that `synod` resolves to, and executes the commands of its parent process.
 import { extname } from 'node:path';
-import { type ActorSystem, createActorSystem, restoreBackup } from 'synod';
+import { type ActorSystem, connectActorSystem, createActorSystem, restoreBackup } from 'synod';
 
 const machines = new URL(`./rollback-machines${extname(import.meta.url)}`, import.meta.url);
 const PATIENT = { timeoutMs: 120_000 };
@@ -15,6 +15,9 @@ const commands = {
       onWarning,
       onNodeEnded: (_, error) => error && onWarning(error),
     });
+  },
+  async connect(options: object) {
+    system = (await connectActorSystem({ ...options, machines } as never)) as never;
   },
   close: () => system.close(),
   start: async (machine: string, id: string) => void (await system.start(machine, { id, ...PATIENT })),

@@ -219,9 +219,12 @@ describe(`this release beside ${PREVIOUS}`, function () {
       expect(await (await open(CURRENT, restored)).call('output', 'patching', `${id}`)).to.equal('patched');
     });
 
-    it('rejects a cancellation, and holds calls and queues back, until the old process has exited', async () => {
+    it('rejects a cancellation, and holds calls and queues back, until the old processes have exited', async () => {
       const options = newSchema();
-      const old = await open(previous(), { postgres: { ...options.postgres, leaseMs: 60_000 } });
+      const patient = { postgres: { ...options.postgres, leaseMs: 60_000 } };
+      const [oldClient, client] = [spawn(previous()), spawn(CURRENT)];
+      const old = await open(previous(), patient);
+      await Promise.all([oldClient.call('connect', patient), client.call('connect', patient)]);
       const current = await open(CURRENT, options);
       const shardsOf = async (): Promise<number[]> =>
         (
@@ -244,6 +247,11 @@ describe(`this release beside ${PREVIOUS}`, function () {
         await until(() => current.warnings.filter((code) => code === PENDING).length > index);
       }
       await old.close();
+      await until(async () => (await shardsOf()).length === SHARDS);
+      expect(await codeOf(client.call('cancel', 'collector', idOf('collector')))).to.equal(
+        'SYNOD_UNSUPPORTED',
+      );
+      await oldClient.close();
       for (const machine of ['calling', 'queued'])
         expect(await current.call('output', machine, idOf(machine))).to.equal('served');
       await current.call('cancel', 'collector', idOf('collector', false));

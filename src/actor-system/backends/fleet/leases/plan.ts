@@ -1,5 +1,5 @@
 import { compareKeys } from '../../../../../actors/storage/cache/key-order.ts';
-import { FEATURE_LEVEL } from '../../../../../machines/actor-system/messages/features.ts';
+import { FEATURE_LEVEL, OPEN_LEVEL } from '../../../../../machines/actor-system/messages/features.ts';
 import type { MemberRow, View } from '../database.ts';
 
 /** Returns the id of a release from a name for its code, without dots. Up to data format 7, the id was only that name. */
@@ -7,11 +7,13 @@ export function releaseIdOf(code: string): string {
   return `${code}.${FEATURE_LEVEL}`;
 }
 
-/** Returns the highest feature level that all members which run actors have. */
+/** Returns the highest feature level that all members have. */
 export function commonLevelOf({ members }: View): number {
-  const levels = members.flatMap(({ release }) =>
-    release === null ? [] : Number(release.split('.')[1] ?? 0),
-  );
+  const levels = members.map(({ release, lacksVersion }) => {
+    if (release !== null) return Number(release.split('.')[1] ?? 0);
+    // An old client would take a cancelled function for a successful one, and could not connect again.
+    return lacksVersion ? OPEN_LEVEL : FEATURE_LEVEL;
+  });
   return Math.min(FEATURE_LEVEL, ...levels);
 }
 

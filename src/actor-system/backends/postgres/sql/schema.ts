@@ -446,8 +446,9 @@ BEGIN
     'actorTable', (SELECT json_build_object('epoch', epoch, 'filled', filled_shards) FROM ${s}.actor_table WHERE epoch IS NOT NULL),
     'members', (
       SELECT coalesce(json_agg(json_build_object(
-        'id', m.id, 'release', m.release, 'rank', r.rank, 'isLeaving', m.is_leaving) ORDER BY m.id), '[]')
-      FROM ${s}.members m LEFT JOIN ${s}.releases r ON r.id = m.release
+        'id', m.id, 'release', m.release, 'rank', r.rank, 'isLeaving', m.is_leaving,
+        'lacksVersion', d.version IS NULL) ORDER BY m.id), '[]')
+      FROM ${s}.members m LEFT JOIN ${s}.releases r ON r.id = m.release LEFT JOIN ${s}.member_details d ON d.id = m.id
       WHERE m.expires_at > clock_timestamp()),
     'shards', (
       SELECT json_agg(json_build_object('owner', owner, 'token', token, 'run', run, 'sequence', sequence) ORDER BY shard)
