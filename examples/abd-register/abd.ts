@@ -22,7 +22,7 @@ const NONE: Version = { count: 0, writer: '', value: null };
 const isNewer = (a: Version, b: Version) => a.count > b.count || (a.count === b.count && a.writer > b.writer);
 
 /** Performs one request: asks a majority for the newest version, and then stores a version on a majority. */
-const operation = setup({
+export const operation = setup({
   types: {} as {
     input: Task;
     context: Task & { version: Version; heard: Address[] };
