@@ -1,9 +1,8 @@
 import { execFile } from 'node:child_process';
 import { readdirSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { expect } from 'chai';
-import { ROOT } from './files.ts';
+import { moduleBeside, nodeArguments, ROOT } from './files.ts';
 
 const EXPECTED_OUTPUT: Record<string, readonly string[]> = {
   'eventual.ts': ['server 1 has not received the write yet', 'colour is blue', 'server 7 has colour = blue'],
@@ -37,8 +36,8 @@ describe('the examples', () => {
 
   for (const [name, lines] of Object.entries(EXPECTED_OUTPUT)) {
     it(`${name} prints the expected output and exits`, async () => {
-      const path = fileURLToPath(new URL(name, folder));
-      const { stdout, stderr } = await promisify(execFile)(process.execPath, ['--import', 'tsx', path], {
+      const program = nodeArguments(moduleBeside(`../examples/${name.replace('.ts', '')}`, import.meta.url));
+      const { stdout, stderr } = await promisify(execFile)(process.execPath, program, {
         cwd: ROOT,
         timeout: 60_000,
       });

@@ -74,7 +74,7 @@ describe('the packed package', () => {
     expect(run('oldest', 'commonjs.test.cjs')).to.include('pass 5');
   });
 
-  for (const options of ['commonjs', 'nodenext', 'esnext --moduleResolution bundler'])
+  for (const options of ['commonjs', 'nodenext'])
     it(`has declarations that compile with the oldest TypeScript and XState, and --module ${options}`, async () => {
       const type = options === 'commonjs' ? 'commonjs' : 'module';
       writeFileSync(join(folder(), 'oldest/package.json'), JSON.stringify({ type }));

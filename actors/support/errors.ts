@@ -35,9 +35,9 @@ export interface Warning extends Error {
 /** Gives a code to a warning that has none, such as an error of a dependency. */
 export function asWarning(error: Error): Warning {
   const hasCode = typeof (error as Partial<Warning> | undefined)?.code === 'string';
-  return hasCode
-    ? (error as Warning)
-    : new SynodError('SYNOD_WARNING', error?.message ?? String(error), { cause: error });
+  if (hasCode) return error as Warning;
+  const message = [error?.message, error].find((text) => typeof text === 'string');
+  return new SynodError('SYNOD_WARNING', message ?? 'the cause has no message', { cause: error });
 }
 
 /**

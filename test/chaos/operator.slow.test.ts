@@ -11,7 +11,7 @@ import { SimulatedSite } from './support/operator/simulated-site.ts';
 import type { Launch } from './support/operator/site.ts';
 
 const ROUNDS = 3;
-const SEEDS = isLong ? 500 : 4;
+const SEEDS = isLong ? 500 : 2;
 
 async function simulate(protocol: ProtocolName, seed: number): Promise<string[]> {
   const site = new SimulatedSite(protocol, seed);

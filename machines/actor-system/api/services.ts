@@ -34,6 +34,7 @@ type Async<Value> = Value extends (...values: infer Arguments) => infer Result
  * );
  */
 export type AsyncServices<Services> = Methods<Services> & {
+  /** Exists only in the type, to check the `services` option against it. */
   readonly [SOURCE]?: (services: Services) => void;
 };
 

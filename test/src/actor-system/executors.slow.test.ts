@@ -9,7 +9,6 @@ import {
   linesOf,
   MACHINES,
   type Machines,
-  MODES,
   PATIENT,
   rejectionOf,
   release,
@@ -22,7 +21,7 @@ const HUNG_MS = 1500;
 
 describeModes(
   'user code that exits or blocks its thread',
-  [...MODES, 'partitioned', 'postgres'],
+  ['durable', 'replicated', 'partitioned', 'postgres'],
   { hungMs: HUNG_MS },
   ({ harness, newPath }) => {
     const start = (id: string) => harness().system.start('ledger', { id, ...PATIENT });

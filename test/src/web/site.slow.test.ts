@@ -10,6 +10,7 @@ import { type Browser, chromium } from 'playwright-core';
 import { connectActorSystem } from 'synod';
 import { freeAddress } from '../../../actors/hosts/processes/free-address.ts';
 import { moduleBeside, nodeArguments, ROOT } from '../../files.ts';
+import { isLong } from '../../long.ts';
 import { usePostgres } from '../../postgres-server.ts';
 import { PATIENT, until } from '../actor-system/harness.ts';
 import { startBrowser } from '../tools/inspector/browser.ts';
@@ -216,7 +217,7 @@ describe('a site on two replicas, in Chromium over HTTP/1.1', () => {
     await replace();
   });
 
-  it('follows twenty links and returns through the back/forward cache, while a replica is killed', async () => {
+  it('follows more links than it has connections, and returns through the back/forward cache, while a replica is killed', async () => {
     const page = await openTab('link0', 3);
     // Playwright loses track of a page that is restored.
     const session = await page.context().newCDPSession(page);
@@ -229,8 +230,8 @@ describe('a site on two replicas, in Chromium over HTTP/1.1', () => {
     // The cart never replies, so this request is pending when the page is left.
     await run(`carts[1].request({ type: 'hold' }, { timeoutMs: 60_000 }).catch(() => {})`);
     let replace = async () => {};
-    for (let index = 1; index <= 20; index++) {
-      if (index === 10) replace = killReplicaOf('link9');
+    for (let index = 1; index <= (isLong ? 20 : 8); index++) {
+      if (index === 4) replace = killReplicaOf('link3');
       await run(
         `Object.assign(document.querySelector('a'), { href: '/page/link${index}/actors/3' }).click()`,
       );

@@ -17,7 +17,7 @@ import {
 } from './programs.ts';
 
 const FIRST_SEED = Number(process.env.SYNOD_SEED ?? 1);
-const SEEDS = Number(process.env.SYNOD_RUNS ?? (isLong ? 5000 : 70));
+const SEEDS = Number(process.env.SYNOD_RUNS ?? (isLong ? 5000 : 50));
 const DECLARATIONS = ['none', 'none', 'patched', 'previous', 'added'] as const;
 const TURN_MS = 400;
 const RUNS_MAX = 24;

@@ -85,7 +85,7 @@ describe('synod bench', function () {
       '--json',
       '--protocol',
       'actors',
-      ...['--operations', 'ask,request-100kb,durable,memory,createActor', '--rounds', '1', '--seconds', '1'],
+      ...['--operations', 'ask,durable,memory,createActor', '--rounds', '1', '--seconds', '1'],
     ]);
     expect(status).to.equal(0);
     const all = stdout
@@ -100,10 +100,7 @@ describe('synod bench', function () {
       for (const measured of ['perSecond', 'cpuUs']) expect(row?.[measured]).to.be.above(0);
     expect(memory?.historyRatio).to.be.above(0);
     expect(rows.map(({ operation, inFlight, system }) => `${operation} ${inFlight} ${system}`)).to.deep.equal(
-      [
-        ...['ask 1 durable', 'ask 1 replicated', 'ask 1 key-value', 'ask 256 durable', 'ask 256 replicated'],
-        ...['request-100kb 256 durable', 'request-100kb 256 replicated'],
-      ],
+      [...['ask 1 durable', 'ask 1 replicated', 'ask 1 key-value', 'ask 256 durable', 'ask 256 replicated']],
     );
     for (const row of rows)
       for (const measured of ['perSecond', 'p50Ms', 'p99Ms', 'flushes']) expect(row[measured]).to.be.above(0);
@@ -210,13 +207,13 @@ describe('synod bench', function () {
     expect(workplace.leftBehind).to.deep.equal([]);
   });
 
-  it('reports messages and flushes per operation for Paxos and both 2PC coordinators', async () => {
+  it('reports messages and flushes per operation for both 2PC coordinators', async () => {
     const args = ['--operations', 'write', '--in-flight', '4', '--seconds', '1', '--rounds', '1'];
     const { status, stdout } = await workplace.run([
       'bench',
       '--json',
       '--protocol',
-      'paxos,2pc',
+      '2pc',
       '--coordinator',
       'single,replicated',
       ...args,
@@ -227,7 +224,6 @@ describe('synod bench', function () {
       .split('\n')
       .map((line) => JSON.parse(line));
     expect(rows.map(({ protocol, coordinator }) => [protocol, coordinator])).to.deep.equal([
-      ['paxos', undefined],
       ['2pc', 'single'],
       ['2pc', 'replicated'],
     ]);

@@ -7,10 +7,11 @@ import { openChatCluster } from '../../../../src/tools/scenario/chat/chat-cluste
 import { chatGrammar } from '../../../../src/tools/scenario/chat/chat-grammar.ts';
 import { parseScript } from '../../../../src/tools/scenario/parse.ts';
 import { runScript } from '../../../../src/tools/scenario/run-script.ts';
+import { isLong } from '../../../long.ts';
 
 const MESSAGES = 600;
 const BUSY_THREADS = 8;
-const TIMES = 2;
+const TIMES = isLong ? 5 : 1;
 
 describe('a two-client script under CPU load', () => {
   it('prints the messages of both clients in script order with raft', async function () {

@@ -9,7 +9,7 @@ import { ActorWorld } from '../../../../src/tools/simulation/protocols/actors/wo
 import { isLong } from '../../../long.ts';
 import { type ActorBug, patch } from './support/actor-bugs.ts';
 import { GROWTH_BUGS, prototypeOf } from './support/growth-bugs.ts';
-import { firstViolation, reachSituations } from './support/seek-seeds.ts';
+import { firstViolation, reachSituations, runsControlSeeds } from './support/seek-seeds.ts';
 
 const SYSTEMS = [
   { mode: 'durable', restores: false, inMemoryMax: 1 },
@@ -117,7 +117,6 @@ describe('the simulation of large actors, requests and fan-outs', function () {
         experiment(optionsFor(bug, seed)),
       );
       expect(violation.invariant, violation.message).to.be.oneOf(bug.invariants);
-      // The same seed passes without the bug.
-      await experiment(optionsFor(bug, seed));
+      if (runsControlSeeds) await experiment(optionsFor(bug, seed));
     });
 });

@@ -4,7 +4,7 @@ import { FAULT_NAMES } from '../../../../src/tools/simulation/faults/index.ts';
 import { actors } from '../../../../src/tools/simulation/protocols/actors/actors.ts';
 import { isLong } from '../../../long.ts';
 import { POSTGRES_BUGS, type PostgresBug } from './support/postgres-bugs.ts';
-import { firstViolation, reachSituations } from './support/seek-seeds.ts';
+import { firstViolation, reachSituations, runsControlSeeds } from './support/seek-seeds.ts';
 
 const CLEAN_SEEDS_MIN = isLong ? 2000 : 10;
 /** The test of the other modes covers the situations of the shared workloads. */
@@ -51,8 +51,7 @@ describe('the simulation of actors on PostgreSQL', function () {
         experiment(optionsFor(bug, seed)),
       );
       expect(violation.invariant, violation.message).to.be.oneOf(bug.invariants);
-      // The same seed passes without the bug.
-      await experiment(optionsFor(bug, seed));
+      if (runsControlSeeds) await experiment(optionsFor(bug, seed));
     });
 
   it('runs the same way each time', async () => {

@@ -142,7 +142,7 @@ describe('data status (memory) of a node on a ThreadHost', () => {
         expect(bench.warnings).to.have.length(1);
       }
       await using bench = new Workbench(folder());
-      await bench.host.start(NODES);
+      await bench.host.start(['b']);
       expect(await bench.ask('b', recall)).to.include({ memory: 'kept', count: 1 });
     });
 
@@ -308,21 +308,21 @@ describe('data status (memory) of a node on a ThreadHost', () => {
   });
 
   describe('with the damage policy "refuse"', () => {
-    for (const kind of ['journal', 'store'] as const) {
-      for (const [how, [spoil, , rejectionCode]] of Object.entries(DAMAGE)) {
-        it(`rejects only the node whose ${kind} was ${how}, and leaves its files untouched`, async () => {
-          fill();
-          spoil(pathOf('b', kind));
-          const before = readdirSync(join(folder(), 'b'));
-          await using bench = new Workbench(folder(), { damaged: 'refuse' });
-          expect(await rejection(bench.host.start(NODES))).to.equal(rejectionCode);
-          await bench.host.start(['a', 'c']);
-          expect(await rejection(bench.host.start(['b']))).to.equal(rejectionCode);
-          expect(await bench.ask('a', recall)).to.include({ memory: 'kept', count: 1, stored: 'rotten' });
-          expect(bench.warnings).to.deep.equal([]);
-          expect(readdirSync(join(folder(), 'b'))).to.deep.equal(before);
-        });
-      }
+    // The tests above detect each damage in both files.
+    for (const [index, [how, [spoil, , rejectionCode]]] of Object.entries(DAMAGE).entries()) {
+      const kind = index % 2 === 0 ? 'journal' : 'store';
+      it(`rejects only the node whose ${kind} was ${how}, and leaves its files untouched`, async () => {
+        fill();
+        spoil(pathOf('b', kind));
+        const before = readdirSync(join(folder(), 'b'));
+        await using bench = new Workbench(folder(), { damaged: 'refuse' });
+        expect(await rejection(bench.host.start(NODES))).to.equal(rejectionCode);
+        await bench.host.start(['a', 'c']);
+        expect(await rejection(bench.host.start(['b']))).to.equal(rejectionCode);
+        expect(await bench.ask('a', recall)).to.include({ memory: 'kept', count: 1, stored: 'rotten' });
+        expect(bench.warnings).to.deep.equal([]);
+        expect(readdirSync(join(folder(), 'b'))).to.deep.equal(before);
+      });
     }
   });
 

@@ -6,7 +6,7 @@ import { DEPLOY_BUGS } from '../support/deploy-bugs.ts';
 import { OPERATOR_BUGS } from '../support/operator-bugs.ts';
 import { RECOVERY_BUGS } from '../support/recovery-bugs.ts';
 import { RETRY_BUGS } from '../support/retry-bugs.ts';
-import { firstViolation } from '../support/seek-seeds.ts';
+import { firstViolation, runsControlSeeds } from '../support/seek-seeds.ts';
 
 /** These workloads run only for the bugs that select them. */
 const WITHOUT = { deploys: false, operator: false, partitioned: false, chains: false, restores: false };
@@ -20,8 +20,7 @@ describe('unguided simulation of actors finds the planted bug:', function () {
         experiment({ protocol: actors, seed, settings: { ...WITHOUT, ...bug.settings } });
       const { seed, violation } = await firstViolation({ suite: 'actors', ...bug }, run);
       expect(violation.invariant, violation.message).to.be.oneOf(bug.invariants);
-      // The same seed passes without the bug.
-      await run(seed);
+      if (runsControlSeeds) await run(seed);
     });
   }
 });

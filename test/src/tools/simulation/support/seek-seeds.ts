@@ -1,9 +1,13 @@
 import { expect } from 'chai';
 import { Violation } from '../../../../../src/tools/simulation/violation.ts';
+import { isLong } from '../../../../long.ts';
 import { isPinning, Pins, pinnedFirst } from '../../../../pinned-seeds.ts';
 
 /** Number of seeds after which a planted bug counts as not found. */
 const SEEDS_MAX = 100;
+
+/** Whether the seed that finds a bug also runs without it. That doubles the time, so CI relies on the check at pinning. */
+export const runsControlSeeds: boolean = isLong || isPinning;
 
 export interface SeedSearch {
   /** Names the file in test/pinned-seeds. */

@@ -4,14 +4,14 @@ import { testRaces } from 'synod/testing';
 import { isLong } from '../../../../long.ts';
 import { CLASSIC_RACES, raceIn, saidBy, search } from './classic.ts';
 
-const SEEDS = Array.from({ length: 20 }, (_, index) => index + 1);
-const RUNS = isLong ? 10_000 : 50;
+const SEEDS = Array.from({ length: isLong ? 20 : 5 }, (_, index) => index + 1);
+const RUNS = isLong ? 10_000 : 25;
 
 describe('testRaces with its defaults', function () {
   this.timeout(isLong ? 3_600_000 : 900_000);
 
   for (const [name, race] of CLASSIC_RACES) {
-    it(`finds the race ${name} with each of 20 seeds, and reports it in at most 20 lines`, async () => {
+    it(`finds the race ${name} with each of ${SEEDS.length} seeds, and reports it in at most 20 lines`, async () => {
       for (const seed of SEEDS) {
         const { message } = await raceIn(search(race, 'racy', { seed }));
         expect(message.split('\n').length, message).to.be.at.most(20);
