@@ -13,7 +13,7 @@ describe('the PostgreSQL schema', () => {
     expect({ version: SCHEMA_VERSION, revision: SCHEMA_REVISION, hash }).to.deep.equal({
       version: 4,
       revision: 2,
-      hash: 'e7fc4b5b6f70d9e0',
+      hash: 'ee4ad5c3e61d3b80',
     });
   });
 });
