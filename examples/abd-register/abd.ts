@@ -25,24 +25,26 @@ const isNewer = (a: Version, b: Version) => a.count > b.count || (a.count === b.
 export const operation = setup({
   types: {} as {
     input: Task;
-    context: Task & { version: Version; heard: Address[] };
+    context: Task & { version: Version; responders: Address[] };
     events: Received<{ type: 'version' | 'stored'; version: Version }>;
   },
   guards: {
-    hasMajority: ({ context }) => context.heard.length > context.replicas.length / 2,
+    hasMajority: ({ context }) => context.responders.length > context.replicas.length / 2,
     // A read must store what it returns. Otherwise a later read could return an older value.
     maySkipStore: () => false,
     isUpToDate: ({ context, event }) => !isNewer(context.version, event.version),
   },
   actions: {
-    count: assign(({ context, event }) => ({ heard: [...new Set([...context.heard, event.from])].sort() })),
+    count: assign(({ context, event }) => ({
+      responders: [...new Set([...context.responders, event.from])].sort(),
+    })),
     compare: assign(({ context, event }) =>
       isNewer(event.version, context.version) ? { version: event.version } : {},
     ),
     choose: assign(({ context: { request, version, chosen } }) => {
-      if (request.type === 'read') return { heard: [] };
+      if (request.type === 'read') return { responders: [] };
       return {
-        heard: [],
+        responders: [],
         version: chosen ?? { count: version.count + 1, writer: request.from, value: request.value },
       };
     }),
@@ -52,7 +54,7 @@ export const operation = setup({
   },
 }).createMachine({
   id: 'operation',
-  context: ({ input }) => ({ ...input, version: NONE, heard: [] }),
+  context: ({ input }) => ({ ...input, version: NONE, responders: [] }),
   output: ({ context }) => context.request.from,
   initial: 'querying',
   states: {

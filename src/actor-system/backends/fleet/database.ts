@@ -104,7 +104,7 @@ export interface MemberRow {
   /** Higher for a release that has joined later. Null for a member that runs no actors. */
   readonly rank: number | null;
   readonly isLeaving: boolean;
-  /** True for a release before 0.2.0. A schema without revision 2 does not tell. */
+  /** True for a release before 0.2.0. Undefined if the schema lacks revision 2. */
   readonly lacksVersion?: boolean;
 }
 
