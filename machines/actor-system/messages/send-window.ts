@@ -1,7 +1,19 @@
+import { transitMs } from './client-messages.ts';
+
 /** The limits of one sender, which it divides evenly among the shards, so that a silent shard holds up no other. */
 const WINDOW = { countMin: 128, countMax: 8192, bytesMax: 16 * 1024 * 1024 };
 /** However many shards there are, each may have this many operations in transit. */
 const SHARE_MIN = 4;
+const DOUBLINGS_MAX = 3;
+
+/**
+ * Returns the extra time to wait for a response to this many bytes before they are sent again. The other shards may put
+ * as much on the same link, and each copy delays the response further, so the time doubles with each repetition.
+ */
+export function graceMs(bytes: number, shards: number, repeats: number): number {
+  const shared = Math.max(bytes, Math.min(bytes * shards, WINDOW.bytesMax));
+  return transitMs(shared) * 2 ** Math.min(repeats, DOUBLINGS_MAX);
+}
 
 /**
  * Limits the operations that a sender has passed to one receiver and that the receiver has not finished. The limit is

@@ -122,7 +122,7 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
   const keyRecords = isDurable ? new KeyRecords({ journal, records, transaction, clock }) : keysInMemory();
 
   // responses/
-  const replies = new Replies(journal, transaction, clock);
+  const replies = new Replies(journal, transaction, clock, nodes.length);
   const streams = new Streams(transaction, clock);
   const notices = new Notices(journal, transaction, origin, timeMs, backend.startMs);
 

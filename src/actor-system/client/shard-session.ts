@@ -8,7 +8,6 @@ import {
   type Submit,
   type Submitted,
   type ToShard,
-  transitMs,
 } from '../../../machines/actor-system/messages/client-messages.ts';
 import { isDisguised } from '../../../machines/actor-system/messages/legacy/disguise.ts';
 import {
@@ -18,7 +17,7 @@ import {
   type Operation,
   roleOf,
 } from '../../../machines/actor-system/messages/operations.ts';
-import { SendWindow } from '../../../machines/actor-system/messages/send-window.ts';
+import { graceMs, SendWindow } from '../../../machines/actor-system/messages/send-window.ts';
 import { SESSION_RESULTS_MAX } from '../../../machines/replication/sessions/session-table.ts';
 import { partsBySize, sizeMark } from '../../../machines/shared/limits.ts';
 import { RetransmissionWindow } from '../../../machines/shared/retransmission-window.ts';
@@ -90,6 +89,8 @@ export class ShardSession implements GatewayUser {
   #sentBytes = 0;
   readonly #backoff: Backoff;
   #isProbeDue = false;
+  /** The number of probes since the last result. */
+  #probes = 0;
   /** Accepted operations that are waiting for a reply, by operation number. */
   readonly #awaiting = new Map<number, Submission>();
   readonly #replyBackoff: Backoff;
@@ -214,8 +215,10 @@ export class ShardSession implements GatewayUser {
   tick(nowMs: number): boolean {
     if (this.#nextDeadlineMs <= nowMs || this.#link.gateway.replacement !== undefined) this.#timeOut(nowMs);
     const hasUnaccepted = this.#oldest !== undefined;
-    if (hasUnaccepted && this.#backoff.retryIfDue(nowMs, transitMs(this.#sentBytes))) {
+    const extraMs = graceMs(this.#sentBytes, this.#link.gateway.nodes.length, this.#probes);
+    if (hasUnaccepted && this.#backoff.retryIfDue(nowMs, extraMs)) {
       this.#isProbeDue = true;
+      this.#probes += 1;
       this.#retry();
     }
     this.#checkReplies(nowMs);
@@ -230,6 +233,7 @@ export class ShardSession implements GatewayUser {
     if (node !== this.#link.node) return;
     this.#overdue = [...this.#awaiting.keys()];
     this.#backoff.reset(this.#now);
+    this.#probes = 0;
     this.#retry();
     this.#sendFromFirst();
   }
@@ -335,6 +339,7 @@ export class ShardSession implements GatewayUser {
     }
     const nowMs = this.#now;
     this.#backoff.reset(nowMs);
+    this.#probes = 0;
     this.#window.noteFinished(finished, nowMs);
     this.#resolveWaiters();
     if (queue.nextToSend < queue.next || this.#backlog.calls.length > 0) this.#link.gateway.requestFlush();

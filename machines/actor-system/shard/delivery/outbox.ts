@@ -5,11 +5,11 @@ import { Queue } from '../../../shared/queue.ts';
 import { put, putBriefly, readTable, readValue, remove, TABLES, type Writes } from '../../data/records.ts';
 import { type Forward, type Forwarded, SHARD } from '../../messages/client-messages.ts';
 import { bytesOf, OPERATION, type Operation } from '../../messages/operations.ts';
-import { SendWindow } from '../../messages/send-window.ts';
+import { graceMs, SendWindow } from '../../messages/send-window.ts';
 import type { ShardClock } from '../clock.ts';
 import type { Transaction } from '../storage/transaction.ts';
 
-/** Operations are resent if none has been acknowledged for this long. */
+/** Operations are resent if none has been acknowledged for this long, or for longer if they are large. */
 const RETRY_MS = 250;
 
 interface Destination {
@@ -24,6 +24,9 @@ interface Destination {
   /** The range of operation numbers stored in the journal. */
   stored: { readonly after: number; readonly last: number };
   acknowledgedAtRetry: number;
+  /** How often the operations were resent since the last acknowledgement, and the silence since they were last sent. */
+  repeats: number;
+  silenceMs: number;
 }
 
 interface OutboxOptions {
@@ -57,7 +60,14 @@ export class Outbox {
       for (const [, operation] of readTable(journal, [TABLES.forward, node], OPERATION))
         operations.push(operation);
       const stored = { after: acknowledged, last: acknowledged + operations.length };
-      const progress = { acknowledged, sent: 0, sentBytes: 0, acknowledgedAtRetry: -1 };
+      const progress = {
+        acknowledged,
+        sent: 0,
+        sentBytes: 0,
+        acknowledgedAtRetry: -1,
+        repeats: 0,
+        silenceMs: 0,
+      };
       const window = new SendWindow(nodes.length);
       this.#destinations.set(node, { node, operations, window, stored, ...progress });
     }
@@ -147,13 +157,15 @@ export class Outbox {
     this.#isRetryScheduled = false;
     const waiting = [...this.#destinations.values()].filter(({ operations }) => operations.length > 0);
     for (const destination of waiting) {
-      if (destination.acknowledged === destination.acknowledgedAtRetry) {
-        destination.sent = 0;
-        destination.sentBytes = 0;
+      const { acknowledged, sentBytes, repeats } = destination;
+      destination.silenceMs += RETRY_MS;
+      if (acknowledged !== destination.acknowledgedAtRetry) {
+        Object.assign(destination, { acknowledgedAtRetry: acknowledged, repeats: 0, silenceMs: 0 });
+      } else if (destination.silenceMs > graceMs(sentBytes, this.#destinations.size, repeats)) {
+        Object.assign(destination, { sent: 0, sentBytes: 0, repeats: repeats + 1, silenceMs: 0 });
         // The receiver may only be busy.
         destination.window.reset();
       }
-      destination.acknowledgedAtRetry = destination.acknowledged;
     }
     if (waiting.length > 0) this.#scheduleRetry();
   }

@@ -94,6 +94,7 @@ class RepliesByActor {
 export class Replies {
   readonly #transaction: Transaction;
   readonly #clock: ShardClock;
+  readonly #shards: number;
   /** Unacknowledged replies, oldest first. */
   readonly #retained = new Set<RetainedReply>();
   readonly #byCaller = new CallerMap<RetainedReply>();
@@ -112,7 +113,8 @@ export class Replies {
   /** The channels that may have replies to send. */
   readonly #sending = new Map<number, ReplyChannel>();
 
-  constructor(journal: JournalView, transaction: Transaction, clock: ShardClock) {
+  constructor(journal: JournalView, transaction: Transaction, clock: ShardClock, shards: number) {
+    this.#shards = shards;
     this.#clock = clock;
     this.#transaction = transaction;
     const stored = readReplies(journal);
@@ -317,7 +319,7 @@ export class Replies {
   #channelOf(session: number): ReplyChannel {
     let channel = this.#channels.get(session);
     if (channel === undefined) {
-      channel = new ReplyChannel(this.#clock.now());
+      channel = new ReplyChannel(this.#shards, this.#clock.now());
       this.#channels.set(session, channel);
       if (this.#channels.size > SESSIONS_MAX) this.#channels.delete(this.#channels.keys().next().value!);
     }

@@ -1,6 +1,7 @@
 import type { Address } from '../../../../actors/core/address.ts';
 import type { NumberedReply } from '../../messages/client-messages.ts';
-import { bytesOfReply, type Reply, transitMs } from '../../messages/client-messages.ts';
+import { bytesOfReply, type Reply } from '../../messages/client-messages.ts';
+import { graceMs } from '../../messages/send-window.ts';
 
 /** The limit on replies that are in flight. A link drops frames if its backlog grows far beyond this size. */
 const IN_FLIGHT_BYTES_MAX = 16 * 1024 * 1024;
@@ -16,24 +17,29 @@ const SILENCE_MS_MAX = 5000;
  * receives them.
  */
 export class ReplyChannel {
+  readonly #shards: number;
   #address: Address | undefined;
   #contactMs: number;
   /** The estimated sizes of the replies that executors are still producing. */
   readonly #reserved = new Map<number, number>();
-  readonly #unsent = new Map<number, Reply>();
+  readonly #unsent = new Map<number, { readonly reply: Reply; readonly repeats: number }>();
   #backlogBytes = 0;
   /**
    * Sent but unacknowledged replies. An entry expires at `untilMs`, which frees the window if the reply or
    * its acknowledgement is lost.
    */
-  readonly #inFlight = new Map<number, { readonly bytes: number; readonly untilMs: number }>();
+  readonly #inFlight = new Map<
+    number,
+    { readonly bytes: number; readonly untilMs: number; readonly repeats: number }
+  >();
   #inFlightBytes = 0;
 
   /**
    * Counts creation as contact, because a client has had no chance to send anything right after a restart or
    * failover.
    */
-  constructor(nowMs: number) {
+  constructor(shards: number, nowMs: number) {
+    this.#shards = shards;
     this.#contactMs = nowMs;
   }
 
@@ -72,18 +78,19 @@ export class ReplyChannel {
 
   /** Queues a reply, unless it is already queued or may still be in flight. */
   push(operation: number, reply: Reply, nowMs: number): void {
-    if ((this.#inFlight.get(operation)?.untilMs ?? nowMs) > nowMs || this.#unsent.has(operation)) return;
+    const { untilMs = nowMs, repeats = -1 } = this.#inFlight.get(operation) ?? {};
+    if (untilMs > nowMs || this.#unsent.has(operation)) return;
     this.remove(operation);
     this.release(operation);
     this.#backlogBytes += bytesOfReply(reply);
-    this.#unsent.set(operation, reply);
+    this.#unsent.set(operation, { reply, repeats: repeats + 1 });
   }
 
   remove(operation: number): void {
     this.#inFlightBytes -= this.#inFlight.get(operation)?.bytes ?? 0;
     this.#inFlight.delete(operation);
     if (!this.#unsent.has(operation)) return;
-    this.#backlogBytes -= bytesOfReply(this.#unsent.get(operation)!);
+    this.#backlogBytes -= bytesOfReply(this.#unsent.get(operation)!.reply);
     this.#unsent.delete(operation);
   }
 
@@ -94,13 +101,14 @@ export class ReplyChannel {
       this.remove(operation);
     }
     const sendable: NumberedReply[] = [];
-    for (const [operation, reply] of this.#unsent) {
+    for (const [operation, { reply, repeats }] of this.#unsent) {
       if (this.#inFlightBytes >= IN_FLIGHT_BYTES_MAX) break;
       const bytes = bytesOfReply(reply);
       this.#unsent.delete(operation);
       this.#backlogBytes -= bytes;
       this.#inFlightBytes += bytes;
-      this.#inFlight.set(operation, { bytes, untilMs: nowMs + transitMs(this.#inFlightBytes) });
+      const untilMs = nowMs + graceMs(this.#inFlightBytes, this.#shards, repeats);
+      this.#inFlight.set(operation, { bytes, untilMs, repeats });
       sendable.push({ number: operation, reply });
     }
     return sendable;

@@ -143,6 +143,20 @@ describe('the send window of a session', () => {
       expect(link.outcomes).to.deep.equal({ ok: 2000 });
     });
 
+  it('repeats a large operation at growing intervals, which begin anew with the next one', () => {
+    const link = new Link();
+    for (const id of ['a', 'b']) {
+      link.call(1, id, undefined, new Uint8Array(3_000_000));
+      const copies = [1500, 1000, 27_500].map((ms) => {
+        link.pass(ms);
+        return link.countInTransit;
+      });
+      expect(copies).to.deep.equal([1, 2, 5]);
+      link.respondToAll();
+    }
+    expect(link.applied).to.deep.equal(['a', 'b']);
+  });
+
   it('is small again when a shard returns after an outage', () => {
     const link = new Link();
     link.call(2000, 'a');
