@@ -167,7 +167,8 @@ export class PostgresServer implements AsyncDisposable {
 
   /** Promotes this standby, and resolves once it accepts writes. */
   async promote(): Promise<void> {
-    await this.query('SELECT pg_promote()');
+    // The snapshot of `SELECT pg_promote()` can block the replay that it waits for, until the query is cancelled.
+    await this.run('pg_ctl', 'promote', '--wait', '-D', this.#data);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
