@@ -143,7 +143,7 @@ describe('the send window of a session', () => {
       expect(link.outcomes).to.deep.equal({ ok: 2000 });
     });
 
-  it('repeats a large operation at growing intervals, which begin anew with the next one', () => {
+  it('repeats a large operation at growing intervals, and resets them for the next one', () => {
     const link = new Link();
     for (const id of ['a', 'b']) {
       link.call(1, id, undefined, new Uint8Array(3_000_000));
