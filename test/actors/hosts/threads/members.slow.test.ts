@@ -107,7 +107,7 @@ describe('ThreadHost membership', () => {
     await bench.host.start(bench.host.nodes);
     expect(await bench.ask('d', count)).to.include({ count: 1 });
     expect(await forward(bench, 'b', 'd', 'there')).to.equal('there0');
-    const other = new Workbench(folder(), { nodes: ['b', 'c', 'd'] });
+    await using other = new Workbench(folder(), { nodes: ['b', 'c', 'd'] });
     await bench[Symbol.asyncDispose]();
     expect(await rejection(other.host.open())).to.have.property('code', 'SYNOD_WRONG_FOLDER');
   });

@@ -95,6 +95,7 @@ async function check(seed: number): Promise<{ kind: string; continued: number; s
     machines: moduleOf(old),
     seed,
     idleMs: 2 * TURN_MS,
+    realWaitMs: 0,
     onDeadLetter: ignore,
     onWarning: ignore,
   });

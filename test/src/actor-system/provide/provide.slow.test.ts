@@ -206,7 +206,9 @@ describe('config and provide', () => {
           ] as const)
             from
               .on('data', (bytes: Buffer) => traffic.push(bytes))
-              .on('error', () => to.destroy())
+              .on('error', () => {})
+              // Without a reader, the other socket would never reach its end.
+              .on('close', () => to.destroy())
               .pipe(to);
         });
         return { node, address, listenMetrics, proxy, dataDir: newPath() };
