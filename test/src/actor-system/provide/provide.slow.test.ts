@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
+import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { inspect } from 'node:util';
 import { expect } from 'chai';
@@ -15,6 +15,7 @@ import { freeAddress } from '../../../../actors/hosts/processes/free-address.ts'
 import { moduleBeside } from '../../../files.ts';
 import { usePostgres } from '../../../postgres-server.ts';
 import { type CodedError, linesOf, PATIENT, rejectionOf, temporaryPaths, until } from '../harness.ts';
+import { TcpProxy } from '../postgres/proxy.ts';
 import { type Config, counters } from './machines.ts';
 
 type Module = typeof import('./machines.ts');
@@ -194,27 +195,15 @@ describe('config and provide', () => {
 
   it('gives each host its own config, closes followers too, and reveals the config nowhere', async () => {
     const observed: unknown[] = [];
-    const traffic: Buffer[] = [];
     const hosts = await Promise.all(
       [0, 1].map(async (node) => {
         const [address, listenMetrics] = [await freeAddress(), await freeAddress()];
-        const proxy = await listen((near) => {
-          const far = connect(Number(address.split(':')[1]), '127.0.0.1');
-          for (const [from, to] of [
-            [near, far],
-            [far, near],
-          ] as const)
-            from
-              .on('data', (bytes: Buffer) => traffic.push(bytes))
-              .on('error', () => {})
-              // Without a reader, the other socket would never reach its end.
-              .on('close', () => to.destroy())
-              .pipe(to);
-        });
+        const proxy = await TcpProxy.start(Number(address.split(':')[1]));
         return { node, address, listenMetrics, proxy, dataDir: newPath() };
       }),
     );
     const members = Object.fromEntries(hosts.map(({ node, proxy }) => [node, `127.0.0.1:${proxy.port}`]));
+    const traffic = hosts.map(({ proxy }) => proxy.record());
     const backup = newPath();
     const systems = await Promise.all(
       hosts.map(({ node, address, listenMetrics, dataDir }) =>
@@ -244,7 +233,7 @@ describe('config and provide', () => {
           observed.push(await (await fetch(`http://${listenMetrics}/${path}`)).text());
     } finally {
       await Promise.all(systems.map((system) => system[Symbol.asyncDispose]()));
-      for (const { proxy } of hosts) proxy.close();
+      for (const { proxy } of hosts) proxy[Symbol.dispose]();
     }
     expect(linesOf(log)).to.have.members(['opened 1', 'opened 2', 'closed 1', 'closed 2']);
     const files = hosts
@@ -257,7 +246,7 @@ describe('config and provide', () => {
     const places = {
       disk: Buffer.concat(files.map((path) => readFileSync(path))),
       backup: readFileSync(backup),
-      network: Buffer.concat(traffic),
+      network: Buffer.concat(traffic.flat(2)),
       observed: JSON.stringify([observed, warnings.map(String)], asText),
     };
     // The id shows that the search would find text in each place.
