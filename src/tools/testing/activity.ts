@@ -77,13 +77,20 @@ export class Activity {
     return false;
   }
 
+  /** Returns the promises, callbacks and observables that are running. */
+  runningChildren(): NonNullable<Task['origin']>[] {
+    return [...this.#children]
+      .filter(([child]) => isRunning(child))
+      .map(([child, actor]) => ({ actor, name: nameOf(child) }));
+  }
+
   /** Describes the state of an actor and its running children, or returns undefined if it never ran. */
   describe(actor: string): string | undefined {
     if (!this.#states.has(actor)) return undefined;
-    const running = [...this.#children].filter(([child, owner]) => owner === actor && isRunning(child));
+    const running = this.runningChildren().filter((child) => child.actor === actor);
     const state = `${actor} is in the state ${this.#states.get(actor)}`;
     if (running.length === 0) return state;
-    return `${state} and waits for ${running.map(([child]) => nameOf(child)).join(', ')}`;
+    return `${state} and waits for ${running.map(({ name }) => name).join(', ')}`;
   }
 
   #noteInvocation(actor: string, child: AnyActorRef): void {

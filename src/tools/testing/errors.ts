@@ -1,6 +1,7 @@
 import { SynodError } from '../../../actors/support/errors.ts';
 
 const WAITS_SHOWN = 10;
+const NAMES_SHOWN = 3;
 
 /** A test failed in a run of `testCrashes`. `cause` is the error of the test. */
 export class CrashTestFailedError extends SynodError {
@@ -71,4 +72,36 @@ export class UnrepeatableTestError extends SynodError {
   constructor(message: string, cause: unknown) {
     super('SYNOD_UNREPEATABLE_TEST', message, { cause });
   }
+}
+
+/** A warning that a test system has waited for real timers or I/O for all of `realWaitMs`. */
+export class RealWaitExpiredError extends SynodError {
+  /**
+   * @param pending The actions and invocations that have not completed.
+   * @param addresses The remote addresses of the open connections.
+   * @param resources Whatever else was active.
+   */
+  constructor(
+    waitMs: number,
+    pending: readonly string[],
+    addresses: readonly string[],
+    resources: readonly string[],
+  ) {
+    const causes = [...resources, ...addresses.map((address) => `an open connection to ${address}`)];
+    const sentences = [
+      `the test system has waited ${waitMs} ms (realWaitMs) for ${listOf(causes) || 'real timers or I/O'}, on which ${listOf(pending) || 'the test'} may depend, and continues without it`,
+      'If the machines and their fakes need no real timers or I/O, set realWaitMs: 0',
+      ...(addresses.length > 0
+        ? ['Otherwise close or unreference idle connections, as a pool of pg does with allowExitOnIdle: true']
+        : []),
+      'If real work needs more time, increase realWaitMs',
+    ];
+    super('SYNOD_REAL_WAIT_EXPIRED', sentences.join('. '));
+  }
+}
+
+function listOf(names: readonly string[]): string {
+  const distinct = [...new Set(names)];
+  const more = distinct.length > NAMES_SHOWN ? ` and ${distinct.length - NAMES_SHOWN} more` : '';
+  return distinct.slice(0, NAMES_SHOWN).join(', ') + more;
 }

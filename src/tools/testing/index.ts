@@ -10,6 +10,7 @@ export {
   CrashTestIncompleteError,
   DeadlockError,
   RaceFoundError,
+  RealWaitExpiredError,
   RunStuckError,
   UnrepeatableTestError,
 } from './errors.ts';

@@ -2,7 +2,7 @@ import { type AsyncHook, createHook, executionAsyncResource } from 'node:async_h
 import { virtualDate } from '../../../actors/support/virtual-date.ts';
 import { scope as actorScope } from '../../../machines/actor-system/api/scope.ts';
 import { CALL_CONTEXT } from '../../../machines/actor-system/api/steps/scope.ts';
-import { writtenSocket } from './socket-writes.ts';
+import { writtenSocket } from './sockets.ts';
 import { Task } from './task.ts';
 
 /*

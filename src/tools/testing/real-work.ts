@@ -1,4 +1,7 @@
 import { realClock } from '../../../actors/platform/real-time.ts';
+import type { Activity } from './activity.ts';
+import { RealWaitExpiredError } from './errors.ts';
+import { remoteAddresses, watchSilence } from './sockets.ts';
 import type { Task } from './task.ts';
 
 /** A `Timeout` or an `Immediate`. Node.js has no public way to ask whether a timer is still pending. */
@@ -20,6 +23,25 @@ const NOT_IO = /^(Timeout|Immediate|TTYWrap|PipeWrap|MessagePort|TCPServerWrap|F
 /** Work on the thread pool or on a pipe, which `process.getActiveResourcesInfo` does not distinguish. */
 const HIDDEN_IO = /REQUEST$|^(ZLIB|PIPEWRAP|WORKER)$/;
 
+const CONNECTION = 'TCPSocketWrap';
+const RESOURCE_NAMES: Readonly<Record<string, string>> = {
+  Timeout: 'a real timer',
+  ProcessWrap: 'a child process',
+  hidden: 'a pipe, a worker thread or the thread pool',
+};
+
+/** A period in which virtual time stands still. */
+interface Wait {
+  readonly durationMs: number;
+  readonly deadlineMs: number;
+  /** Returns whether the open connections have carried no data since the wait began. */
+  readonly isSilent: () => boolean;
+  hasExpired: boolean;
+}
+
+/** The last wait that has expired in any test system. A pool usually outlives the system of one test. */
+let lastExpired: Wait | undefined;
+
 /** The timers with which all test systems poll. They are not work. */
 const pollTimers = new WeakSet<object>();
 let isStartingPoll = false;
@@ -33,7 +55,8 @@ export class RealWork {
   /** Whether {@link poll} has ever been called. */
   hasWaited = false;
   readonly #waitMsMax: number;
-  readonly #hasRunningChildren: () => boolean;
+  readonly #activity: Activity;
+  readonly #warn: (warning: RealWaitExpiredError) => void;
   /** The pending timers of the thread, each with its task if machine code started it. */
   readonly #timers = new Map<Timer, Task | undefined>();
   /** The tasks that may have started I/O, and whether any of that I/O is hidden. */
@@ -45,12 +68,15 @@ export class RealWork {
   #hasHiddenIo = false;
   /** Whether the test or machine code may have started I/O. That of earlier tests cannot end a wait. */
   #mayHaveIo = false;
-  /** The real time at which the current wait is abandoned. Undefined until a wait begins. */
-  #deadlineMs: number | undefined;
+  #hasWarned = false;
+  #wait: Wait | undefined;
+  /** The last wait of this system that has expired while the test was waiting for an event. */
+  #lastExpiredForEvent: Wait | undefined;
 
-  constructor(waitMsMax: number, hasRunningChildren: () => boolean) {
+  constructor(waitMsMax: number, activity: Activity, warn: (warning: RealWaitExpiredError) => void) {
     this.#waitMsMax = waitMsMax;
-    this.#hasRunningChildren = hasRunningChildren;
+    this.#activity = activity;
+    this.#warn = warn;
   }
 
   noteResource(type: string, resource: object, task: Task | undefined): void {
@@ -74,7 +100,7 @@ export class RealWork {
 
   /** Allows a full wait again, because machine code has started something new. */
   renew(): void {
-    this.#deadlineMs = undefined;
+    this.#wait = undefined;
   }
 
   /**
@@ -83,12 +109,27 @@ export class RealWork {
    * which may also come from an interval of machine code or from a timer of the test.
    */
   isPending(isAdvancing: boolean): boolean {
-    if (!this.#exists(isAdvancing)) {
+    const resources = this.#pendingResources(isAdvancing);
+    if (resources.length === 0) {
       this.renew();
       return false;
     }
-    this.#deadlineMs ??= realClock.now() + this.#waitMsMax;
-    return realClock.now() < this.#deadlineMs;
+    if (this.#areIdleConnections(resources, isAdvancing)) return false;
+    const durationMs = this.#waitMsMax;
+    this.#wait ??= {
+      durationMs,
+      deadlineMs: realClock.now() + durationMs,
+      isSilent: watchSilence(),
+      hasExpired: durationMs === 0,
+    };
+    const wait = this.#wait;
+    if (wait.hasExpired) return false;
+    if (realClock.now() < wait.deadlineMs) return true;
+    wait.hasExpired = true;
+    lastExpired = wait;
+    if (!isAdvancing) this.#lastExpiredForEvent = wait;
+    this.#report(this.#activity.runningChildren(), resources);
+    return false;
   }
 
   /**
@@ -102,6 +143,11 @@ export class RealWork {
     if (tasks.length > 0 && realClock.now() < this.#busyUntilMs) return true;
     for (const task of tasks) this.#abandoned.add(task);
     this.#busyUntilMs = undefined;
+    if (tasks.length > 0 && this.#waitMsMax > 0)
+      this.#report(
+        tasks.flatMap(({ origin }) => origin ?? []),
+        this.#pendingResources(true),
+      );
     return false;
   }
 
@@ -113,7 +159,7 @@ export class RealWork {
     this.#forgetEnded();
     for (const [timer, task] of this.#timers)
       if (timer.hasRef() && (task !== undefined || (timer._idleTimeout ?? 0) < withinMs)) return false;
-    return !this.#hasHiddenIo && !(this.#mayHaveIo && hasVisibleIo());
+    return !this.#hasHiddenIo && !(this.#mayHaveIo && visibleIo().length > 0);
   }
 
   /** Resolves after a short real delay. */
@@ -134,7 +180,7 @@ export class RealWork {
         continue;
       if ((timer._idleTimeout ?? 0) <= this.#waitMsMax) tasks.push(task);
     }
-    const hasIo = this.#ioTasks.size > 0 && hasVisibleIo();
+    const hasIo = this.#ioTasks.size > 0 && visibleIo().length > 0;
     for (const [task, isHidden] of this.#ioTasks) {
       // Without a promise, a pending request is indistinguishable from an open subscription.
       if (task.isSettled || task.promiseId === undefined) this.#ioTasks.delete(task);
@@ -143,19 +189,42 @@ export class RealWork {
     return tasks;
   }
 
-  #exists(isAdvancing: boolean): boolean {
+  /**
+   * Returns whether the resources are connections that have already been silent for a whole wait. An idle pool
+   * cannot be told from a subscription, so a test that waits for an event does not rely on earlier systems.
+   */
+  #areIdleConnections(resources: readonly string[], isAdvancing: boolean): boolean {
+    const expired = isAdvancing ? lastExpired : this.#lastExpiredForEvent;
+    if (expired === undefined || expired.durationMs < this.#waitMsMax) return false;
+    return resources.every((type) => type === CONNECTION) && expired.isSilent();
+  }
+
+  #report(origins: readonly NonNullable<Task['origin']>[], resources: readonly string[]): void {
+    if (this.#hasWarned) return;
+    this.#hasWarned = true;
+    const pending = origins.map(({ actor, name }) => `"${name}" of ${actor}`);
+    const addresses = resources.includes(CONNECTION) ? remoteAddresses() : [];
+    const others = resources
+      .filter((type) => type !== CONNECTION)
+      .map((type) => RESOURCE_NAMES[type] ?? `I/O (${type})`);
+    this.#warn(new RealWaitExpiredError(this.#waitMsMax, pending, addresses, others));
+  }
+
+  /** Returns the types of the resources that machine code may be waiting for. */
+  #pendingResources(isAdvancing: boolean): string[] {
     this.#forgetEnded();
-    const hasChildren = this.#hasRunningChildren();
+    const hasChildren = this.#activity.hasRunningChildren();
     for (const [timer, task] of this.#timers) {
       const isOwn = task !== undefined;
       if (!timer.hasRef() || (timer._repeat && (!isOwn || isAdvancing))) continue;
       const delayMs = timer._idleTimeout ?? 0;
       const counts = isOwn || hasChildren || !isAdvancing;
-      if (counts && delayMs <= (isOwn ? this.#waitMsMax : TEST_TIMER_MS_MAX)) return true;
+      if (counts && delayMs <= (isOwn ? this.#waitMsMax : TEST_TIMER_MS_MAX)) return ['Timeout'];
     }
     this.#hasHiddenIo &&= hasChildren;
+    if (!hasChildren) return [];
     // Machine code may use a connection that something else has opened, so all I/O of the thread counts.
-    return hasChildren && (this.#hasHiddenIo || hasVisibleIo());
+    return this.#hasHiddenIo ? ['hidden', ...visibleIo()] : visibleIo();
   }
 
   #forgetEnded(): void {
@@ -163,6 +232,6 @@ export class RealWork {
   }
 }
 
-function hasVisibleIo(): boolean {
-  return process.getActiveResourcesInfo().some((type) => !NOT_IO.test(type));
+function visibleIo(): string[] {
+  return process.getActiveResourcesInfo().filter((type) => !NOT_IO.test(type));
 }

@@ -2,7 +2,6 @@ import { BadOptionError } from '../../../actors/support/errors.ts';
 import {
   callback,
   checkOption,
-  checkOptions,
   countMax,
   milliseconds,
   optionsOf,
@@ -15,7 +14,7 @@ import { damageOf } from './crash-damage.ts';
 import { CrashRun, type RunRecord } from './crash-run.ts';
 import { CrashTestFailedError, CrashTestIncompleteError } from './errors.ts';
 import { TEST_RULES } from './options.ts';
-import { type AnyTest, type PerRun, RESET, RUN_MS_MAX } from './repeated-test.ts';
+import { type AnyTest, optionsOfRuns, type PerRun, RESET, RUN_MS_MAX } from './repeated-test.ts';
 import type {
   AnyTestOptions,
   ReplicatedTestSystem,
@@ -115,10 +114,10 @@ export function testCrashes<Module extends object>(
 export async function testCrashes(source: object, test: AnyTest): Promise<CrashTestResult> {
   checkOption(required(callback), test, 'test');
   let options!: AnyTestOptions & CrashOptions;
+  const optionsOfRun = optionsOfRuns<typeof options>(source, OPTIONS);
   let [runs, crashes] = [0, 0];
   const runTest = async (crashPoint?: number): Promise<RunRecord> => {
-    options = typeof source === 'function' ? await source() : source;
-    checkOptions(OPTIONS, options);
+    options = await optionsOfRun();
     const run = await new CrashRun(options, crashPoint).run(test, options.runMsMax ?? RUN_MS_MAX);
     runs += 1;
     if (run.hasCrashed) crashes += 1;

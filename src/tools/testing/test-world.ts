@@ -1,6 +1,7 @@
 import type { ProgramReference } from '../../../actors/core/program.ts';
 import { pause } from '../../../actors/core/world.ts';
 import { SimulatedHost } from '../../../actors/hosts/simulated/simulated-host.ts';
+import { warningCallback } from '../../../actors/support/isolated-callback.ts';
 import { checkOption, checkOptions, milliseconds, required } from '../../../actors/support/options.ts';
 import { scope as actorScope } from '../../../machines/actor-system/api/scope.ts';
 import { actorSystemProgram } from '../../../machines/actor-system/backends/local.ts';
@@ -85,8 +86,6 @@ export class TestWorld {
     this.#options = options;
     this.#interference = interference;
     this.#deployment = new Deployment(versionOf(options));
-    const realWork = new RealWork(realWaitMs, () => this.#activity.hasRunningChildren());
-    this.#realWork = realWork;
     const loops = new DelayLoops();
     this.#activity = new Activity((deed) => {
       if (isEffect(deed)) realWork.renew();
@@ -94,6 +93,9 @@ export class TestWorld {
       if (loop !== undefined) this.#driver.fail(loop);
       this.onDeed?.(deed);
     });
+    const onWarning = options.onWarning ?? ((warning: Error) => process.emitWarning(warning));
+    const realWork = new RealWork(realWaitMs, this.#activity, warningCallback(onWarning));
+    this.#realWork = realWork;
     let hasTicks = false;
     this.#scope = {
       now: () => this.now(),
@@ -106,7 +108,6 @@ export class TestWorld {
         if (!interference?.holdsTask(task, minMs, resume)) this.host.clock.after(minMs, resume);
       },
     };
-    const onWarning = options.onWarning ?? ((warning: Error) => process.emitWarning(warning));
     this.#executors = new TestExecutors({
       deployment: this.#deployment,
       activity: this.#activity,

@@ -41,7 +41,7 @@ export interface TestSystemOptions<Module>
   readonly startMs?: number;
   /**
    * How long virtual time stands still for the real timers and I/O of machine code, in real milliseconds.
-   * Defaults to 3,000.
+   * Defaults to 3,000. The first wait that expires causes the warning `SYNOD_REAL_WAIT_EXPIRED`.
    */
   readonly realWaitMs?: number;
 }

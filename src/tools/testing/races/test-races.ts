@@ -1,7 +1,6 @@
 import {
   callback,
   checkOption,
-  checkOptions,
   flag,
   milliseconds,
   optionsOf,
@@ -10,6 +9,7 @@ import {
 } from '../../../../actors/support/options.ts';
 import { TEST_RULES } from '../options.ts';
 import type { AnyTest, PerRun } from '../repeated-test.ts';
+import { optionsOfRuns } from '../repeated-test.ts';
 import type { TestSystem } from '../types.ts';
 import { REPLAY_RULE } from './decisions.ts';
 import type { AnyRaceOptions } from './race-run.ts';
@@ -66,10 +66,5 @@ export function testRaces<Module extends object>(
 ): Promise<RaceTestResult>;
 export async function testRaces(source: object, test: AnyTest): Promise<RaceTestResult> {
   checkOption(required(callback), test, 'test');
-  const optionsOfRun = async (): Promise<AnyRaceOptions> => {
-    const options = typeof source === 'function' ? await source() : source;
-    checkOptions(OPTIONS, options);
-    return options;
-  };
-  return new RaceSearch(optionsOfRun, test).search();
+  return new RaceSearch(optionsOfRuns<AnyRaceOptions>(source, OPTIONS), test).search();
 }

@@ -8,7 +8,7 @@ describe('the versions that synod reports', () => {
     using workplace = new Workplace();
     const { stdout } = await workplace.run(['--version']);
     expect(stdout).to.match(/^\d+\.\d+\.\d+\n$/);
-    expect(/^## (\S+)/m.exec(readFileSync(new URL('CHANGELOG.md', ROOT), 'utf8'))![1]).to.equal(
+    expect(/^## (\d\S*)/m.exec(readFileSync(new URL('CHANGELOG.md', ROOT), 'utf8'))![1]).to.equal(
       stdout.trim(),
     );
   });

@@ -6,7 +6,8 @@ import { expect } from 'chai';
 import { withRetry } from 'synod/actor';
 import { createTestSystem } from 'synod/testing';
 import type { PromiseActorLogic } from 'xstate';
-import { charging, DAY_MS, errorOf, isPaid, paidBy } from './machines.ts';
+import { rejectionOf } from '../../../errors.ts';
+import { charging, DAY_MS, isPaid, paidBy } from './machines.ts';
 
 /** Pays an order, and returns the virtual time at which the payment succeeded. */
 async function paidAtMs(charge: PromiseActorLogic<string>): Promise<number | undefined> {
@@ -74,16 +75,20 @@ describe('real work in a test system', () => {
     await using system = await createTestSystem(paidBy(charge));
     const actor = await system.start('order', { id: 'a' });
     await actor.send({ type: 'pay' });
-    expect((await errorOf(actor.waitFor(isPaid))).code).to.equal('SYNOD_TIMEOUT');
+    expect((await rejectionOf(actor.waitFor(isPaid))).code).to.equal('SYNOD_TIMEOUT');
   });
 
   it('gives up on real work that never ends', async () => {
     const charge = charging(async (_key, signal) => {
       for (;;) await sleep(1, undefined, { signal });
     });
-    await using system = await createTestSystem({ ...paidBy(charge), realWaitMs: 10 });
+    const warnings: Error[] = [];
+    const onWarning = (warning: Error) => void warnings.push(warning);
+    await using system = await createTestSystem({ ...paidBy(charge), realWaitMs: 10, onWarning });
     const actor = await system.start('order', { id: 'a' });
     await actor.send({ type: 'pay' });
-    expect((await errorOf(actor.waitFor(isPaid))).message).to.include('realWaitMs');
+    expect((await rejectionOf(actor.waitFor(isPaid))).message).to.include('realWaitMs');
+    expect(warnings).to.have.length(1);
+    expect(warnings[0]!.message).to.include('for a real timer, on which "charge" of order/a may depend');
   });
 });

@@ -1,0 +1,167 @@
+import { once } from 'node:events';
+import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
+import { mock } from 'node:test';
+import { expect } from 'chai';
+import { fromPromise, setup } from 'xstate';
+import { createTestSystem, testCrashes, testRaces } from '../../../../src/tools/testing/index.ts';
+import { RealWork } from '../../../../src/tools/testing/real-work.ts';
+import { type CodedError, codeOf } from '../../../errors.ts';
+import { WAIT_MS_MAX } from '../../../timeouts.ts';
+
+const REAL_WAIT_MS = 20;
+const never = (): Promise<never> => new Promise(() => {});
+
+/** Abandons its query after each second, and starts a new one. */
+const pollerOf = (query: () => Promise<unknown>) =>
+  setup({ actors: { query: fromPromise(query) } }).createMachine({
+    initial: 'asking',
+    states: {
+      asking: {
+        invoke: { src: 'query', onDone: 'done' },
+        after: { 1000: { target: 'asking', reenter: true } },
+      },
+      done: { type: 'final' },
+    },
+  });
+
+describe('a test system beside an open connection', () => {
+  let server: Server;
+  let client: Socket;
+  let peer: Socket;
+  let warnings: CodedError[];
+  let polls: ReturnType<typeof mock.method>['mock'];
+
+  beforeEach(async () => {
+    warnings = [];
+    polls = mock.method(RealWork.prototype, 'poll').mock;
+    server = createServer().listen(0, '127.0.0.1');
+    await once(server, 'listening');
+    client = connect((server.address() as AddressInfo).port, '127.0.0.1');
+    [[peer]] = await Promise.all([once(server, 'connection'), once(client, 'connect')]);
+    // A database has its end of the connection in another process.
+    peer.unref().pipe(peer);
+  });
+
+  afterEach(async () => {
+    polls.restore();
+    client.destroy();
+    peer.destroy();
+    await once(server.close(), 'close');
+  });
+
+  const optionsOf = (query: () => Promise<unknown> = never, realWaitMs = REAL_WAIT_MS) => ({
+    machines: { poller: pollerOf(query) },
+    realWaitMs,
+    startMs: 0,
+    onWarning: (warning: Error) => void warnings.push(warning),
+  });
+
+  async function started(...values: Parameters<typeof optionsOf>) {
+    const system = await createTestSystem(optionsOf(...values));
+    await system.start('poller', { id: 'a' });
+    return system;
+  }
+
+  async function roundTrip(): Promise<void> {
+    client.write('?');
+    await once(client, 'data');
+  }
+
+  async function expireOneWait(): Promise<void> {
+    await using system = await started();
+    await system.advance(1);
+    expect(warnings.splice(0)).to.have.length(1);
+    polls.resetCalls();
+  }
+
+  it('says once what it has waited for, and how to avoid that', async () => {
+    await using system = await started();
+    for (let round = 0; round < 3; round++) {
+      await roundTrip();
+      await system.advance(2000);
+    }
+    expect(warnings.map(({ code }) => code)).to.deep.equal(['SYNOD_REAL_WAIT_EXPIRED']);
+    expect(warnings[0]!.message)
+      .to.include('20 ms (realWaitMs)')
+      .and.include(`an open connection to 127.0.0.1:${client.remotePort}`)
+      .and.include('"query" of poller/a')
+      .and.include('realWaitMs: 0')
+      .and.include('allowExitOnIdle');
+  });
+
+  it('advances without waiting once the connection has been silent for a whole wait of any system', async () => {
+    await expireOneWait();
+    await using system = await started();
+    await system.advance(50_000);
+    expect(polls.callCount()).to.equal(0);
+    expect(warnings).to.deep.equal([]);
+  });
+
+  it('waits once more in each system whose test awaits an event, which the server may be about to send', async () => {
+    await expireOneWait();
+    await using system = await started();
+    const timeOut = () => codeOf(system.get('poller', 'a').output());
+    expect(await timeOut()).to.equal('SYNOD_TIMEOUT');
+    expect(warnings).to.have.length(1);
+    polls.resetCalls();
+    expect(await timeOut()).to.equal('SYNOD_TIMEOUT');
+    expect(polls.callCount()).to.equal(0);
+  });
+
+  it('waits again after a request on the connection, even if that preceded the system', async () => {
+    await expireOneWait();
+    peer.unpipe();
+    client.write('?');
+    await expireOneWait();
+  });
+
+  it('does not rely on a silence that was shorter than its own realWaitMs', async () => {
+    await expireOneWait();
+    await using system = await started(never, 2 * REAL_WAIT_MS);
+    await system.advance(1);
+    expect(warnings).to.have.length(1);
+  });
+
+  it('still stops virtual time for a fake that uses the connection', async () => {
+    await expireOneWait();
+    await using system = await started(roundTrip, WAIT_MS_MAX);
+    await system.get('poller', 'a').output();
+    expect(system.now()).to.equal(0);
+    expect(warnings).to.deep.equal([]);
+  });
+
+  it('warns if a call has waited for a request that gets no response', async () => {
+    peer.unpipe();
+    await using _ = await started(roundTrip);
+    expect(warnings[0]!.message).to.include('"query" of poller/a').and.include('an open connection');
+  });
+
+  for (const [remedy, realWaitMs] of [
+    ['realWaitMs: 0', 0],
+    ['an unreferenced connection', REAL_WAIT_MS],
+  ] as const)
+    it(`neither waits nor warns with ${remedy}`, async () => {
+      if (realWaitMs > 0) client.unref();
+      await using system = await started(never, realWaitMs);
+      await system.advance(5000);
+      expect(polls.callCount()).to.equal(0);
+      expect(warnings).to.deep.equal([]);
+    });
+
+  for (const [name, repeat, options] of [
+    ['testCrashes', testCrashes, {}],
+    ['testRaces', testRaces, { runs: 3 }],
+  ] as const)
+    it(`warns once in all runs of ${name}`, async () => {
+      const { runs } = await repeat(
+        () => ({ ...optionsOf(), ...options, runMsMax: WAIT_MS_MAX }),
+        async (system) => {
+          await roundTrip();
+          await system.start('poller', { id: 'a' });
+          await system.advance(1);
+        },
+      );
+      expect(runs).to.be.above(1);
+      expect(warnings).to.have.length(1);
+    });
+});
