@@ -109,13 +109,13 @@ function sourcesOf(folder: string): string[] {
     .map((file) => posix.join(folder, file.replaceAll(sep, '/')));
 }
 
-function codeOf(file: string): string {
+function uncommented(file: string): string {
   const text = readFileSync(join(root, file), 'utf8');
   return text.replace(/\/\*[\s\S]*?\*\//g, '').replace(/(^|\s)\/\/.*$/gm, '$1');
 }
 
 /** Returns the project files that a file imports. */
-function importsOf(file: string, code = codeOf(file)): string[] {
+function importsOf(file: string, code = uncommented(file)): string[] {
   return [...code.matchAll(/(?:from|import)\s*\(?\s*'(\.[^']+)'/g)].map(([, path]) =>
     posix.join(posix.dirname(file), path!),
   );
@@ -126,8 +126,8 @@ describe('architecture', () => {
     const upward = SOURCE_FOLDERS.flatMap(sourcesOf).flatMap((file) => {
       // The runtime's layers call each other through interfaces, so their types may refer to one another.
       const code = file.startsWith('actors/')
-        ? codeOf(file).replace(/import type [^;]*?from '(?![./]*(?:machines|src)\/)[^']*';/g, '')
-        : codeOf(file);
+        ? uncommented(file).replace(/import type [^;]*?from '(?![./]*(?:machines|src)\/)[^']*';/g, '')
+        : uncommented(file);
       return importsOf(file, code)
         .filter((imported) => layerOf(imported) > layerOf(file))
         .map((imported) => `${file} imports ${imported}`);
@@ -162,7 +162,7 @@ describe('architecture', () => {
     const pattern = new RegExp(replacements.join('|'), 'g');
     const found = SOURCE_FOLDERS.flatMap(sourcesOf)
       .filter((file) => !file.startsWith('actors/xstate/'))
-      .flatMap((file) => Array.from(codeOf(file).matchAll(pattern), ([match]) => `${file}: ${match}`));
+      .flatMap((file) => Array.from(uncommented(file).matchAll(pattern), ([match]) => `${file}: ${match}`));
     expect(found).to.deep.equal([]);
   });
 
@@ -199,7 +199,7 @@ describe('architecture', () => {
       .flatMap(sourcesOf)
       .filter((file) => !MAY_BE_IMPURE.includes(file))
       .flatMap((file) =>
-        IMPURE.filter((use) => use.test(codeOf(file))).map((use) => `${file}: ${use.source}`),
+        IMPURE.filter((use) => use.test(uncommented(file))).map((use) => `${file}: ${use.source}`),
       );
     expect(impure).to.deep.equal([]);
   });
@@ -207,7 +207,7 @@ describe('architecture', () => {
   it('lists every error code in docs/errors.md', () => {
     const listed = readFileSync(join(root, 'docs/errors.md'), 'utf8');
     const codes = new Set(
-      SOURCE_FOLDERS.flatMap(sourcesOf).flatMap((file) => codeOf(file).match(/'SYNOD_[A-Z_]+'/g) ?? []),
+      SOURCE_FOLDERS.flatMap(sourcesOf).flatMap((file) => uncommented(file).match(/'SYNOD_[A-Z_]+'/g) ?? []),
     );
     const missing = [...codes]
       .map((code) => code.slice(1, -1))

@@ -9,9 +9,9 @@ import { blocksOf, commandsIn, textOf } from './doc-pages.ts';
 import { installPackage, packPackage } from './packed-package.ts';
 import { usePostgres } from './postgres-server.ts';
 import { isInstalled, needs } from './requirements.ts';
-import { until } from './src/actor-system/harness.ts';
 import { startBrowser } from './src/tools/inspector/browser.ts';
 import { useFolderOnce } from './temporary-folder.ts';
+import { until } from './waiting.ts';
 
 const PAGE = 'docs/actors/tutorial.md';
 const DATABASE_URL = 'postgres://user:password@127.0.0.1:5432/shop';

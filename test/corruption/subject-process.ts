@@ -14,7 +14,7 @@ export interface Response {
   readonly notices: readonly string[];
 }
 
-function codeOf(error: unknown): string {
+function describeError(error: unknown): string {
   const { code } = error as { code?: unknown };
   return String(code).startsWith('SYNOD_') ? String(code) : String(error);
 }
@@ -24,14 +24,14 @@ async function run(request: Request): Promise<Response> {
   const notices: string[] = [];
   try {
     if (request.type === 'read') {
-      const fingerprint = await subject.read(request.folder, (error) => notices.push(codeOf(error)));
+      const fingerprint = await subject.read(request.folder, (error) => notices.push(describeError(error)));
       return { fingerprint, notices };
     }
     await subject.write(request.folder, 0, () => {});
     await subject.write(request.folder, 1, () => request.isKilled && process.kill(process.pid, 'SIGKILL'));
     return { notices };
   } catch (error) {
-    return { error: codeOf(error), notices };
+    return { error: describeError(error), notices };
   }
 }
 

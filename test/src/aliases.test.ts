@@ -1,10 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { expect } from 'chai';
-import { chatroom, createActorSystem, createCluster, openChatroom, type SynodError } from 'synod';
+import { chatroom, createActorSystem, createCluster, openChatroom } from 'synod';
 import * as actors from 'synod/actors';
 import * as runtime from 'synod/runtime';
 import { createTestSystem } from 'synod/testing';
 import { createMachine } from 'xstate';
+import { codeOf } from '../errors.ts';
 import { moduleBeside, ROOT } from '../files.ts';
 
 const MANIFEST = JSON.parse(readFileSync(new URL('package.json', ROOT), 'utf8'));
@@ -30,8 +31,6 @@ async function membersOf(name: string, file: URL): Promise<{ isDisposable: boole
   const { prototype } = (await import(String(module)))[name];
   return { isDisposable: Symbol.asyncDispose in prototype, hasClose: 'close' in prototype };
 }
-
-const codeOf = (call: Promise<unknown>) => call.then(String, (error: SynodError) => error.code);
 
 describe('close()', () => {
   it('exists on every exported class and interface that supports `await using`', async () => {

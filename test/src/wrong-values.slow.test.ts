@@ -8,6 +8,7 @@ import * as actors from 'synod/actors';
 import * as machines from 'synod/machines';
 import * as simulation from 'synod/simulation';
 import { moduleBeside } from '../files.ts';
+import { type Drive, driverOf } from '../waiting.ts';
 import { counters } from './actor-system/counters.ts';
 import { publicMethodsOf } from './public-methods.ts';
 
@@ -53,17 +54,16 @@ const wrong = fc.oneof(
 const invalidArguments = fc.array(wrong, { maxLength: 3 });
 
 type Call = (...args: readonly unknown[]) => unknown;
-type Until = (work: Promise<unknown>) => Promise<unknown>;
 
 /**
  * Returns the error message if the call fails without a Synod error code or never settles, and undefined
  * otherwise.
  */
-async function problemOf(call: () => unknown, until: Until): Promise<string | undefined> {
+async function problemOf(call: () => unknown, drive: Drive): Promise<string | undefined> {
   try {
     const called = call();
     const isIterator = typeof called === 'object' && called !== null && 'next' in called;
-    await until(Promise.resolve(isIterator ? (called as AsyncIterator<unknown>).next() : called));
+    await drive(Promise.resolve(isIterator ? (called as AsyncIterator<unknown>).next() : called));
     return undefined;
   } catch (error) {
     const { code, message } = error as synod.SynodError;
@@ -73,9 +73,9 @@ async function problemOf(call: () => unknown, until: Until): Promise<string | un
   }
 }
 
-async function expectCodes(name: string, call: Call, until: Until = (work) => work): Promise<void> {
+async function expectCodes(name: string, call: Call, drive: Drive = (work) => work): Promise<void> {
   const property = fc.asyncProperty(invalidArguments, async (args) => {
-    expect(await problemOf(() => call(...args), until)).to.equal(undefined);
+    expect(await problemOf(() => call(...args), drive)).to.equal(undefined);
   });
   await fc.assert(property, { numRuns: 40, seed: 1 }).catch((error: Error) => {
     throw new Error(`${name}: ${error.message}`);
@@ -117,9 +117,9 @@ describe('invalid arguments', () => {
         ...(isLog && { application: [kv, chatroom, chatService, counters] }),
       };
       const { cluster, world } = simulation.createSimulatedCluster(options as never);
-      const until = <Value>(work: Promise<Value>) => world.runWhile(work, LIMIT_MS);
-      await until(cluster.start());
-      const client = await until(cluster.client({ node: 0 } as object));
+      const drive = driverOf(world, LIMIT_MS);
+      await drive(cluster.start());
+      const client = await drive(cluster.client({ node: 0 } as object));
       const receivers: object[] = [client];
       if (isLog) {
         receivers.push(synod.openKeyValueStore(client as never), synod.openChatService(client as never));
@@ -133,17 +133,17 @@ describe('invalid arguments', () => {
        */
       const heal = async () => {
         const { nodes } = cluster;
-        for (const node of nodes) await until(cluster.restart(node));
-        for (const node of nodes) for (const other of nodes) await until(cluster.connect(node, other));
+        for (const node of nodes) await drive(cluster.restart(node));
+        for (const node of nodes) for (const other of nodes) await drive(cluster.connect(node, other));
       };
       for (const receiver of [...receivers, cluster]) {
         for (const method of publicMethodsOf(receiver)) {
           const called = (receiver as Readonly<Record<string, Call>>)[method]!;
-          await expectCodes(`${receiver.constructor.name}.${method}`, called.bind(receiver), until);
+          await expectCodes(`${receiver.constructor.name}.${method}`, called.bind(receiver), drive);
           if (receiver === cluster) await heal();
         }
       }
-      await until(cluster[Symbol.asyncDispose]());
+      await drive(cluster[Symbol.asyncDispose]());
     });
   }
 
@@ -156,7 +156,7 @@ describe('invalid arguments', () => {
     });
     const counter = await system.start('counter', { id: 'a' });
     /** Applies a short timeout, because an accepted call may wait forever. */
-    const until: Until = <Value>(work: Promise<Value>) =>
+    const drive: Drive = <Value>(work: Promise<Value>) =>
       Promise.race([
         work,
         new Promise<never>((_, reject) => setTimeout(reject, 50, new synod.SynodError('SYNOD_TIMEOUT', ''))),
@@ -167,7 +167,7 @@ describe('invalid arguments', () => {
     ] as const) {
       for (const method of methods) {
         const called = (receiver as unknown as Readonly<Record<string, Call>>)[method]!;
-        await expectCodes(`${receiver.constructor.name}.${method}`, called.bind(receiver), until);
+        await expectCodes(`${receiver.constructor.name}.${method}`, called.bind(receiver), drive);
       }
     }
   });

@@ -10,6 +10,7 @@ import { openDataFolder } from '../../../actors/storage/folder/data-folder.ts';
 import { ownerOf } from '../../../actors/storage/lmdb/ownership.ts';
 import { TransactionWriter } from '../../../actors/storage/lmdb/transaction-writer.ts';
 import { tableFilesIn } from '../../../actors/storage/tables/manifest.ts';
+import { codeOf } from '../../errors.ts';
 import { ROOT } from '../../files.ts';
 import { unpackFolder } from '../../packed-folder.ts';
 import { useFolderOnce, useTemporaryFolder } from '../../temporary-folder.ts';
@@ -122,12 +123,11 @@ describe('checkFolder', () => {
   });
 
   it('rejects a folder that is in use, and a path that is not a data folder', async () => {
-    const rejection = (path: string) => checkFolder(path).catch((error: { code: string }) => error.code);
-    expect(await rejection(folder())).to.equal('SYNOD_BAD_OPTION');
-    expect(await rejection(join(folder(), 'missing'))).to.equal('SYNOD_BAD_OPTION');
+    expect(await codeOf(checkFolder(folder()))).to.equal('SYNOD_BAD_OPTION');
+    expect(await codeOf(checkFolder(join(folder(), 'missing')))).to.equal('SYNOD_BAD_OPTION');
     {
       await using _ = await openDataFolder(folder(), { protocol: 'test', nodes: ['a'] });
-      expect(await rejection(folder())).to.equal('SYNOD_FOLDER_IN_USE');
+      expect(await codeOf(checkFolder(folder()))).to.equal('SYNOD_FOLDER_IN_USE');
     }
     expect(await failures()).to.deep.equal([]);
   });

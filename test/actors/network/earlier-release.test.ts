@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { pause, seededRandom } from '../../../actors/core/world.ts';
+import { seededRandom } from '../../../actors/core/world.ts';
 import { pack, unpack } from '../../../actors/encoding/codec.ts';
 import { freeAddress } from '../../../actors/hosts/processes/free-address.ts';
 import { Dialer } from '../../../actors/network/dialer.ts';
@@ -10,11 +10,8 @@ import type { Refusal, Welcome } from '../../../actors/network/handshake.ts';
 import { Listener } from '../../../actors/network/listener.ts';
 import { openTransport } from '../../../actors/network/transports/open-transport.ts';
 import { realClock } from '../../../actors/platform/real-time.ts';
+import { until } from '../../waiting.ts';
 import { stationNetwork } from './station.ts';
-
-async function until(condition: () => boolean): Promise<void> {
-  while (!condition()) await pause(realClock, 2);
-}
 
 describe('a peer of an earlier release whose handshake has no standing', () => {
   const closers: (() => void)[] = [];

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { type Clock, pause, seededRandom } from '../../../actors/core/world.ts';
+import { type Clock, seededRandom } from '../../../actors/core/world.ts';
 import { openTransport } from '../../../actors/network/transports/open-transport.ts';
 import type { Transport } from '../../../actors/network/transports/transport.ts';
 import { realClock } from '../../../actors/platform/real-time.ts';
@@ -11,15 +11,12 @@ import { type NatsOptions, nats } from '../../../src/cluster/network/nats.ts';
 import { certificatePath, credentialsOf, writeCredentials } from '../../certificate-files.ts';
 import { natsAccount } from '../../nats-account.ts';
 import { NatsServer, needsNatsServer } from '../../nats-server.ts';
+import { until } from '../../waiting.ts';
 
 interface Client {
   readonly warnings: SynodError[];
   isConnected: boolean;
   retries: number;
-}
-
-async function until(condition: () => boolean): Promise<void> {
-  while (!condition()) await pause(realClock, 2);
 }
 
 describe('connections to NATS servers', function () {

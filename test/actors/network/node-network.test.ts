@@ -4,13 +4,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
-import { pause, seededRandom } from '../../../actors/core/world.ts';
+import { seededRandom } from '../../../actors/core/world.ts';
 import { pack } from '../../../actors/encoding/codec.ts';
 import { freeAddress } from '../../../actors/hosts/processes/free-address.ts';
 import type { NodeNetwork } from '../../../actors/network/node-network.ts';
 import type { TransportSettings } from '../../../actors/network/transports/open-transport.ts';
-import { realClock } from '../../../actors/platform/real-time.ts';
 import { ROOT } from '../../files.ts';
+import { until } from '../../waiting.ts';
 import { type StationOptions, stationNetwork } from './station.ts';
 
 interface Station {
@@ -26,10 +26,6 @@ const withTls = (name: string, authority = 'ca'): TransportSettings => {
   const credentials = { ca: read(`${authority}.pem`), cert: read(`${name}.pem`), key: read(`${name}.key`) };
   return { kind: 'tcp', credentials };
 };
-
-async function until(condition: () => boolean): Promise<void> {
-  while (!condition()) await pause(realClock, 2);
-}
 
 describe('NodeNetwork', () => {
   let folder = '';

@@ -5,9 +5,9 @@ import { expect } from 'chai';
 import { importModule } from '../../../actors/support/import-module.ts';
 import { moduleUrlOf } from '../../../actors/support/module-files.ts';
 import { loadMachines } from '../../../src/actor-system/client/machines-module.ts';
+import { rejectionOf } from '../../errors.ts';
 import { COMPILED } from '../../files.ts';
 import { needs } from '../../requirements.ts';
-import { rejectionOf } from '../../src/actor-system/harness.ts';
 import { useTemporaryFolder } from '../../temporary-folder.ts';
 
 const ESM = 'export const order = 1;';

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import type { Submitted } from '../../../machines/actor-system/messages/client-messages.ts';
 import { placeAmong } from '../../../machines/actor-system/messages/placement.ts';
-import { type CodedError, rejectionOf } from '../../src/actor-system/harness.ts';
+import { type CodedError, rejectionOf } from '../../errors.ts';
 import { ShardWorld } from './shard-world.ts';
 
 const EVICTED_MS = 30_000;

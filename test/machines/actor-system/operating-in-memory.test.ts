@@ -1,5 +1,6 @@
 import { expect } from 'chai';
-import { all, errorOf, idsOf } from '../../src/actor-system/operating/systems.ts';
+import { rejectionOf } from '../../errors.ts';
+import { all, idsOf } from '../../src/actor-system/operating/systems.ts';
 import { effects } from './shard-machines.ts';
 import { ShardWorld } from './shard-world.ts';
 
@@ -15,7 +16,7 @@ describe('operating an in-memory actor system', () => {
     const { system } = world;
     for (const id of ['a', 'b', 'c']) await world.until(system.start('list', { id }));
     await world.until(system.start('workflow', { id: 'w' }));
-    await world.until(errorOf(system.get('list', 'b').ask({ type: 'throw' })));
+    await world.until(rejectionOf(system.get('list', 'b').ask({ type: 'throw' })));
     await world.until(system.get('list', 'c').stop());
     await world.pass(100);
     expect(await world.until(idsOf(system.list()))).to.deep.equal(['a', 'b', 'w']);
@@ -36,7 +37,7 @@ describe('operating an in-memory actor system', () => {
     });
     const actor = await world.until(world.system.start('list', { id: 'a' }));
     for (let item = 0; item < 20; item++) await world.until(actor.send({ type: 'add', item }));
-    await world.until(errorOf(actor.ask({ type: 'throw' })));
+    await world.until(rejectionOf(actor.ask({ type: 'throw' })));
     const history = await world.until(all(actor.history()));
     expect(history.map(({ event, error }) => event.item ?? String(error))).to.deep.equal([
       ...[11, 12, 13, 14, 15, 16, 17, 18, 19],
@@ -52,8 +53,8 @@ describe('operating an in-memory actor system', () => {
     await using world = await ShardWorld.start({ isDurable: false });
     const actor = await world.until(world.system.start('closure', { id: 'a' }));
     failEffects();
-    await world.until(errorOf(actor.ask({ type: 'act' })));
-    await world.until(errorOf(actor.retry()));
+    await world.until(rejectionOf(actor.ask({ type: 'act' })));
+    await world.until(rejectionOf(actor.retry()));
     const names: string[] = [];
     effects.listener = (name) => names.push(name);
     expect(await world.until(world.system.retry({}))).to.deep.equal({ retried: 1, failed: 0 });
@@ -83,7 +84,9 @@ describe('operating an in-memory actor system', () => {
     const { system } = world;
     await world.until(system.start('workflow', { id: 'done' }));
     for (const id of ['failed', 'retried'])
-      await world.until(system.start('list', { id }).then((actor) => errorOf(actor.ask({ type: 'throw' }))));
+      await world.until(
+        system.start('list', { id }).then((actor) => rejectionOf(actor.ask({ type: 'throw' }))),
+      );
     await world.pass(2000);
     expect(await world.until(idsOf(system.list()))).to.deep.equal(['failed', 'retried']);
     await world.until(system.get('list', 'retried').retry({ skip: true }));

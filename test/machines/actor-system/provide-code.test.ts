@@ -15,7 +15,7 @@ import type { AnyProvide } from '../../../machines/actor-system/api/provide.ts';
 import { packConfig, unpackConfig } from '../../../machines/actor-system/executor/module/config.ts';
 import { userCodeOf } from '../../../machines/actor-system/executor/module/machines-module.ts';
 import { provideCode } from '../../../machines/actor-system/executor/module/provide-code.ts';
-import { rejectionOf } from '../../src/actor-system/harness.ts';
+import { rejectionOf } from '../../errors.ts';
 
 const SECRET = 'hunter2/secret';
 const CONFIG = { nested: [{ key: SECRET }], url: 'postgres://app:pa%24%24word@db/orders', pin: 918273 };

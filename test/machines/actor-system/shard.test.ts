@@ -3,15 +3,11 @@ import { unpack } from 'msgpackr/unpack';
 import { getShortestPaths } from 'xstate/graph';
 import { fitsJournal } from '../../../machines/actor-system/data/records.ts';
 import { actorLifecycle, stepLifecycle } from '../../../machines/actor-system/shard/state/actor-lifecycle.ts';
+import { codeOf } from '../../errors.ts';
 import { effects } from './shard-machines.ts';
 import { ShardWorld } from './shard-world.ts';
 
 const add = (item: unknown) => ({ type: 'add', item });
-const codeOf = (promise: Promise<unknown>) =>
-  promise.then(
-    () => 'resolved',
-    ({ code }: { code: string }) => code,
-  );
 const PATIENT = { timeoutMs: Number.POSITIVE_INFINITY };
 
 describe('flushes in a durable shard', () => {

@@ -3,7 +3,6 @@ import fc from 'fast-check';
 import { pack } from '../../../actors/encoding/codec.ts';
 import type { JournalWrite } from '../../../actors/storage/journal.ts';
 import { MemoryJournal } from '../../../actors/storage/memory-journal.ts';
-import { SynodError } from '../../../actors/support/errors.ts';
 import { initialConfiguration } from '../../../machines/raft/configuration.ts';
 import {
   append,
@@ -25,6 +24,7 @@ import {
   truncationRecords,
   voteRecord,
 } from '../../../machines/raft/records.ts';
+import { thrownBy } from '../../errors.ts';
 import { at, changeTo, configuration, entry } from './values.ts';
 
 const INITIAL_VOTERS = ['0', '1', '2'];
@@ -43,15 +43,6 @@ function load(journal: MemoryJournal, state: Parameters<typeof loadServerRecords
 /** Converts the batches to plain arrays, so that entries can be compared with those read from disk. */
 function plain(entries: readonly Entry[]) {
   return entries.map(({ batch, ...rest }) => ({ ...rest, batch: batch.map((chunk) => [...chunk]) }));
-}
-
-function codeOf(run: () => unknown): string | undefined {
-  try {
-    run();
-  } catch (error) {
-    return error instanceof SynodError ? error.code : String(error);
-  }
-  return undefined;
 }
 
 const entries = fc.oneof(
@@ -244,10 +235,9 @@ describe("a server's records (thesis, figure 3.1: persistent state)", () => {
       [{ key: ['raft', 'member'], value: pack(7) }],
     ];
     for (const [offset, writes] of broken.entries()) {
-      expect(
-        codeOf(() => load(journalWith(...writes))),
-        `case ${offset}`,
-      ).to.equal('SYNOD_CORRUPT_RECORD');
+      expect(thrownBy(() => load(journalWith(...writes))).code, `case ${offset}`).to.equal(
+        'SYNOD_CORRUPT_RECORD',
+      );
     }
   });
 
@@ -261,8 +251,8 @@ describe("a server's records (thesis, figure 3.1: persistent state)", () => {
 
   it('are rejected with `SYNOD_CORRUPT_RECORD` if the state has an invalid anchor', () => {
     for (const anchor of [null, 'none', {}, { term: 1 }, { term: -1, configuration: configuration(['0']) }]) {
-      expect(codeOf(() => toAnchor(anchor))).to.equal('SYNOD_CORRUPT_RECORD');
-      expect(codeOf(() => load(new MemoryJournal(), { applied: 1, anchor }))).to.equal(
+      expect(thrownBy(() => toAnchor(anchor)).code).to.equal('SYNOD_CORRUPT_RECORD');
+      expect(thrownBy(() => load(new MemoryJournal(), { applied: 1, anchor })).code).to.equal(
         'SYNOD_CORRUPT_RECORD',
       );
     }

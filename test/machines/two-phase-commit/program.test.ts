@@ -2,10 +2,10 @@ import { expect } from 'chai';
 import { seededRandom } from '../../../actors/core/world.ts';
 import type { Memory } from '../../../actors/storage/memory.ts';
 import { MemoryJournal } from '../../../actors/storage/memory-journal.ts';
-import { SynodError } from '../../../actors/support/errors.ts';
 import type { CoordinatorInput } from '../../../machines/two-phase-commit/coordinator/coordinator.ts';
 import { incarnationRecord } from '../../../machines/two-phase-commit/coordinator/records.ts';
 import { program, type TwoPhaseCommitOptions } from '../../../machines/two-phase-commit/program.ts';
+import { thrownBy } from '../../errors.ts';
 
 function load(
   node: string,
@@ -30,16 +30,6 @@ function load(
 
 const NODES = { nodes: ['0', '1', '2'] };
 
-function codeOf(run: () => unknown): string {
-  try {
-    run();
-  } catch (error) {
-    if (error instanceof SynodError) return error.code;
-    throw error;
-  }
-  throw new Error('nothing was thrown');
-}
-
 describe('the two-phase commit program', () => {
   it('starts a coordinator on the first node and a participant on the others', async () => {
     expect((await load('0', NODES)).start.map(({ role }) => role)).to.deep.equal(['coordinator']);
@@ -57,11 +47,11 @@ describe('the two-phase commit program', () => {
     const journal = new MemoryJournal();
     journal.commit([incarnationRecord(4, 'nothing')], () => {});
     const options = { ...NODES, settings: { presume: 'commit' } } as const;
-    expect(codeOf(() => load('0', options, 'kept', journal))).to.equal('SYNOD_WRONG_FOLDER');
+    expect(thrownBy(() => load('0', options, 'kept', journal)).code).to.equal('SYNOD_WRONG_FOLDER');
   });
 
   it('does not start a coordinator that has lost its journal', () => {
-    expect(codeOf(() => load('0', NODES, 'lost'))).to.equal('SYNOD_LEADER_FORGOT');
+    expect(thrownBy(() => load('0', NODES, 'lost')).code).to.equal('SYNOD_LEADER_FORGOT');
   });
 
   it('requires at least two nodes', () => {

@@ -3,16 +3,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { type CreateActorSystemOptions, createActorSystem } from 'synod';
+import { codeOf } from '../../errors.ts';
 import { moduleBeside } from '../../files.ts';
 
 type Machines = typeof import('./machines.ts');
 const machines = moduleBeside('./machines', import.meta.url);
-
-const rejection = (promise: Promise<unknown>) =>
-  promise.then(
-    () => 'it resolved',
-    (error: { readonly code?: string }) => error.code ?? error,
-  );
 
 for (const storage of ['in memory', 'on disk'] as const) {
   describe(`an actor system ${storage}`, () => {
@@ -54,10 +49,10 @@ for (const storage of ['in memory', 'on disk'] as const) {
       await counter.send({ type: 'end' });
       expect(await counter.output()).to.equal(2);
       expect(seen).to.deep.equal([0, 1]);
-      expect(await rejection(counter.send({ type: 'add' }))).to.equal('SYNOD_ACTOR_ENDED');
+      expect(await codeOf(counter.send({ type: 'add' }))).to.equal('SYNOD_ACTOR_ENDED');
       await counter.stop();
-      expect(await rejection(counter.getSnapshot())).to.equal('SYNOD_NO_SUCH_ACTOR');
-      expect(await rejection(counter.send({ type: 'add' }))).to.equal('SYNOD_NO_SUCH_ACTOR');
+      expect(await codeOf(counter.getSnapshot())).to.equal('SYNOD_NO_SUCH_ACTOR');
+      expect(await codeOf(counter.send({ type: 'add' }))).to.equal('SYNOD_NO_SUCH_ACTOR');
     });
 
     it('lists all of 2,500 actors', async () => {
@@ -86,8 +81,8 @@ for (const storage of ['in memory', 'on disk'] as const) {
         system.start('counter', { id: 'good' }),
       ]);
       await bad.send({ type: 'throw' });
-      expect(await rejection(bad.waitFor(() => false))).to.equal('SYNOD_ACTOR_FAILED');
-      expect(await rejection(bad.send({ type: 'add' }))).to.equal('SYNOD_ACTOR_FAILED');
+      expect(await codeOf(bad.waitFor(() => false))).to.equal('SYNOD_ACTOR_FAILED');
+      expect(await codeOf(bad.send({ type: 'add' }))).to.equal('SYNOD_ACTOR_FAILED');
       expect((await good.ask({ type: 'add' })).context.count).to.equal(1);
       expect(failed).to.deep.equal(['bad', 'Error: as the test will have it', false]);
     });
@@ -103,7 +98,7 @@ for (const storage of ['in memory', 'on disk'] as const) {
         expect((await counter.ask({ type: 'add' })).context.count).to.equal(attempt + 2);
       }
       await counter.send({ type: 'throw' });
-      expect(await rejection(counter.waitFor(() => false))).to.equal('SYNOD_ACTOR_FAILED');
+      expect(await codeOf(counter.waitFor(() => false))).to.equal('SYNOD_ACTOR_FAILED');
     });
 
     it('delivers events between actors on different threads', async () => {
@@ -125,7 +120,7 @@ for (const storage of ['in memory', 'on disk'] as const) {
 
     it('counts an event for an unknown actor as a dead letter', async () => {
       await using system = await open({ threads: 1 });
-      expect(await rejection(system.get('counter', 'none').send({ type: 'add' }))).to.equal(
+      expect(await codeOf(system.get('counter', 'none').send({ type: 'add' }))).to.equal(
         'SYNOD_NO_SUCH_ACTOR',
       );
       expect((await system.status()).threads[0]).to.include({ up: true, deadLetters: 1 });
@@ -135,9 +130,9 @@ for (const storage of ['in memory', 'on disk'] as const) {
       const system = await open();
       expect(() => system.get('wrong' as 'counter', 'a')).to.throw('counter');
       for (const id of ['', 'x'.repeat(513), 'half \ud83d'])
-        expect(await rejection(system.start('counter', { id }))).to.equal('SYNOD_BAD_OPTION');
+        expect(await codeOf(system.start('counter', { id }))).to.equal('SYNOD_BAD_OPTION');
       await system[Symbol.asyncDispose]();
-      expect(await rejection(system.start('counter', { id: 'a' }))).to.equal('SYNOD_CLOSED');
+      expect(await codeOf(system.start('counter', { id: 'a' }))).to.equal('SYNOD_CLOSED');
     });
   });
 }

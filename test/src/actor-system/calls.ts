@@ -2,8 +2,11 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { isDeepStrictEqual } from 'node:util';
 import { expect } from 'chai';
 import { createActor } from 'xstate';
+import { codeOf } from '../../errors.ts';
+import { PATIENT } from '../../timeouts.ts';
+import { until } from '../../waiting.ts';
 import { shipment } from './acceptance-machines.ts';
-import { codeOf, linesOf, type ModeSuite, PATIENT, release, until } from './harness.ts';
+import { linesOf, type ModeSuite, release } from './harness.ts';
 
 const FOREVER = { timeoutMs: Number.POSITIVE_INFINITY };
 const numbers = (length: number) => Array.from({ length }, (_, number) => number);

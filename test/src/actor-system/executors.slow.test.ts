@@ -1,19 +1,18 @@
 import { expect } from 'chai';
 import { createActorSystem, createCluster, openActors } from 'synod';
+import { type CodedError, rejectionOf } from '../../errors.ts';
 import { isLong } from '../../long.ts';
+import { PATIENT } from '../../timeouts.ts';
+import { until } from '../../waiting.ts';
 import { impatient, ledgers } from './acceptance-applications.ts';
 import {
-  type CodedError,
   describeModes,
   Harness,
   linesOf,
   MACHINES,
   type Machines,
-  PATIENT,
-  rejectionOf,
   release,
   temporaryPaths,
-  until,
 } from './harness.ts';
 
 /** Long enough that an ordinary action is not mistaken for a hang on a busy host. */

@@ -1,17 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { expect } from 'chai';
+import { codeOf, rejectionOf } from '../../errors.ts';
 import { ROOT } from '../../files.ts';
-import {
-  codeOf,
-  describeModes,
-  linesOf,
-  MACHINES,
-  MODES,
-  PATIENT,
-  rejectionOf,
-  release,
-  until,
-} from './harness.ts';
+import { PATIENT } from '../../timeouts.ts';
+import { until } from '../../waiting.ts';
+import { describeModes, linesOf, MACHINES, MODES, release } from './harness.ts';
 
 /**
  * Returns the line of the machines module that an error message refers to, in the compiled file or, with

@@ -1,8 +1,6 @@
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { inspect } from 'node:util';
 import {
   type ActorSystem,
   type CreateActorSystemOptions,
@@ -11,18 +9,16 @@ import {
   type ReplicatedActorSystem,
 } from 'synod';
 import type { EventObject } from 'xstate';
+import type { CodedError } from '../../errors.ts';
 import { moduleBeside } from '../../files.ts';
 import { type PostgresServer, usePostgres } from '../../postgres-server.ts';
+import { until } from '../../waiting.ts';
 
 export type Machines = typeof import('./acceptance-machines.ts');
 export const MACHINES = moduleBeside('./acceptance-machines', import.meta.url);
 
 export const MODES = ['in-memory', 'durable', 'replicated'] as const;
 export type Mode = (typeof MODES)[number] | 'partitioned' | 'postgres';
-
-/** The timeout for something that is expected to happen. Only a failing test waits this long. */
-const TIMEOUT_MS = 40_000;
-export const PATIENT = { timeoutMs: TIMEOUT_MS };
 
 /**
  * Timeouts that prevent failovers. A busy host can stall the leader, and a failover repeats actions, which
@@ -32,29 +28,6 @@ const STEADY_LEADER = { heartbeatMs: 50, electionTimeoutMs: 30_000, quorumTimeou
 
 /** A lease that a busy host does not lose, for the same reason. */
 export const STEADY_LEASE = { leaseMs: 60_000 };
-
-export type CodedError = Error & { readonly code?: string };
-
-/** Resolves with the error that a promise rejects with. Rejects if the promise resolves. */
-export function rejectionOf(promise: Promise<unknown>): Promise<CodedError> {
-  return promise.then(
-    (value) => Promise.reject(new Error(`expected a rejection, but got ${inspect(value, { depth: 1 })}`)),
-    (error: CodedError) => error,
-  );
-}
-
-export async function codeOf(promise: Promise<unknown>): Promise<string | undefined> {
-  return (await rejectionOf(promise)).code;
-}
-
-/** Polls until the condition holds. */
-export async function until(condition: () => boolean | Promise<boolean>): Promise<void> {
-  const deadlineMs = performance.now() + TIMEOUT_MS;
-  while (!(await condition())) {
-    if (performance.now() > deadlineMs) throw new Error(`timed out waiting for ${condition}`);
-    await sleep(5);
-  }
-}
 
 /** Waits until a number of processes share all shards of a system evenly. */
 export function untilBalanced(

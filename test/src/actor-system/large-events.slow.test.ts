@@ -11,6 +11,7 @@ import { settingsInProcess } from '../../../src/actor-system/backends/replicated
 import { Cluster } from '../../../src/cluster/cluster.ts';
 import { settingsBetweenHosts } from '../../../src/cluster/network/multi-host-settings.ts';
 import { PROTOCOL_NAMES, PROTOCOLS, type ProtocolName } from '../../../src/cluster/protocols.ts';
+import { driverOf } from '../../waiting.ts';
 
 const NODES = ['0', '1', '2'];
 const [LEADER, ...FOLLOWERS] = NODES as [string, ...string[]];
@@ -41,7 +42,7 @@ async function open(protocol: ProtocolName, settings: object) {
     loadWorker: async ({ options }, context) =>
       new Executor(context, userCodeOf(machines), options as ExecutorSettings),
   });
-  const run = <Result>(promise: Promise<Result>) => host.runWhile(promise, 60_000);
+  const run = driverOf(host);
   const cluster = new Cluster(protocol, host, {});
   await run(cluster.start());
   const system = await run(openReplicated<typeof machines>(cluster, { machines, clientId: 'client' }));

@@ -1,8 +1,9 @@
 import { once } from 'node:events';
 import { expect } from 'chai';
 import { createActorSystem } from 'synod';
+import { rejectionOf } from '../../errors.ts';
 import { useTemporaryFolder } from '../../temporary-folder.ts';
-import { MACHINES, type Machines, rejectionOf } from './harness.ts';
+import { MACHINES, type Machines } from './harness.ts';
 
 describe('the onOpen option', () => {
   const folder = useTemporaryFolder();

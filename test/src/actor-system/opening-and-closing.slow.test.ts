@@ -4,8 +4,10 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'chai';
 import { createActorSystem } from 'synod';
+import { codeOf, rejectionOf } from '../../errors.ts';
+import { PATIENT } from '../../timeouts.ts';
+import { until } from '../../waiting.ts';
 import {
-  codeOf,
   Harness,
   type HarnessOptions,
   linesOf,
@@ -13,11 +15,8 @@ import {
   type Machines,
   MODES,
   type Mode,
-  PATIENT,
-  rejectionOf,
   release,
   temporaryPaths,
-  until,
 } from './harness.ts';
 
 const STORED_MODES = ['durable', 'replicated'] as const;

@@ -5,7 +5,9 @@
 import { open, Session } from 'node:inspector';
 import { join } from 'node:path';
 import { createActorSystem } from 'synod';
-import { Harness, linesOf, MACHINES, type Machines, MODES, PATIENT, until } from './harness.ts';
+import { PATIENT } from '../../timeouts.ts';
+import { until } from '../../waiting.ts';
+import { Harness, linesOf, MACHINES, type Machines, MODES } from './harness.ts';
 import { stepWallClock } from './step-wall-clock.ts';
 
 const [name, folder] = process.argv.slice(2) as [keyof typeof scenarios, string];

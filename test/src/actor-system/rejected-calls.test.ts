@@ -5,8 +5,8 @@ import { actorOf, fromRequest } from '../../../machines/actor-system/index.ts';
 import { ActorSystem } from '../../../src/actor-system/system/actor-system.ts';
 import { actorPrompt } from '../../../src/tools/shell/page-prompt.ts';
 import { createTestSystem } from '../../../src/tools/testing/index.ts';
+import { rejectionOf } from '../../errors.ts';
 import { ShardWorld } from '../../machines/actor-system/shard-world.ts';
-import { rejectionOf } from './harness.ts';
 
 const STOP = { type: 'xstate.stop' };
 

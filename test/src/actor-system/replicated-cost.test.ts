@@ -8,6 +8,7 @@ import { openReplicated } from '../../../src/actor-system/backends/replicated/re
 import { settingsInProcess } from '../../../src/actor-system/backends/replicated/start-replicated.ts';
 import { Cluster } from '../../../src/cluster/cluster.ts';
 import { PROTOCOL_NAMES, PROTOCOLS, type ProtocolName } from '../../../src/cluster/protocols.ts';
+import { driverOf } from '../../waiting.ts';
 
 const LATENCY_MS = 4;
 const FLUSH_MS = 3;
@@ -39,7 +40,7 @@ async function open(protocol: ProtocolName) {
     loadWorker: async ({ options }, context) =>
       new Executor(context, userCodeOf(machines), options as ExecutorSettings),
   });
-  const run = <Result>(promise: Promise<Result>) => host.runWhile(promise, 60_000);
+  const run = driverOf(host);
   const cluster = new Cluster(protocol, host, {});
   await run(cluster.start());
   const system = await run(openReplicated<typeof machines>(cluster, { machines, clientId: 'client' }));

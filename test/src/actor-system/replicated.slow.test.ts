@@ -3,16 +3,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { type CreateReplicatedActorSystemOptions, createActorSystem } from 'synod';
+import { codeOf } from '../../errors.ts';
 import { moduleBeside } from '../../files.ts';
 
 type Machines = typeof import('./machines.ts');
 const machines = moduleBeside('./machines', import.meta.url);
-
-const rejection = (promise: Promise<unknown>) =>
-  promise.then(
-    () => 'it resolved',
-    (error: { readonly code?: string }) => error.code ?? error,
-  );
 
 describe('a replicated actor system on threads', () => {
   let folder = '';
@@ -94,6 +89,6 @@ describe('a replicated actor system on threads', () => {
     ]);
     await bad.send({ type: 'die' }, { timeoutMs: 50_000 });
     expect((await good.ask({ type: 'add' }, { timeoutMs: 50_000 })).context.count).to.equal(1);
-    expect(await rejection(bad.waitFor(() => false, { timeoutMs: 50_000 }))).to.equal('SYNOD_ACTOR_FAILED');
+    expect(await codeOf(bad.waitFor(() => false, { timeoutMs: 50_000 }))).to.equal('SYNOD_ACTOR_FAILED');
   });
 });

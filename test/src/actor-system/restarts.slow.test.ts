@@ -3,16 +3,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { type CreateActorSystemOptions, createActorSystem } from 'synod';
+import { codeOf } from '../../errors.ts';
 import { moduleBeside } from '../../files.ts';
 
 type Machines = typeof import('./machines.ts');
 const machines = moduleBeside('./machines', import.meta.url);
-
-const rejection = (promise: Promise<unknown>) =>
-  promise.then(
-    () => 'it resolved',
-    (error: { readonly code?: string }) => error.code ?? error,
-  );
 
 describe('recovery of a durable actor system', () => {
   let folder = '';
@@ -109,7 +104,7 @@ describe('recovery of a durable actor system', () => {
       ]);
       await bad.send({ type });
       expect((await good.ask({ type: 'add' }, { timeoutMs: 50_000 })).context.count).to.equal(1);
-      expect(await rejection(bad.waitFor(() => false, { timeoutMs: 50_000 }))).to.equal('SYNOD_ACTOR_FAILED');
+      expect(await codeOf(bad.waitFor(() => false, { timeoutMs: 50_000 }))).to.equal('SYNOD_ACTOR_FAILED');
     });
 
   it('migrates actors of a changed machine, and leaves incompatible actors unchanged', async () => {
@@ -134,8 +129,8 @@ describe('recovery of a durable actor system', () => {
       await using system = await createActorSystem<typeof import('./upgrades/changed-machines.ts')>(changed);
       expect((await system.get('ticket', 'a').ask({ type: 'use' })).value).to.equal('used');
       const coat = system.get('coat', 'b');
-      expect(await rejection(coat.send({ type: 'go' }))).to.equal('SYNOD_ACTOR_UNREADABLE');
-      expect(await rejection(system.get('hat', 'c').getSnapshot())).to.equal('SYNOD_ACTOR_UNREADABLE');
+      expect(await codeOf(coat.send({ type: 'go' }))).to.equal('SYNOD_ACTOR_UNREADABLE');
+      expect(await codeOf(system.get('hat', 'c').getSnapshot())).to.equal('SYNOD_ACTOR_UNREADABLE');
       expect(await coat.getSnapshot().catch(String)).to.match(
         /coat\/b was saved in state "hung" by version 1/,
       );

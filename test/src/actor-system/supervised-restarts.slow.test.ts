@@ -1,5 +1,8 @@
 import { expect } from 'chai';
-import { codeOf, describeModes, linesOf, MODES, PATIENT, rejectionOf, release, until } from './harness.ts';
+import { codeOf, rejectionOf } from '../../errors.ts';
+import { PATIENT } from '../../timeouts.ts';
+import { until } from '../../waiting.ts';
+import { describeModes, linesOf, MODES, release } from './harness.ts';
 
 const supervision = { restartsMax: 2, backOffMs: 5 };
 

@@ -2,16 +2,17 @@ import { expect } from 'chai';
 import { type MachineApplication, openActors } from 'synod';
 import { createSimulatedCluster } from 'synod/simulation';
 import { type AnyStateMachine, createActor, createMachine, sendTo } from 'xstate';
+import { codeOf } from '../../errors.ts';
+import { driverOf } from '../../waiting.ts';
 import { type BurstInput, bursts, fuses, supervised, timers, vaults } from './acceptance-applications.ts';
 import { Money } from './acceptance-machines.ts';
-import { codeOf } from './harness.ts';
 
 const NODES = [0, 1, 2];
 
 /** Starts a simulated cluster that hosts one machine, and opens a client for its actors. */
 async function simulate<Machine extends AnyStateMachine>(application: MachineApplication<Machine>) {
   const { cluster, world } = createSimulatedCluster({ protocol: 'raft', nodes: 3, seed: 1, application });
-  const run = <Value>(work: Promise<Value>) => world.runWhile(work, 60_000);
+  const run = driverOf(world);
   const advance = (ms: number) => world.run(world.clock.now() + ms);
   const connect = async () => {
     const client = await run(cluster.client());

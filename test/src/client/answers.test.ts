@@ -3,6 +3,7 @@ import type { SynodError } from '../../../actors/support/errors.ts';
 import { kv } from '../../../src/applications/key-value-store/application.ts';
 import { openKeyValueStore } from '../../../src/applications/key-value-store/client.ts';
 import { createSimulatedCluster } from '../../../src/tools/simulation/simulated-cluster.ts';
+import { driverOf } from '../../waiting.ts';
 import { SPECIMENS, shelf } from './programs/shelf.ts';
 
 /** Values that resemble a page, an error or a rejection from a replica or an application. */
@@ -28,7 +29,7 @@ for (const protocol of ['paxos', 'raft'] as const) {
       application: [kv, shelf],
       seed: 1,
     });
-    const run = <Value>(work: Promise<Value>) => world.runWhile(work, 5000);
+    const run = driverOf(world, 5000);
     before(() => run(cluster.start()));
     after(() => cluster[Symbol.asyncDispose]());
 

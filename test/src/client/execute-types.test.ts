@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import type { Application } from '../../../machines/replication/application/application.ts';
 import type { Client } from '../../../src/client/client.ts';
 import { createSimulatedCluster } from '../../../src/tools/simulation/simulated-cluster.ts';
+import { driverOf } from '../../waiting.ts';
 import { type Total, totals } from './programs/totals.ts';
 
 /** Returns an identity function that compiles only if its argument has exactly the type `Expected`. */
@@ -20,7 +21,7 @@ describe('the result type of Client.execute', () => {
       application: totals,
       seed: 1,
     });
-    const run = <Value>(work: Promise<Value>) => world.runWhile(work, 20_000);
+    const run = driverOf(world, 20_000);
     await run(cluster.start());
     const client: Client = await run(cluster.client());
     const results = [

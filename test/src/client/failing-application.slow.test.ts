@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import type { SynodError } from '../../../actors/support/errors.ts';
 import { RESULT_BYTES_MAX } from '../../../machines/shared/limits.ts';
 import { createSimulatedCluster } from '../../../src/tools/simulation/simulated-cluster.ts';
+import { driverOf } from '../../waiting.ts';
 import { FAULTS, type FragileOperation, fragile } from './programs/fragile.ts';
 
 const NODES = [0, 1, 2];
@@ -14,7 +15,7 @@ for (const protocol of ['paxos', 'raft'] as const) {
       application: fragile,
       seed: 1,
     });
-    const run = <Value>(work: Promise<Value>) => world.runWhile(work, 20_000);
+    const run = driverOf(world, 20_000);
     before(() => run(cluster.start()));
     after(() => cluster[Symbol.asyncDispose]());
 

@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import type { SynodError } from '../../../actors/support/errors.ts';
 import { OPERATION_BYTES_MAX, packedBytesOver } from '../../../machines/shared/limits.ts';
 import { createSimulatedCluster } from '../../../src/tools/simulation/simulated-cluster.ts';
+import { driverOf } from '../../waiting.ts';
 import { lengths } from './programs/lengths.ts';
 
 const MIB = 1024 * 1024;
@@ -13,7 +14,7 @@ describe('large operations, queries and responses', () => {
     application: lengths,
     seed: 1,
   });
-  const run = <Value>(work: Promise<Value>) => world.runWhile(work, 60_000);
+  const run = driverOf(world);
   before(() => run(cluster.start()));
   after(() => cluster[Symbol.asyncDispose]());
 

@@ -1,8 +1,7 @@
 import { expect } from 'chai';
-import { createCluster, type SynodError } from 'synod';
+import { createCluster } from 'synod';
+import { codeOf } from '../../errors.ts';
 import { careless } from './programs/careless.ts';
-
-const codeOf = (call: Promise<unknown>) => call.catch(({ code }: SynodError) => code);
 
 describe('an application that leaves a rejected promise unhandled', () => {
   it('causes a warning and stops no node', async () => {

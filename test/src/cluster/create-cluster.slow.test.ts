@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { createCluster, kv, openKeyValueStore, type SynodError } from 'synod';
+import { errorCode } from '../../errors.ts';
 
 describe('createCluster with real threads and disks', () => {
   let folder = '';
@@ -59,7 +60,6 @@ describe('createCluster with real threads and disks', () => {
   }
   const corrupt = (node: number, what: 'journal' | 'store') =>
     writeFileSync(join(folder, String(node), what, 'data.mdb'), 'this is no journal');
-  const codeOf = (error: Error | undefined) => (error as SynodError | undefined)?.code;
 
   it('readmits a node with a corrupt journal and emits a warning', async () => {
     await fill();
@@ -69,8 +69,8 @@ describe('createCluster with real threads and disks', () => {
     await using cluster = await createCluster({
       ...options,
       dataDir: folder,
-      onNodeEnded: (node, error) => ended.push([node, codeOf(error)]),
-      onWarning: (warning) => warnings.push(codeOf(warning)),
+      onNodeEnded: (node, error) => ended.push([node, errorCode(error)]),
+      onWarning: (warning) => warnings.push(errorCode(warning)),
     });
     expect(ended).to.deep.equal([]);
     expect(warnings).to.deep.equal(['SYNOD_SET_ASIDE']);
@@ -91,7 +91,7 @@ describe('createCluster with real threads and disks', () => {
       await using cluster = await createCluster({
         ...options,
         dataDir: folder,
-        onNodeEnded: (node, error) => ended.push([node, codeOf(error)]),
+        onNodeEnded: (node, error) => ended.push([node, errorCode(error)]),
       });
       expect(ended).to.deep.equal([[1, 'SYNOD_WRONG_FOLDER']]);
       expect(await openKeyValueStore(await cluster.client()).get('a')).to.equal('1');
@@ -103,7 +103,7 @@ describe('createCluster with real threads and disks', () => {
       await fill();
       for (const node of [1, 2]) corrupt(node, what);
       const before = [1, 2].map((node) => readdirSync(join(folder, String(node))));
-      const refused = await createCluster({ ...options, dataDir: folder }).then(() => undefined, codeOf);
+      const refused = await createCluster({ ...options, dataDir: folder }).then(() => undefined, errorCode);
       expect(refused).to.equal('SYNOD_CORRUPT_JOURNAL');
       expect([1, 2].map((node) => readdirSync(join(folder, String(node))))).to.deep.equal(before);
     });
@@ -115,7 +115,7 @@ describe('createCluster with real threads and disks', () => {
       for (const node of [1, 2, 0]) {
         corrupt(node, 'store');
         const warnings: (string | undefined)[] = [];
-        const onWarning = (warning: Error) => void warnings.push(codeOf(warning));
+        const onWarning = (warning: Error) => void warnings.push(errorCode(warning));
         await using cluster = await createCluster({ ...options, settings, dataDir: folder, onWarning });
         const store = openKeyValueStore(await cluster.client());
         expect(await store.get('a')).to.equal('1');

@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import { type Cluster, kv, openKeyValueStore, type SynodError } from 'synod';
 import { createSimulatedCluster } from 'synod/simulation';
 import { pause } from '../../../actors/core/world.ts';
+import { driverOf } from '../../waiting.ts';
 import { randomNumbers } from './programs/random-numbers.ts';
 
 const LIMIT_MS = 60_000;
@@ -17,23 +18,23 @@ describe('divergence detection', () => {
         application: [kv, randomNumbers],
         onWarning: (warning) => void warnings.push(warning as SynodError),
       });
-      const until = <Value>(work: Promise<Value>) => world.runWhile(work, LIMIT_MS);
+      const drive = driverOf(world, LIMIT_MS);
       const differences = async ({ status }: Pick<Cluster, 'status'> = cluster) =>
-        (await until(status.call(cluster))).differences;
-      await until(cluster.start());
-      const client = await until(cluster.client());
-      await until(openKeyValueStore(client).put('a', 'b'));
-      await until(client.execute(randomNumbers, 'constant'));
+        (await drive(status.call(cluster))).differences;
+      await drive(cluster.start());
+      const client = await drive(cluster.client());
+      await drive(openKeyValueStore(client).put('a', 'b'));
+      await drive(client.execute(randomNumbers, 'constant'));
       for (const node of cluster.nodes) {
-        await until(cluster.crash(node));
-        await until(cluster.restart(node));
+        await drive(cluster.crash(node));
+        await drive(cluster.restart(node));
       }
-      await until(client.execute(randomNumbers, 'constant'));
-      await until(pause(world.clock, 1000));
+      await drive(client.execute(randomNumbers, 'constant'));
+      await drive(pause(world.clock, 1000));
       expect(await differences()).to.deep.equal([]);
 
-      for (let time = 0; time < 3; time++) await until(client.execute(randomNumbers, 'draw'));
-      await until(pause(world.clock, 1000));
+      for (let time = 0; time < 3; time++) await drive(client.execute(randomNumbers, 'draw'));
+      await drive(pause(world.clock, 1000));
       const found = await differences();
       expect(found.map(({ application }) => application)).to.deep.equal(['random-numbers', 'random-numbers']);
       expect(warnings.map(({ code }) => code)).to.deep.equal([
@@ -42,7 +43,7 @@ describe('divergence detection', () => {
       ]);
       expect(warnings[0]!.message).to.match(/"random-numbers" has different data on node \d and node \d/);
       expect(warnings[0]!.message).to.include('(version 7)');
-      await until(cluster[Symbol.asyncDispose]());
+      await drive(cluster[Symbol.asyncDispose]());
     });
   }
 });

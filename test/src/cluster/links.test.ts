@@ -1,7 +1,8 @@
 import { expect } from 'chai';
-import { kv, openKeyValueStore, type SynodError } from 'synod';
+import { kv, openKeyValueStore } from 'synod';
 import { createSimulatedCluster } from 'synod/simulation';
 import type { LinkEndpoint } from '../../../src/cluster/link-controls.ts';
+import { codeOf } from '../../errors.ts';
 
 describe('link fault injection', () => {
   it('adds the configured delay in a simulation, and removes it on reset', async () => {
@@ -73,11 +74,4 @@ describe('link fault injection', () => {
 function linksOf(nodes: readonly number[]): [LinkEndpoint, LinkEndpoint][] {
   const ends: readonly LinkEndpoint[] = ['clients', ...nodes];
   return ends.flatMap((a, index) => ends.slice(index + 1).map((b): [LinkEndpoint, LinkEndpoint] => [a, b]));
-}
-
-function codeOf(work: Promise<unknown>): Promise<string | undefined> {
-  return work.then(
-    () => undefined,
-    (error: SynodError) => error.code,
-  );
 }

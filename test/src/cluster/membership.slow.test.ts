@@ -9,7 +9,9 @@ import {
   type SynodError,
 } from 'synod';
 import { createSimulatedCluster } from 'synod/simulation';
+import { codeOf, errorCode, rejectionIfAny } from '../../errors.ts';
 import { useTemporaryFolder } from '../../temporary-folder.ts';
+import { driverOf } from '../../waiting.ts';
 
 const CONCURRENT_WRITES = 20;
 
@@ -58,13 +60,6 @@ async function leaderOf(cluster: Cluster): Promise<number> {
   const { leader } = await cluster.status();
   if (leader === undefined) throw new Error('there is no leader');
   return leader;
-}
-
-async function codeOf(work: Promise<unknown>): Promise<string | undefined> {
-  return work.then(
-    () => undefined,
-    (error: SynodError) => error.code,
-  );
 }
 
 describe('Raft membership with real threads and disks', () => {
@@ -157,46 +152,46 @@ describe('Raft membership with real threads and disks', () => {
 describe('a membership change', () => {
   async function openSimulated(protocol: 'paxos' | 'raft', nodes: number) {
     const { cluster, world } = createSimulatedCluster({ protocol, nodes, application: kv, seed: 1 });
-    const until = <Value>(work: Promise<Value>): Promise<Value> => world.runWhile(work, 120_000);
-    await until(cluster.start());
-    return { cluster, until };
+    const drive = driverOf(world, 120_000);
+    await drive(cluster.start());
+    return { cluster, drive };
   }
 
   it('is rejected by Multi-Paxos and has no effect', async () => {
-    const { cluster, until } = await openSimulated('paxos', 3);
+    const { cluster, drive } = await openSimulated('paxos', 3);
     for (const change of [
       () => cluster.addNode(),
       () => cluster.removeNode(1),
       () => cluster.replaceNode(1),
       () => cluster.transferLeadership(1),
     ]) {
-      expect(await until(codeOf(change()))).to.equal('SYNOD_UNSUPPORTED');
+      expect(await drive(codeOf(change()))).to.equal('SYNOD_UNSUPPORTED');
     }
     expect(cluster.nodes).to.deep.equal([0, 1, 2]);
   });
 
   it('never removes the last node, even if all nodes are removed concurrently', async () => {
     const alone = await openSimulated('raft', 1);
-    expect(await alone.until(codeOf(alone.cluster.removeNode(0)))).to.equal('SYNOD_BAD_OPTION');
-    const { cluster, until } = await openSimulated('raft', 2);
-    const removals = [0, 1].map((node) => codeOf(cluster.removeNode(node)));
-    expect(await until(Promise.all(removals))).to.deep.equal([undefined, 'SYNOD_BAD_OPTION']);
-    const store = openKeyValueStore(await until(cluster.client()));
-    await until(store.put('a', '1'));
-    expect(await until(store.get('a'))).to.equal('1');
+    expect(await alone.drive(codeOf(alone.cluster.removeNode(0)))).to.equal('SYNOD_BAD_OPTION');
+    const { cluster, drive } = await openSimulated('raft', 2);
+    const removals = [0, 1].map((node) => rejectionIfAny(cluster.removeNode(node)).then(errorCode));
+    expect(await drive(Promise.all(removals))).to.deep.equal([undefined, 'SYNOD_BAD_OPTION']);
+    const store = openKeyValueStore(await drive(cluster.client()));
+    await drive(store.put('a', '1'));
+    expect(await drive(store.get('a'))).to.equal('1');
     expect(cluster.nodes).to.deep.equal([1]);
   });
 
   it('is rejected for an unknown node, and on a closed cluster', async () => {
-    const { cluster, until } = await openSimulated('raft', 3);
+    const { cluster, drive } = await openSimulated('raft', 3);
     for (const change of [
       () => cluster.removeNode(9),
       () => cluster.replaceNode(9),
       () => cluster.transferLeadership(9),
     ]) {
-      expect(await until(codeOf(change()))).to.equal('SYNOD_NO_SUCH_NODE');
+      expect(await drive(codeOf(change()))).to.equal('SYNOD_NO_SUCH_NODE');
     }
-    await until(cluster[Symbol.asyncDispose]());
+    await drive(cluster[Symbol.asyncDispose]());
     for (const change of [
       () => cluster.addNode(),
       () => cluster.removeNode(1),
@@ -206,42 +201,42 @@ describe('a membership change', () => {
   });
 
   it('fails without a majority, and succeeds once the majority is back', async () => {
-    const { cluster, until } = await openSimulated('raft', 3);
-    await until(Promise.all([cluster.crash(1), cluster.crash(2)]));
-    expect(await until(codeOf(cluster.addNode({ timeoutMs: 1000 })))).to.equal('SYNOD_NO_QUORUM');
-    expect(await until(codeOf(cluster.transferLeadership(0, { timeoutMs: 1000 })))).to.equal(
+    const { cluster, drive } = await openSimulated('raft', 3);
+    await drive(Promise.all([cluster.crash(1), cluster.crash(2)]));
+    expect(await drive(codeOf(cluster.addNode({ timeoutMs: 1000 })))).to.equal('SYNOD_NO_QUORUM');
+    expect(await drive(codeOf(cluster.transferLeadership(0, { timeoutMs: 1000 })))).to.equal(
       'SYNOD_NO_QUORUM',
     );
     expect(cluster.nodes, 'the new node still exists').to.deep.equal([0, 1, 2, 3]);
-    await until(cluster.restart(1));
-    await until(cluster.removeNode(3));
-    expect(await until(cluster.addNode())).to.equal(4);
+    await drive(cluster.restart(1));
+    await drive(cluster.removeNode(3));
+    expect(await drive(cluster.addNode())).to.equal(4);
   });
 
   /** Adds a node that crashes while it is still a learner. */
   async function addCrashingNode(options?: { readonly signal?: AbortSignal }) {
-    const { cluster, until } = await openSimulated('raft', 3);
+    const { cluster, drive } = await openSimulated('raft', 3);
     let ended = () => {};
     const hasEnded = new Promise<void>((resolve) => {
       ended = resolve;
     });
     cluster.onNodeAdded((node) => void cluster.crash(node).then(ended));
     const adding = cluster.addNode(options).catch((error: SynodError) => error);
-    await until(hasEnded);
-    return { cluster, until, adding };
+    await drive(hasEnded);
+    return { cluster, drive, adding };
   }
   const SOON = { timeoutMs: 5000 };
 
   it('reports what it is waiting for, lets other changes overtake it, and then completes', async () => {
-    const { cluster, until, adding } = await addCrashingNode();
-    expect((await until(cluster.status())).changes).to.deep.equal([
+    const { cluster, drive, adding } = await addCrashingNode();
+    expect((await drive(cluster.status())).changes).to.deep.equal([
       { what: 'adding node 3', waitsFor: 'node 3, which is down' },
     ]);
-    await until(cluster.transferLeadership(1, SOON));
-    await until(cluster.removeNode(0, SOON));
-    await until(cluster.restart(3));
-    expect(await until(adding)).to.equal(3);
-    const { nodes, changes } = await until(cluster.status());
+    await drive(cluster.transferLeadership(1, SOON));
+    await drive(cluster.removeNode(0, SOON));
+    await drive(cluster.restart(3));
+    expect(await drive(adding)).to.equal(3);
+    const { nodes, changes } = await drive(cluster.status());
     expect(nodes.map(({ node, member }) => [node, member])).to.deep.equal(
       [1, 2, 3].map((node) => [node, 'voter']),
     );
@@ -250,24 +245,24 @@ describe('a membership change', () => {
 
   it('is abandoned when its new node is removed or its signal is aborted', async () => {
     const removed = await addCrashingNode();
-    await removed.until(removed.cluster.removeNode(3, SOON));
-    expect(await removed.until(removed.adding)).to.have.property('code', 'SYNOD_GIVEN_UP');
+    await removed.drive(removed.cluster.removeNode(3, SOON));
+    expect(await removed.drive(removed.adding)).to.have.property('code', 'SYNOD_GIVEN_UP');
     expect(removed.cluster.nodes).to.deep.equal([0, 1, 2]);
 
     const controller = new AbortController();
-    const { until, adding, cluster } = await addCrashingNode({ signal: controller.signal });
+    const { drive, adding, cluster } = await addCrashingNode({ signal: controller.signal });
     controller.abort();
-    expect(await until(adding)).to.have.property('code', 'SYNOD_GIVEN_UP');
-    await until(cluster.removeNode(3, SOON));
-    expect(await until(cluster.addNode({ ...SOON, signal: AbortSignal.abort() }).catch(String))).to.match(
+    expect(await drive(adding)).to.have.property('code', 'SYNOD_GIVEN_UP');
+    await drive(cluster.removeNode(3, SOON));
+    expect(await drive(cluster.addNode({ ...SOON, signal: AbortSignal.abort() }).catch(String))).to.match(
       /was abandoned/,
     );
   });
 
   it('names what it was waiting for in its timeout error', async () => {
-    const { cluster, until } = await openSimulated('raft', 3);
+    const { cluster, drive } = await openSimulated('raft', 3);
     cluster.onNodeAdded((node) => void cluster.crash(node));
-    const refused = await until(cluster.addNode({ timeoutMs: 500 }).catch(String));
+    const refused = await drive(cluster.addNode({ timeoutMs: 500 }).catch(String));
     expect(refused).to.match(/adding node 3 \(waiting for node 3, which is down\) timed out after 500 ms/);
   });
 });

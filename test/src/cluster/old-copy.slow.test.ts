@@ -2,10 +2,9 @@ import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { createCluster, kv, openKeyValueStore, type SynodError } from 'synod';
+import { createCluster, kv, openKeyValueStore } from 'synod';
+import { errorCode } from '../../errors.ts';
 import { steady } from '../../steady-coordinator.ts';
-
-const codeOf = (error: unknown) => (error as SynodError | undefined)?.code;
 
 describe('a node whose folder is replaced with an old copy', () => {
   let folder = '';
@@ -28,7 +27,7 @@ describe('a node whose folder is replaced with an old copy', () => {
         nodes: 3,
         application: kv,
         dataDir: data(),
-        onWarning: (warning) => warnings.push(codeOf(warning)),
+        onWarning: (warning) => warnings.push(errorCode(warning)),
       });
       const store = openKeyValueStore(await cluster.client({ timeoutMs: 2000 }));
       await store.put('colour', 'old');
@@ -42,7 +41,7 @@ describe('a node whose folder is replaced with an old copy', () => {
       await cluster.restart(1);
       await cluster.restart(2);
       // Neither node may answer: node 2 never received the write, and node 1 has lost it.
-      expect(await store.get('colour').then(String, codeOf)).to.be.oneOf([
+      expect(await store.get('colour').then(String, errorCode)).to.be.oneOf([
         'SYNOD_TIMEOUT',
         'SYNOD_NO_QUORUM',
       ]);
@@ -67,7 +66,7 @@ describe('a node whose folder is replaced with an old copy', () => {
       const last = join(folder, 'last');
       cpSync(join(data(), '1'), last, { recursive: true });
       restoreCopy();
-      expect(await createCluster(options).catch(codeOf)).to.equal('SYNOD_OLD_COPY');
+      expect(await createCluster(options).catch(errorCode)).to.equal('SYNOD_OLD_COPY');
       rmSync(join(data(), '1'), { recursive: true });
       cpSync(last, join(data(), '1'), { recursive: true });
       await using cluster = await createCluster(options);
@@ -81,7 +80,7 @@ describe('a node whose folder is replaced with an old copy', () => {
     const putIn = async (value: string) => {
       await using cluster = await createCluster({
         ...options,
-        onNodeEnded: (node, error) => ended.push([node, codeOf(error)]),
+        onNodeEnded: (node, error) => ended.push([node, errorCode(error)]),
       });
       const client = await cluster.client({ node: 0 });
       await client.put('colour', value);

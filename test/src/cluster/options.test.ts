@@ -5,7 +5,7 @@ import { expect } from 'chai';
 import { BadOptionError, createCluster, kv, openKeyValueStore } from 'synod';
 
 /** Expects a call to fail with BadOptionError, and returns the error's message. */
-async function rejectionOf(call: () => unknown): Promise<string> {
+async function badOptionMessage(call: () => unknown): Promise<string> {
   try {
     await call();
   } catch (error) {
@@ -26,11 +26,13 @@ describe('cluster option validation', () => {
     const folder = mkdtempSync(join(tmpdir(), 'synod-test-'));
     try {
       const { journal: _, ...onDisk } = paxos;
-      expect(await rejectionOf(() => create({ ...onDisk, datadir: folder }))).to.equal(
+      expect(await badOptionMessage(() => create({ ...onDisk, datadir: folder }))).to.equal(
         'datadir: unknown option; did you mean dataDir?',
       );
       const trace = join(folder, 'trace');
-      expect(await rejectionOf(() => create({ ...paxos, trace, dataDir: folder }))).to.match(/^dataDir: /);
+      expect(await badOptionMessage(() => create({ ...paxos, trace, dataDir: folder }))).to.match(
+        /^dataDir: /,
+      );
       expect(existsSync(trace)).to.equal(false);
       expect(readdirSync(folder)).to.deep.equal([]);
     } finally {
@@ -111,7 +113,7 @@ describe('cluster option validation', () => {
   ];
   for (const [what, options, message] of wrong) {
     it(`rejects ${what}, and names the option`, async () => {
-      expect(await rejectionOf(() => create(options))).to.match(message);
+      expect(await badOptionMessage(() => create(options))).to.match(message);
     });
   }
 
@@ -123,18 +125,18 @@ describe('cluster option validation', () => {
     } as typeof paxos);
     const numbers = { timeoutMs: -1, inFlightMax: -1 };
     for (const [name, value] of Object.entries(numbers))
-      expect(await rejectionOf(() => cluster.client({ [name]: value }))).to.match(
+      expect(await badOptionMessage(() => cluster.client({ [name]: value }))).to.match(
         new RegExp(`^${name}: expected .*; received -1$`),
       );
     const store = openKeyValueStore(await cluster.client());
     const waits = { timeoutMs: '5' } as unknown as { timeoutMs: number };
-    expect(await rejectionOf(() => store.put('a', '1', waits))).to.match(
+    expect(await badOptionMessage(() => store.put('a', '1', waits))).to.match(
       /^timeoutMs: expected .*; received "5"$/,
     );
-    expect(await rejectionOf(() => store.get('a', { timeoutMs: Number.NaN }))).to.match(
+    expect(await badOptionMessage(() => store.get('a', { timeoutMs: Number.NaN }))).to.match(
       /^timeoutMs: expected .*; received NaN$/,
     );
-    expect(await rejectionOf(() => store.scan('', { limit: -1 }).next())).to.match(
+    expect(await badOptionMessage(() => store.scan('', { limit: -1 }).next())).to.match(
       /^limit: expected .*; received -1$/,
     );
     await store.put('a', '1', { timeoutMs: undefined } as object);

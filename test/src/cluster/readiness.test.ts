@@ -6,6 +6,7 @@ import type { NodeStatus } from '../../../src/cluster/cluster-status.ts';
 import { stateOf } from '../../../src/cluster/metrics/node-state.ts';
 import { PROTOCOLS, type ProtocolName } from '../../../src/cluster/protocols.ts';
 import { kv, openKeyValueStore } from '../../../src/index.ts';
+import { driverOf } from '../../waiting.ts';
 
 async function startCluster(protocol: ProtocolName) {
   const nodes = ['0', '1', '2'];
@@ -15,7 +16,7 @@ async function startCluster(protocol: ProtocolName) {
   });
   const host = new SimulatedHost({ nodes, seed: 1, program, network: { latencyMsMin: 4, latencyMsMax: 5 } });
   const cluster = new Cluster(protocol, host);
-  const run = <Result>(promise: Promise<Result>): Promise<Result> => host.runWhile(promise, 60_000);
+  const run = driverOf(host);
   await run(cluster.start());
   const store = openKeyValueStore(await run(cluster.client()));
   await run(store.put('colour', 'blue'));

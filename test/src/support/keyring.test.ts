@@ -3,21 +3,13 @@ import { inspect } from 'node:util';
 import { expect } from 'chai';
 import fc from 'fast-check';
 import { checkedEncryption, Keyring } from '../../../src/support/keyring.ts';
+import { thrownBy } from '../../errors.ts';
 
 const [K1, K2] = [1, 2].map((byte) => Buffer.alloc(32, byte).toString('base64')) as [string, string];
 const ringOf = (keys: Record<string, string>, current?: string) => new Keyring({ keys, current });
 const decrypt = (keyring: Keyring, value: Uint8Array, context = 'here', mayBePlain = false) =>
   Buffer.from(keyring.decrypt(value, context, mayBePlain, () => 'the value'));
 const TEXT = Buffer.from('secret');
-
-function errorOf(run: () => unknown): Error & { code: string } {
-  try {
-    run();
-  } catch (error) {
-    return error as never;
-  }
-  throw new Error('nothing was thrown');
-}
 
 describe('Keyring', () => {
   it('writes the documented format: AES-256-GCM under a subkey from HKDF, with the counter as nonce', () => {
@@ -57,10 +49,10 @@ describe('Keyring', () => {
         const position = at % value.length;
         const flipped = value.map((byte, index) => (index === position ? byte ^ bits : byte));
         for (const altered of [flipped, value.subarray(0, position), Buffer.concat([value, Buffer.of(bits)])])
-          expect(errorOf(() => decrypt(reader, altered)).code).to.match(
+          expect(thrownBy(() => decrypt(reader, altered)).code).to.match(
             /^SYNOD_(DECRYPTION_FAILED|ENCRYPTION_KEY)$/,
           );
-        expect(errorOf(() => decrypt(reader, value, 'there')).code).to.equal('SYNOD_DECRYPTION_FAILED');
+        expect(thrownBy(() => decrypt(reader, value, 'there')).code).to.equal('SYNOD_DECRYPTION_FAILED');
       },
     );
     fc.assert(property, { seed: 1, numRuns: 300 });
@@ -68,9 +60,9 @@ describe('Keyring', () => {
 
   it('names a missing or wrong key, and accepts a plain value only on request', () => {
     const value = ringOf({ k1: K1 }, 'k1').encrypt(TEXT, 'here');
-    expect(errorOf(() => decrypt(ringOf({ k2: K2 }), value)).message).to.contain('needs the key "k1"');
-    expect(errorOf(() => decrypt(ringOf({ k1: K2 }), value)).message).to.contain('the key "k1" is wrong');
-    expect(errorOf(() => decrypt(ringOf({ k1: K1 }), TEXT)).message).to.contain('is not encrypted');
+    expect(thrownBy(() => decrypt(ringOf({ k2: K2 }), value)).message).to.contain('needs the key "k1"');
+    expect(thrownBy(() => decrypt(ringOf({ k1: K2 }), value)).message).to.contain('the key "k1" is wrong');
+    expect(thrownBy(() => decrypt(ringOf({ k1: K1 }), TEXT)).message).to.contain('is not encrypted');
     expect(decrypt(ringOf({ k1: K1 }), TEXT, 'here', true)).to.deep.equal(TEXT);
     expect(ringOf({ k1: K1 }).encrypt(TEXT, 'here')).to.equal(TEXT);
   });
@@ -90,7 +82,7 @@ describe('Keyring', () => {
       { keys: { k1: K1 }, curent: 'k1' },
     ];
     for (const options of invalid) {
-      const error = errorOf(() => checkedEncryption(options, 'encryption'));
+      const error = thrownBy(() => checkedEncryption(options, 'encryption'));
       expect(error.code).to.equal('SYNOD_BAD_OPTION');
       expect(inspect(error, { showHidden: true })).not.to.contain(K1.slice(4, 20));
     }

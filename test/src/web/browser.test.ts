@@ -6,8 +6,9 @@ import { createElement } from 'react';
 import { renderToString } from 'react-dom/server';
 import { connectActor } from 'synod/browser';
 import { Actor, createActor, createMachine, sendTo, waitFor } from 'xstate';
+import { codeOf, rejectionOf } from '../../errors.ts';
 import { isLong } from '../../long.ts';
-import { codeOf, rejectionOf, until } from '../actor-system/harness.ts';
+import { until } from '../../waiting.ts';
 import { type Cart, cutAfter, isOpen, unreachable, useClients } from './clients.ts';
 import { all, BASE, EVENTS_MAX, type Handler, serve, useSystem } from './served.ts';
 

@@ -4,8 +4,9 @@ import { expect } from 'chai';
 import fc from 'fast-check';
 import type { HandlerOptions } from 'synod/http';
 import { waitFor } from 'xstate';
+import { codeOf } from '../../errors.ts';
 import { isLong } from '../../long.ts';
-import { codeOf, until } from '../actor-system/harness.ts';
+import { until } from '../../waiting.ts';
 import { type Cart, cutAfter, isOpen, unreachable, useClients } from './clients.ts';
 import {
   all,

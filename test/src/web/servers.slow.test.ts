@@ -11,8 +11,9 @@ import createFastify from 'fastify';
 import { Hono } from 'hono';
 import { connectActor } from 'synod/browser';
 import { waitFor } from 'xstate';
+import { codeOf } from '../../errors.ts';
 import { ROOT } from '../../files.ts';
-import { codeOf, until } from '../actor-system/harness.ts';
+import { until } from '../../waiting.ts';
 import { listening } from './listening.ts';
 import { type Handler, outcomeOf, serve, useSystem } from './served.ts';
 

@@ -1,14 +1,9 @@
 import { expect } from 'chai';
 import { BadSimulationError } from '../../../../actors/hosts/simulated/index.ts';
+import { rejectionOf } from '../../../errors.ts';
 import { ask, pingHost } from './ping-host.ts';
 
 describe('SimulatedHost membership', () => {
-  const rejection = (work: Promise<unknown>): Promise<unknown> =>
-    work.then(
-      () => undefined,
-      (reason: unknown) => reason,
-    );
-
   it('drops frames to an unknown node, and delivers them once the node is added', async () => {
     const all = pingHost({ nodes: ['a', 'b'], ping: { peers: ['a', 'b', 'd'] } });
     await using host = all.host;
@@ -67,13 +62,13 @@ describe('SimulatedHost membership', () => {
     await using host = all.host;
     await host.start(['a']);
     for (const name of ['a', '', 'x/y', 'clients']) {
-      expect(await rejection(host.add(name)), name).to.be.instanceOf(BadSimulationError);
+      expect(await rejectionOf(host.add(name)), name).to.be.instanceOf(BadSimulationError);
     }
-    expect(await rejection(host.add('d')))
+    expect(await rejectionOf(host.add('d')))
       .to.be.instanceOf(Error)
       .with.property('message', 'cannot load');
     expect(host.nodes).to.deep.equal(['a']);
-    expect(await rejection(host.remove('a'))).to.be.instanceOf(BadSimulationError);
+    expect(await rejectionOf(host.remove('a'))).to.be.instanceOf(BadSimulationError);
     expect(host.nodes).to.deep.equal(['a']);
   });
 });

@@ -1,15 +1,10 @@
 import { expect } from 'chai';
 import { BadSimulationError, type SimulatedHostOptions } from '../../../../actors/hosts/simulated/index.ts';
 import { CorruptJournalError, FilesMissingError, SetAsideError } from '../../../../actors/support/errors.ts';
+import { rejectionIfAny, rejectionOf } from '../../../errors.ts';
 import { ask, pingHost } from './ping-host.ts';
 
 type World = ReturnType<typeof pingHost>;
-
-const rejection = (work: Promise<unknown>): Promise<unknown> =>
-  work.then(
-    () => undefined,
-    (reason: unknown) => reason,
-  );
 
 /** Returns a simulation whose nodes have run for a second and were then killed. */
 async function afterOneRun(options: Partial<SimulatedHostOptions> = {}): Promise<World> {
@@ -71,14 +66,14 @@ describe('data status (memory) of a simulated node', () => {
         const all = await afterOneRun();
         await using host = all.host;
         for (const node of lost) lose(all, node);
-        const outcome = await rejection(host.start(all.nodes));
+        const outcome = await rejectionIfAny(host.start(all.nodes));
         if (enough) {
           expect(outcome).to.equal(undefined);
           expect(all.warnings).to.have.length(lost.length * warnings.length);
         } else {
           expect(outcome).to.be.instanceOf(CorruptJournalError);
           for (const node of lost) {
-            expect(await rejection(host.start([node]))).to.be.instanceOf(CorruptJournalError);
+            expect(await rejectionOf(host.start([node]))).to.be.instanceOf(CorruptJournalError);
           }
           expect(all.warnings).to.deep.equal([]);
         }
@@ -92,7 +87,7 @@ describe('data status (memory) of a simulated node', () => {
       await using host = all.host;
       lose(all, 'b');
       await host.start(['a', 'c']);
-      expect(await rejection(host.start(['b']))).to.be.instanceOf(CorruptJournalError);
+      expect(await rejectionOf(host.start(['b']))).to.be.instanceOf(CorruptJournalError);
       expect(all.warnings).to.deep.equal([]);
     });
   }
@@ -105,11 +100,11 @@ describe('data status (memory) of a simulated node', () => {
     await host.run(2000);
     await host.kill('e');
     host.forget('e');
-    expect(await rejection(host.start(['e']))).to.be.instanceOf(CorruptJournalError);
+    expect(await rejectionOf(host.start(['e']))).to.be.instanceOf(CorruptJournalError);
     await host.remove('a');
     // Two of four members have their data, which is still no majority. After one more removal it is two of
     // three.
-    expect(await rejection(host.start(['e']))).to.be.instanceOf(CorruptJournalError);
+    expect(await rejectionOf(host.start(['e']))).to.be.instanceOf(CorruptJournalError);
     await host.remove('d');
     await host.start(['e']);
     expect(await memoryOf(all, 'e')).to.equal('lost');

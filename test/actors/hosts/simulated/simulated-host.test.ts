@@ -9,16 +9,9 @@ import {
   type TraceRecord,
 } from '../../../../actors/hosts/simulated/index.ts';
 import { BadOptionError, NodeDiedError, RoleFailedError } from '../../../../actors/support/errors.ts';
+import { rejectionOf } from '../../../errors.ts';
 import { moduleBeside, nodeArguments } from '../../../files.ts';
 import { ask, pingHost, stormHash } from './ping-host.ts';
-
-/** Returns the error that a promise rejects with. */
-async function rejection(promise: Promise<unknown>): Promise<unknown> {
-  return promise.then(
-    () => expect.fail('expected the promise to reject'),
-    (error: unknown) => error,
-  );
-}
 
 function frames<Kind extends 'send' | 'deliver' | 'drop' | 'duplicate' | 'reorder'>(
   trace: readonly TraceRecord[],
@@ -140,7 +133,7 @@ describe('SimulatedHost', () => {
       const all = pingHost({ network: { clientLossProbability: 1 } });
       await using host = all.host;
       await host.start(all.nodes);
-      expect(await rejection(ask(all, 'a'))).to.be.instanceOf(SimulationLimitError);
+      expect(await rejectionOf(ask(all, 'a'))).to.be.instanceOf(SimulationLimitError);
       expect(frames(all.trace, 'drop').map(({ from, to }) => `${from} ${to}`)).to.deep.equal(['clients a']);
     });
 
@@ -332,7 +325,7 @@ describe('SimulatedHost', () => {
       for (const ping of [{ unloadable: 'b' }, { unstartable: 'b' }]) {
         const { host, nodes, trace } = pingHost({ ping });
         await using _ = host;
-        expect(String(await rejection(host.start(nodes)))).to.match(/cannot (load|start)/);
+        expect(String(await rejectionOf(host.start(nodes)))).to.match(/cannot (load|start)/);
         expect(host.running).to.deep.equal([]);
         await host.start(['a', 'c']);
         await host.run(1000);
@@ -344,7 +337,7 @@ describe('SimulatedHost', () => {
     it('rejects start when a node is killed during startup', async () => {
       const { host, nodes } = pingHost();
       await using _ = host;
-      const started = rejection(host.start(nodes));
+      const started = rejectionOf(host.start(nodes));
       await Promise.resolve();
       await host.kill('b');
       expect(await started).to.be.instanceOf(NodeDiedError);
@@ -533,7 +526,7 @@ describe('SimulatedHost', () => {
       ).to.equal('answer');
       const failure = new Error('no');
       expect(
-        await rejection(
+        await rejectionOf(
           host.runWhile(
             later(() => Promise.reject(failure)),
             100,
@@ -559,11 +552,11 @@ describe('SimulatedHost', () => {
     it('rejects runUntil when no events remain or the time limit is exceeded', async () => {
       const { host, nodes } = pingHost();
       await using _ = host;
-      const stuck = await rejection(host.runUntil(() => false, 1000));
+      const stuck = await rejectionOf(host.runUntil(() => false, 1000));
       expect(stuck).to.be.instanceOf(SimulationStuckError);
       expect(stuck).to.have.property('code', 'SYNOD_SIMULATION_STUCK');
       await host.start(nodes);
-      const late = await rejection(host.runUntil(() => false, 1000));
+      const late = await rejectionOf(host.runUntil(() => false, 1000));
       expect(late).to.be.instanceOf(SimulationLimitError);
       expect(host.clock.now()).to.equal(1000);
     });
@@ -572,7 +565,7 @@ describe('SimulatedHost', () => {
       const { host } = pingHost();
       await using _ = host;
       const first = host.run(10);
-      expect(await rejection(host.run(20))).to.be.instanceOf(BadSimulationError);
+      expect(await rejectionOf(host.run(20))).to.be.instanceOf(BadSimulationError);
       await first;
     });
   });

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import { SynodError } from '../../../../actors/support/errors.ts';
 import { Child } from '../../../child.ts';
+import { rejectionIfAny, rejectionOf } from '../../../errors.ts';
 import { isLong } from '../../../long.ts';
 import { useTemporaryFolder } from '../../../temporary-folder.ts';
 import { WORKBENCH, Workbench } from './workbench.ts';
@@ -11,11 +12,6 @@ const NODES = ['a', 'b', 'c'];
 const ping = (text: string) => ({ type: 'ping', text }) as never;
 const add = { type: 'add', bytes: 10 } as never;
 const count = { type: 'count' } as never;
-const rejection = (work: Promise<unknown>): Promise<unknown> =>
-  work.then(
-    () => undefined,
-    (reason: unknown) => reason,
-  );
 
 describe('ThreadHost membership', () => {
   const folder = useTemporaryFolder();
@@ -58,7 +54,7 @@ describe('ThreadHost membership', () => {
     bench.send('b', ping('lost'));
     bench.send('a', { type: 'forward', to: 'b/bench', text: 'lost', times: 1 } as never);
     expect(await forward(bench, 'a', 'c', 'well')).to.equal('well0');
-    expect(await rejection(bench.host.start(['b']))).to.be.instanceOf(SynodError);
+    expect(await rejectionOf(bench.host.start(['b']))).to.be.instanceOf(SynodError);
     await bench.host.remove('b');
     await bench.host.kill('b');
     expect(bench.ended).to.deep.equal([]);
@@ -109,7 +105,7 @@ describe('ThreadHost membership', () => {
     expect(await forward(bench, 'b', 'd', 'there')).to.equal('there0');
     await using other = new Workbench(folder(), { nodes: ['b', 'c', 'd'] });
     await bench[Symbol.asyncDispose]();
-    expect(await rejection(other.host.open())).to.have.property('code', 'SYNOD_WRONG_FOLDER');
+    expect(await rejectionOf(other.host.open())).to.have.property('code', 'SYNOD_WRONG_FOLDER');
   });
 
   it('rejects adding a used or invalid name, or a node that cannot start', async () => {
@@ -117,9 +113,9 @@ describe('ThreadHost membership', () => {
       program: { module: WORKBENCH, options: 'refuse to load' },
     });
     for (const name of ['a', '', 'x/y', 'clients']) {
-      expect(await rejection(bench.host.add(name)), name).to.be.instanceOf(SynodError);
+      expect(await rejectionOf(bench.host.add(name)), name).to.be.instanceOf(SynodError);
     }
-    expect(String(await rejection(bench.host.add('d')))).to.match(
+    expect(String(await rejectionOf(bench.host.add('d')))).to.match(
       /d did not start: this program does not load/,
     );
     expect(bench.host.nodes).to.deep.equal(NODES);
@@ -132,8 +128,8 @@ describe('ThreadHost membership', () => {
     await using bench = new Workbench(folder(), { nodes: ['a', 'b'] });
     await bench.host.start(['a']);
     const outcomes = await Promise.all([
-      rejection(bench.host.remove('a')),
-      rejection(bench.host.remove('b')),
+      rejectionIfAny(bench.host.remove('a')),
+      rejectionIfAny(bench.host.remove('b')),
     ]);
     expect(outcomes.filter((outcome) => outcome instanceof SynodError)).to.have.length(1);
     expect(bench.host.nodes).to.have.length(1);
@@ -144,7 +140,7 @@ describe('ThreadHost membership', () => {
     await bench.host.start(NODES);
     bench.send('b', { type: 'misbehave', how: 'loop' } as never);
     await bench.host.remove('b');
-    const added = rejection(bench.host.add('d'));
+    const added = rejectionIfAny(bench.host.add('d'));
     while (!bench.host.nodes.includes('d')) await new Promise((resolve) => setImmediate(resolve));
     await bench.host.remove('d');
     await added;

@@ -11,6 +11,7 @@ import { realClock } from '../../../../actors/platform/real-time.ts';
 import { ROOT } from '../../../files.ts';
 import { natsAccount } from '../../../nats-account.ts';
 import { NatsServer, needsNatsServer } from '../../../nats-server.ts';
+import { until } from '../../../waiting.ts';
 import { type StationOptions, stationNetwork } from '../station.ts';
 
 interface Station {
@@ -20,10 +21,6 @@ interface Station {
 }
 
 const addresses = { '0': 'synod.test.0', '1': 'synod.test.1' };
-
-async function until(condition: () => boolean): Promise<void> {
-  while (!condition()) await pause(realClock, 2);
-}
 
 describe('NodeNetwork over NATS', function () {
   needsNatsServer(this);

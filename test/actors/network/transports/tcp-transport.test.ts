@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
 import { type ConnectionOptions, connect, createServer } from 'node:tls';
 import { expect } from 'chai';
-import { type Clock, pause } from '../../../../actors/core/world.ts';
+import type { Clock } from '../../../../actors/core/world.ts';
 import { freeAddress } from '../../../../actors/hosts/processes/free-address.ts';
 import { parseAddress } from '../../../../actors/network/tls/credentials.ts';
 import {
@@ -19,6 +19,7 @@ import type { SynodError } from '../../../../actors/support/errors.ts';
 import { loadCertificates } from '../../../../src/cluster/network/certificates.ts';
 import { credentialsOf, writeCredentials } from '../../../certificate-files.ts';
 import { needs } from '../../../requirements.ts';
+import { until } from '../../../waiting.ts';
 
 interface Side {
   readonly transport: TcpTransport;
@@ -42,10 +43,6 @@ const tls = (name: string, authorities?: readonly string[]): TcpSettings => ({
 });
 const codesOf = ({ warnings }: Side): string[] => warnings.map(({ code }) => code);
 const closed = (socket: Duplex): Promise<void> => new Promise((resolve) => socket.once('close', resolve));
-
-async function until(condition: () => boolean): Promise<void> {
-  while (!condition()) await pause(realClock, 1);
-}
 
 describe('direct connections', () => {
   const open: TcpTransport[] = [];

@@ -67,13 +67,14 @@ describe('disk errors', () => {
   }
 
   it('blames the disk only for an error that the operating system has reported', () => {
-    const codeOf = (fields: object): unknown =>
+    const diskCodeOf = (fields: object): unknown =>
       (diskErrorOf(folder(), Object.assign(new Error('failed'), fields)) as SynodError).code;
     const disk = [{ code: 'EIO' }, { code: 'UNKNOWN', syscall: 'write' }, { code: 74 }, { code: -30795 }];
-    for (const fields of disk) expect(codeOf(fields), JSON.stringify(fields)).to.equal('SYNOD_DISK_FAILED');
+    for (const fields of disk)
+      expect(diskCodeOf(fields), JSON.stringify(fields)).to.equal('SYNOD_DISK_FAILED');
     const code = [{}, { code: 'MODULE_NOT_FOUND' }, { code: 'EBADF', syscall: 'read' }, { code: -30782 }];
     for (const fields of code)
-      expect(codeOf(fields), JSON.stringify(fields)).to.equal('SYNOD_STORAGE_FAILED');
+      expect(diskCodeOf(fields), JSON.stringify(fields)).to.equal('SYNOD_STORAGE_FAILED');
     // The code of a DOMException is a number, but not an errno.
     expect(diskErrorOf(folder(), new DOMException('not cloned', 'DataCloneError'))).to.have.property(
       'code',

@@ -39,9 +39,9 @@ describe('storage on other platforms', () => {
   });
 
   it('interprets LMDB error numbers as Windows error codes on Windows', async () => {
-    const codeOf = (code: number) =>
+    const diskCodeOf = (code: number) =>
       (diskErrorOf(folder(), Object.assign(new Error('failed'), { code })) as Error & { code: string }).code;
-    expect(await asOn('win32', () => [112, 5, 8, 28, -30796].map(codeOf))).to.deep.equal([
+    expect(await asOn('win32', () => [112, 5, 8, 28, -30796].map(diskCodeOf))).to.deep.equal([
       'SYNOD_DISK_FULL',
       'SYNOD_FOLDER_NOT_WRITABLE',
       'SYNOD_PROCESS_LIMIT',

@@ -16,8 +16,8 @@ import {
   type Instrument,
   instrumentedProgram,
 } from '../../../../src/tools/simulation/watch/instrumented-program.ts';
+import type { CodedError } from '../../../errors.ts';
 import { moduleBeside } from '../../../files.ts';
-import type { CodedError } from '../../../src/actor-system/harness.ts';
 import type { Release } from './deployed-machines.ts';
 
 const MODULE = moduleBeside('./deployed-machines', import.meta.url).href;

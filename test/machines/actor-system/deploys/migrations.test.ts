@@ -3,7 +3,7 @@ import { createTestSystem } from 'synod/testing';
 import { assign, createMachine, sendTo, setup } from 'xstate';
 import { checkMigrations } from '../../../../machines/actor-system/executor/module/check-migrations.ts';
 import { userCodeOf } from '../../../../machines/actor-system/executor/module/machines-module.ts';
-import { rejectionOf } from '../../../src/actor-system/harness.ts';
+import { rejectionOf } from '../../../errors.ts';
 
 function machinesOf(version: string | undefined) {
   const child = createMachine({

@@ -2,8 +2,8 @@ import { expect } from 'chai';
 import type { JournalRequest } from '../../../../actors/storage/journal.ts';
 import { TABLES } from '../../../../machines/actor-system/data/records.ts';
 import type { ActorFilter, WaitOptions } from '../../../../src/index.ts';
+import { rejectionOf } from '../../../errors.ts';
 import { loadingOnDemand } from '../../../on-demand-journal.ts';
-import type { CodedError } from '../../../src/actor-system/harness.ts';
 import {
   accountOf,
   allData,
@@ -30,11 +30,6 @@ describe('the index of attributes', () => {
   const list = (attributes: Data, filter: ActorFilter = {}, options?: WaitOptions) =>
     world.system.list({ machine: 'account', attributes, ...filter } as never, options);
   const find = (...args: Parameters<typeof list>) => world.until(idsOf(list(...args)));
-  const errorOf = (work: Promise<unknown>) =>
-    work.then(
-      () => expect.fail('resolved'),
-      (error: CodedError) => error,
-    );
   const termRecords = () =>
     [...world.host.diskOf('0').records.from('')].filter(({ key }) => key[0] === TABLES.term).length;
 
@@ -92,7 +87,7 @@ describe('the index of attributes', () => {
       return asOwner(snapshot);
     });
     await world.deploy(release);
-    const error = await errorOf(find({ owner: 7 }, {}, { timeoutMs: 20 }));
+    const error = await rejectionOf(find({ owner: 7 }, {}, { timeoutMs: 20 }));
     expect(error.code).to.equal('SYNOD_INDEX_NOT_READY');
     while (calls < 550) await world.pass(1);
     await world.deploy(release);
@@ -107,7 +102,7 @@ describe('the index of attributes', () => {
   it('rejects a search if the shards still run different functions after its timeout', async () => {
     await using _ = await open(10, { nodes: 2 });
     await world.deploy(releaseWith(asOwner), [1]);
-    const { code, message } = await errorOf(find({ owner: 7 }));
+    const { code, message } = await rejectionOf(find({ owner: 7 }));
     expect(code).to.equal('SYNOD_INDEX_NOT_READY');
     expect(message).to.include('a deploy is changing');
     await world.deploy(releaseWith(asOwner), [0]);

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import type { ActorFilter } from '../../../../src/index.ts';
+import { rejectionOf } from '../../../errors.ts';
 import { accountOf, idsOf, type Snapshot } from '../../../src/actor-system/operating/search-machines.ts';
-import { errorOf } from '../../../src/actor-system/operating/systems.ts';
 import { DeployWorld } from './deploy-world.ts';
 
 const account = accountOf();
@@ -51,7 +51,7 @@ describe('a search during a rolling deploy that reindexes', () => {
     await using _ = await open(BY_SIZE, 2);
     await world.deploy(BY_AGE, [0]);
     const startMs = world.host.clock.now();
-    const { code } = await errorOf(world.until(world.system.count(DUE, { timeoutMs: 3000 })));
+    const { code } = await rejectionOf(world.until(world.system.count(DUE, { timeoutMs: 3000 })));
     expect(code).to.equal('SYNOD_INDEX_NOT_READY');
     expect(world.host.clock.now() - startMs).to.be.within(3000, 3500);
   });

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { rejectionOf } from '../../../src/actor-system/harness.ts';
+import { rejectionOf } from '../../../errors.ts';
 import { DeployWorld } from './deploy-world.ts';
 import { releaseOf } from './releases.ts';
 

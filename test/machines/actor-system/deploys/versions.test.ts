@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { ageOf, type VersionHistory } from '../../../../machines/actor-system/messages/versions.ts';
 import type { Cluster } from '../../../../src/cluster/cluster.ts';
-import { rejectionOf } from '../../../src/actor-system/harness.ts';
+import { rejectionOf } from '../../../errors.ts';
 import { DeployWorld } from './deploy-world.ts';
 import { migrating, releaseOf } from './releases.ts';
 

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { TABLES } from '../../../../machines/actor-system/data/records.ts';
-import { rejectionOf } from '../../../src/actor-system/harness.ts';
+import { rejectionOf } from '../../../errors.ts';
 import { ShardWorld } from '../shard-world.ts';
 
 const ITEMS = ['x'.repeat(8000), 1, 2, 3];

@@ -6,6 +6,7 @@ import type { ActorSettings } from '../../../../machines/actor-system/settings.t
 import { LocalBackend } from '../../../../src/actor-system/backends/local/local-backend.ts';
 import { ActorSystem } from '../../../../src/actor-system/system/actor-system.ts';
 import { moduleBeside } from '../../../files.ts';
+import { driverOf } from '../../../waiting.ts';
 import * as machines from './retry-machines.ts';
 
 const { service, HOUR_MS } = machines;
@@ -33,32 +34,32 @@ async function open({
   });
   const quiet = { onActorFailed: () => {}, onWarning: () => {} };
   const options = { machines: machinesOf(machines), clientId: 'test', ...quiet };
-  const until = <Value>(promise: Promise<Value>) => host.runWhile(promise, 600_000);
+  const drive = driverOf(host, 600_000);
   const pass = (ms = 1000) => host.run(host.clock.now() + ms);
-  const system: ActorSystem<typeof machines> = await until(
+  const system: ActorSystem<typeof machines> = await drive(
     ActorSystem.open(new LocalBackend(host, quiet), options),
   );
   return {
     host,
     calls,
-    until,
+    drive,
     pass,
     inputs: () => calls.map(({ input }) => input),
     async start<Machine extends Name>(name: Machine, id: string) {
-      const actor = await until(system.start(name, { id, input: id } as never));
+      const actor = await drive(system.start(name, { id, input: id } as never));
       await pass(100);
       return actor;
     },
     async restart(shard = 0) {
-      await until(system.crash(shard));
-      await until(system.restart(shard));
+      await drive(system.crash(shard));
+      await drive(system.restart(shard));
       await pass();
     },
     async inMemory() {
-      const { threads } = await until(system.status());
+      const { threads } = await drive(system.status());
       return threads.reduce((sum, { inMemory = 0 }) => sum + inMemory, 0);
     },
-    [Symbol.asyncDispose]: () => until(system[Symbol.asyncDispose]()),
+    [Symbol.asyncDispose]: () => drive(system[Symbol.asyncDispose]()),
   };
 }
 
@@ -78,7 +79,7 @@ describe('withRetry in an actor system', () => {
     await world.restart();
     calls.at(-1)!.reject(new RangeError('last'));
     await world.pass();
-    const { value, context } = await world.until(actor.getSnapshot());
+    const { value, context } = await world.drive(actor.getSnapshot());
     expect(value).to.equal('declined');
     expect(context.result).to.be.instanceOf(RangeError).with.property('message', 'last');
     expect(calls.map(({ attempt }) => attempt)).to.deep.equal([1, 2, 3, 3]);
@@ -98,7 +99,7 @@ describe('withRetry in an actor system', () => {
     const actor = await world.start('patient', 'a');
     world.calls[0]!.reject(new Error('down'));
     await world.pass();
-    await world.until(actor.ask({ type: 'again' }));
+    await world.drive(actor.ask({ type: 'again' }));
     await world.pass(2 * HOUR_MS);
     expect(world.calls.map(({ attempt }) => attempt)).to.deep.equal([1, 1]);
     expect(world.calls[1]!.key).to.not.equal(world.calls[0]!.key);
@@ -123,7 +124,7 @@ describe('withRetry in an actor system', () => {
     expect(new Set(world.calls.map(({ key }) => key)).size).to.equal(1);
     world.calls[3]!.resolve('receipt');
     await world.pass();
-    expect((await world.until(actor.getSnapshot())).context.result).to.equal('receipt');
+    expect((await world.drive(actor.getSnapshot())).context.result).to.equal('receipt');
   });
 
   it('times out an attempt from when it gets its permit, and ignores its late result', async () => {
@@ -135,7 +136,7 @@ describe('withRetry in an actor system', () => {
     expect(calls.map(({ signal }) => signal.aborted)).to.deep.equal([true, false]);
     calls[0]!.resolve('late');
     await world.pass(100_000);
-    const { context } = await world.until(first.getSnapshot());
+    const { context } = await world.drive(first.getSnapshot());
     expect(context.result).to.have.property('code', 'SYNOD_ATTEMPT_TIMEOUT');
     expect(world.inputs()).to.deep.equal(['a', 'b', 'a', 'b']);
   });
@@ -160,7 +161,7 @@ describe('idempotency keys of a step that is rolled back', () => {
       await advance(2000);
       expect(keysOf(world, trigger)).to.have.length(1);
       // This event waits for the restart, and starts the same logic before the delay or the promise is repeated.
-      await world.until(actor.send({ type: 'extra' }));
+      await world.drive(actor.send({ type: 'extra' }));
       await world.restart();
       for (const ms of [15_000, 30_000]) await advance(ms);
       const [key] = keysOf(world, trigger);
@@ -172,7 +173,7 @@ describe('idempotency keys of a step that is rolled back', () => {
     await using world = await open({ supervision });
     const actor = await world.start('renewal', 'caller');
     service.throws = 1;
-    for (const _ of [1, 2]) await world.until(actor.send({ type: 'renew' }));
+    for (const _ of [1, 2]) await world.drive(actor.send({ type: 'renew' }));
     await world.pass(15_000);
     expect(new Set(keysOf(world, 'caller')).size).to.equal(2);
   });
@@ -187,7 +188,7 @@ describe('children that XState no longer tracks', () => {
       const first = world.calls[0]!;
       if (phase === 'backing off') first.reject(new Error('down'));
       await world.pass();
-      await world.until(parent.ask({ type: 'throw' }));
+      await world.drive(parent.ask({ type: 'throw' }));
       expect(first.signal.aborted).to.equal(phase === 'running');
       if (phase === 'waiting for a permit') first.resolve('receipt');
       await world.start('limited', 'next');
@@ -200,11 +201,11 @@ describe('children that XState no longer tracks', () => {
   it('keeps a child whose id was reused in memory, and aborts it when the actor stops', async () => {
     await using world = await open();
     const parent = await world.start('family', 'a');
-    for (const type of ['cancel', 'spawn', 'spawn']) await world.until(parent.ask({ type }));
+    for (const type of ['cancel', 'spawn', 'spawn']) await world.drive(parent.ask({ type }));
     await world.pass(EVICTED_MS);
     expect(world.inputs()).to.deep.equal(['child', 'spawned']);
     expect(world.calls[1]!.signal.aborted).to.equal(false);
-    await world.until(parent.stop());
+    await world.drive(parent.stop());
     expect(world.calls[1]!.signal.aborted).to.equal(true);
   });
 });
@@ -267,7 +268,7 @@ describe('concurrencyMax in an actor system', () => {
       const holder = await world.start('limited', 'a');
       await world.start('limited', 'b');
       if (how === 'back-off') world.calls[0]!.reject(new Error('down'));
-      else await world.until(how === 'stop' ? holder.stop() : holder.send({ type: how }));
+      else await world.drive(how === 'stop' ? holder.stop() : holder.send({ type: how }));
       await world.pass();
       expect(world.inputs()).to.deep.equal(['a', 'b']);
       expect(world.calls[0]!.signal.aborted).to.equal(how !== 'back-off');
@@ -293,7 +294,7 @@ describe('concurrencyMax in an actor system', () => {
       await using world = await open({ shards: 2, isDurable: false });
       const holder = await world.start(name, 'a');
       await world.restart(shard);
-      const hasSurvived = await world.until(holder.getSnapshot().then(Boolean, () => false));
+      const hasSurvived = await world.drive(holder.getSnapshot().then(Boolean, () => false));
       for (const id of ['ab', 'ac']) await world.start(name, id);
       await world.pass();
       expect(world.calls).to.have.length(hasSurvived ? 1 : 2);

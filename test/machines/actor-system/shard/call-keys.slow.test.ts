@@ -2,8 +2,8 @@ import { expect } from 'chai';
 import { TABLES } from '../../../../machines/actor-system/data/records.ts';
 import type { Numbered } from '../../../../machines/actor-system/messages/client-messages.ts';
 import { ActorSystem } from '../../../../src/actor-system/system/actor-system.ts';
+import { codeOf, rejectionOf } from '../../../errors.ts';
 import { loadingOnDemand } from '../../../on-demand-journal.ts';
-import { codeOf, rejectionOf } from '../../../src/actor-system/harness.ts';
 import { ShardWorld, type ShardWorldOptions } from '../shard-world.ts';
 import { OUTAGE } from './growth-machines.ts';
 

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import type { Submit } from '../../../../machines/actor-system/messages/client-messages.ts';
 import { OPERATION } from '../../../../machines/actor-system/messages/operations.ts';
-import { codeOf, rejectionOf } from '../../../src/actor-system/harness.ts';
+import { codeOf, rejectionOf } from '../../../errors.ts';
 import { ShardWorld, type ShardWorldOptions } from '../shard-world.ts';
 
 const PATIENT = { timeoutMs: Number.POSITIVE_INFINITY };

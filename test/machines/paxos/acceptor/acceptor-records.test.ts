@@ -2,7 +2,6 @@ import { expect } from 'chai';
 import { pack } from '../../../../actors/encoding/codec.ts';
 import type { JournalWrite } from '../../../../actors/storage/journal.ts';
 import { MemoryJournal } from '../../../../actors/storage/memory-journal.ts';
-import { SynodError } from '../../../../actors/support/errors.ts';
 import {
   ACCEPTED_SLOTS_MAX,
   acceptedRecord,
@@ -13,6 +12,7 @@ import {
   REUSED_BYTES_MAX,
 } from '../../../../machines/paxos/acceptor/acceptor-records.ts';
 import { LOWEST_BALLOT, type Pvalue } from '../../../../machines/paxos/ballot.ts';
+import { thrownBy } from '../../../errors.ts';
 import { ballot, pvalue } from '../values.ts';
 
 const BALLOT = ballot(2, 'a');
@@ -21,15 +21,6 @@ function journalWith(...writes: JournalWrite[]): MemoryJournal {
   const journal = new MemoryJournal();
   journal.commit(writes, () => {});
   return journal;
-}
-
-function codeOf(run: () => unknown): string | undefined {
-  try {
-    run();
-  } catch (error) {
-    return error instanceof SynodError ? error.code : String(error);
-  }
-  return undefined;
 }
 
 describe("the acceptor's records", () => {
@@ -137,7 +128,7 @@ describe("the acceptor's records", () => {
     ];
     for (const writes of broken) {
       const journal = journalWith(...writes);
-      expect(codeOf(() => loadAcceptorRecords(journal))).to.equal('SYNOD_CORRUPT_RECORD');
+      expect(thrownBy(() => loadAcceptorRecords(journal)).code).to.equal('SYNOD_CORRUPT_RECORD');
     }
   });
 });

@@ -20,9 +20,10 @@ import {
 } from '../../../../src/cluster/backup/restore-actors.ts';
 import { Cluster } from '../../../../src/cluster/cluster.ts';
 import { PROTOCOLS, type ProtocolName } from '../../../../src/cluster/protocols.ts';
+import { rejectionOf } from '../../../errors.ts';
 import { moduleBeside } from '../../../files.ts';
 import { isLong } from '../../../long.ts';
-import { all, errorOf } from '../operating/systems.ts';
+import { all } from '../operating/systems.ts';
 import { PLAYERS, player } from './machines.ts';
 
 type Machines = { player: typeof player };
@@ -252,17 +253,19 @@ describe('a backup of several threads', () => {
     await game.run(async () => {
       await game.startThreads();
       const controller = new AbortController();
-      const aborted = errorOf(game.read({ ...PATIENT, signal: controller.signal }));
+      const aborted = rejectionOf(game.read({ ...PATIENT, signal: controller.signal }));
       controller.abort();
       expect((await aborted).code).to.equal('SYNOD_GIVEN_UP');
       await game.crash(2);
-      expect((await errorOf(game.read({ timeoutMs: 1000 }))).code).to.equal('SYNOD_TIMEOUT');
+      expect((await rejectionOf(game.read({ timeoutMs: 1000 }))).code).to.equal('SYNOD_TIMEOUT');
     });
   });
 
   it('rejects in an in-memory system', async () => {
     await using game = new Game(1, 2, false);
-    const error = await game.run(() => game.startThreads().then(() => errorOf(game.system.backUp('unused'))));
+    const error = await game.run(() =>
+      game.startThreads().then(() => rejectionOf(game.system.backUp('unused'))),
+    );
     expect(error)
       .to.include({ code: 'SYNOD_UNSUPPORTED' })
       .and.have.property('message')

@@ -20,8 +20,11 @@ import {
   restoreBackup,
 } from 'synod';
 import { backUpFolder } from '../../../../src/actor-system/stored/back-up-folder.ts';
+import { codeOf, rejectionOf } from '../../../errors.ts';
 import { moduleBeside, ROOT } from '../../../files.ts';
-import { codeOf, linesOf, PATIENT, rejectionOf, temporaryPaths, until } from '../harness.ts';
+import { PATIENT } from '../../../timeouts.ts';
+import { until } from '../../../waiting.ts';
+import { linesOf, temporaryPaths } from '../harness.ts';
 import { all } from '../operating/systems.ts';
 
 type Machines = typeof import('./machines.ts');

@@ -18,9 +18,12 @@ import { PROGRESS } from '../../../../machines/actor-system/shard/state/index-re
 import { postgresSettings } from '../../../../src/actor-system/backends/postgres/options.ts';
 import { schemaSql } from '../../../../src/actor-system/backends/postgres/sql/schema.ts';
 import { Snapshot } from '../../../../src/actor-system/backends/postgres/stored/snapshot.ts';
+import { codeOf, rejectionOf } from '../../../errors.ts';
 import { moduleBeside } from '../../../files.ts';
 import { usePostgres } from '../../../postgres-server.ts';
-import { codeOf, linesOf, PATIENT, rejectionOf, temporaryPaths, until } from '../harness.ts';
+import { PATIENT } from '../../../timeouts.ts';
+import { until } from '../../../waiting.ts';
+import { linesOf, temporaryPaths } from '../harness.ts';
 import { all } from '../operating/systems.ts';
 import { PLAYERS } from './machines.ts';
 

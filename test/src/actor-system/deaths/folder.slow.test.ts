@@ -3,7 +3,8 @@ import { promisify } from 'node:util';
 import { expect } from 'chai';
 import { createActorSystem } from 'synod';
 import { moduleBeside, nodeArguments } from '../../../files.ts';
-import { PATIENT, release, temporaryPaths } from '../harness.ts';
+import { PATIENT } from '../../../timeouts.ts';
+import { release, temporaryPaths } from '../harness.ts';
 
 const SUPERVISED = nodeArguments(moduleBeside('./supervised', import.meta.url));
 const CAUSES = [

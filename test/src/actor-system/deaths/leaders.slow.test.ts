@@ -1,7 +1,9 @@
 import { expect } from 'chai';
 import { createActorSystem } from 'synod';
+import type { CodedError } from '../../../errors.ts';
 import { moduleBeside } from '../../../files.ts';
-import { type CodedError, PATIENT, temporaryPaths } from '../harness.ts';
+import { PATIENT } from '../../../timeouts.ts';
+import { temporaryPaths } from '../harness.ts';
 
 describe('a replicated system in one process', () => {
   const newPath = temporaryPaths();

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import type { PatientEvent } from '../../../../src/tools/simulation/protocols/actors/fleet/fleet-machines.ts';
-import { type CodedError, rejectionOf } from '../harness.ts';
+import { type CodedError, rejectionOf } from '../../../errors.ts';
 import { type Mode, NO_TIMEOUT, open } from './virtual-world.ts';
 
 async function failureOf(actor: { output(options: typeof NO_TIMEOUT): Promise<unknown> }): Promise<unknown> {

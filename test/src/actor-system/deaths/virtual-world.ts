@@ -11,6 +11,7 @@ import { PROTOCOLS } from '../../../../src/cluster/protocols.ts';
 import { Processes } from '../../../../src/tools/simulation/protocols/actors/fleet/processes.ts';
 import { openRun } from '../../../../src/tools/simulation/protocols/actors/simulated-machines.ts';
 import { instrumentedProgram } from '../../../../src/tools/simulation/watch/instrumented-program.ts';
+import { driverOf } from '../../../waiting.ts';
 import { job, MACHINES_URL, patient, ticker } from './virtual-machines.ts';
 
 export type Mode = 'durable' | 'replicated' | 'partitioned';
@@ -35,7 +36,7 @@ export async function open(mode: Mode) {
     program: program.reference,
     loadWorker: processes.loadWorker,
   });
-  const run = <Result>(promise: Promise<Result>) => host.runWhile(promise, 1_800_000);
+  const run = driverOf(host, 1_800_000);
   const group = mode === 'durable' ? new LocalBackend(host) : new Cluster('raft', host, {});
   if (group instanceof Cluster) await run(group.start());
   type Machines = typeof CLIENT.machines;

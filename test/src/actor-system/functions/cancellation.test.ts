@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { assign, createActor, createMachine, forwardTo, toPromise } from 'xstate';
 import { fromSteps, type Steps } from '../../../../machines/actor-system/index.ts';
-import { errorOf } from '../operating/systems.ts';
+import { rejectionOf } from '../../../errors.ts';
 import { type Any, type Body, fails, never, recorder, started } from './harness.ts';
 
 const DAY_MS = 86_400_000;
@@ -50,7 +50,7 @@ describe('a cancelled function', () => {
     await system.advance(DAY_MS);
     expect(ran).to.deep.equal([]);
     work.end(7);
-    expect((await errorOf(actor.output())).code).to.equal(CANCELLED);
+    expect((await rejectionOf(actor.output())).code).to.equal(CANCELLED);
     await actor.cancel();
     await actor.send({ type: 'synod.cancel' }).catch(() => {});
     expect([ran, await value(), failures, letters]).to.deep.equal([
@@ -197,10 +197,10 @@ describe('a cancelled function', () => {
       step('a', untilAborted).finally(() => step('undo', undo, { attemptsMax: 1 })),
     );
     await actor.cancel();
-    expect((await errorOf(actor.output())).code).to.equal('SYNOD_ACTOR_FAILED');
+    expect((await rejectionOf(actor.output())).code).to.equal('SYNOD_ACTOR_FAILED');
     isBroken = false;
     await actor.retry();
-    expect((await errorOf(actor.output())).code).to.equal(CANCELLED);
+    expect((await rejectionOf(actor.output())).code).to.equal(CANCELLED);
     expect([failures.length, await value()]).to.deep.equal([1, 'cancelled']);
   });
 
@@ -215,7 +215,7 @@ describe('a cancelled function', () => {
     await actor.cancel();
     expect(await value()).to.equal('pause');
     await actor.resume();
-    expect((await errorOf(actor.output())).code).to.equal(CANCELLED);
+    expect((await rejectionOf(actor.output())).code).to.equal(CANCELLED);
   });
 
   it('starts no step between a resume and a cancellation that was stored during the pause', async () => {
@@ -248,7 +248,7 @@ describe('a cancelled function', () => {
     await system.advance(2000);
     await actor.cancel();
     await actor.resume();
-    expect([(await errorOf(actor.output())).code, ran]).to.deep.equal([CANCELLED, []]);
+    expect([(await rejectionOf(actor.output())).code, ran]).to.deep.equal([CANCELLED, []]);
   });
 
   it('cleans up under plain XState too', async () => {
@@ -404,13 +404,13 @@ describe('a cancelled statechart', () => {
   it('rejects the call if it has no transition, and is counted so by a filter', async () => {
     const deaf = createMachine({ on: { '*': { actions: fails('matched') } } });
     const { system, value } = await started(({ sleep }) => sleep('pause', DAY_MS), { machines: { deaf } });
-    const error = await errorOf((await system.start('deaf', { id: 'd' })).cancel());
+    const error = await rejectionOf((await system.start('deaf', { id: 'd' })).cancel());
     expect([error.code, error.message.includes("'synod.cancel'")]).to.deep.equal([
       'SYNOD_UNHANDLED_REQUEST',
       true,
     ]);
     expect(await system.cancel({})).to.deep.equal({ cancelled: 1, unhandled: 1 });
     expect(await value()).to.equal('cancelled');
-    expect((await errorOf(system.get('deaf', 'missing').cancel())).code).to.equal('SYNOD_NO_SUCH_ACTOR');
+    expect((await rejectionOf(system.get('deaf', 'missing').cancel())).code).to.equal('SYNOD_NO_SUCH_ACTOR');
   });
 });

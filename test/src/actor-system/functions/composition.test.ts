@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { assign, createActor, SimulatedClock, setup, toPromise, waitFor } from 'xstate';
 import { fromSteps, type Steps } from '../../../../machines/actor-system/index.ts';
 import { createTestSystem, testCrashes } from '../../../../src/tools/testing/index.ts';
-import { errorOf } from '../operating/systems.ts';
+import { rejectionOf } from '../../../errors.ts';
 import { fails, hangs, recorder } from './harness.ts';
 
 function invoking(src: unknown) {
@@ -91,7 +91,7 @@ describe('`provide` for a durable function', () => {
 
   it('rejects a replacement for a step that the function cannot have', async () => {
     const provide = { greet: { steps: { laod: () => 'fake' } } };
-    const error = await errorOf(createTestSystem({ machines: { greet }, provide }));
+    const error = await rejectionOf(createTestSystem({ machines: { greet }, provide }));
     expect(error.message).to.contain("unknown step 'laod' in greet.steps; valid names are load");
   });
 
@@ -112,7 +112,7 @@ describe('`provide` for a durable function', () => {
     });
 
   it('rejects the keys of a statechart', async () => {
-    const error = await errorOf(
+    const error = await rejectionOf(
       createTestSystem({ machines: { greet }, provide: { greet: { actors: {} } as never } }),
     );
     expect(error.message).to.contain('services');
@@ -170,7 +170,7 @@ describe('`testCrashes` with a durable function', () => {
     'a rare random choice': () => Math.random() < 0.000001,
   }))
     it(`reports a path that depends on ${title}`, async () => {
-      const { code, message } = await errorOf(check(decide));
+      const { code, message } = await rejectionOf(check(decide));
       expect(code).to.equal('SYNOD_CRASH_TEST_FAILED');
       expect(message).to.match(
         /the path of the function run\/1 depends on the time.* skips '\w+' and runs '\w+'/,

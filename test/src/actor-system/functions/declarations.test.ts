@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { createActor, createMachine, toPromise } from 'xstate';
 import { fromSteps, type Steps, type StepsContext } from '../../../../machines/actor-system/index.ts';
-import { errorOf } from '../operating/systems.ts';
+import { rejectionOf } from '../../../errors.ts';
 import { type Body, fails, hangs, recorder, started } from './harness.ts';
 
 const GO = { type: 'go' };
@@ -128,12 +128,12 @@ describe('`strictDeploys`', () => {
     await system.start('parent', { id: 'p' });
     await system.advance(0);
     await system.deploy({ machines: { parent: parent('b'), run: fromSteps(() => 1), strictDeploys: true } });
-    expect((await errorOf(system.get('parent', 'p').send(GO))).code).to.equal('SYNOD_ACTOR_UNREADABLE');
+    expect((await rejectionOf(system.get('parent', 'p').send(GO))).code).to.equal('SYNOD_ACTOR_UNREADABLE');
     expect(ran).to.deep.equal([]);
   });
 
   it('must be a boolean', async () => {
-    expect((await errorOf(started(() => 1, { machines: { strictDeploys: 'yes' } }))).code).to.equal(
+    expect((await rejectionOf(started(() => 1, { machines: { strictDeploys: 'yes' } }))).code).to.equal(
       'SYNOD_BAD_OPTION',
     );
   });
@@ -471,7 +471,7 @@ for (const isStrict of [true, false])
       });
 
       it('keeps the code with which a run has continued during a rollback', async () => {
-        const codeOf = (name: string, options: object) =>
+        const functionWith = (name: string, options: object) =>
           fromSteps(
             ({ receive }) =>
               receive('first', GO)
@@ -479,8 +479,8 @@ for (const isStrict of [true, false])
                 .then(() => name),
             options,
           );
-        const first = codeOf('old', { version: '1' });
-        const second = codeOf('new', { version: '2', previous: [first] });
+        const first = functionWith('old', { version: '1' });
+        const second = functionWith('new', { version: '2', previous: [first] });
         const { system, actor, output } = await started(() => 1, { machines: { run: second } });
         for (const run of [first, second]) {
           await system.deploy({ machines: { run, strictDeploys: isStrict } });

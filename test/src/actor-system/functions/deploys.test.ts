@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { createMachine } from 'xstate';
 import { fromSteps, type StepsContext } from '../../../../machines/actor-system/index.ts';
-import { errorOf } from '../operating/systems.ts';
+import { rejectionOf } from '../../../errors.ts';
 import { type Body, fails, recorder, started } from './harness.ts';
 
 /** Starts a function that runs `reserve` and `charge`, and then waits for an event. */
@@ -262,7 +262,7 @@ describe('a deploy that changes a durable function', () => {
     const { system } = await started(() => 1, { machines: { parent: parent('charge') } });
     await system.start('parent', { id: 'p' });
     await system.deploy({ machines: { parent: parent('bill'), run: fromSteps(() => 1) } });
-    expect((await errorOf(system.get('parent', 'p').send({ type: 'go' }))).message).to.contain(
+    expect((await rejectionOf(system.get('parent', 'p').send({ type: 'go' }))).message).to.contain(
       "reached the stored step 'charge'",
     );
   });

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { createMachine } from 'xstate';
 import { fromSteps } from '../../../../machines/actor-system/index.ts';
-import { errorOf } from '../operating/systems.ts';
+import { rejectionOf } from '../../../errors.ts';
 import { type Body, fails, recorder, started } from './harness.ts';
 
 describe('a failed durable function', () => {
@@ -44,11 +44,11 @@ describe('a failed durable function', () => {
       }
     });
     world.isBroken = false;
-    const error = await errorOf(actor.retry());
+    const error = await rejectionOf(actor.retry());
     expect(error.code).to.equal('SYNOD_CANNOT_RETRY');
     expect(error.message).to.contain("'ship', because 'refund' has started");
     expect((await actor.describe()).status).to.equal('error');
-    expect((await errorOf(actor.retry({ skip: true }))).code).to.equal('SYNOD_CANNOT_RETRY');
+    expect((await rejectionOf(actor.retry({ skip: true }))).code).to.equal('SYNOD_CANNOT_RETRY');
     expect(ran).to.deep.equal(['refund']);
   });
 

@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
 import { createActorSystem } from '../../../../src/actor-system/create-actor-system.ts';
+import { rejectionOf } from '../../../errors.ts';
 import { moduleBeside } from '../../../files.ts';
 import { Workplace } from '../../cli/synod-process.ts';
-import { errorOf } from '../operating/systems.ts';
 import type { Edit } from './faulty-machines.ts';
 
 const machines = moduleBeside('./faulty-machines', import.meta.url);
@@ -57,7 +57,7 @@ describe('faulty durable functions on threads', () => {
     await orders.fill();
     {
       await using system = await orders.open('hangsInTrial');
-      const error = await errorOf(system.get('order', '1').send({ type: 'go' }));
+      const error = await rejectionOf(system.get('order', '1').send({ type: 'go' }));
       expect(error).to.include({ code: 'SYNOD_ACTOR_UNREADABLE' });
       expect(error.message).to.contain('blocked its thread');
     }
@@ -91,7 +91,7 @@ describe('faulty durable functions on threads', () => {
     {
       await using system = await orders.open('leadsAway');
       const order = system.get('order', '1');
-      expect((await errorOf(order.output())).message).to.contain(
+      expect((await rejectionOf(order.output())).message).to.contain(
         "ends without having reached the stored step 'charge'",
       );
       expect(await order.describe()).to.include({ isStranded: true, status: 'active' });
@@ -115,8 +115,8 @@ describe('faulty durable functions on threads', () => {
     await orders.fill();
     await using system = await orders.open('hangs');
     const order = system.get('order', '1');
-    expect((await errorOf(order.output())).cause).to.include({ code: 'SYNOD_POISONOUS_EVENT' });
-    await errorOf(order.retry());
+    expect((await rejectionOf(order.output())).cause).to.include({ code: 'SYNOD_POISONOUS_EVENT' });
+    await rejectionOf(order.retry());
     expect([(await order.describe()).status, orders.ends]).to.deep.equal(['error', []]);
   });
 
@@ -124,7 +124,7 @@ describe('faulty durable functions on threads', () => {
     using orders = new Orders();
     await using system = await orders.open('none');
     const trip = await system.start('trip', { id: '1' });
-    const { cause } = await errorOf(trip.output());
+    const { cause } = await rejectionOf(trip.output());
     expect([cause.code, cause.cause.message]).to.deep.equal(['SYNOD_UNCAUGHT', 'no room']);
     expect(cause.message).to.match(/^unhandled rejection: no room/);
     expect((await trip.describe()).failedEvent).to.deep.equal({ type: 'step hotel', step: 'hotel' });

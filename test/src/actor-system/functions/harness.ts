@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { fromSteps, type Steps } from '../../../../machines/actor-system/index.ts';
 import { createTestSystem } from '../../../../src/tools/testing/index.ts';
-import { errorOf } from '../operating/systems.ts';
+import { rejectionOf } from '../../../errors.ts';
 
 // biome-ignore lint/suspicious/noExplicitAny: the tests read results of many shapes
 export type Any = any;
@@ -64,7 +64,7 @@ export async function started(body: Body, { machines, input, ...options }: Any =
     warnings,
     whyStranded: async (): Promise<string> => {
       expect((await actor.describe()).isStranded, 'isStranded').to.equal(true);
-      const error = await errorOf(actor.send({ type: 'go' }));
+      const error = await rejectionOf(actor.send({ type: 'go' }));
       expect(error.code).to.equal('SYNOD_ACTOR_UNREADABLE');
       return error.message;
     },

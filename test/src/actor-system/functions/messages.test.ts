@@ -3,7 +3,7 @@ import { expect } from 'chai';
 import { assign, createMachine, setup } from 'xstate';
 import { cron, fromSteps, reply, startActor } from '../../../../machines/actor-system/index.ts';
 import { testCrashes } from '../../../../src/tools/testing/index.ts';
-import { errorOf } from '../operating/systems.ts';
+import { rejectionOf } from '../../../errors.ts';
 import { started } from './harness.ts';
 
 const counter = setup({}).createMachine({
@@ -127,7 +127,7 @@ describe('the messages of a durable function', () => {
       await replyWithError('refuse', await receive('request', { type: 'ask' }), new Error('sold out'));
       await receive('end', { type: 'end' });
     });
-    expect((await errorOf(actor.request({ type: 'ask' }))).message).to.contain('sold out');
+    expect((await rejectionOf(actor.request({ type: 'ask' }))).message).to.contain('sold out');
   });
 
   it('throw in the function if the receiver does not exist', async () => {

@@ -4,7 +4,6 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { createInspector } from '@statelyai/inspect';
 import { expect } from 'chai';
@@ -13,6 +12,7 @@ import { toStately } from 'synod/inspector';
 import { createActor, createMachine, waitFor } from 'xstate';
 import { blocksOf } from '../../../doc-pages.ts';
 import { moduleBeside, ROOT } from '../../../files.ts';
+import { until } from '../../../waiting.ts';
 import { order } from './machines.ts';
 
 const machines = moduleBeside('./machines', import.meta.url);
@@ -37,10 +37,6 @@ function recorder() {
       inspect.next?.(event);
     },
   };
-}
-
-async function until(condition: () => unknown): Promise<void> {
-  while (!(await condition())) await sleep(5);
 }
 
 describe('inspecting the actors of a system', function () {

@@ -2,7 +2,8 @@ import { expect } from 'chai';
 import { Gauge, Registry } from 'prom-client';
 import { Scraper } from '../../../../src/actor-system/monitoring/scraper.ts';
 import { createTestSystem, type TestSystem } from '../../../../src/tools/testing/index.ts';
-import { describeEachSystem, errorOf } from '../operating/systems.ts';
+import { rejectionOf } from '../../../errors.ts';
+import { describeEachSystem } from '../operating/systems.ts';
 import * as machines from './machines.ts';
 
 async function scrape(
@@ -21,7 +22,7 @@ describeEachSystem('metrics', (open) => {
     system.registerMetrics(registry);
     expect(await scrape(system, registry)).to.include('synod_actor_failures_total{machine="order"} 0');
     const broken = await system.start('order', { id: 'a' });
-    for (let count = 0; count < 2; count++) await errorOf(broken.ask({ type: 'bug' }));
+    for (let count = 0; count < 2; count++) await rejectionOf(broken.ask({ type: 'bug' }));
     await (await system.start('order', { id: 'b' })).send({ type: 'insist' });
     await system.advance(60_000);
     expect(await scrape(system, registry)).to.include.members([
@@ -52,7 +53,7 @@ describeEachSystem('metrics', (open) => {
       ['b', 3],
     ] as const) {
       const actor = await system.start('order', { id });
-      await errorOf(actor.ask({ type: 'bug' }));
+      await rejectionOf(actor.ask({ type: 'bug' }));
       for (let count = 0; count < notes; count++) await actor.send({ type: 'note' });
     }
     const depths = ['synod_actor_mailbox_depth 5', 'synod_actor_mailbox_depth_max 3'];

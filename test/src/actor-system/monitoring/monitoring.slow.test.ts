@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import { freeAddress } from '../../../../actors/hosts/processes/free-address.ts';
 import { connectActorSystem, createActorSystem } from '../../../../src/index.ts';
-import { errorOf } from '../operating/systems.ts';
+import { rejectionOf } from '../../../errors.ts';
 import type * as Machines from './machines.ts';
 import { TestSdk } from './sdk.ts';
 
@@ -59,7 +59,7 @@ describe('monitoring on real threads', () => {
   });
 
   it('rejects a wrong listenMetrics by name', async () => {
-    expect((await errorOf(createActorSystem({ machines, listenMetrics: 'here' }))).message).to.include(
+    expect((await rejectionOf(createActorSystem({ machines, listenMetrics: 'here' }))).message).to.include(
       'listenMetrics',
     );
   });

@@ -1,7 +1,8 @@
 import { context, ROOT_CONTEXT, SpanStatusCode, trace } from '@opentelemetry/api';
 import { AlwaysOffSampler, AlwaysOnSampler, ParentBasedSampler } from '@opentelemetry/sdk-trace-node';
 import { expect } from 'chai';
-import { describeEachSystem, errorOf } from '../operating/systems.ts';
+import { rejectionOf } from '../../../errors.ts';
+import { describeEachSystem } from '../operating/systems.ts';
 import * as machines from './machines.ts';
 import { TestSdk } from './sdk.ts';
 
@@ -119,10 +120,10 @@ describeEachSystem('tracing', (open) => {
     using sdk = new TestSdk();
     const { system, order } = await openOrder();
     await using _ = system;
-    await errorOf(sdk.inSpan('call', () => order.ask({ type: 'bug' })));
+    await rejectionOf(sdk.inSpan('call', () => order.ask({ type: 'bug' })));
     expect(sdk.named('order bug').status).to.deep.equal({ code: SpanStatusCode.ERROR, message: 'bug' });
-    await errorOf(sdk.inSpan('repair', () => order.retry()));
-    await errorOf(order.retry());
+    await rejectionOf(sdk.inSpan('repair', () => order.retry()));
+    await rejectionOf(order.retry());
     expect(sdk.paths.filter((path) => path.endsWith('bug'))).to.deep.equal([
       'call > order bug',
       'repair > order bug',

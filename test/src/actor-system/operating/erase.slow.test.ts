@@ -14,10 +14,13 @@ import { replicatedJournals } from '../../../../src/actor-system/stored/replicat
 import { storedShardOn } from '../../../../src/tools/simulation/protocols/actors/worlds/stored-shard.ts';
 import type { TestSystem } from '../../../../src/tools/testing/index.ts';
 import { TestWorld } from '../../../../src/tools/testing/test-world.ts';
+import { codeOf } from '../../../errors.ts';
 import { moduleBeside } from '../../../files.ts';
 import { isLong } from '../../../long.ts';
 import { usePostgres } from '../../../postgres-server.ts';
-import { codeOf, PATIENT, temporaryPaths, until } from '../harness.ts';
+import { PATIENT } from '../../../timeouts.ts';
+import { until } from '../../../waiting.ts';
+import { temporaryPaths } from '../harness.ts';
 import * as machines from './marker-machines.ts';
 import {
   ALL_PLANTINGS,

@@ -2,8 +2,9 @@ import { expect } from 'chai';
 import { type AnyStateMachine, assign, emit, enqueueActions, setup } from 'xstate';
 import { reply } from '../../../../machines/actor-system/index.ts';
 import { type TestSystem, testCrashes } from '../../../../src/tools/testing/index.ts';
+import { rejectionOf } from '../../../errors.ts';
 import { openWithDisk, tableSizesOf } from './disks.ts';
-import { all, describeEachSystem, errorOf, idsOf } from './systems.ts';
+import { all, describeEachSystem, idsOf } from './systems.ts';
 
 type System = TestSystem<Record<string, AnyStateMachine>>;
 
@@ -37,7 +38,7 @@ const key = (idempotencyKey: string) => ({ idempotencyKey });
 
 /** Starts an actor that has a keyed event, a keyed reply, and a dead letter from before its start. */
 async function startUsed(system: System, id: string) {
-  await errorOf(system.get('job', id).send(NOTE));
+  await rejectionOf(system.get('job', id).send(NOTE));
   const actor = await system.start('job', { id });
   await actor.send(NOTE, key('send'));
   await actor.request(ECHO, key('request'));
@@ -47,8 +48,8 @@ async function startUsed(system: System, id: string) {
 async function expectErased(system: System, id: string): Promise<void> {
   const actor = system.get('job', id);
   await actor.send(NOTE, key('send'));
-  expect(await errorOf(actor.request(ECHO, key('request')))).to.include({ code: 'SYNOD_ACTOR_ENDED' });
-  expect(await errorOf(actor.describe())).to.include({ code: 'SYNOD_NO_SUCH_ACTOR' });
+  expect(await rejectionOf(actor.request(ECHO, key('request')))).to.include({ code: 'SYNOD_ACTOR_ENDED' });
+  expect(await rejectionOf(actor.describe())).to.include({ code: 'SYNOD_NO_SUCH_ACTOR' });
   expect(await idsOf(system.list())).not.to.include(id);
   expect(await idsOf(system.deadLetters())).not.to.include(id);
 }
@@ -58,7 +59,7 @@ describeEachSystem('erase', (open) => {
   const CONDITIONS: Record<string, readonly [(actor: Actor, system: System) => Promise<unknown>, object?]> = {
     running: [async () => {}],
     evicted: [(_, system) => system.advance(60_000)],
-    failed: [(actor) => errorOf(actor.ask({ type: 'bug' }))],
+    failed: [(actor) => rejectionOf(actor.ask({ type: 'bug' }))],
     done: [(actor) => actor.ask({ type: 'end' })],
     deleted: [(actor) => actor.delete()],
     paused: [
@@ -69,7 +70,7 @@ describeEachSystem('erase', (open) => {
           .then(() => system.advance(60_000)),
     ],
     'backing off': [
-      (actor) => errorOf(actor.ask({ type: 'bug' })).then(() => actor.send(NOTE)),
+      (actor) => rejectionOf(actor.ask({ type: 'bug' })).then(() => actor.send(NOTE)),
       { supervision: { restartsMax: 3, backOffMs: 1_000_000 } },
     ],
   };
@@ -103,17 +104,17 @@ describeEachSystem('erase', (open) => {
   it('is the remedy for a reference to a removed machine, and checks its arguments', async () => {
     await using system = await open({ machines });
     expect(() => system.get('removed', 'a')).to.throw('system.erase(machine, id)');
-    expect(await errorOf(system.erase('', 'a'))).to.include({ code: 'SYNOD_BAD_OPTION' });
-    expect(await errorOf(system.erase('removed', ''))).to.include({ code: 'SYNOD_BAD_OPTION' });
+    expect(await rejectionOf(system.erase('', 'a'))).to.include({ code: 'SYNOD_BAD_OPTION' });
+    expect(await rejectionOf(system.erase('removed', ''))).to.include({ code: 'SYNOD_BAD_OPTION' });
   });
 
   it('erases the dead letters of an actor that has never existed, and can be repeated', async () => {
     await using system = await open({ machines });
     const actor = system.get('job', 'a');
-    await errorOf(actor.send(NOTE));
+    await rejectionOf(actor.send(NOTE));
     await Promise.all([actor.erase(), actor.erase()]);
     expect([await all(system.deadLetters()), (await system.count()).total]).to.deep.equal([[], 0]);
-    await errorOf(actor.send(NOTE));
+    await rejectionOf(actor.send(NOTE));
     expect(await idsOf(system.deadLetters())).to.deep.equal(['a']);
   });
 
@@ -122,7 +123,7 @@ describeEachSystem('erase', (open) => {
     await (await startUsed(system, 'a')).erase();
     const actor = await system.start('job', { id: 'a' });
     await actor.send(NOTE, key('send'));
-    expect(await errorOf(actor.request(ECHO, key('request')))).to.include({ code: 'SYNOD_ACTOR_ENDED' });
+    expect(await rejectionOf(actor.request(ECHO, key('request')))).to.include({ code: 'SYNOD_ACTOR_ENDED' });
     await actor.send({ type: 'note', note: 'new' }, key('new'));
     expect((await actor.getSnapshot()).context.log).to.deep.equal(['new']);
   });
@@ -130,7 +131,7 @@ describeEachSystem('erase', (open) => {
   it('rejects a keyed request that is still waiting for its reply, and its redelivery', async () => {
     await using system = await open({ machines });
     const actor = await system.start('job', { id: 'a' });
-    const request = () => errorOf(actor.request({ type: 'defer' }, key('deferred')));
+    const request = () => rejectionOf(actor.request({ type: 'defer' }, key('deferred')));
     const [first] = await Promise.all([request(), actor.erase()]);
     expect([first.code, (await request()).code]).to.deep.equal(['SYNOD_ACTOR_ENDED', 'SYNOD_ACTOR_ENDED']);
   });
@@ -162,7 +163,7 @@ describeEachSystem('erase', (open) => {
     expect(await idsOf(system.deadLetters())).to.deep.equal(ids.slice(0, 5));
     for (const actor of actors.slice(0, 5)) {
       expect(await actor.request(ECHO, key('request'))).to.equal('private');
-      const conflict = await errorOf(actor.send({ type: 'note', note: 'other' }, key('send')));
+      const conflict = await rejectionOf(actor.send({ type: 'note', note: 'other' }, key('send')));
       expect(conflict).to.include({ code: 'SYNOD_IDEMPOTENCY_CONFLICT' });
     }
   });
@@ -193,7 +194,7 @@ describe('erase', () => {
   it('erases more concurrent actors than fit into one pass', async () => {
     await using t = await open();
     const ids = Array.from({ length: 300 }, (_, index) => `a${index}`);
-    await Promise.all(ids.map((id) => errorOf(t.system.get('job', id).send(NOTE))));
+    await Promise.all(ids.map((id) => rejectionOf(t.system.get('job', id).send(NOTE))));
     await Promise.all(ids.map((id) => t.system.get('job', id).erase()));
     expect(await all(t.system.deadLetters())).to.deep.equal([]);
   });

@@ -1,7 +1,8 @@
 import { expect } from 'chai';
 import { assign, createMachine, fromPromise, setup } from 'xstate';
 import { withRetry } from '../../../../machines/actor-system/index.ts';
-import { all, describeEachSystem, errorOf } from './systems.ts';
+import { rejectionOf } from '../../../errors.ts';
+import { all, describeEachSystem } from './systems.ts';
 
 const charge = withRetry(
   fromPromise(() => Promise.reject(Object.assign(new Error('declined'), { code: 'E_CARD' }))),
@@ -82,7 +83,7 @@ describeEachSystem('history', (open) => {
     const actor = await system.start('idle', { id: 'o' });
     for (let count = 0; count < 10; count++) await actor.send({ type: 'note' });
     await actor.stop();
-    expect(await errorOf(all(actor.history()))).to.include({ code: 'SYNOD_NO_SUCH_ACTOR' });
+    expect(await rejectionOf(all(actor.history()))).to.include({ code: 'SYNOD_NO_SUCH_ACTOR' });
     await system.start('idle', { id: 'o' });
     expect(await all(actor.history())).to.have.length(1);
   });
@@ -130,7 +131,7 @@ describeEachSystem('describe', (open) => {
       'RangeError: bug',
       { type: 'throw', card: 1 },
     ]);
-    expect(await errorOf(system.get('order', 'other').describe())).to.include({
+    expect(await rejectionOf(system.get('order', 'other').describe())).to.include({
       code: 'SYNOD_NO_SUCH_ACTOR',
     });
   });
@@ -148,14 +149,16 @@ describeEachSystem('deadLetters', (open) => {
       reason: 'noActor',
     }));
     for (const { id, event } of expected) {
-      await errorOf(system.get('idle', id).send(event));
+      await rejectionOf(system.get('idle', id).send(event));
       await system.advance(1);
     }
     await (await system.start('order', { id: 'o' })).send({ type: 'throw' });
     await system.crash();
     expect(await all(system.deadLetters({ machine: 'idle' }))).to.deep.equal(expected);
     expect((await all(system.deadLetters({ reason: 'threw' }))).map(({ id }) => id)).to.deep.equal(['o']);
-    expect((await errorOf(all(system.deadLetters({ machine: 'x' })))).message).to.match(/^machine: /);
-    expect((await errorOf(all(system.deadLetters({ reason: 'x' as never })))).message).to.match(/^reason: /);
+    expect((await rejectionOf(all(system.deadLetters({ machine: 'x' })))).message).to.match(/^machine: /);
+    expect((await rejectionOf(all(system.deadLetters({ reason: 'x' as never })))).message).to.match(
+      /^reason: /,
+    );
   });
 });

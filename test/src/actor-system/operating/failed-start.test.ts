@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { assign, createMachine } from 'xstate';
-import { describeEachSystem, errorOf } from './systems.ts';
+import { rejectionOf } from '../../../errors.ts';
+import { describeEachSystem } from './systems.ts';
 
 describeEachSystem('an actor whose initial entry action throws', (open) => {
   it('reports its initial state with the error, and initializes again when it is retried', async () => {
@@ -25,7 +26,7 @@ describeEachSystem('an actor whose initial entry action throws', (open) => {
     const failed = await actor.getSnapshot();
     expect(failed).to.deep.include({ ...initial, status: 'error' });
     expect(failed.error).to.have.property('message', 'bug');
-    expect(await errorOf(actor.retry({ skip: true }))).to.include({ code: 'SYNOD_CANNOT_RETRY' });
+    expect(await rejectionOf(actor.retry({ skip: true }))).to.include({ code: 'SYNOD_CANNOT_RETRY' });
 
     isFixed = true;
     await actor.retry();

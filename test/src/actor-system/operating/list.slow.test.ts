@@ -1,7 +1,8 @@
 import { getEventListeners } from 'node:events';
 import { expect } from 'chai';
 import { createMachine } from 'xstate';
-import { all, describeEachSystem, errorOf, idsOf } from './systems.ts';
+import { rejectionOf } from '../../../errors.ts';
+import { all, describeEachSystem, idsOf } from './systems.ts';
 
 const order = createMachine({
   initial: 'open',
@@ -51,7 +52,7 @@ describeEachSystem('list and count', (open) => {
     await using system = await open({ machines });
     const controller = new AbortController();
     const { signal } = controller;
-    const errors = Array.from({ length: 2 }, () => errorOf(system.count({}, { signal })));
+    const errors = Array.from({ length: 2 }, () => rejectionOf(system.count({}, { signal })));
     // The calls validate their filters in a few microtasks, before the simulation can respond.
     for (let tick = 0; tick < 5; tick++) await undefined;
     expect(getEventListeners(signal, 'abort')).to.have.length(1);
@@ -189,7 +190,7 @@ describeEachSystem('list and count', (open) => {
     };
     for (const [name, filter] of Object.entries(wrong))
       for (const call of [() => all(system.list(filter as never)), () => system.count(filter as never)]) {
-        const { code, message } = await errorOf(call());
+        const { code, message } = await rejectionOf(call());
         expect([code, message.split(':')[0]]).to.deep.equal(['SYNOD_BAD_OPTION', name]);
       }
   });

@@ -5,7 +5,7 @@ import type { AnyStateMachine } from 'xstate';
 import type { JournalView } from '../../../../actors/storage/journal.ts';
 import { TABLES } from '../../../../machines/actor-system/data/records.ts';
 import { moduleBeside } from '../../../files.ts';
-import { PATIENT } from '../harness.ts';
+import { PATIENT } from '../../../timeouts.ts';
 import { markerOf } from './marker-machines.ts';
 import { all } from './systems.ts';
 

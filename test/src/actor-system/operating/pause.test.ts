@@ -2,7 +2,8 @@ import { expect } from 'chai';
 import { type AnyActorLogic, assign, fromCallback, fromPromise, setup } from 'xstate';
 import { reply, withRetry } from '../../../../machines/actor-system/index.ts';
 import { createTestSystem } from '../../../../src/tools/testing/index.ts';
-import { all, describeEachSystem, errorOf, idsOf } from './systems.ts';
+import { rejectionOf } from '../../../errors.ts';
+import { all, describeEachSystem, idsOf } from './systems.ts';
 
 /** Machines that log what they process, and whose promises run until the test finishes them. */
 function code() {
@@ -188,7 +189,7 @@ describeEachSystem('pause', (open) => {
       await using t = await pausedAfter(type);
       await t.note('lost');
       await t.system.advance(1000);
-      const asked = errorOf(t.actor.ask({ type: 'note', note: 'asked' }));
+      const asked = rejectionOf(t.actor.ask({ type: 'note', note: 'asked' }));
       await t.actor.delete();
       expect(await asked).to.include({ code: 'SYNOD_ACTOR_ENDED' });
       expect((await all(t.system.deadLetters())).map(({ reason }) => reason)).to.deep.equal([
@@ -219,7 +220,7 @@ describeEachSystem('pause', (open) => {
     await using t = await pausedAfter(undefined, { mailboxMax: 2 });
     await Promise.all([t.note('1'), t.note('2')]);
     await t.system.advance(1000);
-    expect(await errorOf(t.note('3'))).to.include({ code: 'SYNOD_MAILBOX_FULL' });
+    expect(await rejectionOf(t.note('3'))).to.include({ code: 'SYNOD_MAILBOX_FULL' });
     await t.actor.resume();
     expect(await t.log()).to.deep.equal(['1', '2']);
   });
@@ -253,16 +254,16 @@ describeEachSystem('pause', (open) => {
   it('rejects the pause of an actor that is missing, done or failed, and the retry of a paused one', async () => {
     await using t = await pausedAfter(undefined);
     const codes = [
-      (await errorOf(t.actor.retry())).code,
-      (await errorOf(t.system.get('job', 'x').pause())).code,
+      (await rejectionOf(t.actor.retry())).code,
+      (await rejectionOf(t.system.get('job', 'x').pause())).code,
     ];
     for (const type of ['end', 'bug']) {
       const actor = await t.system.start('job', { id: type });
       await actor.send({ type });
       await t.system.advance(1000);
-      codes.push((await errorOf(actor.pause())).code);
+      codes.push((await rejectionOf(actor.pause())).code);
       if (type === 'end') await actor.resume();
-      else expect(await errorOf(actor.resume())).to.include({ code: 'SYNOD_ACTOR_FAILED' });
+      else expect(await rejectionOf(actor.resume())).to.include({ code: 'SYNOD_ACTOR_FAILED' });
     }
     expect(codes).to.deep.equal([
       'SYNOD_CANNOT_RETRY',
@@ -294,7 +295,7 @@ describeEachSystem('pause', (open) => {
     expect(await t.system.pause({})).to.deep.equal({ paused: 2 });
     expect(await t.system.resume({})).to.deep.equal({ resumed: 4 });
     for (const filter of [undefined, { status: 'done' }, { isPaused: true }, { machine: undefined }])
-      expect(await errorOf(t.system.pause(filter as never))).to.include({ code: 'SYNOD_BAD_OPTION' });
+      expect(await rejectionOf(t.system.pause(filter as never))).to.include({ code: 'SYNOD_BAD_OPTION' });
   });
 });
 

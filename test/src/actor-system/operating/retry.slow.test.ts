@@ -7,7 +7,8 @@ import {
   reply,
   withRetry,
 } from '../../../../machines/actor-system/index.ts';
-import { all, describeEachSystem, errorOf, idsOf } from './systems.ts';
+import { rejectionOf } from '../../../errors.ts';
+import { all, describeEachSystem, idsOf } from './systems.ts';
 
 /** Machines whose action `bug` throws until `isFixed` is set. */
 function codeWithBug() {
@@ -82,12 +83,12 @@ describeEachSystem('retry', (open) => {
 
   it('processes the failed event again, as often as it takes, and once in the end', async () => {
     await using t = await failedAfter('bug');
-    expect(await errorOf(t.actor.retry())).to.include({ code: 'SYNOD_ACTOR_FAILED' });
+    expect(await rejectionOf(t.actor.retry())).to.include({ code: 'SYNOD_ACTOR_FAILED' });
     t.world.isFixed = true;
     await Promise.all([t.actor.retry(), t.actor.send({ type: 'note', note: 'second' })]);
     await t.system.crash();
     expect(await t.state()).to.deep.equal(['open', 'first', 'second']);
-    expect(await errorOf(t.actor.retry())).to.include({ code: 'SYNOD_CANNOT_RETRY' });
+    expect(await rejectionOf(t.actor.retry())).to.include({ code: 'SYNOD_CANNOT_RETRY' });
     const history = (await all(t.actor.history())).map(
       ({ event, error }) => `${event.type}${error ? '!' : ''}`,
     );
@@ -108,7 +109,7 @@ describeEachSystem('retry', (open) => {
 
   it('keeps the event if it fails again under supervision', async () => {
     await using t = await failedAfter('wait', { supervision: { restartsMax: 1, backOffMs: 0 } });
-    await errorOf(t.actor.retry());
+    await rejectionOf(t.actor.retry());
     expect(await t.actor.describe()).to.include({ status: 'error' });
   });
 
@@ -117,7 +118,7 @@ describeEachSystem('retry', (open) => {
     await using system = await open({ machines, supervision: { restartsMax: 1, backOffMs: 3_600_000 } });
     const actor = await system.start('order', { id: 'o' });
     for (const type of ['bug', 'note']) await actor.send({ type });
-    expect(await errorOf(actor.retry())).to.include({ code: 'SYNOD_CANNOT_RETRY' });
+    expect(await rejectionOf(actor.retry())).to.include({ code: 'SYNOD_CANNOT_RETRY' });
   });
 
   it('records a skip in the history', async () => {
@@ -132,7 +133,7 @@ describeEachSystem('retry', (open) => {
   it('initializes an actor again, but cannot skip its start', async () => {
     await using t = await failedAfter(undefined);
     t.world.isFixed = true;
-    expect(await errorOf(t.actor.retry({ skip: true }))).to.include({ code: 'SYNOD_CANNOT_RETRY' });
+    expect(await rejectionOf(t.actor.retry({ skip: true }))).to.include({ code: 'SYNOD_CANNOT_RETRY' });
     await t.actor.retry();
     expect(await t.state()).to.deep.equal(['open']);
   });
@@ -147,7 +148,7 @@ describeEachSystem('retry', (open) => {
   for (const type of ['pay', 'payAgain'])
     it(`delivers the stored outcome after '${type}' instead of running the promise again`, async () => {
       await using t = await failedAfter(type);
-      await errorOf(t.actor.retry());
+      await rejectionOf(t.actor.retry());
       t.world.isFixed = true;
       await t.actor.retry();
       expect(await t.state()).to.deep.equal(['paid', 'receipt 1']);
@@ -296,7 +297,7 @@ describeEachSystem('retry', (open) => {
     await t.system.deploy({
       machines: { order: setup({}).createMachine({ initial: 'x', states: { x: {} } }) },
     });
-    expect(await errorOf(t.actor.retry())).to.include({ code: 'SYNOD_ACTOR_UNREADABLE' });
+    expect(await rejectionOf(t.actor.retry())).to.include({ code: 'SYNOD_ACTOR_UNREADABLE' });
     await t.system.deploy({ machines });
     expect(await t.actor.describe()).to.deep.include({
       status: 'error',
@@ -318,7 +319,7 @@ describeEachSystem('retry', (open) => {
     world.isFixed = true;
     expect(await system.retry({ machine: 'order', idPrefix: 'a' })).to.deep.equal({ retried: 2, failed: 0 });
     expect(await idsOf(system.list({ status: 'error' }))).to.deep.equal(['b-1']);
-    expect((await errorOf(system.retry(undefined as never))).message).to.match(/^filter: /);
-    expect((await errorOf(system.retry({ status: 'active' }))).message).to.match(/^status: /);
+    expect((await rejectionOf(system.retry(undefined as never))).message).to.match(/^filter: /);
+    expect((await rejectionOf(system.retry({ status: 'active' }))).message).to.match(/^status: /);
   });
 });

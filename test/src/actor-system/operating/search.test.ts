@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import type { AnyStateMachine } from 'xstate';
 import type { ActorFilter } from '../../../../src/index.ts';
 import { createTestSystem, type TestSystem } from '../../../../src/tools/testing/index.ts';
-import type { CodedError } from '../harness.ts';
+import { type CodedError, rejectionOf } from '../../../errors.ts';
 import { accountOf, allData, asOwner, type Data, effects, idsOf, type Snapshot } from './search-machines.ts';
 
 describe('searching by attribute', () => {
@@ -22,11 +22,6 @@ describe('searching by attribute', () => {
   const send = (id: string, type: string, data?: Data) => system.get('account', id).send({ type, data });
   const find = (attributes: Data, filter: ActorFilter = {}) =>
     idsOf(system.list({ machine: 'account', attributes, ...filter } as ActorFilter));
-  const errorOf = (work: Promise<unknown>) =>
-    work.then(
-      () => expect.fail('resolved'),
-      (error: CodedError) => error,
-    );
   const messagesOf = (code: string) => warnings.filter((one) => one.code === code).map((one) => one.message);
 
   afterEach(() => system.close());
@@ -71,12 +66,14 @@ describe('searching by attribute', () => {
   it('rejects a filter that cannot have the intended result', async () => {
     await open({ account: allData });
     for (const value of [undefined, null, Number.NaN, ['a'], new Date(0)])
-      expect((await errorOf(find({ customer: value }))).message).to.match(
+      expect((await rejectionOf(find({ customer: value }))).message).to.match(
         /^attributes\.customer: expected one/,
       );
-    expect((await errorOf(system.count({ attributes: { a: 1 } }))).message).to.match(/^machine: expected/);
+    expect((await rejectionOf(system.count({ attributes: { a: 1 } }))).message).to.match(
+      /^machine: expected/,
+    );
     await deploy({ account });
-    const { code, message } = await errorOf(find({ a: 1 }));
+    const { code, message } = await rejectionOf(find({ a: 1 }));
     expect(code).to.equal('SYNOD_BAD_OPTION');
     expect(message).to.include("no attributes function for the machine 'account'");
   });

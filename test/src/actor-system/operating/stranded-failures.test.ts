@@ -1,6 +1,7 @@
 import { expect } from 'chai';
+import { rejectionOf } from '../../../errors.ts';
 import { accountOf, idsOf } from './search-machines.ts';
-import { describeEachSystem, errorOf } from './systems.ts';
+import { describeEachSystem } from './systems.ts';
 
 describeEachSystem('a failed actor whose snapshot does not fit the code', (open) => {
   async function openWithFailures() {
@@ -19,7 +20,7 @@ describeEachSystem('a failed actor whose snapshot does not fit the code', (open)
   it('is stranded until code that fits is deployed, also after an eviction and a restart', async () => {
     await using system = await openWithFailures();
     expect(await system.stranded()).to.deep.equal(['a', 'b']);
-    expect((await errorOf(system.get('account', 'a').retry())).code).to.equal('SYNOD_ACTOR_UNREADABLE');
+    expect((await rejectionOf(system.get('account', 'a').retry())).code).to.equal('SYNOD_ACTOR_UNREADABLE');
     expect(await system.get('account', 'a').describe()).to.include({ status: 'error', isStranded: true });
     await system.advance(5000);
     expect(await system.stranded()).to.deep.equal(['a', 'b']);
@@ -54,7 +55,7 @@ describeEachSystem('a paused actor whose snapshot does not fit the code', (open)
     }
     expect(await idsOf(system.list({ isStranded: true, isPaused: true }))).to.deep.equal(['a', 'b']);
     await late!.resume();
-    expect(await errorOf(late!.getSnapshot())).to.include({ code: 'SYNOD_ACTOR_UNREADABLE' });
+    expect(await rejectionOf(late!.getSnapshot())).to.include({ code: 'SYNOD_ACTOR_UNREADABLE' });
     await system.deploy({ machines: { account: accountOf('3') } });
     expect(await idsOf(system.list({ isStranded: true }))).to.deep.equal([]);
     expect(await idsOf(system.list({ status: 'done' }))).to.deep.equal(['b']);

@@ -32,10 +32,3 @@ export async function all<Item>(items: AsyncIterable<Item>): Promise<Item[]> {
 export async function idsOf(actors: AsyncIterable<{ readonly id: string }>): Promise<string[]> {
   return (await all(actors)).map(({ id }) => id).sort();
 }
-
-export function errorOf(promise: Promise<unknown>): Promise<Error & { readonly code?: string }> {
-  return promise.then(
-    () => Promise.reject(new Error('the call did not reject')),
-    (error) => error,
-  );
-}

@@ -5,9 +5,10 @@ import type { ActorSystem } from '../../../../src/actor-system/system/actor-syst
 import { openInspector } from '../../../../src/tools/inspector/index.ts';
 import { moduleBeside } from '../../../files.ts';
 import { usePostgres } from '../../../postgres-server.ts';
+import { PATIENT } from '../../../timeouts.ts';
+import { until } from '../../../waiting.ts';
 import { Workplace } from '../../cli/synod-process.ts';
 import { openPage, startBrowser } from '../../tools/inspector/browser.ts';
-import { PATIENT, until } from '../harness.ts';
 
 const machines = moduleBeside('./waiting-machines', import.meta.url);
 /** Needs quotes on the command line, and escapes in a URL. */

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { Registry } from 'prom-client';
 import { pause } from '../../../../actors/core/world.ts';
 import { createActorSystem } from '../../../../src/index.ts';
-import { errorOf } from '../operating/systems.ts';
+import { rejectionOf } from '../../../errors.ts';
 import { Hosts } from './hosts.ts';
 
 const EVEN = ['0.0 running 4', '1.0 running 4', '2.0 running 4'];
@@ -243,7 +243,7 @@ describe('a replicated actor system with partitions', () => {
   it('rejects an invalid number of partitions', async () => {
     for (const partitions of [0, 1.5, 1025, '8' as never]) {
       const replicate = { protocol: 'raft', nodes: 3, partitions } as const;
-      const error = await errorOf(createActorSystem({ machines: import.meta.url, replicate }));
+      const error = await rejectionOf(createActorSystem({ machines: import.meta.url, replicate }));
       expect(error).to.include({ code: 'SYNOD_BAD_OPTION' });
       expect(error.message).to.include('replicate.partitions');
     }

@@ -4,10 +4,13 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import { createActorSystem, type PostgresActorSystem, type PostgresOptions, restoreBackup } from 'synod';
 import { versionOfPackage } from '../../../../src/support/version.ts';
+import { rejectionOf } from '../../../errors.ts';
 import { moduleBeside } from '../../../files.ts';
 import { usePostgres } from '../../../postgres-server.ts';
+import { PATIENT } from '../../../timeouts.ts';
+import { until } from '../../../waiting.ts';
 import { Workplace } from '../../cli/synod-process.ts';
-import { PATIENT, rejectionOf, STEADY_LEASE, until, untilBalanced } from '../harness.ts';
+import { STEADY_LEASE, untilBalanced } from '../harness.ts';
 import { Deployment, SHARDS } from './deployment.ts';
 
 type Machines = typeof import('./table-machines.ts');

@@ -2,9 +2,12 @@ import { expect } from 'chai';
 import pg from 'pg';
 import { connectActorSystem, createActorSystem, restoreBackup } from 'synod';
 import { INBOX } from '../../../../src/actor-system/backends/postgres/sql/schema.ts';
+import { codeOf } from '../../../errors.ts';
 import { moduleBeside } from '../../../files.ts';
 import { usePostgres } from '../../../postgres-server.ts';
-import { codeOf, PATIENT, STEADY_LEASE, temporaryPaths, until } from '../harness.ts';
+import { PATIENT } from '../../../timeouts.ts';
+import { until } from '../../../waiting.ts';
+import { STEADY_LEASE, temporaryPaths } from '../harness.ts';
 
 type Machines = typeof import('./deadline-machines.ts');
 

@@ -10,9 +10,10 @@ import {
   type PostgresOptions,
 } from 'synod';
 import { placeAmong } from '../../../../machines/actor-system/messages/placement.ts';
+import type { CodedError } from '../../../errors.ts';
 import { moduleBeside, nodeArguments } from '../../../files.ts';
 import type { PostgresServer } from '../../../postgres-server.ts';
-import { type CodedError, STEADY_LEASE } from '../harness.ts';
+import { STEADY_LEASE } from '../harness.ts';
 
 export type Machines = typeof import('./machines.ts');
 export type System = PostgresActorSystem<Machines>;

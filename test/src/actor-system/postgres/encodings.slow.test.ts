@@ -2,7 +2,9 @@ import { expect } from 'chai';
 import { connectActorSystem, createActorSystem, restoreBackup } from 'synod';
 import { schemaSql } from '../../../../src/actor-system/backends/postgres/sql/schema.ts';
 import { usePostgres } from '../../../postgres-server.ts';
-import { PATIENT, STEADY_LEASE, temporaryPaths, until } from '../harness.ts';
+import { PATIENT } from '../../../timeouts.ts';
+import { until } from '../../../waiting.ts';
+import { STEADY_LEASE, temporaryPaths } from '../harness.ts';
 import { MACHINES, type Machines } from './deployment.ts';
 
 /** For each encoding, a byte that the server cannot convert to UTF-8, and its escaped form. */

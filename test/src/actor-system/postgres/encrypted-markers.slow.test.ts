@@ -4,7 +4,9 @@ import fc from 'fast-check';
 import { connectActorSystem, createActorSystem, type EncryptionOptions } from 'synod';
 import { isLong } from '../../../long.ts';
 import { usePostgres } from '../../../postgres-server.ts';
-import { PATIENT, STEADY_LEASE, temporaryPaths, until } from '../harness.ts';
+import { PATIENT } from '../../../timeouts.ts';
+import { until } from '../../../waiting.ts';
+import { STEADY_LEASE, temporaryPaths } from '../harness.ts';
 import {
   ALL_PLANTINGS,
   holds,

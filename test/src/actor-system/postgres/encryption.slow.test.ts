@@ -6,9 +6,12 @@ import { encodeKey } from '../../../../actors/encoding/key-bytes.ts';
 import { reencryptSchema } from '../../../../src/actor-system/backends/postgres/encryption/reencrypt.ts';
 import { postgresSettings } from '../../../../src/actor-system/backends/postgres/options.ts';
 import { inboxWriter } from '../../../../src/actor-system/backends/postgres/sql/transactions.ts';
+import { codeOf, rejectionOf } from '../../../errors.ts';
 import { usePostgres } from '../../../postgres-server.ts';
+import { PATIENT } from '../../../timeouts.ts';
+import { until } from '../../../waiting.ts';
 import { ended, Workplace } from '../../cli/synod-process.ts';
-import { codeOf, PATIENT, rejectionOf, temporaryPaths, until, untilBalanced } from '../harness.ts';
+import { temporaryPaths, untilBalanced } from '../harness.ts';
 import { Deployment, idsByShard, MACHINES, type Machines, type System } from './deployment.ts';
 
 const [k1, k2] = [1, 2].map((byte) => Buffer.alloc(32, byte).toString('base64')) as [string, string];

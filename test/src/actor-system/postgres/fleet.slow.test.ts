@@ -5,10 +5,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import type { ActorSystem } from 'synod';
+import { type CodedError, rejectionOf } from '../../../errors.ts';
 import { moduleBeside } from '../../../files.ts';
 import { startPgBouncer, usePostgres } from '../../../postgres-server.ts';
 import { needs } from '../../../requirements.ts';
-import { type CodedError, PATIENT, rejectionOf, temporaryPaths, until, untilBalanced } from '../harness.ts';
+import { PATIENT } from '../../../timeouts.ts';
+import { until } from '../../../waiting.ts';
+import { temporaryPaths, untilBalanced } from '../harness.ts';
 import { Deployment, idsByShard, SHARDS, type System } from './deployment.ts';
 
 type Patients = typeof import('../deaths/machines.ts');

@@ -4,9 +4,12 @@ import { expect } from 'chai';
 import pg from 'pg';
 import { freeAddress } from '../../../../actors/hosts/processes/free-address.ts';
 import { Connection } from '../../../../src/actor-system/backends/postgres/sql/connection.ts';
+import { rejectionOf } from '../../../errors.ts';
 import { moduleBeside, nodeArguments } from '../../../files.ts';
 import { usePostgres } from '../../../postgres-server.ts';
-import { PATIENT, rejectionOf, until, untilBalanced } from '../harness.ts';
+import { PATIENT } from '../../../timeouts.ts';
+import { until } from '../../../waiting.ts';
+import { untilBalanced } from '../harness.ts';
 import { TestSdk } from '../monitoring/sdk.ts';
 import { Deployment, idsByShard, MACHINES, SHARDS } from './deployment.ts';
 

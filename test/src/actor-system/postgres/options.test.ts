@@ -6,8 +6,8 @@ import { createTestSystem } from 'synod/testing';
 import { assign, createMachine, fromPromise, setup } from 'xstate';
 import { postgresSettings, withVisibleKey } from '../../../../src/actor-system/backends/postgres/options.ts';
 import { releaseOf } from '../../../../src/actor-system/backends/postgres/release.ts';
+import { rejectionOf } from '../../../errors.ts';
 import { moduleBeside } from '../../../files.ts';
-import { rejectionOf } from '../harness.ts';
 
 const machines = moduleBeside('../machines', import.meta.url);
 const SECRET = 'hunter2';

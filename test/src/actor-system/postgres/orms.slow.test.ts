@@ -3,8 +3,10 @@ import { PrismaPg } from '@prisma/adapter-pg';
 import { expect } from 'chai';
 import { type ApplicationTransaction, SynodError } from 'synod';
 import { ormOf } from '../../../../src/actor-system/client/orms.ts';
+import { codeOf, rejectionOf } from '../../../errors.ts';
 import { usePostgres } from '../../../postgres-server.ts';
-import { codeOf, PATIENT, rejectionOf, until } from '../harness.ts';
+import { PATIENT } from '../../../timeouts.ts';
+import { until } from '../../../waiting.ts';
 import { Deployment, type System } from './deployment.ts';
 import { LIBRARIES, type Library, PrismaClient } from './orms.ts';
 

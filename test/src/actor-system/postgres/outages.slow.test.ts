@@ -1,8 +1,11 @@
 import { expect } from 'chai';
 import { Connection } from '../../../../src/actor-system/backends/postgres/sql/connection.ts';
 import { schemaSql } from '../../../../src/actor-system/backends/postgres/sql/schema.ts';
+import { rejectionOf } from '../../../errors.ts';
 import { PostgresServer, usePostgres } from '../../../postgres-server.ts';
-import { linesOf, PATIENT, rejectionOf, release, temporaryPaths, until, untilBalanced } from '../harness.ts';
+import { PATIENT } from '../../../timeouts.ts';
+import { until } from '../../../waiting.ts';
+import { linesOf, release, temporaryPaths, untilBalanced } from '../harness.ts';
 import { Deployment, idsByShard, SHARDS, type System } from './deployment.ts';
 import { TcpProxy } from './proxy.ts';
 

@@ -3,9 +3,12 @@ import { createActorSystem, type PostgresActorSystem } from 'synod';
 import { disableActorTable } from '../../../../src/actor-system/backends/postgres/actor-table/switch.ts';
 import { Connection } from '../../../../src/actor-system/backends/postgres/sql/connection.ts';
 import { schemaSql } from '../../../../src/actor-system/backends/postgres/sql/schema.ts';
+import { codeOf } from '../../../errors.ts';
 import { moduleBeside } from '../../../files.ts';
 import { usePostgres } from '../../../postgres-server.ts';
-import { codeOf, PATIENT, STEADY_LEASE, until } from '../harness.ts';
+import { PATIENT } from '../../../timeouts.ts';
+import { until } from '../../../waiting.ts';
+import { STEADY_LEASE } from '../harness.ts';
 
 type Machines = typeof import('./table-machines.ts');
 

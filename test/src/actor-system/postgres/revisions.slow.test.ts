@@ -4,8 +4,10 @@ import { createActorSystem } from 'synod';
 import { lacksRevision, migrationSql } from '../../../../src/actor-system/backends/postgres/sql/schema.ts';
 import { moduleBeside, ROOT } from '../../../files.ts';
 import { usePostgres } from '../../../postgres-server.ts';
+import { PATIENT } from '../../../timeouts.ts';
+import { until } from '../../../waiting.ts';
 import { Workplace } from '../../cli/synod-process.ts';
-import { PATIENT, STEADY_LEASE, until } from '../harness.ts';
+import { STEADY_LEASE } from '../harness.ts';
 
 type Machines = typeof import('../upgrades/released-data-machines.ts');
 

@@ -1,15 +1,9 @@
 import { expect } from 'chai';
+import { codeOf, rejectionOf } from '../../../errors.ts';
 import { usePostgres } from '../../../postgres-server.ts';
-import {
-  codeOf,
-  linesOf,
-  PATIENT,
-  rejectionOf,
-  release,
-  temporaryPaths,
-  until,
-  untilBalanced,
-} from '../harness.ts';
+import { PATIENT } from '../../../timeouts.ts';
+import { until } from '../../../waiting.ts';
+import { linesOf, release, temporaryPaths, untilBalanced } from '../harness.ts';
 import { TestSdk } from '../monitoring/sdk.ts';
 import { all, idsOf } from '../operating/systems.ts';
 import { Deployment, idsByShard, SHARDS, type System } from './deployment.ts';

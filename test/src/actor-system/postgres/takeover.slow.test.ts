@@ -1,18 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'chai';
 import type { PostgresActorSystem } from 'synod';
+import { codeOf, rejectionOf } from '../../../errors.ts';
 import { moduleBeside } from '../../../files.ts';
 import { usePostgres } from '../../../postgres-server.ts';
-import {
-  codeOf,
-  linesOf,
-  PATIENT,
-  rejectionOf,
-  release,
-  temporaryPaths,
-  until,
-  untilBalanced,
-} from '../harness.ts';
+import { PATIENT } from '../../../timeouts.ts';
+import { until } from '../../../waiting.ts';
+import { linesOf, release, temporaryPaths, untilBalanced } from '../harness.ts';
 import { Deployment, idsByShard, MACHINES, type Replica, SHARDS, type System } from './deployment.ts';
 
 const NEXT_MACHINES = moduleBeside('./next-machines', import.meta.url);

@@ -7,9 +7,12 @@ import { placeAmong } from '../../../../machines/actor-system/messages/placement
 import type { Exchanged } from '../../../../src/actor-system/backends/fleet/database.ts';
 import { schemaSql } from '../../../../src/actor-system/backends/postgres/sql/schema.ts';
 import { SqlDatabase } from '../../../../src/actor-system/backends/postgres/sql/sql-database.ts';
+import { codeOf, rejectionOf } from '../../../errors.ts';
 import { moduleBeside } from '../../../files.ts';
 import { usePostgres } from '../../../postgres-server.ts';
-import { codeOf, PATIENT, rejectionOf, until, untilBalanced } from '../harness.ts';
+import { PATIENT } from '../../../timeouts.ts';
+import { until } from '../../../waiting.ts';
+import { untilBalanced } from '../harness.ts';
 import { Deployment, idsByShard, MACHINES, type Machines, SHARDS, type System } from './deployment.ts';
 
 const numbers = (length: number) => Array.from({ length }, (_, number) => number);

@@ -12,9 +12,12 @@ import {
   openActors,
 } from 'synod';
 import { freeAddress } from '../../../../actors/hosts/processes/free-address.ts';
+import { type CodedError, rejectionOf } from '../../../errors.ts';
 import { moduleBeside } from '../../../files.ts';
 import { usePostgres } from '../../../postgres-server.ts';
-import { type CodedError, linesOf, PATIENT, rejectionOf, temporaryPaths, until } from '../harness.ts';
+import { PATIENT } from '../../../timeouts.ts';
+import { until } from '../../../waiting.ts';
+import { linesOf, temporaryPaths } from '../harness.ts';
 import { TcpProxy } from '../postgres/proxy.ts';
 import { type Config, counters } from './machines.ts';
 

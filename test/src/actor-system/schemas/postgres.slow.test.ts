@@ -2,9 +2,12 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import { connectActorSystem, createActorSystem, restoreBackup } from 'synod';
 import { temporaryFolder } from '../../../../src/support/temporary-folder.ts';
+import { codeOf } from '../../../errors.ts';
 import { moduleBeside } from '../../../files.ts';
 import { usePostgres } from '../../../postgres-server.ts';
-import { codeOf, PATIENT, STEADY_LEASE, until } from '../harness.ts';
+import { PATIENT } from '../../../timeouts.ts';
+import { until } from '../../../waiting.ts';
+import { STEADY_LEASE } from '../harness.ts';
 import { all } from '../operating/systems.ts';
 
 type Machines = typeof import('./machines.ts');

@@ -11,6 +11,7 @@ import * as v from 'valibot';
 import { type AnyActorRef, createActor, createMachine, sendTo, setup } from 'xstate';
 import { z } from 'zod';
 import { releaseOf } from '../../../../src/actor-system/backends/postgres/release.ts';
+import { rejectionOf } from '../../../errors.ts';
 import { moduleBeside } from '../../../files.ts';
 import { orders } from './application.ts';
 import * as machines from './machines.ts';
@@ -20,14 +21,8 @@ const START = { id: 'o', input: { item: 'book' } };
 const PAY = { type: 'pay', card: '42' };
 const BAD = { type: 'pay', card: 987654 };
 
-const errorOf = (call: Promise<unknown>) =>
-  call.then(
-    () => expect.fail('the call has succeeded'),
-    (error: InvalidDataError) => error,
-  );
-
 async function pathsOf(call: Promise<unknown>): Promise<unknown> {
-  const { code, issues } = await errorOf(call);
+  const { code, issues } = await rejectionOf(call);
   expect(code).to.equal('SYNOD_INVALID_DATA');
   return issues.map(({ path }) => path);
 }
@@ -50,7 +45,7 @@ describe('schemas', () => {
       await using system = await createTestSystem({ machines: { order, schemas } });
       const actor = await system.start('order', START);
       expect(await pathsOf(actor.send(BAD))).to.deep.equal([['card']]);
-      const error = await errorOf(actor.send(BAD));
+      const error = await rejectionOf(actor.send(BAD));
       expect(error).to.be.instanceOf(InvalidDataError);
       expect(inspect(error) + JSON.stringify(error))
         .to.include('event.card')
@@ -88,7 +83,7 @@ describe('schemas', () => {
     const send = (extra: number) => actor.send({ type: 'stamp', at: 0, extra }, { idempotencyKey: 'k' });
     await send(1);
     await send(1);
-    expect((await errorOf(send(2))).code).to.equal('SYNOD_IDEMPOTENCY_CONFLICT');
+    expect((await rejectionOf(send(2))).code).to.equal('SYNOD_IDEMPOTENCY_CONFLICT');
     expect((await actor.getSnapshot()).context.events).to.have.length(1);
   });
 
@@ -131,9 +126,9 @@ describe('schemas', () => {
     await using system = await createTestSystem({ machines: { order, schemas: { order: { events } } } });
     const actor = await system.start('order', START);
     for (const type of Object.keys(events))
-      expect(await errorOf(actor.send({ type }))).to.include({ code: 'SYNOD_BAD_SCHEMAS' });
-    expect((await errorOf(actor.send({ type: 'slow' }))).message).to.match(/events\.slow .* synchronous/);
-    expect((await errorOf(actor.send({ type: 'zod' }))).message).to.match(/Zod .* transform .* throws/);
+      expect(await rejectionOf(actor.send({ type }))).to.include({ code: 'SYNOD_BAD_SCHEMAS' });
+    expect((await rejectionOf(actor.send({ type: 'slow' }))).message).to.match(/events\.slow .* synchronous/);
+    expect((await rejectionOf(actor.send({ type: 'zod' }))).message).to.match(/Zod .* transform .* throws/);
   });
 
   it('do not replace a valid event with the fallback of a schema that requires `type`', async () => {
@@ -146,7 +141,7 @@ describe('schemas', () => {
 
   it('name the listed types, but not the unlisted one', async () => {
     await using system = await createTestSystem({ machines });
-    const { message } = await errorOf((await system.start('order', START)).send({ type: 'secret' }));
+    const { message } = await rejectionOf((await system.start('order', START)).send({ type: 'secret' }));
     expect(message)
       .to.match(/not listed .* pay, stamp, forward, slow/)
       .and.not.include('secret');
@@ -159,8 +154,10 @@ describe('schemas', () => {
     const send = () => actor.send(BAD, { idempotencyKey: 'k' });
     await send();
     await system.deploy({ machines });
-    expect((await errorOf(send())).message).to.match(/^This call was not sent .* key may have taken effect/);
-    expect((await errorOf(start())).message).to.include('An earlier call may have started the actor');
+    expect((await rejectionOf(send())).message).to.match(
+      /^This call was not sent .* key may have taken effect/,
+    );
+    expect((await rejectionOf(start())).message).to.include('An earlier call may have started the actor');
   });
 
   const pay = z.object({ card });
@@ -243,7 +240,7 @@ describe('schemas', () => {
       fetch: (url, init) => handler(new Request(url, init)),
     });
     try {
-      const error = await errorOf(client.send(BAD));
+      const error = await rejectionOf(client.send(BAD));
       expect(error).to.deep.include({
         code: 'SYNOD_INVALID_DATA',
         status: 422,

@@ -3,8 +3,8 @@ import { expect } from 'chai';
 import { createMachine, fromPromise, setup } from 'xstate';
 import { currentActor, fromSteps, withRetry } from '../../../../machines/actor-system/index.ts';
 import { createTestSystem, interleave, testRaces } from '../../../../src/tools/testing/index.ts';
+import { rejectionOf } from '../../../errors.ts';
 import { type Any, type Body, fails, never, started } from '../functions/harness.ts';
-import { errorOf } from '../operating/systems.ts';
 
 const DAY_MS = 86_400_000;
 
@@ -190,12 +190,12 @@ describe('the services of a system', () => {
       await Promise.all(['a', 'b'].map(async (id) => (await system.start('claim', { id })).output()));
       expect(owners).to.equal(1);
     });
-    expect((await errorOf(search)).code).to.equal('SYNOD_RACE_FOUND');
+    expect((await rejectionOf(search)).code).to.equal('SYNOD_RACE_FOUND');
   });
 
   it('must be objects or functions', async () => {
     for (const services of [{ mail: undefined }, { url: 'text' }, new Map(), Promise.resolve({})])
-      expect((await errorOf(started(never, { services }))).code).to.equal('SYNOD_BAD_OPTION');
+      expect((await rejectionOf(started(never, { services }))).code).to.equal('SYNOD_BAD_OPTION');
   });
 });
 

@@ -1,8 +1,11 @@
 import { expect } from 'chai';
 import { type ActorSystem, createActorSystem } from 'synod';
+import { codeOf } from '../../../errors.ts';
 import { moduleBeside, ROOT } from '../../../files.ts';
 import { unpackFolder } from '../../../packed-folder.ts';
-import { codeOf, PATIENT, temporaryPaths, until } from '../harness.ts';
+import { PATIENT } from '../../../timeouts.ts';
+import { until } from '../../../waiting.ts';
+import { temporaryPaths } from '../harness.ts';
 import { all, idsOf } from '../operating/systems.ts';
 
 type Machines = typeof import('./failed-data-machines.ts');

@@ -1,7 +1,9 @@
 import { expect } from 'chai';
 import { createActorSystem } from 'synod';
+import { type CodedError, rejectionOf } from '../../../errors.ts';
 import { moduleBeside } from '../../../files.ts';
-import { type CodedError, PATIENT, rejectionOf, temporaryPaths } from '../harness.ts';
+import { PATIENT } from '../../../timeouts.ts';
+import { temporaryPaths } from '../harness.ts';
 
 type Machines = typeof import('./hazardous-machines.ts');
 const IDS = ['odd', ...'abcdefgh'];

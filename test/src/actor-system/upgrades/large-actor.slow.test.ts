@@ -4,7 +4,9 @@ import { expect } from 'chai';
 import { type ActorSystem, createActorSystem, restoreBackup } from 'synod';
 import { moduleBeside, ROOT } from '../../../files.ts';
 import { unpackFolder } from '../../../packed-folder.ts';
-import { PATIENT, temporaryPaths, until } from '../harness.ts';
+import { PATIENT } from '../../../timeouts.ts';
+import { until } from '../../../waiting.ts';
+import { temporaryPaths } from '../harness.ts';
 import { conversationOf } from './large-actor-machines.ts';
 
 type Machines = typeof import('./large-actor-machines.ts');

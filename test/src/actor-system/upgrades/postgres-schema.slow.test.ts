@@ -2,10 +2,13 @@ import { readFileSync } from 'node:fs';
 import { expect } from 'chai';
 import { connectActorSystem, createActorSystem } from 'synod';
 import { migrationSql, schemaSql } from '../../../../src/actor-system/backends/postgres/sql/schema.ts';
+import { rejectionOf } from '../../../errors.ts';
 import { moduleBeside, ROOT } from '../../../files.ts';
 import { usePostgres } from '../../../postgres-server.ts';
+import { PATIENT } from '../../../timeouts.ts';
+import { until } from '../../../waiting.ts';
 import { Workplace } from '../../cli/synod-process.ts';
-import { PATIENT, rejectionOf, STEADY_LEASE, until } from '../harness.ts';
+import { STEADY_LEASE } from '../harness.ts';
 
 type Machines = typeof import('./released-data-machines.ts');
 

@@ -6,9 +6,12 @@ import { TABLES } from '../../../../machines/actor-system/data/records.ts';
 import { postgresSettings } from '../../../../src/actor-system/backends/postgres/options.ts';
 import { openSchema } from '../../../../src/actor-system/backends/postgres/sql/open-schema.ts';
 import { migrationSql } from '../../../../src/actor-system/backends/postgres/sql/schema.ts';
+import { rejectionOf } from '../../../errors.ts';
 import { moduleBeside, ROOT } from '../../../files.ts';
 import { usePostgres } from '../../../postgres-server.ts';
-import { PATIENT, rejectionOf, STEADY_LEASE, temporaryPaths, until } from '../harness.ts';
+import { PATIENT } from '../../../timeouts.ts';
+import { until } from '../../../waiting.ts';
+import { STEADY_LEASE, temporaryPaths } from '../harness.ts';
 import { conversationOf } from './large-actor-machines.ts';
 
 type Machines = typeof import('./large-actor-machines.ts');

@@ -1,10 +1,13 @@
 import { readFileSync } from 'node:fs';
 import { expect } from 'chai';
 import { type ActorSystem, createActorSystem } from 'synod';
+import { codeOf, rejectionOf } from '../../../errors.ts';
 import { moduleBeside, ROOT } from '../../../files.ts';
 import { unpackFolder } from '../../../packed-folder.ts';
 import { usePostgres } from '../../../postgres-server.ts';
-import { codeOf, PATIENT, rejectionOf, STEADY_LEASE, temporaryPaths, until } from '../harness.ts';
+import { PATIENT } from '../../../timeouts.ts';
+import { until } from '../../../waiting.ts';
+import { STEADY_LEASE, temporaryPaths } from '../harness.ts';
 import { richValues } from './released-data-machines.ts';
 
 type Machines = typeof import('./released-data-machines.ts');

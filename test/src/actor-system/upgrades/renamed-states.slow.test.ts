@@ -1,7 +1,9 @@
 import { expect } from 'chai';
 import { type ActorSystem, createActorSystem } from 'synod';
+import { rejectionOf } from '../../../errors.ts';
 import { moduleBeside } from '../../../files.ts';
-import { PATIENT, rejectionOf, temporaryPaths } from '../harness.ts';
+import { PATIENT } from '../../../timeouts.ts';
+import { temporaryPaths } from '../harness.ts';
 
 type Machines = typeof import('./renamed-states-1.ts');
 const DELAYED = ['renamedState', 'changedDelay', 'twoDelays'] as const;

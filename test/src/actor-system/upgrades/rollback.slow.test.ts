@@ -4,8 +4,10 @@ import { expect } from 'chai';
 import { freeAddress } from '../../../../actors/hosts/processes/free-address.ts';
 import { readCheckedJson, writeCheckedJson } from '../../../../actors/storage/folder/checked-json.ts';
 import { placeAmong } from '../../../../machines/actor-system/messages/placement.ts';
+import { type CodedError, codeOf, rejectionOf } from '../../../errors.ts';
 import { usePostgres } from '../../../postgres-server.ts';
-import { type CodedError, codeOf, rejectionOf, temporaryPaths, until } from '../harness.ts';
+import { until } from '../../../waiting.ts';
+import { temporaryPaths } from '../harness.ts';
 import {
   CURRENT,
   PREVIOUS,

@@ -14,8 +14,9 @@ import {
   instrumentedProgram,
   replaceAction,
 } from '../../../../src/tools/simulation/watch/instrumented-program.ts';
+import { codeOf } from '../../../errors.ts';
 import { moduleBeside } from '../../../files.ts';
-import { codeOf } from '../harness.ts';
+import { driverOf } from '../../../waiting.ts';
 import * as machines from './large-actor-machines.ts';
 
 const ROLE = programRoleOf(ACTORS);
@@ -52,7 +53,7 @@ async function open(protocol: ProtocolName, earlier: Set<string>, levels = new M
     },
   );
   const host = new SimulatedHost({ nodes: NODES, seed: 1, program: program.reference });
-  const run = <Result>(promise: Promise<Result>) => host.runWhile(promise, 60_000);
+  const run = driverOf(host);
   const cluster = new Cluster(protocol, host, {});
   await run(cluster.start());
   const system = await run(

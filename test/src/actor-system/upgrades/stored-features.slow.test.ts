@@ -24,6 +24,7 @@ import {
   instrumentedProgram,
 } from '../../../../src/tools/simulation/watch/instrumented-program.ts';
 import { moduleBeside } from '../../../files.ts';
+import { driverOf } from '../../../waiting.ts';
 import * as machines from './stored-features-machines.ts';
 
 const ROLE = programRoleOf(ACTORS);
@@ -48,7 +49,7 @@ async function open(protocol: ProtocolName) {
   const reference = PROTOCOLS[protocol].program({ nodes: NODES, applications });
   const program = instrumentedProgram(reference, [instrument], { isComplete: true });
   const host = new SimulatedHost({ nodes: NODES, seed: 1, program: program.reference });
-  const run = <Result>(promise: Promise<Result>) => host.runWhile(promise, 60_000);
+  const run = driverOf(host);
   const cluster = new Cluster(protocol, host, {});
   await run(cluster.start());
   const options = { machines: { adding, patching }, clientId: 'client' };

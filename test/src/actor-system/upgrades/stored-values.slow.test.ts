@@ -1,16 +1,10 @@
 import { deepStrictEqual } from 'node:assert';
 import { expect } from 'chai';
+import { codeOf, rejectionOf } from '../../../errors.ts';
+import { PATIENT } from '../../../timeouts.ts';
+import { until } from '../../../waiting.ts';
 import { Distance } from '../acceptance-machines.ts';
-import {
-  codeOf,
-  describeModes,
-  MACHINES,
-  type Machines,
-  MODES,
-  PATIENT,
-  rejectionOf,
-  until,
-} from '../harness.ts';
+import { describeModes, MACHINES, type Machines, MODES } from '../harness.ts';
 
 /**
  * Imports the class dynamically. When tests run from source, a static import would be a different copy of the

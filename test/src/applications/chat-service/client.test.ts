@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { type ChatService, ChatStatus, chatService, kv, openChatService, type SynodError } from 'synod';
+import { type ChatService, ChatStatus, chatService, kv, openChatService } from 'synod';
 import { createSimulatedCluster } from 'synod/simulation';
 import { MemoryJournal } from '../../../../actors/storage/memory-journal.ts';
 import { ApplicationStore } from '../../../../machines/replication/application/application-store.ts';
@@ -15,6 +15,8 @@ import {
   type ChatServiceClient,
   chatServiceThrough,
 } from '../../../../src/applications/chat-service/client.ts';
+import { codeOf } from '../../../errors.ts';
+import { driverOf } from '../../../waiting.ts';
 
 const LIMIT_MS = 60_000;
 
@@ -27,94 +29,87 @@ async function openSimulated(
     application: applications,
     seed: 1,
   });
-  const until = <Value>(work: Promise<Value>): Promise<Value> => world.runWhile(work, LIMIT_MS);
-  await until(cluster.start());
-  const client = await until(cluster.client({ timeoutMs: 2000 }));
-  return { cluster, client, until };
-}
-
-async function codeOf(work: Promise<unknown>): Promise<string | undefined> {
-  return work.then(
-    () => undefined,
-    (error: SynodError) => error.code,
-  );
+  const drive = driverOf(world, LIMIT_MS);
+  await drive(cluster.start());
+  const client = await drive(cluster.client({ timeoutMs: 2000 }));
+  return { cluster, client, drive };
 }
 
 describe('openChatService', () => {
   it('returns a status for each operation', async () => {
-    const { client, until } = await openSimulated();
+    const { client, drive } = await openSimulated();
     const service = openChatService(client);
-    expect(await until(service.create('anna'))).to.equal(ChatStatus.done);
-    expect(await until(service.create('anna'))).to.equal(ChatStatus.failed);
-    expect(await until(service.check('bob'))).to.equal(ChatStatus.noSuchAccount);
-    expect(await until(service.message('anna', 'anna', 'hello'))).to.equal(ChatStatus.done);
-    expect(await until(service.fetch('anna', 1))).to.deep.equal({
+    expect(await drive(service.create('anna'))).to.equal(ChatStatus.done);
+    expect(await drive(service.create('anna'))).to.equal(ChatStatus.failed);
+    expect(await drive(service.check('bob'))).to.equal(ChatStatus.noSuchAccount);
+    expect(await drive(service.message('anna', 'anna', 'hello'))).to.equal(ChatStatus.done);
+    expect(await drive(service.fetch('anna', 1))).to.deep.equal({
       status: ChatStatus.done,
       messages: [{ sender: 'anna', text: 'hello' }],
     });
-    expect(await until(service.fetch('anna', 2))).to.deep.equal({
+    expect(await drive(service.fetch('anna', 2))).to.deep.equal({
       status: ChatStatus.noSuchMessage,
       messages: [],
     });
-    expect(await until(service.list('a*'))).to.deep.equal({ status: ChatStatus.done, accounts: ['anna'] });
-    expect(await until(service.delete('anna'))).to.equal(ChatStatus.done);
-    expect(await until(service.create('x'.repeat(21)))).to.equal(ChatStatus.nameTooLong);
-    expect(await until(service.create('\ud800'))).to.equal(ChatStatus.failed);
+    expect(await drive(service.list('a*'))).to.deep.equal({ status: ChatStatus.done, accounts: ['anna'] });
+    expect(await drive(service.delete('anna'))).to.equal(ChatStatus.done);
+    expect(await drive(service.create('x'.repeat(21)))).to.equal(ChatStatus.nameTooLong);
+    expect(await drive(service.create('\ud800'))).to.equal(ChatStatus.failed);
   });
 
   it('finds the leader by default, and returns notLeader when pinned to a follower', async () => {
-    const { cluster, client, until } = await openSimulated();
+    const { cluster, client, drive } = await openSimulated();
     const follower = openChatService(client, { node: 1 });
     const first = openChatService(client, { node: 0 });
     for (const answer of [follower.create('anna'), follower.delete('anna'), follower.check('anna')])
-      expect(await until(answer)).to.equal(ChatStatus.notLeader);
-    expect(await until(follower.message('a', 'b', ''))).to.equal(ChatStatus.notLeader);
-    expect(await until(follower.list('*'))).to.deep.equal({ status: ChatStatus.notLeader, accounts: [] });
-    expect(await until(follower.fetch('a', 1))).to.deep.equal({ status: ChatStatus.notLeader, messages: [] });
-    expect(await until(follower.create('x'.repeat(21)))).to.equal(ChatStatus.nameTooLong);
-    expect(await until(first.list('*'))).to.deep.equal({ status: ChatStatus.done, accounts: [] });
-    expect(await until(first.create('anna'))).to.equal(ChatStatus.done);
+      expect(await drive(answer)).to.equal(ChatStatus.notLeader);
+    expect(await drive(follower.message('a', 'b', ''))).to.equal(ChatStatus.notLeader);
+    expect(await drive(follower.list('*'))).to.deep.equal({ status: ChatStatus.notLeader, accounts: [] });
+    expect(await drive(follower.fetch('a', 1))).to.deep.equal({ status: ChatStatus.notLeader, messages: [] });
+    expect(await drive(follower.create('x'.repeat(21)))).to.equal(ChatStatus.nameTooLong);
+    expect(await drive(first.list('*'))).to.deep.equal({ status: ChatStatus.done, accounts: [] });
+    expect(await drive(first.create('anna'))).to.equal(ChatStatus.done);
 
     // Partition the leader so that the others elect a new one. The old leader learns of it after
     // reconnecting.
-    await until(cluster.disconnect(0, 1));
-    await until(cluster.disconnect(0, 2));
-    expect(await until(openChatService(client).create('bob'))).to.equal(ChatStatus.done);
-    await until(cluster.connect(0, 1));
-    await until(cluster.connect(0, 2));
-    await until(cluster.settled());
-    const { leader } = await until(cluster.status());
-    expect(await until(first.check('anna'))).to.equal(ChatStatus.notLeader);
-    expect(await until(openChatService(client, { node: leader ?? -1 }).check('anna'))).to.equal(
+    await drive(cluster.disconnect(0, 1));
+    await drive(cluster.disconnect(0, 2));
+    expect(await drive(openChatService(client).create('bob'))).to.equal(ChatStatus.done);
+    await drive(cluster.connect(0, 1));
+    await drive(cluster.connect(0, 2));
+    await drive(cluster.settled());
+    const { leader } = await drive(cluster.status());
+    expect(await drive(first.check('anna'))).to.equal(ChatStatus.notLeader);
+    expect(await drive(openChatService(client, { node: leader ?? -1 }).check('anna'))).to.equal(
       ChatStatus.done,
     );
   });
 
   it('returns the failed status when a request times out', async () => {
-    const { cluster, client, until } = await openSimulated();
-    await until(cluster.crash(1));
-    expect(await until(openChatService(client, { node: 1 }).check('anna'))).to.equal(ChatStatus.failed);
-    await until(cluster.crash(2));
+    const { cluster, client, drive } = await openSimulated();
+    await drive(cluster.crash(1));
+    expect(await drive(openChatService(client, { node: 1 }).check('anna'))).to.equal(ChatStatus.failed);
+    await drive(cluster.crash(2));
     const service = openChatService(client);
-    expect(await until(service.create('anna', { timeoutMs: 500 }))).to.equal(ChatStatus.failed);
-    expect(await until(service.check('anna', { timeoutMs: 500 }))).to.equal(ChatStatus.failed);
-    expect(await until(service.list('*', { timeoutMs: 500 }))).to.deep.equal({
+    expect(await drive(service.create('anna', { timeoutMs: 500 }))).to.equal(ChatStatus.failed);
+    expect(await drive(service.check('anna', { timeoutMs: 500 }))).to.equal(ChatStatus.failed);
+    expect(await drive(service.list('*', { timeoutMs: 500 }))).to.deep.equal({
       status: ChatStatus.failed,
       accounts: [],
     });
     // The operation that timed out is still applied exactly once, before all later operations.
-    await until(cluster.restart(2));
-    expect(await until(service.create('bob'))).to.equal(ChatStatus.done);
-    expect((await until(service.list('*'))).accounts).to.deep.equal(['anna', 'bob']);
+    await drive(cluster.restart(2));
+    expect(await drive(service.create('bob'))).to.equal(ChatStatus.done);
+    expect((await drive(service.list('*'))).accounts).to.deep.equal(['anna', 'bob']);
   });
 
   it('throws if the client is closed or the cluster does not run the service', async () => {
     const closed = await openSimulated();
-    await closed.until(closed.client[Symbol.asyncDispose]());
+    await closed.drive(closed.client[Symbol.asyncDispose]());
     for (const service of [openChatService(closed.client), openChatService(closed.client, { node: 0 })])
-      expect(await codeOf(closed.until(service.check('anna')))).to.equal('SYNOD_CLOSED');
+      expect(await codeOf(closed.drive(service.check('anna')))).to.equal('SYNOD_CLOSED');
     const other = await openSimulated(kv);
-    expect(await codeOf(other.until(openChatService(other.client).create('anna')))).to.equal(
+    expect(await codeOf(other.drive(openChatService(other.client).create('anna')))).to.equal(
       'SYNOD_UNKNOWN_APPLICATION',
     );
   });

@@ -7,7 +7,8 @@ import { SynodError } from '../../../../actors/support/errors.ts';
 import { HttpOperator } from '../../../../src/tools/inspector/api/http-operator.ts';
 import { ROOT } from '../../../files.ts';
 import { unpackFolder } from '../../../packed-folder.ts';
-import { PATIENT, until } from '../../actor-system/harness.ts';
+import { PATIENT } from '../../../timeouts.ts';
+import { until } from '../../../waiting.ts';
 import { Workplace } from '../synod-process.ts';
 import { notes } from './note-application.ts';
 import {

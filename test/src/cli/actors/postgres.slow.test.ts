@@ -5,7 +5,8 @@ import { connectActorSystem, createActorSystem, type PostgresActorSystem } from 
 import { openInspector } from 'synod/inspector';
 import { moduleBeside } from '../../../files.ts';
 import { usePostgres } from '../../../postgres-server.ts';
-import { PATIENT, until } from '../../actor-system/harness.ts';
+import { PATIENT } from '../../../timeouts.ts';
+import { until } from '../../../waiting.ts';
 import { Workplace } from '../synod-process.ts';
 import { jsonLines, MACHINES, type Machines, runActors } from './shop.ts';
 

@@ -3,7 +3,8 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import { openInspector } from 'synod/inspector';
 import { isLong } from '../../../long.ts';
-import { PATIENT, until } from '../../actor-system/harness.ts';
+import { PATIENT } from '../../../timeouts.ts';
+import { until } from '../../../waiting.ts';
 import { ended, Workplace } from '../synod-process.ts';
 import { jsonLines, openShop, type Shop } from './shop.ts';
 

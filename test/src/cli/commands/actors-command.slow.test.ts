@@ -7,7 +7,7 @@ import { createActorSystem } from 'synod';
 import { openStoredActors } from '../../../../src/actor-system/stored/stored-actors.ts';
 import { moduleBeside, ROOT } from '../../../files.ts';
 import { unpackFolder } from '../../../packed-folder.ts';
-import { PATIENT } from '../../actor-system/harness.ts';
+import { PATIENT } from '../../../timeouts.ts';
 import { Workplace } from '../synod-process.ts';
 
 type Previous = typeof import('../../actor-system/upgrades/previous-machines.ts');

@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../../../src/client/limits.ts';
+import { thrownBy } from '../../../errors.ts';
 import { contents, TransactionStage, track } from './transaction-stage.ts';
 
 /** Creates a test harness whose client has an open session. Reads are answered from `values`. */
@@ -24,14 +25,6 @@ async function submitted(stage: TransactionStage) {
   await stage.pass();
   return stage.commits().flatMap(contents);
 }
-
-const codeOf = (call: () => unknown): unknown => {
-  try {
-    return call();
-  } catch (error) {
-    return (error as { code?: string }).code;
-  }
-};
 
 describe('Transaction', () => {
   it('reads its own writes, and otherwise the committed value as of the first read', async () => {
@@ -142,7 +135,7 @@ describe('Transaction', () => {
   it('prevents its client from beginning another transaction while it is open', async () => {
     const { client } = await opened();
     const first = client.begin();
-    expect(codeOf(() => client.begin())).to.equal('SYNOD_TRANSACTION_OPEN');
+    expect(thrownBy(() => client.begin()).code).to.equal('SYNOD_TRANSACTION_OPEN');
     first.abort();
     const second = client.begin();
     second.put('a', '1');
@@ -164,7 +157,7 @@ describe('Transaction', () => {
         () => transaction.compareAndSet('a', '1', '2'),
         () => transaction.abort(),
       ];
-      for (const call of calls) expect(codeOf(call)).to.equal('SYNOD_UNKNOWN_TRANSACTION');
+      for (const call of calls) expect(thrownBy(call).code).to.equal('SYNOD_UNKNOWN_TRANSACTION');
       const late = [track(transaction.get('a')), track(transaction.commit())];
       await stage.pass();
       for (const { node, read } of stage.reads()) await stage.values(node, read.id, [1, 'x']);
@@ -185,10 +178,10 @@ describe('Transaction', () => {
       const { stage, client } = await opened();
       const transaction = client.begin();
       transaction.put('a', '1');
-      expect(codeOf(() => transaction.put(key as string, value as string))).to.equal(code);
-      expect(codeOf(() => transaction.compareAndSet(key as string, undefined, value as string))).to.equal(
-        code,
-      );
+      expect(thrownBy(() => transaction.put(key as string, value as string)).code).to.equal(code);
+      expect(
+        thrownBy(() => transaction.compareAndSet(key as string, undefined, value as string)).code,
+      ).to.equal(code);
       const single = track(client.put(key as string, value as string));
       await stage.pass();
       expect(single.ended).to.equal(code);

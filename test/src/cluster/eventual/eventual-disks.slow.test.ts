@@ -2,9 +2,8 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { createCluster, type EventualCluster, type SynodError } from 'synod';
-
-const codeOf = (error: unknown) => (error as SynodError | undefined)?.code;
+import { createCluster, type EventualCluster } from 'synod';
+import { errorCode } from '../../../errors.ts';
 
 async function shown(cluster: EventualCluster, node: number): Promise<string[]> {
   const lines: string[] = [];
@@ -58,11 +57,11 @@ describe('EventualCluster with real threads and disks', () => {
         await using cluster = await createCluster({
           ...options,
           dataDir: folder,
-          onNodeEnded: (node, error) => ended.push([node, codeOf(error)]),
+          onNodeEnded: (node, error) => ended.push([node, errorCode(error)]),
         });
         expect(ended).to.deep.equal([[70, 'SYNOD_CORRUPT_JOURNAL']]);
         expect(cluster.isUp(70)).to.equal(false);
-        expect(await cluster.join(70).then(() => undefined, codeOf)).to.equal('SYNOD_CORRUPT_JOURNAL');
+        expect(await cluster.join(70).then(() => undefined, errorCode)).to.equal('SYNOD_CORRUPT_JOURNAL');
         const client = await cluster.client({ node: 1 });
         await client.put('later', 'too');
         await cluster.stabilize();
@@ -79,12 +78,12 @@ describe('EventualCluster with real threads and disks', () => {
   it('rejects a folder created with another protocol or other initial servers', async () => {
     await fill();
     for (const nodes of [3, [0, 70]]) {
-      const refused = createCluster({ ...options, nodes, dataDir: folder }).then(() => undefined, codeOf);
+      const refused = createCluster({ ...options, nodes, dataDir: folder }).then(() => undefined, errorCode);
       expect(await refused).to.equal('SYNOD_WRONG_FOLDER');
     }
     const refused = createCluster({ protocol: '2pc', nodes: 2, dataDir: folder }).then(
       () => undefined,
-      codeOf,
+      errorCode,
     );
     expect(await refused).to.equal('SYNOD_WRONG_FOLDER');
   });

@@ -11,18 +11,13 @@ import {
   openKeyValueStore,
   restoreBackup,
 } from 'synod';
+import { codeOf } from '../../../errors.ts';
 import { moduleBeside, nodeArguments } from '../../../files.ts';
 import { Hosts } from './hosts.ts';
 
 type Machines = typeof import('../../actor-system/machines.ts');
 const machines = moduleBeside('../../actor-system/machines', import.meta.url);
 const quiet = { onNodeEnded: (): void => {}, onWarning: (): void => {} };
-
-const codeOf = (call: Promise<unknown>): Promise<string | undefined> =>
-  call.then(
-    () => undefined,
-    (error) => error.code,
-  );
 
 describe('a client of a multi-host cluster', () => {
   it('follows a restored cluster with a warning, but rejects an empty replacement', async () => {

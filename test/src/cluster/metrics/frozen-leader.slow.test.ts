@@ -26,7 +26,7 @@ describe('the metrics of nodes in separate processes', function () {
         const text = await (await fetch(`http://${addresses[node]}/metrics`)).text();
         return Number(new RegExp(`^synod_${name} (\\S+)$`, 'm').exec(text)?.[1]);
       };
-      const until = async (
+      const untilMetric = async (
         name: string,
         holds: (values: number[]) => boolean,
         nodes = [0, 1, 2],
@@ -36,12 +36,14 @@ describe('the metrics of nodes in separate processes', function () {
           if (holds(values)) return values;
         }
       };
-      await until('serving', (values) => values.every((value) => value === 1));
+      await untilMetric('serving', (values) => values.every((value) => value === 1));
       if (protocol !== '2pc') {
-        await until('term', (terms) => terms.every((term) => term > 0 && term === terms[0]));
-        await until('log_behind', (values) => values.every((value) => value === 0));
+        await untilMetric('term', (terms) => terms.every((term) => term > 0 && term === terms[0]));
+        await untilMetric('log_behind', (values) => values.every((value) => value === 0));
       }
-      const leader = (await until('is_leader', (values) => values.toSorted().join() === '0,0,1')).indexOf(1);
+      const leader = (
+        await untilMetric('is_leader', (values) => values.toSorted().join() === '0,0,1')
+      ).indexOf(1);
       const [follower, other] = [(leader + 1) % 3, (leader + 2) % 3];
       processes.signal(leader, 'SIGSTOP');
       processes.signal(other, 'SIGSTOP');
@@ -52,7 +54,7 @@ describe('the metrics of nodes in separate processes', function () {
       };
       // The follower has not noticed yet, so a request to its leader would wait until the connection times out.
       expect(await timeHealth(), 'with frozen peers').to.be.below(FIRST_HEALTH_MS_MAX);
-      await until('serving', ([value]) => value === 0, [follower]);
+      await untilMetric('serving', ([value]) => value === 0, [follower]);
       const timesMs = [await timeHealth(), await timeHealth(), await timeHealth()];
       expect(Math.min(...timesMs), 'without a quorum').to.be.below(FASTEST_HEALTH_MS_MAX);
       expect(await metricOf(follower, 'log_behind')).to.be.NaN;

@@ -1,10 +1,10 @@
 import { expect } from 'chai';
 import { startProgram } from 'synod';
 import { openInspector } from 'synod/inspector';
+import { codeOf } from '../../../errors.ts';
 import { moduleBeside } from '../../../files.ts';
 
 const program = moduleBeside('../../tools/simulation/own-protocol/forgetful-register', import.meta.url);
-const codeOf = (call: Promise<unknown>) => call.catch(({ code }: { code: string }) => code);
 
 describe('startProgram', () => {
   it('serves requests and the inspector until it is closed', async () => {

@@ -6,6 +6,7 @@ import type { SynodError } from '../../../../actors/support/errors.ts';
 import { createCluster } from '../../../../src/cluster/create-cluster.ts';
 import type { CoordinatorKind } from '../../../../src/cluster/transactions/transaction-cluster.ts';
 import { createSimulatedCluster } from '../../../../src/tools/simulation/simulated-cluster.ts';
+import { codeOf } from '../../../errors.ts';
 
 async function simulated(nodes = 3) {
   const { cluster, world } = createSimulatedCluster({
@@ -16,15 +17,6 @@ async function simulated(nodes = 3) {
   });
   await world.runWhile(cluster.start(), 5000);
   return { cluster, world, client: await cluster.client() };
-}
-
-async function codeOf(work: Promise<unknown>): Promise<string> {
-  try {
-    await work;
-  } catch (error) {
-    return (error as SynodError).code;
-  }
-  return 'nothing was thrown';
 }
 
 describe('a cluster with a replicated coordinator', () => {

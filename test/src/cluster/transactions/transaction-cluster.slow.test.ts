@@ -4,12 +4,7 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import { createCluster, kv, type SynodError } from 'synod';
 import { createSimulatedCluster } from 'synod/simulation';
-
-const codeOf = (work: Promise<unknown>): Promise<string | undefined> =>
-  work.then(
-    () => undefined,
-    (error: SynodError) => error.code,
-  );
+import { codeOf } from '../../../errors.ts';
 
 describe('TransactionCluster with real threads and disks', () => {
   let folder = '';

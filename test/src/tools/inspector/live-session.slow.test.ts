@@ -10,6 +10,7 @@ import type { LiveSession } from '../../../../src/tools/inspector/live-session.t
 import type { HistoryRecord } from '../../../../src/tools/inspector/messages.ts';
 import { pagePrompt } from '../../../../src/tools/shell/page-prompt.ts';
 import { moduleBeside } from '../../../files.ts';
+import { until } from '../../../waiting.ts';
 
 /** Resolves with the first record, at or after number `from`, that satisfies `passes`. */
 function recordIn(
@@ -124,13 +125,11 @@ describe('LiveSession', () => {
       },
       { sampled: true },
     );
-    const until = async (change: string) => {
-      while (!changes.some((one) => one.endsWith(change))) await new Promise((next) => setTimeout(next, 5));
-    };
-    await until('0/counter/first counting');
+    const untilChange = (change: string) => until(() => changes.some((one) => one.endsWith(change)));
+    await untilChange('0/counter/first counting');
     await cluster.crash(0);
     await actor.send({ type: 'end' });
-    await until('/counter/first ended');
+    await untilChange('/counter/first ended');
     stop();
     expect(changes.at(-1)).to.match(/^[12]/);
   });

@@ -16,6 +16,7 @@ import {
   WAITS_MS,
 } from '../../../machines/actor-system/side-by-side.ts';
 import { SPECIMENS } from '../../../machines/actor-system/specimens/index.ts';
+import { driverOf } from '../../../waiting.ts';
 
 const SEEDS = isLong ? 10 : 1;
 const NODES = ['0', '1', '2'];
@@ -45,10 +46,10 @@ async function expectSame(
     disk: { flushMsMin: 0, flushMsMax: 0 },
   });
   setSleepClock(host.clock);
-  const until = <Value>(work: Promise<Value>) => host.runWhile(work, LIMIT_MS);
+  const drive = driverOf(host, LIMIT_MS);
   const cluster = new Cluster('raft', host);
-  await until(cluster.start());
-  const actors = connectActors<{ specimen: typeof machine }>(await until(cluster.client()), {
+  await drive(cluster.start());
+  const actors = connectActors<{ specimen: typeof machine }>(await drive(cluster.client()), {
     application: 'specimen',
     machines: { specimen: machine },
     clientId: 'test',
@@ -67,11 +68,11 @@ async function expectSame(
   plain.subscribe({ error: () => {} });
   const starting = actors.start('specimen', { id: 'actor', input } as never);
   plain.start();
-  const replicated = await until(starting);
+  const replicated = await drive(starting);
   const steps: string[] = [];
   for (let step = 0; step < STEPS; step++) {
-    await until(pause(host.clock, SETTLED_MS));
-    const found = await until(replicated.getSnapshot().catch((error: Error) => ({ status: 'error', error })));
+    await drive(pause(host.clock, SETTLED_MS));
+    const found = await drive(replicated.getSnapshot().catch((error: Error) => ({ status: 'error', error })));
     // A failed actor reports its last good snapshot, including the children that it had then.
     const [actual, expected] = ([{ snapshot: found }, plain].map(stateOf) as { status: string }[]).map(
       (state) => (state.status === 'error' ? { ...state, children: [] } : state),
@@ -81,21 +82,21 @@ async function expectSame(
     // A leadership transfer takes time, which would shift pending delays.
     const hasTimers = Object.keys(plain.system.getSnapshot()._scheduledEvents).length > 0;
     if (!takesTime && !hasTimers && random.next() < 0.5) {
-      await until(cluster.transferLeadership());
+      await drive(cluster.transferLeadership());
       steps.push('leadership transfer');
     }
     if (random.next() < 0.4) {
       const ms = one(waitsMs, random);
       steps.push(`${ms} ms`);
-      await until(pause(host.clock, ms));
+      await drive(pause(host.clock, ms));
     } else {
       const event = one(events, random);
       steps.push(JSON.stringify(event));
       plain.send(event);
-      await until(replicated.send(event as never).catch(() => {}));
+      await drive(replicated.send(event as never).catch(() => {}));
     }
   }
-  await until(cluster[Symbol.asyncDispose]());
+  await drive(cluster[Symbol.asyncDispose]());
 }
 
 describe('a replicated actor behaves as under createActor:', function () {

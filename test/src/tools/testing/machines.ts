@@ -45,11 +45,3 @@ export function paidBy(charge: Charge): TestSystemOptions<{ order: typeof order 
 export function isPaid(snapshot: SnapshotFrom<typeof order>): boolean {
   return snapshot.matches('paid');
 }
-
-/** Resolves with the error with which a promise rejects. */
-export function errorOf(promise: Promise<unknown>): Promise<Error & { code?: string; crashPoint?: number }> {
-  return promise.then(
-    () => Promise.reject(new Error('expected a rejection')),
-    (error) => error,
-  );
-}

@@ -4,8 +4,9 @@ import { expect } from 'chai';
 import { actorOf, fromRequest, reply, startActor, withRetry } from 'synod/actor';
 import { createTestSystem, testCrashes } from 'synod/testing';
 import { assign, createMachine, raise, setup } from 'xstate';
+import { rejectionOf } from '../../../errors.ts';
 import { isLong } from '../../../long.ts';
-import { charging, DAY_MS, errorOf, order, paidBy } from './machines.ts';
+import { charging, DAY_MS, order, paidBy } from './machines.ts';
 
 describe('test systems', () => {
   for (const protocol of ['raft', 'paxos'] as const) {
@@ -80,7 +81,7 @@ describe('test systems', () => {
       on: { again: { actions: raise({ type: 'again' }, { delay: 0 }) } },
     });
     await using system = await createTestSystem({ machines: { restless } });
-    expect((await errorOf(system.start('restless', { id: 'a' }))).message).to.include('never rest');
+    expect((await rejectionOf(system.start('restless', { id: 'a' }))).message).to.include('never rest');
   });
 
   it('name the delay of a loop that takes no time', async () => {
@@ -89,7 +90,7 @@ describe('test systems', () => {
       states: { a: { after: { 0: 'b' } }, b: { after: { 0: 'a' } } },
     });
     await using system = await createTestSystem({ machines: { loop } });
-    const { message } = await errorOf(system.start('loop', { id: 'a' }));
+    const { message } = await rejectionOf(system.start('loop', { id: 'a' }));
     expect(message).to.include('loop/a received xstate.after.0.(machine).a more than 1000 times');
   });
 

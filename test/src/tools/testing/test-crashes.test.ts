@@ -3,7 +3,8 @@ import { expect } from 'chai';
 import { reply, withRetry } from 'synod/actor';
 import { type TestSystem, testCrashes } from 'synod/testing';
 import { assign, createMachine, fromCallback } from 'xstate';
-import { charging, DAY_MS, errorOf, order, paidBy } from './machines.ts';
+import { rejectionOf } from '../../../errors.ts';
+import { charging, DAY_MS, order, paidBy } from './machines.ts';
 
 type Orders = TestSystem<{ order: typeof order }>;
 
@@ -24,7 +25,7 @@ describe('testCrashes', () => {
   const withoutKey = chargesOnce(() => keys.length);
 
   it('exposes a payment without an idempotency key, and replays the failure', async () => {
-    const error = await errorOf(testCrashes(paidBy(charge), withoutKey));
+    const error = await rejectionOf(testCrashes(paidBy(charge), withoutKey));
     const { code, message, cause, crashPoint } = error;
     expect(code).to.equal('SYNOD_CRASH_TEST_FAILED');
     expect(cause).to.have.property('actual', 2);
@@ -33,7 +34,9 @@ describe('testCrashes', () => {
       .and.match(/order\/a received pay\n[\s\S]*--- crash and restart ---\n.*order\/a was loaded from disk/)
       .and.include('the invocation charge of order ran twice, and once without a crash')
       .and.include(`add { crashPoint: ${crashPoint} } to the options`);
-    const replayed = await errorOf(testCrashes({ ...paidBy(charge), crashPoint: crashPoint! }, withoutKey));
+    const replayed = await rejectionOf(
+      testCrashes({ ...paidBy(charge), crashPoint: crashPoint! }, withoutKey),
+    );
     expect(replayed.message).to.equal(message);
   });
 
@@ -76,7 +79,7 @@ describe('testCrashes', () => {
   });
 
   it('names a retried payment that ran twice', async () => {
-    const { message } = await errorOf(testCrashes(paidBy(withRetry(charge)), withoutKey));
+    const { message } = await rejectionOf(testCrashes(paidBy(withRetry(charge)), withoutKey));
     expect(message).to.include('the invocation charge of order ran twice');
   });
 
@@ -94,7 +97,7 @@ describe('testCrashes', () => {
       await pay(system);
       expect(mails).to.have.length(1);
     });
-    expect((await errorOf(tested)).message).to.include('the action notify of order ran twice');
+    expect((await rejectionOf(tested)).message).to.include('the action notify of order ran twice');
   });
 
   it('exposes a key that is built from the time, and keeps the time of transitions exact', async () => {
@@ -103,7 +106,7 @@ describe('testCrashes', () => {
       paidBy(byClock),
       chargesOnce(() => new Set(keys).size),
     );
-    expect((await errorOf(tested)).message).to.include('payments: expected 2');
+    expect((await rejectionOf(tested)).message).to.include('payments: expected 2');
     await testCrashes({ ...paidBy(byClock), startMs: 7 }, async (system) => {
       await pay(system);
       expect((await system.get('order', 'a').getSnapshot()).context.paidAtMs).to.equal(7);
@@ -134,7 +137,7 @@ describe('testCrashes', () => {
       keys = [...rows];
       await system.start('row', { id: 'a' }).catch(() => {});
     };
-    const error = await errorOf(testCrashes(options, startWith([])));
+    const error = await rejectionOf(testCrashes(options, startWith([])));
     expect(error.message).to.include('row/a failed permanently, which does not happen without a crash');
     expect(error.cause).to.have.property('message', cause.message);
     await testCrashes(options, startWith(['row']));
@@ -154,7 +157,7 @@ describe('testCrashes', () => {
     const tested = testCrashes({ machines: { parent }, onWarning: () => {} }, (system) =>
       system.start('parent', { id: 'a' }),
     );
-    expect((await errorOf(tested)).message).to.include('parent/a lost a child');
+    expect((await rejectionOf(tested)).message).to.include('parent/a lost a child');
   });
 
   it('exposes an async action that a crash interrupts, unless it does not return its promise', async () => {
@@ -167,7 +170,7 @@ describe('testCrashes', () => {
     const pending = new Promise<void>((resolve) => {
       finish = resolve;
     });
-    expect((await errorOf(testWith(() => pending))).message).to.include(
+    expect((await rejectionOf(testWith(() => pending))).message).to.include(
       'the async action notify of parent/a',
     );
     finish();
@@ -177,7 +180,7 @@ describe('testCrashes', () => {
 
   it('reports a test that fails without any crash', async () => {
     const cause = new Error('wrong');
-    const error = await errorOf(testCrashes({ machines: { order } }, () => Promise.reject(cause)));
+    const error = await rejectionOf(testCrashes({ machines: { order } }, () => Promise.reject(cause)));
     expect(error).to.include({
       cause,
       crashPoint: undefined,
@@ -191,7 +194,7 @@ describe('testCrashes', () => {
       await pay(system);
       expect(keys).to.have.length(1);
     });
-    const { code, message } = await errorOf(tested);
+    const { code, message } = await rejectionOf(tested);
     expect(code).to.equal('SYNOD_CRASH_TEST_INCOMPLETE');
     expect(message).to.include('fails when it runs again without a crash').and.include('Reset the state');
   });
@@ -199,18 +202,18 @@ describe('testCrashes', () => {
   it('reports a test that takes other steps in a later run', async () => {
     let runs = 0;
     const tested = testCrashes({ machines: { order } }, (system) => (++runs < 4 ? pay(system) : undefined));
-    expect((await errorOf(tested)).message).to.include('the test is not deterministic');
+    expect((await rejectionOf(tested)).message).to.include('the test is not deterministic');
   });
 
   it('rejects a test that needs more than runsMax runs, and a crash point that does not exist', async () => {
-    const limited = await errorOf(testCrashes({ machines: { order }, runsMax: 3 }, pay));
+    const limited = await rejectionOf(testCrashes({ machines: { order }, runsMax: 3 }, pay));
     expect(limited.message).to.match(/needs \d+ runs, but runsMax is 3/);
-    const replayed = await errorOf(testCrashes({ machines: { order }, crashPoint: 999 }, pay));
+    const replayed = await rejectionOf(testCrashes({ machines: { order }, crashPoint: 999 }, pay));
     expect(replayed.code).to.equal('SYNOD_BAD_OPTION');
   });
 
   it('fails a run that never ends', async () => {
     const tested = testCrashes({ machines: { order }, runMsMax: 1 }, () => new Promise(() => {}));
-    expect((await errorOf(tested)).message).to.include('increase runMsMax');
+    expect((await rejectionOf(tested)).message).to.include('increase runMsMax');
   });
 });

@@ -4,12 +4,13 @@ import { actorOf, type Codec, type Provide, withRetry } from 'synod/actor';
 import { openInspector } from 'synod/inspector';
 import { createTestSystem } from 'synod/testing';
 import { assign, createMachine, fromCallback, sendTo, setup } from 'xstate';
-import { charging, DAY_MS, errorOf, isPaid, order, paidBy } from './machines.ts';
+import { rejectionOf } from '../../../errors.ts';
+import { charging, DAY_MS, isPaid, order, paidBy } from './machines.ts';
 
 describe('createTestSystem', () => {
   it('returns a system that the inspector rejects with a clear error', async () => {
     await using system = await createTestSystem({ machines: { order } });
-    expect(await errorOf(openInspector(system))).to.include({ code: 'SYNOD_BAD_OPTION' });
+    expect(await rejectionOf(openInspector(system))).to.include({ code: 'SYNOD_BAD_OPTION' });
   });
 
   describe('time', () => {
@@ -59,7 +60,7 @@ describe('createTestSystem', () => {
       await using system = await createTestSystem({ ...paidBy(charge), startMs: 0, realWaitMs: 0 });
       const actor = await system.start('order', { id: 'a' });
       await actor.send({ type: 'pay' });
-      const { code, message } = await errorOf(actor.waitFor(isPaid));
+      const { code, message } = await rejectionOf(actor.waitFor(isPaid));
       expect(code).to.equal('SYNOD_TIMEOUT');
       expect(message).to.include('order/a is in the state "paying" and waits for charge');
       expect(system.now()).to.equal(10_000);
@@ -94,7 +95,7 @@ describe('createTestSystem', () => {
     it('rejects an invalid duration', async () => {
       await using system = await createTestSystem({ machines: { order } });
       for (const ms of [-1, Number.NaN, Number.POSITIVE_INFINITY])
-        expect((await errorOf(system.advance(ms))).code).to.equal('SYNOD_BAD_OPTION');
+        expect((await rejectionOf(system.advance(ms))).code).to.equal('SYNOD_BAD_OPTION');
     });
   });
 
@@ -182,9 +183,9 @@ describe('createTestSystem', () => {
         // @ts-expect-error The machine has no such actor.
         provide: { order: { actors: { chrge: charge } } },
       });
-      expect((await errorOf(misspelled)).message).to.include('did you mean charge?');
+      expect((await rejectionOf(misspelled)).message).to.include('did you mean charge?');
       const byUrl = createTestSystem({ machines: new URL('file:///machines.js') });
-      expect((await errorOf(byUrl)).message).to.include('import * as machines');
+      expect((await rejectionOf(byUrl)).message).to.include('import * as machines');
     });
   });
 
@@ -236,6 +237,6 @@ describe('createTestSystem', () => {
     await system[Symbol.asyncDispose]();
     expect(isListening).to.equal(false);
     for (const call of [output, system.advance(1), system.crash(), actor.getSnapshot()])
-      expect((await errorOf(call)).code).to.equal('SYNOD_CLOSED');
+      expect((await rejectionOf(call)).code).to.equal('SYNOD_CLOSED');
   });
 });

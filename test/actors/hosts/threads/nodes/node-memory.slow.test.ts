@@ -13,6 +13,7 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import { ThreadHost } from '../../../../../actors/hosts/threads/thread-host.ts';
 import { SynodError } from '../../../../../actors/support/errors.ts';
+import { codeOf, errorCode, rejectionIfAny } from '../../../../errors.ts';
 import { useFolderOnce, useTemporaryFolder } from '../../../../temporary-folder.ts';
 import { WORKBENCH, Workbench } from '../workbench.ts';
 
@@ -20,13 +21,6 @@ const NODES = ['a', 'b', 'c'];
 const add = { type: 'add', bytes: 10 } as never;
 const recall = { type: 'recall' } as never;
 const store = (text: string) => ({ type: 'store', text }) as never;
-const codeOf = (error: unknown): unknown =>
-  error instanceof Error && 'code' in error ? error.code : error instanceof Error ? error.message : error;
-const rejection = (work: Promise<unknown>): Promise<unknown> =>
-  work.then(
-    () => undefined,
-    (reason: unknown) => codeOf(reason),
-  );
 
 /**
  * Ways to damage a journal or store, each with the code of the resulting warning and of the error if the
@@ -112,7 +106,7 @@ describe('data status (memory) of a node on a ThreadHost', () => {
       await using bench = new Workbench(folder(), {
         program: { module: WORKBENCH, options: 'refuse to load' },
       });
-      await rejection(bench.host.start(NODES));
+      await codeOf(bench.host.start(NODES));
     }
     await using bench = new Workbench(folder());
     await bench.host.start(NODES);
@@ -128,7 +122,7 @@ describe('data status (memory) of a node on a ThreadHost', () => {
         await bench.host.start(NODES);
         expect(await bench.ask('b', recall)).to.include({ memory: 'lost', count: 0, stored: 'rotten' });
         expect(await bench.ask('a', recall)).to.include({ memory: 'kept', count: 1, stored: 'rotten' });
-        expect(bench.warnings.map(codeOf)).to.deep.equal([warning]);
+        expect(bench.warnings.map(errorCode)).to.deep.equal([warning]);
         expect(bench.warnings[0]).to.have.property('message').that.contains(pathOf('b', 'journal'));
         expect(existsSync(`${pathOf('b', 'journal')}.damaged-1`)).to.equal(warning === 'SYNOD_SET_ASIDE');
         // The status stays "lost" until the node writes something, and is "kept" afterwards.
@@ -153,7 +147,7 @@ describe('data status (memory) of a node on a ThreadHost', () => {
       await bench.host.start(NODES);
       const recalled = await bench.ask('b', recall);
       expect(recalled).to.include({ memory: 'kept', count: 1 }).and.have.property('stored', undefined);
-      expect(bench.warnings.map(codeOf)).to.deep.equal([warning]);
+      expect(bench.warnings.map(errorCode)).to.deep.equal([warning]);
       expect(existsSync(`${pathOf('b', 'store')}.damaged-1`)).to.equal(warning === 'SYNOD_SET_ASIDE');
     });
   }
@@ -207,11 +201,11 @@ describe('data status (memory) of a node on a ThreadHost', () => {
       program: { module: WORKBENCH, options: 'refuse to run lost' },
     });
     for (const nodes of [NODES, ['b'], ['b']]) {
-      expect(await rejection(bench.host.start(nodes))).to.equal('SYNOD_START_FAILED');
+      expect(await codeOf(bench.host.start(nodes))).to.equal('SYNOD_START_FAILED');
     }
     await bench.host.start(['a', 'c']);
     expect(await bench.ask('a', recall)).to.include({ memory: 'kept' });
-    expect(bench.warnings.map(codeOf)).to.deep.equal(['SYNOD_FILES_MISSING', 'SYNOD_FILES_MISSING']);
+    expect(bench.warnings.map(errorCode)).to.deep.equal(['SYNOD_FILES_MISSING', 'SYNOD_FILES_MISSING']);
   });
 
   it('does not treat a temporarily unusable file as lost data', async () => {
@@ -221,7 +215,7 @@ describe('data status (memory) of a node on a ThreadHost', () => {
     mkdirSync(file);
     {
       await using bench = new Workbench(folder());
-      expect(await rejection(bench.host.start(NODES))).to.equal('SYNOD_FOLDER_NOT_WRITABLE');
+      expect(await codeOf(bench.host.start(NODES))).to.equal('SYNOD_FOLDER_NOT_WRITABLE');
       expect(bench.warnings).to.deep.equal([]);
     }
     rmSync(file, { recursive: true });
@@ -244,23 +238,21 @@ describe('data status (memory) of a node on a ThreadHost', () => {
           for (const [index, node] of lost.entries()) spoils[index]![0](pathOf(node, kind));
           const before = lost.map((node) => readdirSync(join(folder(), node)));
           await using bench = new Workbench(folder());
-          const outcome = await rejection(bench.host.start(NODES));
+          const outcome = await rejectionIfAny(bench.host.start(NODES));
           if (enough) {
             expect(outcome).to.equal(undefined);
             expect(bench.warnings).to.have.length(lost.length);
             return;
           }
           const rejectionCode = spoils[0]![2];
-          expect(outcome).to.equal(rejectionCode);
+          expect(outcome?.code).to.equal(rejectionCode);
           // Starting the nodes one at a time also fails, because stopped nodes count with the status that
           // they would start with.
-          for (const node of lost)
-            expect(await rejection(bench.host.start([node]))).to.match(/^SYNOD_CORRUPT_/);
+          for (const node of lost) expect(await codeOf(bench.host.start([node]))).to.match(/^SYNOD_CORRUPT_/);
           for (const node of NODES) {
             if (!lost.includes(node)) await bench.host.start([node]);
           }
-          for (const node of lost)
-            expect(await rejection(bench.host.start([node]))).to.match(/^SYNOD_CORRUPT_/);
+          for (const node of lost) expect(await codeOf(bench.host.start([node]))).to.match(/^SYNOD_CORRUPT_/);
           expect(bench.warnings).to.deep.equal([]);
           expect(lost.map((node) => readdirSync(join(folder(), node)))).to.deep.equal(before);
         });
@@ -281,11 +273,11 @@ describe('data status (memory) of a node on a ThreadHost', () => {
       expect(await bench.ask('d', recall)).to.include({ memory: 'lost' });
       await bench.host.kill('e');
       rmSync(join(folder(), 'e'), { recursive: true });
-      expect(await rejection(bench.host.start(['e']))).to.equal('SYNOD_CORRUPT_JOURNAL');
+      expect(await codeOf(bench.host.start(['e']))).to.equal('SYNOD_CORRUPT_JOURNAL');
       await bench.host.remove('a');
       // Two of four members have their data, which is still no majority. After one more removal it is two of
       // three.
-      expect(await rejection(bench.host.start(['e']))).to.equal('SYNOD_CORRUPT_JOURNAL');
+      expect(await codeOf(bench.host.start(['e']))).to.equal('SYNOD_CORRUPT_JOURNAL');
       await bench.host.remove('d');
       await bench.host.start(['e']);
       expect(await bench.ask('e', recall)).to.include({ memory: 'lost' });
@@ -303,7 +295,7 @@ describe('data status (memory) of a node on a ThreadHost', () => {
       await using bench = new Workbench(folder());
       await bench.host.start(NODES);
       expect(await bench.ask('a', recall)).to.include({ memory: 'new' });
-      expect(bench.warnings.map(codeOf)).to.deep.equal(NODES.map(() => 'SYNOD_SET_ASIDE'));
+      expect(bench.warnings.map(errorCode)).to.deep.equal(NODES.map(() => 'SYNOD_SET_ASIDE'));
     });
   });
 
@@ -316,9 +308,9 @@ describe('data status (memory) of a node on a ThreadHost', () => {
         spoil(pathOf('b', kind));
         const before = readdirSync(join(folder(), 'b'));
         await using bench = new Workbench(folder(), { damaged: 'refuse' });
-        expect(await rejection(bench.host.start(NODES))).to.equal(rejectionCode);
+        expect(await codeOf(bench.host.start(NODES))).to.equal(rejectionCode);
         await bench.host.start(['a', 'c']);
-        expect(await rejection(bench.host.start(['b']))).to.equal(rejectionCode);
+        expect(await codeOf(bench.host.start(['b']))).to.equal(rejectionCode);
         expect(await bench.ask('a', recall)).to.include({ memory: 'kept', count: 1, stored: 'rotten' });
         expect(bench.warnings).to.deep.equal([]);
         expect(readdirSync(join(folder(), 'b'))).to.deep.equal(before);
@@ -355,7 +347,7 @@ describe('data status (memory) of a node on a ThreadHost', () => {
         await bench.host.start(['b']);
         expect(await bench.ask('b', recall)).to.include({ memory: 'lost', count: 0 });
         // Each round sets aside both the journal and the store.
-        expect(bench.warnings.map(codeOf)).to.deep.equal(Array(2 * round).fill('SYNOD_SET_ASIDE'));
+        expect(bench.warnings.map(errorCode)).to.deep.equal(Array(2 * round).fill('SYNOD_SET_ASIDE'));
         await bench.ask('b', add);
         await bench.host.kill('b');
         rmSync(copy(), { recursive: true });
@@ -430,7 +422,7 @@ describe('data status (memory) of a node on a ThreadHost', () => {
         const before = NODES.map((node) => readdirSync(join(folder(), node)));
         {
           await using bench = new Workbench(folder());
-          for (const _ of [1, 2]) expect(await rejection(bench.host.start(NODES))).to.equal('SYNOD_OLD_COPY');
+          for (const _ of [1, 2]) expect(await codeOf(bench.host.start(NODES))).to.equal('SYNOD_OLD_COPY');
           expect(bench.warnings).to.deep.equal([]);
         }
         expect(NODES.map((node) => readdirSync(join(folder(), node)))).to.deep.equal(before);
@@ -448,7 +440,7 @@ describe('data status (memory) of a node on a ThreadHost', () => {
       const clusterFile = (): { incarnations: Record<string, object> } =>
         JSON.parse(readFileSync(file, 'utf8'));
       const { incarnations: before } = clusterFile();
-      await rejection(
+      await codeOf(
         (async () => {
           await using bench = new Workbench(folder(), {
             program: { module: WORKBENCH, options: 'refuse to load' },

@@ -7,8 +7,9 @@ import { ClosedError } from '../../../../../actors/support/errors.ts';
 import { HttpOperator } from '../../../../../src/tools/inspector/api/http-operator.ts';
 import { ApiRoutes } from '../../../../../src/tools/inspector/api/routes.ts';
 import { InspectorServer as Server } from '../../../../../src/tools/inspector/server.ts';
-import { until } from '../../../actor-system/harness.ts';
-import { all, errorOf } from '../../../actor-system/operating/systems.ts';
+import { rejectionOf } from '../../../../errors.ts';
+import { until } from '../../../../waiting.ts';
+import { all } from '../../../actor-system/operating/systems.ts';
 import { HOSTILE, jsonLines, openShop, type Shop } from '../../../cli/actors/shop.ts';
 
 const TOKEN = 'a-token_of-sufficient-length-0123';
@@ -193,7 +194,7 @@ describe('the HTTP API', () => {
       [{ authorization, origin: 'http://attacker.example' }, 403],
     ] as const)
       expect((await call('/api/count', undefined, headers)).status).to.equal(status);
-    const { message } = await errorOf(openInspector(system, { token: 'short-secret' }));
+    const { message } = await rejectionOf(openInspector(system, { token: 'short-secret' }));
     expect(message)
       .to.match(/^token: /)
       .and.not.include('short-secret');
@@ -250,6 +251,6 @@ describe('a listing over HTTP', () => {
       throw new ClosedError('the listing');
     });
     using operator = new HttpOperator(new URL(server.url));
-    expect((await errorOf(all(operator.list({})))).code).to.equal('SYNOD_CLOSED');
+    expect((await rejectionOf(all(operator.list({})))).code).to.equal('SYNOD_CLOSED');
   });
 });

@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import { createSimulatedCluster } from 'synod/simulation';
 import { seededRandom } from '../../../../../actors/core/world.ts';
 import { isLong } from '../../../../long.ts';
+import { driverOf } from '../../../../waiting.ts';
 import type { ReminderEvent } from './reminder.ts';
 import { DAY_MS, KINDS, type Kind, type Reminder, reminderWorld, timerBudget } from './reminder-world.ts';
 
@@ -106,7 +107,7 @@ describe('idle virtual time in a cluster', () => {
     const { trace } = timerBudget(10_000);
     const { cluster, world } = createSimulatedCluster({ protocol: 'eventual', nodes: 3, seed: 1, trace });
     await using _ = cluster;
-    const run = <Value>(work: Promise<Value>) => world.runWhile(work, 10_000);
+    const run = driverOf(world, 10_000);
     await run(cluster.start());
     await run(cluster.crash(2));
     await run((await run(cluster.client({ node: 0 }))).put('colour', 'blue'));

@@ -8,6 +8,7 @@ import {
 import { actorSystemProgram } from '../../../../../machines/actor-system/backends/local.ts';
 import { LocalBackend } from '../../../../../src/actor-system/backends/local/local-backend.ts';
 import { moduleBeside } from '../../../../files.ts';
+import { driverOf } from '../../../../waiting.ts';
 import { reminder, reminders, SUPERVISION } from './reminder.ts';
 
 export const DAY_MS = 86_400_000;
@@ -78,7 +79,7 @@ export async function reminderWorld(kind: Kind, { timersMax = 10_000, ...rest }:
   const options = { seed: 1, ...rest, ...(timersMax < Number.POSITIVE_INFINITY && { trace }) };
   const { world, group, started, leader, start } =
     kind === 'durable' ? durable(options) : replicated(kind, options);
-  const run = <Value>(work: Promise<Value>): Promise<Value> => world.runWhile(work, 120_000);
+  const run = driverOf(world, 120_000);
   await run(started);
   return {
     world,

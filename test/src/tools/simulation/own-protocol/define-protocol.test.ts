@@ -7,6 +7,7 @@ import {
   Violation,
 } from 'synod/simulation';
 import { simulatedProgramSession } from '../../../../../src/tools/inspector/simulated-program-session.ts';
+import { rejectionOf } from '../../../../errors.ts';
 import { moduleBeside } from '../../../../files.ts';
 import { definition, protocol, type Register } from './forgetful-register.ts';
 
@@ -17,13 +18,6 @@ function run(changes: Partial<ProtocolDefinition>, faults = {}) {
     stormMs: 200,
     faults,
   });
-}
-
-function errorOf(running: Promise<unknown>): Promise<Error> {
-  return running.then(
-    () => expect.fail('no error was thrown'),
-    (error: Error) => error,
-  );
 }
 
 describe('defineProtocol', () => {
@@ -50,7 +44,7 @@ describe('defineProtocol', () => {
   });
 
   it('reports the message of an invariant that throws', async () => {
-    const error = await errorOf(run({ invariants: { never: () => expect.fail('the detail') } }));
+    const error = await rejectionOf(run({ invariants: { never: () => expect.fail('the detail') } }));
     expect(error).to.be.instanceOf(Violation).and.to.include({ message: 'never: the detail' });
   });
 
@@ -70,15 +64,15 @@ describe('defineProtocol', () => {
     const workload: ProtocolDefinition['workload'] = ({ request }) =>
       request('0/register', operations++ === 0 ? { type: 'write', value: 1 } : { type: 'read' });
     let operations = 0;
-    expect(await errorOf(run({ invariants, workload }))).to.include({ invariant: 'a value stays' });
+    expect(await rejectionOf(run({ invariants, workload }))).to.include({ invariant: 'a value stays' });
     expect(runs).to.equal(1);
   });
 
   it('fails an invariant that could never be violated', async () => {
     const misspelled = run({ invariants: { a: ({ actors }) => actors('registr').length < 9 } });
-    expect((await errorOf(misspelled)).message).to.match(/role: expected one of 'register'/);
+    expect((await rejectionOf(misspelled)).message).to.match(/role: expected one of 'register'/);
     const asynchronous = run({ invariants: { a: (async () => false) as never } });
-    expect((await errorOf(asynchronous)).message).to.include('true, false or undefined');
+    expect((await rejectionOf(asynchronous)).message).to.include('true, false or undefined');
   });
 
   it('checks the recorded operations against the model, including those after the last restart', async () => {
@@ -90,8 +84,10 @@ describe('defineProtocol', () => {
       const { value = 1 } = await request<Partial<Register>>('0/register', { type: call.f, value: 1 });
       end('ok', { value });
     };
-    expect(await errorOf(run({ model: 'register', workload }))).to.include({ invariant: 'linearizability' });
-    expect((await errorOf(run({ workload }))).message).to.match(/^model: /);
+    expect(await rejectionOf(run({ model: 'register', workload }))).to.include({
+      invariant: 'linearizability',
+    });
+    expect((await rejectionOf(run({ workload }))).message).to.match(/^model: /);
   });
 
   it('repeats requests that are lost', async () => {
@@ -103,11 +99,13 @@ describe('defineProtocol', () => {
       recoveryMsMax: 300,
       workload: ({ request }) => request('0/register', { type: 'other' }),
     });
-    expect(await errorOf(running)).to.include({ invariant: 'liveness' });
+    expect(await rejectionOf(running)).to.include({ invariant: 'liveness' });
   });
 
   it('fails if a role throws', async () => {
-    const error = await errorOf(run({ workload: ({ request }) => request('0/register', { type: 'fail' }) }));
+    const error = await rejectionOf(
+      run({ workload: ({ request }) => request('0/register', { type: 'fail' }) }),
+    );
     expect(error.message).to.include('the role is broken');
   });
 
@@ -122,14 +120,14 @@ describe('defineProtocol', () => {
 describe('checkProtocol', () => {
   it('rejects a model for which no operation was recorded', async () => {
     const module = moduleBeside('./unrecorded-register', import.meta.url);
-    const error = await errorOf(checkProtocol(module, { seeds: 1 }));
+    const error = await rejectionOf(checkProtocol(module, { seeds: 1 }));
     expect(error).to.include({ code: 'SYNOD_BAD_OPTION' });
     expect(error.message).to.match(/^model: .*invoke/);
   });
 
   it('rejects with the violation and a command for the failing seed', async () => {
     const module = moduleBeside('./forgetful-register', import.meta.url);
-    const error = await errorOf(checkProtocol(module, { seedFrom: 4 }));
+    const error = await rejectionOf(checkProtocol(module, { seedFrom: 4 }));
     expect(error).to.include({ invariant: 'nothing is written' });
     expect(error.message).to.include(`npx synod replay --protocol ${module.href} --seed 4 --inspect`);
   });

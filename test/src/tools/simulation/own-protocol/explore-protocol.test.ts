@@ -8,15 +8,10 @@ import {
   type ProtocolDefinition,
 } from 'synod/simulation';
 import { type AnyStateMachine, assign, createMachine, raise } from 'xstate';
+import { rejectionOf } from '../../../../errors.ts';
 import { moduleBeside } from '../../../../files.ts';
 import { protocolOf } from './given-program.ts';
 import { definition as lazy } from './lazy-register.ts';
-
-const errorOf = (running: Promise<unknown>): Promise<Error> =>
-  running.then(
-    () => expect.fail('no error was thrown'),
-    (error: Error) => error,
-  );
 
 const only =
   (peer: AnyStateMachine, input?: unknown): LoadProgram =>
@@ -164,7 +159,7 @@ describe("exploring a user's protocol", () => {
 
   it('rejects with the operations at fault, the steps and a command', async () => {
     const module = moduleBeside('./lazy-register', import.meta.url);
-    const error = await errorOf(exploreProtocol(module));
+    const error = await rejectionOf(exploreProtocol(module));
     expect(error).to.include({ invariant: 'linearizable' });
     for (const part of [
       '├─ write 41',
@@ -338,7 +333,7 @@ describe("exploring a user's protocol", () => {
     });
 
     it('rejects a field that holds a time but is not named', async () => {
-      expect((await errorOf(explore(stamping, { times: [] }))).message).to.include(
+      expect((await rejectionOf(explore(stamping, { times: [] }))).message).to.include(
         'List every field that holds a time',
       );
     });
@@ -384,7 +379,7 @@ describe("exploring a user's protocol", () => {
     };
     for (const [name, [load, message]] of Object.entries(cases)) {
       it(`for ${name}`, async () => {
-        const error = await errorOf(explore(load));
+        const error = await rejectionOf(explore(load));
         expect(error).to.include({ code: 'SYNOD_BAD_PROTOCOL' });
         expect(error.message).to.match(message);
       });
@@ -394,7 +389,9 @@ describe("exploring a user's protocol", () => {
       const operations = [
         { to: 'register', message: { type: 'read' }, call: { f: 'read' }, result: () => ({}) },
       ];
-      const error = await errorOf(exploreSmallWorld({ protocol: defineProtocol({ ...lazy, operations }) }));
+      const error = await rejectionOf(
+        exploreSmallWorld({ protocol: defineProtocol({ ...lazy, operations }) }),
+      );
       expect(error.message).to.match(/operations\[0\] has a mistake: the value of value \{ value: null \}/);
     });
   });
@@ -409,7 +406,7 @@ describe("exploring a user's protocol", () => {
       [[{ to: 'register' }], 'operations[0].message'],
     ] as const) {
       const protocol = defineProtocol({ ...lazy, operations } as ProtocolDefinition);
-      expect((await errorOf(exploreSmallWorld({ protocol }))).message).to.contain(`${name}: expected`);
+      expect((await rejectionOf(exploreSmallWorld({ protocol }))).message).to.contain(`${name}: expected`);
     }
   });
 });

@@ -1,10 +1,11 @@
 import { expect } from 'chai';
+import { rejectionIfAny } from '../../../../errors.ts';
 import { ANSWERS_FOR_OTHERS, FILLS_NOTHING, type PaxosCommitBug } from '../support/paxos-commit/bugs.ts';
 import { PaxosCommitWorld } from '../support/paxos-commit/paxos-commit-world.ts';
 
 const SETTINGS = { voteTimeoutMs: 400, decisionTimeoutMs: 50 };
 
-async function until(world: PaxosCommitWorld, condition: () => Promise<boolean>): Promise<void> {
+async function retryUntil(world: PaxosCommitWorld, condition: () => Promise<boolean>): Promise<void> {
   const untilMs = world.host.clock.now() + 5000;
   while (!(await condition())) expect(world.host.clock.now()).to.be.below(untilMs);
 }
@@ -41,7 +42,7 @@ async function discoverVotesOneByOne(world: PaxosCommitWorld): Promise<void> {
     host.linkOneWay(from, to, false);
   }
   void world.attempt('a', { writes: [['x', 'after']] });
-  await until(
+  await retryUntil(
     world,
     async () => (await undecidedAt(world, '1')) === 1 && (await undecidedAt(world, '2')) === 1,
   );
@@ -56,7 +57,7 @@ async function discoverVotesOneByOne(world: PaxosCommitWorld): Promise<void> {
   await world.kill('1');
   await world.restart('2');
   await world.restart('0');
-  await until(world, async () => (await undecidedAt(world, '2')) === 0);
+  await retryUntil(world, async () => (await undecidedAt(world, '2')) === 0);
   await world.restart('1');
   await world.settle();
   world.checkState();
@@ -69,7 +70,7 @@ async function discoverVotesOneByOne(world: PaxosCommitWorld): Promise<void> {
 async function askDeposedLeader(world: PaxosCommitWorld): Promise<void> {
   const { host } = world;
   for (const other of ['1', '2']) await host.link('0', other, false);
-  await until(world, async () => ['1', '2'].includes((await leaderAmong(world, ['1', '2'])) ?? ''));
+  await retryUntil(world, async () => ['1', '2'].includes((await leaderAmong(world, ['1', '2'])) ?? ''));
   const leader = (await leaderAmong(world, ['1', '2']))!;
   const other = leader === '1' ? '2' : '1';
   await host.link('0', other, true);
@@ -96,15 +97,6 @@ async function leaderAmong(world: PaxosCommitWorld, nodes: readonly string[]): P
   return leaders.every((leader) => leader === leaders[0]) ? leaders[0] : undefined;
 }
 
-async function failureOf(run: Promise<void>): Promise<unknown> {
-  try {
-    await run;
-  } catch (error) {
-    return error;
-  }
-  return undefined;
-}
-
 const SITUATIONS = [
   { what: 'successive leaders discover different votes', run: discoverVotesOneByOne, bug: FILLS_NOTHING },
   {
@@ -123,7 +115,7 @@ describe('Paxos Commit in rare interleavings', () => {
 
     it(`violates agreement when ${what}, if ${bug.what}`, async () => {
       await using world = await startedWorld(bug);
-      const error = await failureOf(run(world));
+      const error = await rejectionIfAny(run(world));
       expect(String(error)).to.match(/one decision|has the opposite decision|one vote a slot/);
     });
   }

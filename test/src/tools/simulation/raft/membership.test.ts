@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import type { SynodError } from '../../../../../actors/support/errors.ts';
+import { errorCode, rejectionIfAny } from '../../../../errors.ts';
 import { raftOf } from '../support/raft-scene.ts';
 
 const LIMIT_MS = 3000;
@@ -21,8 +22,7 @@ describe('membership changes in a simulated Raft cluster', () => {
     await using scene = await raftOf({ nodes: 2 });
     const { simulated } = scene;
     const { cluster } = simulated;
-    const codeOf = (change: Promise<unknown>) => change.catch(({ code }: SynodError) => code);
-    const both = Promise.all([0, 1].map((node) => codeOf(cluster.removeNode(node))));
+    const both = Promise.all([0, 1].map((node) => rejectionIfAny(cluster.removeNode(node)).then(errorCode)));
     expect(await simulated.runWhile(both, LIMIT_MS)).to.deep.equal([undefined, 'SYNOD_BAD_OPTION']);
     const { decided } = simulated.invariants;
     await simulated.run(LIMIT_MS);

@@ -20,7 +20,7 @@ import {
   oppositeTransfers,
   threeTimeouts,
 } from '../../../../../fixtures/races/index.ts';
-import { errorOf } from '../machines.ts';
+import { rejectionOf } from '../../../../errors.ts';
 import { raceIn, search } from './classic.ts';
 
 const FEW = { runs: 30 };
@@ -132,7 +132,7 @@ describe('testRaces', function () {
 
     it('fakes that were not reset', async () => {
       let runs = 0;
-      const error = await errorOf(testRaces({ machines: { first } }, () => expect(++runs).to.equal(1)));
+      const error = await rejectionOf(testRaces({ machines: { first } }, () => expect(++runs).to.equal(1)));
       expect(error.code).to.equal('SYNOD_UNREPEATABLE_TEST');
       expect(error.message).to.include('Reset the state of your fakes');
     });
@@ -182,7 +182,7 @@ describe('testRaces', function () {
 
     it('with a bad option if the invariant is async', async () => {
       const options = { machines: { passing }, invariant: async () => true };
-      expect((await errorOf(testRaces(options, startAndWait))).code).to.equal('SYNOD_BAD_OPTION');
+      expect((await rejectionOf(testRaces(options, startAndWait))).code).to.equal('SYNOD_BAD_OPTION');
     });
 
     it('without the snapshots of actors that retention has removed', async () => {
@@ -475,7 +475,7 @@ describe('testRaces', function () {
       { replicate: {} },
       { run: 1 },
     ]) {
-      const error = await errorOf(testRaces({ machines: { first }, ...options } as never, () => {}));
+      const error = await rejectionOf(testRaces({ machines: { first }, ...options } as never, () => {}));
       expect(error).to.include({ code: 'SYNOD_BAD_OPTION' });
       expect(error.message).to.include(Object.keys(options)[0]);
     }
