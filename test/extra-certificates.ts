@@ -3,11 +3,13 @@
  * Node.js parses all root certificates when it starts, which triples its startup time.
  */
 
-export function mochaGlobalSetup(): void {
+export function hideExtraCertificates(): void {
   if (process.env.NODE_EXTRA_CA_CERTS === undefined) return;
   process.env.SYNOD_EXTRA_CA_CERTS = process.env.NODE_EXTRA_CA_CERTS;
   delete process.env.NODE_EXTRA_CA_CERTS;
 }
+
+export const mochaGlobalSetup = hideExtraCertificates;
 
 /** Returns the environment for a program that connects to the npm registry, which may need the certificates. */
 export function withExtraCertificates(): NodeJS.ProcessEnv {

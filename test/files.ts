@@ -1,5 +1,5 @@
 import { readdirSync } from 'node:fs';
-import { extname, posix } from 'node:path';
+import { extname, posix, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 /** `npm test` runs the compiled tests in dist/test. `npx mocha FILE` runs the sources through tsx. */
@@ -20,6 +20,16 @@ export function moduleBeside(path: string, besideUrl: string): URL {
 /** Returns the `node` arguments that run a module in a child process. */
 export function nodeArguments(module: URL): string[] {
   return [...(COMPILED ? [] : ['--import', 'tsx']), fileURLToPath(module)];
+}
+
+/** Returns the repository's path of a module's source, given the absolute path of that source or its compiled file. */
+export function sourceOf(path: string): string {
+  const file = relative(fileURLToPath(ROOT), path).replaceAll(sep, '/');
+  return file.replace(/^dist\/(.*)\.js$/, '$1.ts');
+}
+
+export function compiledOf(source: string): string {
+  return `dist/${source.replace(/\.ts$/, '.js')}`;
 }
 
 const UNTRACKED = ['.git', 'node_modules', 'dist'];

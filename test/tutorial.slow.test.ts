@@ -11,7 +11,7 @@ import { usePostgres } from './postgres-server.ts';
 import { isInstalled, needs } from './requirements.ts';
 import { startBrowser } from './src/tools/inspector/browser.ts';
 import { useFolderOnce } from './temporary-folder.ts';
-import { until } from './waiting.ts';
+import { until } from './until.ts';
 
 const PAGE = 'docs/actors/tutorial.md';
 const DATABASE_URL = 'postgres://user:password@127.0.0.1:5432/shop';

@@ -6,6 +6,11 @@ on:
     branches: [main]
   pull_request:
   workflow_call:
+    inputs:
+      long:
+        description: Runs the lanes as `npm run test:long` does.
+        type: boolean
+        default: false
 
 permissions:
   contents: read
@@ -21,7 +26,7 @@ jobs:
     container:
       image: node:20-bookworm
       options: --privileged
-    timeout-minutes: 60
+    timeout-minutes: ${{ inputs.long && 360 || 60 }}
     steps:
       - uses: actions/checkout@v4
         with:
@@ -32,9 +37,12 @@ jobs:
         uses: mamba-org/setup-micromamba@v2
       - if: matrix.lane == 'package'
         run: apt-get update
+      - if: inputs.long
+        run: printf 'SYNOD_LONG=1\nSYNOD_SEED=%s\n' "$((GITHUB_RUN_ID % 1000000000))" >> "$GITHUB_ENV"
       - run: .ci/run ${{ matrix.lane }}
 
   platform:
+    if: ${{ !inputs.long }}
     strategy:
       fail-fast: false
       matrix:

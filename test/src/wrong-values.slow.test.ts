@@ -7,8 +7,8 @@ import * as synod from 'synod';
 import * as actors from 'synod/actors';
 import * as machines from 'synod/machines';
 import * as simulation from 'synod/simulation';
+import { type Drive, driverOf } from '../drive.ts';
 import { moduleBeside } from '../files.ts';
-import { type Drive, driverOf } from '../waiting.ts';
 import { counters } from './actor-system/counters.ts';
 import { publicMethodsOf } from './public-methods.ts';
 

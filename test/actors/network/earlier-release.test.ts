@@ -10,7 +10,7 @@ import type { Refusal, Welcome } from '../../../actors/network/handshake.ts';
 import { Listener } from '../../../actors/network/listener.ts';
 import { openTransport } from '../../../actors/network/transports/open-transport.ts';
 import { realClock } from '../../../actors/platform/real-time.ts';
-import { until } from '../../waiting.ts';
+import { until } from '../../until.ts';
 import { stationNetwork } from './station.ts';
 
 describe('a peer of an earlier release whose handshake has no standing', () => {

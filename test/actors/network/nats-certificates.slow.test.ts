@@ -11,7 +11,7 @@ import { type NatsOptions, nats } from '../../../src/cluster/network/nats.ts';
 import { certificatePath, credentialsOf, writeCredentials } from '../../certificate-files.ts';
 import { natsAccount } from '../../nats-account.ts';
 import { NatsServer, needsNatsServer } from '../../nats-server.ts';
-import { until } from '../../waiting.ts';
+import { until } from '../../until.ts';
 
 interface Client {
   readonly warnings: SynodError[];

@@ -10,7 +10,7 @@ import { freeAddress } from '../../../actors/hosts/processes/free-address.ts';
 import type { NodeNetwork } from '../../../actors/network/node-network.ts';
 import type { TransportSettings } from '../../../actors/network/transports/open-transport.ts';
 import { ROOT } from '../../files.ts';
-import { until } from '../../waiting.ts';
+import { until } from '../../until.ts';
 import { type StationOptions, stationNetwork } from './station.ts';
 
 interface Station {

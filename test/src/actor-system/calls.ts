@@ -4,7 +4,7 @@ import { expect } from 'chai';
 import { createActor } from 'xstate';
 import { codeOf } from '../../errors.ts';
 import { PATIENT } from '../../timeouts.ts';
-import { until } from '../../waiting.ts';
+import { until } from '../../until.ts';
 import { shipment } from './acceptance-machines.ts';
 import { linesOf, type ModeSuite, release } from './harness.ts';
 

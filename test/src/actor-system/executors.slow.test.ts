@@ -3,7 +3,7 @@ import { createActorSystem, createCluster, openActors } from 'synod';
 import { type CodedError, rejectionOf } from '../../errors.ts';
 import { isLong } from '../../long.ts';
 import { PATIENT } from '../../timeouts.ts';
-import { until } from '../../waiting.ts';
+import { until } from '../../until.ts';
 import { impatient, ledgers } from './acceptance-applications.ts';
 import {
   describeModes,

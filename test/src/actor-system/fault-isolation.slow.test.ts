@@ -3,7 +3,7 @@ import { expect } from 'chai';
 import { codeOf, rejectionOf } from '../../errors.ts';
 import { ROOT } from '../../files.ts';
 import { PATIENT } from '../../timeouts.ts';
-import { until } from '../../waiting.ts';
+import { until } from '../../until.ts';
 import { describeModes, linesOf, MACHINES, MODES, release } from './harness.ts';
 
 /**

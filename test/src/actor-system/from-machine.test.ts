@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { fromMachine, kv, openActors, openKeyValueStore } from 'synod';
 import { createSimulatedCluster } from 'synod/simulation';
 import { pause } from '../../../actors/core/world.ts';
-import { driverOf } from '../../waiting.ts';
+import { driverOf } from '../../drive.ts';
 import { counters, pendingWork, selves, workers } from './counters.ts';
 import { counter } from './machines.ts';
 

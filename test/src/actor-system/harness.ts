@@ -12,7 +12,7 @@ import type { EventObject } from 'xstate';
 import type { CodedError } from '../../errors.ts';
 import { moduleBeside } from '../../files.ts';
 import { type PostgresServer, usePostgres } from '../../postgres-server.ts';
-import { until } from '../../waiting.ts';
+import { until } from '../../until.ts';
 
 export type Machines = typeof import('./acceptance-machines.ts');
 export const MACHINES = moduleBeside('./acceptance-machines', import.meta.url);

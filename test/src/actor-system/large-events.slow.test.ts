@@ -11,7 +11,7 @@ import { settingsInProcess } from '../../../src/actor-system/backends/replicated
 import { Cluster } from '../../../src/cluster/cluster.ts';
 import { settingsBetweenHosts } from '../../../src/cluster/network/multi-host-settings.ts';
 import { PROTOCOL_NAMES, PROTOCOLS, type ProtocolName } from '../../../src/cluster/protocols.ts';
-import { driverOf } from '../../waiting.ts';
+import { driverOf } from '../../drive.ts';
 
 const NODES = ['0', '1', '2'];
 const [LEADER, ...FOLLOWERS] = NODES as [string, ...string[]];

@@ -6,7 +6,7 @@ import { expect } from 'chai';
 import { createActorSystem } from 'synod';
 import { codeOf, rejectionOf } from '../../errors.ts';
 import { PATIENT } from '../../timeouts.ts';
-import { until } from '../../waiting.ts';
+import { until } from '../../until.ts';
 import {
   Harness,
   type HarnessOptions,

@@ -6,7 +6,7 @@ import { open, Session } from 'node:inspector';
 import { join } from 'node:path';
 import { createActorSystem } from 'synod';
 import { PATIENT } from '../../timeouts.ts';
-import { until } from '../../waiting.ts';
+import { until } from '../../until.ts';
 import { Harness, linesOf, MACHINES, type Machines, MODES } from './harness.ts';
 import { stepWallClock } from './step-wall-clock.ts';
 

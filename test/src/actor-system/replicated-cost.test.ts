@@ -8,7 +8,7 @@ import { openReplicated } from '../../../src/actor-system/backends/replicated/re
 import { settingsInProcess } from '../../../src/actor-system/backends/replicated/start-replicated.ts';
 import { Cluster } from '../../../src/cluster/cluster.ts';
 import { PROTOCOL_NAMES, PROTOCOLS, type ProtocolName } from '../../../src/cluster/protocols.ts';
-import { driverOf } from '../../waiting.ts';
+import { driverOf } from '../../drive.ts';
 
 const LATENCY_MS = 4;
 const FLUSH_MS = 3;

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { codeOf, rejectionOf } from '../../errors.ts';
 import { PATIENT } from '../../timeouts.ts';
-import { until } from '../../waiting.ts';
+import { until } from '../../until.ts';
 import { describeModes, linesOf, MODES, release } from './harness.ts';
 
 const supervision = { restartsMax: 2, backOffMs: 5 };

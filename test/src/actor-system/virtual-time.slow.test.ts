@@ -2,8 +2,8 @@ import { expect } from 'chai';
 import { type MachineApplication, openActors } from 'synod';
 import { createSimulatedCluster } from 'synod/simulation';
 import { type AnyStateMachine, createActor, createMachine, sendTo } from 'xstate';
+import { driverOf } from '../../drive.ts';
 import { codeOf } from '../../errors.ts';
-import { driverOf } from '../../waiting.ts';
 import { type BurstInput, bursts, fuses, supervised, timers, vaults } from './acceptance-applications.ts';
 import { Money } from './acceptance-machines.ts';
 

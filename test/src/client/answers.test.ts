@@ -3,7 +3,7 @@ import type { SynodError } from '../../../actors/support/errors.ts';
 import { kv } from '../../../src/applications/key-value-store/application.ts';
 import { openKeyValueStore } from '../../../src/applications/key-value-store/client.ts';
 import { createSimulatedCluster } from '../../../src/tools/simulation/simulated-cluster.ts';
-import { driverOf } from '../../waiting.ts';
+import { driverOf } from '../../drive.ts';
 import { SPECIMENS, shelf } from './programs/shelf.ts';
 
 /** Values that resemble a page, an error or a rejection from a replica or an application. */

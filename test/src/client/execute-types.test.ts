@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import type { Application } from '../../../machines/replication/application/application.ts';
 import type { Client } from '../../../src/client/client.ts';
 import { createSimulatedCluster } from '../../../src/tools/simulation/simulated-cluster.ts';
-import { driverOf } from '../../waiting.ts';
+import { driverOf } from '../../drive.ts';
 import { type Total, totals } from './programs/totals.ts';
 
 /** Returns an identity function that compiles only if its argument has exactly the type `Expected`. */

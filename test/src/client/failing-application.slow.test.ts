@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import type { SynodError } from '../../../actors/support/errors.ts';
 import { RESULT_BYTES_MAX } from '../../../machines/shared/limits.ts';
 import { createSimulatedCluster } from '../../../src/tools/simulation/simulated-cluster.ts';
-import { driverOf } from '../../waiting.ts';
+import { driverOf } from '../../drive.ts';
 import { FAULTS, type FragileOperation, fragile } from './programs/fragile.ts';
 
 const NODES = [0, 1, 2];

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import type { SynodError } from '../../../actors/support/errors.ts';
 import { OPERATION_BYTES_MAX, packedBytesOver } from '../../../machines/shared/limits.ts';
 import { createSimulatedCluster } from '../../../src/tools/simulation/simulated-cluster.ts';
-import { driverOf } from '../../waiting.ts';
+import { driverOf } from '../../drive.ts';
 import { lengths } from './programs/lengths.ts';
 
 const MIB = 1024 * 1024;

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { type Cluster, kv, openKeyValueStore, type SynodError } from 'synod';
 import { createSimulatedCluster } from 'synod/simulation';
 import { pause } from '../../../actors/core/world.ts';
-import { driverOf } from '../../waiting.ts';
+import { driverOf } from '../../drive.ts';
 import { randomNumbers } from './programs/random-numbers.ts';
 
 const LIMIT_MS = 60_000;

@@ -9,9 +9,9 @@ import {
   type SynodError,
 } from 'synod';
 import { createSimulatedCluster } from 'synod/simulation';
+import { driverOf } from '../../drive.ts';
 import { codeOf, errorCode, rejectionIfAny } from '../../errors.ts';
 import { useTemporaryFolder } from '../../temporary-folder.ts';
-import { driverOf } from '../../waiting.ts';
 
 const CONCURRENT_WRITES = 20;
 

@@ -6,7 +6,7 @@ import type { NodeStatus } from '../../../src/cluster/cluster-status.ts';
 import { stateOf } from '../../../src/cluster/metrics/node-state.ts';
 import { PROTOCOLS, type ProtocolName } from '../../../src/cluster/protocols.ts';
 import { kv, openKeyValueStore } from '../../../src/index.ts';
-import { driverOf } from '../../waiting.ts';
+import { driverOf } from '../../drive.ts';
 
 async function startCluster(protocol: ProtocolName) {
   const nodes = ['0', '1', '2'];

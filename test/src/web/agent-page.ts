@@ -6,7 +6,7 @@ import { json } from 'node:stream/consumers';
 import { expect } from 'chai';
 import type { Browser, Page } from 'playwright-core';
 import { usePostgres } from '../../postgres-server.ts';
-import { until } from '../../waiting.ts';
+import { until } from '../../until.ts';
 import { temporaryPaths } from '../actor-system/harness.ts';
 import { openPage, startBrowser } from '../tools/inspector/browser.ts';
 import { listening } from './listening.ts';

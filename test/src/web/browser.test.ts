@@ -8,7 +8,7 @@ import { connectActor } from 'synod/browser';
 import { Actor, createActor, createMachine, sendTo, waitFor } from 'xstate';
 import { codeOf, rejectionOf } from '../../errors.ts';
 import { isLong } from '../../long.ts';
-import { until } from '../../waiting.ts';
+import { until } from '../../until.ts';
 import { type Cart, cutAfter, isOpen, unreachable, useClients } from './clients.ts';
 import { all, BASE, EVENTS_MAX, type Handler, serve, useSystem } from './served.ts';
 

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { allow, type HandlerOptions } from 'synod/http';
 import { waitFor } from 'xstate';
 import { codeOf, rejectionOf } from '../../errors.ts';
-import { until } from '../../waiting.ts';
+import { until } from '../../until.ts';
 import { type Cart, isOpen, useClients } from './clients.ts';
 import { SECRET } from './machines.ts';
 import { all, get, type Machines, outcomeOf, post, serve, useSystem } from './served.ts';

@@ -6,7 +6,7 @@ import type { HandlerOptions } from 'synod/http';
 import { waitFor } from 'xstate';
 import { codeOf } from '../../errors.ts';
 import { isLong } from '../../long.ts';
-import { until } from '../../waiting.ts';
+import { until } from '../../until.ts';
 import { type Cart, cutAfter, isOpen, unreachable, useClients } from './clients.ts';
 import {
   all,

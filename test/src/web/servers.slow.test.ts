@@ -13,7 +13,7 @@ import { connectActor } from 'synod/browser';
 import { waitFor } from 'xstate';
 import { codeOf } from '../../errors.ts';
 import { ROOT } from '../../files.ts';
-import { until } from '../../waiting.ts';
+import { until } from '../../until.ts';
 import { listening } from './listening.ts';
 import { type Handler, outcomeOf, serve, useSystem } from './served.ts';
 

@@ -13,7 +13,7 @@ import { moduleBeside, nodeArguments, ROOT } from '../../files.ts';
 import { isLong } from '../../long.ts';
 import { usePostgres } from '../../postgres-server.ts';
 import { PATIENT } from '../../timeouts.ts';
-import { until } from '../../waiting.ts';
+import { until } from '../../until.ts';
 import { startBrowser } from '../tools/inspector/browser.ts';
 import { listening } from './listening.ts';
 import type { Machines } from './served.ts';

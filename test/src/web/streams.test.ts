@@ -1,7 +1,7 @@
 import { mock } from 'node:test';
 import { expect } from 'chai';
 import type { ActorSystem } from 'synod';
-import { until } from '../../waiting.ts';
+import { until } from '../../until.ts';
 import { all, EVENTS_MAX, get, type Machines, messagesOf, outcomeOf, serve, useSystem } from './served.ts';
 
 /** Returns a system that counts the subscriptions and the event readers that are open. */

@@ -11,7 +11,7 @@ import { realClock } from '../../../../actors/platform/real-time.ts';
 import { ROOT } from '../../../files.ts';
 import { natsAccount } from '../../../nats-account.ts';
 import { NatsServer, needsNatsServer } from '../../../nats-server.ts';
-import { until } from '../../../waiting.ts';
+import { until } from '../../../until.ts';
 import { type StationOptions, stationNetwork } from '../station.ts';
 
 interface Station {

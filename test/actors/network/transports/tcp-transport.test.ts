@@ -19,7 +19,7 @@ import type { SynodError } from '../../../../actors/support/errors.ts';
 import { loadCertificates } from '../../../../src/cluster/network/certificates.ts';
 import { credentialsOf, writeCredentials } from '../../../certificate-files.ts';
 import { needs } from '../../../requirements.ts';
-import { until } from '../../../waiting.ts';
+import { until } from '../../../until.ts';
 
 interface Side {
   readonly transport: TcpTransport;

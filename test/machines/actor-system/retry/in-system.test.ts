@@ -5,8 +5,8 @@ import { machinesOf } from '../../../../machines/actor-system/executor/module/ma
 import type { ActorSettings } from '../../../../machines/actor-system/settings.ts';
 import { LocalBackend } from '../../../../src/actor-system/backends/local/local-backend.ts';
 import { ActorSystem } from '../../../../src/actor-system/system/actor-system.ts';
+import { driverOf } from '../../../drive.ts';
 import { moduleBeside } from '../../../files.ts';
-import { driverOf } from '../../../waiting.ts';
 import * as machines from './retry-machines.ts';
 
 const { service, HOUR_MS } = machines;

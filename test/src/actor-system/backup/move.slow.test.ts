@@ -23,7 +23,7 @@ import { backUpFolder } from '../../../../src/actor-system/stored/back-up-folder
 import { codeOf, rejectionOf } from '../../../errors.ts';
 import { moduleBeside, ROOT } from '../../../files.ts';
 import { PATIENT } from '../../../timeouts.ts';
-import { until } from '../../../waiting.ts';
+import { until } from '../../../until.ts';
 import { linesOf, temporaryPaths } from '../harness.ts';
 import { all } from '../operating/systems.ts';
 

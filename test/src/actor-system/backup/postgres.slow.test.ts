@@ -22,7 +22,7 @@ import { codeOf, rejectionOf } from '../../../errors.ts';
 import { moduleBeside } from '../../../files.ts';
 import { usePostgres } from '../../../postgres-server.ts';
 import { PATIENT } from '../../../timeouts.ts';
-import { until } from '../../../waiting.ts';
+import { until } from '../../../until.ts';
 import { linesOf, temporaryPaths } from '../harness.ts';
 import { all } from '../operating/systems.ts';
 import { PLAYERS } from './machines.ts';

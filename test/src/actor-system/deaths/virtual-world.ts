@@ -11,7 +11,7 @@ import { PROTOCOLS } from '../../../../src/cluster/protocols.ts';
 import { Processes } from '../../../../src/tools/simulation/protocols/actors/fleet/processes.ts';
 import { openRun } from '../../../../src/tools/simulation/protocols/actors/simulated-machines.ts';
 import { instrumentedProgram } from '../../../../src/tools/simulation/watch/instrumented-program.ts';
-import { driverOf } from '../../../waiting.ts';
+import { driverOf } from '../../../drive.ts';
 import { job, MACHINES_URL, patient, ticker } from './virtual-machines.ts';
 
 export type Mode = 'durable' | 'replicated' | 'partitioned';

@@ -12,7 +12,7 @@ import { toStately } from 'synod/inspector';
 import { createActor, createMachine, waitFor } from 'xstate';
 import { blocksOf } from '../../../doc-pages.ts';
 import { moduleBeside, ROOT } from '../../../files.ts';
-import { until } from '../../../waiting.ts';
+import { until } from '../../../until.ts';
 import { order } from './machines.ts';
 
 const machines = moduleBeside('./machines', import.meta.url);

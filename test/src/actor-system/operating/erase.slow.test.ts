@@ -19,7 +19,7 @@ import { moduleBeside } from '../../../files.ts';
 import { isLong } from '../../../long.ts';
 import { usePostgres } from '../../../postgres-server.ts';
 import { PATIENT } from '../../../timeouts.ts';
-import { until } from '../../../waiting.ts';
+import { until } from '../../../until.ts';
 import { temporaryPaths } from '../harness.ts';
 import * as machines from './marker-machines.ts';
 import {

@@ -6,7 +6,7 @@ import { openInspector } from '../../../../src/tools/inspector/index.ts';
 import { moduleBeside } from '../../../files.ts';
 import { usePostgres } from '../../../postgres-server.ts';
 import { PATIENT } from '../../../timeouts.ts';
-import { until } from '../../../waiting.ts';
+import { until } from '../../../until.ts';
 import { Workplace } from '../../cli/synod-process.ts';
 import { openPage, startBrowser } from '../../tools/inspector/browser.ts';
 

@@ -6,7 +6,7 @@ import { codeOf } from '../../../errors.ts';
 import { moduleBeside } from '../../../files.ts';
 import { usePostgres } from '../../../postgres-server.ts';
 import { PATIENT } from '../../../timeouts.ts';
-import { until } from '../../../waiting.ts';
+import { until } from '../../../until.ts';
 import { STEADY_LEASE, temporaryPaths } from '../harness.ts';
 
 type Machines = typeof import('./deadline-machines.ts');

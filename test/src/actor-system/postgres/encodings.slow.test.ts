@@ -3,7 +3,7 @@ import { connectActorSystem, createActorSystem, restoreBackup } from 'synod';
 import { schemaSql } from '../../../../src/actor-system/backends/postgres/sql/schema.ts';
 import { usePostgres } from '../../../postgres-server.ts';
 import { PATIENT } from '../../../timeouts.ts';
-import { until } from '../../../waiting.ts';
+import { until } from '../../../until.ts';
 import { STEADY_LEASE, temporaryPaths } from '../harness.ts';
 import { MACHINES, type Machines } from './deployment.ts';
 

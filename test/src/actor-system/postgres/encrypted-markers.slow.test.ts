@@ -5,7 +5,7 @@ import { connectActorSystem, createActorSystem, type EncryptionOptions } from 's
 import { isLong } from '../../../long.ts';
 import { usePostgres } from '../../../postgres-server.ts';
 import { PATIENT } from '../../../timeouts.ts';
-import { until } from '../../../waiting.ts';
+import { until } from '../../../until.ts';
 import { STEADY_LEASE, temporaryPaths } from '../harness.ts';
 import {
   ALL_PLANTINGS,

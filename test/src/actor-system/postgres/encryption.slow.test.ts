@@ -9,7 +9,7 @@ import { inboxWriter } from '../../../../src/actor-system/backends/postgres/sql/
 import { codeOf, rejectionOf } from '../../../errors.ts';
 import { usePostgres } from '../../../postgres-server.ts';
 import { PATIENT } from '../../../timeouts.ts';
-import { until } from '../../../waiting.ts';
+import { until } from '../../../until.ts';
 import { ended, Workplace } from '../../cli/synod-process.ts';
 import { temporaryPaths, untilBalanced } from '../harness.ts';
 import { Deployment, idsByShard, MACHINES, type Machines, type System } from './deployment.ts';

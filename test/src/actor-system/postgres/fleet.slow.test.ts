@@ -10,7 +10,7 @@ import { moduleBeside } from '../../../files.ts';
 import { startPgBouncer, usePostgres } from '../../../postgres-server.ts';
 import { needs } from '../../../requirements.ts';
 import { PATIENT } from '../../../timeouts.ts';
-import { until } from '../../../waiting.ts';
+import { until } from '../../../until.ts';
 import { temporaryPaths, untilBalanced } from '../harness.ts';
 import { Deployment, idsByShard, SHARDS, type System } from './deployment.ts';
 

@@ -8,7 +8,7 @@ import { rejectionOf } from '../../../errors.ts';
 import { moduleBeside, nodeArguments } from '../../../files.ts';
 import { usePostgres } from '../../../postgres-server.ts';
 import { PATIENT } from '../../../timeouts.ts';
-import { until } from '../../../waiting.ts';
+import { until } from '../../../until.ts';
 import { untilBalanced } from '../harness.ts';
 import { TestSdk } from '../monitoring/sdk.ts';
 import { Deployment, idsByShard, MACHINES, SHARDS } from './deployment.ts';

@@ -6,7 +6,7 @@ import { ormOf } from '../../../../src/actor-system/client/orms.ts';
 import { codeOf, rejectionOf } from '../../../errors.ts';
 import { usePostgres } from '../../../postgres-server.ts';
 import { PATIENT } from '../../../timeouts.ts';
-import { until } from '../../../waiting.ts';
+import { until } from '../../../until.ts';
 import { Deployment, type System } from './deployment.ts';
 import { LIBRARIES, type Library, PrismaClient } from './orms.ts';
 

@@ -4,7 +4,7 @@ import { schemaSql } from '../../../../src/actor-system/backends/postgres/sql/sc
 import { rejectionOf } from '../../../errors.ts';
 import { PostgresServer, usePostgres } from '../../../postgres-server.ts';
 import { PATIENT } from '../../../timeouts.ts';
-import { until } from '../../../waiting.ts';
+import { until } from '../../../until.ts';
 import { linesOf, release, temporaryPaths, untilBalanced } from '../harness.ts';
 import { Deployment, idsByShard, SHARDS, type System } from './deployment.ts';
 import { TcpProxy } from './proxy.ts';

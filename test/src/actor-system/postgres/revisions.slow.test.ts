@@ -5,7 +5,7 @@ import { lacksRevision, migrationSql } from '../../../../src/actor-system/backen
 import { moduleBeside, ROOT } from '../../../files.ts';
 import { usePostgres } from '../../../postgres-server.ts';
 import { PATIENT } from '../../../timeouts.ts';
-import { until } from '../../../waiting.ts';
+import { until } from '../../../until.ts';
 import { Workplace } from '../../cli/synod-process.ts';
 import { STEADY_LEASE } from '../harness.ts';
 

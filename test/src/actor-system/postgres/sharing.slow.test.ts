@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { codeOf, rejectionOf } from '../../../errors.ts';
 import { usePostgres } from '../../../postgres-server.ts';
 import { PATIENT } from '../../../timeouts.ts';
-import { until } from '../../../waiting.ts';
+import { until } from '../../../until.ts';
 import { linesOf, release, temporaryPaths, untilBalanced } from '../harness.ts';
 import { TestSdk } from '../monitoring/sdk.ts';
 import { all, idsOf } from '../operating/systems.ts';

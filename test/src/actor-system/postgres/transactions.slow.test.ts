@@ -11,7 +11,7 @@ import { codeOf, rejectionOf } from '../../../errors.ts';
 import { moduleBeside } from '../../../files.ts';
 import { usePostgres } from '../../../postgres-server.ts';
 import { PATIENT } from '../../../timeouts.ts';
-import { until } from '../../../waiting.ts';
+import { until } from '../../../until.ts';
 import { untilBalanced } from '../harness.ts';
 import { Deployment, idsByShard, MACHINES, type Machines, SHARDS, type System } from './deployment.ts';
 

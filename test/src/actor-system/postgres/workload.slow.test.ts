@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import type { Random } from '../../../../actors/core/world.ts';
 import { isLong } from '../../../long.ts';
 import { PostgresServer, startPgBouncer, usePostgres } from '../../../postgres-server.ts';
-import { until } from '../../../waiting.ts';
+import { until } from '../../../until.ts';
 import { untilBalanced } from '../harness.ts';
 import { SYSTEM_OPTIONS, WorkloadRounds } from '../workload-rounds.ts';
 import { Deployment } from './deployment.ts';

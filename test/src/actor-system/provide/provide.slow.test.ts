@@ -16,7 +16,7 @@ import { type CodedError, rejectionOf } from '../../../errors.ts';
 import { moduleBeside } from '../../../files.ts';
 import { usePostgres } from '../../../postgres-server.ts';
 import { PATIENT } from '../../../timeouts.ts';
-import { until } from '../../../waiting.ts';
+import { until } from '../../../until.ts';
 import { linesOf, temporaryPaths } from '../harness.ts';
 import { TcpProxy } from '../postgres/proxy.ts';
 import { type Config, counters } from './machines.ts';

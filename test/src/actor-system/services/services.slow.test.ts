@@ -7,7 +7,7 @@ import { currentActor } from 'synod/actor';
 import { moduleBeside } from '../../../files.ts';
 import { usePostgres } from '../../../postgres-server.ts';
 import { PATIENT } from '../../../timeouts.ts';
-import { until } from '../../../waiting.ts';
+import { until } from '../../../until.ts';
 import { STEADY_LEASE, temporaryPaths, untilBalanced } from '../harness.ts';
 import { TestSdk } from '../monitoring/sdk.ts';
 import type { Desk } from './machines.ts';

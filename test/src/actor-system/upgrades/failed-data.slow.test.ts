@@ -4,7 +4,7 @@ import { codeOf } from '../../../errors.ts';
 import { moduleBeside, ROOT } from '../../../files.ts';
 import { unpackFolder } from '../../../packed-folder.ts';
 import { PATIENT } from '../../../timeouts.ts';
-import { until } from '../../../waiting.ts';
+import { until } from '../../../until.ts';
 import { temporaryPaths } from '../harness.ts';
 import { all, idsOf } from '../operating/systems.ts';
 

@@ -5,7 +5,7 @@ import { type ActorSystem, createActorSystem, restoreBackup } from 'synod';
 import { moduleBeside, ROOT } from '../../../files.ts';
 import { unpackFolder } from '../../../packed-folder.ts';
 import { PATIENT } from '../../../timeouts.ts';
-import { until } from '../../../waiting.ts';
+import { until } from '../../../until.ts';
 import { temporaryPaths } from '../harness.ts';
 import { conversationOf } from './large-actor-machines.ts';
 

@@ -6,7 +6,7 @@ import { rejectionOf } from '../../../errors.ts';
 import { moduleBeside, ROOT } from '../../../files.ts';
 import { usePostgres } from '../../../postgres-server.ts';
 import { PATIENT } from '../../../timeouts.ts';
-import { until } from '../../../waiting.ts';
+import { until } from '../../../until.ts';
 import { Workplace } from '../../cli/synod-process.ts';
 import { STEADY_LEASE } from '../harness.ts';
 

@@ -10,7 +10,7 @@ import { rejectionOf } from '../../../errors.ts';
 import { moduleBeside, ROOT } from '../../../files.ts';
 import { usePostgres } from '../../../postgres-server.ts';
 import { PATIENT } from '../../../timeouts.ts';
-import { until } from '../../../waiting.ts';
+import { until } from '../../../until.ts';
 import { STEADY_LEASE, temporaryPaths } from '../harness.ts';
 import { conversationOf } from './large-actor-machines.ts';
 

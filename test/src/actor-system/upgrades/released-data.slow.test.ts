@@ -6,7 +6,7 @@ import { moduleBeside, ROOT } from '../../../files.ts';
 import { unpackFolder } from '../../../packed-folder.ts';
 import { usePostgres } from '../../../postgres-server.ts';
 import { PATIENT } from '../../../timeouts.ts';
-import { until } from '../../../waiting.ts';
+import { until } from '../../../until.ts';
 import { STEADY_LEASE, temporaryPaths } from '../harness.ts';
 import { richValues } from './released-data-machines.ts';
 

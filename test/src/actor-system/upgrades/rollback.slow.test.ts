@@ -6,7 +6,7 @@ import { readCheckedJson, writeCheckedJson } from '../../../../actors/storage/fo
 import { placeAmong } from '../../../../machines/actor-system/messages/placement.ts';
 import { type CodedError, codeOf, rejectionOf } from '../../../errors.ts';
 import { usePostgres } from '../../../postgres-server.ts';
-import { until } from '../../../waiting.ts';
+import { until } from '../../../until.ts';
 import { temporaryPaths } from '../harness.ts';
 import {
   CURRENT,

@@ -14,9 +14,9 @@ import {
   instrumentedProgram,
   replaceAction,
 } from '../../../../src/tools/simulation/watch/instrumented-program.ts';
+import { driverOf } from '../../../drive.ts';
 import { codeOf } from '../../../errors.ts';
 import { moduleBeside } from '../../../files.ts';
-import { driverOf } from '../../../waiting.ts';
 import * as machines from './large-actor-machines.ts';
 
 const ROLE = programRoleOf(ACTORS);

@@ -23,8 +23,8 @@ import {
   type Instrument,
   instrumentedProgram,
 } from '../../../../src/tools/simulation/watch/instrumented-program.ts';
+import { driverOf } from '../../../drive.ts';
 import { moduleBeside } from '../../../files.ts';
-import { driverOf } from '../../../waiting.ts';
 import * as machines from './stored-features-machines.ts';
 
 const ROLE = programRoleOf(ACTORS);

@@ -2,7 +2,7 @@ import { deepStrictEqual } from 'node:assert';
 import { expect } from 'chai';
 import { codeOf, rejectionOf } from '../../../errors.ts';
 import { PATIENT } from '../../../timeouts.ts';
-import { until } from '../../../waiting.ts';
+import { until } from '../../../until.ts';
 import { Distance } from '../acceptance-machines.ts';
 import { describeModes, MACHINES, type Machines, MODES } from '../harness.ts';
 

@@ -15,8 +15,8 @@ import {
   type ChatServiceClient,
   chatServiceThrough,
 } from '../../../../src/applications/chat-service/client.ts';
+import { driverOf } from '../../../drive.ts';
 import { codeOf } from '../../../errors.ts';
-import { driverOf } from '../../../waiting.ts';
 
 const LIMIT_MS = 60_000;
 

@@ -8,7 +8,7 @@ import { HttpOperator } from '../../../../src/tools/inspector/api/http-operator.
 import { ROOT } from '../../../files.ts';
 import { unpackFolder } from '../../../packed-folder.ts';
 import { PATIENT } from '../../../timeouts.ts';
-import { until } from '../../../waiting.ts';
+import { until } from '../../../until.ts';
 import { Workplace } from '../synod-process.ts';
 import { notes } from './note-application.ts';
 import {

@@ -6,7 +6,7 @@ import { openInspector } from 'synod/inspector';
 import { moduleBeside } from '../../../files.ts';
 import { usePostgres } from '../../../postgres-server.ts';
 import { PATIENT } from '../../../timeouts.ts';
-import { until } from '../../../waiting.ts';
+import { until } from '../../../until.ts';
 import { Workplace } from '../synod-process.ts';
 import { jsonLines, MACHINES, type Machines, runActors } from './shop.ts';
 

@@ -4,7 +4,7 @@ import { expect } from 'chai';
 import { openInspector } from 'synod/inspector';
 import { isLong } from '../../../long.ts';
 import { PATIENT } from '../../../timeouts.ts';
-import { until } from '../../../waiting.ts';
+import { until } from '../../../until.ts';
 import { ended, Workplace } from '../synod-process.ts';
 import { jsonLines, openShop, type Shop } from './shop.ts';
 

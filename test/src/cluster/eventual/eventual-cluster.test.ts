@@ -1,8 +1,8 @@
 import { expect } from 'chai';
 import { createSimulatedCluster } from '../../../../src/tools/simulation/index.ts';
 import type { SimulatedEventualClusterOptions } from '../../../../src/tools/simulation/simulated-cluster.ts';
+import { driverOf } from '../../../drive.ts';
 import { codeOf } from '../../../errors.ts';
-import { driverOf } from '../../../waiting.ts';
 
 const LIMIT_MS = 60_000;
 

@@ -10,7 +10,7 @@ import type { LiveSession } from '../../../../src/tools/inspector/live-session.t
 import type { HistoryRecord } from '../../../../src/tools/inspector/messages.ts';
 import { pagePrompt } from '../../../../src/tools/shell/page-prompt.ts';
 import { moduleBeside } from '../../../files.ts';
-import { until } from '../../../waiting.ts';
+import { until } from '../../../until.ts';
 
 /** Resolves with the first record, at or after number `from`, that satisfies `passes`. */
 function recordIn(

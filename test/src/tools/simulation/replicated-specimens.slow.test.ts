@@ -6,6 +6,7 @@ import { derivedRandom } from '../../../../actors/hosts/simulated/seed.ts';
 import { connectActors } from '../../../../src/actor-system/backends/replicated/connect-actors.ts';
 import { Cluster } from '../../../../src/cluster/cluster.ts';
 import { PROTOCOLS } from '../../../../src/cluster/protocols.ts';
+import { driverOf } from '../../../drive.ts';
 import { moduleBeside } from '../../../files.ts';
 import { isLong } from '../../../long.ts';
 import {
@@ -16,7 +17,6 @@ import {
   WAITS_MS,
 } from '../../../machines/actor-system/side-by-side.ts';
 import { SPECIMENS } from '../../../machines/actor-system/specimens/index.ts';
-import { driverOf } from '../../../waiting.ts';
 
 const SEEDS = isLong ? 10 : 1;
 const NODES = ['0', '1', '2'];

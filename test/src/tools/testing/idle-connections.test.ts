@@ -40,6 +40,8 @@ describe('a test system beside an open connection', () => {
     [[peer]] = await Promise.all([once(server, 'connection'), once(client, 'connect')]);
     // A database has its end of the connection in another process.
     peer.unref().pipe(peer);
+    // The request that has connected the client counts as I/O until this turn ends.
+    await new Promise(setImmediate);
   });
 
   afterEach(async () => {

@@ -8,7 +8,7 @@ import { HttpOperator } from '../../../../../src/tools/inspector/api/http-operat
 import { ApiRoutes } from '../../../../../src/tools/inspector/api/routes.ts';
 import { InspectorServer as Server } from '../../../../../src/tools/inspector/server.ts';
 import { rejectionOf } from '../../../../errors.ts';
-import { until } from '../../../../waiting.ts';
+import { until } from '../../../../until.ts';
 import { all } from '../../../actor-system/operating/systems.ts';
 import { HOSTILE, jsonLines, openShop, type Shop } from '../../../cli/actors/shop.ts';
 

@@ -1,8 +1,8 @@
 import { expect } from 'chai';
 import { createSimulatedCluster } from 'synod/simulation';
 import { seededRandom } from '../../../../../actors/core/world.ts';
+import { driverOf } from '../../../../drive.ts';
 import { isLong } from '../../../../long.ts';
-import { driverOf } from '../../../../waiting.ts';
 import type { ReminderEvent } from './reminder.ts';
 import { DAY_MS, KINDS, type Kind, type Reminder, reminderWorld, timerBudget } from './reminder-world.ts';
 

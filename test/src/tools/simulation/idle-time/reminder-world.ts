@@ -7,8 +7,8 @@ import {
 } from '../../../../../actors/hosts/simulated/index.ts';
 import { actorSystemProgram } from '../../../../../machines/actor-system/backends/local.ts';
 import { LocalBackend } from '../../../../../src/actor-system/backends/local/local-backend.ts';
+import { driverOf } from '../../../../drive.ts';
 import { moduleBeside } from '../../../../files.ts';
-import { driverOf } from '../../../../waiting.ts';
 import { reminder, reminders, SUPERVISION } from './reminder.ts';
 
 export const DAY_MS = 86_400_000;

@@ -11,7 +11,7 @@ import { isLong } from '../../../../long.ts';
 import { usePostgres } from '../../../../postgres-server.ts';
 import { useTemporaryFolder } from '../../../../temporary-folder.ts';
 import { PATIENT } from '../../../../timeouts.ts';
-import { until } from '../../../../waiting.ts';
+import { until } from '../../../../until.ts';
 import { linesOf, untilBalanced } from '../../../actor-system/harness.ts';
 import { Deployment } from '../../../actor-system/postgres/deployment.ts';
 import { listening } from '../../../web/listening.ts';

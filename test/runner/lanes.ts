@@ -1,7 +1,7 @@
 /* Divides the test files among the lanes of `.ci/run`, by the programs that they need. */
 import { readFileSync } from 'node:fs';
 import { posix } from 'node:path';
-import { filesUnder, ROOT } from './files.ts';
+import { filesUnder, ROOT } from '../files.ts';
 
 /** The slow lanes are in the order in which they start, so that no long file is left for the end. */
 export const LANES = ['quick', 'simulations', 'package', 'postgres', 'clusters'] as const;
@@ -23,6 +23,21 @@ const PROGRAMS: Readonly<Record<string, RegExp>> = {
   'qemu-aarch64': /'node-arm64'/,
 };
 
+/** The text by which a test starts real threads, processes, sockets or timers. */
+const REAL_TIME = new RegExp(
+  [
+    /from 'node:(?:child_process|worker_threads|net|tls|https?|timers\/promises)'/,
+    /\b(?:create|connect|join|restore)(?:ActorSystem|Cluster)\b/,
+    /\b(?:startProgram|startInspector|runPair|runScript|ThreadHost|ProcessHost|realClock|setTimeout|setInterval)\b/,
+    /from '[./]*\/src\/(?:cli|tools\/bench)\//,
+  ]
+    .map(({ source }) => source)
+    .join('|'),
+);
+
+/** The tests of the code that relies on async hooks, native modules, or the built-in types of the engine. */
+const NEAR_RUNTIME = /\/(?:platform|encoding|support|lmdb|disk|data|services|monitoring|functions|testing)\//;
+
 const sources = new Map<string, string>();
 
 /** Returns the text of a test file, and of the helpers that it imports directly or indirectly. */
@@ -34,7 +49,7 @@ function textOf(file: string): string {
       .get(each)!
       .matchAll(/^(?:import (?!type )[^;]*?|\}) ?from '(\.[^']*\.ts)';$/gm)) {
       const imported = posix.join(each, '..', path!);
-      if (imported.startsWith('test/') && imported !== 'test/lanes.ts') files.add(imported);
+      if (imported.startsWith('test/') && imported !== 'test/runner/lanes.ts') files.add(imported);
     }
   }
   return Array.from(files, (each) => sources.get(each)).join('\n');
@@ -45,15 +60,34 @@ export function programsOf(file: string): string[] {
   return Object.keys(PROGRAMS).filter((program) => PROGRAMS[program]!.test(text));
 }
 
+export function needsPackage(file: string): boolean {
+  return /\bpackPackage\(/.test(textOf(file));
+}
+
+/** Returns whether another version of Node.js could change the result of a file. The others only compute. */
+export function dependsOnRuntime(file: string): boolean {
+  return NEAR_RUNTIME.test(file) || REAL_TIME.test(textOf(file));
+}
+
 function laneOf(file: string): Lane {
   if (!file.endsWith('.slow.test.ts')) return 'quick';
   if (/^test\/(?:src\/tools\/simulation\/|fixtures\/simulated)/.test(file)) return 'simulations';
   const programs = programsOf(file);
-  if (programs.includes('chromium') || /\bpackPackage\(/.test(textOf(file))) return 'package';
-  return programs.includes('initdb') ? 'postgres' : 'clusters';
+  if (programs.includes('chromium') || needsPackage(file)) return 'package';
+  if (programs.includes('initdb')) return 'postgres';
+  return REAL_TIME.test(textOf(file)) ? 'clusters' : 'simulations';
 }
 
 /** Returns the paths of a lane's source files. */
 export function filesOf(lane: Lane): string[] {
   return filesUnder('test').filter((file) => file.endsWith('.test.ts') && laneOf(file) === lane);
+}
+
+/** Returns the simulations and property tests, whose seeds SYNOD_SEED changes. */
+export function randomFiles(): string[] {
+  return filesUnder('test').filter(
+    (file) =>
+      file.endsWith('.test.ts') &&
+      /\/(?:seeds|fast-check)\.ts';$|\breachSituations\(/m.test(readFileSync(new URL(file, ROOT), 'utf8')),
+  );
 }

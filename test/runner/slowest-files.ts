@@ -1,13 +1,13 @@
 /*
- * A Mocha plugin for parallel runs, which prints the slowest files at the end. Each worker process runs one
+ * A Mocha plugin that prints the slowest files at the end, or all of them with SYNOD_VERBOSE. Each process runs one
  * file at a time, and appends its times to a log that the main process reads.
  */
 import { appendFileSync, existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, relative } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
+import { sourceOf } from '../files.ts';
 
-const FILES_SHOWN = 20;
+const FILES_SHOWN = process.env.SYNOD_VERBOSE ? Number.POSITIVE_INFINITY : 20;
 const TICKS_PER_SECOND = 100;
 
 interface FileTime {
@@ -28,33 +28,34 @@ function processorSeconds(): number {
 
 const logIn = (folder: string): string => join(folder, 'times.jsonl');
 
-export function mochaGlobalSetup(): void {
+export function recordTimes(): void {
   process.env.SYNOD_TEST_TIMES = mkdtempSync(join(tmpdir(), 'synod-test-'));
 }
 
 /** The times at the end of the previous file, so that a file's times include loading it. */
-let previous = { elapsedS: process.uptime(), processorS: processorSeconds() };
+let previous = { elapsedS: 0, processorS: 0 };
 
 export const mochaHooks: Mocha.RootHookObject = {
   afterAll(this: Mocha.Context) {
+    if (!process.env.SYNOD_TEST_TIMES) return;
     const root = this.test!.parent!;
     const path = (root.suites[0] ?? root.tests[0])?.file;
     const now = { elapsedS: process.uptime(), processorS: processorSeconds() };
     const time: FileTime = {
-      file: relative(fileURLToPath(new URL('..', import.meta.url)), path ?? '').replace(/\.js$/, '.ts'),
+      file: sourceOf(path ?? ''),
       elapsedS: now.elapsedS - previous.elapsedS,
       processorS: now.processorS - previous.processorS,
     };
     previous = now;
-    appendFileSync(logIn(process.env.SYNOD_TEST_TIMES!), `${JSON.stringify(time)}\n`);
+    appendFileSync(logIn(process.env.SYNOD_TEST_TIMES), `${JSON.stringify(time)}\n`);
   },
 };
 
-export function mochaGlobalTeardown(): void {
+export function printTimes(): void {
   const folder = process.env.SYNOD_TEST_TIMES!;
   const lines = existsSync(logIn(folder)) ? readFileSync(logIn(folder), 'utf8').trim().split('\n') : [];
   rmSync(folder, { recursive: true, force: true });
-  const times = lines.map((line): FileTime => JSON.parse(line)).sort((a, b) => b.elapsedS - a.elapsedS);
+  const times = lines.map((line): FileTime => JSON.parse(line)).sort((a, b) => b.processorS - a.processorS);
   const total: FileTime = {
     file: `the whole run of ${times.length} files`,
     elapsedS: process.uptime(),
@@ -65,3 +66,8 @@ export function mochaGlobalTeardown(): void {
   for (const { file, elapsedS, processorS } of [...times.slice(0, FILES_SHOWN), total])
     console.log(`${cell(elapsedS)}${cell(processorS)}  ${file}`);
 }
+
+// A serial run of one file leaves the table to the script that has started it.
+const isParallel = !process.argv.includes('--no-parallel');
+export const mochaGlobalSetup = isParallel ? [recordTimes] : [];
+export const mochaGlobalTeardown = isParallel ? [printTimes] : [];

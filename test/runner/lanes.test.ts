@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { sep } from 'node:path';
 import { expect } from 'chai';
-import { ROOT } from './files.ts';
+import { ROOT } from '../files.ts';
 import { filesOf, LANES, programsOf } from './lanes.ts';
 
 const read = (path: string): string => readFileSync(new URL(path, ROOT), 'utf8');
