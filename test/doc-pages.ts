@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { stripVTControlCharacters } from 'node:util';
 import { filesUnder, ROOT } from './files.ts';
+import { PROGRAM_MS_MAX } from './timeouts.ts';
 
 /** Paths of the documentation pages. */
 export const PAGES: readonly string[] = [
@@ -90,7 +91,6 @@ export function withoutFigures(text: string): string {
 }
 
 const MAIN = fileURLToPath(new URL('dist/src/cli/main.js', ROOT));
-const TIMEOUT_MS = 60_000;
 /** A shell function that makes `npx synod` run the built CLI. */
 const NPX = 'npx() { shift; "$NODE" "$MAIN" "$@"; }';
 const ENVIRONMENT = { ...process.env, NO_COLOR: '1', NODE: process.execPath, MAIN };
@@ -106,7 +106,7 @@ export function run(
     cwd: folder,
     env: { ...ENVIRONMENT, ...variables },
     stdio: ['ignore', 'pipe', 'pipe'],
-    timeout: TIMEOUT_MS,
+    timeout: PROGRAM_MS_MAX,
   });
   let printed = '';
   for (const stream of [child.stdout, child.stderr])
@@ -142,7 +142,7 @@ function runPrompt({ command, printed }: Command, folder: string): Promise<strin
     cwd: folder,
     env: ENVIRONMENT,
     stdio: ['pipe', 'pipe', 'pipe'],
-    timeout: TIMEOUT_MS,
+    timeout: PROGRAM_MS_MAX,
   });
   let shown = '';
   child.stderr.resume();

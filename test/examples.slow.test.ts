@@ -3,6 +3,7 @@ import { readdirSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { expect } from 'chai';
 import { moduleBeside, nodeArguments, ROOT } from './files.ts';
+import { PROGRAM_MS_MAX } from './timeouts.ts';
 
 const EXPECTED_OUTPUT: Record<string, readonly string[]> = {
   'eventual.ts': ['server 1 has not received the write yet', 'colour is blue', 'server 7 has colour = blue'],
@@ -39,7 +40,7 @@ describe('the examples', () => {
       const program = nodeArguments(moduleBeside(`../examples/${name.replace('.ts', '')}`, import.meta.url));
       const { stdout, stderr } = await promisify(execFile)(process.execPath, program, {
         cwd: ROOT,
-        timeout: 60_000,
+        timeout: PROGRAM_MS_MAX,
       });
       expect(stdout.trimEnd().split('\n')).to.deep.equal(lines);
       expect(stderr).to.equal('');

@@ -5,13 +5,14 @@ import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
 import { withExtraCertificates } from './extra-certificates.ts';
 import { ROOT } from './files.ts';
+import { isLong } from './long.ts';
 import { needsNetworkNamespace, withOnlyLoopback } from './network-namespace.ts';
 import { installPackage, packPackage } from './packed-package.ts';
 import { usePostgres } from './postgres-server.ts';
 import { useFolderOnce } from './temporary-folder.ts';
+import { PROGRAM_MS_MAX } from './timeouts.ts';
 
 const root = fileURLToPath(ROOT);
-const TIMEOUT_MS = 280_000;
 
 /** Replaces the links of {@link installPackage} with copies, because Next.js reads nothing outside a project. */
 function copyPackages(linked: string, project: string): void {
@@ -47,14 +48,14 @@ describe('the packed package in a framework', () => {
     execFileSync('npm', ['ci', ...flags], {
       cwd: join(parent, 'next'),
       env: withExtraCertificates(),
-      timeout: TIMEOUT_MS,
+      timeout: PROGRAM_MS_MAX,
     });
     copyPackages(join(parent, 'vite'), join(parent, 'next'));
   });
 
   function run(project: string, ...args: readonly string[]): void {
     // `timeout` signals its whole process group, so no server outlives a scenario that hangs.
-    const command = withOnlyLoopback('timeout', String(TIMEOUT_MS / 1000), process.execPath, ...args);
+    const command = withOnlyLoopback('timeout', String(PROGRAM_MS_MAX / 1000), process.execPath, ...args);
     const { status, stdout, stderr } = spawnSync(...command, {
       cwd: join(folder(), project),
       encoding: 'utf8',
@@ -62,7 +63,12 @@ describe('the packed package in a framework', () => {
     expect(status, stdout + stderr).to.equal(0);
   }
 
-  it('streams snapshots from Next.js on PostgreSQL, and picks up changed machines in a hot reload', () => {
+  if (isLong)
+    it('streams snapshots from Next.js, and picks up changed machines in a hot reload', () => {
+      run('next', 'check.js', 'reload');
+    });
+
+  it('streams snapshots from Next.js on PostgreSQL, also after a hot reload', () => {
     run('next', 'check.js', 'reload', postgres().socketUrl, postgres().newSchema());
   });
 

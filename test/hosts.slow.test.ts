@@ -4,13 +4,14 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
 import { ROOT } from './files.ts';
+import { inLongRuns } from './long.ts';
 import { installPackage, packPackage } from './packed-package.ts';
 import { needs } from './requirements.ts';
 import { useFolderOnce } from './temporary-folder.ts';
+import { PROGRAM_MS_MAX } from './timeouts.ts';
 
 const root = fileURLToPath(ROOT);
 const OLDEST_PEERS = join(root, 'fixtures/oldest-peers');
-const TIMEOUT_MS = 240_000;
 
 const manifestIn = (folder: string) => JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
 
@@ -36,14 +37,14 @@ describe('the packed package', () => {
       cwd: join(folder(), project),
       encoding: 'utf8',
       env: { ...process.env, NO_COLOR: '1', FORCE_COLOR: undefined },
-      timeout: TIMEOUT_MS,
+      timeout: PROGRAM_MS_MAX,
     });
     expect(status, stdout + stderr).to.equal(0);
     return stdout + stderr;
   }
 
-  const jest = `node_modules/jest/bin/jest.js --cacheDirectory cache --testTimeout ${TIMEOUT_MS}`;
-  const vitest = `node_modules/vitest/vitest.mjs run --testTimeout ${TIMEOUT_MS}`;
+  const jest = `node_modules/jest/bin/jest.js --cacheDirectory cache --testTimeout ${PROGRAM_MS_MAX}`;
+  const vitest = `node_modules/vitest/vitest.mjs run --testTimeout ${PROGRAM_MS_MAX}`;
   const tsc = 'node_modules/typescript/bin/tsc --noEmit --strict --target es2022 --types node';
 
   // Node.js can require ES modules since 20.19 and 22.12. The machines module of the projects depends on that.
@@ -66,7 +67,7 @@ describe('the packed package', () => {
     });
 
   it('runs in mocha', () => {
-    const mocha = `node_modules/mocha/bin/mocha.js --timeout ${TIMEOUT_MS}`;
+    const mocha = `node_modules/mocha/bin/mocha.js --timeout ${PROGRAM_MS_MAX}`;
     expect(run('current', `${mocha} mocha.test.mjs`)).to.include('5 passing');
   });
 
@@ -74,7 +75,7 @@ describe('the packed package', () => {
     expect(run('oldest', 'commonjs.test.cjs')).to.include('pass 5');
   });
 
-  for (const options of ['commonjs', 'nodenext'])
+  for (const options of ['commonjs', 'nodenext', ...inLongRuns('esnext --moduleResolution bundler')])
     it(`has declarations that compile with the oldest TypeScript and XState, and --module ${options}`, async () => {
       const type = options === 'commonjs' ? 'commonjs' : 'module';
       writeFileSync(join(folder(), 'oldest/package.json'), JSON.stringify({ type }));

@@ -9,9 +9,11 @@ import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
 import { blocksOf, commandsIn, printedBy, run } from './doc-pages.ts';
 import { ROOT } from './files.ts';
+import { isLong } from './long.ts';
 import { installPackage, packPackage } from './packed-package.ts';
 import { testAgentPage } from './src/web/agent-page.ts';
 import { useFolderOnce } from './temporary-folder.ts';
+import { PROGRAM_MS_MAX } from './timeouts.ts';
 
 const root = fileURLToPath(ROOT);
 const MOCHA = 'node_modules/mocha/bin/mocha.js';
@@ -52,7 +54,9 @@ function testRegister(folder: () => string): void {
     expect((await node('out/main.js')).printed).to.equal(
       printedBy(readFileSync(join(folder(), 'main.ts'), 'utf8')),
     );
-    expect((await node(MOCHA, '--timeout', '200000', 'out/abd.test.js')).printed).to.include('3 passing');
+    expect((await node(MOCHA, '--timeout', String(PROGRAM_MS_MAX), 'out/abd.test.js')).printed).to.include(
+      '3 passing',
+    );
   });
 }
 
@@ -89,6 +93,13 @@ function testChain(folder: () => string): void {
     expect(await node('out/main.js')).to.deep.equal({ printed: printedBy(textOf('main.ts')), status: 0 });
   });
 
+  // Its own test runs ten seeds.
+  if (isLong)
+    it('violates no invariant in the simulator', async () => {
+      const { printed } = await shell('npx synod simulate --protocol out/protocol.js --seeds 300');
+      expect(printed).to.include('300 seeds, 0 violated');
+    });
+
   it('has a bug that the exploration of the tutorial finds, and no other within its bounds', async () => {
     const [found, complete] = blocks
       .filter(({ text }) => text.startsWith('$ npx synod explore'))
@@ -122,7 +133,14 @@ function testChain(folder: () => string): void {
   it('runs its scripts from the TypeScript files', async () => {
     expect(npmRunIn(folder(), 'start')).to.include(printedBy(textOf('main.ts')));
     // With `require`, tsx gives the test and the protocol separate copies of Synod.
-    const { printed } = await node(MOCHA, '--require', 'tsx', '--timeout', '200000', 'chain.test.ts');
+    const { printed } = await node(
+      MOCHA,
+      '--require',
+      'tsx',
+      '--timeout',
+      String(PROGRAM_MS_MAX),
+      'chain.test.ts',
+    );
     expect(printed).to.include('2 passing');
   });
 }

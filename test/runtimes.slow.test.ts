@@ -6,6 +6,7 @@ import { needsNetworkNamespace, withOnlyLoopback } from './network-namespace.ts'
 import { installPackage, packPackage } from './packed-package.ts';
 import { needs } from './requirements.ts';
 import { useFolderOnce } from './temporary-folder.ts';
+import { PROGRAM_MS_MAX } from './timeouts.ts';
 
 const MACHINES = `
 import { assign, createMachine } from 'xstate';
@@ -19,15 +20,12 @@ export const order = createMachine({
   },
 });`;
 
-/** Limits one run of the program. Under emulation and beside other tests, a run is a hundred times slower. */
-const RUN_TIMEOUT_MS = 600_000;
-
 /** Adds an item. The first run is then killed, and the second completes the order. */
 const PROGRAM = `
 import { createActorSystem } from 'synod';
 const [dataDir, run] = process.argv.slice(2);
 const machines = new URL('./machines.mjs', import.meta.url);
-const timeoutMs = ${RUN_TIMEOUT_MS};
+const timeoutMs = ${PROGRAM_MS_MAX};
 const system = await createActorSystem({ machines, dataDir, threads: 1, hungMs: timeoutMs });
 const order = await system.start('order', { id: 'o-1', timeoutMs });
 await order.send({ type: 'add' }, { timeoutMs });
@@ -65,7 +63,7 @@ describe('the packed package on other runtimes', () => {
         cwd: project(),
         env: { ...process.env, ...NO_TELEMETRY, HOME: project() },
         encoding: 'utf8',
-        timeout: RUN_TIMEOUT_MS,
+        timeout: PROGRAM_MS_MAX,
       },
     );
     return { exit: signal ?? status, stdout, stderr };
@@ -86,7 +84,7 @@ describe('the packed package on other runtimes', () => {
 
   it('resumes an actor after a kill on arm64', () => {
     expectRecovery([join(RUNTIMES, 'node-arm64')], 'arm64-data', 'arm64');
-  }).timeout(2 * RUN_TIMEOUT_MS);
+  });
 
   it('rejects Deno with the reason, before it creates the data folder', () => {
     const { exit, stderr } = run([join(RUNTIMES, 'deno'), 'run', '--allow-all'], 'deno-data');

@@ -5,6 +5,7 @@ import { expect } from 'chai';
 import { createActorSystem, createCluster, kv, SynodError } from 'synod';
 import { moduleBeside, ROOT } from './files.ts';
 import { useTemporaryFolder } from './temporary-folder.ts';
+import { PROGRAM_MS_MAX } from './timeouts.ts';
 
 const built = (module: string): URL => new URL(`dist/${module}.js`, ROOT);
 
@@ -87,7 +88,7 @@ describe('startup', () => {
       .then(({ createActorSystem }) => createActorSystem(${JSON.stringify(options)}))
       .catch((error) => console.log(error.message));`;
     const args = ['--disallow-code-generation-from-strings', '--eval', script];
-    const output = execFileSync(process.execPath, args, { encoding: 'utf8', timeout: 60_000 });
+    const output = execFileSync(process.execPath, args, { encoding: 'utf8', timeout: PROGRAM_MS_MAX });
     expect(output).to.include('Code generation from strings disallowed').and.not.include('Repair the disk');
   });
 

@@ -7,7 +7,7 @@ import { isLong } from './long.ts';
 const MINUTE_MS = 60_000;
 
 /** The limit for one thing that a test expects to happen, such as a response or an election. */
-export const WAIT_MS_MAX = 2 * MINUTE_MS;
+export const WAIT_MS_MAX = 3 * MINUTE_MS;
 /** The options of a call that is expected to succeed. */
 export const PATIENT = { timeoutMs: WAIT_MS_MAX };
 

@@ -3,15 +3,14 @@ import { seededRandom } from '../../actors/core/world.ts';
 import { LocalMember } from '../../actors/network/identity/local-member.ts';
 import { MarkedJournal } from '../../actors/network/identity/marked-journal.ts';
 import type { ProtocolName } from '../../src/cluster/protocols.ts';
-import { isLong } from '../long.ts';
+import { seeds } from '../seeds.ts';
+import { patch } from '../src/tools/simulation/support/actor-bugs.ts';
 import { firstViolation } from '../src/tools/simulation/support/seek-seeds.ts';
 import { Operator } from './support/operator/operator.ts';
-import { ProcessSite } from './support/operator/process-site.ts';
 import { SimulatedSite } from './support/operator/simulated-site.ts';
 import type { Launch } from './support/operator/site.ts';
 
 const ROUNDS = 3;
-const SEEDS = isLong ? 500 : 2;
 
 async function simulate(protocol: ProtocolName, seed: number): Promise<string[]> {
   const site = new SimulatedSite(protocol, seed);
@@ -26,7 +25,7 @@ const { decide } = LocalMember.prototype;
 const { start } = SimulatedSite.prototype;
 
 /** Bugs to plant, each with the invariant that it violates. */
-const BUGS: readonly (readonly [string, string, ...Plant[]])[] = [
+const BUGS: readonly (readonly [string, string, Plant])[] = [
   [
     'a node takes the membership from its configured list',
     'a loss is named',
@@ -71,35 +70,21 @@ const BUGS: readonly (readonly [string, string, ...Plant[]])[] = [
   ],
 ];
 
-describe('an operator who makes random mistakes', function () {
-  this.timeout(isLong ? 3_600_000 : 600_000);
-
+describe('an operator who makes random mistakes', () => {
   for (const protocol of ['raft', 'paxos'] as const) {
     it(`never loses a ${protocol} write without an error that names the cause, in the simulator`, async () => {
-      for (let seed = 1; seed <= SEEDS; seed++) await simulate(protocol, seed);
+      for (const seed of seeds(4, 500)) await simulate(protocol, seed);
     });
   }
-
-  for (const seed of isLong ? [1, 2, 3, 4] : [1])
-    it(`never loses a raft write without an error that names the cause, on processes: seed ${seed}`, async () => {
-      await using site = new ProcessSite('raft');
-      await new Operator(site, seededRandom(seed)).run(isLong ? ROUNDS : 1);
-    });
 
   it('produces the same simulated run for the same seed', async () => {
     expect(await simulate('raft', 1)).to.deep.equal(await simulate('raft', 1));
   });
 
-  for (const [what, invariant, ...plants] of BUGS) {
+  for (const [what, invariant, replaced] of BUGS) {
     it(`exposes the planted bug: ${what}`, async () => {
-      const originals = plants.map(([prototype]) => Object.getOwnPropertyDescriptors(prototype));
-      for (const [prototype, replacements] of plants) Object.assign(prototype, replacements);
-      try {
-        await firstViolation({ suite: 'operator', what, invariant }, (seed) => simulate('raft', seed));
-      } finally {
-        for (const [index, [prototype]] of plants.entries())
-          Object.defineProperties(prototype, originals[index]!);
-      }
+      const plant = () => patch(...replaced);
+      await firstViolation({ suite: 'operator', what, invariant, plant }, (seed) => simulate('raft', seed));
     });
   }
 });

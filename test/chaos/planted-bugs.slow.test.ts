@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import type { ProtocolName } from '../../src/cluster/protocols.ts';
 import { Violation } from '../../src/tools/simulation/violation.ts';
+import { rejectionIfAny } from '../errors.ts';
 import { isPinning, Pins, pinnedFirst } from '../pinned-seeds.ts';
 import { chaos } from './support/chaos.ts';
 import { LogSystem } from './support/log-system.ts';
@@ -13,6 +14,7 @@ const DURATION_MS = 10_000;
  * thread.
  */
 const BUGS: readonly (readonly [ProtocolName, string])[] = [
+  ['paxos', 'an acceptor forgets its accepted values when it restarts'],
   ['raft', 'a server forgets entries when it restarts'],
 ];
 
@@ -20,23 +22,20 @@ describe('chaos testing on threads finds the planted bug', () => {
   const pins = new Pins<number>('chaos');
 
   for (const [protocol, bug] of BUGS) {
-    it(`${protocol}: ${bug}`, async function () {
-      this.timeout(SEEDS_MAX * (DURATION_MS + 60_000));
-      let found: Error | undefined;
+    it(`${protocol}: ${bug}`, async () => {
+      const run = (seed: number, planted: { bug?: string } = {}) =>
+        chaos((options) => LogSystem.start(protocol, options), { seed, durationMs: DURATION_MS, ...planted });
       for (const seed of pinnedFirst([pins.get(bug) ?? 1], SEEDS_MAX)) {
-        await chaos((options) => LogSystem.start(protocol, options), {
-          seed,
-          durationMs: DURATION_MS,
-          bug,
-        }).catch((error: Error) => {
-          found = error;
-        });
+        const found = await rejectionIfAny(run(seed, { bug }));
         if (found === undefined) continue;
+        expect(found.cause, found.message).to.be.instanceOf(Violation);
         // Threads race, so one miss does not mean that the pin is outdated.
         if (isPinning) pins.update(bug, seed);
-        break;
+        // The same plan passes without the bug.
+        await run(seed);
+        return;
       }
-      expect(found?.cause, found?.message ?? `in ${SEEDS_MAX} seeds`).to.be.instanceOf(Violation);
+      expect.fail(`No seed up to ${SEEDS_MAX} has found the bug.`);
     });
   }
 });

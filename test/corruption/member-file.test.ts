@@ -8,6 +8,7 @@ import {
   memberFileIn,
 } from '../../actors/network/identity/member-record.ts';
 import { withNextRun } from '../../actors/network/identity/runs.ts';
+import { useSeed } from '../seeds.ts';
 import { useTemporaryFolder } from '../temporary-folder.ts';
 import { DAMAGES } from './damages.ts';
 
@@ -29,7 +30,7 @@ describe('a damaged member.json', () => {
 
   for (const [name, damage] of Object.entries(DAMAGES))
     it(`yields the original record or a named error after ${name} at any position`, () => {
-      const random = seededRandom(1);
+      const random = seededRandom(useSeed());
       const store = memberFileIn(folder());
       const path = join(folder(), 'member.json');
       store.write(RECORD);

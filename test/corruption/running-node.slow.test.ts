@@ -4,8 +4,7 @@ import { expect } from 'chai';
 import { createCluster, kv, openKeyValueStore } from 'synod';
 import { useTemporaryFolder } from '../temporary-folder.ts';
 
-describe('corruption in the store of a running node', function () {
-  this.timeout(120_000);
+describe('corruption in the store of a running node', () => {
   const folder = useTemporaryFolder();
 
   it('is detected without a read, stops the node, and is repaired from its peers', async () => {

@@ -10,6 +10,7 @@ import { FolderCopy } from '../../src/actor-system/stored/folder-copy.ts';
 import { pick } from '../../src/tools/simulation/pick.ts';
 import { moduleBeside, nodeArguments } from '../files.ts';
 import { isLong } from '../long.ts';
+import { FIRST_SEED } from '../seeds.ts';
 import { useTemporaryFolder } from '../temporary-folder.ts';
 import { DAMAGES } from './damages.ts';
 import type { Request, Response } from './subject-process.ts';
@@ -119,14 +120,12 @@ function outcomeOf({ fingerprint, error, notices }: Response, expected: string |
   return notices.includes('SYNOD_SET_ASIDE') ? 'repaired from peers' : 'right data';
 }
 
-describe('corruption of one sector in a data folder', function () {
-  this.timeout(isLong ? 3_600_000 : 300_000);
+describe('corruption of one sector in a data folder', () => {
   const folder = useTemporaryFolder();
-  const seed = Number(process.env.SYNOD_SEED ?? 1);
+  const seed = FIRST_SEED;
 
   for (const { subject, sectorBytes, samples } of SWEEPS) {
-    // After a kill, a folder of actors has every kind of file that it has after a clean close.
-    for (const isKilled of subject.endsWith('actors') ? [true] : [false, true]) {
+    for (const isKilled of [false, true]) {
       it(`yields correct data or a corruption error for ${subject} after a ${isKilled ? 'kill' : 'clean close'}`, async () => {
         using child = new SubjectProcess();
         const random = seededRandom(seed + Number(isKilled));

@@ -8,7 +8,8 @@ import { podNames } from './deployment.ts';
 import { type Pod, Pods } from './pods.ts';
 import { Shoppers } from './shoppers.ts';
 
-const START_ORDERS = ['201', '120', '012', '021', '102', '210'].slice(0, isLong ? 6 : 1);
+/** The first three orders put each pod in each position, and form a majority from each pair. */
+const START_ORDERS = ['012', '120', '201', '021', '102', '210'].slice(0, isLong ? 6 : 3);
 
 describe('the orders example as the pods of a StatefulSet', () => {
   const folder = useTemporaryFolder();
@@ -77,7 +78,7 @@ describe('the orders example as the pods of a StatefulSet', () => {
   }
 
   it(
-    'starts before its names resolve, and is live but not ready without a majority',
+    'starts before its names resolve, and fails no call during a rolling restart to new addresses',
     withPods(async () => {
       const [last] = await Promise.all([start(2), start(1)]);
       await last.until('a name fails to resolve', () => last.log.includes(`ENOTFOUND ${podNames[1]}`));
@@ -85,6 +86,15 @@ describe('the orders example as the pods of a StatefulSet', () => {
       await admit(2, 1);
       await start(0);
       await admit(0);
+
+      // Every member is stopped once, so the leader is stopped at least once. The load pauses while
+      // a process starts, which takes most of the time.
+      for (const ordinal of [2, 1, 0]) {
+        await shoppers.during(() => terminate(running[ordinal]!));
+        await start(ordinal);
+        await admit(ordinal);
+      }
+      await shoppers.verify();
 
       await Promise.all([running[1]!.stop('SIGKILL'), running[2]!.stop('SIGKILL')]);
       await running[0]!.untilProbe('readinessProbe', 503);

@@ -8,11 +8,10 @@ import { transformSync } from 'esbuild';
 import { freeAddress } from '../../actors/hosts/processes/free-address.ts';
 import { blocksOf } from '../doc-pages.ts';
 import { moduleBeside, ROOT } from '../files.ts';
+import { WAIT_MS_MAX } from '../timeouts.ts';
 import { container, EXAMPLE, exampleFile, podNames, variables } from './deployment.ts';
 
 type ProbeName = 'startupProbe' | 'livenessProbe' | 'readinessProbe';
-
-const WAIT_MS_MAX = 90_000;
 
 /** A process of the example's server, with its own loopback address. */
 export class Pod {

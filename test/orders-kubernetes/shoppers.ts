@@ -4,7 +4,11 @@ import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'chai';
+import { seededRandom } from '../../actors/core/world.ts';
+import { FIRST_SEED } from '../seeds.ts';
 import type { Pod } from './pods.ts';
+
+const random = seededRandom(FIRST_SEED);
 
 const ITEMS = ['book', 'lamp', 'pen', 'vase'];
 /** Limits the load, which would otherwise use all the processor time there is. */
@@ -64,7 +68,7 @@ export class Shoppers implements Disposable {
     this.#keysByOrder.set(order, new Set());
     expect(await this.#call('PUT', `/orders/${order}`, { item })).to.include({ state: 'awaitingPayment' });
     await this.#call('POST', `/orders/${order}/pay`, { card: '4242' });
-    await sleep(PAUSE_MS_MAX * Math.random());
+    await sleep(PAUSE_MS_MAX * random.next());
   }
 
   /** Each round adds two items and reserves one, so a lost or repeated event changes the count. */

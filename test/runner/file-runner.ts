@@ -15,6 +15,17 @@ const MOCHA = [
 ];
 const LAST_LINES = 40;
 
+/**
+ * By default, the optimizing compiler takes a third of a short process's time, for code that soon stops running. These
+ * flags make it start later and inline less. The programs that a test spawns keep the defaults.
+ */
+const COMPILER_FLAGS = [
+  process.version.startsWith('v20.') ? '--interrupt-budget=600000' : '--invocation-count-for-turbofan=100000',
+  '--max-inlined-bytecode-size-cumulative=200',
+];
+/** Fewer and longer collections cost less, and virtual time does not notice the pauses. */
+const BACKGROUND_FLAGS = ['--single-threaded-gc', '--min-semi-space-size=16'];
+
 export interface Job {
   /** The path of the source file. */
   readonly file: string;
@@ -48,7 +59,8 @@ export function stopOnSignals(): void {
 
 export async function runFile({ file, flags = [], env: variables, isBackground }: Job): Promise<FileResult> {
   const env = { ...process.env, ...variables };
-  const child = spawn(process.execPath, [...MOCHA, ...flags, compiledOf(file)], {
+  const engine = [...COMPILER_FLAGS, ...(isBackground ? BACKGROUND_FLAGS : [])];
+  const child = spawn(process.execPath, [...engine, ...MOCHA, ...flags, compiledOf(file)], {
     cwd: ROOT,
     env,
     stdio: ['ignore', 'pipe', 'pipe'],

@@ -2,12 +2,12 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import fc from 'fast-check';
 import * as synod from 'synod';
 import * as actors from 'synod/actors';
 import * as machines from 'synod/machines';
 import * as simulation from 'synod/simulation';
 import { type Drive, driverOf } from '../drive.ts';
+import fc from '../fast-check.ts';
 import { moduleBeside } from '../files.ts';
 import { counters } from './actor-system/counters.ts';
 import { publicMethodsOf } from './public-methods.ts';
@@ -77,7 +77,7 @@ async function expectCodes(name: string, call: Call, drive: Drive = (work) => wo
   const property = fc.asyncProperty(invalidArguments, async (args) => {
     expect(await problemOf(() => call(...args), drive)).to.equal(undefined);
   });
-  await fc.assert(property, { numRuns: 40, seed: 1 }).catch((error: Error) => {
+  await fc.assert(property, { numRuns: 40 }).catch((error: Error) => {
     throw new Error(`${name}: ${error.message}`);
   });
 }

@@ -1,8 +1,8 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
 import { type AnyStateMachine, assign, not, setup } from 'xstate';
 import type { Effect } from '../../../actors/core/effects.ts';
 import { type ActionSink, Interpreter } from '../../../actors/core/interpreter.ts';
+import fc from '../../fast-check.ts';
 
 interface Context {
   count: number;

@@ -1,12 +1,13 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
 import { createMachine } from 'xstate';
 import { seededRandom } from '../../../actors/core/world.ts';
 import { RoleUnsupportedError } from '../../../actors/support/errors.ts';
+import fc from '../../fast-check.ts';
 import { isLong } from '../../long.ts';
 import { randomStates, specimenOf } from '../../machines/actor-system/random-machines.ts';
 import { type Specimen, takeNotes, WAITS_MS } from '../../machines/actor-system/side-by-side.ts';
 import { SPECIMENS } from '../../machines/actor-system/specimens/index.ts';
+import { seeds } from '../../seeds.ts';
 import { asActor, asRole, noteLog, type Subject } from './lone-role.ts';
 import { ROLE_SPECIMENS } from './role-specimens.ts';
 
@@ -76,7 +77,7 @@ function withNamedActions(specimen: Specimen): Specimen {
 describe('roles compared with createActor', () => {
   for (const [name, specimen] of Object.entries(ROLE_SPECIMENS)) {
     it(`behave the same with ${name}`, () => {
-      for (let seed = 0; seed < 5 * SEEDS; seed++) expect(compare(specimen, seed)).to.equal(true);
+      for (const seed of seeds(5 * SEEDS)) expect(compare(specimen, seed)).to.equal(true);
     });
   }
 
@@ -99,7 +100,7 @@ describe('roles compared with createActor', () => {
       fc.property(randomStates.map(withoutChildren), fc.nat(), (states, seed) =>
         compare(withNamedActions(specimenOf(states)), seed),
       ),
-      isLong ? { numRuns: 1000 } : { numRuns: 60, seed: 1 },
+      { numRuns: isLong ? 1000 : 60 },
     );
   });
 });

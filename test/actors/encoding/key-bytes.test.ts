@@ -1,5 +1,4 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
 import {
   boundsBelow,
   encodeKey,
@@ -9,6 +8,7 @@ import {
   writeKey,
 } from '../../../actors/encoding/key-bytes.ts';
 import type { JournalKey } from '../../../actors/storage/journal.ts';
+import fc from '../../fast-check.ts';
 
 const part = fc.oneof(
   fc.nat(),

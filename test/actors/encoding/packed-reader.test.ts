@@ -1,7 +1,7 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
 import { Packr } from 'msgpackr/pack';
 import { pack, unpack } from '../../../actors/encoding/codec.ts';
+import fc from '../../fast-check.ts';
 
 const msgpackr = new Packr({ useRecords: false, mapsAsObjects: true });
 const sized = fc.constantFrom(0, 15, 16, 31, 32, 127, 128, 255, 256, 4096, 4097, 65_535, 65_536);

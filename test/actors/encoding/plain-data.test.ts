@@ -1,5 +1,4 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
 import { pack, unpack } from '../../../actors/encoding/codec.ts';
 import { estimateBytes, plainCopy } from '../../../actors/encoding/plain-data.ts';
 import { compareKeys } from '../../../actors/storage/cache/key-order.ts';
@@ -9,6 +8,7 @@ import {
   readPayload,
   writePayload,
 } from '../../../actors/storage/cache/record-payload.ts';
+import fc from '../../fast-check.ts';
 
 const text = fc.string({ unit: 'binary', maxLength: 40 });
 

@@ -20,7 +20,6 @@ interface Client {
 }
 
 describe('connections to NATS servers', function () {
-  this.timeout(60_000);
   needsNatsServer(this);
   const servers: NatsServer[] = [];
   const open: (() => void)[] = [];

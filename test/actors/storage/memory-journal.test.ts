@@ -1,8 +1,8 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
 import type { JournalKey, JournalView } from '../../../actors/storage/journal.ts';
 import { packRun } from '../../../actors/storage/lmdb/packed-transaction.ts';
 import { MemoryDisk, MemoryJournal } from '../../../actors/storage/memory-journal.ts';
+import fc from '../../fast-check.ts';
 
 const nothing = () => {};
 const bytes = (text: string) => new TextEncoder().encode(text);
@@ -147,7 +147,7 @@ describe('MemoryJournal', () => {
         expect(left.sort()).to.deep.equal([...model.keys()].sort());
         expect(journal.disk.size).to.equal(model.size);
       }),
-      { numRuns: 200, seed: 1 },
+      { numRuns: 200 },
     );
   });
 

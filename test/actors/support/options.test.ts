@@ -1,5 +1,4 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
 import { BadOptionError } from '../../../actors/support/errors.ts';
 import {
   checkOptions,
@@ -14,6 +13,7 @@ import {
   whole,
   withDefaults,
 } from '../../../actors/support/options.ts';
+import fc from '../../fast-check.ts';
 
 interface Times {
   readonly beatMs?: number;

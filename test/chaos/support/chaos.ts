@@ -2,6 +2,7 @@ import { derivedRandom } from '../../../actors/hosts/simulated/seed.ts';
 import { isSynodError } from '../../../actors/support/errors.ts';
 import { TimeoutError } from '../../../src/errors.ts';
 import { Violation } from '../../../src/tools/simulation/violation.ts';
+import { WAIT_MS_MAX } from '../../timeouts.ts';
 import { type FaultProfile, ON_THREADS, planFaults } from './fault-plan.ts';
 import { type Controls, Nemesis, sleep } from './nemesis.ts';
 
@@ -41,8 +42,6 @@ export interface ChaosOptions {
 
 /** How long the workload continues after all faults are healed. */
 const COOLDOWN_MS = 500;
-/** Time limit for pending operations once all faults are healed. It allows for a busy machine. */
-const RECOVERY_TIMEOUT_MS = 30_000;
 
 /**
  * Runs the workload while a seeded plan injects node and link faults. Then heals all faults, waits for
@@ -96,8 +95,8 @@ export async function chaos(
 async function within(work: Promise<void>, what: string): Promise<void> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<never>((_, reject) => {
-    const violation = new Violation('liveness', `${what} did not finish within ${RECOVERY_TIMEOUT_MS} ms`);
-    timer = setTimeout(() => reject(violation), RECOVERY_TIMEOUT_MS);
+    const violation = new Violation('liveness', `${what} did not finish within ${WAIT_MS_MAX} ms`);
+    timer = setTimeout(() => reject(violation), WAIT_MS_MAX);
   });
   try {
     await Promise.race([work, late]);

@@ -1,8 +1,9 @@
 import type { Findings } from '../../../src/tools/checks/index.ts';
 import { Violation } from '../../../src/tools/simulation/violation.ts';
+import { WAIT_MS_MAX } from '../../timeouts.ts';
 
 /** Time limit for checking a history. */
-export const LIMITS = { clock: performance, timeLimitMs: 20_000 };
+export const LIMITS = { clock: performance, timeLimitMs: WAIT_MS_MAX };
 
 /**
  * Asserts that a history check passed.

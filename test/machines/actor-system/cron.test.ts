@@ -1,10 +1,10 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
 import { BadOptionError } from 'synod';
 import { type CronDelay, cron } from 'synod/actor';
 import { createTestSystem } from 'synod/testing';
 import { assign, createActor, SimulatedClock, setup } from 'xstate';
 import { scheduleOf } from '../../../machines/actor-system/api/schedule.ts';
+import fc from '../../fast-check.ts';
 import { DeployedActor } from './reconcile/deployed-actor.ts';
 
 const [MINUTE, HOUR, DAY] = [60_000, 3_600_000, 86_400_000];
@@ -78,7 +78,7 @@ describe('cron', () => {
           ms = next;
         }
       }),
-      { seed: 1, numRuns: 100 },
+      { numRuns: 100 },
     );
   });
 

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import fc from '../../fast-check.ts';
 import { isLong } from '../../long.ts';
 import { randomStates, specimenOf } from './random-machines.ts';
 import { expectSame, MODES } from './side-by-side.ts';
@@ -12,7 +12,7 @@ describe('differential tests of random machines against createActor', () => {
         fc.asyncProperty(randomStates, fc.nat(1000), (states, seed) =>
           expectSame(specimenOf(states), mode, seed),
         ),
-        { numRuns: MACHINES, seed: 1 },
+        { numRuns: MACHINES },
       );
     });
 });

@@ -1,4 +1,3 @@
-import fc from 'fast-check';
 import {
   type AnyStateMachine,
   assign,
@@ -16,6 +15,7 @@ import {
   stateIn,
   stopChild,
 } from 'xstate';
+import fc from '../../fast-check.ts';
 import { note, type Specimen, sleep } from './side-by-side.ts';
 
 const EVENTS = ['e0', 'e1', 'e2', 'e3'];

@@ -1,4 +1,3 @@
-import fc from 'fast-check';
 import { MemoryJournal } from '../../../actors/storage/memory-journal.ts';
 import { type Operation, packOperations } from '../../../machines/eventual/encoding/operations.ts';
 import { RunWriter } from '../../../machines/eventual/encoding/run.ts';
@@ -9,6 +8,7 @@ import { originOf } from '../../../machines/eventual/versions/origin.ts';
 import { NEW_SESSION, type Session } from '../../../machines/eventual/versions/session.ts';
 import type { VectorClock } from '../../../machines/eventual/versions/vector-clock.ts';
 import { WriteSet } from '../../../machines/eventual/versions/write-set.ts';
+import fc from '../../fast-check.ts';
 
 /** Generates clocks over a few origins, one of which is a later incarnation of a server. */
 export const clock: fc.Arbitrary<VectorClock> = fc

@@ -1,5 +1,4 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
 import {
   type Ballot,
   ballotAbove,
@@ -7,6 +6,7 @@ import {
   highestBallot,
   LOWEST_BALLOT,
 } from '../../../machines/paxos/ballot.ts';
+import fc from '../../fast-check.ts';
 import { ballot } from './values.ts';
 
 const anyBallot = fc.record({ round: fc.nat(4), leader: fc.constantFrom('', 'a', 'b', 'c10', 'c9') });

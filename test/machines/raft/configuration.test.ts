@@ -1,5 +1,4 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
 import {
   type Configuration,
   initialConfiguration,
@@ -11,6 +10,7 @@ import {
   nodeOfMember,
 } from '../../../machines/raft/configuration.ts';
 import { isQuorum, quorumValue } from '../../../machines/raft/rules/quorum.ts';
+import fc from '../../fast-check.ts';
 import { configuration } from './values.ts';
 
 const NODES = ['a', 'b', 'c', 'd', 'e', 'f'];

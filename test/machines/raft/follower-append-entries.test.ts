@@ -1,8 +1,8 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
 import type { Entry } from '../../../machines/raft/log.ts';
 import { LOG_ENTRIES_MAX } from '../../../machines/raft/records.ts';
 import { bytesOf, NO_OP } from '../../../machines/replication/sessions/batch.ts';
+import fc from '../../fast-check.ts';
 import { early, persisted, receivers, sent } from '../role-driver.ts';
 import { entriesOf, logOf, logWith, ServerDriver } from './server-driver.ts';
 import { at, entry } from './values.ts';

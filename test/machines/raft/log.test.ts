@@ -1,5 +1,4 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
 import type { Configuration } from '../../../machines/raft/configuration.ts';
 import {
   append,
@@ -19,6 +18,7 @@ import {
 import { conflictAt, NO_TERM, nextAfterConflict } from '../../../machines/raft/rules/log-matching.ts';
 import { isUpToDate } from '../../../machines/raft/rules/voting.ts';
 import { bytesOf } from '../../../machines/replication/sessions/batch.ts';
+import fc from '../../fast-check.ts';
 import { logOf } from './server-driver.ts';
 import { at, changeTo, configuration, entry } from './values.ts';
 

@@ -1,5 +1,4 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
 import {
   acknowledgeUpTo,
   firstUnacknowledged,
@@ -8,6 +7,7 @@ import {
   probeFrom,
   unknownProgress,
 } from '../../../machines/raft/progress.ts';
+import fc from '../../fast-check.ts';
 
 /** Returns the progress after sending consecutive messages of three entries and 30 bytes each. */
 function pipelined(messages: number): Progress {

@@ -1,5 +1,4 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
 import { pack } from '../../../actors/encoding/codec.ts';
 import type { JournalWrite } from '../../../actors/storage/journal.ts';
 import { MemoryJournal } from '../../../actors/storage/memory-journal.ts';
@@ -25,6 +24,7 @@ import {
   voteRecord,
 } from '../../../machines/raft/records.ts';
 import { thrownBy } from '../../errors.ts';
+import fc from '../../fast-check.ts';
 import { at, changeTo, configuration, entry } from './values.ts';
 
 const INITIAL_VOTERS = ['0', '1', '2'];

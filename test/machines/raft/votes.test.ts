@@ -1,7 +1,7 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
 import type { Effect } from '../../../actors/core/effects.ts';
 import { voteRecord } from '../../../machines/raft/records.ts';
+import fc from '../../fast-check.ts';
 import { early, persisted, sent } from '../role-driver.ts';
 import { logOf, ServerDriver } from './server-driver.ts';
 import { at, settings } from './values.ts';

@@ -1,10 +1,10 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
 import { MemoryDisk, MemoryJournal } from '../../../actors/storage/memory-journal.ts';
 import { UnknownApplicationError } from '../../../machines/replication/errors.ts';
 import { ReplicatedState } from '../../../machines/replication/replicated-state.ts';
 import type { Outcome } from '../../../machines/replication/sessions/client-messages.ts';
 import { encodeChunk } from '../../../machines/replication/sessions/command.ts';
+import fc from '../../fast-check.ts';
 import { addChunk, applyNext, counter, openChunk } from './counter.ts';
 
 function onJournal(journal = new MemoryJournal()): ReplicatedState {

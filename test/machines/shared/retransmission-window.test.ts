@@ -1,6 +1,6 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
 import { RetransmissionWindow } from '../../../machines/shared/retransmission-window.ts';
+import fc from '../../fast-check.ts';
 
 describe('RetransmissionWindow', () => {
   it('matches a map of the unacknowledged items while it grows, wraps and is acknowledged out of order', () => {

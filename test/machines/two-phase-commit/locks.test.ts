@@ -1,6 +1,6 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
 import { type LockOwner, LockTable } from '../../../machines/two-phase-commit/locks.ts';
+import fc from '../../fast-check.ts';
 
 interface Owner extends LockOwner {
   readonly name: string;

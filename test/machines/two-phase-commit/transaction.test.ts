@@ -1,5 +1,4 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
 import { unpack } from '../../../actors/encoding/codec.ts';
 import { BadTransactionError } from '../../../machines/two-phase-commit/errors.ts';
 import {
@@ -16,6 +15,7 @@ import {
   unpackGroup,
 } from '../../../machines/two-phase-commit/transaction-bytes.ts';
 import { formatId, incarnationOf, transactionId } from '../../../machines/two-phase-commit/transaction-id.ts';
+import fc from '../../fast-check.ts';
 import { encoded, transaction } from './values.ts';
 
 const key = fc

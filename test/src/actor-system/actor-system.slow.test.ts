@@ -5,6 +5,7 @@ import { expect } from 'chai';
 import { type CreateActorSystemOptions, createActorSystem } from 'synod';
 import { codeOf } from '../../errors.ts';
 import { moduleBeside } from '../../files.ts';
+import { WAIT_MS_MAX } from '../../timeouts.ts';
 
 type Machines = typeof import('./machines.ts');
 const machines = moduleBeside('./machines', import.meta.url);
@@ -58,7 +59,7 @@ for (const storage of ['in memory', 'on disk'] as const) {
     it('lists all of 2,500 actors', async () => {
       await using system = await open();
       const ids = Array.from({ length: 2500 }, (_, number) => `actor ${number}`);
-      await Promise.all(ids.map((id) => system.start('counter', { id, timeoutMs: 120_000 })));
+      await Promise.all(ids.map((id) => system.start('counter', { id, timeoutMs: WAIT_MS_MAX })));
       const listed: string[] = [];
       for await (const { machine, id } of system.list()) if (machine === 'counter') listed.push(id);
       expect(listed.sort()).to.deep.equal(ids.sort());

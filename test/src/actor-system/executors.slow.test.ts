@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { createActorSystem, createCluster, openActors } from 'synod';
 import { type CodedError, rejectionOf } from '../../errors.ts';
-import { isLong } from '../../long.ts';
+import { inLongRuns, isLong } from '../../long.ts';
 import { PATIENT } from '../../timeouts.ts';
 import { until } from '../../until.ts';
 import { impatient, ledgers } from './acceptance-applications.ts';
@@ -20,7 +20,7 @@ const HUNG_MS = 1500;
 
 describeModes(
   'user code that exits or blocks its thread',
-  ['durable', 'replicated', 'partitioned', 'postgres'],
+  [...inLongRuns('in-memory'), 'durable', 'replicated', 'partitioned', 'postgres'],
   { hungMs: HUNG_MS },
   ({ harness, newPath }) => {
     const start = (id: string) => harness().system.start('ledger', { id, ...PATIENT });

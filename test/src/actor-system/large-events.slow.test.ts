@@ -65,9 +65,7 @@ async function open(protocol: ProtocolName, settings: object) {
 }
 
 for (const protocol of PROTOCOL_NAMES)
-  describe(`an actor system that ${protocol} replicates`, function () {
-    this.timeout(120_000);
-
+  describe(`an actor system that ${protocol} replicates`, () => {
     for (const [where, defaults] of Object.entries(DEFAULTS))
       it(`keeps its leader and sends the largest event once over slow links, with the defaults ${where}`, async () => {
         await using opened = await open(protocol, defaults(protocol));

@@ -3,6 +3,7 @@ import { mkdirSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { expect } from 'chai';
 import { moduleBeside, nodeArguments } from '../../files.ts';
+import { PROGRAM_MS_MAX } from '../../timeouts.ts';
 import { MODES, temporaryPaths } from './harness.ts';
 import { WALL_CLOCK_ARGUMENTS } from './step-wall-clock.ts';
 
@@ -15,7 +16,7 @@ describe('an actor system in its own process', () => {
     const folder = newPath();
     mkdirSync(folder);
     const args = [...WALL_CLOCK_ARGUMENTS, ...nodeArguments(SCENARIOS), scenario, folder];
-    const { stdout, stderr } = await promisify(execFile)(process.execPath, args, { timeout: 120_000 });
+    const { stdout, stderr } = await promisify(execFile)(process.execPath, args, { timeout: PROGRAM_MS_MAX });
     return { result: JSON.parse(stdout), stderr };
   }
 

@@ -5,6 +5,7 @@ import { expect } from 'chai';
 import { type CreateReplicatedActorSystemOptions, createActorSystem } from 'synod';
 import { codeOf } from '../../errors.ts';
 import { moduleBeside } from '../../files.ts';
+import { WAIT_MS_MAX } from '../../timeouts.ts';
 
 type Machines = typeof import('./machines.ts');
 const machines = moduleBeside('./machines', import.meta.url);
@@ -76,7 +77,7 @@ describe('a replicated actor system on threads', () => {
     await using system = await open({ onActorFailed: () => {} });
     const ids = Array.from({ length: 20 }, (_, id) => String(id));
     const counters = await Promise.all(ids.map((id) => system.start('counter', { id })));
-    const waitOptions = { timeoutMs: 50_000 };
+    const waitOptions = { timeoutMs: WAIT_MS_MAX };
     const done = counters.map((counter) => counter.ask({ type: 'compute', ms: 100 }, waitOptions));
     expect((await Promise.all(done)).map(({ context }) => context.count)).to.deep.equal(ids.map(() => 1));
   });
@@ -87,8 +88,8 @@ describe('a replicated actor system on threads', () => {
       system.start('counter', { id: 'bad' }),
       system.start('counter', { id: 'good' }),
     ]);
-    await bad.send({ type: 'die' }, { timeoutMs: 50_000 });
-    expect((await good.ask({ type: 'add' }, { timeoutMs: 50_000 })).context.count).to.equal(1);
-    expect(await codeOf(bad.waitFor(() => false, { timeoutMs: 50_000 }))).to.equal('SYNOD_ACTOR_FAILED');
+    await bad.send({ type: 'die' }, { timeoutMs: WAIT_MS_MAX });
+    expect((await good.ask({ type: 'add' }, { timeoutMs: WAIT_MS_MAX })).context.count).to.equal(1);
+    expect(await codeOf(bad.waitFor(() => false, { timeoutMs: WAIT_MS_MAX }))).to.equal('SYNOD_ACTOR_FAILED');
   });
 });

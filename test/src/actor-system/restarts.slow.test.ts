@@ -5,6 +5,7 @@ import { expect } from 'chai';
 import { type CreateActorSystemOptions, createActorSystem } from 'synod';
 import { codeOf } from '../../errors.ts';
 import { moduleBeside } from '../../files.ts';
+import { WAIT_MS_MAX } from '../../timeouts.ts';
 
 type Machines = typeof import('./machines.ts');
 const machines = moduleBeside('./machines', import.meta.url);
@@ -103,8 +104,10 @@ describe('recovery of a durable actor system', () => {
         system.start('counter', { id: 'good' }),
       ]);
       await bad.send({ type });
-      expect((await good.ask({ type: 'add' }, { timeoutMs: 50_000 })).context.count).to.equal(1);
-      expect(await codeOf(bad.waitFor(() => false, { timeoutMs: 50_000 }))).to.equal('SYNOD_ACTOR_FAILED');
+      expect((await good.ask({ type: 'add' }, { timeoutMs: WAIT_MS_MAX })).context.count).to.equal(1);
+      expect(await codeOf(bad.waitFor(() => false, { timeoutMs: WAIT_MS_MAX }))).to.equal(
+        'SYNOD_ACTOR_FAILED',
+      );
     });
 
   it('migrates actors of a changed machine, and leaves incompatible actors unchanged', async () => {

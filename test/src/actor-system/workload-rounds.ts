@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import { type Clock, pause, type Random } from '../../../actors/core/world.ts';
 import { derivedRandom } from '../../../actors/hosts/simulated/seed.ts';
-import { freshSeed, realClock } from '../../../actors/platform/real-time.ts';
+import { realClock } from '../../../actors/platform/real-time.ts';
 import {
   checkWhenSettled,
   type SettleLimits,
@@ -18,6 +18,7 @@ import {
 import { type ActorClient, Sender } from '../../../src/tools/simulation/protocols/actors/recorder/sender.ts';
 import { Workload } from '../../../src/tools/simulation/protocols/actors/recorder/workload.ts';
 import { moduleBeside } from '../../files.ts';
+import { useSeed } from '../../seeds.ts';
 import { EFFECTS_FILE } from './recorder-machines.ts';
 
 const LIMITS: Limits = { restartsMax: 2, backOffMs: 20, mailboxMax: 6 };
@@ -107,7 +108,7 @@ export class WorkloadRounds implements Disposable {
       { length: SENDERS },
       (_, index) => new Sender(`s${index}`, clients[index % clients.length]!, history, run),
     );
-    const random = derivedRandom(freshSeed(), 'workload');
+    const random = derivedRandom(useSeed(), `workload ${round}`);
     const actors = Array.from({ length: ACTORS }, (_, index) => `${round}/${index}`);
     const workload = new Workload({ history, random, actors, pauseMsMax: 60, callsMax: CALLS_MAX });
     try {

@@ -6,9 +6,7 @@ import { SYSTEM_OPTIONS, WorkloadRounds } from './workload-rounds.ts';
 const DURATION_MS = isLong ? 180_000 : 4_000;
 const NODES = 3;
 
-describe("the simulator's actor workload on real threads", function () {
-  this.timeout(DURATION_MS + 300_000);
-
+describe("the simulator's actor workload on real threads", () => {
   it('satisfies all invariants in a durable system while shards crash', async () => {
     using rounds = new WorkloadRounds();
     await using system = await createActorSystem({
@@ -29,24 +27,26 @@ describe("the simulator's actor workload on real threads", function () {
     });
   });
 
-  it('satisfies all invariants in a system replicated by Paxos while leaders crash', async () => {
-    using rounds = new WorkloadRounds();
-    await using system = await createActorSystem({
-      ...SYSTEM_OPTIONS,
-      ...rounds.listener('system'),
-      dataDir: join(rounds.folder, 'data'),
-      replicate: { protocol: 'paxos', nodes: NODES },
-      threads: 2,
+  for (const protocol of ['raft', 'paxos'] as const) {
+    it(`satisfies all invariants in a system replicated by ${protocol} while leaders crash`, async () => {
+      using rounds = new WorkloadRounds();
+      await using system = await createActorSystem({
+        ...SYSTEM_OPTIONS,
+        ...rounds.listener('system'),
+        dataDir: join(rounds.folder, 'data'),
+        replicate: { protocol, nodes: NODES },
+        threads: 2,
+      });
+      await rounds.run({
+        systems: { system },
+        durationMs: DURATION_MS / 2,
+        hasElections: true,
+        async crash() {
+          const { leader = 0 } = await system.status();
+          await system.cluster.crash(leader);
+          await system.cluster.restart(leader);
+        },
+      });
     });
-    await rounds.run({
-      systems: { system },
-      durationMs: DURATION_MS / 2,
-      hasElections: true,
-      async crash() {
-        const { leader = 0 } = await system.status();
-        await system.cluster.crash(leader);
-        await system.cluster.restart(leader);
-      },
-    });
-  });
+  }
 });

@@ -7,9 +7,7 @@ import { freeAddress } from '../../../actors/hosts/processes/free-address.ts';
 import { mail } from './served-mail.ts';
 import { ended, Workplace } from './synod-process.ts';
 
-describe('synod serve with actors', function () {
-  this.timeout(120_000);
-
+describe('synod serve with actors', () => {
   it('lets a running promise finish before a leader hands over on SIGTERM', async () => {
     using workplace = new Workplace();
     const members = { 0: await freeAddress(), 1: await freeAddress() };

@@ -4,11 +4,10 @@ import { expect } from 'chai';
 import { connectCluster } from 'synod';
 import { freeAddress } from '../../../actors/hosts/processes/free-address.ts';
 import { credentialsOf, writeCredentials } from '../../certificate-files.ts';
+import { WAIT_MS_MAX } from '../../timeouts.ts';
 import { ended, Workplace } from './synod-process.ts';
 
-describe('synod serve with certificates', function () {
-  this.timeout(120_000);
-
+describe('synod serve with certificates', () => {
   const serveIn = (workplace: Workplace, address: string, tls: string): string[] => [
     ...['serve', '--node', '0', '--members', `0=${address}`],
     ...['--data', join(workplace.path, 'data'), '--tls', tls],
@@ -23,7 +22,7 @@ describe('synod serve with certificates', function () {
     try {
       for (let log = ''; !log.includes('(SYNOD_CERTIFICATE_EXPIRED)'); )
         log += await once(node.stdout!, 'data');
-      const options = { members: [address], tls: credentialsOf('client'), timeoutMs: 60_000 };
+      const options = { members: [address], tls: credentialsOf('client'), timeoutMs: WAIT_MS_MAX };
       const warnings: Error[] = [];
       await using cluster = await connectCluster({
         ...options,

@@ -2,18 +2,17 @@ import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { expect } from 'chai';
 import { type Client, createCluster, kv, openKeyValueStore, restoreBackup, type SynodError } from 'synod';
-import { isLong } from '../../long.ts';
+import { seeds } from '../../seeds.ts';
 import { steady } from '../../steady-coordinator.ts';
 import { useTemporaryFolder } from '../../temporary-folder.ts';
+import { PATIENT } from '../../timeouts.ts';
 import { LARGE, NOT_PLAIN, oddValues, PLAIN, type Recipe, valueBy } from './programs/odd-values.ts';
 
-const SEEDS = Array.from({ length: isLong ? 500 : 1 }, (_, seed) => seed + 1);
+const SEEDS = [...seeds(3, 500)];
 const BOMB = 'a list that doubles at each level';
 const RECIPES: readonly Recipe[] = [...Object.keys({ ...PLAIN, ...NOT_PLAIN, ...LARGE }), ...SEEDS].filter(
   (recipe) => recipe !== BOMB,
 );
-/** A timeout would fail the test, so allow enough time for a loaded machine. */
-const LONG_TIMEOUT = { timeoutMs: 180_000 };
 const REJECTIONS = /^SYNOD_(BAD_OPERATION|(OPERATION|QUERY)_FAILED|(OPERATION|RESULT|VALUE)_TOO_LARGE)$/;
 
 /**
@@ -62,9 +61,7 @@ async function useEverywhere(client: Client, recipe: Recipe): Promise<void> {
   );
 }
 
-describe('unusual values', function () {
-  // The largest values take a minute on an idle machine.
-  this.timeout(900_000);
+describe('unusual values', () => {
   const folder = useTemporaryFolder();
   const failures: unknown[] = [];
   const events = {
@@ -73,27 +70,29 @@ describe('unusual values', function () {
   };
   afterEach(() => expect(failures.splice(0)).to.deep.equal([]));
 
-  it('arrive unchanged or are rejected with an error code, and survive a backup and restore, with raft', async () => {
-    const options = { protocol: 'raft', application: [oddValues, kv], ...events };
-    const file = join(folder(), 'backup');
-    {
-      await using cluster = await createCluster({
-        ...options,
-        nodes: 2,
-        trace: join(folder(), 'trace.jsonl'),
-      });
-      const client = await cluster.client(LONG_TIMEOUT);
-      for (const recipe of RECIPES) await useEverywhere(client, recipe);
-      await cluster.actors();
-      await cluster.backUp(file);
-    }
-    const dataDir = join(folder(), 'restored');
-    await restoreBackup({ file, dataDir, nodes: 1 });
-    await using restored = await createCluster({ ...options, nodes: 1, dataDir });
-    const client = await restored.client(LONG_TIMEOUT);
-    for (const recipe of RECIPES.filter((recipe) => valueBy(recipe).isPlain))
-      await expectValue('restoring', recipe, client.query(oddValues, ['load', recipe]));
-  });
+  for (const protocol of ['raft', 'paxos'] as const) {
+    it(`arrive unchanged or are rejected with an error code, and survive a backup and restore, with ${protocol}`, async () => {
+      const options = { protocol, application: [oddValues, kv], ...events };
+      const file = join(folder(), 'backup');
+      {
+        await using cluster = await createCluster({
+          ...options,
+          nodes: 2,
+          trace: join(folder(), 'trace.jsonl'),
+        });
+        const client = await cluster.client(PATIENT);
+        for (const recipe of RECIPES) await useEverywhere(client, recipe);
+        await cluster.actors();
+        await cluster.backUp(file);
+      }
+      const dataDir = join(folder(), 'restored');
+      await restoreBackup({ file, dataDir, nodes: 1 });
+      await using restored = await createCluster({ ...options, nodes: 1, dataDir });
+      const client = await restored.client(PATIENT);
+      for (const recipe of RECIPES.filter((recipe) => valueBy(recipe).isPlain))
+        await expectValue('restoring', recipe, client.query(oddValues, ['load', recipe]));
+    });
+  }
 
   it('are rejected before copying them exhausts the heap', async () => {
     await using cluster = await createCluster({
@@ -103,14 +102,14 @@ describe('unusual values', function () {
       journal: 'memory',
       ...events,
     });
-    const client = await cluster.client(LONG_TIMEOUT);
+    const client = await cluster.client(PATIENT);
     const error = await client.execute(oddValues, ['return', BOMB]).catch((error: SynodError) => error);
     expect(error).to.include({ code: 'SYNOD_RESULT_TOO_LARGE' });
   });
 
   it('arrive unchanged or are rejected with an error code in the eventually consistent store', async () => {
     await using cluster = await createCluster({ protocol: 'eventual', nodes: 2, ...events });
-    const client = await cluster.client({ node: 0, ...LONG_TIMEOUT });
+    const client = await cluster.client({ node: 0, ...PATIENT });
     for (const recipe of RECIPES) {
       const { value } = valueBy(recipe);
       const stored = client.put(String(recipe), value as string);
@@ -137,7 +136,7 @@ describe('unusual values', function () {
       journal: 'memory',
       ...events,
     });
-    const client = await cluster.client({ node: 0, ...LONG_TIMEOUT });
+    const client = await cluster.client({ node: 0, ...PATIENT });
     // Each character takes three bytes in UTF-8.
     const text = '語'.repeat(170_000);
     await client.put('text', text);
@@ -153,7 +152,7 @@ describe('unusual values', function () {
         journal: 'memory',
         ...events,
       });
-      const client = await cluster.client(LONG_TIMEOUT);
+      const client = await cluster.client(PATIENT);
       for (const recipe of RECIPES) {
         const value = valueBy(recipe).value as string;
         await expectRejection('a value', recipe, client.put('a', value));

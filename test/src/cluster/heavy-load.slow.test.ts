@@ -5,13 +5,14 @@ import { kv } from '../../../src/applications/key-value-store/application.ts';
 import { openKeyValueStore } from '../../../src/applications/key-value-store/client.ts';
 import { createCluster } from '../../../src/cluster/create-cluster.ts';
 import { temporaryFolder } from '../../../src/support/temporary-folder.ts';
+import { WAIT_MS_MAX } from '../../timeouts.ts';
 
 const KEYS = Array.from({ length: 1000 }, (_, number) => `key ${number}`);
 /** Each round writes more than a store encodes in one turn, and more than `writeBehindBytes`. */
 const valueIn = (round: number, key: string) =>
   `${key.endsWith('7') ? '\ufeff' : ''}${key} ${round}`.padEnd(1500, '.');
 const settings = { writeBehindBytes: 1_200_000 };
-const wait = { timeoutMs: 120_000 };
+const wait = { timeoutMs: WAIT_MS_MAX };
 
 const OPEN = {
   async raft(dataDir: string) {

@@ -5,6 +5,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { expect } from 'chai';
 import { kv, openKeyValueStore } from 'synod';
 import { createOnHosts } from '../../../src/cluster/create-on-hosts.ts';
+import { WAIT_MS_MAX } from '../../timeouts.ts';
 import { mortal } from './programs/mortal.ts';
 
 /**
@@ -51,7 +52,7 @@ describe('createOnHosts', () => {
       onNodeEnded: () => {},
       onNodeRestarted: (node) => restarted.push(node),
     });
-    const client = await cluster.client({ timeoutMs: 60_000 });
+    const client = await cluster.client({ timeoutMs: WAIT_MS_MAX });
     await client.query(mortal, 'end', { consistency: 'stale', node: 1, timeoutMs: 1000 }).catch(() => {});
     while (restarted.length === 0) await pause(20);
     expect(restarted).to.deep.equal([1]);
@@ -66,7 +67,7 @@ describe('createOnHosts', () => {
     const error = await store.get('colour', { timeoutMs: 500 }).catch(({ code }) => code);
     expect(error).to.equal('SYNOD_TIMEOUT');
     await cluster.connect('clients', 0);
-    expect(await store.get('colour', { timeoutMs: 60_000 })).to.equal('blue');
+    expect(await store.get('colour', { timeoutMs: WAIT_MS_MAX })).to.equal('blue');
   });
 
   it('reports the cause when no node can load its program', async () => {

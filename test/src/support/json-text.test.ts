@@ -1,6 +1,6 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
 import { hasMoreContainers, roundingProblemIn } from '../../../src/support/json-text.ts';
+import fc from '../../fast-check.ts';
 
 describe('the check for rounded integers in JSON', () => {
   const isRejected = (json: string): boolean => roundingProblemIn(json, false) !== undefined;

@@ -1,9 +1,9 @@
 import { createDecipheriv, hkdfSync } from 'node:crypto';
 import { inspect } from 'node:util';
 import { expect } from 'chai';
-import fc from 'fast-check';
 import { checkedEncryption, Keyring } from '../../../src/support/keyring.ts';
 import { thrownBy } from '../../errors.ts';
+import fc from '../../fast-check.ts';
 
 const [K1, K2] = [1, 2].map((byte) => Buffer.alloc(32, byte).toString('base64')) as [string, string];
 const ringOf = (keys: Record<string, string>, current?: string) => new Keyring({ keys, current });
@@ -55,7 +55,7 @@ describe('Keyring', () => {
         expect(thrownBy(() => decrypt(reader, value, 'there')).code).to.equal('SYNOD_DECRYPTION_FAILED');
       },
     );
-    fc.assert(property, { seed: 1, numRuns: 300 });
+    fc.assert(property, { numRuns: 300 });
   });
 
   it('names a missing or wrong key, and accepts a plain value only on request', () => {

@@ -1,13 +1,13 @@
 import { mock } from 'node:test';
 import { useSelector } from '@xstate/react';
 import { expect } from 'chai';
-import fc from 'fast-check';
 import { createElement } from 'react';
 import { renderToString } from 'react-dom/server';
 import { connectActor } from 'synod/browser';
 import { Actor, createActor, createMachine, sendTo, waitFor } from 'xstate';
 import { codeOf, rejectionOf } from '../../errors.ts';
-import { isLong } from '../../long.ts';
+import fc from '../../fast-check.ts';
+import { seeds } from '../../seeds.ts';
 import { until } from '../../until.ts';
 import { type Cart, cutAfter, isOpen, unreachable, useClients } from './clients.ts';
 import { all, BASE, EVENTS_MAX, type Handler, serve, useSystem } from './served.ts';
@@ -83,7 +83,7 @@ describe('connectActor', () => {
     expect(String(leaked.get('cause'))).to.equal('Error: hidden by the server');
   });
 
-  for (const seed of Array.from({ length: isLong ? 50 : 2 }, (_, index) => index + 1))
+  for (const seed of seeds(2, 50))
     it(`applies each call once and in order, and misses no event, on a faulty network (seed ${seed})`, async () => {
       const draws = fc.sample(fc.noBias(fc.nat(999)), { seed, numRuns: 1000 });
       const faults = new Set<number>();

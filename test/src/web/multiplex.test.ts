@@ -1,11 +1,11 @@
 import { mock } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'chai';
-import fc from 'fast-check';
 import type { HandlerOptions } from 'synod/http';
 import { waitFor } from 'xstate';
 import { codeOf } from '../../errors.ts';
-import { isLong } from '../../long.ts';
+import fc from '../../fast-check.ts';
+import { seeds } from '../../seeds.ts';
 import { until } from '../../until.ts';
 import { type Cart, cutAfter, isOpen, unreachable, useClients } from './clients.ts';
 import {
@@ -201,7 +201,7 @@ describe('multiplexed streams', () => {
     expect(handler.requested()).to.deep.equal(['streams']);
   });
 
-  for (const seed of Array.from({ length: isLong ? 50 : 2 }, (_, index) => index + 1))
+  for (const seed of seeds(2, 50))
     it(`repeat, reorder and skip nothing while their set changes on a faulty network (seed ${seed})`, async () => {
       const draws = fc.sample(fc.noBias(fc.nat(999)), { seed, numRuns: 5000 });
       const replicas = [multiplexing(), multiplexing()];

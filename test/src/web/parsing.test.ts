@@ -1,13 +1,13 @@
 import { inspect } from 'node:util';
 import { expect } from 'chai';
-import fc from 'fast-check';
 import { toJson } from '../../../src/tools/inspector/api/json-values.ts';
 import { jsonReader, TAGS, toPublicJson } from '../../../src/web/json.ts';
+import fc from '../../fast-check.ts';
 import { isLong } from '../../long.ts';
 import { SECRET } from './machines.ts';
 import { BASE, serve, useSystem } from './served.ts';
 
-const RUNS = { seed: 48, numRuns: isLong ? 100_000 : 500 };
+const RUNS = { numRuns: isLong ? 100_000 : 500 };
 
 const KEYS = [
   'type',

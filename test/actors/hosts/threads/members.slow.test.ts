@@ -148,8 +148,7 @@ describe('ThreadHost membership', () => {
     expect(existsSync(join(folder(), 'd'))).to.equal(false);
   });
 
-  it('reopens with the old or the new members after the process is killed during a change', async function () {
-    if (isLong) this.timeout(300_000);
+  it('reopens with the old or the new members after the process is killed during a change', async () => {
     const moments = [
       ['adding', 1],
       ['added', 1],

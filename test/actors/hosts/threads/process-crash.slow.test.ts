@@ -13,30 +13,32 @@ describe('kill -9 of the whole process under load', () => {
   it('loses no acknowledged write across repeated kills when nodes flush on their own threads', () =>
     loseNothing(true));
 
-  it('loses no acknowledged write on any Raft node with a long log and table files', async () => {
-    let acknowledged = 0;
-    for (const rounds of isLong ? [5, 30, 9, 0] : [5, 0]) {
-      const child = new Child('put-until-killed', folder(), 'raft');
-      let lines = 0;
-      try {
-        for await (const line of child.lines()) {
-          const [what, round, newest] = line.split(' ');
-          expect(what, line).to.equal(lines === 0 ? 'found' : 'written');
-          if (what === 'written') acknowledged = Number(round);
-          else
-            for (const found of [round, newest])
-              expect(Number(found)).to.be.within(acknowledged, acknowledged + 1);
-          if (lines++ === rounds) await child.kill();
+  for (const protocol of ['paxos', 'raft']) {
+    it(`loses no acknowledged write on any ${protocol} node with a long log and table files`, async () => {
+      let acknowledged = 0;
+      for (const rounds of isLong ? [5, 30, 9, 0] : [5, 0]) {
+        const child = new Child('put-until-killed', folder(), protocol);
+        let lines = 0;
+        try {
+          for await (const line of child.lines()) {
+            const [what, round, newest] = line.split(' ');
+            expect(what, line).to.equal(lines === 0 ? 'found' : 'written');
+            if (what === 'written') acknowledged = Number(round);
+            else
+              for (const found of [round, newest])
+                expect(Number(found)).to.be.within(acknowledged, acknowledged + 1);
+            if (lines++ === rounds) await child.kill();
+          }
+        } finally {
+          await child.kill();
         }
-      } finally {
-        await child.kill();
+        expect(lines).to.be.above(rounds);
       }
-      expect(lines).to.be.above(rounds);
-    }
-    expect(['0', '1', '2'].flatMap((node) => tableFilesIn(join(folder(), node, 'store')))).not.to.deep.equal(
-      [],
-    );
-  });
+      expect(
+        ['0', '1', '2'].flatMap((node) => tableFilesIn(join(folder(), node, 'store'))),
+      ).not.to.deep.equal([]);
+    });
+  }
 
   async function loseNothing(flushesItself: boolean): Promise<void> {
     const acknowledged = new Map<string, number>();

@@ -15,6 +15,7 @@ import { moduleBeside, nodeArguments } from '../../../files.ts';
 import { isLong } from '../../../long.ts';
 import { needs } from '../../../requirements.ts';
 import { useTemporaryFolder } from '../../../temporary-folder.ts';
+import { PROGRAM_MS_MAX } from '../../../timeouts.ts';
 import { WORKBENCH, Workbench } from './workbench.ts';
 
 const NODES = ['a', 'b', 'c'];
@@ -156,8 +157,7 @@ describe('ThreadHost', () => {
       expect(bench.ended).to.deep.equal([{ node: 'a', error: undefined }]);
     });
 
-    it('restarts nodes that were killed at any point during startup', async function () {
-      if (isLong) this.timeout(1_200_000);
+    it('restarts nodes that were killed at any point during startup', async () => {
       await using bench = new Workbench(folder());
       // Later starts are faster, because the modules are already compiled.
       for (let delayMs = 0; delayMs < 200; delayMs += isLong ? 5 : 25) {
@@ -312,7 +312,7 @@ describe('ThreadHost', () => {
           folder(),
           String(flushesItself),
         ],
-        { timeout: 60_000 },
+        { timeout: PROGRAM_MS_MAX },
       );
       const [code, ofOther, acknowledged] = stdout.split('\n');
       expect(code).to.match(/^SYNOD_DISK_(FULL|FAILED)$/);
@@ -404,7 +404,7 @@ describe('ThreadHost', () => {
     it('lets the process exit after the host is disposed', async () => {
       const script = nodeArguments(moduleBeside('./fixtures/start-and-dispose', import.meta.url));
       const { stdout, stderr } = await promisify(execFile)(process.execPath, [...script, folder()], {
-        timeout: 30_000,
+        timeout: PROGRAM_MS_MAX,
       });
       expect({ stdout, stderr }).to.deep.equal({ stdout: 'disposed\n', stderr: '' });
     });

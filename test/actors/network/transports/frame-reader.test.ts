@@ -1,6 +1,6 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
 import { FrameReader } from '../../../../actors/network/transports/frame-socket.ts';
+import fc from '../../../fast-check.ts';
 
 const FRAME_BYTES_MAX = 1000;
 

@@ -19,6 +19,7 @@ import { LmdbJournal } from '../../../../actors/storage/lmdb/lmdb-journal.ts';
 import { packTransaction } from '../../../../actors/storage/lmdb/packed-transaction.ts';
 import { TransactionWriter } from '../../../../actors/storage/lmdb/transaction-writer.ts';
 import { HEAVY_WRITES } from '../../../../actors/storage/tables/table-stack.ts';
+import { useSeed } from '../../../seeds.ts';
 import { useTemporaryFolder } from '../../../temporary-folder.ts';
 import { throughLog } from '../wal/log-entries.ts';
 
@@ -66,7 +67,7 @@ describe('scrubbing', () => {
   });
 
   it('tolerates arbitrary commits between its steps, including failed ones', async () => {
-    const random = seededRandom(1);
+    const random = seededRandom(useSeed());
     const environment = new Environment(folder(), SETTINGS);
     const value = () =>
       Buffer.alloc(random.integer(0, random.next() < 0.05 ? 9000 : 300), random.integer(0, 255));

@@ -7,7 +7,7 @@ import type { Journal, JournalWrite } from '../../../../actors/storage/journal.t
 import { LmdbJournal } from '../../../../actors/storage/lmdb/lmdb-journal.ts';
 import { TransactionWriter } from '../../../../actors/storage/lmdb/transaction-writer.ts';
 import { MemoryJournal } from '../../../../actors/storage/memory-journal.ts';
-import { isLong } from '../../../long.ts';
+import { seeds } from '../../../seeds.ts';
 import { useTemporaryFolder } from '../../../temporary-folder.ts';
 import { throughLog } from '../wal/log-entries.ts';
 
@@ -62,7 +62,7 @@ describe('transient records', () => {
       expect(await withJournal(folder(), true, contentOf)).to.have.length(20);
     });
 
-    for (let seed = 1; seed <= (isLong ? 30 : 1); seed++) {
+    for (const seed of seeds(1, 30)) {
       it(`reads records back as written, including after a restart, when ${by} flushes (seed ${seed})`, async () => {
         const random = seededRandom(seed);
         const model = new MemoryJournal({ flush: (run) => run() });

@@ -1,8 +1,8 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
 import type { JournalWrite } from '../../../../actors/storage/journal.ts';
 import { packRun } from '../../../../actors/storage/lmdb/packed-transaction.ts';
 import { writeOrderOf } from '../../../../actors/storage/lmdb/write-order.ts';
+import fc from '../../../fast-check.ts';
 
 function ordered<Write extends JournalWrite>(writes: readonly Write[]): Write[] {
   const starts = [...writeOrderOf(packRun(writes))];

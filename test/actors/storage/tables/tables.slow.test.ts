@@ -18,7 +18,7 @@ import { tableBytesOf, tableFilesIn, tablePath } from '../../../../actors/storag
 import { TableCursor } from '../../../../actors/storage/tables/table-cursor.ts';
 import { DRAIN_DELAY_MS, HEAVY_WRITES, TableStack } from '../../../../actors/storage/tables/table-stack.ts';
 import { callsDuring } from '../../../calls-during.ts';
-import { isLong } from '../../../long.ts';
+import { seeds } from '../../../seeds.ts';
 import { useTemporaryFolder } from '../../../temporary-folder.ts';
 import { withFs } from '../changed-fs.ts';
 
@@ -116,9 +116,8 @@ function someWrites(random: Random, length: number): JournalWrite[] {
 describe('store tables', () => {
   const folder = useTemporaryFolder();
 
-  for (let seed = 1; seed <= (isLong ? 40 : 2); seed++) {
-    it(`returns the written data at every step of merges and drains, and after a crash (seed ${seed})`, async function () {
-      this.timeout(120_000);
+  for (const seed of seeds(2, 40)) {
+    it(`returns the written data at every step of merges and drains, and after a crash (seed ${seed})`, async () => {
       const random = seededRandom(seed);
       const live = join(folder(), 'live');
       await using store = new Store(live);

@@ -1,11 +1,15 @@
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { seededRandom } from '../../../../actors/core/world.ts';
 import { freeAddress } from '../../../../actors/hosts/processes/free-address.ts';
 import { LinkTable } from '../../../../actors/hosts/threads/links/link-table.ts';
 import { HANDSHAKE_BYTES_MAX, unpackHello } from '../../../../actors/network/handshake.ts';
 import { FrameReader } from '../../../../actors/network/transports/frame-socket.ts';
+import { FIRST_SEED } from '../../../seeds.ts';
 import type { Network } from './network.ts';
+
+const random = seededRandom(FIRST_SEED);
 
 /** Delay that simulates the retransmission of a lost packet. */
 const RETRANSMIT_MS = 200;
@@ -86,7 +90,7 @@ export class Forwarders implements Network {
     try {
       for await (const piece of source) {
         const { lossProbability, delayMs } = this.#links.direction(from, to);
-        const isLost = lossProbability > 0 && Math.random() < lossProbability;
+        const isLost = lossProbability > 0 && random.next() < lossProbability;
         if (isLost || delayMs > 0) await sleep(delayMs + (isLost ? RETRANSMIT_MS : 0));
         await this.#connected(from, to);
         sink.write(piece);

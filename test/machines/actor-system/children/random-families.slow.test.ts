@@ -6,13 +6,10 @@ import { VirtualClock } from '../../../../actors/hosts/simulated/virtual-clock.t
 import type { SynodError } from '../../../../actors/support/errors.ts';
 import { TestWorld } from '../../../../src/tools/testing/test-world.ts';
 import type { TestSystem } from '../../../../src/tools/testing/types.ts';
-import { isLong } from '../../../long.ts';
+import { seeds } from '../../../seeds.ts';
 import { OutsideWorld } from './outside-world.ts';
 import { EVENTS, RandomFamily, viewOf, withoutGeneratedIds } from './random-families.ts';
 
-const FIRST_SEED = Number(process.env.SYNOD_SEED ?? 0);
-const SEEDS = isLong ? 5000 : 20;
-const SEEDS_PER_TEST = 20;
 const STEPS = 16;
 /** Long enough for every idle actor to be evicted. */
 const PAUSE_MS = 1000;
@@ -155,11 +152,10 @@ describe('random families of actors that are evicted and restarted between their
   before(() => Object.assign(console, { warn: () => {} }));
   after(() => Object.assign(console, { warn }));
 
-  for (let first = FIRST_SEED; first < FIRST_SEED + SEEDS; first += SEEDS_PER_TEST)
-    it(`behave as under createActor, for the seeds from ${first}`, async () => {
-      for (let number = first; number < first + SEEDS_PER_TEST; number++) {
-        const seed = number === ENDLESS_SEED ? 1_000_000 : number;
-        expect(await underSynod(seed), `seed ${seed}`).to.deep.equal(await underCreateActor(seed));
-      }
-    });
+  it('behave as under createActor', async () => {
+    for (const number of seeds(50, 5000)) {
+      const seed = number === ENDLESS_SEED ? 1_000_000 : number;
+      expect(await underSynod(seed), `seed ${seed}`).to.deep.equal(await underCreateActor(seed));
+    }
+  });
 });

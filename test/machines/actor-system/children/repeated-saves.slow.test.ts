@@ -17,12 +17,11 @@ import { DataCodec } from '../../../../machines/actor-system/data/codec/data-cod
 import { LogicLocator } from '../../../../machines/actor-system/executor/definitions/logic-locator.ts';
 import type { Input } from '../../../../machines/actor-system/executor/instance/family.ts';
 import { Instance } from '../../../../machines/actor-system/executor/instance/instance.ts';
-import { isLong } from '../../../long.ts';
+import { seeds } from '../../../seeds.ts';
 import { wrapped } from './child-logic.ts';
 import { OutsideWorld } from './outside-world.ts';
 import { EVENTS, RandomFamily } from './random-families.ts';
 
-const SEEDS = isLong ? 1000 : 20;
 const STEPS = 8;
 const codec = new DataCodec();
 
@@ -85,7 +84,7 @@ describe('an actor that is saved after every step has the same state as one that
   before(() => Object.assign(console, { warn: () => {} }));
   after(() => Object.assign(console, { warn }));
 
-  for (let seed = 0; seed < SEEDS; seed++)
+  for (const seed of seeds(20, 1000))
     it(`in the random family ${seed}`, async () => {
       const random = seededRandom(seed);
       const steps = Array.from({ length: STEPS }, () =>

@@ -1,7 +1,7 @@
 import { deepStrictEqual, strictEqual } from 'node:assert/strict';
 import { inspect } from 'node:util';
-import fc from 'fast-check';
 import { DataCodec, type DataLoss } from '../../../../machines/actor-system/data/codec/data-codec.ts';
+import fc from '../../../fast-check.ts';
 
 /** A value, the expected result of unpacking it, and the paths at which losses are expected. */
 interface Sample {
@@ -90,7 +90,7 @@ describe('DataCodec with random data', () => {
         strictEqual(inspect(restored, { depth: null }), inspect(expected, { depth: null }));
         deepStrictEqual(reported, paths);
       }),
-      { seed: 1, numRuns: 2000 },
+      { numRuns: 2000 },
     );
   });
 });

@@ -1,10 +1,9 @@
 import { expect } from 'chai';
 import { seededRandom } from '../../../../actors/core/world.ts';
-import { isLong } from '../../../long.ts';
+import { seeds } from '../../../seeds.ts';
 import { DeployWorld } from './deploy-world.ts';
 import { type AccountContext, migrating } from './releases.ts';
 
-const SEEDS = isLong ? 200 : 6;
 const STEPS = 60;
 const DELAY_MS = 8000;
 /** The names sort against the order of the releases, so that only the recorded order can be right. */
@@ -62,6 +61,6 @@ async function runSeed(seed: number): Promise<void> {
 }
 
 describe('random deploys and rollbacks', () => {
-  for (let seed = 1; seed <= SEEDS; seed++)
+  for (const seed of seeds(6, 200))
     it(`lose no event or delay, and run each migration once: seed ${seed}`, () => runSeed(seed));
 });

@@ -13,7 +13,7 @@ import {
   type Fields,
   initialContext,
 } from '../../../../src/tools/simulation/protocols/actors/growth/random-edits.ts';
-import { isLong } from '../../../long.ts';
+import { seeds } from '../../../seeds.ts';
 
 const codec = new DataCodec(codecs);
 
@@ -58,7 +58,7 @@ function editUnlessFrozen(context: Fields, seed: number): Fields {
 describe('PatchWriter', () => {
   it('reproduces the value after random edits, in place and to copies, also when it resumes from bytes', () => {
     let patches = 0;
-    for (let seed = 1; seed <= (isLong ? 2000 : 25); seed++) {
+    for (const seed of seeds(25, 2000)) {
       let writer = new PatchWriter();
       let context = initialContext(seed);
       let base: Uint8Array = write(writer, context);
@@ -81,7 +81,7 @@ describe('PatchWriter', () => {
 
   for (const percent of [10, 100])
     it(`reproduces the value after random edits if each step freezes ${percent}% of the objects`, () => {
-      for (let seed = 1; seed <= (isLong ? 500 : 6); seed++) {
+      for (const seed of seeds(6, 500)) {
         const random = seededRandom(seed);
         const writer = new PatchWriter();
         let context = initialContext(seed);

@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { seededRandom } from '../../../../actors/core/world.ts';
 import { isLong } from '../../../long.ts';
+import { hasTypicalSeeds, seeds } from '../../../seeds.ts';
 import { one } from '../side-by-side.ts';
 import { DeployedActor } from './deployed-actor.ts';
 import { type Design, Designer, type Invocation, moduleOf, type Observer, statesIn } from './random-edits.ts';
@@ -161,7 +162,7 @@ async function deployRandomEdits(seed: number, trace: string[]): Promise<boolean
 describe('random edits to generated machines', () => {
   it('continues each actor as the new machine says, or reports it and leaves it unharmed', async () => {
     let continued = 0;
-    for (let seed = 1; seed <= SEEDS; seed++) {
+    for (const seed of seeds(SEEDS)) {
       const trace: string[] = [];
       try {
         if (await deployRandomEdits(seed, trace)) continued++;
@@ -170,6 +171,6 @@ describe('random edits to generated machines', () => {
         throw error;
       }
     }
-    expect(continued / SEEDS).to.be.within(0.75, 0.99);
+    if (hasTypicalSeeds) expect(continued / SEEDS).to.be.within(0.75, 0.99);
   });
 });

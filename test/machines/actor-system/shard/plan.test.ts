@@ -1,6 +1,6 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
 import { planMoves } from '../../../../machines/actor-system/shard/executors/partition-plan.ts';
+import fc from '../../../fast-check.ts';
 
 const EXECUTORS = Array.from({ length: 10 }, (_, number) => ({ number }));
 type Owner = (typeof EXECUTORS)[number] | 'free' | 'releasing';
@@ -40,7 +40,7 @@ describe('planMoves', () => {
         expect(released.length).to.equal(owned - keepable.reduce((sum, count) => sum + count));
       },
     );
-    fc.assert(property, { seed: 1, numRuns: 300 });
+    fc.assert(property, { numRuns: 300 });
   });
 
   it('releases everything if no executor may run partitions', () => {

@@ -1,5 +1,4 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
 import { Span } from '../../../../actors/encoding/span.ts';
 import { packOperations } from '../../../../machines/eventual/encoding/operations.ts';
 import {
@@ -11,6 +10,7 @@ import {
 } from '../../../../machines/eventual/encoding/run.ts';
 import { VarintReader, varintBytes, writeVarint } from '../../../../machines/eventual/encoding/varint.ts';
 import { UnknownMemberError } from '../../../../machines/eventual/errors.ts';
+import fc from '../../../fast-check.ts';
 import { clock } from '../values.ts';
 
 const number = fc.oneof(fc.integer({ min: 0, max: 300 }), fc.maxSafeNat());

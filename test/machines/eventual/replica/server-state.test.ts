@@ -1,5 +1,4 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
 import { pack } from '../../../../actors/encoding/codec.ts';
 import { RECORD_BYTES_MAX } from '../../../../actors/encoding/packed-writes.ts';
 import { VALUE_BYTES_MAX } from '../../../../machines/eventual/encoding/operations.ts';
@@ -10,6 +9,7 @@ import { originOf } from '../../../../machines/eventual/versions/origin.ts';
 import { mergeSessions, NEW_SESSION, type Session } from '../../../../machines/eventual/versions/session.ts';
 import { counterOf, covers } from '../../../../machines/eventual/versions/vector-clock.ts';
 import { WriteSet } from '../../../../machines/eventual/versions/write-set.ts';
+import fc from '../../../fast-check.ts';
 import { TestServer } from '../values.ts';
 
 const KEYS = ['a', 'b'];

@@ -1,5 +1,4 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
 import { compareOrigins, originOf } from '../../../../machines/eventual/versions/origin.ts';
 import {
   counterOf,
@@ -11,6 +10,7 @@ import {
   withCounter,
   withoutOrigin,
 } from '../../../../machines/eventual/versions/vector-clock.ts';
+import fc from '../../../fast-check.ts';
 import { clock } from '../values.ts';
 
 describe('vector clocks', () => {

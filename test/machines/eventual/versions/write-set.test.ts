@@ -1,6 +1,6 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
 import { digestOf, isRanges, WriteSet } from '../../../../machines/eventual/versions/write-set.ts';
+import fc from '../../../fast-check.ts';
 import { held } from '../values.ts';
 
 /** Lists the individual writes of a set. */

@@ -1,7 +1,6 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { expect } from 'chai';
-import fc from 'fast-check';
 import { seededRandom } from '../../../../actors/core/world.ts';
 import { pack } from '../../../../actors/encoding/codec.ts';
 import { RECORD_BYTES_MAX } from '../../../../actors/encoding/packed-writes.ts';
@@ -12,6 +11,8 @@ import { MemoryJournal } from '../../../../actors/storage/memory-journal.ts';
 import type { ApplicationState } from '../../../../machines/replication/application/application.ts';
 import { ApplicationStore } from '../../../../machines/replication/application/application-store.ts';
 import { OPERATION_WRITES_BYTES_MAX } from '../../../../machines/replication/application/operation-state.ts';
+import fc from '../../../fast-check.ts';
+import { useSeed } from '../../../seeds.ts';
 
 /**
  * Drives a store's flushes manually: `take` begins a transaction, `pack` encodes one more record, and `land`
@@ -313,7 +314,7 @@ describe('ApplicationStore', () => {
     const collect = runInNewContext('gc') as () => void;
     const cacheBytesMax = 1024 * 1024;
     const harness = new Harness(cacheBytesMax);
-    const random = seededRandom(1);
+    const random = seededRandom(useSeed());
     const names = Array.from({ length: 5000 }, (_, index) => `record ${index}`);
     const model = new Map<string, string>();
     const usedBytes = async () => {

@@ -1,5 +1,4 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
 import { pack, packFrame, unpack, unpackFrame } from '../../../../actors/encoding/codec.ts';
 import { framesToWire } from '../../../../actors/network/wire.ts';
 import { packRun } from '../../../../actors/storage/lmdb/packed-transaction.ts';
@@ -10,6 +9,7 @@ import { encodeChunk } from '../../../../machines/replication/sessions/command.t
 import { answersTo } from '../../../../machines/replication/sessions/queries.ts';
 import { kv } from '../../../../src/applications/key-value-store/application.ts';
 import { VALUE_BYTES_MAX } from '../../../../src/client/limits.ts';
+import fc from '../../../fast-check.ts';
 import { openChunk } from '../counter.ts';
 
 /** A copy of `kv` that does not get the fast path. */

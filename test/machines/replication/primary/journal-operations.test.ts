@@ -1,5 +1,4 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
 import { encodeKey } from '../../../../actors/encoding/key-bytes.ts';
 import { compareKeys } from '../../../../actors/storage/cache/key-order.ts';
 import type { JournalKey, JournalWrite } from '../../../../actors/storage/journal.ts';
@@ -12,6 +11,7 @@ import {
   ReplicatedRecords,
 } from '../../../../machines/replication/primary/journal-operations.ts';
 import { journalKeyOf, recordKeyOf } from '../../../../machines/replication/primary/record-keys.ts';
+import fc from '../../../fast-check.ts';
 
 function openJournal() {
   const store = new ApplicationStore(new MemoryJournal(), 0, 'journal');

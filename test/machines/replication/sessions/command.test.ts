@@ -1,5 +1,4 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
 import { pack } from '../../../../actors/encoding/codec.ts';
 import { BadChunkError } from '../../../../machines/replication/errors.ts';
 import {
@@ -9,6 +8,7 @@ import {
   encodeChunk,
   NONCE_LENGTH_MAX,
 } from '../../../../machines/replication/sessions/command.ts';
+import fc from '../../../fast-check.ts';
 
 const operation = fc.oneof(
   fc.tuple(fc.constant(0), fc.string({ unit: 'grapheme' }), fc.string()),

@@ -1,11 +1,11 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
 import { packFrame, unpackFrame } from '../../../../actors/encoding/codec.ts';
 import type { JournalWrite } from '../../../../actors/storage/journal.ts';
 import { MemoryDisk, MemoryJournal } from '../../../../actors/storage/memory-journal.ts';
 import { CorruptSnapshotError } from '../../../../machines/replication/errors.ts';
 import { ReplicatedState } from '../../../../machines/replication/replicated-state.ts';
 import type { SnapshotChunk, SnapshotCursor } from '../../../../machines/replication/snapshots/snapshot.ts';
+import fc from '../../../fast-check.ts';
 import { addChunk, applyNext, counter, openChunk } from '../counter.ts';
 
 interface Replica {

@@ -22,7 +22,7 @@ import { Cluster } from '../../../../src/cluster/cluster.ts';
 import { PROTOCOLS, type ProtocolName } from '../../../../src/cluster/protocols.ts';
 import { rejectionOf } from '../../../errors.ts';
 import { moduleBeside } from '../../../files.ts';
-import { isLong } from '../../../long.ts';
+import { seeds } from '../../../seeds.ts';
 import { all } from '../operating/systems.ts';
 import { PLAYERS, player } from './machines.ts';
 
@@ -194,7 +194,7 @@ async function checkSeed(seed: number): Promise<void> {
 }
 
 describe('a backup of several threads', () => {
-  for (let seed = 1; seed <= (isLong ? 40 : 4); seed++)
+  for (const seed of seeds(4, 40))
     it(`delivers every event exactly once after a restore to another shape: seed ${seed}`, () =>
       checkSeed(seed));
 

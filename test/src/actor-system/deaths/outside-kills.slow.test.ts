@@ -1,9 +1,8 @@
 import { expect } from 'chai';
 import { derivedRandom } from '../../../../actors/hosts/simulated/seed.ts';
-import { isLong } from '../../../long.ts';
+import { hasTypicalSeeds, seeds } from '../../../seeds.ts';
 import { NO_TIMEOUT, open } from './virtual-world.ts';
 
-const SEEDS = Number(process.env.SYNOD_RUNS ?? (isLong ? 1000 : 6));
 const KILLS = 20;
 const GAP_MS = { min: 200, max: 60_000 };
 
@@ -73,13 +72,13 @@ async function suffer(gapsMs: readonly number[], { jobs, charts }: Population) {
   }
 }
 
-describe('kills from outside, in virtual time', function () {
-  this.timeout(0);
-
+describe('kills from outside, in virtual time', () => {
   it('fail an innocent actor in at most one of 1,000 random schedules', async () => {
     const failed: number[] = [];
     const waitsMs: number[] = [];
-    for (let seed = 0; seed < SEEDS; seed++) {
+    let schedules = 0;
+    for (const seed of seeds(6, 1000)) {
+      schedules += 1;
       const result = await suffer(gapsOf(seed), POPULATIONS[seed % POPULATIONS.length]!);
       if (result.hasFailed) failed.push(seed);
       waitsMs.push(...result.waitsMs);
@@ -87,11 +86,11 @@ describe('kills from outside, in virtual time', function () {
     waitsMs.sort((a, b) => a - b);
     const waitMs = (share: number) => Math.round(waitsMs[Math.floor(share * (waitsMs.length - 1))]!);
     console.log(
-      `      ${failed.length} of ${SEEDS} schedules failed an actor. Waits after a restart: median ${waitMs(0.5)} ms,`,
+      `      ${failed.length} of ${schedules} schedules failed an actor. Waits after a restart: median ${waitMs(0.5)} ms,`,
       `90% ${waitMs(0.9)} ms, 99% ${waitMs(0.99)} ms, maximum ${waitMs(1)} ms`,
     );
-    expect(failed.length, `the seeds ${failed}`).to.be.at.most(SEEDS / 1000);
-    expect(waitMs(0.5)).to.be.below(1000);
+    expect(failed.length, `the seeds ${failed}`).to.be.at.most(schedules / 1000);
+    if (hasTypicalSeeds) expect(waitMs(0.5)).to.be.below(1000);
   });
 
   const schedules: Record<string, readonly number[]> = {

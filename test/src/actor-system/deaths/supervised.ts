@@ -2,9 +2,9 @@
 // to the victim. Each calls all actors, and prints the victim's error if it survives that.
 import { createActorSystem } from 'synod';
 import { moduleBeside } from '../../../files.ts';
+import { PATIENT } from '../../../timeouts.ts';
 
 const [dataDir, event] = process.argv.slice(2);
-const PATIENT = { timeoutMs: 60_000 };
 const system = await createActorSystem<typeof import('./machines.ts')>({
   machines: moduleBeside('./machines', import.meta.url),
   dataDir: dataDir!,

@@ -1,5 +1,4 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
 import { pack } from '../../../../actors/encoding/codec.ts';
 import { DataCodec } from '../../../../machines/actor-system/data/codec/data-codec.ts';
 import { keyedOperation } from '../../../../machines/actor-system/data/key-record.ts';
@@ -8,6 +7,7 @@ import { OPERATION, type Operation } from '../../../../machines/actor-system/mes
 import { isRejected } from '../../../../machines/actor-system/shard/delivery/stored-operations.ts';
 import type { InboxRow } from '../../../../src/actor-system/backends/fleet/database.ts';
 import { operationOf } from '../../../../src/actor-system/backends/fleet/exchange/inbox-rows.ts';
+import fc from '../../../fast-check.ts';
 
 import { isLong } from '../../../long.ts';
 

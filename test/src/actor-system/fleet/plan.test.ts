@@ -1,7 +1,7 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
 import type { MemberRow, View } from '../../../../src/actor-system/backends/fleet/database.ts';
 import { planOf, receiversOf } from '../../../../src/actor-system/backends/fleet/leases/plan.ts';
+import fc from '../../../fast-check.ts';
 
 const member = (id: string, rank: number | null, isLeaving = false): MemberRow => ({
   id,
@@ -31,7 +31,7 @@ const viewsWith = (ranks: fc.Arbitrary<number | null>): fc.Arbitrary<View> =>
 const anyViews = viewsWith(fc.option(fc.nat(2)));
 
 const holds = (views: fc.Arbitrary<View>, check: (view: View) => void): void =>
-  fc.assert(fc.property(views, check), { seed: 45, numRuns: 300 });
+  fc.assert(fc.property(views, check), { numRuns: 300 });
 
 describe('the plan for the shards on PostgreSQL', () => {
   it('assigns every shard, and moves shards only to the latest release that stays', () => {

@@ -1,9 +1,9 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
 import { encodeKey } from '../../../../actors/encoding/key-bytes.ts';
 import type { JournalKey, JournalRequest } from '../../../../actors/storage/journal.ts';
 import { MemoryJournal } from '../../../../actors/storage/memory-journal.ts';
 import { RecordCache, rangesOf } from '../../../../src/actor-system/backends/fleet/journal/record-cache.ts';
+import fc from '../../../fast-check.ts';
 
 const parts = fc.constantFrom<string | number>(0, 1, 256, '', 'a', 'a\0', 'ab', 'é');
 const below = (prefix: JournalKey, minLength: number): fc.Arbitrary<JournalKey> =>
@@ -66,6 +66,6 @@ describe('the record cache of a shard on PostgreSQL', () => {
         );
       }
     });
-    fc.assert(property, { seed: 45, numRuns: 200 });
+    fc.assert(property, { numRuns: 200 });
   });
 });

@@ -4,6 +4,7 @@ import { type Random, seededRandom } from '../../../../actors/core/world.ts';
 import { fromSteps, type StepContext, type Steps } from '../../../../machines/actor-system/index.ts';
 import { createTestSystem } from '../../../../src/tools/testing/index.ts';
 import { isLong } from '../../../long.ts';
+import { hasTypicalSeeds, seeds } from '../../../seeds.ts';
 import { addedStep, EDITS, edited, withDistinctNames } from './edits.ts';
 import {
   EVENT_TYPES,
@@ -16,8 +17,7 @@ import {
   programOf,
 } from './programs.ts';
 
-const FIRST_SEED = Number(process.env.SYNOD_SEED ?? 1);
-const SEEDS = Number(process.env.SYNOD_RUNS ?? (isLong ? 5000 : 50));
+const SEEDS = isLong ? 5000 : 70;
 const DECLARATIONS = ['none', 'none', 'patched', 'previous', 'added'] as const;
 const TURN_MS = 400;
 const RUNS_MAX = 24;
@@ -220,16 +220,14 @@ async function check(seed: number): Promise<{ kind: string; continued: number; s
 describe('generated edits of durable functions', () => {
   it('repeat and bypass no effect, and strand no run under `patched` or `previous`', async () => {
     const totals: Record<string, { continued: number; stranded: number }> = {};
-    for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
-      const { kind, continued, stranded } = await check(seed).catch((error) => {
-        throw Object.assign(error, { message: `SYNOD_SEED=${seed} SYNOD_RUNS=1: ${error.message}` });
-      });
+    for (const seed of seeds(SEEDS)) {
+      const { kind, continued, stranded } = await check(seed);
       totals[kind] ??= { continued: 0, stranded: 0 };
       totals[kind].continued += continued;
       totals[kind].stranded += stranded;
     }
     if (isLong) console.log(totals);
-    if (SEEDS < 70) return;
+    if (!hasTypicalSeeds) return;
     const undeclared = Object.entries(totals).flatMap(([kind, counts]) =>
       kind.startsWith('none') ? counts : [],
     );
@@ -238,5 +236,5 @@ describe('generated edits of durable functions', () => {
         undeclared.filter((counts) => counts[outcome] > 0).length,
         `kinds of edit with ${outcome} runs`,
       ).to.be.above(3);
-  }).timeout(30_000 + SEEDS * 5000);
+  });
 });

@@ -5,6 +5,7 @@ import { fromSteps, type StepContext } from '../../../../machines/actor-system/i
 import { CrashRun } from '../../../../src/tools/testing/crash-run.ts';
 import type { TestSystem } from '../../../../src/tools/testing/index.ts';
 import { isLong } from '../../../long.ts';
+import { hasTypicalSeeds, seeds } from '../../../seeds.ts';
 import {
   EVENT_TYPES,
   interpret,
@@ -17,8 +18,7 @@ import {
   programOf,
 } from './programs.ts';
 
-const FIRST_SEED = Number(process.env.SYNOD_SEED ?? 1);
-const SEEDS = Number(process.env.SYNOD_RUNS ?? (isLong ? 5000 : 120));
+const SEEDS = isLong ? 5000 : 250;
 const CANCELLED_SEEDS = isLong ? 500 : 15;
 const IDLE_MS = 1000;
 
@@ -180,30 +180,28 @@ async function check(seed: number, cancelTurn?: number) {
 describe('generated durable functions', () => {
   it('end as they could without crashes and evictions, and start no step on a result that is lost', async () => {
     const totals = { executions: 0, crashPoints: 0 };
-    for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
-      const { executions, hasCrashed } = await check(seed).catch((error) => {
-        throw Object.assign(error, { message: `SYNOD_SEED=${seed} SYNOD_RUNS=1: ${error.message}` });
-      });
+    for (const seed of seeds(SEEDS)) {
+      const { executions, hasCrashed } = await check(seed);
       totals.executions += executions;
       totals.crashPoints += Number(hasCrashed);
     }
     if (isLong) console.log(totals);
-    expect(totals.executions).to.be.at.least(SEEDS > 100 ? 2 * SEEDS : SEEDS);
-  }).timeout(30_000 + SEEDS * 1000);
+    if (hasTypicalSeeds) expect(totals.executions).to.be.at.least(2 * SEEDS);
+  });
 
   it('clean up only after their work has ended, and lose no cleanup, wherever they are cancelled', async () => {
     const seen = new Set<string>();
-    for (let seed = FIRST_SEED; seed < FIRST_SEED + Math.min(SEEDS, CANCELLED_SEEDS); seed++) {
+    for (const seed of seeds(CANCELLED_SEEDS)) {
       const { turns } = await check(seed);
       for (let turn = 0; turn < turns; turn++) {
         const { outcomes } = await check(seed, turn).catch((error) => {
           throw Object.assign(error, {
-            message: `SYNOD_SEED=${seed} SYNOD_RUNS=1, turn ${turn}: ${error.message}`,
+            message: `turn ${turn}: ${error.message}`,
           });
         });
         for (const outcome of outcomes) seen.add(outcome);
       }
     }
-    if (SEEDS > 100) expect([...seen]).to.have.members(['notStarted', 'failed', 'succeeded', 'unknown']);
-  }).timeout(60_000 + CANCELLED_SEEDS * 10_000);
+    if (hasTypicalSeeds) expect([...seen]).to.have.members(['notStarted', 'failed', 'succeeded', 'unknown']);
+  });
 });

@@ -53,9 +53,7 @@ function countSaves() {
   return Object.assign(counter, { [Symbol.dispose]: () => patched[Symbol.dispose]() });
 }
 
-describe('a wide fan-out', function () {
-  this.timeout(120_000);
-
+describe('a wide fan-out', () => {
   for (const [title, body] of Object.entries(FAN_OUTS)) {
     it(`of ${title} is saved once for the results that are ready, even with a subscriber`, async () => {
       using saves = countSaves();

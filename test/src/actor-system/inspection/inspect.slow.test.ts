@@ -39,9 +39,7 @@ function recorder() {
   };
 }
 
-describe('inspecting the actors of a system', function () {
-  this.timeout(60_000);
-
+describe('inspecting the actors of a system', () => {
   it('reports what XState reports, and ends failed and stopped actors', async () => {
     const expected = recorder();
     const plain = createActor(order, { id: 'o-1', inspect: (event) => expected.events.push(event) }).start();

@@ -3,7 +3,6 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
-import fc from 'fast-check';
 import pg from 'pg';
 import { type ActorSystem, createActorSystem, restoreBackup } from 'synod';
 import type { AnyStateMachine } from 'xstate';
@@ -15,6 +14,7 @@ import { storedShardOn } from '../../../../src/tools/simulation/protocols/actors
 import type { TestSystem } from '../../../../src/tools/testing/index.ts';
 import { TestWorld } from '../../../../src/tools/testing/test-world.ts';
 import { codeOf } from '../../../errors.ts';
+import fc from '../../../fast-check.ts';
 import { moduleBeside } from '../../../files.ts';
 import { isLong } from '../../../long.ts';
 import { usePostgres } from '../../../postgres-server.ts';
@@ -107,7 +107,7 @@ describe('the records of erased actors in virtual time', () => {
           expectErased(await records());
           await expectRevealed(system, false);
         }),
-        { seed: 1, numRuns: isLong ? 300 : 5, endOnFailure: true },
+        { numRuns: isLong ? 300 : 5, endOnFailure: true },
       ));
 });
 
@@ -167,7 +167,7 @@ describe('the records and backups of erased actors', () => {
       expectErased(await records());
     });
     it(`hold no marker ${title}`, () =>
-      fc.assert(property, { seed: 1, numRuns: isLong ? 20 : 1, endOnFailure: true }));
+      fc.assert(property, { numRuns: isLong ? 20 : 1, endOnFailure: true }));
   }
 
   async function crash(system: ActorSystem<Machines>): Promise<void> {

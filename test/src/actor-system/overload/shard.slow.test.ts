@@ -11,9 +11,7 @@ const PATIENT = { timeoutMs: 600_000 };
 const times = <Value>(length: number, call: (index: number) => Promise<Value>): Promise<Value[]> =>
   Promise.all(Array.from({ length }, (_, index) => call(index)));
 
-describe('a shard with a backlog', function () {
-  this.timeout(300_000);
-
+describe('a shard with a backlog', () => {
   it('serves a small actor while the replies of a large one fill the room for its caller', async () => {
     await using world = await ShardWorld.start();
     const [large, small] = await world.until(times(2, (id) => world.system.start('list', { id: `${id}` })));

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect } from 'chai';
-import fc from 'fast-check';
 import { connectActorSystem, createActorSystem, type EncryptionOptions } from 'synod';
+import fc from '../../../fast-check.ts';
 import { isLong } from '../../../long.ts';
 import { usePostgres } from '../../../postgres-server.ts';
 import { PATIENT } from '../../../timeouts.ts';
@@ -75,6 +75,6 @@ describe('the markers of users on PostgreSQL', () => {
       fc.asyncProperty(fc.shuffledSubarray(ALL_PLANTINGS), async (plantings) => {
         expect(await revealed(plantings, { keys: { k1: KEY }, current: 'k1' })).to.deep.equal([[], [], []]);
       }),
-      { seed: 1, numRuns: isLong ? 50 : 1, examples: [[ALL_PLANTINGS]], endOnFailure: true },
+      { numRuns: isLong ? 50 : 1, examples: [[ALL_PLANTINGS]], endOnFailure: true },
     ));
 });

@@ -231,7 +231,7 @@ describe('a fleet on PostgreSQL', () => {
       spawnSync('umount', ['--lazy', folder]);
       rmSync(folder, { recursive: true, force: true });
     }
-  }).timeout(120_000);
+  });
 
   it("follows the database's clock in a process whose own is wrong", async () => {
     await using deployment = new Deployment(server());

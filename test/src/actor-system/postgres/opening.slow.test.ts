@@ -7,7 +7,7 @@ import { Connection } from '../../../../src/actor-system/backends/postgres/sql/c
 import { rejectionOf } from '../../../errors.ts';
 import { moduleBeside, nodeArguments } from '../../../files.ts';
 import { usePostgres } from '../../../postgres-server.ts';
-import { PATIENT } from '../../../timeouts.ts';
+import { PATIENT, PROGRAM_MS_MAX } from '../../../timeouts.ts';
 import { until } from '../../../until.ts';
 import { untilBalanced } from '../harness.ts';
 import { TestSdk } from '../monitoring/sdk.ts';
@@ -241,7 +241,7 @@ describe('opening a system on PostgreSQL', () => {
         ...('listenMetrics' in options && { listenMetrics: server().port }),
       };
       const { stdout } = await promisify(execFile)(process.execPath, [...EXITING, JSON.stringify(all)], {
-        timeout: 120_000,
+        timeout: PROGRAM_MS_MAX,
       });
       expect(stdout).to.include(expected);
       expect(await deployment.owners()).to.deep.equal(Array(SHARDS).fill(null));

@@ -5,7 +5,7 @@ import { type ApplicationTransaction, SynodError } from 'synod';
 import { ormOf } from '../../../../src/actor-system/client/orms.ts';
 import { codeOf, rejectionOf } from '../../../errors.ts';
 import { usePostgres } from '../../../postgres-server.ts';
-import { PATIENT } from '../../../timeouts.ts';
+import { PATIENT, WAIT_MS_MAX } from '../../../timeouts.ts';
 import { until } from '../../../until.ts';
 import { Deployment, type System } from './deployment.ts';
 import { LIBRARIES, type Library, PrismaClient } from './orms.ts';
@@ -45,7 +45,7 @@ describe('the transactions of ORMs', () => {
     const sendThrough = (value: string, $allOperations: (call: Call) => Promise<unknown>): Promise<void> =>
       Object(prisma.$extends({ query: { $allOperations } } as never)).$transaction(
         (transaction: ApplicationTransaction) => ledger.send({ type: 'add', value }, { transaction }),
-        { maxWait: 60_000, timeout: 60_000 },
+        { maxWait: WAIT_MS_MAX, timeout: WAIT_MS_MAX },
       );
     const { code, message } = await rejectionOf(
       sendThrough('diverted', ({ args, query }) => prisma.$transaction([query(args)])),

@@ -16,6 +16,7 @@ import pg from 'pg';
 import postgres from 'postgres';
 import postgres3 from 'postgres-3';
 import type { ApplicationTransaction } from 'synod';
+import { WAIT_MS_MAX } from '../../../timeouts.ts';
 
 type Work<Tx> = (transaction: Tx) => Promise<unknown>;
 
@@ -175,7 +176,7 @@ export const LIBRARIES: Record<string, (url: string) => Library> = {
     const prisma = new PrismaClient({ adapter: new PrismaPg({ connectionString: url }) });
     return {
       // The default limits of a few seconds are too short for a busy machine.
-      transact: (work) => prisma.$transaction(work, { maxWait: 60_000, timeout: 60_000 }),
+      transact: (work) => prisma.$transaction(work, { maxWait: WAIT_MS_MAX, timeout: WAIT_MS_MAX }),
       nest: (transaction, work) => transaction.$transaction(work),
       execute: (transaction, text) => transaction.$executeRawUnsafe(text),
       withOtherClients: (use) => use(prisma).then(() => use(prisma.$extends({}))),

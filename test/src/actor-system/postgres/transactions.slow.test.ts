@@ -1,6 +1,5 @@
 import { deepStrictEqual } from 'node:assert';
 import { expect } from 'chai';
-import fc from 'fast-check';
 import pg from 'pg';
 import { createActorSystem, type SqlTransaction } from 'synod';
 import { placeAmong } from '../../../../machines/actor-system/messages/placement.ts';
@@ -8,6 +7,7 @@ import type { Exchanged } from '../../../../src/actor-system/backends/fleet/data
 import { schemaSql } from '../../../../src/actor-system/backends/postgres/sql/schema.ts';
 import { SqlDatabase } from '../../../../src/actor-system/backends/postgres/sql/sql-database.ts';
 import { codeOf, rejectionOf } from '../../../errors.ts';
+import fc from '../../../fast-check.ts';
 import { moduleBeside } from '../../../files.ts';
 import { usePostgres } from '../../../postgres-server.ts';
 import { PATIENT } from '../../../timeouts.ts';

@@ -48,8 +48,7 @@ async function startWorkload(server: PostgresServer, connectionString = server.u
   }
 }
 
-describe("the simulator's actor workload on three processes that share PostgreSQL", function () {
-  this.timeout(DURATION_MS + 300_000);
+describe("the simulator's actor workload on three processes that share PostgreSQL", () => {
   const server = usePostgres(NOT_DURABLE);
 
   const terminateConnections = async () => {
@@ -61,6 +60,14 @@ describe("the simulator's actor workload on three processes that share PostgreSQ
   it('keeps its guarantees when processes are killed with SIGKILL', async () => {
     await using workload = await startWorkload(server());
     await workload.run(workload.kill);
+  });
+
+  it('keeps its guarantees when a process joins and another closes', async () => {
+    await using workload = await startWorkload(server());
+    await workload.run(async () => {
+      workload.replicas.push(await workload.deployment.spawn(SYSTEM_OPTIONS));
+      expect(await workload.replicas.shift()!.close()).to.equal(0);
+    });
   });
 
   it('keeps its guarantees when a process is stopped until its shards are taken over', async () => {
@@ -82,6 +89,14 @@ describe("the simulator's actor workload on three processes that share PostgreSQ
     await workload.run(async () => {
       if (round++ % 2 === 1) proxy.cutSilently();
       else for (let count = 0; count < 10; count++) await terminateConnections();
+    });
+  });
+
+  it('keeps its guarantees when the server crashes and restarts', async () => {
+    await using workload = await startWorkload(server());
+    await workload.run(async () => {
+      await server().stop('immediate');
+      await server().start();
     });
   });
 

@@ -101,8 +101,7 @@ class Load {
   }
 }
 
-describe(`this release beside ${PREVIOUS}`, function () {
-  this.timeout(600_000);
+describe(`this release beside ${PREVIOUS}`, () => {
   const previous = usePreviousRelease();
   const newPath = temporaryPaths();
   const spawn = useProcesses();
@@ -152,7 +151,7 @@ describe(`this release beside ${PREVIOUS}`, function () {
     await replace(1, previous(), 'kill');
     for (let index = 1; index < places.length; index++) await replace(index, CURRENT);
     for (const index of places.keys()) await replace(index, previous(), index === 0 ? 'kill' : 'close');
-    await replace(0, CURRENT);
+    for (const index of places.keys()) await replace(index, CURRENT);
     await load.check();
   }
 

@@ -1,5 +1,4 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
 import { pack, unpack } from '../../../../actors/encoding/codec.ts';
 import type { JournalWrite } from '../../../../actors/storage/journal.ts';
 import { MemoryJournal } from '../../../../actors/storage/memory-journal.ts';
@@ -21,6 +20,7 @@ import {
   statusWithoutAccounts,
 } from '../../../../src/applications/chat-service/application.ts';
 import { ChatStatus } from '../../../../src/applications/chat-service/chat-status.ts';
+import fc from '../../../fast-check.ts';
 
 const { create, delete: remove, message } = chatServiceOperation;
 const { check, list, fetch } = chatServiceQuery;

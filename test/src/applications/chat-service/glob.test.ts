@@ -1,6 +1,6 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
 import { globMatcher } from '../../../../src/applications/chat-service/glob.ts';
+import fc from '../../../fast-check.ts';
 
 /** A naive reference implementation. Assumes that `[` and `]` appear only as class delimiters. */
 function matchesSlowly(pattern: readonly string[], name: readonly string[]): boolean {

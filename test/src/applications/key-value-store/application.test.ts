@@ -1,5 +1,4 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
 import { pack, unpack } from '../../../../actors/encoding/codec.ts';
 import { MemoryJournal } from '../../../../actors/storage/memory-journal.ts';
 import { ApplicationStore } from '../../../../machines/replication/application/application-store.ts';
@@ -14,6 +13,7 @@ import {
   SCAN_ENTRIES_MAX,
 } from '../../../../src/applications/key-value-store/application.ts';
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../../../src/client/limits.ts';
+import fc from '../../../fast-check.ts';
 
 /** Opens the store with all inputs and outputs passing through msgpack, as they do for a real client. */
 function openKv() {

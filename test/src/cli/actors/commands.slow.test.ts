@@ -313,8 +313,7 @@ describe('synod actors --url', () => {
 });
 
 describe('synod actors --data', () => {
-  it('prints the same as the running system did', async function () {
-    this.timeout(300_000);
+  it('prints the same as the running system did', async () => {
     using workplace = new Workplace();
     const dataDir = join(workplace.path, 'data');
     const lines = ['list --status error', 'history note b', 'dead-letters', 'count', 'show note a', 'list'];

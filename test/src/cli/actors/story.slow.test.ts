@@ -17,9 +17,7 @@ async function metricsOf(system: Shop): Promise<string> {
   return (await fetch(`http://${system.metricsAddress}/metrics`)).text();
 }
 
-describe('an incident, handled with synod actors', function () {
-  this.timeout(300_000);
-
+describe('an incident, handled with synod actors', () => {
   it(`finds, explains and repairs ${FAILED} failed orders among ${ORDERS} without a duplicate payment`, async () => {
     using workplace = new Workplace();
     const [dataDir, ledger] = [join(workplace.path, 'data'), workplace.file('ledger', '')];

@@ -8,9 +8,7 @@ import { usePostgres } from '../../../postgres-server.ts';
 import { needs } from '../../../requirements.ts';
 import { Workplace } from '../synod-process.ts';
 
-describe('synod bench', function () {
-  // The default benchmark of actors opens a dozen systems, while other test files compete for the processors.
-  this.timeout(600_000);
+describe('synod bench', () => {
   let workplace: Workplace;
   beforeEach(() => {
     workplace = new Workplace();
@@ -79,13 +77,13 @@ describe('synod bench', function () {
     for (const measured of ['medianMs', 'bestMs', 'cpuMs']) expect(row[measured]).to.be.above(0);
   });
 
-  it('compares durable and replicated actors, and then measures sends', async () => {
+  it('compares durable and replicated actors on four workloads by default, and then measures sends', async () => {
     const { status, stdout } = await workplace.run([
       'bench',
       '--json',
       '--protocol',
       'actors',
-      ...['--operations', 'ask,durable,memory,createActor', '--rounds', '1', '--seconds', '1'],
+      ...['--rounds', '1', '--seconds', '1'],
     ]);
     expect(status).to.equal(0);
     const all = stdout
@@ -100,7 +98,12 @@ describe('synod bench', function () {
       for (const measured of ['perSecond', 'cpuUs']) expect(row?.[measured]).to.be.above(0);
     expect(memory?.historyRatio).to.be.above(0);
     expect(rows.map(({ operation, inFlight, system }) => `${operation} ${inFlight} ${system}`)).to.deep.equal(
-      [...['ask 1 durable', 'ask 1 replicated', 'ask 1 key-value', 'ask 256 durable', 'ask 256 replicated']],
+      [
+        ...['ask 1 durable', 'ask 1 replicated', 'ask 1 key-value', 'ask 256 durable', 'ask 256 replicated'],
+        ...['workflow 1 durable', 'workflow 1 replicated', 'workflow 256 durable', 'workflow 256 replicated'],
+        ...['ask-100kb 256 durable', 'ask-100kb 256 replicated'],
+        ...['request-100kb 256 durable', 'request-100kb 256 replicated'],
+      ],
     );
     for (const row of rows)
       for (const measured of ['perSecond', 'p50Ms', 'p99Ms', 'flushes']) expect(row[measured]).to.be.above(0);
@@ -207,13 +210,13 @@ describe('synod bench', function () {
     expect(workplace.leftBehind).to.deep.equal([]);
   });
 
-  it('reports messages and flushes per operation for both 2PC coordinators', async () => {
+  it('reports messages and flushes per operation for Paxos and both 2PC coordinators', async () => {
     const args = ['--operations', 'write', '--in-flight', '4', '--seconds', '1', '--rounds', '1'];
     const { status, stdout } = await workplace.run([
       'bench',
       '--json',
       '--protocol',
-      '2pc',
+      'paxos,2pc',
       '--coordinator',
       'single,replicated',
       ...args,
@@ -224,6 +227,7 @@ describe('synod bench', function () {
       .split('\n')
       .map((line) => JSON.parse(line));
     expect(rows.map(({ protocol, coordinator }) => [protocol, coordinator])).to.deep.equal([
+      ['paxos', undefined],
       ['2pc', 'single'],
       ['2pc', 'replicated'],
     ]);

@@ -15,6 +15,7 @@ import { ROOT } from '../../../files.ts';
 import { installPackage, packPackage } from '../../../packed-package.ts';
 import { needs } from '../../../requirements.ts';
 import { useFolderOnce, useTemporaryFolder } from '../../../temporary-folder.ts';
+import { PROGRAM_MS_MAX } from '../../../timeouts.ts';
 import { Workplace } from '../synod-process.ts';
 
 const COPIED = ['machines.test.ts', 'machines.ts', 'server.ts', 'shop.ts', 'tsconfig.json'];
@@ -40,7 +41,7 @@ describe('synod init', () => {
       cwd,
       env: { ...process.env, npm_config_user_agent: `${manager}/1.0.0 npm/? node/v20.15.0` },
       encoding: 'utf8',
-      timeout: 60_000,
+      timeout: PROGRAM_MS_MAX,
       killSignal: 'SIGKILL',
     });
 

@@ -3,6 +3,7 @@ import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
 import { simulateCommand } from '../../../../src/cli/commands/simulate-command.ts';
 import { UsageError } from '../../../../src/support/exit-status.ts';
+import { SIMULATED_PROTOCOL_NAMES } from '../../../../src/tools/simulation/protocols/index.ts';
 import { moduleBeside } from '../../../files.ts';
 import { ended, Workplace } from '../synod-process.ts';
 
@@ -16,7 +17,7 @@ describe('synod simulate', () => {
   });
   afterEach(() => workplace[Symbol.dispose]());
 
-  for (const protocol of ['eventual', '2pc']) {
+  for (const protocol of SIMULATED_PROTOCOL_NAMES) {
     it(`reports the seed count and no violations for ${protocol}`, async () => {
       const args = ['simulate', '--protocol', protocol, '--seeds', '2', '--seed-from', '5'];
       const { status, stdout, stderr } = await workplace.run(args);
@@ -53,7 +54,7 @@ describe('synod simulate', () => {
       '--protocol',
       FAULTY,
       '--seeds',
-      '3',
+      '12',
       '--nodes',
       '3',
       '--faults',
@@ -61,7 +62,7 @@ describe('synod simulate', () => {
     ];
     const { status, stdout } = await workplace.run(args);
     expect(status).to.equal(1);
-    expect(stdout).to.match(/faulty-paxos: 3 seeds, [1-9]\d* violated/);
+    expect(stdout).to.match(/faulty-paxos: 12 seeds, [1-9]\d* violated/);
     expect(stdout).to.match(/^seed \d+ failed\n {2}[a-z ,]+: .*\n/m);
     expect(stdout).to.match(/\n {2}last steps:\n +\d+\.\d{3} ms {2}\S/);
     const [, again] = / {2}reproduce: npx synod (.*)\n/.exec(stdout) ?? [];

@@ -17,8 +17,7 @@ const KEYS = 10;
 /** The size of each value: the write's sequence number, followed by filler bytes. */
 const VALUE_BYTES = 20_000;
 
-describe('backup and restore', function () {
-  this.timeout(120_000);
+describe('backup and restore', () => {
   let folder = '';
   beforeEach(() => {
     folder = mkdtempSync(join(tmpdir(), 'synod-test-'));

@@ -3,6 +3,7 @@ import { createSimulatedCluster } from '../../../../src/tools/simulation/index.t
 import type { SimulatedEventualClusterOptions } from '../../../../src/tools/simulation/simulated-cluster.ts';
 import { driverOf } from '../../../drive.ts';
 import { codeOf } from '../../../errors.ts';
+import { seeds } from '../../../seeds.ts';
 
 const LIMIT_MS = 60_000;
 
@@ -67,7 +68,7 @@ describe('EventualCluster', () => {
   });
 
   it("accepts a new server's first write immediately, even if its links are cut as it joins", async () => {
-    for (let seed = 1; seed <= 30; seed++) {
+    for (const seed of seeds(30)) {
       const { cluster, world, drive, client } = await simulated({ nodes: 4, seed });
       await drive((await client(0)).put('k', 'v'));
       await world.run(world.clock.now() + 1000);

@@ -1,14 +1,13 @@
 import { expect } from 'chai';
 import { connectActorSystem } from 'synod';
 import { moduleBeside } from '../../../files.ts';
+import { WAIT_MS_MAX } from '../../../timeouts.ts';
 import { Processes } from './processes.ts';
 
 type Machines = typeof import('../../actor-system/machines.ts');
 const machines = moduleBeside('../../actor-system/machines', import.meta.url);
 
-describe('an actor system with one process per node', function () {
-  this.timeout(300_000);
-
+describe('an actor system with one process per node', () => {
   it("resumes promises and delays when the leader's process is killed", async () => {
     await using processes = await Processes.start('raft', 3, { optionsOf: () => ({ machines }) });
     const { members } = processes;
@@ -24,7 +23,7 @@ describe('an actor system with one process per node', function () {
 
     const leader = (await system.status()).leader!;
     await processes.end(leader, 'SIGKILL');
-    const longTimeout = { timeoutMs: 60_000 };
+    const longTimeout = { timeoutMs: WAIT_MS_MAX };
     expect((await counter.ask({ type: 'add' }, longTimeout)).context.count).to.equal(2);
     const { context } = await worker.waitFor(({ status }) => status === 'done', longTimeout);
     // The keys show a single run of each promise, regardless of which node ran it.

@@ -6,9 +6,7 @@ import { Processes } from './processes.ts';
 const DURATION_MS = isLong ? 180_000 : 4_000;
 const NODES = 3;
 
-describe('the actor simulation workload on three processes', function () {
-  this.timeout(DURATION_MS + 300_000);
-
+describe('the actor simulation workload on three processes', () => {
   it('keeps its guarantees when the leader or all processes are killed with SIGKILL', async () => {
     using rounds = new WorkloadRounds();
     const { machines, ...actorSettings } = SYSTEM_OPTIONS;

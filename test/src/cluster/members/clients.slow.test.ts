@@ -13,6 +13,7 @@ import {
 } from 'synod';
 import { codeOf } from '../../../errors.ts';
 import { moduleBeside, nodeArguments } from '../../../files.ts';
+import { WAIT_MS_MAX } from '../../../timeouts.ts';
 import { Hosts } from './hosts.ts';
 
 type Machines = typeof import('../../actor-system/machines.ts');
@@ -31,7 +32,7 @@ describe('a client of a multi-host cluster', () => {
       ...quiet,
       onWarning: (warning) => warnings.push((warning as { code?: string }).code),
     });
-    const store = openKeyValueStore(await cluster.client({ timeoutMs: 60_000 }));
+    const store = openKeyValueStore(await cluster.client({ timeoutMs: WAIT_MS_MAX }));
     await store.put('colour', 'red');
     await cluster.backUp(hosts.path('backup'));
     await store.put('colour', 'green');
@@ -80,8 +81,8 @@ describe('a client of a multi-host cluster', () => {
     const cutOff = await zero.joined;
     for (const other of [1, 2]) await cutOff.disconnect(0, other);
     await (await one.store()).put('colour', 'green');
-    await using cluster = await connectCluster({ members: hosts.members, ...quiet, timeoutMs: 60_000 });
-    expect(await openKeyValueStore(await cluster.client({ timeoutMs: 60_000 })).get('colour')).to.equal(
+    await using cluster = await connectCluster({ members: hosts.members, ...quiet, timeoutMs: WAIT_MS_MAX });
+    expect(await openKeyValueStore(await cluster.client({ timeoutMs: WAIT_MS_MAX })).get('colour')).to.equal(
       'green',
     );
 
@@ -102,7 +103,11 @@ describe('a client of a multi-host cluster', () => {
   it('does not count a node that was started with --join and never added', async () => {
     await using hosts = await Hosts.open('raft', 2);
     const zero = hosts.start(0, { members: { 0: hosts.members[0] } });
-    await using cluster = await connectCluster({ members: [hosts.members[0]!], ...quiet, timeoutMs: 60_000 });
+    await using cluster = await connectCluster({
+      members: [hosts.members[0]!],
+      ...quiet,
+      timeoutMs: WAIT_MS_MAX,
+    });
     await zero.joined;
     const synod = nodeArguments(moduleBeside('../../../../src/cli/main', import.meta.url));
     const list = `0=${hosts.members[0]},7=${hosts.members[1]}`;

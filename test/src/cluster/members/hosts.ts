@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Cluster, joinCluster, type KeyValueStore, kv, openKeyValueStore } from 'synod';
 import { freeAddress } from '../../../../actors/hosts/processes/free-address.ts';
+import { WAIT_MS_MAX } from '../../../timeouts.ts';
 
 /** A member that runs in this process. It may never finish joining. */
 export interface Member {
@@ -69,7 +70,7 @@ export class Hosts implements AsyncDisposable {
         while (!reports.some((report) => pattern.test(report))) await sleep(10);
         return reports.find((report) => pattern.test(report))!;
       },
-      store: async () => openKeyValueStore(await (await joined).client({ timeoutMs: 60_000 })),
+      store: async () => openKeyValueStore(await (await joined).client({ timeoutMs: WAIT_MS_MAX })),
       async stop() {
         stopping.abort();
         await (await joined.catch(() => undefined))?.[Symbol.asyncDispose]();

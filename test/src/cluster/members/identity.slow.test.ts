@@ -3,42 +3,45 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { expect } from 'chai';
 import { connectCluster, kv } from 'synod';
+import { WAIT_MS_MAX } from '../../../timeouts.ts';
 import { expectRepaired, Hosts } from './hosts.ts';
 
 describe('a node on its own host', () => {
-  it('sets corrupt files aside only when a majority can repair the node: paxos', async () => {
-    await using hosts = await Hosts.open('paxos');
-    const [, one, two] = await hosts.found();
-    await Promise.all([one.stop(), two.stop()]);
-    writeFileSync(hosts.path(1, 1, 'journal', 'data.mdb'), Buffer.alloc(65_536, 7));
-    const damaged = hosts.start(1);
-    expect(await damaged.reported(/SYNOD_WAITING/))
-      .to.contain('cannot be read')
-      .and.contain(`node 2 at ${hosts.members[2]}`);
-    expect(existsSync(hosts.path(1, 1, 'journal.damaged-1'))).to.equal(false);
-    hosts.start(2);
-    await expectRepaired(damaged, 1, 'red');
-    expect(existsSync(hosts.path(1, 1, 'journal.damaged-1'))).to.equal(true);
-  });
+  for (const protocol of ['raft', 'paxos'] as const) {
+    it(`sets corrupt files aside only when a majority can repair the node: ${protocol}`, async () => {
+      await using hosts = await Hosts.open(protocol);
+      const [, one, two] = await hosts.found();
+      await Promise.all([one.stop(), two.stop()]);
+      writeFileSync(hosts.path(1, 1, 'journal', 'data.mdb'), Buffer.alloc(65_536, 7));
+      const damaged = hosts.start(1);
+      expect(await damaged.reported(/SYNOD_WAITING/))
+        .to.contain('cannot be read')
+        .and.contain(`node 2 at ${hosts.members[2]}`);
+      expect(existsSync(hosts.path(1, 1, 'journal.damaged-1'))).to.equal(false);
+      hosts.start(2);
+      await expectRepaired(damaged, 1, 'red');
+      expect(existsSync(hosts.path(1, 1, 'journal.damaged-1'))).to.equal(true);
+    });
 
-  it('is repaired after a wipe or a rollback, and keeps its cluster id: paxos', async () => {
-    await using hosts = await Hosts.open('paxos');
-    const [zero, one] = await hosts.found();
-    await one.stop();
-    cpSync(hosts.path(1), hosts.path('copy'), { recursive: true });
-    for (const [copy, colour] of [
-      [undefined, 'green'],
-      [hosts.path('copy'), 'blue'],
-    ] as const) {
-      await (await zero.store()).put('colour', colour);
-      hosts.replaceFolder(1, copy);
-      const again = hosts.start(1);
-      await again.reported(/SYNOD_REJOINING/);
-      await expectRepaired(again, 1, colour);
-      expect((await again.joined).id).to.equal((await zero.joined).id);
-      await again.stop();
-    }
-  });
+    it(`is repaired after a wipe or a rollback, and keeps its cluster id: ${protocol}`, async () => {
+      await using hosts = await Hosts.open(protocol);
+      const [zero, one] = await hosts.found();
+      await one.stop();
+      cpSync(hosts.path(1), hosts.path('copy'), { recursive: true });
+      for (const [copy, colour] of [
+        [undefined, 'green'],
+        [hosts.path('copy'), 'blue'],
+      ] as const) {
+        await (await zero.store()).put('colour', colour);
+        hosts.replaceFolder(1, copy);
+        const again = hosts.start(1);
+        await again.reported(/SYNOD_REJOINING/);
+        await expectRepaired(again, 1, colour);
+        expect((await again.joined).id).to.equal((await zero.joined).id);
+        await again.stop();
+      }
+    });
+  }
 
   it('rejoins if its folder is found to be an old copy while it loads its program', async () => {
     await using hosts = await Hosts.open('raft');
@@ -100,7 +103,7 @@ describe('a node on its own host', () => {
     await using other = await connectCluster({
       members: hosts.members,
       onNodeEnded: () => {},
-      timeoutMs: 60_000,
+      timeoutMs: WAIT_MS_MAX,
     });
     await other.whenUp(1);
     await other.addNode();

@@ -1,6 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect } from 'chai';
 import { type Cluster, connectCluster, openKeyValueStore } from 'synod';
+import { WAIT_MS_MAX } from '../../../timeouts.ts';
 import { Processes } from './processes.ts';
 
 /** Polls until a leader is reported, since a busy node may respond late. */
@@ -17,7 +18,7 @@ describe('a cluster with one process per node', () => {
       await using processes = await Processes.start(protocol, 3);
       const { members } = processes;
       await using cluster = await connectCluster({ members, onNodeEnded: () => {} });
-      const store = openKeyValueStore(await cluster.client({ timeoutMs: 60_000 }));
+      const store = openKeyValueStore(await cluster.client({ timeoutMs: WAIT_MS_MAX }));
       await store.put('colour', 'blue');
 
       const leader = await leaderOf(cluster);
@@ -38,7 +39,7 @@ describe('a cluster with one process per node', () => {
     await using processes = await Processes.start('raft', 3);
     const { members } = processes;
     await using cluster = await connectCluster({ members, onNodeEnded: () => {} });
-    const store = openKeyValueStore(await cluster.client({ timeoutMs: 60_000 }));
+    const store = openKeyValueStore(await cluster.client({ timeoutMs: WAIT_MS_MAX }));
     await store.put('colour', 'blue');
     await processes.add(3);
     while (!cluster.nodes.includes(3)) await pause(20);
@@ -57,7 +58,7 @@ describe('a cluster with one process per node', () => {
     await using processes = await Processes.start('2pc', 3);
     const { members } = processes;
     await using cluster = await connectCluster({ protocol: '2pc', members, onNodeEnded: () => {} });
-    const client = await cluster.client({ timeoutMs: 60_000 });
+    const client = await cluster.client({ timeoutMs: WAIT_MS_MAX });
     const transaction = client.begin();
     transaction.put('ann', '6');
     transaction.put('ben', '4');
@@ -71,7 +72,7 @@ describe('a cluster with one process per node', () => {
     const { members } = processes;
     await using cluster = await connectCluster({ protocol: 'eventual', members, onNodeEnded: () => {} });
     await Promise.all([cluster.whenUp(0), cluster.whenUp(1)]);
-    const client = await cluster.client({ node: 0, timeoutMs: 60_000 });
+    const client = await cluster.client({ node: 0, timeoutMs: WAIT_MS_MAX });
     await client.put('colour', 'blue');
     await cluster.stabilize();
     await client.moveTo(1);

@@ -2,6 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { expect } from 'chai';
 import { connectCluster, nats, openKeyValueStore } from 'synod';
 import { NatsServer, needsNatsServer } from '../../../nats-server.ts';
+import { WAIT_MS_MAX } from '../../../timeouts.ts';
 import { Processes } from './processes.ts';
 
 const ACCOUNTS = `
@@ -12,7 +13,6 @@ const ACCOUNTS = `
   ] }`;
 
 describe('a cluster over NATS', function () {
-  this.timeout(120_000);
   needsNatsServer(this);
 
   it('recovers when the leader or the NATS server is killed', async () => {
@@ -25,7 +25,7 @@ describe('a cluster over NATS', function () {
       onNodeEnded: () => {},
     });
     expect(cluster.nodes).to.deep.equal([0, 1, 2]);
-    const store = openKeyValueStore(await cluster.client({ timeoutMs: 60_000 }));
+    const store = openKeyValueStore(await cluster.client({ timeoutMs: WAIT_MS_MAX }));
     const large = 'blue '.repeat(100_000);
     await store.put('colour', large);
     expect(await store.get('colour')).to.equal(large);

@@ -4,15 +4,14 @@ import { expect } from 'chai';
 import { connectCluster, openKeyValueStore } from 'synod';
 import { checkLinearizability, HistoryRecorder } from '../../../../src/tools/checks/index.ts';
 import { isLong } from '../../../long.ts';
+import { WAIT_MS_MAX } from '../../../timeouts.ts';
 import { Processes } from './processes.ts';
 
 const KEYS = ['a', 'b', 'c'];
 /** Writers without a pause take the processors from the processes that are starting. */
 const PAUSE_MS = 20;
 
-describe('releases with different wire versions', function () {
-  this.timeout(300_000);
-
+describe('releases with different wire versions', () => {
   it('interoperate during a rolling upgrade under write load', async () => {
     await using processes = await Processes.start('raft', 3);
     await using cluster = await connectCluster({ members: processes.members, onNodeEnded: () => {} });
@@ -20,7 +19,7 @@ describe('releases with different wire versions', function () {
     const last = new Map<string, string>();
     let isOver = false;
     const writers = KEYS.map(async (key) => {
-      const store = openKeyValueStore(await cluster.client({ timeoutMs: 60_000 }));
+      const store = openKeyValueStore(await cluster.client({ timeoutMs: WAIT_MS_MAX }));
       for (let number = 0; !isOver; number++) {
         const written = recorder.invoke({ process: key, f: 'put', key, value: String(number) });
         await store.put(key, String(number));
@@ -58,7 +57,7 @@ describe('releases with different wire versions', function () {
     isOver = true;
     await Promise.all(writers);
 
-    const limits = { clock: performance, timeLimitMs: 20_000 };
+    const limits = { clock: performance, timeLimitMs: WAIT_MS_MAX };
     expect(checkLinearizability(recorder.history, 'kv', limits).verdict).to.equal('ok');
     await cluster.settled();
     const store = openKeyValueStore(await cluster.client());

@@ -13,9 +13,7 @@ const CLUSTERS = [
 const FIRST_HEALTH_MS_MAX = 2000;
 const FASTEST_HEALTH_MS_MAX = 250;
 
-describe('the metrics of nodes in separate processes', function () {
-  this.timeout(120_000);
-
+describe('the metrics of nodes in separate processes', () => {
   for (const [protocol, options] of CLUSTERS)
     it(`report one leader, and then its loss without delaying /health: ${[protocol, ...Object.values(options)].join(', ')}`, async () => {
       const addresses = [await freeAddress(), await freeAddress(), await freeAddress()];

@@ -6,8 +6,7 @@ import { expect } from 'chai';
 import { joinCluster, kv, openKeyValueStore } from 'synod';
 import { freeAddress } from '../../../../actors/hosts/processes/free-address.ts';
 
-describe('the /health and /metrics endpoints', function () {
-  this.timeout(120_000);
+describe('the /health and /metrics endpoints', () => {
   let folder = '';
   beforeEach(() => {
     folder = mkdtempSync(join(tmpdir(), 'synod-test-'));

@@ -65,24 +65,29 @@ describe('TransactionCluster with real threads and disks', () => {
     ['is corrupt', (file) => writeFileSync(file, 'this is no journal'), 'SYNOD_CORRUPT_JOURNAL'],
     ['is missing', (file) => rmSync(file), 'SYNOD_CORRUPT_JOURNAL'],
   ];
-  for (const [node, kind] of ['journal', 'journal', 'store'].entries()) {
-    const [what, damage, code] = damages[node % damages.length]!;
-    it(`fails to start, without changing any files, if the ${kind} of node ${node} ${what}`, async () => {
-      await fill();
-      damage(join(folder, String(node), kind, 'data.mdb'));
-      const before = readdirSync(folder, { recursive: true }).map(String).sort();
-      const refused = await createCluster({ ...options, dataDir: folder }).catch(
-        (error: SynodError) => error,
-      );
-      expect(refused).to.have.property('code', code);
-      expect(refused)
-        .to.have.property('message')
-        .that.includes(join(folder, String(node), kind));
-      const isLasting = (name: string) => !name.startsWith('in-use-by');
-      expect(readdirSync(folder, { recursive: true }).map(String).filter(isLasting).sort()).to.deep.equal(
-        before.filter(isLasting),
-      );
-    });
+  for (const [what, damage, code] of damages) {
+    for (const [node, kind] of [
+      [0, 'journal'],
+      [1, 'journal'],
+      [2, 'store'],
+    ] as const) {
+      it(`fails to start, without changing any files, if the ${kind} of node ${node} ${what}`, async () => {
+        await fill();
+        damage(join(folder, String(node), kind, 'data.mdb'));
+        const before = readdirSync(folder, { recursive: true }).map(String).sort();
+        const refused = await createCluster({ ...options, dataDir: folder }).catch(
+          (error: SynodError) => error,
+        );
+        expect(refused).to.have.property('code', code);
+        expect(refused)
+          .to.have.property('message')
+          .that.includes(join(folder, String(node), kind));
+        const isLasting = (name: string) => !name.startsWith('in-use-by');
+        expect(readdirSync(folder, { recursive: true }).map(String).filter(isLasting).sort()).to.deep.equal(
+          before.filter(isLasting),
+        );
+      });
+    }
   }
 
   it('fails to start if a record is corrupt, and names the record', async () => {

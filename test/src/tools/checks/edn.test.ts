@@ -1,5 +1,4 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
 import { DocumentReader, readEdn } from '../../../../src/tools/checks/formats/document-reader.ts';
 import {
   type Edn,
@@ -10,6 +9,7 @@ import {
   writeEdn,
 } from '../../../../src/tools/checks/formats/edn.ts';
 import { DocumentError } from '../../../../src/tools/checks/formats/text-scanner.ts';
+import fc from '../../../fast-check.ts';
 
 const keywords = fc.stringMatching(/^[a-z][a-z0-9*!?<>.-]{0,8}$/).map((name) => new Keyword(name));
 const plain: fc.Arbitrary<Edn> = fc.oneof(

@@ -1,5 +1,4 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
 import {
   checkLinearizability,
   type EndCall,
@@ -9,6 +8,7 @@ import {
   type SequentialModel,
   type Value,
 } from '../../../../src/tools/checks/index.ts';
+import fc from '../../../fast-check.ts';
 import { mayHaveHappened, ordersOf, respectsRealTime } from './brute-force.ts';
 
 /** Returns the register's value after an operation, or undefined if the operation's result is impossible. */

@@ -1,5 +1,4 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
 import {
   BadHistoryError,
   checkLinearizability,
@@ -17,6 +16,7 @@ import {
   writeEdnLines,
   writeJsonLines,
 } from '../../../../src/tools/checks/index.ts';
+import fc from '../../../fast-check.ts';
 
 const PUT = '{:process 0, :type :invoke, :f :put, :key "x", :value "1"}';
 const PUT_OK = '{:process 0, :type :ok, :f :put, :key "x", :value "1"}';

@@ -1,5 +1,4 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
 import {
   checkSerializability,
   type EndCall,
@@ -9,6 +8,7 @@ import {
   type Outcome,
   type Value,
 } from '../../../../src/tools/checks/index.ts';
+import fc from '../../../fast-check.ts';
 import { mayHaveHappened, ordersOf, respectsRealTime } from './brute-force.ts';
 
 type Kind = 'append' | 'w';

@@ -1,5 +1,4 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
 import {
   checkSessions,
   type History,
@@ -8,6 +7,7 @@ import {
   SESSION_GUARANTEES,
   type SessionGuarantee,
 } from '../../../../src/tools/checks/index.ts';
+import fc from '../../../fast-check.ts';
 import { ordersOf } from './brute-force.ts';
 
 interface Plan {

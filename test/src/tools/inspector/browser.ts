@@ -2,6 +2,7 @@ import { accessSync, constants } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { type Browser, chromium, type LaunchOptions, type Page } from 'playwright-core';
 import { needs } from '../../../requirements.ts';
+import { WAIT_MS_MAX } from '../../../timeouts.ts';
 
 const NAMES = ['chromium', 'chromium-browser', 'google-chrome'];
 
@@ -45,7 +46,7 @@ export async function openPage(
   const viewport = { width: 1280, height: 720 };
   // Reduced motion disables animations, so elements reach their final positions immediately.
   const page = await browser.newPage({ viewport, colorScheme, reducedMotion: 'reduce' });
-  page.setDefaultTimeout(60_000);
+  page.setDefaultTimeout(WAIT_MS_MAX);
   const faults: string[] = [];
   page.on('request', (request) => {
     if (!request.url().startsWith(url)) faults.push(request.url());

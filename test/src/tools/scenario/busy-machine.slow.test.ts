@@ -14,15 +14,16 @@ const BUSY_THREADS = 8;
 const TIMES = isLong ? 5 : 1;
 
 describe('a two-client script under CPU load', () => {
-  it('prints the messages of both clients in script order with raft', async function () {
-    this.timeout(600_000);
-    const busy = Array.from({ length: BUSY_THREADS }, () => new Worker('for (;;) {}', { eval: true }));
-    try {
-      for (let time = 0; time < TIMES; time++) expect(await run('raft')).to.deep.equal(EXPECTED);
-    } finally {
-      await Promise.all(busy.map((worker) => worker.terminate()));
-    }
-  });
+  for (const protocol of ['paxos', 'raft'] as const) {
+    it(`prints the messages of both clients in script order with ${protocol}`, async () => {
+      const busy = Array.from({ length: BUSY_THREADS }, () => new Worker('for (;;) {}', { eval: true }));
+      try {
+        for (let time = 0; time < TIMES; time++) expect(await run(protocol)).to.deep.equal(EXPECTED);
+      } finally {
+        await Promise.all(busy.map((worker) => worker.terminate()));
+      }
+    });
+  }
 });
 
 /** The two clients alternate every 50 messages. */

@@ -1,8 +1,8 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
 import { LineReader } from '../../../../src/tools/scenario/line-reader.ts';
 import { key, prefix, value } from '../../../../src/tools/scenario/store-arguments.ts';
 import { entryLine } from '../../../../src/tools/shell/shell-values.ts';
+import fc from '../../../fast-check.ts';
 
 function typed(line: string): readonly [key: string, value: string] {
   const reader = new LineReader(line);

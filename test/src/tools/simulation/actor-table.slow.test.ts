@@ -1,7 +1,7 @@
 import type { ActorRows } from '../../../../machines/actor-system/shard/state/actor-rows.ts';
 import { experiment } from '../../../../src/tools/simulation/experiment.ts';
 import { actors } from '../../../../src/tools/simulation/protocols/actors/actors.ts';
-import { isLong } from '../../../long.ts';
+import { seeds } from '../../../seeds.ts';
 import { patch } from './support/actor-bugs.ts';
 import { prototypeOf } from './support/growth-bugs.ts';
 import { firstViolation } from './support/seek-seeds.ts';
@@ -24,7 +24,7 @@ const run = (seed: number) =>
   });
 
 describe('the simulation of the table of actors', () => {
-  for (let seed = 1; seed <= (isLong ? 300 : WORKLOADS.length); seed++)
+  for (const seed of seeds(WORKLOADS.length, 300))
     it(`violates no invariant with seed ${seed}`, () => run(seed));
 
   const BUGS: Record<string, (note: ActorRows['note']) => ActorRows['note']> = {
@@ -37,10 +37,10 @@ describe('the simulation of the table of actors', () => {
         note.call(this, key, summary);
       },
   };
-  for (const [what, plant] of Object.entries(BUGS))
+  for (const [what, spoil] of Object.entries(BUGS))
     it(`finds the planted bug: ${what}`, async () => {
       const rows = await prototypeOf<ActorRows>('shard/state/actor-rows', 'ActorRows');
-      using _planted = patch(rows, { note: plant(rows.note) });
-      await firstViolation({ suite, what, invariant }, run);
+      const plant = () => patch(rows, { note: spoil(rows.note) });
+      await firstViolation({ suite, what, invariant, plant }, run);
     });
 });

@@ -15,9 +15,7 @@ async function run(seed: number): Promise<Counts> {
   return counts;
 }
 
-describe('simulated actor systems', function () {
-  this.timeout(isLong ? 3_600_000 : 600_000);
-
+describe('simulated actor systems', () => {
   it('violate no invariant, and reach every counted situation', async () => {
     await run(DELAYS_A_FAILURE);
     const situations = ['durable', 'raft', 'paxos'];

@@ -1,5 +1,4 @@
 import { expect } from 'chai';
-import { freshSeed } from '../../../../actors/platform/real-time.ts';
 import {
   SIMULATED_PROTOCOL_NAMES,
   SIMULATED_PROTOCOLS,
@@ -9,12 +8,11 @@ import { inspectCommandFor } from '../../../../src/tools/simulation/swarm/comman
 import { examine } from '../../../../src/tools/simulation/swarm/examine.ts';
 import type { SwarmSettings } from '../../../../src/tools/simulation/swarm/swarm.ts';
 import { isLong } from '../../../long.ts';
+import { seeds } from '../../../seeds.ts';
 
 /** To run more seeds: npx synod simulate --protocol raft --seeds 10000 */
-const SEEDS = isLong ? 500 : 2;
-const SEEDS_PER_MIX = isLong ? 50 : 1;
-/** Long runs use different seeds each time. A failure reports its seed. */
-const FIRST_SEED = isLong ? freshSeed() : 1;
+const SEEDS = isLong ? 500 : 20;
+const SEEDS_PER_MIX = isLong ? 50 : 2;
 
 type Settings = SwarmSettings & { readonly protocol: SimulatedProtocolName };
 
@@ -58,32 +56,26 @@ const MIXES: Readonly<Record<string, Settings>> = {
 };
 
 /** Runs the seeds on this thread, because a new thread takes longer to warm up than to run a few seeds. */
-async function failuresOf(settings: Settings, count: number): Promise<string[]> {
-  const failures: string[] = [];
-  for (let seed = FIRST_SEED; seed < FIRST_SEED + count; seed++) {
+async function expectNoFailure(settings: Settings, count: number): Promise<void> {
+  for (const seed of seeds(count)) {
     const { failure } = await examine({
       ...settings,
       protocol: SIMULATED_PROTOCOLS[settings.protocol],
       seed,
     });
     if (failure !== undefined)
-      failures.push(`seed ${seed}: ${failure.message}\nto inspect: ${inspectCommandFor(settings, seed)}`);
+      expect.fail(`${failure.message}\nto inspect: ${inspectCommandFor(settings, seed)}`);
   }
-  return failures;
 }
 
-describe('simulated runs with injected faults', function () {
-  this.timeout(isLong ? 3_600_000 : 300_000);
+describe('simulated runs with injected faults keep all invariants and recover', () => {
+  for (const protocol of SIMULATED_PROTOCOL_NAMES.filter((name) => name !== 'actors'))
+    it(`in the protocol ${protocol}`, () => expectNoFailure({ protocol }, SEEDS));
 
-  for (const protocol of SIMULATED_PROTOCOL_NAMES) {
-    it(`keep all invariants and recover in ${SEEDS} seeds of ${protocol}`, async () => {
-      expect(await failuresOf({ protocol }, SEEDS)).to.deep.equal([]);
-    });
-  }
+  // postgres.slow.test.ts runs as many seeds of the remaining mode.
+  for (const mode of ['durable', 'raft', 'paxos'])
+    it(`in ${mode} actor systems`, () => expectNoFailure({ protocol: 'actors', settings: { mode } }, SEEDS));
 
-  for (const [mix, settings] of Object.entries(MIXES)) {
-    it(`keep all invariants and recover in ${SEEDS_PER_MIX} seeds of ${mix}`, async () => {
-      expect(await failuresOf(settings, SEEDS_PER_MIX)).to.deep.equal([]);
-    });
-  }
+  for (const [mix, settings] of Object.entries(MIXES))
+    it(`in ${mix}`, () => expectNoFailure(settings, SEEDS_PER_MIX));
 });

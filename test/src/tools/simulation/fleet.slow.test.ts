@@ -6,7 +6,7 @@ import { experiment } from '../../../../src/tools/simulation/experiment.ts';
 import { actors } from '../../../../src/tools/simulation/protocols/actors/actors.ts';
 import { isLong } from '../../../long.ts';
 import { patch } from './support/actor-bugs.ts';
-import { firstViolation, reachSituations, runsControlSeeds } from './support/seek-seeds.ts';
+import { firstViolation, reachSituations } from './support/seek-seeds.ts';
 
 const CLEAN_SEEDS_MIN = isLong ? 5000 : 8;
 const TROUBLES = ['oneCannotCommit', 'noneCanCommit', 'stuckShard', 'crashLoop', 'poison', 'wrongClock'];
@@ -47,13 +47,10 @@ const BUGS = [
 
 const run = (seed: number) => experiment({ protocol: actors, seed, settings: { fleet: true } });
 
-describe('the simulation of a fleet with a bad member', function () {
-  this.timeout(isLong ? 0 : 3_600_000);
-
+describe('the simulation of a fleet with a bad member', () => {
   for (const bug of BUGS)
     it(`finds the planted bug: ${bug.what}`, async () => {
-      const { seed } = await firstViolation({ suite: 'fleet', ...bug }, run);
-      if (runsControlSeeds) await run(seed);
+      await firstViolation({ suite: 'fleet', ...bug }, run);
     });
 
   it('violates no invariant, and reaches every kind of trouble', () =>

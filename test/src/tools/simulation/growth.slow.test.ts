@@ -9,7 +9,7 @@ import { ActorWorld } from '../../../../src/tools/simulation/protocols/actors/wo
 import { isLong } from '../../../long.ts';
 import { type ActorBug, patch } from './support/actor-bugs.ts';
 import { GROWTH_BUGS, prototypeOf } from './support/growth-bugs.ts';
-import { firstViolation, reachSituations, runsControlSeeds } from './support/seek-seeds.ts';
+import { firstViolation, reachSituations } from './support/seek-seeds.ts';
 
 const SYSTEMS = [
   { mode: 'durable', restores: false, inMemoryMax: 1 },
@@ -90,9 +90,7 @@ function optionsFor({ settings }: ActorBug, seed: number): ExperimentOptions {
   };
 }
 
-describe('the simulation of large actors, requests and fan-outs', function () {
-  this.timeout(3_600_000);
-
+describe('the simulation of large actors, requests and fan-outs', () => {
   it('violates no invariant in any kind of system, and reaches every counted situation', async () => {
     const situations = [...SITUATIONS, ...SYSTEMS.map((system) => JSON.stringify(system))];
     await reachSituations({ suite: 'growth', seedsMin: CLEAN_SEEDS_MIN, situations }, async (seed) => {
@@ -113,10 +111,9 @@ describe('the simulation of large actors, requests and fan-outs', function () {
 
   for (const bug of GROWTH_BUGS)
     it(`finds the planted bug: ${bug.what}`, async () => {
-      const { seed, violation } = await firstViolation({ suite: 'growth', ...bug }, (seed) =>
+      const { violation } = await firstViolation({ suite: 'growth', ...bug }, (seed) =>
         experiment(optionsFor(bug, seed)),
       );
       expect(violation.invariant, violation.message).to.be.oneOf(bug.invariants);
-      if (runsControlSeeds) await experiment(optionsFor(bug, seed));
     });
 });

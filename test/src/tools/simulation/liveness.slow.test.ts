@@ -7,6 +7,7 @@ import {
   type LedgerEntry,
   ledger,
 } from '../../../../src/tools/simulation/protocols/replicated-log/ledger.ts';
+import { seeds } from '../../../seeds.ts';
 import { type Scene, sceneOf } from './support/scene.ts';
 
 const PROTOCOLS: readonly ProtocolName[] = ['paxos', 'raft'];
@@ -34,7 +35,7 @@ for (const protocol of PROTOCOLS) {
     });
 
     it('elects a new leader and completes a write within 400 ms of a leader crash', async () => {
-      for (let seed = 1; seed <= 10; seed++) {
+      for (const seed of seeds(10)) {
         await using scene = await sceneWith(seed, 3);
         const { simulated } = scene;
         await scene.put('before');
@@ -46,7 +47,7 @@ for (const protocol of PROTOCOLS) {
     });
 
     it('keeps its leader when an isolated follower reconnects', async () => {
-      for (let seed = 1; seed <= 10; seed++) {
+      for (const seed of seeds(10)) {
         await using scene = await sceneWith(seed, 3);
         await scene.isolate(2, true);
         await scene.put('meanwhile');
@@ -59,7 +60,7 @@ for (const protocol of PROTOCOLS) {
     });
 
     it('keeps its new leader when the isolated previous leader reconnects', async () => {
-      for (let seed = 1; seed <= 20; seed++) {
+      for (const seed of seeds(20)) {
         await using scene = await sceneWith(seed, 3);
         await scene.isolate(0, true);
         await scene.put('meanwhile');
@@ -75,7 +76,7 @@ for (const protocol of PROTOCOLS) {
     });
 
     it('stays available with a stable leader when only one node reaches both sides of a partition', async () => {
-      for (let seed = 1; seed <= 5; seed++) {
+      for (const seed of seeds(5)) {
         await using scene = await sceneWith(seed, 5);
         const { simulated, roles } = scene;
         for (const a of [0, 1]) for (const b of [3, 4]) await simulated.cluster.disconnect(a, b);

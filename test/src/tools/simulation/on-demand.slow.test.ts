@@ -1,7 +1,7 @@
 import { experiment } from '../../../../src/tools/simulation/experiment.ts';
 import { actors } from '../../../../src/tools/simulation/protocols/actors/actors.ts';
-import { isLong } from '../../../long.ts';
 import { loadingOnDemand } from '../../../on-demand-journal.ts';
+import { seeds } from '../../../seeds.ts';
 
 const NONE = {
   addressing: false,
@@ -12,19 +12,16 @@ const NONE = {
   restores: false,
 };
 const WORKLOADS = ['addressing', 'retries', 'deploys', 'operator', 'retention', 'chains', 'restores'];
-const SEEDS = isLong ? 50 : 1;
 
 describe('simulated actor systems whose journals load records on demand', () => {
   for (const [index, workload] of WORKLOADS.entries())
     it(`violate no invariant under the ${workload} workload`, async () => {
       // Actors are evicted immediately, so that most operations have to wait for records.
       const settings = { ...NONE, [workload]: true, mode: 'durable', idleMs: 1, inMemoryMax: 1 };
-      for (let round = 0; round < SEEDS; round++) {
-        const seed = 1 + index + round * WORKLOADS.length;
+      for (const round of seeds(1, 50)) {
+        const seed = round + index;
         const instruments = [loadingOnDemand(seed, { delayMsMax: 5 })];
-        await experiment({ protocol: actors, seed, settings, instruments }).catch((cause: unknown) => {
-          throw new Error(`seed ${seed}: ${cause}`, { cause });
-        });
+        await experiment({ protocol: actors, seed, settings, instruments });
       }
     });
 });

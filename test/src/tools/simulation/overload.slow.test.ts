@@ -46,9 +46,7 @@ const BUGS = [
 const run = (seed: number) =>
   experiment({ protocol: actors, seed, settings: { overload: true, mode: MODES[seed % MODES.length]! } });
 
-describe('the simulation of overload', function () {
-  this.timeout(isLong ? 0 : 3_600_000);
-
+describe('the simulation of overload', () => {
   for (const bug of BUGS)
     it(`finds the planted bug: ${bug.what}`, () => firstViolation({ suite: 'overload', ...bug }, run));
 

@@ -19,19 +19,15 @@ function optionsFor({ fault }: PartitionBug, seed: number): ExperimentOptions {
   return { protocol: actors, seed, nodes: 3, stormMs: 0, faults: { ...NO_FAULTS, [fault]: 1 }, settings };
 }
 
-describe('the simulation of partitions', function () {
-  this.timeout(3_600_000);
-
+describe('the simulation of partitions', () => {
   for (const bug of PARTITION_BUGS)
     it(`finds the planted bug: ${bug.what}`, async () => {
-      const { seed, violation } = await firstViolation({ suite: 'partitions', ...bug }, (seed) =>
+      const { violation, control } = await firstViolation({ suite: 'partitions', ...bug }, (seed) =>
         experiment(optionsFor(bug, seed)),
       );
       expect(violation.invariant, violation.message).to.be.oneOf(bug.invariants);
-      // The same seed passes without the bug.
-      const { counts } = await experiment(optionsFor(bug, seed));
-      expect(counts.moves).to.be.above(0);
-      expect(counts.checkedResults).to.be.above(0);
+      expect(control.counts.moves).to.be.above(0);
+      expect(control.counts.checkedResults).to.be.above(0);
     });
 
   it('violates no invariant, and reaches every cluster size and every way in which partitions move', async () => {

@@ -3,7 +3,7 @@ import type { Family } from '../../../../machines/actor-system/executor/instance
 import type { Activations } from '../../../../machines/actor-system/shard/activations/activations.ts';
 import { experiment } from '../../../../src/tools/simulation/experiment.ts';
 import { actors } from '../../../../src/tools/simulation/protocols/actors/actors.ts';
-import { isLong } from '../../../long.ts';
+import { seeds } from '../../../seeds.ts';
 import { patch } from './support/actor-bugs.ts';
 import { prototypeOf } from './support/growth-bugs.ts';
 import { firstViolation, reachSituations } from './support/seek-seeds.ts';
@@ -35,7 +35,7 @@ const run = (seed: number) =>
   experiment({ protocol: actors, seed, settings: { pauses: true, ...SYSTEMS[(seed - 1) % SYSTEMS.length] } });
 
 describe('the simulation of pauses', () => {
-  for (let seed = 1; seed <= (isLong ? 300 : SYSTEMS.length); seed++)
+  for (const seed of seeds(SYSTEMS.length, 300))
     it(`violates no invariant with seed ${seed}`, () => run(seed));
 
   it('reaches every situation', () =>
@@ -47,35 +47,40 @@ describe('the simulation of pauses', () => {
   it('finds the planted bug: a promise runs again although its result is stored', async () => {
     const family = await prototypeOf<Family>('executor/instance/family', 'Family');
     const { complete } = family;
-    using _planted = patch(family, {
-      complete(this: Family, saved) {
-        return complete.call(this, saved);
-      },
-    });
-    await firstViolation({ suite, what: 'a repeated promise', invariant: 'A pause repeats no promise' }, run);
+    const plant = () =>
+      patch(family, {
+        complete(this: Family, saved) {
+          return complete.call(this, saved);
+        },
+      });
+    await firstViolation(
+      { suite, what: 'a repeated promise', invariant: 'A pause repeats no promise', plant },
+      run,
+    );
   });
 
   it('finds the planted bug: the executor of a paused actor receives its events', async () => {
     const activations = await prototypeOf<Activations>('shard/activations/activations', 'Activations');
     const { dispatch } = activations;
-    using _planted = patch(activations, {
-      dispatch(this: Activations, actor) {
-        const { record, isPaused } = actor;
-        if (isPaused) record!.isPaused = false;
-        dispatch.call(this, actor);
-        if (isPaused) record!.isPaused = true;
-      },
-    });
+    const plant = () =>
+      patch(activations, {
+        dispatch(this: Activations, actor) {
+          const { record, isPaused } = actor;
+          if (isPaused) record!.isPaused = false;
+          dispatch.call(this, actor);
+          if (isPaused) record!.isPaused = true;
+        },
+      });
     await firstViolation(
-      { suite, what: 'a dispatched event', invariant: 'A paused actor runs nothing' },
+      { suite, what: 'a dispatched event', invariant: 'A paused actor runs nothing', plant },
       run,
     );
   });
 
   it('finds the planted bug: an event overtakes an overdue delay', async () => {
     const activation = await prototypeOf<Activation>('executor/activation/activation', 'Activation');
-    using _planted = patch(activation, { timersDueBefore: () => [] });
+    const plant = () => patch(activation, { timersDueBefore: () => [] });
     const invariant = 'Held inputs are processed once and in order';
-    await firstViolation({ suite, what: 'an overtaken delay', invariant }, run);
+    await firstViolation({ suite, what: 'an overtaken delay', invariant, plant }, run);
   });
 });

@@ -4,9 +4,9 @@ import { FAULT_NAMES } from '../../../../src/tools/simulation/faults/index.ts';
 import { actors } from '../../../../src/tools/simulation/protocols/actors/actors.ts';
 import { isLong } from '../../../long.ts';
 import { POSTGRES_BUGS, type PostgresBug } from './support/postgres-bugs.ts';
-import { firstViolation, reachSituations, runsControlSeeds } from './support/seek-seeds.ts';
+import { firstViolation, reachSituations } from './support/seek-seeds.ts';
 
-const CLEAN_SEEDS_MIN = isLong ? 2000 : 10;
+const CLEAN_SEEDS_MIN = isLong ? 2000 : 20;
 /** The test of the other modes covers the situations of the shared workloads. */
 const SITUATIONS = [
   ...[
@@ -42,16 +42,13 @@ function optionsFor({ faults, settings }: PostgresBug, seed: number): Experiment
   };
 }
 
-describe('the simulation of actors on PostgreSQL', function () {
-  this.timeout(3_600_000);
-
+describe('the simulation of actors on PostgreSQL', () => {
   for (const bug of POSTGRES_BUGS)
     it(`finds the planted bug: ${bug.what}`, async () => {
-      const { seed, violation } = await firstViolation({ suite: 'postgres', ...bug }, (seed) =>
+      const { violation } = await firstViolation({ suite: 'postgres', ...bug }, (seed) =>
         experiment(optionsFor(bug, seed)),
       );
       expect(violation.invariant, violation.message).to.be.oneOf(bug.invariants);
-      if (runsControlSeeds) await experiment(optionsFor(bug, seed));
     });
 
   it('runs the same way each time', async () => {

@@ -2,9 +2,7 @@ import { expect } from 'chai';
 import { experiment } from '../../../../src/tools/simulation/experiment.ts';
 import { actors } from '../../../../src/tools/simulation/protocols/actors/actors.ts';
 
-describe('a simulated actor system on PostgreSQL', function () {
-  this.timeout(120_000);
-
+describe('a simulated actor system on PostgreSQL', () => {
   it('violates no invariant while its shards move', async () => {
     const { counts } = await experiment({ protocol: actors, seed: 1, settings: { mode: 'postgres' } });
     expect(counts.takeovers).to.be.above(0);

@@ -2,40 +2,45 @@ import type { Quota } from '../../../../machines/actor-system/api/retry/quota.ts
 import type { StoredWaiters } from '../../../../machines/actor-system/shard/limiter/stored-waiters.ts';
 import { experiment } from '../../../../src/tools/simulation/experiment.ts';
 import { actors } from '../../../../src/tools/simulation/protocols/actors/actors.ts';
-import { isLong } from '../../../long.ts';
+import { seeds } from '../../../seeds.ts';
 import { patch } from './support/actor-bugs.ts';
 import { prototypeOf } from './support/growth-bugs.ts';
 import { firstViolation } from './support/seek-seeds.ts';
 
 const SYSTEMS = [{ mode: 'durable' }, { mode: 'raft', partitioned: false }, { mode: 'postgres' }];
-const SEEDS = isLong ? 300 : 2 * SYSTEMS.length;
 
 const run = (seed: number) =>
   experiment({ protocol: actors, seed, settings: { queues: true, ...SYSTEMS[(seed - 1) % SYSTEMS.length] } });
 
 describe('the simulation of queues', () => {
-  for (let seed = 1; seed <= SEEDS; seed++) it(`violates no invariant with seed ${seed}`, () => run(seed));
+  for (const seed of seeds(2 * SYSTEMS.length, 300))
+    it(`violates no invariant with seed ${seed}`, () => run(seed));
 
   it('finds the planted bug: a queue ignores the time of arrival', async () => {
     const quota = await prototypeOf<Quota<never>>('api/retry/quota', 'Quota');
     const { enqueue } = quota;
-    using _planted = patch(quota, {
-      enqueue(this: Quota<never>, ticket, position = 0) {
-        enqueue.call(this, ticket, -position);
-      },
-    });
+    const plant = () =>
+      patch(quota, {
+        enqueue(this: Quota<never>, ticket, position = 0) {
+          enqueue.call(this, ticket, -position);
+        },
+      });
     const invariant = 'Jobs start by priority, and each key keeps its order';
-    await firstViolation({ suite: 'queues', what: 'a reversed queue', invariant }, run);
+    await firstViolation({ suite: 'queues', what: 'a reversed queue', invariant, plant }, run);
   });
 
   it('finds the planted bug: a restarted shard overlooks its waiters', async () => {
     const waiters = await prototypeOf<StoredWaiters>('shard/limiter/stored-waiters', 'StoredWaiters');
     const { scan } = waiters;
-    using _planted = patch(waiters, {
-      scan(this: StoredWaiters) {
-        return scan.call(this, () => {});
-      },
-    });
-    await firstViolation({ suite: 'queues', what: 'overlooked waiters', invariant: 'Queued jobs run' }, run);
+    const plant = () =>
+      patch(waiters, {
+        scan(this: StoredWaiters) {
+          return scan.call(this, () => {});
+        },
+      });
+    await firstViolation(
+      { suite: 'queues', what: 'overlooked waiters', invariant: 'Queued jobs run', plant },
+      run,
+    );
   });
 });

@@ -8,7 +8,6 @@ import { Cluster } from '../../../../src/cluster/cluster.ts';
 import { PROTOCOLS } from '../../../../src/cluster/protocols.ts';
 import { driverOf } from '../../../drive.ts';
 import { moduleBeside } from '../../../files.ts';
-import { isLong } from '../../../long.ts';
 import {
   one,
   type Specimen,
@@ -17,8 +16,8 @@ import {
   WAITS_MS,
 } from '../../../machines/actor-system/side-by-side.ts';
 import { SPECIMENS } from '../../../machines/actor-system/specimens/index.ts';
+import { seeds } from '../../../seeds.ts';
 
-const SEEDS = isLong ? 10 : 1;
 const NODES = ['0', '1', '2'];
 const STEPS = 12;
 const LIMIT_MS = 60_000;
@@ -99,12 +98,11 @@ async function expectSame(
   await drive(cluster[Symbol.asyncDispose]());
 }
 
-describe('a replicated actor behaves as under createActor:', function () {
-  this.timeout(isLong ? 3_600_000 : 300_000);
+describe('a replicated actor behaves as under createActor:', () => {
   // Skip specimens with their own delays: simulating months of heartbeats takes too long.
   const specimens = Object.entries(SPECIMENS).filter(([, { waitsMs }]) => waitsMs === undefined);
   for (const [name, specimen] of specimens)
     it(name, async () => {
-      for (let seed = 1; seed <= SEEDS; seed++) await expectSame(name, specimen, seed);
+      for (const seed of seeds(1, 10)) await expectSame(name, specimen, seed);
     });
 });

@@ -1,13 +1,12 @@
 import type { InstanceGate } from '../../../../machines/actor-system/executor/instance/instance-gate.ts';
 import { experiment } from '../../../../src/tools/simulation/experiment.ts';
 import { actors } from '../../../../src/tools/simulation/protocols/actors/actors.ts';
-import { isLong } from '../../../long.ts';
+import { seeds } from '../../../seeds.ts';
 import { patch } from './support/actor-bugs.ts';
 import { prototypeOf } from './support/growth-bugs.ts';
 import { firstViolation } from './support/seek-seeds.ts';
 
 const SYSTEMS = [{ mode: 'durable' }, { mode: 'raft', partitioned: false }, { mode: 'postgres' }];
-const SEEDS = isLong ? 300 : SYSTEMS.length;
 
 const run = (seed: number) =>
   experiment({
@@ -17,17 +16,19 @@ const run = (seed: number) =>
   });
 
 describe('the simulation of schedules', () => {
-  for (let seed = 1; seed <= SEEDS; seed++) it(`violates no invariant with seed ${seed}`, () => run(seed));
+  for (const seed of seeds(SYSTEMS.length, 300))
+    it(`violates no invariant with seed ${seed}`, () => run(seed));
 
   it('finds the planted bug: an occurrence shortly before the entry of a state counts', async () => {
     const gate = await prototypeOf<InstanceGate>('executor/instance/instance-gate', 'InstanceGate');
     const { untilOccurrence } = gate;
-    using _planted = patch(gate, {
-      untilOccurrence(this: InstanceGate, nextMs) {
-        return untilOccurrence.call(this, (afterMs) => nextMs(afterMs - 500));
-      },
-    });
+    const plant = () =>
+      patch(gate, {
+        untilOccurrence(this: InstanceGate, nextMs) {
+          return untilOccurrence.call(this, (afterMs) => nextMs(afterMs - 500));
+        },
+      });
     const invariant = 'A schedule fires once per occurrence';
-    await firstViolation({ suite: 'schedules', what: 'an early occurrence', invariant }, run);
+    await firstViolation({ suite: 'schedules', what: 'an early occurrence', invariant, plant }, run);
   });
 });

@@ -2,35 +2,36 @@ import type { Lists } from '../../../../machines/actor-system/shard/queries/list
 import type { ActorIndex } from '../../../../machines/actor-system/shard/state/actor-index.ts';
 import { experiment } from '../../../../src/tools/simulation/experiment.ts';
 import { actors } from '../../../../src/tools/simulation/protocols/actors/actors.ts';
-import { isLong } from '../../../long.ts';
+import { seeds } from '../../../seeds.ts';
 import { patch } from './support/actor-bugs.ts';
 import { prototypeOf } from './support/growth-bugs.ts';
-import { firstViolation } from './support/seek-seeds.ts';
+import { firstViolation, type SeedSearch } from './support/seek-seeds.ts';
 
 const SYSTEMS = [{ mode: 'durable' }, { mode: 'postgres' }, { mode: 'raft', partitioned: true }];
-const SEEDS = isLong ? 300 : 2;
 
 const run = (seed: number) =>
   experiment({ protocol: actors, seed, settings: { search: true, ...SYSTEMS[(seed - 1) % SYSTEMS.length] } });
-const seek = (what: string, invariant: string) => firstViolation({ suite: 'search', what, invariant }, run);
+const seek = (what: string, invariant: string, plant: SeedSearch['plant']) =>
+  firstViolation({ suite: 'search', what, invariant, plant }, run);
 
 describe('the simulation of searches by attribute', () => {
-  for (let seed = 1; seed <= SEEDS; seed++) it(`violates no invariant with seed ${seed}`, () => run(seed));
+  for (const seed of seeds(2, 300)) it(`violates no invariant with seed ${seed}`, () => run(seed));
 
   it('finds the planted bug: a page of a search omits finished actors', async () => {
     const lists = await prototypeOf<Lists>('shard/queries/lists', 'Lists');
     const { page } = lists;
-    using _planted = patch(lists, {
-      page(this: Lists, filter, from, countMax) {
-        return page.call(this, filter.terms ? { ...filter, status: 'active' } : filter, from, countMax);
-      },
-    });
-    await seek('omitted actors', 'A search is complete');
+    const plant = () =>
+      patch(lists, {
+        page(this: Lists, filter, from, countMax) {
+          return page.call(this, filter.terms ? { ...filter, status: 'active' } : filter, from, countMax);
+        },
+      });
+    await seek('omitted actors', 'A search is complete', plant);
   });
 
   it('finds the planted bug: a step that changes only attributes does not store them', async () => {
     const index = await prototypeOf<ActorIndex>('shard/state/actor-index', 'ActorIndex');
-    using _planted = patch(index, { replaceTerms() {} });
-    await seek('attributes that are not stored', 'The attributes match the actors');
+    const plant = () => patch(index, { replaceTerms() {} });
+    await seek('attributes that are not stored', 'The attributes match the actors', plant);
   });
 });

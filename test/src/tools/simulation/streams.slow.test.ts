@@ -2,10 +2,10 @@ import type { HeldEmits } from '../../../../machines/actor-system/executor/activ
 import type { EventLogs } from '../../../../machines/actor-system/shard/state/event-logs.ts';
 import { experiment } from '../../../../src/tools/simulation/experiment.ts';
 import { actors } from '../../../../src/tools/simulation/protocols/actors/actors.ts';
-import { isLong } from '../../../long.ts';
+import { seeds } from '../../../seeds.ts';
 import { patch } from './support/actor-bugs.ts';
 import { prototypeOf } from './support/growth-bugs.ts';
-import { firstViolation } from './support/seek-seeds.ts';
+import { firstViolation, type SeedSearch } from './support/seek-seeds.ts';
 
 const SYSTEMS = [
   { mode: 'durable' },
@@ -13,7 +13,6 @@ const SYSTEMS = [
   { mode: 'postgres' },
   { mode: 'paxos', partitioned: true },
 ];
-const SEEDS = isLong ? 300 : 3;
 
 const run = (seed: number) =>
   experiment({
@@ -21,27 +20,30 @@ const run = (seed: number) =>
     seed,
     settings: { streams: true, ...SYSTEMS[(seed - 1) % SYSTEMS.length] },
   });
-const seek = (what: string, invariant: string) => firstViolation({ suite: 'streams', what, invariant }, run);
+const seek = (what: string, invariant: string, plant: SeedSearch['plant']) =>
+  firstViolation({ suite: 'streams', what, invariant, plant }, run);
 
 describe('the simulation of event streams', () => {
-  for (let seed = 1; seed <= SEEDS; seed++) it(`violates no invariant with seed ${seed}`, () => run(seed));
+  for (const seed of seeds(3, 300)) it(`violates no invariant with seed ${seed}`, () => run(seed));
 
   it('finds the planted bug: the result of a promise overtakes its last events', async () => {
     const held = await prototypeOf<HeldEmits>('executor/activation/held-emits', 'HeldEmits');
     const { hold } = held;
     let count = 0;
-    using _planted = patch(held, {
-      hold(this: HeldEmits, ...values) {
-        if (++count % 2 === 0) hold.apply(this, values);
-      },
-    });
-    await seek('an overtaking result', 'The last run before a result is its whole output');
+    const plant = () =>
+      patch(held, {
+        hold(this: HeldEmits, ...values) {
+          if (++count % 2 === 0) hold.apply(this, values);
+        },
+      });
+    await seek('an overtaking result', 'The last run before a result is its whole output', plant);
   });
 
   it('finds the planted bug: a deleted actor keeps its events', async () => {
-    using _planted = patch(await prototypeOf<EventLogs>('shard/state/event-logs', 'EventLogs'), {
-      clear() {},
-    });
-    await seek('events that are kept', 'Removed actors leave nothing');
+    const plant = async () =>
+      patch(await prototypeOf<EventLogs>('shard/state/event-logs', 'EventLogs'), {
+        clear() {},
+      });
+    await seek('events that are kept', 'Removed actors leave nothing', plant);
   });
 });

@@ -2,11 +2,13 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { expect } from 'chai';
 import { actorOf, fromRequest, reply, startActor, withRetry } from 'synod/actor';
-import { createTestSystem, testCrashes } from 'synod/testing';
+import { createTestSystem } from 'synod/testing';
 import { assign, createMachine, raise, setup } from 'xstate';
 import { rejectionOf } from '../../../errors.ts';
 import { isLong } from '../../../long.ts';
+import { seeds } from '../../../seeds.ts';
 import { charging, DAY_MS, order, paidBy } from './machines.ts';
+import { testCrashes } from './patient.ts';
 
 describe('test systems', () => {
   for (const protocol of ['raft', 'paxos'] as const) {
@@ -34,7 +36,7 @@ describe('test systems', () => {
     });
   });
 
-  for (let seed = 1; seed <= (isLong ? 10 : 1); seed++) {
+  for (const seed of seeds(1, 10)) {
     it(`survive every crash point of requests and retries across threads, with seed ${seed}`, async () => {
       const till = createMachine({
         context: { count: 0 },

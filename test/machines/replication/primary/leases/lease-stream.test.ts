@@ -1,10 +1,10 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
 import { LeaseStream } from '../../../../../machines/replication/primary/leases/lease-stream.ts';
 import type {
   LeaseData,
   LeaseHeartbeat,
 } from '../../../../../machines/replication/primary/leases/messages.ts';
+import fc from '../../../../fast-check.ts';
 
 const SIZES = [0, 10, 256 * 1024, 256 * 1024 + 1, 1_500_000];
 
@@ -58,6 +58,6 @@ describe('LeaseStream', () => {
       }
       expect(received).to.deep.equal(sent);
     });
-    fc.assert(property, { seed: 1, numRuns: 60 });
+    fc.assert(property, { numRuns: 60 });
   });
 });

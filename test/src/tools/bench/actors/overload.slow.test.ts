@@ -3,9 +3,7 @@ import { drawRows } from '../../../../../src/cli/output/bench-tables.ts';
 import { temporaryFolder } from '../../../../../src/support/temporary-folder.ts';
 import { benchOverload } from '../../../../../src/tools/bench/actors/overload.ts';
 
-describe('the overload benchmark', function () {
-  this.timeout(300_000);
-
+describe('the overload benchmark', () => {
   it('offers more calls than complete, and waits until a new one succeeds', async () => {
     await using folder = await temporaryFolder();
     const { signal } = new AbortController();

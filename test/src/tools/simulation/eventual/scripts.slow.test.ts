@@ -1,10 +1,12 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
 import type { EventualClusterStatus } from '../../../../../src/cluster/eventual/eventual-cluster.ts';
 import { Topology } from '../../../../../src/cluster/topology.ts';
 import { checkSessions, HistoryRecorder } from '../../../../../src/tools/checks/index.ts';
 import { EventualRun } from '../../../../../src/tools/scenario/eventual/eventual-run.ts';
 import { createSimulatedCluster } from '../../../../../src/tools/simulation/index.ts';
+import fc from '../../../../fast-check.ts';
+import { isLong } from '../../../../long.ts';
+import { hasTypicalSeeds } from '../../../../seeds.ts';
 import { PutOrder } from './put-order.ts';
 
 /** Deliberately unsorted, so that the first server does not lose every conflict. */
@@ -22,8 +24,7 @@ const UNRELIABLE = {
   latencyMsMax: 5,
 };
 const LIMIT_MS = 120_000;
-const RUNS = Number(process.env.SYNOD_RUNS ?? 40);
-const SEED = process.env.SYNOD_SEED === undefined ? undefined : Number(process.env.SYNOD_SEED);
+const RUNS = isLong ? 1000 : 40;
 
 const server = fc.constantFrom(...SERVERS);
 const client = fc.constantFrom(...CLIENTS);
@@ -193,13 +194,13 @@ function sidesOf({ nodes, cut }: EventualClusterStatus): number[][] {
 }
 
 describe('random scripts on the eventually consistent store', () => {
-  it('converge on the last written values and never violate a session guarantee', async function () {
-    this.timeout(300_000);
+  it('converge on the last written values and never violate a session guarantee', async () => {
     const outcomes: Outcome[] = [];
     await fc.assert(
       fc.asyncProperty(scripts, async (script) => void outcomes.push(await check(script))),
-      { numRuns: RUNS, ...(SEED === undefined ? {} : { seed: SEED }) },
+      { numRuns: RUNS },
     );
+    if (!hasTypicalSeeds) return;
     expect(sumOf(outcomes.map(({ puts }) => puts))).to.be.above(5 * RUNS);
     expect(sumOf(outcomes.map(({ behind }) => behind))).to.be.above(RUNS / 5);
   });

@@ -3,6 +3,7 @@ import { createSimulatedCluster } from 'synod/simulation';
 import { seededRandom } from '../../../../../actors/core/world.ts';
 import { driverOf } from '../../../../drive.ts';
 import { isLong } from '../../../../long.ts';
+import { seeds } from '../../../../seeds.ts';
 import type { ReminderEvent } from './reminder.ts';
 import { DAY_MS, KINDS, type Kind, type Reminder, reminderWorld, timerBudget } from './reminder-world.ts';
 
@@ -164,8 +165,7 @@ describe('actors in a simulation that skips idle time', () => {
   }
 
   for (const kind of KINDS) {
-    const seeds = isLong ? 20 : kind === 'durable' ? 5 : 1;
-    for (let seed = 1; seed <= seeds; seed++) {
+    for (const seed of seeds(kind === 'durable' ? 5 : 1, 20)) {
       it(`have the same outcomes as without skipping (${kind}, seed ${seed})`, async () => {
         const expected = await outcomesOf(kind, seed, false);
         expect(expected.flat()).to.have.length.above(0);

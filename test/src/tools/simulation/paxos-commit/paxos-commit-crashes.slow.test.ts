@@ -126,8 +126,7 @@ for (const groupCommit of [true, false]) {
   const scenarios = Object.entries(SCENARIOS).filter(
     ([, scenario]) => groupCommit || scenario !== SINGLE_TRANSACTION,
   );
-  describe(`Paxos Commit, group commit ${groupCommit ? 'on' : 'off'}`, function () {
-    this.timeout(isLong ? 3_600_000 : 300_000);
+  describe(`Paxos Commit, group commit ${groupCommit ? 'on' : 'off'}`, () => {
     const three = { followers: 2, groupCommit };
     const five = { followers: 4, groupCommit };
 

@@ -2,13 +2,12 @@ import { expect } from 'chai';
 import type { Notices } from '../../../../../machines/actor-system/shard/responses/notices.ts';
 import { experiment } from '../../../../../src/tools/simulation/experiment.ts';
 import { actors } from '../../../../../src/tools/simulation/protocols/actors/actors.ts';
-import { isLong } from '../../../../long.ts';
+import { seeds } from '../../../../seeds.ts';
 import { patch } from '../support/actor-bugs.ts';
 import { prototypeOf } from '../support/growth-bugs.ts';
 import { firstViolation } from '../support/seek-seeds.ts';
 
 const SYSTEMS = [{ mode: 'durable' }, { mode: 'raft' }, { mode: 'postgres' }];
-const SEEDS = isLong ? 300 : SYSTEMS.length;
 
 const run = (seed: number) =>
   experiment({
@@ -18,15 +17,16 @@ const run = (seed: number) =>
   });
 
 describe('the simulation of erasures', () => {
-  for (let seed = 1; seed <= SEEDS; seed++)
+  for (const seed of seeds(SYSTEMS.length, 300))
     it(`violates no invariant with seed ${seed}`, async () => {
       expect((await run(seed)).counts.erasures).to.be.above(0);
     });
 
   it('finds the planted bug: an erasure leaves the dead letters', async () => {
-    using _planted = patch(await prototypeOf<Notices>('shard/responses/notices', 'Notices'), { erase() {} });
+    const plant = async () =>
+      patch(await prototypeOf<Notices>('shard/responses/notices', 'Notices'), { erase() {} });
     await firstViolation(
-      { suite: 'erasures', what: 'kept dead letters', invariant: 'Erased actors leave nothing' },
+      { suite: 'erasures', what: 'kept dead letters', invariant: 'Erased actors leave nothing', plant },
       run,
     );
   });

@@ -4,6 +4,7 @@ import type { TraceRecord } from '../../../../../actors/hosts/simulated/index.ts
 import type { RaftSettings } from '../../../../../machines/raft/settings.ts';
 import { raftLog } from '../../../../../src/tools/simulation/protocols/raft/raft.ts';
 import { WatchedCluster } from '../../../../../src/tools/simulation/protocols/replicated-log/watched-cluster.ts';
+import { seeds } from '../../../../seeds.ts';
 import { others, part, type RaftScene, raftOf, Writer } from '../support/raft-scene.ts';
 
 // These tests also check every invariant of a simulated cluster (see invariants.ts).
@@ -58,7 +59,7 @@ describe('Raft leader election', () => {
   });
 
   it('elects a leader when the preferred first leader never starts', async () => {
-    for (let seed = 1; seed <= 10; seed++) {
+    for (const seed of seeds(10)) {
       const roles = raftLog.roles();
       await using simulated = new WatchedCluster({
         protocol: raftLog,
@@ -73,7 +74,7 @@ describe('Raft leader election', () => {
   });
 
   it('replaces an isolated leader, and elects no leader without a majority', async () => {
-    for (let seed = 1; seed <= 10; seed++) {
+    for (const seed of seeds(10)) {
       await using scene = await raftOf({ seed });
       const { simulated, roles } = scene;
       await scene.isolate(0, true);
@@ -161,7 +162,7 @@ describe('Raft log replication', () => {
   });
 
   it('overwrites the entries that a leader appended while it was isolated', async () => {
-    for (let seed = 1; seed <= 10; seed++) {
+    for (const seed of seeds(10)) {
       await using scene = await raftOf({ seed });
       const { simulated, roles } = scene;
       const writer = new Writer(scene);
@@ -318,7 +319,7 @@ describe('Raft durability', () => {
   ] as const) {
     // Figure 8 of the Raft paper: an entry of an older term can be on a majority without being committed.
     it(`keeps acknowledged writes when successive leaders crash soon after appending, over ${network}`, async () => {
-      for (let seed = 1; seed <= 5; seed++) {
+      for (const seed of seeds(5)) {
         const chaos = {
           lossProbability,
           duplicateProbability: lossProbability,
@@ -348,7 +349,7 @@ describe('Raft durability', () => {
     });
 
     it(`keeps acknowledged writes under constant crashes and partitions, over ${network}`, async () => {
-      for (let seed = 1; seed <= 5; seed++) {
+      for (const seed of seeds(5)) {
         await using scene = await raftOf({ seed, nodes: 5, settings: SMALL });
         const { simulated } = scene;
         const { cluster } = simulated;
@@ -374,7 +375,7 @@ describe('Raft durability', () => {
     });
 
     it(`restores a lagging server from snapshots despite crashes, over ${network}`, async () => {
-      for (let seed = 1; seed <= 5; seed++) {
+      for (const seed of seeds(5)) {
         await using scene = await raftOf({ seed, settings: SMALL });
         const { simulated, roles } = scene;
         const { cluster } = simulated;

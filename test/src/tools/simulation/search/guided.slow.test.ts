@@ -13,11 +13,10 @@ import { examineSchedule } from '../../../../../src/tools/simulation/search/sche
 import { runSearch, Search } from '../../../../../src/tools/simulation/search/search.ts';
 import type { Failing } from '../../../../../src/tools/simulation/search/shrink.ts';
 import { isLong } from '../../../../long.ts';
+import { useSeed } from '../../../../seeds.ts';
 import { keptRunsOf } from '../support/kept-runs-of.ts';
 
-/** Search time per protocol. A run that has started by then still finishes. */
-const UNTIL_MS = 120_000;
-const RUNS_MAX = isLong ? Number.POSITIVE_INFINITY : 5;
+const RUNS_MAX = isLong ? 500 : 5;
 const REPORT_INTERVAL_MS = 30_000;
 const KEPT_MAX = 1000;
 
@@ -34,14 +33,12 @@ async function firstFailingRun(protocol: SimulatedProtocolName): Promise<Failing
   let failing: Failing | undefined;
   let runs = 0;
   let reportedMs = performance.now();
-  // CI repeats the same search. In long runs the seed changes with the size of the corpus.
-  const search = new Search({ seed: isLong ? kept.length + 1 : 1, stormMs: STORM_MS, kept });
+  const search = new Search({ seed: useSeed(), stormMs: STORM_MS, kept });
   await runSearch({
     search,
     examine: (schedule) =>
       examineSchedule({ protocol: SIMULATED_PROTOCOLS[protocol], stormMs: STORM_MS }, schedule),
     runsMax: RUNS_MAX,
-    untilMs: UNTIL_MS,
     onExamined: ({ schedule, failure }, { reached, size }) => {
       runs += 1;
       if (failure !== undefined) failing = { schedule, failure };
@@ -59,8 +56,7 @@ async function firstFailingRun(protocol: SimulatedProtocolName): Promise<Failing
   return failing;
 }
 
-describe('a guided search without planted bugs', function () {
-  this.timeout(UNTIL_MS + 300_000);
+describe('a guided search without planted bugs', () => {
   for (const protocol of SIMULATED_PROTOCOL_NAMES) {
     it(`finds no violation in ${protocol}`, async () => {
       const failing = await firstFailingRun(protocol);

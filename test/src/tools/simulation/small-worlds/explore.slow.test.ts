@@ -120,8 +120,7 @@ describe('exhaustive exploration of a small world', () => {
   }
 
   for (const protocol of ['raft', 'paxos'] as const) {
-    it(`finds no violation in ${protocol} with surprises`, async function () {
-      this.timeout(1_800_000);
+    it(`finds no violation in ${protocol} with surprises`, async () => {
       const explored = await exploreSmallWorld({
         protocol,
         operations: 1,

@@ -15,8 +15,7 @@ const RUNS_MAX = 1000;
  * without the bug. The search starts with the pinned run, except in long runs, which test the search itself.
  */
 export function seekPlantedBugs(protocol: SimulatedProtocolName): void {
-  describe(`a guided search of ${protocol} finds the planted bug:`, function () {
-    this.timeout(1_800_000);
+  describe(`a guided search of ${protocol} finds the planted bug:`, () => {
     for (const bug of PLANTED_BUGS[protocol]) {
       it(bug.what, () => seek(protocol, bug));
     }

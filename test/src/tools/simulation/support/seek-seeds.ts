@@ -1,13 +1,10 @@
 import { expect } from 'chai';
 import { Violation } from '../../../../../src/tools/simulation/violation.ts';
-import { isLong } from '../../../../long.ts';
 import { isPinning, Pins, pinnedFirst } from '../../../../pinned-seeds.ts';
+import { hasTypicalSeeds, seeds, useSeed } from '../../../../seeds.ts';
 
 /** Number of seeds after which a planted bug counts as not found. */
 const SEEDS_MAX = 100;
-
-/** Whether the seed that finds a bug also runs without it. That doubles the time, so CI relies on the check at pinning. */
-export const runsControlSeeds: boolean = isLong || isPinning;
 
 export interface SeedSearch {
   /** Names the file in test/pinned-seeds. */
@@ -15,19 +12,34 @@ export interface SeedSearch {
   /** Names the pin in that file. */
   readonly what: string;
   /** Plants the bug for the duration of the search. */
-  readonly plant?: () => Disposable | Promise<Disposable>;
+  readonly plant: () => Disposable | Promise<Disposable>;
   /** Makes the search ignore the violations of other invariants. */
   readonly invariant?: string;
 }
 
-/** Runs the pinned seed and then consecutive seeds, and returns the first that violates an invariant. */
-export async function firstViolation(
+/**
+ * Runs the pinned seed and then consecutive seeds with a planted bug, until one violates an invariant. That seed must
+ * then pass without the bug. Otherwise the test would still pass if the bug were in the source.
+ * @returns The violation, and the result of the run without the bug.
+ */
+export async function firstViolation<Result>(
+  search: SeedSearch,
+  run: (seed: number) => Promise<Result>,
+): Promise<{ violation: Violation; control: Result }> {
+  const { seed, violation } = await searchWithBug(search, run);
+  const control = await run(useSeed(seed)).catch((cause: unknown) => {
+    throw new Error(`seed ${seed} also fails without the planted bug: ${cause}`, { cause });
+  });
+  return { violation, control };
+}
+
+async function searchWithBug(
   { suite, what, plant, invariant }: SeedSearch,
   run: (seed: number) => Promise<unknown>,
 ): Promise<{ seed: number; violation: Violation }> {
   const pins = new Pins<number>(suite);
   const others = new Set<string>();
-  using _planted = await plant?.();
+  using _planted = await plant();
   for (const seed of pinnedFirst([pins.get(what) ?? 1], SEEDS_MAX)) {
     try {
       await run(seed);
@@ -63,13 +75,18 @@ const CANDIDATES_MIN = 20;
 const SITUATION_SEEDS_MAX = 500;
 
 /**
- * Runs the pinned seeds and then consecutive seeds, until together they have reached every situation.
+ * Runs the pinned seeds and then consecutive seeds, until together they have reached every situation. On new seeds,
+ * it only runs `seedsMin` of them.
  * @throws Error if a run fails, or if a situation is never reached.
  */
 export async function reachSituations(
   { suite, seedsMin, situations, requiresCounted = false }: SituationSearch,
   run: (seed: number) => Promise<Counts>,
 ): Promise<void> {
+  if (!hasTypicalSeeds) {
+    for (const seed of seeds(seedsMin)) await run(seed);
+    return;
+  }
   const pins = new Pins<number[]>(suite);
   const pinned = pins.get(SITUATIONS_PIN) ?? [];
   const runsMin = Math.max(seedsMin, isPinning ? CANDIDATES_MIN : 0);
@@ -77,7 +94,7 @@ export async function reachSituations(
   const runs = new Map<number, Counts>();
   const unreached = () => [...required].filter((name) => ![...runs.values()].some((counts) => counts[name]));
   for (const seed of pinnedFirst(pinned, Math.max(runsMin, SITUATION_SEEDS_MAX))) {
-    const counts = await run(seed).catch((cause: unknown) => {
+    const counts = await run(useSeed(seed)).catch((cause: unknown) => {
       throw new Error(`seed ${seed}: ${cause}`, { cause });
     });
     runs.set(seed, counts);

@@ -128,9 +128,7 @@ const CRASHES = [
 ];
 
 for (const presume of PRESUMPTIONS) {
-  describe(`two-phase commit with presume: '${presume}'`, function () {
-    this.timeout(isLong ? 3_600_000 : 300_000);
-
+  describe(`two-phase commit with presume: '${presume}'`, () => {
     for (const { scenario: name, groupCommit, downMs } of CRASHES) {
       const grouped = groupCommit ? '' : ' without group commit';
       it(`stays consistent if any node crashes for ${downMs} ms during ${name}${grouped}`, async () => {

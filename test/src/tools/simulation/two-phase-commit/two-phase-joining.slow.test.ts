@@ -7,6 +7,7 @@ import {
 import type { Write } from '../../../../../machines/two-phase-commit/transaction.ts';
 import { Violation } from '../../../../../src/tools/simulation/violation.ts';
 import { isLong } from '../../../../long.ts';
+import { seeds } from '../../../../seeds.ts';
 import { storeRareBug } from '../support/store-rare-bugs.ts';
 import { TwoPhaseWorld, type TwoPhaseWorldOptions } from '../support/two-phase/two-phase-world.ts';
 
@@ -82,7 +83,7 @@ async function conclude(world: TwoPhaseWorld): Promise<void> {
 for (const presume of PRESUMPTIONS) {
   describe(`a joining follower with presume: '${presume}'`, () => {
     it('receives all data while clients keep writing', async () => {
-      for (let seed = 1; seed <= 3; seed++) {
+      for (const seed of seeds(3)) {
         await using world = await worldWith({ presume }, seed);
         const load = loadOn(world, 3);
         await world.add('3');
@@ -94,7 +95,7 @@ for (const presume of PRESUMPTIONS) {
     });
 
     it('receives all data again after losing its disks, while clients keep writing', async () => {
-      for (let seed = 1; seed <= 3; seed++) {
+      for (const seed of seeds(3)) {
         await using world = await worldWith({ presume }, seed, 3);
         const load = loadOn(world, 3);
         await world.run(20 + seed);
@@ -109,9 +110,7 @@ for (const presume of PRESUMPTIONS) {
   });
 }
 
-describe('a joining follower', function () {
-  this.timeout(isLong ? 600_000 : 300_000);
-
+describe('a joining follower', () => {
   it('serves no reads before it is a member', async () => {
     await using world = await worldWith();
     await world.add('3');
@@ -239,7 +238,7 @@ describe('a follower that joins over slow links', () => {
   }
 
   it('becomes a member despite lost, duplicated and reordered frames', async () => {
-    for (let seed = 1; seed <= 5; seed++) {
+    for (const seed of seeds(5)) {
       const network = {
         lossProbability: 0.1,
         duplicateProbability: 0.2,

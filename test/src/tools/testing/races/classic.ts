@@ -1,7 +1,8 @@
 import { rmSync } from 'node:fs';
-import { type RaceFoundError, type RaceOptions, type RaceTestResult, testRaces } from 'synod/testing';
+import type { RaceFoundError, RaceOptions, RaceTestResult } from 'synod/testing';
 import * as races from '../../../../../fixtures/races/index.ts';
 import type { Race } from '../../../../../fixtures/races/race.ts';
+import { testRaces } from '../patient.ts';
 
 type AnyRace = Race<object, unknown>;
 

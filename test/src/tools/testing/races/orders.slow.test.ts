@@ -1,8 +1,9 @@
 import { expect } from 'chai';
 import { actorOf, fromSteps, idempotencyKey, type Steps, startActor, watch, withRetry } from 'synod/actor';
-import { type RaceOptions, type TestSystem, testRaces } from 'synod/testing';
+import type { RaceOptions, TestSystem } from 'synod/testing';
 import { assign, createMachine, enqueueActions, fromPromise, sendTo, setup } from 'xstate';
 import { isLong } from '../../../../long.ts';
+import { testRaces } from '../patient.ts';
 
 interface Note {
   readonly type: 'note';
@@ -41,9 +42,7 @@ async function sendersTo(system: TestSystem<{ log: typeof log }>): Promise<strin
   return (await system.get('log', 'l').getSnapshot()).context.notes.map(({ from }) => from).join('');
 }
 
-describe('the orders of testRaces', function () {
-  this.timeout(isLong ? 1_800_000 : 300_000);
-
+describe('the orders of testRaces', () => {
   it('interleave the calls of two clients in every way that keeps the order of each', async () => {
     const outcomes = await outcomesOf({ machines: { log } }, async (system) => {
       const [own, other] = [await system.start('log', { id: 'l' }), system.client().get('log', 'l')];

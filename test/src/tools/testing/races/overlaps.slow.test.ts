@@ -1,9 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'chai';
 import { fromSteps, type Steps, withRetry } from 'synod/actor';
-import { createTestSystem, interleave, type TestSystem, testRaces } from 'synod/testing';
+import { createTestSystem, interleave, type TestSystem } from 'synod/testing';
 import { type AnyStateMachine, createMachine, fromPromise } from 'xstate';
 import { overlappingSteps } from '../../../../../fixtures/races/index.ts';
+import { testRaces } from '../patient.ts';
 import { raceIn, search } from './classic.ts';
 
 type Code = (id: string) => Promise<unknown>;
@@ -26,9 +27,7 @@ async function startBoth(system: TestSystem): Promise<void> {
   await system.advance(60_000);
 }
 
-describe('code that overlaps in testRaces', function () {
-  this.timeout(60_000);
-
+describe('code that overlaps in testRaces', () => {
   it('is reported with the steps that start together, and can be replayed', async () => {
     const { message, replay } = await raceIn(search(overlappingSteps as never, 'racy'));
     expect(message)

@@ -4,7 +4,7 @@ import { json } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'chai';
 import { type ActorSystem, createActorSystem } from 'synod';
-import { DeadlockError, testRaces } from 'synod/testing';
+import { DeadlockError } from 'synod/testing';
 import type { Random } from '../../../../../actors/core/world.ts';
 import { derivedRandom } from '../../../../../actors/hosts/simulated/seed.ts';
 import { isLong } from '../../../../long.ts';
@@ -15,6 +15,7 @@ import { until } from '../../../../until.ts';
 import { linesOf, untilBalanced } from '../../../actor-system/harness.ts';
 import { Deployment } from '../../../actor-system/postgres/deployment.ts';
 import { listening } from '../../../web/listening.ts';
+import { testRaces } from '../patient.ts';
 import { type AnyRace, races, type Service, type Variant, writeMachines } from './remote-services.ts';
 
 const ROUNDS = isLong ? 16 : 1;

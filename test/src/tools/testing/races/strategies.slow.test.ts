@@ -6,6 +6,7 @@ import { race } from '../../../../../fixtures/races/race.ts';
 import { RaceSearch } from '../../../../../src/tools/testing/races/race-search.ts';
 import { searchStrategy, UniformStrategy } from '../../../../../src/tools/testing/races/strategies.ts';
 import { isLong } from '../../../../long.ts';
+import { WAIT_MS_MAX } from '../../../../timeouts.ts';
 import { CLASSIC_RACES } from './classic.ts';
 
 const SEEDS = isLong ? 40 : 2;
@@ -59,7 +60,14 @@ async function runsToFind(
   const { racy: machines, invariant, scenario, check } = subject;
   let total = 0;
   for (let seed = 1; seed <= SEEDS; seed++) {
-    const options = { machines, ...(invariant && { invariant }), seed, delayMsMax, runs: RUNS };
+    const options = {
+      machines,
+      ...(invariant && { invariant }),
+      seed,
+      delayMsMax,
+      runs: RUNS,
+      runMsMax: WAIT_MS_MAX,
+    };
     const test = async (system: never) => check(await scenario(system, 'a'));
     const search = new RaceSearch(async () => options as never, test, strategyOf);
     total += await search.search().then(
@@ -73,8 +81,7 @@ async function runsToFind(
   return total / SEEDS;
 }
 
-describe('the search of testRaces, compared with uniform choice', function () {
-  this.timeout(isLong ? 3_600_000 : 600_000);
+describe('the search of testRaces, compared with uniform choice', () => {
   const uniform: typeof searchStrategy = (_, limits) => new UniformStrategy(limits);
 
   async function compare(name: string, subject: Subject, delayMsMax: number): Promise<[number, number]> {

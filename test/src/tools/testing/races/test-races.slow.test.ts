@@ -12,7 +12,7 @@ import {
   type Steps,
   withRetry,
 } from 'synod/actor';
-import { createTestSystem, DeadlockError, type TestSystem, testRaces } from 'synod/testing';
+import { createTestSystem, DeadlockError, type TestSystem } from 'synod/testing';
 import { type AnyStateMachine, assign, createMachine, fromPromise, raise } from 'xstate';
 import {
   cancelledPayment,
@@ -21,6 +21,7 @@ import {
   threeTimeouts,
 } from '../../../../../fixtures/races/index.ts';
 import { rejectionOf } from '../../../../errors.ts';
+import { testRaces } from '../patient.ts';
 import { raceIn, search } from './classic.ts';
 
 const FEW = { runs: 30 };
@@ -38,9 +39,7 @@ async function sendBoth(system: TestSystem<{ first: AnyStateMachine }>, id = 'f'
   return (await actor.getSnapshot()).value;
 }
 
-describe('testRaces', function () {
-  this.timeout(60_000);
-
+describe('testRaces', () => {
   describe('reports', () => {
     it('the shrunk run, its decision and the failure, and replays it', async () => {
       const error = await raceIn(search(cancelledPayment as never, 'racy'));

@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { expect } from 'chai';
 import { fromSteps, type Steps, withRetry } from 'synod/actor';
-import { interleave, type RaceOptions, RunStuckError, type TestSystem, testRaces } from 'synod/testing';
+import { interleave, type RaceOptions, RunStuckError, type TestSystem } from 'synod/testing';
 import { type AnyStateMachine, createMachine, fromCallback, fromPromise, raise } from 'xstate';
+import { testRaces } from '../patient.ts';
 import { raceIn, saidBy } from './classic.ts';
 
 const DAY_MS = 86_400_000;
@@ -24,9 +25,7 @@ async function reportOf(job: AnyStateMachine, options = {}): Promise<string> {
   return (await raceIn(searchJob(job, test, options))).message;
 }
 
-describe('the verdict of testRaces', function () {
-  this.timeout(60_000);
-
+describe('the verdict of testRaces', () => {
   describe('names each delay and its duration', () => {
     const failing = fromPromise(() => Promise.reject(new Error('down')));
     const delayed = { initial: 'open', states: { open: { after: { long: 'shut' } }, shut: {} } };
