@@ -19,5 +19,5 @@ export const TEST_MS_MAX = (isLong || process.env.SYNOD_RUNS ? 300 : 15) * MINUT
 /** The same at a low priority, with which a test may get only a few percent of a core. */
 export const BACKGROUND_TEST_MS_MAX = 4 * TEST_MS_MAX;
 
-/** How long after its last test a file may take to close what it has opened. */
-export const CLOSING_MS_MAX = 20_000;
+/** How long after its last test a file may take to close what it has opened. The tests of that check shorten it. */
+export const CLOSING_MS_MAX = Number(process.env.SYNOD_CLOSING_MS ?? 20_000);

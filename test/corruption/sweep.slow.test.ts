@@ -9,8 +9,8 @@ import { readReplies, replyKey } from '../../machines/actor-system/shard/respons
 import { FolderCopy } from '../../src/actor-system/stored/folder-copy.ts';
 import { pick } from '../../src/tools/simulation/pick.ts';
 import { moduleBeside, nodeArguments } from '../files.ts';
-import { isLong } from '../long.ts';
-import { FIRST_SEED } from '../seeds.ts';
+import { inLongRuns, isLong } from '../long.ts';
+import { useSeed } from '../seeds.ts';
 import { useTemporaryFolder } from '../temporary-folder.ts';
 import { DAMAGES } from './damages.ts';
 import type { Request, Response } from './subject-process.ts';
@@ -122,13 +122,13 @@ function outcomeOf({ fingerprint, error, notices }: Response, expected: string |
 
 describe('corruption of one sector in a data folder', () => {
   const folder = useTemporaryFolder();
-  const seed = FIRST_SEED;
 
   for (const { subject, sectorBytes, samples } of SWEEPS) {
-    for (const isKilled of [false, true]) {
+    // After a kill, a folder of actors has every kind of file that it has after a clean close.
+    for (const isKilled of subject.endsWith('actors') ? [...inLongRuns(false), true] : [false, true]) {
       it(`yields correct data or a corruption error for ${subject} after a ${isKilled ? 'kill' : 'clean close'}`, async () => {
         using child = new SubjectProcess();
-        const random = seededRandom(seed + Number(isKilled));
+        const random = seededRandom(useSeed() + Number(isKilled));
         const intact = join(folder(), 'intact');
         const written = await child.run({ type: 'write', subject, folder: intact, isKilled });
         expect(written.error).to.equal(isKilled ? 'SIGKILL' : undefined);

@@ -1,15 +1,14 @@
 import { once } from 'node:events';
 import { type IncomingMessage, request } from 'node:http';
 import { expect } from 'chai';
-import { isLong } from '../long.ts';
+import { inLongRuns } from '../long.ts';
 import { isInstalled, needs } from '../requirements.ts';
 import { useTemporaryFolder } from '../temporary-folder.ts';
 import { podNames } from './deployment.ts';
 import { type Pod, Pods } from './pods.ts';
 import { Shoppers } from './shoppers.ts';
 
-/** The first three orders put each pod in each position, and form a majority from each pair. */
-const START_ORDERS = ['012', '120', '201', '021', '102', '210'].slice(0, isLong ? 6 : 3);
+const START_ORDERS = ['201', ...inLongRuns('012', '120', '021', '102', '210')];
 
 describe('the orders example as the pods of a StatefulSet', () => {
   const folder = useTemporaryFolder();
@@ -87,9 +86,9 @@ describe('the orders example as the pods of a StatefulSet', () => {
       await start(0);
       await admit(0);
 
-      // Every member is stopped once, so the leader is stopped at least once. The load pauses while
-      // a process starts, which takes most of the time.
-      for (const ordinal of [2, 1, 0]) {
+      // The last test of this file stops every member, and thus the leader. Here the load pauses while a process
+      // starts, which takes most of the time.
+      for (const ordinal of [2, ...inLongRuns(1, 0)]) {
         await shoppers.during(() => terminate(running[ordinal]!));
         await start(ordinal);
         await admit(ordinal);

@@ -23,6 +23,11 @@ describe('the lanes of CI', () => {
     expect(installed.map(([, lane, programs]) => [lane, programs])).to.deep.equal(needed);
   });
 
+  it('put a file among the simulations if it only computes, wherever it is', () => {
+    expect(filesOf('simulations')).to.include('test/src/tools/testing/races/strategies.slow.test.ts');
+    expect(filesOf('clusters')).to.include('test/src/cluster/old-copy.slow.test.ts');
+  });
+
   it('are all jobs of the GitHub workflow', () => {
     expect(read('.github/workflows/test.yml')).to.include(`lane: [${LANES.join(', ')}]`);
   });

@@ -3,6 +3,7 @@
  * is a leak in the product or in the test, and it disturbs the quick files that later share the process.
  */
 import { ChildProcess } from 'node:child_process';
+import { createRequire } from 'node:module';
 import { Server, Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
@@ -44,10 +45,17 @@ function describeOpen(): string[] {
   return [...openHandles().map(describeHandle), ...(countTimers() > knownTimers ? ['a timer'] : [])];
 }
 
+/** esbuild keeps a thread for its synchronous functions, which tsx uses too. */
+async function stopEsbuild(): Promise<void> {
+  for (const [path, module] of Object.entries(createRequire(import.meta.url).cache))
+    if (/esbuild[\\/]lib[\\/]main\.js$/.test(path)) await module!.exports.stop();
+}
+
 export const mochaHooks: Mocha.RootHookObject = {
   async afterAll(this: Mocha.Context) {
-    // The timeout of this hook would count as a timer.
-    this.timeout(0);
+    await stopEsbuild();
+    // Mocha starts the timeout of this hook after its first `await`, and that would count as a timer.
+    this.test!.clearTimeout();
     const deadlineMs = performance.now() + CLOSING_MS_MAX;
     const first = describeOpen(); // TEMP
     while (describeOpen().length > 0 && performance.now() < deadlineMs) {

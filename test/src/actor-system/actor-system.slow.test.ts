@@ -2,9 +2,10 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { type CreateActorSystemOptions, createActorSystem } from 'synod';
+import { type ActorSystem, type CreateActorSystemOptions, createActorSystem } from 'synod';
 import { codeOf } from '../../errors.ts';
 import { moduleBeside } from '../../files.ts';
+import { useFolderOnce } from '../../temporary-folder.ts';
 import { WAIT_MS_MAX } from '../../timeouts.ts';
 
 type Machines = typeof import('./machines.ts');
@@ -25,21 +26,27 @@ for (const storage of ['in memory', 'on disk'] as const) {
         ...options,
       });
 
+    /** A system for the tests that need no options and use only their own actors. */
+    let shared: ActorSystem<Machines>;
+    // The system must close before its folder is removed.
+    after(() => shared.close());
+    useFolderOnce(async (dataDir) => {
+      shared = await open(storage === 'on disk' ? { dataDir } : {});
+    });
+
     it('processes events in order and returns snapshots that reflect them', async () => {
-      await using system = await open();
-      const counter = await system.start('counter', { id: 'a', input: { from: 10 } });
+      const counter = await shared.start('counter', { id: 'ordered', input: { from: 10 } });
       void counter.send({ type: 'add' });
       void counter.send({ type: 'add', by: 5 });
       const snapshot = await counter.ask({ type: 'add' });
       expect(snapshot.context.count).to.equal(17);
       expect(snapshot.matches('counting') && snapshot.can({ type: 'end' })).to.equal(true);
-      expect((await system.start('counter', { id: 'a', input: { from: 3 } })).id).to.equal('a');
+      expect((await shared.start('counter', { id: 'ordered', input: { from: 3 } })).id).to.equal('ordered');
       expect((await counter.getSnapshot()).context.count).to.equal(17);
     });
 
     it('notifies subscribers of changes, and rejects calls after the actor has finished or was stopped', async () => {
-      await using system = await open();
-      const counter = await system.start('counter', { id: 'a' });
+      const counter = await shared.start('counter', { id: 'observed' });
       const seen: number[] = [];
       const subscription = counter.subscribe(({ context }) => void seen.push(context.count));
       await counter.waitFor(({ context }) => context.count === 0);
@@ -66,8 +73,7 @@ for (const storage of ['in memory', 'on disk'] as const) {
     });
 
     it('runs delayed transitions and invoked promises', async () => {
-      await using system = await open();
-      const job = await system.start('job', { id: 'a', input: { ms: 1 } });
+      const job = await shared.start('job', { id: 'a', input: { ms: 1 } });
       const { context } = await job.waitFor(({ status }) => status === 'done');
       expect(context.results).to.deep.equal([1, 2]);
     });
@@ -103,9 +109,8 @@ for (const storage of ['in memory', 'on disk'] as const) {
     });
 
     it('delivers events between actors on different threads', async () => {
-      await using system = await open();
       const ids = Array.from({ length: 6 }, (_, number) => `${number}`);
-      const players = await Promise.all(ids.map((id) => system.start('player', { id })));
+      const players = await Promise.all(ids.map((id) => shared.start('player', { id })));
       await Promise.all(
         players.map((player, index) =>
           player.send({ type: 'begin', other: players[(index + 1) % players.length]!, balls: 20 }),

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { createActorSystem } from 'synod';
-import { isLong } from '../../long.ts';
+import { inLongRuns, isLong } from '../../long.ts';
 import { SYSTEM_OPTIONS, WorkloadRounds } from './workload-rounds.ts';
 
 const DURATION_MS = isLong ? 180_000 : 4_000;
@@ -27,7 +27,7 @@ describe("the simulator's actor workload on real threads", () => {
     });
   });
 
-  for (const protocol of ['raft', 'paxos'] as const) {
+  for (const protocol of ['paxos', ...inLongRuns('raft')] as const) {
     it(`satisfies all invariants in a system replicated by ${protocol} while leaders crash`, async () => {
       using rounds = new WorkloadRounds();
       await using system = await createActorSystem({

@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { expect } from 'chai';
 import { type Client, createCluster, kv, openKeyValueStore, restoreBackup, type SynodError } from 'synod';
+import { inLongRuns } from '../../long.ts';
 import { seeds } from '../../seeds.ts';
 import { steady } from '../../steady-coordinator.ts';
 import { useTemporaryFolder } from '../../temporary-folder.ts';
@@ -70,7 +71,7 @@ describe('unusual values', () => {
   };
   afterEach(() => expect(failures.splice(0)).to.deep.equal([]));
 
-  for (const protocol of ['raft', 'paxos'] as const) {
+  for (const protocol of ['raft', ...inLongRuns('paxos')] as const) {
     it(`arrive unchanged or are rejected with an error code, and survive a backup and restore, with ${protocol}`, async () => {
       const options = { protocol, application: [oddValues, kv], ...events };
       const file = join(folder(), 'backup');

@@ -4,6 +4,8 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import { createCluster, kv, openKeyValueStore, type SynodError } from 'synod';
 import { errorCode } from '../../errors.ts';
+import { inLongRuns } from '../../long.ts';
+import { useFolderOnce } from '../../temporary-folder.ts';
 
 describe('createCluster with real threads and disks', () => {
   let folder = '';
@@ -51,18 +53,20 @@ describe('createCluster with real threads and disks', () => {
   });
 
   /** Populates a cluster and closes it, so that its files can be modified safely. */
-  async function fill(settings = {}): Promise<void> {
-    await using cluster = await createCluster({ ...options, settings, dataDir: folder });
+  async function populate(dataDir: string, settings = {}): Promise<void> {
+    await using cluster = await createCluster({ ...options, settings, dataDir });
     const store = openKeyValueStore(await cluster.client());
     await Promise.all(Array.from({ length: 300 }, (_, index) => store.put(`key-${index}`, 'x'.repeat(100))));
     await store.put('a', '1');
     await cluster.settled();
   }
+  const filled = useFolderOnce(populate);
+  const fill = (): void => cpSync(filled(), folder, { recursive: true });
   const corrupt = (node: number, what: 'journal' | 'store') =>
     writeFileSync(join(folder, String(node), what, 'data.mdb'), 'this is no journal');
 
   it('readmits a node with a corrupt journal and emits a warning', async () => {
-    await fill();
+    fill();
     corrupt(1, 'journal');
     const ended: [number, string | undefined][] = [];
     const warnings: (string | undefined)[] = [];
@@ -84,7 +88,7 @@ describe('createCluster with real threads and disks', () => {
 
   for (const what of ['journal', 'store'] as const) {
     it(`does not start a node from another node's ${what}`, async () => {
-      await fill();
+      fill();
       rmSync(join(folder, '1', what), { recursive: true });
       cpSync(join(folder, '2', what), join(folder, '1', what), { recursive: true });
       const ended: [number, string | undefined][] = [];
@@ -100,7 +104,7 @@ describe('createCluster with real threads and disks', () => {
 
   for (const what of ['journal', 'store'] as const) {
     it(`fails to start, without changing any files, if the ${what} is corrupt on a majority`, async () => {
-      await fill();
+      fill();
       for (const node of [1, 2]) corrupt(node, what);
       const before = [1, 2].map((node) => readdirSync(join(folder, String(node))));
       const refused = await createCluster({ ...options, dataDir: folder }).then(() => undefined, errorCode);
@@ -110,9 +114,13 @@ describe('createCluster with real threads and disks', () => {
   }
 
   it('rebuilds a lost store from the decisions or from a snapshot', async () => {
-    for (const settings of [{}, { decisionBytesMax: 1000 }]) {
-      await fill(settings);
-      for (const node of [1, 2, 0]) {
+    // lost-files.slow.test.ts has every combination.
+    for (const [settings, nodes] of [
+      [{}, [1, ...inLongRuns(2, 0)]],
+      [{ decisionBytesMax: 1000 }, [...inLongRuns(1), 2, 0]],
+    ] as const) {
+      await populate(folder, settings);
+      for (const node of nodes) {
         corrupt(node, 'store');
         const warnings: (string | undefined)[] = [];
         const onWarning = (warning: Error) => void warnings.push(errorCode(warning));
@@ -153,7 +161,7 @@ describe('createCluster with real threads and disks', () => {
   });
 
   it('rejects a folder created for a different number of nodes, and leaves it usable', async () => {
-    await (await createCluster({ ...options, dataDir: folder }))[Symbol.asyncDispose]();
+    fill();
     const refused = await createCluster({ ...options, nodes: 5, dataDir: folder }).then(
       () => undefined,
       (error: SynodError) => error.code,

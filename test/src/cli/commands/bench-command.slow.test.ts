@@ -4,6 +4,7 @@ import { expect } from 'chai';
 import { freeAddress } from '../../../../actors/hosts/processes/free-address.ts';
 import { benchCommand } from '../../../../src/cli/commands/bench-command.ts';
 import { hasEtcd } from '../../../../src/tools/bench/peers/etcd.ts';
+import { inLongRuns, isLong } from '../../../long.ts';
 import { usePostgres } from '../../../postgres-server.ts';
 import { needs } from '../../../requirements.ts';
 import { Workplace } from '../synod-process.ts';
@@ -77,12 +78,13 @@ describe('synod bench', () => {
     for (const measured of ['medianMs', 'bestMs', 'cpuMs']) expect(row[measured]).to.be.above(0);
   });
 
-  it('compares durable and replicated actors on four workloads by default, and then measures sends', async () => {
+  it('compares durable and replicated actors, and then measures sends', async () => {
     const { status, stdout } = await workplace.run([
       'bench',
       '--json',
       '--protocol',
       'actors',
+      ...(isLong ? [] : ['--operations', 'ask,durable,memory,createActor']),
       ...['--rounds', '1', '--seconds', '1'],
     ]);
     expect(status).to.equal(0);
@@ -100,9 +102,14 @@ describe('synod bench', () => {
     expect(rows.map(({ operation, inFlight, system }) => `${operation} ${inFlight} ${system}`)).to.deep.equal(
       [
         ...['ask 1 durable', 'ask 1 replicated', 'ask 1 key-value', 'ask 256 durable', 'ask 256 replicated'],
-        ...['workflow 1 durable', 'workflow 1 replicated', 'workflow 256 durable', 'workflow 256 replicated'],
-        ...['ask-100kb 256 durable', 'ask-100kb 256 replicated'],
-        ...['request-100kb 256 durable', 'request-100kb 256 replicated'],
+        ...inLongRuns(
+          'workflow 1 durable',
+          'workflow 1 replicated',
+          'workflow 256 durable',
+          'workflow 256 replicated',
+        ),
+        ...inLongRuns('ask-100kb 256 durable', 'ask-100kb 256 replicated'),
+        ...inLongRuns('request-100kb 256 durable', 'request-100kb 256 replicated'),
       ],
     );
     for (const row of rows)
@@ -139,7 +146,7 @@ describe('synod bench', () => {
           '--protocol',
           'actors',
           '--operations',
-          'postgres,takeover,churn',
+          ['postgres', 'takeover', 'churn', ...inLongRuns('overload')].join(),
           '--postgres',
           server().url,
         ],
@@ -147,6 +154,8 @@ describe('synod bench', () => {
       ]);
       expect(status, stderr).to.equal(0);
       expect(stdout).to.match(/ask-blocking\W+3\W+256\W+\d.*after kill ms\W+MB\W+100\W.*\b4\W+open\W+\d/s);
+      for (const system of inLongRuns('durable', 'replicated', 'postgres'))
+        expect(stdout).to.match(new RegExp(`${system}\\W+workflow(\\W+[\\d,.]+){7}`));
       await using client = await server().connect();
       expect((await client.query("SELECT FROM pg_namespace WHERE nspname LIKE 'synod%'")).rowCount).to.equal(
         0,
@@ -210,13 +219,13 @@ describe('synod bench', () => {
     expect(workplace.leftBehind).to.deep.equal([]);
   });
 
-  it('reports messages and flushes per operation for Paxos and both 2PC coordinators', async () => {
+  it('reports messages and flushes per operation for each protocol and coordinator', async () => {
     const args = ['--operations', 'write', '--in-flight', '4', '--seconds', '1', '--rounds', '1'];
     const { status, stdout } = await workplace.run([
       'bench',
       '--json',
       '--protocol',
-      'paxos,2pc',
+      isLong ? 'paxos,2pc' : '2pc',
       '--coordinator',
       'single,replicated',
       ...args,
@@ -227,7 +236,7 @@ describe('synod bench', () => {
       .split('\n')
       .map((line) => JSON.parse(line));
     expect(rows.map(({ protocol, coordinator }) => [protocol, coordinator])).to.deep.equal([
-      ['paxos', undefined],
+      ...inLongRuns(['paxos', undefined]),
       ['2pc', 'single'],
       ['2pc', 'replicated'],
     ]);

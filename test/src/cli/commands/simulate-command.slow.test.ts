@@ -5,10 +5,12 @@ import { simulateCommand } from '../../../../src/cli/commands/simulate-command.t
 import { UsageError } from '../../../../src/support/exit-status.ts';
 import { SIMULATED_PROTOCOL_NAMES } from '../../../../src/tools/simulation/protocols/index.ts';
 import { moduleBeside } from '../../../files.ts';
+import { isLong } from '../../../long.ts';
 import { ended, Workplace } from '../synod-process.ts';
 
 const FAULTY = fileURLToPath(moduleBeside('../../tools/simulation/support/faulty-paxos', import.meta.url));
 const NO_PROTOCOL = fileURLToPath(moduleBeside('../../../../src/errors', import.meta.url));
+const FAULTY_SEEDS = isLong ? 12 : 3;
 
 describe('synod simulate', () => {
   let workplace: Workplace;
@@ -17,7 +19,7 @@ describe('synod simulate', () => {
   });
   afterEach(() => workplace[Symbol.dispose]());
 
-  for (const protocol of SIMULATED_PROTOCOL_NAMES) {
+  for (const protocol of isLong ? SIMULATED_PROTOCOL_NAMES : ['eventual', '2pc']) {
     it(`reports the seed count and no violations for ${protocol}`, async () => {
       const args = ['simulate', '--protocol', protocol, '--seeds', '2', '--seed-from', '5'];
       const { status, stdout, stderr } = await workplace.run(args);
@@ -54,7 +56,7 @@ describe('synod simulate', () => {
       '--protocol',
       FAULTY,
       '--seeds',
-      '12',
+      String(FAULTY_SEEDS),
       '--nodes',
       '3',
       '--faults',
@@ -62,7 +64,7 @@ describe('synod simulate', () => {
     ];
     const { status, stdout } = await workplace.run(args);
     expect(status).to.equal(1);
-    expect(stdout).to.match(/faulty-paxos: 12 seeds, [1-9]\d* violated/);
+    expect(stdout).to.match(new RegExp(`faulty-paxos: ${FAULTY_SEEDS} seeds, [1-9]\\d* violated`));
     expect(stdout).to.match(/^seed \d+ failed\n {2}[a-z ,]+: .*\n/m);
     expect(stdout).to.match(/\n {2}last steps:\n +\d+\.\d{3} ms {2}\S/);
     const [, again] = / {2}reproduce: npx synod (.*)\n/.exec(stdout) ?? [];

@@ -1,9 +1,10 @@
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { createCluster, type EventualCluster } from 'synod';
 import { errorCode } from '../../../errors.ts';
+import { useFolderOnce } from '../../../temporary-folder.ts';
 
 async function shown(cluster: EventualCluster, node: number): Promise<string[]> {
   const lines: string[] = [];
@@ -21,8 +22,8 @@ describe('EventualCluster with real threads and disks', () => {
   const options = { protocol: 'eventual', nodes: 2 } as const;
 
   /** Populates a cluster of two initial servers and one joined server, and closes it. */
-  async function fill(): Promise<void> {
-    await using cluster = await createCluster({ ...options, dataDir: folder });
+  const filled = useFolderOnce(async (dataDir) => {
+    await using cluster = await createCluster({ ...options, dataDir });
     await cluster.join(70);
     const clients = await Promise.all(cluster.nodes.map((node) => cluster.client({ node })));
     await Promise.all(
@@ -33,10 +34,11 @@ describe('EventualCluster with real threads and disks', () => {
     await cluster.disconnect(70, 0);
     await cluster.disconnect(70, 1);
     await clients[2]!.put('alone', 'kept');
-  }
+  });
+  const fill = (): void => cpSync(filled(), folder, { recursive: true });
 
   it('keeps all servers and acknowledged writes across a full shutdown', async () => {
-    await fill();
+    fill();
     await using cluster = await createCluster({ ...options, dataDir: folder });
     expect(cluster.nodes).to.deep.equal([0, 1, 70]);
     await cluster.stabilize();
@@ -47,7 +49,7 @@ describe('EventualCluster with real threads and disks', () => {
 
   for (const what of ['journal', 'store'] as const) {
     it(`runs without a server whose ${what} is corrupt, and leaves its files untouched`, async () => {
-      await fill();
+      fill();
       const file = join(folder, '70', what, 'data.mdb');
       const intact = readFileSync(file);
       writeFileSync(file, 'this is no journal');
@@ -76,7 +78,7 @@ describe('EventualCluster with real threads and disks', () => {
   }
 
   it('rejects a folder created with another protocol or other initial servers', async () => {
-    await fill();
+    fill();
     for (const nodes of [3, [0, 70]]) {
       const refused = createCluster({ ...options, nodes, dataDir: folder }).then(() => undefined, errorCode);
       expect(await refused).to.equal('SYNOD_WRONG_FOLDER');

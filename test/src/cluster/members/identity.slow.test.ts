@@ -3,11 +3,12 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { expect } from 'chai';
 import { connectCluster, kv } from 'synod';
+import { inLongRuns } from '../../../long.ts';
 import { WAIT_MS_MAX } from '../../../timeouts.ts';
 import { expectRepaired, Hosts } from './hosts.ts';
 
 describe('a node on its own host', () => {
-  for (const protocol of ['raft', 'paxos'] as const) {
+  for (const protocol of ['paxos', ...inLongRuns('raft')] as const) {
     it(`sets corrupt files aside only when a majority can repair the node: ${protocol}`, async () => {
       await using hosts = await Hosts.open(protocol);
       const [, one, two] = await hosts.found();

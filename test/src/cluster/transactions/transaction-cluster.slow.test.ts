@@ -1,10 +1,11 @@
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { createCluster, kv, type SynodError } from 'synod';
 import { createSimulatedCluster } from 'synod/simulation';
 import { codeOf } from '../../../errors.ts';
+import { useFolderOnce } from '../../../temporary-folder.ts';
 
 describe('TransactionCluster with real threads and disks', () => {
   let folder = '';
@@ -16,16 +17,17 @@ describe('TransactionCluster with real threads and disks', () => {
   const options = { protocol: '2pc', nodes: 3 } as const;
 
   /** Commits some data and closes the cluster, so that its files can be modified safely. */
-  async function fill(): Promise<void> {
-    await using cluster = await createCluster({ ...options, dataDir: folder });
+  const filled = useFolderOnce(async (dataDir) => {
+    await using cluster = await createCluster({ ...options, dataDir });
     const client = await cluster.client();
     const puts = Array.from({ length: 200 }, (_, key) => client.put(`key-${key}`, `a value that is ${key}`));
     expect(new Set(await Promise.all(puts))).to.deep.equal(new Set(['committed']));
     await cluster.settled();
-  }
+  });
+  const fill = (): void => cpSync(filled(), folder, { recursive: true });
 
   it('keeps all committed data on every follower across a full shutdown', async () => {
-    await fill();
+    fill();
     await using cluster = await createCluster({ ...options, dataDir: folder });
     for (const node of [1, 2]) expect(await cluster.store(node)).to.have.length(200);
     const client = await cluster.client();
@@ -72,7 +74,7 @@ describe('TransactionCluster with real threads and disks', () => {
       [2, 'store'],
     ] as const) {
       it(`fails to start, without changing any files, if the ${kind} of node ${node} ${what}`, async () => {
-        await fill();
+        fill();
         damage(join(folder, String(node), kind, 'data.mdb'));
         const before = readdirSync(folder, { recursive: true }).map(String).sort();
         const refused = await createCluster({ ...options, dataDir: folder }).catch(
@@ -91,7 +93,7 @@ describe('TransactionCluster with real threads and disks', () => {
   }
 
   it('fails to start if a record is corrupt, and names the record', async () => {
-    await fill();
+    fill();
     const file = join(folder, '1', 'store', 'data.mdb');
     const content = readFileSync(file);
     let changed = 0;
@@ -113,7 +115,7 @@ describe('TransactionCluster with real threads and disks', () => {
   });
 
   it('does not restart a node that lost its journal while the others are running', async () => {
-    await fill();
+    fill();
     await using cluster = await createCluster({ ...options, dataDir: folder });
     await cluster.crash(1);
     rmSync(join(folder, '1', 'journal', 'data.mdb'));
@@ -124,7 +126,7 @@ describe('TransactionCluster with real threads and disks', () => {
   });
 
   it('rejects a folder created with another protocol or number of nodes', async () => {
-    await fill();
+    fill();
     expect(await codeOf(createCluster({ ...options, nodes: 4, dataDir: folder }))).to.equal(
       'SYNOD_WRONG_FOLDER',
     );
@@ -133,7 +135,7 @@ describe('TransactionCluster with real threads and disks', () => {
   });
 
   it('adds a follower under load, which receives all data and then votes', async () => {
-    await fill();
+    fill();
     {
       await using cluster = await createCluster({ ...options, dataDir: folder });
       const client = await cluster.client();

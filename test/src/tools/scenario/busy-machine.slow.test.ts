@@ -7,14 +7,14 @@ import { openChatCluster } from '../../../../src/tools/scenario/chat/chat-cluste
 import { chatGrammar } from '../../../../src/tools/scenario/chat/chat-grammar.ts';
 import { parseScript } from '../../../../src/tools/scenario/parse.ts';
 import { runScript } from '../../../../src/tools/scenario/run-script.ts';
-import { isLong } from '../../../long.ts';
+import { inLongRuns, isLong } from '../../../long.ts';
 
 const MESSAGES = 600;
 const BUSY_THREADS = 8;
 const TIMES = isLong ? 5 : 1;
 
 describe('a two-client script under CPU load', () => {
-  for (const protocol of ['paxos', 'raft'] as const) {
+  for (const protocol of ['raft', ...inLongRuns('paxos')] as const) {
     it(`prints the messages of both clients in script order with ${protocol}`, async () => {
       const busy = Array.from({ length: BUSY_THREADS }, () => new Worker('for (;;) {}', { eval: true }));
       try {

@@ -14,10 +14,12 @@ import { expect } from 'chai';
 import { ThreadHost } from '../../../../../actors/hosts/threads/thread-host.ts';
 import { SynodError } from '../../../../../actors/support/errors.ts';
 import { codeOf, errorCode, rejectionIfAny } from '../../../../errors.ts';
+import { inLongRuns, isLong, matrix } from '../../../../long.ts';
 import { useFolderOnce, useTemporaryFolder } from '../../../../temporary-folder.ts';
 import { WORKBENCH, Workbench } from '../workbench.ts';
 
 const NODES = ['a', 'b', 'c'];
+const KINDS = ['journal', 'store'] as const;
 const add = { type: 'add', bytes: 10 } as never;
 const recall = { type: 'recall' } as never;
 const store = (text: string) => ({ type: 'store', text }) as never;
@@ -113,43 +115,45 @@ describe('data status (memory) of a node on a ThreadHost', () => {
     expect(await bench.ask('a', recall)).to.include({ memory: 'new' });
   });
 
-  for (const [how, [spoil, warning]] of Object.entries(DAMAGE)) {
-    it(`reports "lost" and starts with an empty journal when the journal was ${how}`, async () => {
-      fill();
-      spoil(pathOf('b', 'journal'));
-      {
+  // The tests of the policy "refuse" apply each damage to the other file.
+  for (const [kind, [how, [spoil, warning]]] of matrix(KINDS.toReversed(), Object.entries(DAMAGE))) {
+    if (kind === 'journal')
+      it(`reports "lost" and starts with an empty journal when the journal was ${how}`, async () => {
+        fill();
+        spoil(pathOf('b', 'journal'));
+        {
+          await using bench = new Workbench(folder());
+          await bench.host.start(NODES);
+          expect(await bench.ask('b', recall)).to.include({ memory: 'lost', count: 0, stored: 'rotten' });
+          expect(await bench.ask('a', recall)).to.include({ memory: 'kept', count: 1, stored: 'rotten' });
+          expect(bench.warnings.map(errorCode)).to.deep.equal([warning]);
+          expect(bench.warnings[0]).to.have.property('message').that.contains(pathOf('b', 'journal'));
+          expect(existsSync(`${pathOf('b', 'journal')}.damaged-1`)).to.equal(warning === 'SYNOD_SET_ASIDE');
+          // The status stays "lost" until the node writes something, and is "kept" afterwards.
+          await bench.host.kill('b');
+          await bench.host.start(['b']);
+          expect(await bench.ask('b', recall)).to.include({ memory: 'lost' });
+          await bench.ask('b', add);
+          await bench.host.kill('b');
+          await bench.host.start(['b']);
+          expect(await bench.ask('b', recall)).to.include({ memory: 'kept', count: 1 });
+          expect(bench.warnings).to.have.length(1);
+        }
+        await using bench = new Workbench(folder());
+        await bench.host.start(isLong ? NODES : ['b']);
+        expect(await bench.ask('b', recall)).to.include({ memory: 'kept', count: 1 });
+      });
+    else
+      it(`reports "kept" when only the store was ${how}`, async () => {
+        fill();
+        spoil(pathOf('b', 'store'));
         await using bench = new Workbench(folder());
         await bench.host.start(NODES);
-        expect(await bench.ask('b', recall)).to.include({ memory: 'lost', count: 0, stored: 'rotten' });
-        expect(await bench.ask('a', recall)).to.include({ memory: 'kept', count: 1, stored: 'rotten' });
+        const recalled = await bench.ask('b', recall);
+        expect(recalled).to.include({ memory: 'kept', count: 1 }).and.have.property('stored', undefined);
         expect(bench.warnings.map(errorCode)).to.deep.equal([warning]);
-        expect(bench.warnings[0]).to.have.property('message').that.contains(pathOf('b', 'journal'));
-        expect(existsSync(`${pathOf('b', 'journal')}.damaged-1`)).to.equal(warning === 'SYNOD_SET_ASIDE');
-        // The status stays "lost" until the node writes something, and is "kept" afterwards.
-        await bench.host.kill('b');
-        await bench.host.start(['b']);
-        expect(await bench.ask('b', recall)).to.include({ memory: 'lost' });
-        await bench.ask('b', add);
-        await bench.host.kill('b');
-        await bench.host.start(['b']);
-        expect(await bench.ask('b', recall)).to.include({ memory: 'kept', count: 1 });
-        expect(bench.warnings).to.have.length(1);
-      }
-      await using bench = new Workbench(folder());
-      await bench.host.start(['b']);
-      expect(await bench.ask('b', recall)).to.include({ memory: 'kept', count: 1 });
-    });
-
-    it(`reports "kept" when only the store was ${how}`, async () => {
-      fill();
-      spoil(pathOf('b', 'store'));
-      await using bench = new Workbench(folder());
-      await bench.host.start(NODES);
-      const recalled = await bench.ask('b', recall);
-      expect(recalled).to.include({ memory: 'kept', count: 1 }).and.have.property('stored', undefined);
-      expect(bench.warnings.map(errorCode)).to.deep.equal([warning]);
-      expect(existsSync(`${pathOf('b', 'store')}.damaged-1`)).to.equal(warning === 'SYNOD_SET_ASIDE');
-    });
+        expect(existsSync(`${pathOf('b', 'store')}.damaged-1`)).to.equal(warning === 'SYNOD_SET_ASIDE');
+      });
   }
 
   it('detects damage when a node restarts within the same host', async () => {
@@ -226,9 +230,9 @@ describe('data status (memory) of a node on a ThreadHost', () => {
   });
 
   describe('when several nodes have lost data', () => {
-    // The tests above cover an intact cluster, and damage to node b alone.
-    const combinations = [['c'], ['a', 'b']];
-    for (const kind of ['journal', 'store'] as const) {
+    // The simulated host runs every combination.
+    const combinations = [['c'], ['a', 'b'], ...inLongRuns(['a'], ['a', 'c'], ['b', 'c'], NODES)];
+    for (const kind of KINDS) {
       for (const lost of combinations) {
         const enough = lost.length < 2;
         const whose = lost.join(', ');
@@ -300,9 +304,7 @@ describe('data status (memory) of a node on a ThreadHost', () => {
   });
 
   describe('with the damage policy "refuse"', () => {
-    // The tests above detect each damage in both files.
-    for (const [index, [how, [spoil, , rejectionCode]]] of Object.entries(DAMAGE).entries()) {
-      const kind = index % 2 === 0 ? 'journal' : 'store';
+    for (const [kind, [how, [spoil, , rejectionCode]]] of matrix(KINDS, Object.entries(DAMAGE))) {
       it(`rejects only the node whose ${kind} was ${how}, and leaves its files untouched`, async () => {
         fill();
         spoil(pathOf('b', kind));
@@ -329,10 +331,21 @@ describe('data status (memory) of a node on a ThreadHost', () => {
         cpSync(join(copy(), name), join(folder(), name), { recursive: true });
       }
     };
-    const runOnce = async () => {
-      await using bench = new Workbench(folder());
+    const runOnce = async (path = folder()) => {
+      await using bench = new Workbench(path);
       await bench.host.start(NODES);
       for (const node of NODES) await bench.ask(node, add);
+    };
+    const ranOnce = useFolderOnce(runOnce);
+    const ranTwice = useFolderOnce(async (path) => {
+      cpSync(ranOnce(), path, { recursive: true });
+      await runOnce(path);
+    });
+    const fillWithOneRun = () => cpSync(ranOnce(), folder(), { recursive: true });
+    /** Leaves the files of the first run in the copy. */
+    const fillWithTwoRuns = () => {
+      cpSync(ranTwice(), folder(), { recursive: true });
+      cpSync(ranOnce(), copy(), { recursive: true });
     };
 
     it('reports "lost" if the node has run since the copy, whether it was running or stopped when copied', async () => {
@@ -358,7 +371,7 @@ describe('data status (memory) of a node on a ThreadHost', () => {
     });
 
     it('reports "kept" if the node has not run since the copy', async () => {
-      await runOnce();
+      fillWithOneRun();
       copyOut(...NODES);
       putBack('b');
       await using bench = new Workbench(folder(), { damaged: 'refuse' });
@@ -370,9 +383,7 @@ describe('data status (memory) of a node on a ThreadHost', () => {
     });
 
     it('rejects an older copy under the damage policy "refuse", and names the files to restore', async () => {
-      await runOnce();
-      copyOut('b');
-      await runOnce();
+      fillWithTwoRuns();
       putBack('b');
       await using bench = new Workbench(folder(), { damaged: 'refuse' });
       const refused = await bench.host.start(NODES).catch((error: unknown) => error);
@@ -415,9 +426,7 @@ describe('data status (memory) of a node on a ThreadHost', () => {
       ['only cluster.json', ['cluster.json']],
     ] as const) {
       it(`does not start the cluster after restoring ${what}, until the rest is restored`, async () => {
-        await runOnce();
-        copyOut(...NODES, 'cluster.json');
-        await runOnce();
+        fillWithTwoRuns();
         putBack(...names);
         const before = NODES.map((node) => readdirSync(join(folder(), node)));
         {
@@ -435,7 +444,7 @@ describe('data status (memory) of a node on a ThreadHost', () => {
     }
 
     it('reports "kept" after the process exited between any two steps of a start', async () => {
-      await runOnce();
+      fillWithOneRun();
       const file = join(folder(), 'cluster.json');
       const clusterFile = (): { incarnations: Record<string, object> } =>
         JSON.parse(readFileSync(file, 'utf8'));
@@ -467,7 +476,7 @@ describe('data status (memory) of a node on a ThreadHost', () => {
     });
 
     it('reports "kept" in a folder last used by a release that did not track incarnations', async () => {
-      await runOnce();
+      fillWithOneRun();
       const file = join(folder(), 'cluster.json');
       for (const count of [1, 2]) {
         const { incarnations: _, checksum: __, ...old } = JSON.parse(readFileSync(file, 'utf8'));
