@@ -17,9 +17,18 @@ export function moduleBeside(path: string, besideUrl: string): URL {
   return new URL(`${path}${EXTENSION}`, besideUrl);
 }
 
+/**
+ * By default, the optimizing compiler takes a third of a short process's time, for code that soon stops running. These
+ * flags make it start later and inline less. The quick suite, the docs and the packed package keep the defaults.
+ */
+export const COMPILER_FLAGS = [
+  process.version.startsWith('v20.') ? '--interrupt-budget=600000' : '--invocation-count-for-turbofan=100000',
+  '--max-inlined-bytecode-size-cumulative=200',
+];
+
 /** Returns the `node` arguments that run a module in a child process. */
 export function nodeArguments(module: URL): string[] {
-  return [...(COMPILED ? [] : ['--import', 'tsx']), fileURLToPath(module)];
+  return [...(COMPILED ? COMPILER_FLAGS : ['--import', 'tsx']), fileURLToPath(module)];
 }
 
 /** Returns the repository's path of a module's source, given the absolute path of that source or its compiled file. */

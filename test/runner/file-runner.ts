@@ -2,7 +2,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { availableParallelism, constants, getPriority, setPriority } from 'node:os';
-import { compiledOf, ROOT } from '../files.ts';
+import { COMPILER_FLAGS, compiledOf, ROOT } from '../files.ts';
 import { BACKGROUND_TEST_MS_MAX, CLOSING_MS_MAX, TEST_MS_MAX } from '../timeouts.ts';
 import { REPEAT_PREFIX, repeatCommand } from './repeat-command.ts';
 
@@ -15,14 +15,6 @@ const MOCHA = [
 ];
 const LAST_LINES = 40;
 
-/**
- * By default, the optimizing compiler takes a third of a short process's time, for code that soon stops running. These
- * flags make it start later and inline less. The programs that a test spawns keep the defaults.
- */
-const COMPILER_FLAGS = [
-  process.version.startsWith('v20.') ? '--interrupt-budget=600000' : '--invocation-count-for-turbofan=100000',
-  '--max-inlined-bytecode-size-cumulative=200',
-];
 /** Fewer and longer collections cost less, and virtual time does not notice the pauses. */
 const BACKGROUND_FLAGS = ['--single-threaded-gc', '--min-semi-space-size=16'];
 

@@ -30,6 +30,7 @@ const REAL_TIME = new RegExp(
     /\b(?:create|connect|join|restore)(?:ActorSystem|Cluster)\b/,
     /\b(?:startProgram|startInspector|runPair|runScript|ThreadHost|ProcessHost|realClock|setTimeout|setInterval)\b/,
     /from '[./]*\/src\/(?:cli|tools\/bench)\//,
+    /from 'synod\/mocha'/,
   ]
     .map(({ source }) => source)
     .join('|'),

@@ -19,6 +19,7 @@ import { type ActorClient, Sender } from '../../../src/tools/simulation/protocol
 import { Workload } from '../../../src/tools/simulation/protocols/actors/recorder/workload.ts';
 import { moduleBeside } from '../../files.ts';
 import { useSeed } from '../../seeds.ts';
+import { WAIT_MS_MAX } from '../../timeouts.ts';
 import { EFFECTS_FILE } from './recorder-machines.ts';
 
 const LIMITS: Limits = { restartsMax: 2, backOffMs: 20, mailboxMax: 6 };
@@ -38,8 +39,7 @@ const WALL_CLOCK: Clock = {
   soon: (run) => realClock.soon(run),
   after: (ms, run) => realClock.after(ms, run),
 };
-/** Generous timeouts, because the host may be busy. */
-const TIMEOUTS: SettleLimits = { subscribersMs: 40_000, reportsMs: 40_000 };
+const TIMEOUTS: SettleLimits = { subscribersMs: WAIT_MS_MAX, reportsMs: WAIT_MS_MAX };
 const ACTORS = 4;
 const SENDERS = 3;
 const CALLS_MAX = 600;

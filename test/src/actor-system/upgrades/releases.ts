@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { copyFileSync, mkdirSync, realpathSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { moduleBeside, nodeArguments, ROOT } from '../../../files.ts';
+import { COMPILER_FLAGS, moduleBeside, nodeArguments, ROOT } from '../../../files.ts';
 import { needs } from '../../../requirements.ts';
 import { temporaryPaths } from '../harness.ts';
 import type { Commands } from './release-process.ts';
@@ -41,7 +41,7 @@ export function usePreviousRelease(): () => Release {
     // The rest of the build only shortens the start, and takes much longer than that saves here.
     const tsc = ['node_modules/typescript/bin/tsc', '-p', 'src', '--noCheck', '--declaration', 'false'];
     execFileSync(process.execPath, tsc, { cwd });
-    release = [join(cwd, 'dist/src/release-process.js')];
+    release = [...COMPILER_FLAGS, join(cwd, 'dist/src/release-process.js')];
   });
   return () => release;
 }

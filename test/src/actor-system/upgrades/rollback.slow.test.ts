@@ -5,6 +5,7 @@ import { freeAddress } from '../../../../actors/hosts/processes/free-address.ts'
 import { readCheckedJson, writeCheckedJson } from '../../../../actors/storage/folder/checked-json.ts';
 import { placeAmong } from '../../../../machines/actor-system/messages/placement.ts';
 import { type CodedError, codeOf, rejectionOf } from '../../../errors.ts';
+import { isLong } from '../../../long.ts';
 import { usePostgres } from '../../../postgres-server.ts';
 import { until } from '../../../until.ts';
 import { temporaryPaths } from '../harness.ts';
@@ -151,7 +152,8 @@ describe(`this release beside ${PREVIOUS}`, () => {
     await replace(1, previous(), 'kill');
     for (let index = 1; index < places.length; index++) await replace(index, CURRENT);
     for (const index of places.keys()) await replace(index, previous(), index === 0 ? 'kill' : 'close');
-    for (const index of places.keys()) await replace(index, CURRENT);
+    // The rest of the second upgrade repeats the first.
+    for (const index of isLong ? places.keys() : [0]) await replace(index, CURRENT);
     await load.check();
   }
 

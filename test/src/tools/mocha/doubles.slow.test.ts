@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import { type FollowerStage, stageWithFollowers, stageWithLeader, transactionsOf } from 'synod/mocha';
+import { isLong } from '../../../long.ts';
 
 const WRITE_A = { writes: [['a', '1']] } as const;
 
@@ -19,7 +20,10 @@ for (const [where, seed] of [
   ['on threads', undefined],
   ['in virtual time', 1],
 ] as const) {
-  const world = seed === undefined ? {} : { seed };
+  // On a busy machine, a script could otherwise lose the race against the timeout of a vote.
+  const world = seed === undefined ? { settings: { voteTimeoutMs: 5000 } } : { seed };
+  /** Defines a test that needs no further mechanism of threads, so that only a long run repeats it there. */
+  const itSimulated = seed !== undefined || isLong ? it : () => {};
 
   describe(`ScriptedLeader ${where}`, () => {
     it('collects votes from real followers, sends COMMIT and receives their ACKs', async () => {
@@ -39,62 +43,74 @@ for (const [where, seed] of [
       await leader.end(group);
     });
 
-    it('receives VOTE-NO for a failed condition, and again when it repeats the request', async () => {
-      await using stage = await stageWithLeader({ followers: 1, ...world });
-      const { leader } = stage;
-      const group = leader.group([1], { conditions: [['a', 'x']], writes: [['a', 'y']] });
-      await leader.prepare(group);
-      expect((await leader.hears('VOTE-NO')).refused).to.deep.equal([[0, 'condition']]);
-      await leader.prepare(group);
-      await leader.hears('VOTE-NO');
-      await leader.abort(group);
-      await leader.hears('ACK');
-    });
+    itSimulated(
+      'receives VOTE-NO for a failed condition, and again when it repeats the request',
+      async () => {
+        await using stage = await stageWithLeader({ followers: 1, ...world });
+        const { leader } = stage;
+        const group = leader.group([1], { conditions: [['a', 'x']], writes: [['a', 'y']] });
+        await leader.prepare(group);
+        expect((await leader.hears('VOTE-NO')).refused).to.deep.equal([[0, 'condition']]);
+        await leader.prepare(group);
+        await leader.hears('VOTE-NO');
+        await leader.abort(group);
+        await leader.hears('ACK');
+      },
+    );
 
-    it('receives DECISION-REQ from a follower that crashed after voting, and resolves it with COMMIT', async () => {
-      await using stage = await stageWithLeader({ followers: 1, ...world });
-      const { leader, cluster } = stage;
-      const group = leader.group([1], WRITE_A);
-      await leader.prepare(group);
-      await leader.hears('VOTE-YES');
-      await stage.run(cluster.crash(1));
-      await stage.run(cluster.restart(1));
-      const request = await leader.hears('DECISION-REQ');
-      expect(request.group).to.equal(group.id);
-      expect(await stage.run(cluster.canRead('a'))).to.equal(false);
-      await leader.admitUncertainty(request);
-      await leader.hears('DECISION-REQ');
-      await leader.commit(group);
-      await leader.hears('ACK');
-      expect(await stage.run(cluster.store(1))).to.deep.equal([['a', '1']]);
-    });
+    itSimulated(
+      'receives DECISION-REQ from a follower that crashed after voting, and resolves it with COMMIT',
+      async () => {
+        await using stage = await stageWithLeader({ followers: 1, ...world });
+        const { leader, cluster } = stage;
+        const group = leader.group([1], WRITE_A);
+        await leader.prepare(group);
+        await leader.hears('VOTE-YES');
+        await stage.run(cluster.crash(1));
+        await stage.run(cluster.restart(1));
+        const request = await leader.hears('DECISION-REQ');
+        expect(request.group).to.equal(group.id);
+        expect(await stage.run(cluster.canRead('a'))).to.equal(false);
+        await leader.admitUncertainty(request);
+        await leader.hears('DECISION-REQ');
+        await leader.commit(group);
+        await leader.hears('ACK');
+        expect(await stage.run(cluster.store(1))).to.deep.equal([['a', '1']]);
+      },
+    );
 
-    it('lets followers abort among themselves when it stays silent and one of them never received VOTE-REQ', async () => {
-      await using stage = await stageWithLeader({ followers: 2, ...world });
-      const { leader, cluster } = stage;
-      const group = leader.group([1, 2], WRITE_A);
-      await leader.prepare(group, [1]);
-      await leader.hears('VOTE-YES', 1);
-      await leader.hears('ACK', 1);
-      expect(await stage.run(cluster.store(1))).to.deep.equal([]);
-      // Node 2 has already decided to abort, so it must vote no.
-      await leader.prepare(group, [2]);
-      await leader.hears('VOTE-NO', 2);
-    });
+    itSimulated(
+      'lets followers abort among themselves when it stays silent and one of them never received VOTE-REQ',
+      async () => {
+        await using stage = await stageWithLeader({ followers: 2, ...world });
+        const { leader, cluster } = stage;
+        const group = leader.group([1, 2], WRITE_A);
+        await leader.prepare(group, [1]);
+        await leader.hears('VOTE-YES', 1);
+        await leader.hears('ACK', 1);
+        expect(await stage.run(cluster.store(1))).to.deep.equal([]);
+        // Node 2 has already decided to abort, so it must vote no.
+        await leader.prepare(group, [2]);
+        await leader.hears('VOTE-NO', 2);
+      },
+    );
 
-    it('receives DECISION-REQ after a follower is crashed with crashAfter and restarted', async () => {
-      await using stage = await stageWithLeader({ followers: 1, ...world });
-      const { leader, cluster } = stage;
-      const group = leader.group([1], WRITE_A);
-      cluster.crashAfter(1, 'VOTE-YES');
-      await leader.prepare(group);
-      await leader.hears('VOTE-YES');
-      while (cluster.isUp(1)) await stage.pause(5);
-      await stage.run(cluster.restart(1));
-      await leader.hears('DECISION-REQ');
-      await leader.abort(group);
-      await leader.hears('ACK');
-    });
+    itSimulated(
+      'receives DECISION-REQ after a follower is crashed with crashAfter and restarted',
+      async () => {
+        await using stage = await stageWithLeader({ followers: 1, ...world });
+        const { leader, cluster } = stage;
+        const group = leader.group([1], WRITE_A);
+        cluster.crashAfter(1, 'VOTE-YES');
+        await leader.prepare(group);
+        await leader.hears('VOTE-YES');
+        while (cluster.isUp(1)) await stage.pause(5);
+        await stage.run(cluster.restart(1));
+        await leader.hears('DECISION-REQ');
+        await leader.abort(group);
+        await leader.hears('ACK');
+      },
+    );
   });
 
   describe(`ScriptedFollower ${where}`, () => {
@@ -115,7 +131,7 @@ for (const [where, seed] of [
       while ((await stage.run(cluster.status())).nodes[0]?.pending !== 0) await stage.pause(5);
     });
 
-    it('aborts the transaction by voting no', async () => {
+    itSimulated('aborts the transaction by voting no', async () => {
       await using stage = await stageWithFollowers({ followers: 2, ...world });
       const [first, second] = stage.followers;
       const outcome = stage.cluster.client().then((client) => client.put('a', '1'));
@@ -125,7 +141,7 @@ for (const [where, seed] of [
       await first!.acknowledge(await first!.hears('ABORT'));
     });
 
-    it('aborts the transaction by not voting, even if it votes yes after the timeout', async () => {
+    itSimulated('aborts the transaction by not voting, even if it votes yes after the timeout', async () => {
       await using stage = await stageWithFollowers({ followers: 2, played: [2], ...world });
       const [silent] = stage.followers;
       expect(await put(stage, 'a', '1')).to.equal('aborted');
@@ -133,7 +149,7 @@ for (const [where, seed] of [
       await silent!.acknowledge(await silent!.hears('ABORT'));
     });
 
-    it('lets the transaction commit with a yes vote that is delayed by 100 ms', async () => {
+    itSimulated('lets the transaction commit with a yes vote that is delayed by 100 ms', async () => {
       await using stage = await stageWithFollowers({ followers: 1, ...world });
       const [follower] = stage.followers;
       const outcome = stage.cluster.client().then((client) => client.put('a', '1'));
@@ -143,16 +159,19 @@ for (const [where, seed] of [
       expect(await stage.run(outcome)).to.equal('committed');
     });
 
-    it('votes automatically with behaveWell until that is turned off or the node crashes', async () => {
-      await using stage = await stageWithFollowers({ followers: 3, played: [2, 3], ...world });
-      for (const follower of stage.followers) await follower.behaveWell();
-      expect(await put(stage, 'a', '1')).to.equal('committed');
-      await stage.followers[0]!.behaveWell(false);
-      expect(await put(stage, 'a', '2')).to.equal('aborted');
-      await stage.followers[0]!.behaveWell();
-      await stage.run(stage.cluster.crash(3));
-      expect(await put(stage, 'a', '3')).to.equal('aborted');
-    });
+    itSimulated(
+      'votes automatically with behaveWell until that is turned off or the node crashes',
+      async () => {
+        await using stage = await stageWithFollowers({ followers: 3, played: [2, 3], ...world });
+        for (const follower of stage.followers) await follower.behaveWell();
+        expect(await put(stage, 'a', '1')).to.equal('committed');
+        await stage.followers[0]!.behaveWell(false);
+        expect(await put(stage, 'a', '2')).to.equal('aborted');
+        await stage.followers[0]!.behaveWell();
+        await stage.run(stage.cluster.crash(3));
+        expect(await put(stage, 'a', '3')).to.equal('aborted');
+      },
+    );
 
     it('receives DECISION-REQ from a real follower after the leader crashes, and can resolve it', async () => {
       await using stage = await stageWithFollowers({ followers: 2, played: [2], ...world });
@@ -170,7 +189,7 @@ for (const [where, seed] of [
       expect(await stage.run(cluster.store(1))).to.deep.equal([]);
     });
 
-    it('can ask the leader and other followers for the decision', async () => {
+    itSimulated('can ask the leader and other followers for the decision', async () => {
       await using stage = await stageWithFollowers({ followers: 2, played: [2], ...world });
       const [follower] = stage.followers;
       const outcome = stage.cluster.client().then((client) => client.put('a', '1'));
