@@ -86,10 +86,10 @@ describe('test:fresh', () => {
     expect(await closed).to.deep.equal([130, null]);
   });
 
-  it('stops when its time is up', async () => {
-    const { printed, status } = await fresh('0.02', PATTERN);
-    expect(printed).to.match(/^\d+ passed, 0 failed/m);
-    expect(status).to.equal(0);
+  it('stops when its time is up, and fails if no test has run by then', async () => {
+    const { printed, status } = await fresh('0.0001', PATTERN);
+    expect(printed).to.include('No test has run');
+    expect(status).to.equal(1);
   });
 
   for (const args of [[], ['soon'], ['1', '('], ['1', 'no such file']])

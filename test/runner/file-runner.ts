@@ -133,10 +133,11 @@ export function conclude(results: readonly FileResult[]): void {
   const total = (count: 'passed' | 'failed' | 'skipped'): number =>
     results.reduce((sum, result) => sum + result[count], 0);
   const failures = results.flatMap(({ failure }) => failure ?? []);
+  if (total('passed') + total('failed') === 0) console.log('No test has run.');
   if (failures.length > 0) console.log(`\nFailures:\n\n${failures.join('\n')}`);
   console.log(
     `\n${isInterrupted ? 'Interrupted: ' : ''}${total('passed')} passed, ${total('failed')} failed, ${total('skipped')} skipped`,
   );
   if (isInterrupted) process.exitCode = 130;
-  else if (failures.length > 0 || total('passed') + total('skipped') === 0) process.exitCode = 1;
+  else if (failures.length > 0 || total('passed') === 0) process.exitCode = 1;
 }

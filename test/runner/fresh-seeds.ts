@@ -48,6 +48,7 @@ console.log(`Running new seeds for ${minutes} min. Files: ${files.length}`);
 const results: FileResult[] = [];
 await runJobs(jobs(), (result, { file, env }) => {
   results.push({ ...result, output: '' });
+  if (result.passed + result.failed === 0) return;
   const leftS = Math.max(0, Math.round((deadlineMs - Date.now()) / 1000));
   console.log(
     result.failure ?? `ok ${file}: ${result.passed} passed from seed ${env!.SYNOD_SEED}, ${leftS} s left`,

@@ -40,6 +40,14 @@ export interface Deed {
   readonly error?: unknown;
 }
 
+/** One execution of a promise, a callback or an observable. */
+export interface RunningChild {
+  /** The top-level actor, as `machine/id`. */
+  readonly actor: string;
+  readonly name: string;
+  readonly task: Task;
+}
+
 /** Returns whether a deed ran code of the user that may have had a side effect. */
 export function isEffect({ kind }: { readonly kind: string }): boolean {
   return kind === 'action' || kind === 'invocation';
@@ -48,8 +56,8 @@ export function isEffect({ kind }: { readonly kind: string }): boolean {
 /** Observes what the actors of a test system do, through XState's inspection API. */
 export class Activity {
   readonly #listener: (deed: Deed) => void;
-  /** The promises, callbacks and observables that were started, and the actor that each belongs to. */
-  readonly #children = new Map<AnyActorRef, string>();
+  /** The promises, callbacks and observables that were started, and the latest execution of each. */
+  readonly #children = new Map<AnyActorRef, RunningChild>();
   readonly #states = new Map<string, string>();
 
   constructor(listener: (deed: Deed) => void) {
@@ -68,20 +76,17 @@ export class Activity {
     });
   }
 
-  /** Returns whether any promise, callback or observable is running. */
-  hasRunningChildren(): boolean {
-    for (const child of this.#children.keys()) {
-      if (isRunning(child)) return true;
-      this.#children.delete(child);
+  /** Returns whether any promise, callback or observable is running, and satisfies the predicate. */
+  hasRunningChildren(predicate: (child: RunningChild) => boolean = () => true): boolean {
+    for (const [child, running] of this.#children) {
+      if (!isRunning(child)) this.#children.delete(child);
+      else if (predicate(running)) return true;
     }
     return false;
   }
 
-  /** Returns the promises, callbacks and observables that are running. */
-  runningChildren(): NonNullable<Task['origin']>[] {
-    return [...this.#children]
-      .filter(([child]) => isRunning(child))
-      .map(([child, actor]) => ({ actor, name: nameOf(child) }));
+  runningChildren(): RunningChild[] {
+    return [...this.#children].filter(([child]) => isRunning(child)).map(([, running]) => running);
   }
 
   /** Describes the state of an actor and its running children, or returns undefined if it never ran. */
@@ -94,10 +99,11 @@ export class Activity {
   }
 
   #noteInvocation(actor: string, child: AnyActorRef): void {
-    this.#children.set(child, actor);
     const inputs = [child.id, child.getSnapshot().input];
     const origin = { actor, name: nameOf(child) };
-    this.#listener({ ...origin, kind: 'invocation', task: beginTask(origin), inputs });
+    const running = { ...origin, task: beginTask(origin) };
+    this.#children.set(child, running);
+    this.#listener({ ...running, kind: 'invocation', inputs });
   }
 
   /** Wraps the actions of a machine, because the inspection API reports neither their end nor their result. */

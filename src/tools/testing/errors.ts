@@ -90,11 +90,13 @@ export class RealWaitExpiredError extends SynodError {
     const causes = [...resources, ...addresses.map((address) => `an open connection to ${address}`)];
     const sentences = [
       `the test system has waited ${waitMs} ms (realWaitMs) for ${listOf(causes) || 'real timers or I/O'}, on which ${listOf(pending) || 'the test'} may depend, and continues without it`,
-      'If the machines and their fakes need no real timers or I/O, set realWaitMs: 0',
-      ...(addresses.length > 0
-        ? ['Otherwise close or unreference idle connections, as a pool of pg does with allowExitOnIdle: true']
-        : []),
       'If real work needs more time, increase realWaitMs',
+      'If the fake is meant to stay pending, lower it, or set realWaitMs: 0 if no fake does real work',
+      ...(addresses.length > 0
+        ? [
+            'A pool causes no wait if it releases its idle connections: pass allowExitOnIdle: true to pg, or a short idle timeout to another client',
+          ]
+        : []),
     ];
     super('SYNOD_REAL_WAIT_EXPIRED', sentences.join('. '));
   }

@@ -1,6 +1,7 @@
 import { realClock } from '../../../actors/platform/real-time.ts';
 import type { Activity } from './activity.ts';
 import { RealWaitExpiredError } from './errors.ts';
+import type { ExpiredWaits } from './expired-waits.ts';
 import { remoteAddresses, watchSilence } from './sockets.ts';
 import type { Task } from './task.ts';
 
@@ -32,15 +33,11 @@ const RESOURCE_NAMES: Readonly<Record<string, string>> = {
 
 /** A period in which virtual time stands still. */
 interface Wait {
-  readonly durationMs: number;
   readonly deadlineMs: number;
   /** Returns whether the open connections have carried no data since the wait began. */
   readonly isSilent: () => boolean;
   hasExpired: boolean;
 }
-
-/** The last wait that has expired in any test system. A pool usually outlives the system of one test. */
-let lastExpired: Wait | undefined;
 
 /** The timers with which all test systems poll. They are not work. */
 const pollTimers = new WeakSet<object>();
@@ -56,6 +53,7 @@ export class RealWork {
   hasWaited = false;
   readonly #waitMsMax: number;
   readonly #activity: Activity;
+  readonly #expired: ExpiredWaits;
   readonly #warn: (warning: RealWaitExpiredError) => void;
   /** The pending timers of the thread, each with its task if machine code started it. */
   readonly #timers = new Map<Timer, Task | undefined>();
@@ -68,14 +66,17 @@ export class RealWork {
   #hasHiddenIo = false;
   /** Whether the test or machine code may have started I/O. That of earlier tests cannot end a wait. */
   #mayHaveIo = false;
-  #hasWarned = false;
   #wait: Wait | undefined;
-  /** The last wait of this system that has expired while the test was waiting for an event. */
-  #lastExpiredForEvent: Wait | undefined;
 
-  constructor(waitMsMax: number, activity: Activity, warn: (warning: RealWaitExpiredError) => void) {
+  constructor(
+    waitMsMax: number,
+    activity: Activity,
+    expired: ExpiredWaits,
+    warn: (warning: RealWaitExpiredError) => void,
+  ) {
     this.#waitMsMax = waitMsMax;
     this.#activity = activity;
+    this.#expired = expired;
     this.#warn = warn;
   }
 
@@ -114,21 +115,22 @@ export class RealWork {
       this.renew();
       return false;
     }
-    if (this.#areIdleConnections(resources, isAdvancing)) return false;
-    const durationMs = this.#waitMsMax;
+    if (this.#waitMsMax === 0 || this.#wait?.hasExpired) return false;
+    if (this.#areUnneeded(resources, isAdvancing)) {
+      this.renew();
+      return false;
+    }
     this.#wait ??= {
-      durationMs,
-      deadlineMs: realClock.now() + durationMs,
+      deadlineMs: realClock.now() + this.#waitMsMax,
       isSilent: watchSilence(),
-      hasExpired: durationMs === 0,
+      hasExpired: false,
     };
     const wait = this.#wait;
-    if (wait.hasExpired) return false;
     if (realClock.now() < wait.deadlineMs) return true;
     wait.hasExpired = true;
-    lastExpired = wait;
-    if (!isAdvancing) this.#lastExpiredForEvent = wait;
-    this.#report(this.#activity.runningChildren(), resources);
+    const children = this.#activity.runningChildren();
+    this.#expired.add(children, { isAdvancing, isSilent: wait.isSilent });
+    this.#report(children, resources);
     return false;
   }
 
@@ -189,19 +191,15 @@ export class RealWork {
     return tasks;
   }
 
-  /**
-   * Returns whether the resources are connections that have already been silent for a whole wait. An idle pool
-   * cannot be told from a subscription, so a test that waits for an event does not rely on earlier systems.
-   */
-  #areIdleConnections(resources: readonly string[], isAdvancing: boolean): boolean {
-    const expired = isAdvancing ? lastExpired : this.#lastExpiredForEvent;
-    if (expired === undefined || expired.durationMs < this.#waitMsMax) return false;
-    return resources.every((type) => type === CONNECTION) && expired.isSilent();
+  /** Returns whether the resources are only connections, for which every running child has waited in vain before. */
+  #areUnneeded(resources: readonly string[], isAdvancing: boolean): boolean {
+    if (resources.some((type) => type !== CONNECTION)) return false;
+    return !this.#activity.hasRunningChildren((child) => !this.#expired.covers(child, isAdvancing));
   }
 
   #report(origins: readonly NonNullable<Task['origin']>[], resources: readonly string[]): void {
-    if (this.#hasWarned) return;
-    this.#hasWarned = true;
+    if (this.#expired.hasWarned) return;
+    this.#expired.hasWarned = true;
     const pending = origins.map(({ actor, name }) => `"${name}" of ${actor}`);
     const addresses = resources.includes(CONNECTION) ? remoteAddresses() : [];
     const others = resources

@@ -1,9 +1,8 @@
 /* The parts that `testCrashes` and `testRaces` share. */
 import { realClock } from '../../../actors/platform/real-time.ts';
-import { warningCallback } from '../../../actors/support/isolated-callback.ts';
 import { checkOptions, type Rule } from '../../../actors/support/options.ts';
 import { TimeoutError } from '../../errors.ts';
-import { RealWaitExpiredError } from './errors.ts';
+import { ExpiredWaits } from './expired-waits.ts';
 import type { AnyTestOptions } from './types.ts';
 
 export type AnyTest = (system: never) => unknown;
@@ -23,24 +22,16 @@ const UNITS = [
   ['s', 1000],
 ] as const;
 
-/** Returns a function that resolves with the checked options of the next run. The runs warn only once of an expired wait. */
+/** Returns a function that resolves with the checked options of the next run. All runs share their expired waits. */
 export function optionsOfRuns<Options extends AnyTestOptions>(
   source: object,
   rule: Rule,
 ): () => Promise<Options> {
-  let hasWarned = false;
+  const expiredWaits = new ExpiredWaits();
   return async () => {
     const options: Options = typeof source === 'function' ? await source() : source;
     checkOptions(rule, options);
-    const warn = options.onWarning ?? warningCallback();
-    const onWarning: typeof warn = (warning) => {
-      if (warning instanceof RealWaitExpiredError) {
-        if (hasWarned) return;
-        hasWarned = true;
-      }
-      return warn(warning);
-    };
-    return { ...options, onWarning };
+    return { ...options, expiredWaits };
   };
 }
 

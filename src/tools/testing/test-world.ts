@@ -27,6 +27,7 @@ import { DelayLoops } from './delay-loops.ts';
 import { Deployment, versionOf } from './deployment.ts';
 import { type Caller, driven } from './driven.ts';
 import { Driver, type Holder } from './driver.ts';
+import { ExpiredWaits } from './expired-waits.ts';
 import { onUnhandledIn, openScope, runIn, type Scope } from './machine-scope.ts';
 import { CODE_OPTIONS } from './options.ts';
 import { RealWork } from './real-work.ts';
@@ -81,8 +82,17 @@ export class TestWorld {
   #closeScope: (() => void) | undefined;
   #closing: Promise<void> | undefined;
 
-  constructor(options: AnyTestOptions, interference?: Interference) {
-    const { seed = 1, threads = 1, realWaitMs = REAL_WAIT_MS, replicate } = options;
+  constructor(
+    options: AnyTestOptions & { readonly expiredWaits?: ExpiredWaits },
+    interference?: Interference,
+  ) {
+    const {
+      seed = 1,
+      threads = 1,
+      realWaitMs = REAL_WAIT_MS,
+      expiredWaits = new ExpiredWaits(),
+      replicate,
+    } = options;
     this.#options = options;
     this.#interference = interference;
     this.#deployment = new Deployment(versionOf(options));
@@ -94,7 +104,7 @@ export class TestWorld {
       this.onDeed?.(deed);
     });
     const onWarning = options.onWarning ?? ((warning: Error) => process.emitWarning(warning));
-    const realWork = new RealWork(realWaitMs, this.#activity, warningCallback(onWarning));
+    const realWork = new RealWork(realWaitMs, this.#activity, expiredWaits, warningCallback(onWarning));
     this.#realWork = realWork;
     let hasTicks = false;
     this.#scope = {

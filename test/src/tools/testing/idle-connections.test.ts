@@ -3,8 +3,8 @@ import { type AddressInfo, connect, createServer, type Server, type Socket } fro
 import { mock } from 'node:test';
 import { expect } from 'chai';
 import { fromPromise, setup } from 'xstate';
+import { ExpiredWaits } from '../../../../src/tools/testing/expired-waits.ts';
 import { createTestSystem, testCrashes, testRaces } from '../../../../src/tools/testing/index.ts';
-import { RealWork } from '../../../../src/tools/testing/real-work.ts';
 import { type CodedError, codeOf } from '../../../errors.ts';
 import { WAIT_MS_MAX } from '../../../timeouts.ts';
 
@@ -29,11 +29,11 @@ describe('a test system beside an open connection', () => {
   let client: Socket;
   let peer: Socket;
   let warnings: CodedError[];
-  let polls: ReturnType<typeof mock.method>['mock'];
+  let waits: ReturnType<typeof mock.method>['mock'];
 
   beforeEach(async () => {
     warnings = [];
-    polls = mock.method(RealWork.prototype, 'poll').mock;
+    waits = mock.method(ExpiredWaits.prototype, 'add').mock;
     server = createServer().listen(0, '127.0.0.1');
     await once(server, 'listening');
     client = connect((server.address() as AddressInfo).port, '127.0.0.1');
@@ -45,14 +45,14 @@ describe('a test system beside an open connection', () => {
   });
 
   afterEach(async () => {
-    polls.restore();
+    waits.restore();
     client.destroy();
     peer.destroy();
     await once(server.close(), 'close');
   });
 
   const optionsOf = (query: () => Promise<unknown> = never, realWaitMs = REAL_WAIT_MS) => ({
-    machines: { poller: pollerOf(query) },
+    machines: { poller: pollerOf(query), listener: pollerOf(never), quick: pollerOf(async () => {}) },
     realWaitMs,
     startMs: 0,
     onWarning: (warning: Error) => void warnings.push(warning),
@@ -69,11 +69,11 @@ describe('a test system beside an open connection', () => {
     await once(client, 'data');
   }
 
-  async function expireOneWait(): Promise<void> {
-    await using system = await started();
-    await system.advance(1);
-    expect(warnings.splice(0)).to.have.length(1);
-    polls.resetCalls();
+  /** Returns whether a wait expires during a call. */
+  async function waitsIn(call: () => Promise<unknown>): Promise<boolean> {
+    const before = waits.callCount();
+    await call();
+    return waits.callCount() > before;
   }
 
   it('says once what it has waited for, and how to avoid that', async () => {
@@ -91,41 +91,50 @@ describe('a test system beside an open connection', () => {
       .and.include('allowExitOnIdle');
   });
 
-  it('advances without waiting once the connection has been silent for a whole wait of any system', async () => {
-    await expireOneWait();
+  it('waits once for a fake that is invoked again and again', async () => {
     await using system = await started();
     await system.advance(50_000);
-    expect(polls.callCount()).to.equal(0);
-    expect(warnings).to.deep.equal([]);
+    await system.start('poller', { id: 'b' });
+    await system.crash();
+    await system.advance(50_000);
+    expect(waits.callCount()).to.equal(1);
   });
 
-  it('waits once more in each system whose test awaits an event, which the server may be about to send', async () => {
-    await expireOneWait();
+  it('waits once for a pending invocation, while other actors use the connection', async () => {
     await using system = await started();
-    const timeOut = () => codeOf(system.get('poller', 'a').output());
-    expect(await timeOut()).to.equal('SYNOD_TIMEOUT');
-    expect(warnings).to.have.length(1);
-    polls.resetCalls();
-    expect(await timeOut()).to.equal('SYNOD_TIMEOUT');
-    expect(polls.callCount()).to.equal(0);
+    expect(await waitsIn(() => system.advance(1))).to.equal(true);
+    await system.start('quick', { id: 'a' });
+    await roundTrip();
+    expect(await waitsIn(() => system.advance(1))).to.equal(false);
   });
 
-  it('waits again after a request on the connection, even if that preceded the system', async () => {
-    await expireOneWait();
+  it('waits again for a new invocation after a request on the connection', async () => {
+    await using system = await started();
+    await system.advance(1);
     peer.unpipe();
     client.write('?');
-    await expireOneWait();
+    expect(await waitsIn(() => system.advance(1000))).to.equal(true);
   });
 
-  it('does not rely on a silence that was shorter than its own realWaitMs', async () => {
-    await expireOneWait();
-    await using system = await started(never, 2 * REAL_WAIT_MS);
+  it('waits for another fake, and in another system, where the server may be about to send something', async () => {
+    await using system = await started();
     await system.advance(1);
-    expect(warnings).to.have.length(1);
+    await system.start('listener', { id: 'a' });
+    expect(await waitsIn(() => system.advance(1))).to.equal(true);
+    await using other = await started();
+    expect(await waitsIn(() => other.advance(1))).to.equal(true);
+    expect(warnings).to.have.length(2);
   });
 
-  it('still stops virtual time for a fake that uses the connection', async () => {
-    await expireOneWait();
+  it('waits once more when the test begins to await an event', async () => {
+    await using system = await started();
+    await system.advance(1);
+    for (const _ of [1, 2])
+      expect(await codeOf(system.get('poller', 'a').output())).to.equal('SYNOD_TIMEOUT');
+    expect(waits.callCount()).to.equal(2);
+  });
+
+  it('stops virtual time without a warning for a fake that uses the connection', async () => {
     await using system = await started(roundTrip, WAIT_MS_MAX);
     await system.get('poller', 'a').output();
     expect(system.now()).to.equal(0);
@@ -146,7 +155,7 @@ describe('a test system beside an open connection', () => {
       if (realWaitMs > 0) client.unref();
       await using system = await started(never, realWaitMs);
       await system.advance(5000);
-      expect(polls.callCount()).to.equal(0);
+      expect(waits.callCount()).to.equal(0);
       expect(warnings).to.deep.equal([]);
     });
 
@@ -154,16 +163,16 @@ describe('a test system beside an open connection', () => {
     ['testCrashes', testCrashes, {}],
     ['testRaces', testRaces, { runs: 3 }],
   ] as const)
-    it(`warns once in all runs of ${name}`, async () => {
+    it(`waits and warns once in all runs of ${name}`, async () => {
       const { runs } = await repeat(
         () => ({ ...optionsOf(), ...options, runMsMax: WAIT_MS_MAX }),
         async (system) => {
-          await roundTrip();
           await system.start('poller', { id: 'a' });
           await system.advance(1);
         },
       );
       expect(runs).to.be.above(1);
+      expect(waits.callCount()).to.equal(1);
       expect(warnings).to.have.length(1);
     });
 });
