@@ -5,6 +5,9 @@ import { seedLog } from '../seeds.ts';
 import { repeatCommand } from './repeat-command.ts';
 import { withSourceLines } from './source-maps.ts';
 
+// Mocha lifts this limit, except in the workers of a parallel run. Actors store stacks, so all runs need the same.
+Error.stackTraceLimit = 10;
+
 /** Returns a text such as `seeds 1-20, 88`. */
 function describeSeeds(seeds: ReadonlySet<number>): string {
   const sorted = [...seeds].sort((a, b) => a - b);

@@ -132,7 +132,15 @@ const START_MS_MAX = 20_000;
  * console.log(result.faults, result.recoveryMs);
  * ```
  */
-export async function experiment(options: ExperimentOptions): Promise<ExperimentResult> {
+export function experiment(options: ExperimentOptions): Promise<ExperimentResult> {
+  // Actors store the stacks of their errors. If the caller awaited the run directly, a long stack would end with the
+  // caller's async frames, and the run would depend on where it was started.
+  return new Promise(
+    (resolve, reject) => void runExperiment(options).then((result) => resolve(result), reject),
+  );
+}
+
+async function runExperiment(options: ExperimentOptions): Promise<ExperimentResult> {
   checkOptions(EXPERIMENT_OPTIONS, options);
   const { protocol, seed, settings = {}, instruments = [], onTurn } = options;
   if (protocol.settings !== undefined) checkOption(protocol.settings, settings, 'settings');

@@ -4,6 +4,7 @@ import { promisify } from 'node:util';
 import { expect } from 'chai';
 import { SIMULATED_PROTOCOL_NAMES } from '../../../../src/tools/simulation/protocols/index.ts';
 import { moduleBeside, nodeArguments } from '../../../files.ts';
+import { patch } from './support/actor-bugs.ts';
 import { traceOf } from './support/trace-of.ts';
 
 const SEED = 5;
@@ -18,6 +19,8 @@ describe('determinism of the simulator', () => {
 
     it(`produces identical ${protocol} traces for one seed, in this process and in another`, async () => {
       const first = await firstTrace();
+      // As under Mocha, whose stacks reach the caller of the simulation.
+      using _ = patch(Error, { stackTraceLimit: Number.POSITIVE_INFINITY });
       const second = await traceOf(protocol, SEED);
       const at = first.findIndex((line, index) => line !== second[index]);
       if (at >= 0) expect(second[at], `line ${at}`).to.equal(first[at]);
