@@ -79,6 +79,7 @@ async function withWebpack(folder: string, changes: webpack.Configuration = {}):
   const errors = await new Promise<unknown>((resolve) =>
     compiler?.run((error, stats) => resolve(error ?? stats?.toJson().errors)),
   );
+  await new Promise((resolve) => compiler?.close(resolve));
   expect(errors).to.deep.equal([]);
 }
 

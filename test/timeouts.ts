@@ -11,6 +11,9 @@ export const WAIT_MS_MAX = 3 * MINUTE_MS;
 /** The options of a call that is expected to succeed. */
 export const PATIENT = { timeoutMs: WAIT_MS_MAX };
 
+/** The limit for a wait that a planted bug is expected to block. */
+export const EXPECTED_HANG_MS = 30_000;
+
 /** The limit for a program that a test runs to its end. */
 export const PROGRAM_MS_MAX = 10 * MINUTE_MS;
 

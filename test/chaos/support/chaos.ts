@@ -2,7 +2,7 @@ import { derivedRandom } from '../../../actors/hosts/simulated/seed.ts';
 import { isSynodError } from '../../../actors/support/errors.ts';
 import { TimeoutError } from '../../../src/errors.ts';
 import { Violation } from '../../../src/tools/simulation/violation.ts';
-import { WAIT_MS_MAX } from '../../timeouts.ts';
+import { EXPECTED_HANG_MS, WAIT_MS_MAX } from '../../timeouts.ts';
 import { type FaultProfile, ON_THREADS, planFaults } from './fault-plan.ts';
 import { type Controls, Nemesis, sleep } from './nemesis.ts';
 
@@ -66,6 +66,7 @@ export async function chaos(
   const { cluster } = system;
   const random = derivedRandom(seed, 'nemesis');
   const plan = planFaults({ random, nodes: cluster.nodes }, durationMs, system.faults ?? ON_THREADS);
+  const limitMs = bug === undefined ? WAIT_MS_MAX : EXPECTED_HANG_MS;
   const nemesis = new Nemesis(cluster, plan);
   try {
     const work = system.work().catch((error: unknown) => {
@@ -75,15 +76,14 @@ export async function chaos(
     work.catch(fail);
     await Promise.race([nemesis.run().then(() => sleep(COOLDOWN_MS)), failure]);
     system.stop();
-    await Promise.race([within(work, 'pending operations'), failure]);
-    await Promise.race([within(system.verify(), 'the final verification'), failure]);
+    await Promise.race([within(work, 'pending operations', limitMs), failure]);
+    await Promise.race([within(system.verify(), 'the final verification', limitMs), failure]);
     return system.counts;
   } catch (error) {
     const what = error instanceof Error ? (error instanceof Violation ? error.message : error.stack) : error;
     throw new Error(
       `seed ${seed}, ${durationMs} ms: ${what}\nfaults injected so far:\n${nemesis.report}\n` +
-        `operations: ${JSON.stringify(system.counts)}\n` +
-        `to repeat this plan, set SYNOD_SEED=${seed} (see CONTRIBUTING.md)`,
+        `operations: ${JSON.stringify(system.counts)}`,
       { cause: error },
     );
   } finally {
@@ -92,11 +92,11 @@ export async function chaos(
 }
 
 /** Waits for work that starts after all faults are healed, when any timeout violates liveness. */
-async function within(work: Promise<void>, what: string): Promise<void> {
+async function within(work: Promise<void>, what: string, limitMs: number): Promise<void> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<never>((_, reject) => {
-    const violation = new Violation('liveness', `${what} did not finish within ${WAIT_MS_MAX} ms`);
-    timer = setTimeout(() => reject(violation), WAIT_MS_MAX);
+    const violation = new Violation('liveness', `${what} did not finish within ${limitMs} ms`);
+    timer = setTimeout(() => reject(violation), limitMs).unref();
   });
   try {
     await Promise.race([work, late]);

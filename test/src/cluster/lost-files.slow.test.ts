@@ -52,6 +52,8 @@ for (const protocol of ['paxos', 'raft'] as const)
               const own = KEYS.map((key) => store.get(key, { consistency: 'stale', node }));
               expect(await drive(Promise.all(own))).to.deep.equal(KEYS.map(() => VALUE));
               expect(warnings.splice(0), `the warnings about node ${node}`).not.to.be.empty;
+              // A running node counts as one without data until its next start.
+              await drive(cluster.crash(node).then(() => cluster.restart(node)));
             }
           });
     });
