@@ -17,7 +17,9 @@ export function simulationThreads(filename: string, threadsMax = Number.POSITIVE
   const threads = Math.max(1, Math.min(availableParallelism(), threadsMax));
   return new Piscina({
     ...poolOptions(filename),
-    minThreads: threads,
+    // With a minimum, Piscina replaces an aborted thread that exits late, even after the pool has been destroyed.
+    minThreads: 0,
+    idleTimeout: Number.POSITIVE_INFINITY,
     maxThreads: threads,
     resourceLimits: { maxYoungGenerationSizeMb: YOUNG_GENERATION_MB },
   });
