@@ -1,4 +1,4 @@
-# The searches that are too long for each change. This workflow has not been run. See "Seeds" in CONTRIBUTING.md.
+# The searches that are too long for each change. This workflow has not been run. See docs/internals/seeds.md.
 name: Scheduled tests
 
 on:

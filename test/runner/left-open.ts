@@ -57,7 +57,6 @@ export const mochaHooks: Mocha.RootHookObject = {
     // Mocha starts the timeout of this hook after its first `await`, and that would count as a timer.
     this.test!.clearTimeout();
     const deadlineMs = performance.now() + CLOSING_MS_MAX;
-    const first = describeOpen(); // TEMP
     while (describeOpen().length > 0 && performance.now() < deadlineMs) {
       await sleep(10);
       // A timer counts until its callback has returned.
@@ -66,8 +65,6 @@ export const mochaHooks: Mocha.RootHookObject = {
     const open = describeOpen();
     const root = this.test!.parent!;
     const file = (root.suites[0] ?? root.tests[0])?.file;
-    if (performance.now() - deadlineMs + CLOSING_MS_MAX > 700)
-      console.log('LINGER', file, first, performance.now() - deadlineMs + CLOSING_MS_MAX); // TEMP
     for (const handle of openHandles()) {
       known.add(handle);
       if (handle instanceof ChildProcess) handle.kill();
