@@ -8,7 +8,7 @@ import { withSourceLines } from './source-maps.ts';
 // Mocha lifts this limit, except in the workers of a parallel run. Actors store stacks, so all runs need the same.
 Error.stackTraceLimit = 10;
 
-/** Returns a text such as `seeds 1-20, 88`. */
+/** Returns a string such as `seeds 1-20, 88`. */
 function describeSeeds(seeds: ReadonlySet<number>): string {
   const sorted = [...seeds].sort((a, b) => a - b);
   const lasts = sorted.filter((seed) => !seeds.has(seed + 1));

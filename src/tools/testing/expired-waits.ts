@@ -9,7 +9,7 @@ interface ExpiredWait {
 
 /**
  * Remembers the fakes that have outlasted a wait, so that an open pool does not cost that time again. The runs of one
- * test share this. Different tests do not, because an idle pool cannot be told from a subscription, and their results
+ * test share this. Different tests do not, because an idle pool looks like a subscription, and their results
  * would then depend on their order.
  */
 export class ExpiredWaits {

@@ -34,7 +34,7 @@ export function remoteAddresses(): string[] {
     .map(({ remoteAddress, remotePort }) => `${remoteAddress}:${remotePort}`);
 }
 
-/** Returns a function that tells whether every socket that is then open has carried no data since this call. */
+/** Returns a function that checks whether every socket that is then open has carried no data since this call. */
 export function watchSilence(): () => boolean {
   const bytesOf = (socket: Socket): number => socket.bytesRead + socket.bytesWritten;
   const before = new WeakMap(openSockets().map((socket) => [socket, bytesOf(socket)]));

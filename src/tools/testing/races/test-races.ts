@@ -8,8 +8,7 @@ import {
   whole,
 } from '../../../../actors/support/options.ts';
 import { TEST_RULES } from '../options.ts';
-import type { AnyTest, PerRun } from '../repeated-test.ts';
-import { optionsOfRuns } from '../repeated-test.ts';
+import { type AnyTest, optionsOfRuns, type PerRun } from '../repeated-test.ts';
 import type { TestSystem } from '../types.ts';
 import { REPLAY_RULE } from './decisions.ts';
 import type { AnyRaceOptions } from './race-run.ts';

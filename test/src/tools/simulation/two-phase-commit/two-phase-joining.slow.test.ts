@@ -98,7 +98,7 @@ for (const presume of PRESUMPTIONS) {
       for (const seed of seeds(3)) {
         await using world = await worldWith({ presume }, seed, 3);
         const load = loadOn(world, 3);
-        await world.run(20 + seed);
+        await world.run(20 + (seed % 20));
         await world.kill('2');
         world.forget('2');
         await world.restart('2');
