@@ -56,7 +56,7 @@ async function firstFailingRun(protocol: SimulatedProtocolName): Promise<Failing
   return failing;
 }
 
-describe('a guided search without planted bugs', () => {
+describe('a guided search of the unmodified code', () => {
   for (const protocol of SIMULATED_PROTOCOL_NAMES) {
     it(`finds no violation in ${protocol}`, async () => {
       const failing = await firstFailingRun(protocol);
