@@ -11,6 +11,15 @@ export interface Scope {
   readonly part?: 'body' | 'step' | undefined;
   /** Set in the body of a function. */
   readonly execution?: { readonly isReplaying: boolean };
+  /** Set in an attempt, which fails if it ends without having noticed one of them. */
+  readonly refusals?: Refusal[];
+}
+
+/** Describes calls of services that were withdrawn together. */
+export interface Refusal {
+  readonly error: Error;
+  /** Whether any code has awaited or handled the error. */
+  isNoticed: boolean;
 }
 
 /** All copies of this module share the storage. It costs nothing on a thread that runs no actor. */
@@ -18,6 +27,11 @@ const STORAGE = Symbol.for('synod.scope');
 const globals = globalThis as { [STORAGE]?: AsyncLocalStorage<Scope | undefined> };
 globals[STORAGE] ??= new AsyncLocalStorage();
 export const scope: AsyncLocalStorage<Scope | undefined> = globals[STORAGE];
+
+/** Calls `code` in a scope, and awaits its result there too, because a lazy query starts only in its `then`. */
+export function resolveIn(store: Scope | undefined, code: () => unknown): Promise<unknown> {
+  return scope.run(store, () => Promise.resolve(code()));
+}
 
 /** The result of {@link currentActor}. */
 export interface CurrentActor {

@@ -15,11 +15,48 @@ type Methods<Service> = {
     : never]: Async<Service[Key]>;
 };
 
-type Async<Value> = Value extends (...values: infer Arguments) => infer Result
+type IsPromise<Result> = [Result] extends [Promise<unknown>] ? true : false;
+
+type Awaitable<Arguments extends unknown[], Result> =
+  IsPromise<Result> extends true ? unknown : (...values: Arguments) => Promise<Awaited<Result>>;
+
+/** Makes the last eight overloads async. If some already are, the method itself follows, with their type parameters. */
+type Overloads<Method> = Method extends {
+  (...values: infer A1): infer R1;
+  (...values: infer A2): infer R2;
+  (...values: infer A3): infer R3;
+  (...values: infer A4): infer R4;
+  (...values: infer A5): infer R5;
+  (...values: infer A6): infer R6;
+  (...values: infer A7): infer R7;
+  (...values: infer A8): infer R8;
+}
+  ? Awaitable<A1, R1> &
+      Awaitable<A2, R2> &
+      Awaitable<A3, R3> &
+      Awaitable<A4, R4> &
+      Awaitable<A5, R5> &
+      Awaitable<A6, R6> &
+      Awaitable<A7, R7> &
+      Awaitable<A8, R8> &
+      (true extends
+        | IsPromise<R1>
+        | IsPromise<R2>
+        | IsPromise<R3>
+        | IsPromise<R4>
+        | IsPromise<R5>
+        | IsPromise<R6>
+        | IsPromise<R7>
+        | IsPromise<R8>
+        ? Method
+        : Methods<Method>)
+  : never;
+
+type Async<Value> = Value extends (...values: never) => infer Result
   ? // An async method stays as it is, which keeps its type parameters and overloads.
-    Result extends Promise<unknown>
+    IsPromise<Result> extends true
     ? Value
-    : (...values: Arguments) => Promise<Awaited<Result>>
+    : Overloads<Value>
   : Value extends object
     ? Methods<Value>
     : Value;
@@ -57,7 +94,10 @@ export type ServicesOf<Module> = [
   ? Services & object
   : object;
 
-/** A method of a service does not exist, or a value cannot pass between it and an executor. */
+export const OWN_METHOD_REMEDY =
+  'put the whole query into a method of your own, such as `services: { orders: { remove: (id) => db.from("orders").where({ id }).delete() } }` (docs/actors/services.md)';
+
+/** A method of a service does not exist, its result was used in a query, or a value cannot pass between it and an executor. */
 export class BadServiceCallError extends SynodError {
   constructor(path: readonly string[], problem: string, cause?: unknown) {
     super(

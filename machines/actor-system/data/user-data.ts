@@ -49,6 +49,8 @@ export interface PackOptions {
    */
   readonly isTolerant?: boolean;
   readonly bytesMax?: number;
+  /** A further sentence for each warning. */
+  readonly advice?: string | undefined;
   readonly onLoss?: (loss: DataLoss) => void;
   /** Makes the result a patch for the previous value of this writer, if that is smaller. */
   readonly patches?: PatchWriter | undefined;
@@ -79,7 +81,7 @@ export class UserData {
     const { bytesMax = DATA_BYTES_MAX, patches } = options;
     let warn: Warn | undefined;
     const onLoss = (loss: DataLoss): void => {
-      warn ??= this.#warnerFor(actor);
+      warn ??= this.#warnerFor(actor, options.advice);
       this.#report(actor, loss, options, warn);
     };
     let bytes: Uint8Array;
@@ -158,7 +160,7 @@ export class UserData {
   }
 
   /** Returns the function that reports the losses of one value. */
-  #warnerFor(actor: ActorKey): Warn {
+  #warnerFor(actor: ActorKey, advice?: string): Warn {
     const counts = new Map<string, number>();
     return (path, { what, becomes }) => {
       const kind = `${actor[0]} ${path[0]} ${what}`;
@@ -171,7 +173,7 @@ export class UserData {
       counts.set(kind, count);
       const isLast = count === WARNINGS_MAX.value || paths.size === WARNINGS_MAX.kind;
       const further = isLast ? ` (further such parts of ${path[0]} are not reported)` : '';
-      const problem = `is ${what}, which comes back as ${becomes}${further}`;
+      const problem = `is ${what}, which comes back as ${becomes}${further}${advice ? `. ${advice}` : ''}`;
       this.#options.warn(new DataLossError(ownerOf(actor), formatPath(path), problem));
     };
   }

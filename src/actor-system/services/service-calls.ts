@@ -1,5 +1,5 @@
 import type { SynodError } from '../../../actors/support/errors.ts';
-import { type Scope, scope } from '../../../machines/actor-system/api/scope.ts';
+import { resolveIn, type Scope, scope } from '../../../machines/actor-system/api/scope.ts';
 import { BadServiceCallError } from '../../../machines/actor-system/api/services.ts';
 import { isCausedBy } from '../../../machines/actor-system/api/thrown.ts';
 import type { ServiceData } from '../../../machines/actor-system/executor/caller/service-data.ts';
@@ -58,8 +58,8 @@ export class ServiceCalls {
     if (key !== undefined && this.#system.opened !== undefined) await this.#system.opened;
     if (!this.#running.has(number)) return;
     try {
-      const values = this.#data.unpack(data, signals) as unknown[];
-      const output = await scope.run(call.caller, () => inTrace(trace, () => this.#call(path, values)));
+      const values = this.#data.unpack(path, data, signals) as unknown[];
+      const output = await inTrace(trace, () => resolveIn(call.caller, () => this.#call(path, values)));
       end(false, this.#data.pack(key, path, output));
     } catch (error) {
       call.release = () => end(true, this.#data.packThrown(error));

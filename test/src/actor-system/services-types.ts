@@ -1,3 +1,4 @@
+import type { Pool } from 'pg';
 import { setup } from 'xstate';
 import {
   type AsyncServices,
@@ -44,3 +45,19 @@ await createActorSystem<Machines>({ machines: '', services: { billing } });
 // @ts-expect-error A method is missing.
 await createTestSystem({ machines: { checkout }, services: { billing: {} } });
 await createTestSystem({ machines: { page }, services: { anything: billing } });
+
+interface Cache {
+  (key: string): boolean;
+  read(key: string): string;
+  read(keys: string[]): string[];
+  maybe(): number | Promise<number>;
+  // biome-ignore lint/suspicious/noExplicitAny: an untyped method
+  untyped(): any;
+}
+declare const { pool, cache }: AsyncServices<{ pool: Pool; cache: Cache }>;
+export const rows: { id: number }[] = (await pool.query<{ id: number }>('select $1', [1])).rows;
+export const count: number | null = (await pool.query({ text: 'select 1' })).rowCount;
+export const results: [Promise<boolean>, Promise<string>, Promise<string[]>, Promise<number>, Promise<Date>] =
+  [cache('a'), cache.read('a'), cache.read(['a']), cache.maybe(), cache.untyped()];
+// @ts-expect-error No overload accepts a number.
+void cache.read(1);

@@ -1,6 +1,7 @@
 import type { AnyActorRef, AnyActorScope, EventObject } from 'xstate';
 import type { Cancel } from '../../../../actors/core/world.ts';
 import type { Limits } from '../../messages/quota-messages.ts';
+import type { Scope } from '../scope.ts';
 
 /** The type of the event that carries the result of an attempt to its actor. It is stored in mailboxes. */
 export const ATTEMPT_ENDED = 'synod.retry.ended';
@@ -66,11 +67,7 @@ export interface AttemptHost {
   isRepeat?(actor: AnyActorRef, attempt: number, isRestored: boolean): boolean;
   traceAttempt?(actor: AnyActorRef, attempt: number): AttemptTrace | undefined;
   /** Calls the code of an attempt. In a race test, that may happen later. */
-  call?(
-    create: PromiseCreator,
-    args: Parameters<PromiseCreator>[0],
-    attempt: Omit<FailedAttempt, 'willRetry'>,
-  ): unknown;
+  call?(create: PromiseCreator, args: Parameters<PromiseCreator>[0], attempt: Scope): unknown;
   noteFailure?(error: unknown, attempt: FailedAttempt): void;
 }
 

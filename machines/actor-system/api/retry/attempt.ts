@@ -6,6 +6,7 @@ import type { Outcome } from '../../messages/child-events.ts';
 import { isLimited } from '../../messages/quota-messages.ts';
 import { AttemptTimeoutError } from '../errors.ts';
 import { idempotencyKey } from '../gated-machine.ts';
+import type { Refusal } from '../scope.ts';
 import { describeThrown, isCausedBy, shortStackOf } from '../thrown.ts';
 import {
   ATTEMPT_ENDED,
@@ -30,7 +31,7 @@ export interface AttemptError {
 
 export type AttemptResult =
   | { readonly kind: 'done'; readonly output: unknown }
-  | { readonly kind: 'retry'; readonly lastError: AttemptError }
+  | { readonly kind: 'retry'; readonly lastError: AttemptError; readonly backOffMs?: number }
   | { readonly kind: 'error'; readonly lastError: AttemptError; readonly error: unknown };
 
 /**
@@ -169,13 +170,22 @@ export class Attempt {
         this.#fail(error);
       });
     const args = { input, self, system, emit, signal: controller.signal, inTrace: this.#trace?.run };
+    const refusals: Refusal[] = [];
+    const settle = (report: () => void): void => {
+      if (!this.#end()) return;
+      const unnoticed = refusals.find(({ isNoticed }) => !isNoticed);
+      if (unnoticed === undefined) report();
+      else this.#fail(unnoticed.error);
+    };
     new Promise((resolve) =>
       resolve(
-        host.call === undefined ? create(args) : host.call(create, args, { step: name, attempt: number }),
+        host.call === undefined
+          ? create(args)
+          : host.call(create, args, { step: name, attempt: number, refusals }),
       ),
     ).then(
-      (output) => this.#end() && this.#post({ kind: 'done', output }),
-      (error) => this.#end() && this.#fail(error),
+      (output) => settle(() => this.#post({ kind: 'done', output })),
+      (error) => settle(() => this.#fail(error)),
     );
   }
 
@@ -187,14 +197,14 @@ export class Attempt {
     return true;
   }
 
-  /** Calls `retryIf` before the error is stored, because a stored error may lose its class. */
+  /** Calls `retryIf` and `backOffMs` before the error is stored, because a stored error may lose its class. */
   #fail(error: unknown): void {
     const { policy, number } = this.#options;
     this.#trace?.fail(error);
     const lastError = describeError(error);
     const giveUp = (thrown: unknown): void => this.#post({ kind: 'error', lastError, error: thrown }, error);
     const decide = (willRetry: boolean): void =>
-      willRetry ? this.#post({ kind: 'retry', lastError }, error) : giveUp(error);
+      willRetry ? this.#post(this.#retryAfter(error, lastError), error) : giveUp(error);
     let decision: boolean | PromiseLike<boolean>;
     try {
       // Another attempt would only repeat the effects of this one.
@@ -206,6 +216,15 @@ export class Attempt {
     }
     if (typeof decision === 'boolean') decide(decision);
     else Promise.resolve(decision).then(decide, giveUp);
+  }
+
+  #retryAfter(error: unknown, lastError: AttemptError): AttemptResult {
+    try {
+      const backOffMs = this.#options.policy.chooseBackOffMs?.(error, this.#options.number);
+      return { kind: 'retry', lastError, ...(backOffMs !== undefined && { backOffMs }) };
+    } catch (thrown) {
+      return { kind: 'error', lastError, error: thrown };
+    }
   }
 
   #post(result: AttemptResult, error?: unknown): void {

@@ -2,6 +2,7 @@ import { derivedRandom } from '../../../../actors/hosts/simulated/seed.ts';
 import { BadOptionError } from '../../../../actors/support/errors.ts';
 import {
   callback,
+  checkOption,
   checkOptions,
   countMax,
   milliseconds,
@@ -14,6 +15,8 @@ import {
 } from '../../../../actors/support/options.ts';
 import { isLimited, type Limits, type Rate } from '../../messages/quota-messages.ts';
 
+type BackOffFunction = (error: unknown, attempt: number) => number | undefined;
+
 /** Options for `withRetry`. `Input` is the input of the promise, and matters only for `key` and `priority`. */
 export interface RetryOptions<Input = unknown> {
   /** The maximum number of attempts, including the first. Can be `Infinity`. Defaults to 5. */
@@ -21,8 +24,12 @@ export interface RetryOptions<Input = unknown> {
   /**
    * The back-off after the first failed attempt. It doubles after each further one. The actual wait is between
    * half of the back-off and all of it. Defaults to 1,000 ms.
+   *
+   * A function returns the exact wait before the next attempt, such as that of a `Retry-After` header, or `undefined`
+   * for the default back-off. Only an explicit `backOffMsMax` limits its result. If it throws, the invocation fails
+   * with that error.
    */
-  readonly backOffMs?: number | undefined;
+  readonly backOffMs?: number | BackOffFunction | undefined;
   /** The limit for the back-off. Defaults to 60,000 ms, or to `backOffMs` if that is larger. */
   readonly backOffMsMax?: number | undefined;
   /**
@@ -66,8 +73,15 @@ export interface RetryOptions<Input = unknown> {
 
 type Optional = 'rate' | 'key' | 'priority' | 'limitName';
 
-export type RetryPolicy = Pick<RetryOptions, Optional> & { readonly total?: Limits | undefined } & {
-  readonly [Name in Exclude<keyof RetryOptions, Optional | 'total'>]: NonNullable<RetryOptions[Name]>;
+export type RetryPolicy = Pick<RetryOptions, Optional> & {
+  readonly total?: Limits | undefined;
+  readonly backOffMs: number;
+  /** Calls the function form of `backOffMs`, and checks and limits its result. */
+  readonly chooseBackOffMs?: BackOffFunction;
+} & {
+  readonly [Name in Exclude<keyof RetryOptions, Optional | 'total' | 'backOffMs'>]: NonNullable<
+    RetryOptions[Name]
+  >;
 };
 
 const DEFAULTS: RetryPolicy = {
@@ -79,15 +93,24 @@ const DEFAULTS: RetryPolicy = {
   concurrencyMax: Number.POSITIVE_INFINITY,
 };
 
+const DELAY = milliseconds(0);
+const CHOSEN_DELAY: Rule = {
+  expected: 'the function to return a finite number of milliseconds, or undefined',
+  accepts: Number.isFinite,
+};
+
 const LIMIT_RULES = {
   concurrencyMax: countMax(1),
   rate: optionsOf<Rate>({ count: required(whole(1)), perMs: required(milliseconds(1)) }),
 };
 
-export const RETRY_RULES: Readonly<Record<keyof RetryPolicy, Rule>> = {
+export const RETRY_RULES: Readonly<Record<keyof RetryOptions, Rule>> = {
   attemptsMax: countMax(1),
-  backOffMs: milliseconds(0),
-  backOffMsMax: milliseconds(0),
+  backOffMs: {
+    expected: `${DELAY.expected}, or a function`,
+    accepts: (value) => typeof value === 'function' || DELAY.accepts(value),
+  },
+  backOffMsMax: DELAY,
   timeoutMs: milliseconds(1, Number.POSITIVE_INFINITY),
   retryIf: callback,
   ...LIMIT_RULES,
@@ -100,9 +123,17 @@ export const RETRY_RULES: Readonly<Record<keyof RetryPolicy, Rule>> = {
   limitName: text,
 };
 
-const RETRY_OPTIONS = optionsOf<RetryPolicy>(RETRY_RULES, {
+const RETRY_OPTIONS = optionsOf<RetryOptions>(RETRY_RULES, {
   defaults: DEFAULTS,
-  orders: [{ less: 'backOffMs', than: 'backOffMsMax', mayBeEqual: true, isOfGiven: true }],
+  orders: [
+    {
+      less: 'backOffMs',
+      than: 'backOffMsMax',
+      mayBeEqual: true,
+      isOfGiven: true,
+      when: ({ backOffMs }) => typeof backOffMs === 'number',
+    },
+  ],
 });
 
 /**
@@ -111,8 +142,10 @@ const RETRY_OPTIONS = optionsOf<RetryPolicy>(RETRY_RULES, {
  */
 export function retryPolicy(options: RetryOptions<never> | undefined): RetryPolicy {
   checkOptions(RETRY_OPTIONS, options);
-  const backOffMsMax = Math.max(DEFAULTS.backOffMsMax, options?.backOffMs ?? 0);
-  const policy = withDefaults({ ...DEFAULTS, backOffMsMax }, options as Partial<RetryPolicy> | undefined);
+  const policy = {
+    ...withDefaults(DEFAULTS, options as Partial<RetryPolicy> | undefined),
+    ...backOffOf(options),
+  };
   const total = policy.total && limitsOf(policy.total);
   const complete = { ...policy, ...limitsOf(policy), total: total && isLimited(total) ? total : undefined };
   if (complete.priority !== undefined && !isLimited(complete))
@@ -123,6 +156,21 @@ export function retryPolicy(options: RetryOptions<never> | undefined): RetryPoli
       'priority: has no effect without a limit, because no attempt waits. Add concurrencyMax, rate or total',
     );
   return complete;
+}
+
+function backOffOf({ backOffMs = 0, backOffMsMax }: RetryOptions<never> = {}): Partial<RetryPolicy> {
+  if (typeof backOffMs === 'number')
+    return { backOffMsMax: backOffMsMax ?? Math.max(DEFAULTS.backOffMsMax, backOffMs) };
+  return {
+    backOffMs: DEFAULTS.backOffMs,
+    chooseBackOffMs(error, attempt) {
+      const chosenMs = backOffMs(error, attempt);
+      if (chosenMs === undefined) return undefined;
+      checkOption(CHOSEN_DELAY, chosenMs, 'backOffMs');
+      // The date in a `Retry-After` header may have passed.
+      return Math.min(Math.max(0, chosenMs), backOffMsMax ?? Number.MAX_SAFE_INTEGER);
+    },
+  };
 }
 
 /** Returns plain data, which can be sent to other threads. */

@@ -24,6 +24,8 @@ export interface RetryProgress {
   readonly isBackingOff: boolean;
   /** Describes the error of the last attempt that failed. */
   readonly lastError?: AttemptError;
+  /** The wait after that attempt, if the function form of `backOffMs` has returned one. */
+  readonly backOffMs?: number;
 }
 
 /**
@@ -147,9 +149,9 @@ export function retryingLogic(
     attempts.delete(self);
   };
 
-  const beginBackOff = (failedAttempt: number, scope: AnyActorScope): void =>
+  const beginBackOff = ({ attempt, backOffMs }: RetryProgress, scope: AnyActorScope): void =>
     resolve(scope, ({ policy }) => {
-      const delayMs = backOffAfter(policy, idempotencyKey(scope.self), failedAttempt);
+      const delayMs = backOffMs ?? backOffAfter(policy, idempotencyKey(scope.self), attempt - 1);
       scheduleTimer(scope.self, scope.self, { type: BACK_OFF_ENDED }, delayMs, BACK_OFF_ENDED);
     });
 
@@ -166,8 +168,10 @@ export function retryingLogic(
     const error = result.kind === 'error' ? result.error : lastError;
     if (result.kind === 'error' || isInterrupted?.(scope.self))
       return { ...ended, status: 'error', error, retry: { ...retry, lastError } } as Snapshot;
-    beginBackOff(retry.attempt, scope);
-    return { ...snapshot, ...doubt, retry: { attempt: retry.attempt + 1, isBackingOff: true, lastError } };
+    const { kind: _, ...failure } = result;
+    const next = { attempt: retry.attempt + 1, isBackingOff: true, ...failure };
+    beginBackOff(next, scope);
+    return { ...snapshot, ...doubt, retry: next };
   };
 
   const retrying = {
@@ -188,12 +192,11 @@ export function retryingLogic(
     },
 
     start(snapshot: Snapshot, scope: AnyActorScope): void {
-      const { attempt, isBackingOff } = snapshot.retry;
       const { self, system } = scope;
       if (snapshot.status !== 'active' || snapshot.hasResult || gates.get(system)?.attempts.hasResult?.(self))
         return;
-      const schedule = (): void => beginBackOff(attempt - 1, scope);
-      if (!isBackingOff) beginAttempt(snapshot, scope);
+      const schedule = (): void => beginBackOff(snapshot.retry, scope);
+      if (!snapshot.retry.isBackingOff) beginAttempt(snapshot, scope);
       else
         resolve(scope, (retried) =>
           hostOf(scope, retried).resumeBackOff(self, schedule, { type: BACK_OFF_ENDED }),

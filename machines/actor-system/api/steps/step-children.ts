@@ -12,7 +12,7 @@ import { DISOWN, fromCallee, fromOutput, fromRequest } from '../remote-invocatio
 import { describeError } from '../retry/attempt.ts';
 import { DELAY_MS_MAX, PlainHost } from '../retry/plain-host.ts';
 import { attemptOf, type Interruptible, type Retried, retryingLogic } from '../retry/with-retry.ts';
-import { scope } from '../scope.ts';
+import { resolveIn, scope } from '../scope.ts';
 import type { Call } from './call.ts';
 import { DUE, labelOf } from './definition.ts';
 import type { Environment } from './execution.ts';
@@ -233,7 +233,7 @@ export class StepChildren {
         };
         // Only the user's code gets the context of the call. The executor would pass it on to other actors.
         const inStep = { ...scope.getStore(), part: 'step' } as const;
-        const call = (): unknown => scope.run(inStep, run, argument);
+        const call = (): unknown => resolveIn(inStep, () => run(argument));
         const result = await context!.runInAsyncScope(() => (inTrace === undefined ? call() : inTrace(call)));
         try {
           return copy(result, `the result of step '${name}'`);

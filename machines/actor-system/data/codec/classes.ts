@@ -22,3 +22,10 @@ export function describeInstance(prototype: object | null): string {
   const name = classNameOf(prototype);
   return name === undefined ? 'an object with a custom prototype' : `an instance of ${name}`;
 }
+
+/** Returns whether a value is the first argument of a template's tag, whose `raw` is not enumerable. */
+export function isTemplate(value: object): value is TemplateStringsArray {
+  if (!('raw' in value) || !Array.isArray(value)) return false;
+  const raw = Object.getOwnPropertyDescriptor(value, 'raw');
+  return raw?.enumerable === false && Array.isArray(raw.value);
+}

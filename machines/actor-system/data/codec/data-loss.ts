@@ -9,6 +9,8 @@ export interface DataLoss {
    * `key` or `value`.
    */
   readonly path: Path;
+  /** The value that changes, or the key of a property that is dropped. */
+  readonly part: unknown;
   /** Describes the original part, for example 'a function' or 'an instance of Amount'. */
   readonly what: string;
   /** Describes the part after unpacking, for example 'undefined' or 'a plain object'. */

@@ -4,7 +4,7 @@ import { isActor } from '../../../../actors/xstate/actors.ts';
 import { addressOfActor } from '../../api/references.ts';
 import { RemoteActor } from '../../api/remote-actor.ts';
 import { type Binary, binaryClassOf, bytesOf } from './binaries.ts';
-import { DATE, describeInstance, isExactly } from './classes.ts';
+import { DATE, describeInstance, isExactly, isTemplate } from './classes.ts';
 import type { Codec } from './codecs.ts';
 import { type DataLoss, PackError } from './data-loss.ts';
 import { partsOfError } from './error-parts.ts';
@@ -94,21 +94,21 @@ export class ValueWriter {
     else if (typeof value === 'number') this.#tokens.addNumber(value);
     else if (typeof value === 'object' && value !== null) this.#writeObject(value, 0);
     else if (typeof value === 'bigint') this.#tokens.addBigInt(value);
-    else if (typeof value === 'function') this.#drop('a function');
-    else if (typeof value === 'symbol') this.#drop('a symbol', wasChildIgnored(this.#frame));
+    else if (typeof value === 'function') this.#drop(value, 'a function');
+    else if (typeof value === 'symbol') this.#drop(value, 'a symbol', wasChildIgnored(this.#frame));
     else this.#tokens.addConstant(value as boolean | null | undefined);
   }
 
   #writeObject(value: object, toJsonCalls: number): void {
     if (this.#encoding?.has(value) === true) {
-      this.#drop('a circular reference to a value that has a codec');
+      this.#drop(value, 'a circular reference to a value that has a codec');
       return;
     }
     if (this.#tokens.addKnown(value)) return;
     const prototype: object | null = Object.getPrototypeOf(value);
     if (Array.isArray(value)) {
-      if (isPrototypeOfBuiltIn(prototype, Array)) this.#writeArray(value);
-      else this.#writeInstance(value, prototype, toJsonCalls);
+      if (!isPrototypeOfBuiltIn(prototype, Array)) this.#writeInstance(value, prototype, toJsonCalls);
+      else if (!(isTemplate(value) && this.#tryCodecs(value))) this.#writeArray(value);
     } else if (prototype === null) this.#writeFields(tags.NULL_PROTOTYPE_OBJECT, value);
     else if (isPrototypeOfBuiltIn(prototype, Object)) this.#writeFields(tags.OBJECT, value);
     else this.#writeInstance(value, prototype, toJsonCalls);
@@ -140,12 +140,18 @@ export class ValueWriter {
     this.#enter('keyedArray', array, keys, keys.length);
   }
 
-  #writeInstance(value: object, prototype: object | null, toJsonCalls: number): void {
+  /** Returns whether a codec has accepted the value. */
+  #tryCodecs(value: object): boolean {
     for (const [name, codec] of this.#codecs) {
       if (!codec.test(value)) continue;
       this.#writeEncoded(value, name, codec.encode(value));
-      return;
+      return true;
     }
+    return false;
+  }
+
+  #writeInstance(value: object, prototype: object | null, toJsonCalls: number): void {
+    if (this.#tryCodecs(value)) return;
     if (value instanceof RemoteActor) this.#writeActor(value, value);
     else if (isError(value)) this.#writeError(value, prototype);
     else if (isActor(value)) this.#writeActor(value, addressOfActor(value));
@@ -167,7 +173,7 @@ export class ValueWriter {
 
   #writeActor(value: object, address: RemoteActor | undefined): void {
     if (address === undefined) {
-      this.#drop('an actor that is not part of the actor system');
+      this.#drop(value, 'an actor that is not part of the actor system');
       return;
     }
     const parts = [address.machine, address.id, ...address.path];
@@ -178,7 +184,7 @@ export class ValueWriter {
 
   #writeError(error: Error, prototype: object | null): void {
     const { className, isSubclass, hiddenKeys } = partsOfError(error);
-    if (isSubclass) this.#report(describeInstance(prototype), `an instance of ${className}`);
+    if (isSubclass) this.#report(error, describeInstance(prototype), `an instance of ${className}`);
     this.#reportSymbolKeys(error);
     if (className === 'DOMException') {
       this.#tokens.addObject(tags.DOM_EXCEPTION, error);
@@ -196,24 +202,24 @@ export class ValueWriter {
 
   /** Writes a class instance that has no codec, with the same conversions as the legacy format. */
   #writeUnknown(value: object, what: string, builtIn: BuiltInClass | undefined, toJsonCalls: number): void {
-    if (isChildInError(this.#frame)) this.#drop(what);
+    if (isChildInError(this.#frame)) this.#drop(value, what);
     else if (Array.isArray(value)) {
-      this.#report(what, 'an array');
+      this.#report(value, what, 'an array');
       this.#writeArray(value);
     } else if (
       toJsonCalls < TO_JSON_CALLS_MAX &&
       hasCustomToJson(value, builtIn) &&
       this.#toJson(value) !== value
     ) {
-      this.#report(what, 'the result of its toJSON()');
+      this.#report(value, what, 'the result of its toJSON()');
       const json = this.#toJson(value);
       if (typeof json === 'object' && json !== null) this.#writeObject(json, toJsonCalls + 1);
       else this.#writeValue(json);
     } else if (builtIn !== undefined && builtIn !== Map) {
-      this.#report(what, `an instance of ${builtIn.name}`);
+      this.#report(value, what, `an instance of ${builtIn.name}`);
       this.#writeBuiltIn(value, builtIn);
     } else {
-      this.#report(what, 'a plain object');
+      this.#report(value, what, 'a plain object');
       this.#writeFields(tags.OBJECT, value);
     }
   }
@@ -268,7 +274,7 @@ export class ValueWriter {
     if (this.#onLoss === undefined || types.isTypedArray(value) || builtIn === URL) return;
     const characters = builtIn === String ? (value as { readonly length: number }).length : 0;
     for (const key of Object.keys(value).slice(characters))
-      this.#report(`a property added to an instance of ${builtIn.name}`, 'undefined', true, key);
+      this.#report(key, `a property added to an instance of ${builtIn.name}`, 'undefined', true, key);
     this.#reportSymbolKeys(value);
   }
 
@@ -277,15 +283,15 @@ export class ValueWriter {
     // Async hooks add keys to every promise.
     for (const key of Object.getOwnPropertySymbols(value))
       if (Object.prototype.propertyIsEnumerable.call(value, key) && !types.isPromise(value))
-        this.#report(`a property with the key ${String(key)}`, 'undefined');
+        this.#report(key, `a property with the key ${String(key)}`, 'undefined');
   }
 
-  #drop(what: string, wasAccepted = true): void {
-    this.#report(what, 'undefined', wasAccepted);
+  #drop(part: unknown, what: string, wasAccepted = true): void {
+    this.#report(part, what, 'undefined', wasAccepted);
     this.#tokens.addConstant(undefined);
   }
 
-  #report(what: string, becomes: string, wasAccepted = true, key?: string): void {
+  #report(part: unknown, what: string, becomes: string, wasAccepted = true, key?: string): void {
     if (this.#onLoss === undefined) return;
     if (this.#frame !== undefined && this.#frame.depth > FULL_REPORT_DEPTH_MAX) {
       const kind = `${wasAccepted} ${what}`;
@@ -296,7 +302,7 @@ export class ValueWriter {
     const path = pathOf(this.#frame);
     // If the callback throws, the flag stays set, and `write` rethrows the error unchanged.
     this.#isReporting = true;
-    this.#onLoss({ path: key === undefined ? path : [...path, key], what, becomes, wasAccepted });
+    this.#onLoss({ path: key === undefined ? path : [...path, key], part, what, becomes, wasAccepted });
     this.#isReporting = false;
   }
 }

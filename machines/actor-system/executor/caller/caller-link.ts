@@ -10,12 +10,14 @@ import {
   type ServiceResult,
 } from '../../messages/caller-channel.ts';
 import { activeTrace } from '../monitoring/tracing/open-telemetry.ts';
+import { PendingCall } from './pending-call.ts';
 import { ServiceData, type ServiceDataOptions } from './service-data.ts';
 import { serviceProxy } from './service-proxy.ts';
 
 const PENDING_BYTES_MAX = 16 * 1024 * 1024;
 /** The estimated size of a report without its error. */
 const REPORT_BYTES = 1024;
+const REPORTED_ERROR_BYTES_MAX = 64 * 1024;
 
 /** Lets the actors of an executor thread call the system's services, and reports their failed attempts. */
 export class CallerLink {
@@ -54,16 +56,27 @@ export class CallerLink {
         this.#warn(new SynodError('SYNOD_REPORTS_DROPPED', message));
       return;
     }
-    const error = this.#data.packThrown(thrown, true);
+    const error = this.#data.packThrown(thrown, REPORTED_ERROR_BYTES_MAX);
     const bytes = REPORT_BYTES + error.byteLength;
     Atomics.add(cells, REPORT_CELLS.pendingBytes, bytes);
     this.#port.post({ kind: 'attemptFailed', key, error, bytes, ...attempt });
   }
 
-  async #call(path: readonly string[], values: unknown[]): Promise<unknown> {
+  #call(path: readonly string[], values: unknown[]): Promise<unknown> {
+    const call = new PendingCall(path, this.#warn);
+    const signals: AbortSignal[] = [];
+    try {
+      const data = this.#data.pack(scope.getStore()?.key, path, values, signals);
+      call.leaveSoon(() => this.#send(path, data, signals));
+    } catch (error) {
+      call.refuse(error as Error, values);
+    }
+    return call.result;
+  }
+
+  async #send(path: readonly string[], data: Uint8Array, signals: readonly AbortSignal[]): Promise<unknown> {
     const { key, step, attempt } = scope.getStore() ?? {};
-    const [number, signals] = [++this.#calls, [] as AbortSignal[]];
-    const data = this.#data.pack(key, path, values, signals);
+    const number = ++this.#calls;
     const reasonOf = ({ reason }: AbortSignal): Uint8Array => this.#data.packThrown(reason);
     const reasons = signals.map((signal) => (signal.aborted ? reasonOf(signal) : undefined));
     const listeners = signals.map((signal, index) =>
@@ -89,7 +102,7 @@ export class CallerLink {
     if (this.#pending.size === 0) this.#port.setBusy?.(false);
     for (const remove of listeners) remove();
     if (result.isError) throw this.#data.unpackThrown(result.data);
-    return this.#data.unpack(result.data);
+    return this.#data.unpack(path, result.data);
   }
 }
 

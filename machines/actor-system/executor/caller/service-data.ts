@@ -1,15 +1,17 @@
-import { types } from 'node:util';
 import { RecordTooLargeError, SynodError } from '../../../../actors/support/errors.ts';
-import { DataLossError } from '../../api/errors.ts';
+import { isError } from '../../../../actors/support/realms.ts';
+import { UndecodableError } from '../../api/errors.ts';
 import type { Outgoing } from '../../api/remote-actor.ts';
-import { BadServiceCallError, nameOfService } from '../../api/services.ts';
+import { BadServiceCallError, nameOfService, OWN_METHOD_REMEDY } from '../../api/services.ts';
 import { describeThrown } from '../../api/thrown.ts';
+import { isTemplate } from '../../data/codec/classes.ts';
 import { type Codec, type Codecs, formatPath } from '../../data/codec/data-codec.ts';
-import type { Path } from '../../data/codec/data-loss.ts';
 import { DATA_BYTES_MAX, UserData } from '../../data/user-data.ts';
 import type { ActorKey } from '../../messages/addresses.ts';
 import type { CallerSettings } from '../../settings.ts';
 import { describeType } from '../module/config.ts';
+import { isPendingResult } from './pending-call.ts';
+import { isLive, ruleForArguments, ruleForResult } from './service-losses.ts';
 
 export interface ServiceDataOptions {
   readonly codecs: Codecs | undefined;
@@ -19,7 +21,6 @@ export interface ServiceDataOptions {
 
 /** Stands for the actor in warnings about the calls that `provide` makes. */
 const NO_ACTOR: ActorKey = ['function', 'provide'];
-const REPORT_BYTES_MAX = 64 * 1024;
 
 const NO_OUTGOING: Outgoing = {
   sent([machine, id]) {
@@ -28,37 +29,70 @@ const NO_OUTGOING: Outgoing = {
   },
 };
 
-/** Stored data would keep only the fields of these objects, without what they stand for. */
-function isLive(value: object): boolean {
-  return (
-    Symbol.asyncIterator in value ||
-    ['then', 'pipe', 'getWriter', 'arrayBuffer', 'addEventListener', 'abort'].some(
-      (method) => typeof Reflect.get(value, method) === 'function',
-    ) ||
-    types.isGeneratorObject(value)
-  );
+const STRICT_ADVICE =
+  'The service may misread such a copy. With the safe setting, `strictData: true`, it is not called';
+const ERROR_BYTES_MAX = DATA_BYTES_MAX / 2;
+
+const TEMPLATE: Codec<TemplateStringsArray, string[][]> = {
+  test: (value) => isTemplate(value as object),
+  encode: (strings) => [[...strings], [...strings.raw]],
+  decode: ([strings, raw]) =>
+    Object.freeze(
+      Object.defineProperty(strings!, 'raw', { value: Object.freeze(raw) }),
+    ) as TemplateStringsArray,
+};
+
+/** Comes before the user's codecs, to which a pending result would seem to have any method. */
+const PENDING: Codec<object, never> = {
+  test: (value) => isPendingResult(value as object),
+  encode: refuseLive,
+  decode: refuseLive,
+};
+
+function refuseLive(value: object): never {
+  throw new TypeError(`it is ${describeType(value)}`);
 }
 
-/** Packs what passes between an executor and the calling thread. It follows stored data, except that signals pass too. */
+/** Packs what passes between an executor and the calling thread. It follows stored data, except for signals, templates and errors. */
 export class ServiceData {
   readonly #values: UserData;
   /** Errors often carry sockets and requests, which are left out silently. */
   readonly #errors: UserData;
+  readonly #strictData: boolean;
   /** The signals of the arguments that are being packed or unpacked. */
   #signals: AbortSignal[] | undefined;
+  /** The size of the errors in the value that is being packed. Each may use half of what the others have left. */
+  #errorBytes = 0;
 
   constructor({ codecs, settings, warn }: ServiceDataOptions) {
     const live: Codec<object, number> = {
       test: (value) => isLive(value as object),
-      encode: (value) => {
-        if (value instanceof AbortSignal && this.#signals) return this.#signals.push(value) - 1;
-        throw new TypeError(`it is ${describeType(value)}`);
-      },
+      encode: (value) =>
+        value instanceof AbortSignal && this.#signals ? this.#signals.push(value) - 1 : refuseLive(value),
       decode: (index) => this.#signals![index]!,
     };
-    const outgoing = NO_OUTGOING;
-    this.#values = new UserData({ codecs: { ...codecs, 'synod.live': live }, settings, outgoing, warn });
-    this.#errors = new UserData({ codecs, outgoing, warn: () => {} });
+    const error: Codec<unknown, Uint8Array> = {
+      test: isError,
+      encode: (value) => {
+        const bytes = this.packThrown(value, ERROR_BYTES_MAX - this.#errorBytes / 2);
+        this.#errorBytes += bytes.byteLength;
+        return bytes;
+      },
+      decode: (bytes) => this.unpackThrown(bytes),
+    };
+    this.#strictData = settings.strictData === true;
+    this.#errors = new UserData({ codecs, outgoing: NO_OUTGOING, warn: () => {} });
+    this.#values = new UserData({
+      codecs: {
+        'synod.pending': PENDING,
+        'synod.template': TEMPLATE,
+        'synod.error': error,
+        ...codecs,
+        'synod.live': live,
+      },
+      outgoing: NO_OUTGOING,
+      warn,
+    });
   }
 
   /**
@@ -72,53 +106,32 @@ export class ServiceData {
     signals?: AbortSignal[],
   ): Uint8Array {
     const subject = `the ${signals ? 'arguments' : 'result'} of ${nameOfService(method)}`;
-    this.#signals = signals;
-    // The results of libraries often have helper functions beside their data. Their instances cause a warning instead.
-    const instances = new Set<string>();
-    const isInInstance = (path: Path): boolean =>
-      path.some((_, length) => instances.has(formatPath(path.slice(0, length))));
-    try {
-      return this.#values.pack(key ?? NO_ACTOR, value, {
+    const isRefused = signals ? ruleForArguments(this.#strictData) : ruleForResult();
+    this.#errorBytes = 0;
+    return this.#convert(method, signals, () =>
+      this.#values.pack(key ?? NO_ACTOR, value, {
         pathOf: (path) => [subject, ...path],
-        onLoss({ path, what, becomes }) {
-          if (becomes === 'a plain object') instances.add(formatPath(path));
-          if (what === 'a function' && !isInInstance(path))
-            throw new TypeError(`${formatPath([subject, ...path])} is a function`);
+        isTolerant: true,
+        advice: signals && STRICT_ADVICE,
+        onLoss(loss) {
+          if (isRefused(loss))
+            throw new TypeError(`${formatPath([subject, ...loss.path])} would lose ${loss.what}`);
         },
-      });
-    } catch (error) {
-      const reason =
-        error instanceof RecordTooLargeError
-          ? 'more than 15 MiB cannot pass between threads'
-          : `only data can pass between threads: ${describeThrown(error)}`;
-      const remedy = error instanceof DataLossError ? '' : '. Use plain data, such as an id';
-      throw new BadServiceCallError(
-        method,
-        `${signals ? 'was not called' : 'has run, but its result is lost'}, because ${reason}${remedy}`,
-      );
-    } finally {
-      this.#signals = undefined;
-    }
+      }),
+    );
   }
 
-  /** @throws UndecodableError if a codec throws. */
-  unpack(bytes: Uint8Array, signals?: AbortSignal[]): unknown {
-    this.#signals = signals;
-    try {
-      return this.#values.unpack(bytes);
-    } finally {
-      this.#signals = undefined;
-    }
+  /**
+   * Reverses {@link pack}.
+   * @throws BadServiceCallError if a codec throws.
+   */
+  unpack(method: readonly string[], bytes: Uint8Array, signals?: AbortSignal[]): unknown {
+    return this.#convert(method, signals, () => this.#values.unpack(bytes));
   }
 
   /** Packs as much of a thrown value as can pass. Never throws. */
-  packThrown(thrown: unknown, isReport = false): Uint8Array {
-    const copy = this.#errors.copyThrown(
-      NO_ACTOR,
-      thrown,
-      '',
-      isReport ? REPORT_BYTES_MAX : DATA_BYTES_MAX / 2,
-    );
+  packThrown(thrown: unknown, bytesMax: number = ERROR_BYTES_MAX): Uint8Array {
+    const copy = this.#errors.copyThrown(NO_ACTOR, thrown, '', bytesMax);
     return this.#errors.tryPack(copy) ?? this.#errors.packThrown(copy);
   }
 
@@ -126,4 +139,30 @@ export class ServiceData {
   unpackThrown(bytes: Uint8Array): unknown {
     return this.#errors.unpack(bytes, true);
   }
+
+  #convert<Result>(
+    method: readonly string[],
+    signals: AbortSignal[] | undefined,
+    convert: () => Result,
+  ): Result {
+    // A getter or a `toJSON` among the arguments may call another service.
+    const outer = this.#signals;
+    this.#signals = signals;
+    try {
+      return convert();
+    } catch (error) {
+      // A generator or a lazy query within a result has not run, so only the call itself is certain.
+      const fate = signals ? 'was not called' : 'was called, but its result is lost';
+      throw new BadServiceCallError(method, `${fate}, because ${explain(error)}`);
+    } finally {
+      this.#signals = outer;
+    }
+  }
+}
+
+function explain(error: unknown): string {
+  if (error instanceof UndecodableError) return error.message;
+  if (error instanceof RecordTooLargeError)
+    return 'more than 15 MiB cannot pass between threads. Use an id instead';
+  return `only data can pass between threads: ${describeThrown(error)}. Use plain data or a codec, or ${OWN_METHOD_REMEDY}`;
 }

@@ -9,7 +9,7 @@ import type {
   PermitRequest,
   PromiseCreator,
 } from '../../api/retry/attempt-host.ts';
-import { type Scope, scope } from '../../api/scope.ts';
+import { resolveIn, type Scope } from '../../api/scope.ts';
 import type { ActorKey } from '../../messages/addresses.ts';
 import { machineOf } from '../../messages/addresses.ts';
 import { type Claim, ticketOf } from '../../messages/executor-messages.ts';
@@ -101,7 +101,7 @@ export class InstanceAttempts implements AttemptHost {
 
   call(create: PromiseCreator, args: Parameters<PromiseCreator>[0], attempt: Scope): unknown {
     const { key, interception } = this.#options;
-    return scope.run({ key, ...attempt }, () =>
+    return resolveIn({ key, ...attempt }, () =>
       interception === undefined ? create(args) : interception.runPromise(key, create, args),
     );
   }

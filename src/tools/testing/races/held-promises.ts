@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { redirectSnapshot } from '../../../../actors/xstate/overrides.ts';
 import type { PromiseCreator } from '../../../../machines/actor-system/api/retry/attempt-host.ts';
-import { scope } from '../../../../machines/actor-system/api/scope.ts';
+import { resolveIn, scope } from '../../../../machines/actor-system/api/scope.ts';
 import { nameOf } from '../activity.ts';
 import { beginTask } from '../machine-scope.ts';
 import type { Task } from '../task.ts';
@@ -86,7 +86,7 @@ function starterOf(
     const unchanged = isDeepStrictEqual(input, args.input) ? args.input : input;
     const restore = redirectSnapshot(self, () => snapshot);
     const result = new Promise((resolve) =>
-      resolve(scope.run(store, create, { ...args, input: unchanged, signal: controller.signal })),
+      resolve(resolveIn(store, () => create({ ...args, input: unchanged, signal: controller.signal }))),
     );
     restore();
     const abort = (): void => controller.abort(signal.reason);

@@ -159,7 +159,10 @@ describe('DataCodec', () => {
     it(`reports that ${what} becomes ${becomes}`, () => {
       const shared = {};
       const { back: restored, losses } = roundTrip({ items: [value, shared, shared] });
-      deepStrictEqual(losses, [{ path: ['items', 0], what, becomes, wasAccepted: what !== 'a symbol' }]);
+      deepStrictEqual(
+        losses.map(({ part: _, ...loss }) => loss),
+        [{ path: ['items', 0], what, becomes, wasAccepted: what !== 'a symbol' }],
+      );
       deepStrictEqual(restored, { items: [expected, {}, {}] });
       strictEqual(restored.items[1], restored.items[2]);
     });

@@ -29,9 +29,14 @@ export interface Library<Tx = ApplicationTransaction> extends AsyncDisposable {
   withOtherClients(use: Work<unknown>): Promise<unknown>;
 }
 
+const ACCOUNT_FIELDS = Object.entries({ id: 'Int', cents: 'Int', hold: 'Json' }).map(([name, type]) => ({
+  name,
+  type,
+  kind: 'scalar',
+}));
 const PRISMA_COMPILER = '@prisma/client/runtime/query_compiler_fast_bg.postgresql';
 /**
- * The client that `prisma generate` creates for a schema without models. Prisma's command line is not a dependency,
+ * The client that `prisma generate` creates for a schema with one model. Prisma's command line is not a dependency,
  * because it is large and downloads a binary when it is installed.
  */
 export const PrismaClient: ReturnType<typeof getPrismaClient> = getPrismaClient({
@@ -39,8 +44,13 @@ export const PrismaClient: ReturnType<typeof getPrismaClient> = getPrismaClient(
   clientVersion: '',
   engineVersion: '',
   activeProvider: 'postgresql',
-  inlineSchema: 'datasource db {\n  provider = "postgresql"\n}\n',
-  runtimeDataModel: { models: {}, enums: {}, types: {} },
+  inlineSchema:
+    'datasource db {\n  provider = "postgresql"\n}\nmodel account {\n  id Int @id\n  cents Int\n  hold Json?\n}\n',
+  runtimeDataModel: {
+    models: { account: { fields: ACCOUNT_FIELDS, dbName: null } as never },
+    enums: {},
+    types: {},
+  },
   parameterizationSchema: { strings: [], graph: 'AAAA' },
   compilerWasm: {
     importName: './query_compiler_fast_bg.js',

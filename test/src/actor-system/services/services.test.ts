@@ -89,7 +89,7 @@ describe('the services of a system', () => {
     ['a function', ({ mail }: Any) => mail.send({ done() {} }), 'was not called', 0],
     ['a stream', ({ mail }: Any) => mail.send(Readable.from([])), 'Readable', 0],
     ['a promise', ({ mail }: Any) => mail.send([Promise.resolve()]), 'Promise', 0],
-    ['a result that is a stream', ({ mail }: Any) => mail.send(), 'has run', 1],
+    ['a result that is a stream', ({ mail }: Any) => mail.send(), 'was called', 1],
     ['a missing method', ({ mail }: Any) => mail.send.twice(), 'is undefined', 0],
     ['a property that is read', ({ mail }: Any) => `${mail.send}`, 'can only be called', 0],
   ] as const)
