@@ -205,7 +205,7 @@ function testAgent(folder: () => string): void {
   it('type-checks without skipLibCheck', () => void npmRunIn(folder(), 'check'));
 
   it('passes its own tests', () => {
-    expect(npmRunIn(folder(), 'test')).to.match(/pass 6\b/);
+    expect(npmRunIn(folder(), 'test')).to.match(/pass 13\b/);
   });
 
   describe('in Chromium', () => testAgentPage(folder));

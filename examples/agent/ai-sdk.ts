@@ -6,6 +6,8 @@ import type { CancelledError, StepContext, StepOptions, Steps } from 'synod/acto
 export type Model = ReturnType<typeof ai.wrapLanguageModel>;
 type Stream = Awaited<ReturnType<Model['doStream']>>['stream'];
 type Part = Stream extends ReadableStream<infer Item> ? Item : never;
+type Generated = Awaited<ReturnType<Model['doGenerate']>>;
+type ModelError = ReturnType<typeof plainError>;
 type ToolOptions = StepOptions & { approvalMs?: number };
 
 export type Decision = { type: 'decision'; approvalId: string; approved: boolean };
@@ -15,41 +17,80 @@ type Approval = { approvalId: string; toolCallId: string };
 /** The stored part of an answer, the number of its finished model calls, and the tool calls that wait for a decision. */
 export type Progress = { id: string; chunks: UIMessageChunk[]; calls: number; approvals: Approval[] };
 
+/** The only kind of error whose message the model and the page see. */
+class Notice extends Error {}
+
 /** Returns the means to write one answer. Each must be used between the steps of the function. */
 export function durable(steps: Steps<unknown, Decision, unknown, Progress>, id: string) {
   const { step, receive, setState, signal } = steps;
   const progress: Progress = { id, chunks: [], calls: 0, approvals: [] };
+  const toolCallIds = new Set<string>();
+  const reports: Promise<void>[] = [];
+  let problem: 'cut' | 'failed' | undefined;
 
-  function modelStep<Result>(options: StepOptions, run: (context: StepContext) => Promise<Result>) {
+  /** Passes an error from outside the steps to `onAttemptFailed`. A step does so only once, however often it is replayed. */
+  function report(error: unknown): void {
+    const fail = () => Promise.reject(plainError(error, [steps.input, progress.chunks]));
+    reports.push(step('report', fail, { attemptsMax: 1, cancellable: false }).catch(() => {}));
+  }
+
+  function modelStep<Out>(options: StepOptions, prompt: unknown, run: (step: StepContext) => Promise<Out>) {
     signal.throwIfAborted();
-    const retryIf = (error: unknown) => (error as { isRetryable?: boolean }).isRetryable !== false;
-    return step('model', (context) => run(context).catch(throwPlain), { retryIf, ...options });
+    return step('model', (step) => run(step).catch((error) => Promise.reject(plainError(error, prompt))), {
+      retryIf: (error) => (error as ModelError).isRetryable !== false,
+      backOffMs: (error) => (error as ModelError).retryAfterMs,
+      ...options,
+    });
+  }
+
+  /** Some providers repeat the ids of tool calls, by which the page finds the call beside an approval. */
+  function withUniqueId<Item extends Part | Generated['content'][number]>(part: Item): Item {
+    if (part.type !== 'tool-call' || part.providerExecuted) return part;
+    let { toolCallId } = part;
+    for (let n = toolCallIds.size; toolCallIds.has(toolCallId); n++) toolCallId = `call_${n}`;
+    toolCallIds.add(toolCallId);
+    return { ...part, toolCallId };
   }
 
   const middlewareFor = (options: StepOptions): ai.LanguageModelMiddleware => ({
     specificationVersion: 'v3',
-    wrapGenerate: ({ model, params }) =>
-      modelStep(options, async ({ signal: abortSignal }) => {
-        const { content, finishReason, usage, warnings } = await model.doGenerate({ ...params, abortSignal });
-        return { content, finishReason, usage, warnings };
-      }),
+    async wrapGenerate({ model, params }) {
+      const result = await modelStep(options, params.prompt, async ({ signal: abortSignal }) => {
+        const { request: _, response, ...result } = await model.doGenerate({ ...params, abortSignal });
+        if (result.finishReason.unified === 'error') throw new Error('The answer was broken off.');
+        return { ...result, response: { ...response, ...metadataOf(model, response), body: undefined } };
+      });
+      return { ...result, content: result.content.map(withUniqueId) };
+    },
     async wrapStream({ model, params }) {
       const token = { type: 'token', answer: id, call: progress.calls };
-      const parts = await modelStep(options, async ({ signal: abortSignal, emit }) => {
-        const { stream } = await model.doStream({ ...params, abortSignal });
-        return collect(stream, abortSignal, (text) => emit({ ...token, text }));
+      const { parts, ...result } = await modelStep(options, params.prompt, async ({ signal, emit }) => {
+        const { stream, response = {} } = await model.doStream({ ...params, abortSignal: signal });
+        const parts = await collect(stream, signal, (text) => emit({ ...token, text }));
+        parts.unshift({ type: 'response-metadata', ...metadataOf(model) });
+        return { parts, response };
       }).catch((error: CancelledError) => {
-        if (error.outcome !== 'succeeded') throw error;
-        // The text that was written until a cancellation remains.
-        return (error.output as Part[]).filter(({ type }) => type.startsWith('text-'));
+        if (error.outcome !== 'succeeded') throw noticeOf(error, 'The model has failed.');
+        // The text until a cancellation remains, without metadata that may refer to the other parts.
+        const { parts } = error.output as { parts: Part[] };
+        const delta = parts.map((part) => (part.type === 'text-delta' ? part.delta : '')).join('');
+        const types = delta === '' ? [] : (['text-start', 'text-delta', 'text-end'] as const);
+        return { parts: types.map((type): Part => ({ type, id: 'text', delta }) as Part) };
       });
       progress.calls += 1;
-      return { stream: streamOf(parts) };
+      if (!['stop', 'tool-calls'].includes(finishOf(parts) ?? '')) problem ??= 'cut';
+      return { ...result, stream: streamOf(parts.map(withUniqueId)) };
     },
   });
 
+  /** Hides the error of a step. Its attempts have been reported, but Synod's own errors may belong to no attempt. */
+  function noticeOf(error: unknown, message: string): Notice {
+    if (/^SYNOD_(?!CANCELLED|ATTEMPT_TIMEOUT)/.test(Object(error).code)) report(error);
+    return error instanceof Notice ? error : new Notice(message);
+  }
+
   async function approve(id: string, timeoutMs: number): Promise<void> {
-    // A model may repeat its ids, and a decision must apply only to the request that the person has seen.
+    // The ids of tool calls may repeat in the next answer, to which a late decision must not apply.
     const approvalId = await step('request approval', () => crypto.randomUUID(), { id });
     progress.approvals.push({ approvalId, toolCallId: id });
     setState(progress);
@@ -58,8 +99,8 @@ export function durable(steps: Steps<unknown, Decision, unknown, Progress>, id: 
       progress.approvals = progress.approvals.filter((other) => other.approvalId !== approvalId);
       setState(progress);
     });
-    if (decision === undefined) throw new Error('Nobody approved the request.');
-    if (!decision.approved) throw new Error('The request was rejected.');
+    if (decision === undefined) throw new Notice('Nobody approved the request.');
+    if (!decision.approved) throw new Notice('The request was rejected.');
   }
 
   return {
@@ -68,29 +109,46 @@ export function durable(steps: Steps<unknown, Decision, unknown, Progress>, id: 
       ai.wrapLanguageModel({ model, middleware: middlewareFor(options) }),
 
     /** Returns the `execute` function of a tool. With `approvalMs`, it first waits that long for a {@link Decision}. */
-    execute<In, Out>(name: string, run: (input: In, step: StepContext) => Promise<Out>, given?: ToolOptions) {
+    execute<In>(name: string, run: (input: In, step: StepContext) => unknown, given?: ToolOptions) {
       const { approvalMs, ...options } = given ?? {};
-      return async (input: In, { toolCallId: id }: ToolExecutionOptions): Promise<Out> => {
-        if (approvalMs !== undefined) await approve(id, approvalMs);
-        // A tool runs to its end, so that the conversation knows what it has done.
-        return step(name, (context) => run(input, context), { id, cancellable: false, ...options });
+      return async (input: In, { toolCallId: id }: ToolExecutionOptions): Promise<ai.JSONValue> => {
+        let outcome = 'The tool was not run.';
+        try {
+          if (approvalMs !== undefined) await approve(id, approvalMs);
+          outcome = 'The tool has failed, and it is unknown whether it took effect.';
+          // A tool runs to its end, so that the conversation knows what it has done.
+          const all = { id, cancellable: false, ...options };
+          return await step(name, async (context) => toJson(await run(input, context)), all);
+        } catch (error) {
+          throw noticeOf(error, outcome);
+        }
       };
     },
 
     /** Publishes the result of `streamText` as the function's state. Resolves with the message, and why it is incomplete. */
     async publish(result: Pick<StreamTextResult<never, never>, 'toUIMessageStream'>) {
-      const [messages, problems] = [[] as UIMessage[], [] as string[]];
-      const chunks = result.toUIMessageStream({
-        generateMessageId: () => id,
-        onError: (error) => (error as Error).message,
-        onFinish: ({ responseMessage }) => void messages.push(responseMessage),
-      });
-      for await (const chunk of chunks) {
-        if (chunk.type === 'error') problems.push('failed');
-        else progress.chunks.push(chunk);
-        setState(progress);
+      let message: UIMessage = { id, role: 'assistant', parts: [] };
+      const onError = (error: unknown): string => {
+        if (error instanceof Notice) return error.message;
+        // The SDK passes an invalid tool call again as a string.
+        if (typeof error !== 'string' && Object(error).code !== 'SYNOD_CANCELLED') report(error);
+        return 'An error has occurred.';
+      };
+      try {
+        for await (const chunk of result.toUIMessageStream({ generateMessageId: () => id, onError })) {
+          // `stopWhen` has ended the loop before the model could answer.
+          if (chunk.type === 'finish' && chunk.finishReason === 'tool-calls') problem ??= 'cut';
+          if (chunk.type === 'error') problem = 'failed';
+          else progress.chunks.push(chunk);
+          setState(progress);
+        }
+      } catch (error) {
+        problem = 'failed';
+        onError(error);
       }
-      return { ...messages[0]!, metadata: { problem: signal.aborted ? 'stopped' : problems[0] } };
+      for await (message of ai.readUIMessageStream({ stream: streamOf(progress.chunks), onError }));
+      await Promise.all(reports);
+      return { ...message, metadata: { problem: signal.aborted ? 'stopped' : problem } };
     },
   };
 }
@@ -101,22 +159,61 @@ async function collect(stream: Stream, signal: AbortSignal, onText: (text: strin
   const write = (part: Part): void => {
     const last = parts.at(-1);
     if (part.type === 'error') throw part.error;
+    // The whole tool call follows, and may get another id.
+    if (part.type.startsWith('tool-input-')) return;
     if (part.type === 'text-delta') onText(part.delta);
     if ('delta' in part && last?.type === part.type && last.id === part.id && !part.providerMetadata)
       last.delta += part.delta;
     else parts.push({ ...part });
   };
-  await stream.pipeTo(new WritableStream({ write }), { signal }).catch((error: unknown) => {
+  try {
+    await stream.pipeTo(new WritableStream({ write }), { signal });
+    if ((finishOf(parts) ?? 'error') === 'error') throw new Error('The answer was broken off.');
+  } catch (error) {
     if (signal.reason?.code !== 'SYNOD_CANCELLED') throw error;
-  });
+  }
   return parts;
 }
 
-/** The SDK's errors hold the whole request, which should not be stored. */
-function throwPlain(error: unknown): never {
-  if (!ai.APICallError.isInstance(error)) throw error;
-  const { message, statusCode, isRetryable } = error;
-  throw Object.assign(new Error(message), { statusCode, isRetryable });
+const finishOf = (parts: Part[]) => parts.find((part) => part.type === 'finish')?.finishReason.unified;
+
+/** The SDK would make up other values in each replay. */
+function metadataOf(model: Model, response: Generated['response'] = {}) {
+  const { id = ai.generateId(), timestamp = new Date(), modelId = model.modelId } = response;
+  return { id, timestamp, modelId };
+}
+
+/** The SDK rejects a history with anything but JSON. Unlike `JSON.stringify`, this accepts all that a service can return. */
+function toJson(given: unknown, ancestors: unknown[] = []): ai.JSONValue {
+  const value = Object(given).toJSON?.() ?? given;
+  if (typeof value === 'bigint') return String(value);
+  if (typeof value !== 'object' || value === null) return JSON.parse(JSON.stringify(value) ?? 'null');
+  if (ancestors.includes(given) || value instanceof Date) return null;
+  if (value instanceof Error) return 'An error has occurred.';
+  const convert = (part: unknown) => toJson(part, [...ancestors, given]);
+  if (Symbol.iterator in value) return Array.from(value, convert);
+  const entries = Object.entries(value).filter(([, part]) => part !== undefined);
+  return Object.fromEntries(entries.map(([key, part]) => [key, convert(part)]));
+}
+
+/** The SDK's errors hold the whole request, and their messages may quote it. Neither should be stored or logged. */
+function plainError(error: unknown, prompt: unknown) {
+  const { name = 'Error', message = error, code, statusCode, isRetryable, cause } = Object(error);
+  const secret = JSON.stringify(toJson(prompt))
+    .replace(/"(type|role)":"[\w-]+"|"\w+":/g, '')
+    .toLowerCase();
+  const text = (typeof message === 'string' ? message : JSON.stringify(toJson(message))).slice(0, 500);
+  const isSafe = (word: string) => /^[a-z]{1,3}$/.test(word) || !secret.includes(word.toLowerCase());
+  const words = text
+    .replace(/\\(u\w{4}|x\w{2}|\w)/g, ' ')
+    .replace(/[\p{L}\p{N}]+/gu, (word) => (isSafe(word) ? word : '…'));
+  // The gateway wraps the error that has the headers.
+  const retryAfterMs = retryAfterMsOf(Object(error).responseHeaders ?? cause?.responseHeaders);
+  return Object.assign(new Error(words), { name, code, statusCode, isRetryable, retryAfterMs });
+}
+
+function retryAfterMsOf({ 'retry-after-ms': ms, 'retry-after': after }: Record<string, string> = {}) {
+  return [Number(ms), 1000 * Number(after), Date.parse(after ?? '') - Date.now()].find(Number.isFinite);
 }
 
 const streamOf = <Item>(chunks: Item[]): ReadableStream<Item> =>

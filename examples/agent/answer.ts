@@ -46,7 +46,7 @@ export const answer = fromSteps(async (steps: Steps<Question, Decision, Services
     },
     stopWhen: stepCountIs(10),
     maxRetries: 0,
-    // By default, the SDK would log an error again at each replay. `onAttemptFailed` reports it once.
+    // By default, the SDK would log an error with its prompt, at each replay. `publish` reports it once.
     onError() {},
   });
   return publish(result);

@@ -17,7 +17,12 @@ const CONNECTIONS = {
   reconnecting: 'Reconnecting…',
   closed: 'Closed',
 };
-const PROBLEMS = { stopped: 'Stopped.', failed: 'The agent is unavailable.' };
+const PROBLEMS = {
+  stopped: 'Stopped.',
+  cut: 'This answer is incomplete.',
+  failed: 'The agent is unavailable.',
+};
+const NOT_CONFIRMED = 'The server has not confirmed this. Please try again.';
 
 const transport = new AnswerTransport(async ({ id, parts }) => {
   const text = parts.map((part) => (part.type === 'text' ? part.text : '')).join('');
@@ -28,13 +33,14 @@ const transport = new AnswerTransport(async ({ id, parts }) => {
 });
 actor.subscribe({
   next: ({ context }) => transport.noteProgress(context.progress as Progress | undefined),
-  error() {},
+  error: console.error,
 });
 
 async function followTokens(): Promise<void> {
   for await (const { event, run } of actor.events()) transport.noteToken(event, run);
 }
-const follow = (): unknown => followTokens().catch(({ code }) => code === 'SYNOD_EVENTS_GONE' && follow());
+const follow = (): unknown =>
+  followTokens().catch((error) => (error.code === 'SYNOD_EVENTS_GONE' ? follow() : console.error(error)));
 follow();
 
 function Message({
@@ -83,12 +89,16 @@ function Chat() {
     id,
     transport,
     onFinish: countStream,
+    onError: console.error,
   });
   const [problem, setProblem] = useState('');
   const report = (call: Promise<unknown>) =>
     void call.then(
       () => setProblem(''),
-      (error: Error) => setProblem(`Not confirmed: ${error.message}`),
+      (error) => {
+        console.error(error);
+        setProblem(NOT_CONFIRMED);
+      },
     );
 
   // Between two streams, the page takes the history from the actor, and so also shows what other tabs have sent.
@@ -127,7 +137,7 @@ function Chat() {
           ))}
         </ol>
       </section>
-      {(problem || error) && <p role="alert">{problem || error?.message}</p>}
+      {(problem || error) && <p role="alert">{problem || NOT_CONFIRMED}</p>}
       <form onSubmit={submit}>
         <input
           name="text"
@@ -151,5 +161,8 @@ function Chat() {
 
 const main = document.querySelector('main')!;
 // `useSelector` throws if the server refuses the page, or the conversation has failed.
-const onUncaughtError = (error: unknown) => main.replaceChildren(String(error));
+function onUncaughtError(error: unknown): void {
+  console.error(error);
+  main.replaceChildren('This conversation is unavailable.');
+}
 createRoot(main, { onUncaughtError }).render(<Chat />);

@@ -25,6 +25,7 @@ function options(model: Model = scriptedModel(null)) {
     machines: { answer, conversation, attributes, strictDeploys, provide },
     config,
     services: { shop },
+    strictData: true,
     emitted: { eventsMax: 1000 },
   };
 }
