@@ -5,7 +5,11 @@ import type * as machines from './machines.ts';
 
 const { DATABASE_URL, HOST = '127.0.0.1', PORT = '3000' } = process.env;
 
-const options = { machines: new URL('./machines.ts', import.meta.url), onAttemptFailed: console.warn };
+const options = {
+  machines: new URL('./machines.ts', import.meta.url),
+  strictData: true,
+  onAttemptFailed: console.warn,
+};
 const system =
   DATABASE_URL === undefined
     ? await createActorSystem<typeof machines>({ ...options, dataDir: './data' })

@@ -19,6 +19,7 @@ function options() {
   payments = new FakePayments();
   return {
     machines,
+    strictData: true,
     provide: { order: { actors: paymentActors(payments) }, delivery: { services: payments } },
   };
 }
