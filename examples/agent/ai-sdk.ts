@@ -17,6 +17,8 @@ type Approval = { approvalId: string; toolCallId: string };
 /** The stored part of an answer, the number of its finished model calls, and the tool calls that wait for a decision. */
 export type Progress = { id: string; chunks: UIMessageChunk[]; calls: number; approvals: Approval[] };
 
+const COMMON_WORD = /^(an?|and|are|for|in|is|not?|of|the|to)$/i;
+
 /** The only kind of error whose message the model and the page see. */
 class Notice extends Error {}
 
@@ -27,6 +29,8 @@ export function durable(steps: Steps<unknown, Decision, unknown, Progress>, id: 
   const toolCallIds = new Set<string>();
   const reports: Promise<void>[] = [];
   let problem: 'cut' | 'failed' | undefined;
+  /** Whether the model has yet to see the result of a tool, which `stopWhen` can prevent. */
+  let isUnanswered = false;
 
   /** Passes an error from outside the steps to `onAttemptFailed`. A step does so only once, however often it is replayed. */
   function report(error: unknown): void {
@@ -57,7 +61,7 @@ export function durable(steps: Steps<unknown, Decision, unknown, Progress>, id: 
     async wrapGenerate({ model, params }) {
       const result = await modelStep(options, params.prompt, async ({ signal: abortSignal }) => {
         const { request: _, response, ...result } = await model.doGenerate({ ...params, abortSignal });
-        if (result.finishReason.unified === 'error') throw new Error('The answer was broken off.');
+        if (result.finishReason.unified === 'error') throw new Notice('The answer was broken off.');
         return { ...result, response: { ...response, ...metadataOf(model, response), body: undefined } };
       });
       return { ...result, content: result.content.map(withUniqueId) };
@@ -74,11 +78,12 @@ export function durable(steps: Steps<unknown, Decision, unknown, Progress>, id: 
         // The text until a cancellation remains, without metadata that may refer to the other parts.
         const { parts } = error.output as { parts: Part[] };
         const delta = parts.map((part) => (part.type === 'text-delta' ? part.delta : '')).join('');
-        const types = delta === '' ? [] : (['text-start', 'text-delta', 'text-end'] as const);
+        const types = delta.trim() === '' ? [] : (['text-start', 'text-delta', 'text-end'] as const);
         return { parts: types.map((type): Part => ({ type, id: 'text', delta }) as Part) };
       });
       progress.calls += 1;
-      if (!['stop', 'tool-calls'].includes(finishOf(parts) ?? '')) problem ??= 'cut';
+      if (!['stop', 'tool-calls'].includes(finishOf(parts)?.unified ?? '')) problem ??= 'cut';
+      isUnanswered = parts.some((part) => part.type === 'tool-call' && !part.providerExecuted);
       return { ...result, stream: streamOf(parts.map(withUniqueId)) };
     },
   });
@@ -127,28 +132,35 @@ export function durable(steps: Steps<unknown, Decision, unknown, Progress>, id: 
 
     /** Publishes the result of `streamText` as the function's state. Resolves with the message, and why it is incomplete. */
     async publish(result: Pick<StreamTextResult<never, never>, 'toUIMessageStream'>) {
-      let message: UIMessage = { id, role: 'assistant', parts: [] };
+      const messages: UIMessage[] = [];
       const onError = (error: unknown): string => {
         if (error instanceof Notice) return error.message;
-        // The SDK passes an invalid tool call again as a string.
-        if (typeof error !== 'string' && Object(error).code !== 'SYNOD_CANCELLED') report(error);
+        // The SDK passes an invalid tool call again as a string, and takes a stop for an error.
+        if (typeof error !== 'string' && !signal.aborted) report(error);
         return 'An error has occurred.';
       };
       try {
-        for await (const chunk of result.toUIMessageStream({ generateMessageId: () => id, onError })) {
-          // `stopWhen` has ended the loop before the model could answer.
-          if (chunk.type === 'finish' && chunk.finishReason === 'tool-calls') problem ??= 'cut';
+        const onFinish = (end: { responseMessage: UIMessage }) => void messages.push(end.responseMessage);
+        const chunks = result.toUIMessageStream({ generateMessageId: () => id, onError, onFinish });
+        for await (const chunk of chunks) {
           if (chunk.type === 'error') problem = 'failed';
           else progress.chunks.push(chunk);
-          setState(progress);
+          // Each call copies the whole state.
+          if (!/^(text|reasoning)-/.test(chunk.type)) setState(progress);
         }
       } catch (error) {
         problem = 'failed';
         onError(error);
+        for await (messages[0] of ai.readUIMessageStream({ stream: streamOf(progress.chunks) }));
       }
-      for await (message of ai.readUIMessageStream({ stream: streamOf(progress.chunks), onError }));
       await Promise.all(reports);
-      return { ...message, metadata: { problem: signal.aborted ? 'stopped' : problem } };
+      // Providers reject a history with a tool's input that is no object, or with reasoning that leads to nothing.
+      const parts = messages[0]?.parts ?? [];
+      for (const part of parts) if ('rawInput' in part && part.input === undefined) part.rawInput = {};
+      while (parts.at(-1)?.type === 'reasoning') parts.pop();
+      if (isUnanswered) problem ??= 'cut';
+      const metadata = { problem: signal.aborted ? 'stopped' : problem };
+      return { id, role: 'assistant' as const, parts, metadata };
     },
   };
 }
@@ -168,14 +180,15 @@ async function collect(stream: Stream, signal: AbortSignal, onText: (text: strin
   };
   try {
     await stream.pipeTo(new WritableStream({ write }), { signal });
-    if ((finishOf(parts) ?? 'error') === 'error') throw new Error('The answer was broken off.');
+    const { unified = 'error', raw } = finishOf(parts) ?? {};
+    if (unified === 'error' || (unified === 'other' && !raw)) throw new Notice('The answer was broken off.');
   } catch (error) {
     if (signal.reason?.code !== 'SYNOD_CANCELLED') throw error;
   }
   return parts;
 }
 
-const finishOf = (parts: Part[]) => parts.find((part) => part.type === 'finish')?.finishReason.unified;
+const finishOf = (parts: Part[]) => parts.find((part) => part.type === 'finish')?.finishReason;
 
 /** The SDK would make up other values in each replay. */
 function metadataOf(model: Model, response: Generated['response'] = {}) {
@@ -185,11 +198,11 @@ function metadataOf(model: Model, response: Generated['response'] = {}) {
 
 /** The SDK rejects a history with anything but JSON. Unlike `JSON.stringify`, this accepts all that a service can return. */
 function toJson(given: unknown, ancestors: unknown[] = []): ai.JSONValue {
+  if (given instanceof Error) return 'An error has occurred.';
   const value = Object(given).toJSON?.() ?? given;
   if (typeof value === 'bigint') return String(value);
   if (typeof value !== 'object' || value === null) return JSON.parse(JSON.stringify(value) ?? 'null');
   if (ancestors.includes(given) || value instanceof Date) return null;
-  if (value instanceof Error) return 'An error has occurred.';
   const convert = (part: unknown) => toJson(part, [...ancestors, given]);
   if (Symbol.iterator in value) return Array.from(value, convert);
   const entries = Object.entries(value).filter(([, part]) => part !== undefined);
@@ -199,21 +212,21 @@ function toJson(given: unknown, ancestors: unknown[] = []): ai.JSONValue {
 /** The SDK's errors hold the whole request, and their messages may quote it. Neither should be stored or logged. */
 function plainError(error: unknown, prompt: unknown) {
   const { name = 'Error', message = error, code, statusCode, isRetryable, cause } = Object(error);
-  const secret = JSON.stringify(toJson(prompt))
-    .replace(/"(type|role)":"[\w-]+"|"\w+":/g, '')
-    .toLowerCase();
+  const secret = JSON.stringify(toJson(prompt)).replace(/"(type|role)":"[\w-]+"|"\w+":/g, '');
   const text = (typeof message === 'string' ? message : JSON.stringify(toJson(message))).slice(0, 500);
-  const isSafe = (word: string) => /^[a-z]{1,3}$/.test(word) || !secret.includes(word.toLowerCase());
-  const words = text
-    .replace(/\\(u\w{4}|x\w{2}|\w)/g, ' ')
-    .replace(/[\p{L}\p{N}]+/gu, (word) => (isSafe(word) ? word : '…'));
+  const isQuoted = (word: string) =>
+    new RegExp(/^\w{1,3}$/.test(word) ? `(\\b|\\\\n)${word}\\b` : word, 'i').test(secret);
+  const hide = (word: string) =>
+    error instanceof Notice || COMMON_WORD.test(word) || !isQuoted(word) ? word : '…';
+  const words = text.replace(/\\(u\w{4}|x\w{2}|\w)/g, ' ').replace(/[\p{L}\p{N}]+/gu, hide);
   // The gateway wraps the error that has the headers.
   const retryAfterMs = retryAfterMsOf(Object(error).responseHeaders ?? cause?.responseHeaders);
   return Object.assign(new Error(words), { name, code, statusCode, isRetryable, retryAfterMs });
 }
 
-function retryAfterMsOf({ 'retry-after-ms': ms, 'retry-after': after }: Record<string, string> = {}) {
-  return [Number(ms), 1000 * Number(after), Date.parse(after ?? '') - Date.now()].find(Number.isFinite);
+function retryAfterMsOf(headers: Record<string, string> = {}) {
+  const { 'retry-after-ms': ms = '', 'retry-after': after = '' } = headers;
+  return [parseFloat(ms), 1000 * parseFloat(after), Date.parse(after) - Date.now()].find(Number.isFinite);
 }
 
 const streamOf = <Item>(chunks: Item[]): ReadableStream<Item> =>

@@ -9,12 +9,12 @@ import { createTestSystem } from 'synod/testing';
 import { type Decision, durable, type Model, type Progress } from '../ai-sdk.ts';
 import { answer, conversation } from '../machines.ts';
 
-const QUESTION = 'I live at 17 Juniper Lane';
+const QUESTION = 'I live at 17 Juniper Lane, c/o bob';
 
 const streamed = (delta: object, finish_reason?: string) =>
   new Response(`data: ${JSON.stringify({ choices: [{ delta, finish_reason }] })}\n\n`);
 
-/** Gives all calls the same id. */
+/** Gives all calls the same id, and the wrong finish reason. */
 const toolCalls = (name: string, ...orders: unknown[]) =>
   streamed(
     {
@@ -24,7 +24,7 @@ const toolCalls = (name: string, ...orders: unknown[]) =>
         function: { name, arguments: JSON.stringify({ order }) },
       })),
     },
-    'tool_calls',
+    'stop',
   );
 
 const modelOf = (
@@ -63,13 +63,27 @@ async function converse(responses: Response[], shop: object = {}, create?: typeo
 }
 
 test('the result of a tool reaches the model as JSON', async () => {
-  const row = { at: new Date(0), cents: 5n, tags: new Set(['a']), ratio: Number.NaN, none: undefined };
+  const row = {
+    at: new Date(0),
+    cents: 5n,
+    tags: new Set(['a']),
+    ratio: Number.NaN,
+    none: undefined,
+    error: Object.assign(new Error(), { toJSON: () => 'a token' }),
+  };
   await using chat = await converse([toolCalls('track', 'o-1')], {
     track: () => Object.assign(row, { row }),
   });
   await chat.say();
   assert.deepEqual((await chat.say()).answer, ['Fine.', undefined]);
-  const json = { at: '1970-01-01T00:00:00.000Z', cents: '5', tags: ['a'], ratio: null, row: null };
+  const json = {
+    at: '1970-01-01T00:00:00.000Z',
+    cents: '5',
+    tags: ['a'],
+    ratio: null,
+    error: 'An error has occurred.',
+    row: null,
+  };
   assert.equal(JSON.parse(chat.requests.at(-1)!.body).messages[3].content, JSON.stringify(json));
 });
 
@@ -96,7 +110,7 @@ test('Retry-After is obeyed, and an error that quotes the prompt is reported wit
     await chat.say();
     assert.equal(chat.requests[1]!.timeMs - chat.requests[0]!.timeMs, 90_000);
     assert.match(inspect(chat.reports), /too many tokens/);
-    assert.doesNotMatch(inspect(chat.reports, { depth: 20 }), /Juniper/);
+    assert.doesNotMatch(inspect(chat.reports, { depth: 20 }), /Juniper|bob/);
   }
 });
 
@@ -132,7 +146,7 @@ test('an error of the SDK is reported once, also after a crash', async () => {
     chat.reports.map((error) => (error as Error).name),
     ['AI_InvalidToolInputError'],
   );
-  assert.doesNotMatch(inspect(chat.reports), /Juniper/);
+  assert.doesNotMatch(inspect(chat.reports), /Juniper|bob/);
 });
 
 test('a replay sees the same metadata', async () => {

@@ -3,6 +3,7 @@ import { resolveIn, type Scope, scope } from '../../../machines/actor-system/api
 import { BadServiceCallError } from '../../../machines/actor-system/api/services.ts';
 import { isCausedBy } from '../../../machines/actor-system/api/thrown.ts';
 import type { ServiceData } from '../../../machines/actor-system/executor/caller/service-data.ts';
+import { isLive } from '../../../machines/actor-system/executor/caller/service-losses.ts';
 import { describeType } from '../../../machines/actor-system/executor/module/config.ts';
 import { inTrace } from '../../../machines/actor-system/executor/monitoring/tracing/open-telemetry.ts';
 import type { ServiceCall, ServiceResult } from '../../../machines/actor-system/messages/caller-channel.ts';
@@ -88,7 +89,11 @@ export class ServiceCalls {
     let [owner, member]: unknown[] = [undefined, this.#services];
     for (const key of path)
       [owner, member] = [member, (member as Record<string, unknown> | undefined)?.[key]];
-    if (typeof member === 'function') return Reflect.apply(member, owner, values);
+    if (typeof member === 'function') {
+      const result: unknown = Reflect.apply(member, owner, values);
+      // Loggers and streams return themselves only to allow chaining, which must not fail the call.
+      return result === owner && isLive(owner as object) && !('then' in Object(owner)) ? undefined : result;
+    }
     throw new BadServiceCallError(
       path,
       `is ${describeType(member)}, and not a function. Check the name, and the \`services\` option`,

@@ -166,6 +166,8 @@ function backOffOf({ backOffMs = 0, backOffMsMax }: RetryOptions<never> = {}): P
     chooseBackOffMs(error, attempt) {
       const chosenMs = backOffMs(error, attempt);
       if (chosenMs === undefined) return undefined;
+      // The rejection of an async function would be unhandled.
+      Promise.resolve(chosenMs).catch(() => {});
       checkOption(CHOSEN_DELAY, chosenMs, 'backOffMs');
       // The date in a `Retry-After` header may have passed.
       return Math.min(Math.max(0, chosenMs), backOffMsMax ?? Number.MAX_SAFE_INTEGER);

@@ -10,8 +10,14 @@ const calls = new WeakMap<object, PendingCall>();
 
 /** Excludes private and protocol names, such as `_bitField`, `$$typeof` and `@@observable`. */
 const METHOD_NAME = /^\$?\p{L}/u;
-/** Code that prints or classifies unknown values calls these methods if they exist. */
-const PROBES: readonly string[] = ['toJSON', 'inspect', 'asymmetricMatch', 'hasAttribute', 'lift'];
+/** Loggers, assertions and promise helpers read these properties to classify an unknown value. */
+const PROBES = new Set([
+  ...['toJSON', 'inspect', 'asymmetricMatch', 'hasAttribute', 'nodeType', 'tagName', 'href', 'length'],
+  ...['name', 'message', 'stack', 'code', 'cause', 'status', 'err', 'msg', 'level', 'method', 'setHeader'],
+  ...['cancel', 'lift', 'schedule', 'pipe'],
+]);
+const OTHER_PROMISES =
+  '. The calls behind an async function or a `then` cannot be withdrawn, and may have run';
 const PROMISE_METHODS: readonly unknown[] = ['then', 'catch', 'finally'];
 
 /**
@@ -59,24 +65,30 @@ export class PendingCall {
 
   /** Rejects a call whose arguments cannot be copied, and withdraws the calls whose results are among them. */
   refuse(error: Error, values: readonly unknown[]): void {
-    const nested = callsIn(values);
+    const promises = promisesIn(values);
+    const nested = callsOf(promises);
+    const others = nested.length < promises.length ? OTHER_PROMISES : '';
     if (nested.length === 0) {
+      error.message += others;
       this.#withdraw(this.#refusalFor(error));
       return;
     }
-    const problem = 'was not called, because its arguments contain the pending result of another call';
-    const remedy = `If you need only that result, await it first. Otherwise, ${OWN_METHOD_REMEDY}`;
+    const problem = `was not called, because its arguments contain the pending result of another call${others}`;
+    const remedy = `If you need only its result, await it first. Otherwise, ${OWN_METHOD_REMEDY}`;
     const refusal = this.#refusalFor(this.#errorFor(problem, nested, remedy));
     for (const call of [this, ...nested]) call.#withdraw(refusal);
   }
 
-  /** Returns a stand-in for a member that promises lack. Reading one is harmless, because inspection does so too. */
+  /** Returns a stand-in for a member that promises lack. */
   #read(key: string | symbol): object | undefined {
     // `await` reads only `constructor`.
     if (this.#refusal && (key === 'then' || key === 'constructor')) this.#refusal.isNoticed = true;
+    if (key === Symbol.toPrimitive) return () => '[object Promise]';
+    // A query builder prints its statement this way, without running it.
+    if (key === 'toString') return () => this.#chain(key, []);
     if (key in Promise.prototype || !isMethodName(key)) return undefined;
-    // Helpers for timeouts cancel any promise that has this method.
-    if (key === 'cancel' && this.#hasLeft) return undefined;
+    // The member may never be called, or too late, because its arguments can throw or await.
+    if (!this.#hasLeft) this.#chain(key, []);
     const member: object = new Proxy(() => {}, {
       apply: (_, __, values) => this.#chain(key, values),
       get: (target, next) => {
@@ -95,7 +107,7 @@ export class PendingCall {
    * @throws BadServiceCallError if a part of the expression has already left.
    */
   #chain(key: string, values: readonly unknown[]): Promise<unknown> {
-    const parts = [this, ...callsIn(values)];
+    const parts = [this, ...callsOf(promisesIn(values))];
     const isLate = parts.some((call) => call.#hasLeft);
     const problem = `runs on another thread, so \`.${key}\` cannot be chained onto its result`;
     const refusal =
@@ -134,7 +146,7 @@ export class PendingCall {
 }
 
 function isMethodName(key: string | symbol): key is string {
-  return typeof key === 'string' && METHOD_NAME.test(key) && !PROBES.includes(key);
+  return typeof key === 'string' && METHOD_NAME.test(key) && !PROBES.has(key);
 }
 
 /** Returns whether a value is the result of a {@link PendingCall}. */
@@ -142,14 +154,17 @@ export function isPendingResult(value: object): boolean {
   return calls.has(value);
 }
 
+function callsOf(promises: readonly object[]): PendingCall[] {
+  return promises.flatMap((promise) => calls.get(promise) ?? []);
+}
+
 /** Unlike the codec, this search continues after a part that cannot be copied, and looks under symbol keys. */
-function callsIn(values: readonly unknown[]): PendingCall[] {
-  const found: PendingCall[] = [];
+function promisesIn(values: readonly unknown[]): object[] {
+  const found: object[] = [];
   const reached = new Set(values);
   for (const value of reached) {
     if (!isObject(value)) continue;
-    const call = calls.get(value);
-    if (call !== undefined) found.push(call);
+    if (calls.has(value) || types.isPromise(value)) found.push(value);
     else for (const part of partsOf(value)) reached.add(part);
   }
   return found;
@@ -157,7 +172,7 @@ function callsIn(values: readonly unknown[]): PendingCall[] {
 
 /** Runs none of the user's code. */
 function partsOf(value: object): unknown[] {
-  if (types.isProxy(value) || types.isPromise(value) || ArrayBuffer.isView(value)) return [];
+  if (types.isProxy(value) || ArrayBuffer.isView(value)) return [];
   if (types.isMap(value)) return [...Map.prototype.entries.call(value)];
   if (types.isSet(value)) return [...Set.prototype.values.call(value)];
   return Reflect.ownKeys(value).map((key) => Object.getOwnPropertyDescriptor(value, key)?.value);

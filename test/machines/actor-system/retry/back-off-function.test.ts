@@ -62,7 +62,12 @@ describe('a function as backOffMs', () => {
   });
 
   it('fails the step if it throws, or returns no number', async () => {
-    for (const backOffMs of [fails('backOffMs: bug'), () => Number.NaN, (): Any => '30']) {
+    for (const backOffMs of [
+      fails('backOffMs: bug'),
+      () => Number.NaN,
+      (): Any => '30',
+      (): Any => Promise.reject(1),
+    ]) {
       const { failures } = await failing({ backOffMs, retryIf: async () => true });
       expect(failures[0].message).to.match(/^backOffMs: /);
     }

@@ -1,6 +1,8 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { PassThrough } from 'node:stream';
 import { inspect, types } from 'node:util';
 import { expect } from 'chai';
+import { pino } from 'pino';
 import { createMachine, fromPromise } from 'xstate';
 import { currentActor, fromSteps, withRetry } from '../../../../machines/actor-system/index.ts';
 import fc from '../../../fast-check.ts';
@@ -82,6 +84,7 @@ describe('the pending result of a service', () => {
 
   for (const [title, use] of Object.entries<(pending: Any, query: Any) => unknown>({
     'a chained method': (pending) => pending.where(),
+    toString: (pending: Any) => pending.toString(),
     'an awaited property': (pending) => pending.rows,
     'another call': (pending, query) => query(pending),
   })) {
@@ -102,6 +105,27 @@ describe('the pending result of a service', () => {
     });
   }
 
+  it('is withdrawn even if the argument of a chained method throws or awaits', async () => {
+    for (const code of [
+      (query: Any) => query().where(fails('no id')()),
+      async (query: Any) => query().where(await 1),
+    ]) {
+      const { result, calls } = await called(code);
+      expect([result.code, calls]).to.deep.equal([REFUSED, []]);
+    }
+  });
+
+  it('says that the calls behind other promises may have run', async () => {
+    const { result, calls } = await called((query) => query([query(1).then(String), query(2)]));
+    expect(result.message).to.include('may have run');
+    expect(calls).to.deep.equal([[1]]);
+  });
+
+  it('is undefined if a stream returns itself', async () => {
+    const services = { query: new PassThrough() };
+    expect((await called((stream) => stream.end('line'), { services })).result).to.equal(undefined);
+  });
+
   it('fails an attempt that never awaits its refusal', async () => {
     const { result, calls, warnings } = await called((query) => void query().run());
     expect([result.code, warnings.map(({ code }) => code), calls]).to.deep.equal([REFUSED, [REFUSED], []]);
@@ -112,6 +136,8 @@ describe('the pending result of a service', () => {
       const filter = { id: 1 };
       const pending = query(filter);
       filter.id = 2;
+      pino({}, { write() {} }).info(pending);
+      expect(() => expect(pending).to.deep.equal({})).to.throw('Promise');
       query(filter);
       const seen = [
         types.isPromise(pending),
