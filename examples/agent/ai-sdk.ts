@@ -132,12 +132,13 @@ export function durable(steps: Steps<unknown, Decision, unknown, Progress>, id: 
 
     /** Publishes the result of `streamText` as the function's state. Resolves with the message, and why it is incomplete. */
     async publish(result: Pick<StreamTextResult<never, never>, 'toUIMessageStream'>) {
-      const messages: UIMessage[] = [];
+      let [messages, shown] = [[] as UIMessage[], 'nothing'];
       const onError = (error: unknown): string => {
-        if (error instanceof Notice) return error.message;
-        // The SDK passes an invalid tool call again as a string, and takes a stop for an error.
-        if (typeof error !== 'string' && !signal.aborted) report(error);
-        return 'An error has occurred.';
+        // The SDK passes an error again as a string or with the text that was returned, and takes a stop for one.
+        const isRepeat = typeof error === 'string' || Object(error).message === shown;
+        if (!(error instanceof Notice || isRepeat || signal.aborted)) report(error);
+        shown = error instanceof Notice ? error.message : 'An error has occurred.';
+        return shown;
       };
       try {
         const onFinish = (end: { responseMessage: UIMessage }) => void messages.push(end.responseMessage);

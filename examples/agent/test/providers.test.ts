@@ -109,6 +109,7 @@ test('Retry-After is obeyed, and an error that quotes the prompt is reported wit
     );
     await chat.say();
     assert.equal(chat.requests[1]!.timeMs - chat.requests[0]!.timeMs, 90_000);
+    assert.equal(chat.reports.length, create ? 5 : 1);
     assert.match(inspect(chat.reports), /too many tokens/);
     assert.doesNotMatch(inspect(chat.reports, { depth: 20 }), /Juniper|bob/);
   }

@@ -84,6 +84,7 @@ export class PendingCall {
     // `await` reads only `constructor`.
     if (this.#refusal && (key === 'then' || key === 'constructor')) this.#refusal.isNoticed = true;
     if (key === Symbol.toPrimitive) return () => '[object Promise]';
+    if (key === Symbol.asyncIterator) return () => ({ next: () => this.#chain('next', []) });
     // A query builder prints its statement this way, without running it.
     if (key === 'toString') return () => this.#chain(key, []);
     if (key in Promise.prototype || !isMethodName(key)) return undefined;

@@ -85,6 +85,9 @@ describe('the pending result of a service', () => {
   for (const [title, use] of Object.entries<(pending: Any, query: Any) => unknown>({
     'a chained method': (pending) => pending.where(),
     toString: (pending: Any) => pending.toString(),
+    async 'a loop'(pending) {
+      for await (const _ of pending);
+    },
     'an awaited property': (pending) => pending.rows,
     'another call': (pending, query) => query(pending),
   })) {
