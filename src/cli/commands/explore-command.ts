@@ -5,21 +5,18 @@ import { isError } from '../../../actors/support/realms.ts';
 import { EXIT_FAILED, EXIT_OK, interruptible, UsageError } from '../../support/exit-status.ts';
 import { versionOfPackage } from '../../support/version.ts';
 import { RecordedSession } from '../../tools/inspector/recorded-session.ts';
-import { loadDefinedProtocol } from '../../tools/simulation/explore-protocol.ts';
+import { exploreOnThread } from '../../tools/simulation/explore-on-thread.ts';
+import { isBuiltIn, loadSettings } from '../../tools/simulation/explore-protocol.ts';
 import {
   DEFAULT_BOUNDS,
   type Explored,
-  exploreSmallWorld,
   replaySmallWorld,
-  type SmallWorldSettings,
   traceSmallWorld,
   type WorldBounds,
 } from '../../tools/simulation/small-worlds/explore.ts';
-import {
-  SMALL_PROTOCOL_NAMES,
-  type SmallProtocolName,
-} from '../../tools/simulation/small-worlds/protocols/index.ts';
+import { SMALL_PROTOCOL_NAMES } from '../../tools/simulation/small-worlds/protocols/index.ts';
 import type { WorldEvent } from '../../tools/simulation/small-worlds/world-events.ts';
+import { COUNTS } from '../../tools/simulation/small-worlds/world-state.ts';
 import { movedModule, relativeModule } from '../../traces/relative-module.ts';
 import { TRACE_VERSION } from '../../traces/trace.ts';
 import { type InspectArguments, showPage, withInspect } from '../inspect-option.ts';
@@ -32,7 +29,7 @@ const BOUND_MAX = 1000;
 
 interface ExploreArguments extends InspectArguments, Partial<WorldBounds> {
   readonly protocol?: string;
-  readonly surprises: number;
+  readonly surprises?: number;
   readonly anyOrder: boolean;
   readonly until: number;
   readonly after?: string;
@@ -56,7 +53,7 @@ interface SavedRun {
 
 /** `synod explore`: model-checks a small cluster within bounds. */
 export function exploreCommand(setExitStatus: (status: number) => void): Command {
-  const { nodes, operations, timers, crashes, cuts } = DEFAULT_BOUNDS;
+  const { nodes, operations, timers, crashes, cuts, batches, overlaps, retries } = DEFAULT_BOUNDS;
   const command = new Command('explore')
     .description(
       'Model-check a small cluster: visit every state that its nodes and clients can reach within the bounds. Exits with status 1 on a violation.',
@@ -78,9 +75,8 @@ export function exploreCommand(setExitStatus: (status: number) => void): Command
     )
     .option(
       '--timers <number>',
-      'maximum number of times that the clock advances to fire a timer',
+      `maximum number of times that the clock advances to fire a timer (default: ${timers})`,
       integer('--timers', 0, BOUND_MAX),
-      timers,
     )
     .option(
       '--crashes <number>',
@@ -89,21 +85,33 @@ export function exploreCommand(setExitStatus: (status: number) => void): Command
     )
     .option(
       '--cuts <number>',
-      `maximum number of times that a link drops all messages in flight (default: ${cuts})`,
+      `maximum number of times that a link drops one or all messages in flight (default: ${cuts})`,
       integer('--cuts', 0, BOUND_MAX),
     )
     .option(
       '--reorders <number>',
-      'maximum number of messages that arrive out of order or twice (default: 0, or 1 for a module)',
+      'maximum number of messages and requests that arrive out of order or twice (default: 0, or 1 for a module)',
       integer('--reorders', 0, BOUND_MAX),
     )
-    .addOption(
-      new Option(
-        '--surprises <number>',
-        'maximum number of crashes, delayed links and delayed clients per run',
-      )
-        .argParser(integer('--surprises', 0, BOUND_MAX))
-        .default(Number.POSITIVE_INFINITY, 'increase from 0 until time runs out'),
+    .option(
+      '--batches <number>',
+      `maximum number of messages and timers that share a turn with an earlier one (default: ${batches})`,
+      integer('--batches', 0, BOUND_MAX),
+    )
+    .option(
+      '--overlaps <number>',
+      `maximum number of messages and timers that arrive during a flush (default: ${overlaps})`,
+      integer('--overlaps', 0, BOUND_MAX),
+    )
+    .option(
+      '--retries <number>',
+      `maximum number of repeated requests, also after a lost response (default: ${retries})`,
+      integer('--retries', 0, BOUND_MAX),
+    )
+    .option(
+      '--surprises <number>',
+      'maximum number of crashes, delayed links and delayed clients per run (default: increase from 0 until time runs out)',
+      integer('--surprises', 0, BOUND_MAX),
     )
     .option(
       '--any-order',
@@ -122,37 +130,48 @@ export function exploreCommand(setExitStatus: (status: number) => void): Command
   return withInspect(command, 'open the run that led to a violation in the browser inspector').action(
     async (options: ExploreArguments) => {
       const { replay: file } = options;
-      setExitStatus(
-        await interruptible((signal) =>
-          file === undefined ? explore(options, signal) : replay(file, options, signal),
-        ),
-      );
+      setExitStatus(await (file === undefined ? explore(options) : replay(file, options)));
     },
   );
 }
 
-async function explore(options: ExploreArguments, signal: AbortSignal): Promise<number> {
-  const { nodes, operations, timers, crashes, cuts, reorders, anyOrder, until, save, json } = options;
+async function explore(options: ExploreArguments): Promise<number> {
+  const { nodes, operations } = options;
   const world: SavedRun['settings'] =
     options.after === undefined
       ? { protocol: options.protocol ?? 'raft', nodes, operations }
       : settingsAfter(savedRun(options.after, options));
-  const bounds = { timers, crashes, cuts, reorders, surprises: anyOrder ? undefined : options.surprises };
-  const loaded = await settingsOf(world);
-  const protocol = typeof loaded.protocol === 'string' ? loaded.protocol : loaded.protocol.name;
+  // A handler for Ctrl-C could not run during an endless loop, so the user's code runs on this thread only without one.
+  const { protocol } = await loadSettings(world);
+  return interruptible((signal) =>
+    search(typeof protocol === 'string' ? protocol : protocol.name, world, options, signal),
+  );
+}
+
+async function search(
+  protocol: string,
+  world: SavedRun['settings'],
+  options: ExploreArguments,
+  signal: AbortSignal,
+): Promise<number> {
+  const { anyOrder, until, save, json } = options;
+  const bounds = {
+    ...Object.fromEntries(COUNTS.map((name) => [name, options[name]])),
+    surprises: anyOrder ? undefined : (options.surprises ?? Number.POSITIVE_INFINITY),
+    alternates: !anyOrder && [...COUNTS, 'surprises' as const].every((name) => options[name] === undefined),
+  };
   const startMs = performance.now();
   let explored: Explored;
   {
     using bar = new ProgressBar(`${protocol}: starting`);
-    explored = await exploreSmallWorld({
-      ...loaded,
-      ...(bounds as Partial<SmallWorldSettings>),
-      isOver: (seen) => {
-        const elapsedMs = performance.now() - startMs;
-        bar.update(elapsedMs / until, showProgress(protocol, seen));
-        return signal.aborted || elapsedMs > until;
+    explored = await exploreOnThread(
+      { ...world, ...bounds },
+      {
+        untilMs: until,
+        signal,
+        onProgress: (seen) => bar.update((performance.now() - startMs) / until, showProgress(protocol, seen)),
       },
-    });
+    );
   }
   const seconds = (performance.now() - startMs) / 1000;
   process.stdout.write(`${showExplored(explored, { protocol, anyOrder, seconds }, json)}\n`);
@@ -160,17 +179,20 @@ async function explore(options: ExploreArguments, signal: AbortSignal): Promise<
   const settings = { ...world, nodes: explored.bounds.nodes, operations: explored.bounds.operations };
   const run: SavedRun = { smallWorld: 1, settings, events: explored.found.events };
   if (save !== undefined) saveRun(save, run);
+  if (run.events.length === 0) return EXIT_FAILED;
   if (options.inspect) await inspect(run, options, signal);
   else if (!json) process.stderr.write('synod: add --inspect to open this run in the inspector\n');
   return EXIT_FAILED;
 }
 
-async function replay(file: string, options: ExploreArguments, signal: AbortSignal): Promise<number> {
+async function replay(file: string, options: ExploreArguments): Promise<number> {
   const run = savedRun(file, options);
-  const story = await replaySmallWorld(await settingsOf(run.settings), run.events);
+  const story = await replaySmallWorld(await loadSettings(run.settings), run.events);
   process.stdout.write(`${options.json ? JSON.stringify(story) : showExplanation(story)}\n`);
-  if (options.inspect) await inspect(run, options, signal);
-  return story.violation === undefined ? EXIT_OK : EXIT_FAILED;
+  const status = story.violation === undefined ? EXIT_OK : EXIT_FAILED;
+  return options.inspect
+    ? interruptible((signal) => inspect(run, options, signal).then(() => status))
+    : status;
 }
 
 async function inspect(
@@ -179,7 +201,7 @@ async function inspect(
   signal: AbortSignal,
 ): Promise<void> {
   if (events.length === 0) throw new UsageError('the run has no events to inspect');
-  const { actorsAfter, ...traced } = await traceSmallWorld(await settingsOf(settings), events);
+  const { actorsAfter, ...traced } = await traceSmallWorld(await loadSettings(settings), events);
   const protocol = settings.protocol === 'raft-members' ? 'raft' : settings.protocol;
   const run = { world: 'simulated', protocol, seed: 0 } as const;
   const header = { trace: 'synod', version: TRACE_VERSION, program: versionOfPackage(), run } as const;
@@ -188,18 +210,6 @@ async function inspect(
     options,
     signal,
   );
-}
-
-function isBuiltIn(protocol: unknown): protocol is SmallProtocolName {
-  return SMALL_PROTOCOL_NAMES.some((name) => name === protocol);
-}
-
-/** Loads the protocol, if it is a module. */
-async function settingsOf({ protocol, ...world }: SavedRun['settings']): Promise<SmallWorldSettings> {
-  return {
-    ...(world as Partial<SmallWorldSettings>),
-    protocol: isBuiltIn(protocol) ? protocol : await loadDefinedProtocol(protocol),
-  };
 }
 
 /** Returns settings that start the exploration at the final state of a saved run. */

@@ -1,6 +1,7 @@
-import type { Explanation } from '../../tools/simulation/small-worlds/explanation.ts';
-import type { Explored } from '../../tools/simulation/small-worlds/explore.ts';
-import type { SearchProgress } from '../../tools/simulation/small-worlds/search.ts';
+import type { Explanation } from '../../tools/simulation/small-worlds/counterexamples/explanation.ts';
+import type { Explored, WorldBounds } from '../../tools/simulation/small-worlds/explore.ts';
+import type { SearchProgress } from '../../tools/simulation/small-worlds/search/search.ts';
+import { COUNTS, type Counts } from '../../tools/simulation/small-worlds/world-state.ts';
 
 interface World {
   readonly protocol: string;
@@ -21,23 +22,21 @@ export function showExplored(explored: Explored, world: World, json: boolean): s
     events,
     depth,
     found,
-    bounds: { nodes, operations, ...limits },
+    bounds: { nodes, operations },
   } = explored;
   const { protocol, seconds } = world;
   if (json) return jsonOf(explored, world);
   const size = `${protocol}, ${counted(nodes, 'node')}, ${counted(operations, 'operation')}`;
   const seen = `${counted(states, 'state')}, ${counted(events, 'event')}, maximum depth ${depth}`;
   const lines = [`${size}: ${seen}; ${seconds.toFixed(1)} s`];
-  const flags = Object.entries(limits).flatMap(([name, max]) =>
-    max === undefined ? [] : [`--${name} ${max}`],
-  );
-  const bounds = `bounds: ${flags.join(' ')}`;
+  const bounds = `bounds: ${flagsOf(explored.bounds)}`;
   const notes = explored.caveats.map((caveat) => `note: ${caveat}`);
   if (found !== undefined) return [...lines, showExplanation(found.story), bounds, ...notes].join('\n');
   return [
     ...lines,
     'no violations',
     coverageOf(explored, world),
+    ...passesOf(explored, world),
     ...leftOutOf(explored),
     bounds,
     ...notes,
@@ -50,6 +49,24 @@ export function showExplanation({ violation, lines }: Explanation): string {
   return [title, ...heading, ...lines.map((line) => `  ${line}`)].join('\n');
 }
 
+function flagsOf(bounds: WorldBounds, names: readonly (keyof Counts)[] = COUNTS): string {
+  return names.flatMap((name) => (bounds[name] === undefined ? [] : [`--${name} ${bounds[name]}`])).join(' ');
+}
+
+/** Lists the searches, unless the result includes them all. */
+function passesOf({ passes, isWhole }: Explored, world: World): string[] {
+  if (isWhole && passes.every(({ anyOrder }) => anyOrder === world.anyOrder)) return [];
+  return passes.map(({ isBasic, anyOrder, isWhole, bySurprises: { length }, bounds, states }) => {
+    const flags = flagsOf(
+      bounds,
+      COUNTS.filter((name) => name === 'timers' || bounds[name] !== 0),
+    );
+    const runs = `${isBasic ? 'basic' : 'all'} runs ${anyOrder ? 'in any order' : 'by surprises'}`;
+    const partly = length === 0 ? 'unfinished' : `done up to ${counted(length - 1, 'surprise')}`;
+    return `  ${runs}, ${flags}: ${isWhole ? 'done' : partly} (${counted(states, 'state')})`;
+  });
+}
+
 function coverageOf({ isWhole, bySurprises }: Explored, { anyOrder }: World): string {
   if (anyOrder)
     return isWhole ? 'complete: every order within the bounds' : 'incomplete: some orders were not explored';
@@ -60,7 +77,7 @@ function coverageOf({ isWhole, bySurprises }: Explored, { anyOrder }: World): st
 }
 
 function leftOutOf({ leftOut, bounds }: Explored): string[] {
-  const reached = (['timers', 'crashes', 'cuts', 'reorders'] as const).filter((bound) => leftOut[bound] > 0);
+  const reached = COUNTS.filter((bound) => leftOut[bound] > 0);
   return reached.map(
     (bound) =>
       `limited by --${bound} ${bounds[bound]}: events were skipped in ${counted(leftOut[bound], 'state')}`,

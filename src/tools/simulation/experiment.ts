@@ -16,7 +16,7 @@ import {
 import type { ExperimentRecord, RecordedFaults } from '../../traces/experiment-record.ts';
 import { drawFaults, drawWorld } from './draw.ts';
 import { FaultInjector } from './fault-injector.ts';
-import { FAULT_NAMES, type Strengths } from './faults/index.ts';
+import { FAULT_NAMES, type FaultName, type Strengths } from './faults/index.ts';
 import { pick } from './pick.ts';
 import { Runner } from './runner.ts';
 import { isProtocol, type SimulatedProtocol, type System } from './system.ts';
@@ -113,6 +113,16 @@ export interface ExperimentResult {
 }
 
 export const STORM_MS = 1000;
+const RESTARTING_FAULTS: readonly FaultName[] = [
+  'crash',
+  'bomb',
+  'mid-turn',
+  'half-flush',
+  'amnesia',
+  'torn',
+  'rot',
+  'volatile',
+];
 const START_MS_MAX = 20_000;
 
 /**
@@ -120,7 +130,7 @@ const START_MS_MAX = 20_000;
  * invariants.
  *
  * After the faults, the system is healed and all calls must complete within a virtual time limit. Finally,
- * one node restarts, and then all nodes restart together (one at a time if they run in memory); no data may
+ * if the protocol lists any kind of crash, one node restarts, and then all nodes restart together (one at a time if they run in memory); no data may
  * be lost. The seed determines the whole run.
  *
  * @throws Violation if an invariant is violated. An unexpected error from a role or a client is rethrown.
@@ -249,16 +259,18 @@ async function runPhases({ options, system, runner, injector, faults, calmMsMax 
   const before = await idleContent();
   if (system.checkIdle !== undefined) await inTime(system.checkIdle(), 'the idle check to complete');
   const recovered = () => inTime(system.recovered(), 'the restarted nodes to recover');
-  // Restart a single node while nothing is being written, so that it cannot learn the earlier state from new
-  // writes.
-  await injector.perform('restart', async () => {
-    const one = injector.randomNode();
-    await injector.crash(one);
-    await injector.restart(one);
-  });
-  await idleContent();
-  await recovered();
-  await restartAll(injector, faults.volatile === undefined, recovered);
+  if (protocol.faults.some((name) => RESTARTING_FAULTS.includes(name))) {
+    // Restart a single node while nothing is being written, so that it cannot learn the earlier state from new
+    // writes.
+    await injector.perform('restart', async () => {
+      const one = injector.randomNode();
+      await injector.crash(one);
+      await injector.restart(one);
+    });
+    await idleContent();
+    await recovered();
+    await restartAll(injector, faults.volatile === undefined, recovered);
+  } else await recovered();
   if ((await idleContent()) !== before)
     throw new Violation('nothing is lost', 'the content changed after all nodes restarted');
   await inTime(system.judge(), 'the history check to complete');

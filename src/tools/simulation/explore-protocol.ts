@@ -1,10 +1,17 @@
 import { BadOptionError } from '../../../actors/support/errors.ts';
 import { moduleUrlOf } from '../../../actors/support/module-files.ts';
-import { checkOption, checkOptions, flag, optionsOf } from '../../../actors/support/options.ts';
+import { checkOption, checkOptions, countMax, flag, optionsOf } from '../../../actors/support/options.ts';
 import { MODULE } from '../../cluster/programs/start-program.ts';
 import { type DefinedProtocol, isDefinedProtocol } from './own-protocol/define-protocol.ts';
 import { loadProtocol } from './protocols/index.ts';
-import { BOUND_RULES, type Explored, exploreSmallWorld, type WorldBounds } from './small-worlds/explore.ts';
+import {
+  BOUND_RULES,
+  type Explored,
+  type ExploreOptions,
+  exploreSmallWorld,
+  type WorldBounds,
+} from './small-worlds/explore.ts';
+import { SMALL_PROTOCOL_NAMES, type SmallProtocolName } from './small-worlds/protocols/index.ts';
 import { exploreCommandFor } from './swarm/commands.ts';
 
 /** Options for {@link exploreProtocol}. The bounds have the same defaults as in `synod explore`. */
@@ -13,13 +20,19 @@ export interface ExploreProtocolOptions extends Partial<WorldBounds> {
   readonly surprises?: number;
   /** Explores every order of events instead of counting surprises. This is feasible only for small bounds. */
   readonly anyOrder?: boolean;
+  /** The maximum number of states to keep in memory. Defaults to 2,000,000. */
+  readonly statesMax?: number;
 }
 
-const EXPLORE_OPTIONS = optionsOf<ExploreProtocolOptions>({ ...BOUND_RULES, anyOrder: flag });
+const EXPLORE_OPTIONS = optionsOf<ExploreProtocolOptions>({
+  ...BOUND_RULES,
+  anyOrder: flag,
+  statesMax: countMax(1),
+});
 
 /**
- * Model-checks a protocol like `synod explore`, for use in any test runner. Resolves only if all states within the
- * bounds were visited.
+ * Model-checks a protocol like `synod explore`, for use in any test runner. Resolves if all states within the bounds
+ * were visited or, with `isWhole` false and a caveat, if only the basic runs fit into `statesMax`.
  *
  * @param module The URL or path of a module that exports the result of `defineProtocol` as `protocol`.
  * @throws Violation with a shortened counterexample, and a command that opens it in the inspector.
@@ -37,11 +50,12 @@ export async function exploreProtocol(
   checkOption(MODULE, module, 'module');
   checkOptions(EXPLORE_OPTIONS, options);
   const url = moduleUrlOf(module);
-  const { anyOrder = false, surprises: count = 2, ...bounds } = options;
+  const { anyOrder = false, surprises: count = 2, statesMax, ...bounds } = options;
   const surprises = anyOrder ? undefined : count;
   const explored = await exploreSmallWorld({
     ...bounds,
     surprises,
+    ...(statesMax !== undefined && { statesMax }),
     protocol: await loadDefinedProtocol(url),
   });
   if (explored.found !== undefined) {
@@ -50,11 +64,11 @@ export async function exploreProtocol(
     violation!.message = [
       violation!.message,
       ...lines.map((line) => `  ${line}`),
-      `inspect: ${command}`,
+      ...(lines.length === 0 ? [] : [`inspect: ${command}`]),
     ].join('\n');
     throw violation;
   }
-  if (!explored.isWhole)
+  if (!explored.areBasicRunsWhole || explored.unreached.length > 0)
     throw new BadOptionError(
       'options',
       options,
@@ -64,7 +78,7 @@ export async function exploreProtocol(
 }
 
 /** @throws BadOptionError if the module does not export the result of `defineProtocol`. */
-export async function loadDefinedProtocol(url: string): Promise<DefinedProtocol> {
+async function loadDefinedProtocol(url: string): Promise<DefinedProtocol> {
   const protocol = await loadProtocol(url);
   if (isDefinedProtocol(protocol)) return protocol;
   throw new BadOptionError(
@@ -72,4 +86,23 @@ export async function loadDefinedProtocol(url: string): Promise<DefinedProtocol>
     url,
     'a module that exports the result of defineProtocol as `protocol`',
   );
+}
+
+/** Options that can pass between threads: `protocol` is the name of a built-in protocol, or the URL of a module. */
+export type NamedSettings = { readonly protocol: string } & {
+  readonly [Name in Exclude<keyof ExploreOptions, 'protocol' | 'instruments' | 'isOver'>]?:
+    | ExploreOptions[Name]
+    | undefined;
+};
+
+export function isBuiltIn(protocol: unknown): protocol is SmallProtocolName {
+  return SMALL_PROTOCOL_NAMES.some((name) => name === protocol);
+}
+
+/** Loads the protocol, if it is a module. */
+export async function loadSettings({ protocol, ...others }: NamedSettings): Promise<ExploreOptions> {
+  return {
+    ...(others as Partial<ExploreOptions>),
+    protocol: isBuiltIn(protocol) ? protocol : await loadDefinedProtocol(protocol),
+  };
 }

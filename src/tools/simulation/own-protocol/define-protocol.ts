@@ -1,6 +1,7 @@
 import {
   callback,
   checkOptions,
+  flag,
   listOf,
   milliseconds,
   oneOf,
@@ -51,6 +52,8 @@ const DEFINITION = required(
       expected: 'an array of operations, or a function that returns one',
       accepts: (value) => callback.accepts(value) || Array.isArray(value),
     },
+    sometimes: { expected: 'an object that maps names to functions', accepts: INVARIANTS.accepts },
+    deadlockFree: flag,
     times: listOf('field names', text.accepts),
     model: oneOf(['register', 'kv']),
     sizes: nonEmptyListOf('positive integers', whole(1).accepts),

@@ -19,6 +19,10 @@ export interface ProtocolDefinition extends ProgramOptions {
    * states must be returned by a function, which is called once for each run.
    */
   readonly invariants?: Invariants | (() => Invariants);
+  /** Situations by name that a complete exploration must reach, so that it cannot pass because nothing happened. */
+  readonly sometimes?: Readonly<Record<string, (cluster: ClusterState) => boolean>>;
+  /** Makes the model checker report a deadlock as a violation instead of in a note. Defaults to false. */
+  readonly deadlockFree?: boolean;
   /** The operations that the workload records with `invoke` must be linearizable under this model. */
   readonly model?: 'register' | 'kv';
   /** The operations of the model checker, which start in this order. Each is a single request. */

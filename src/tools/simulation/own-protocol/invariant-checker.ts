@@ -1,7 +1,7 @@
 import { roleOf } from '../../../../actors/core/address.ts';
 import type { NodeState } from '../../../../actors/core/node.ts';
 import { isSynodError } from '../../../../actors/support/errors.ts';
-import { callback, checkOption, object, oneOf, type Rule } from '../../../../actors/support/options.ts';
+import { callback, checkOption, flag, object, oneOf, type Rule } from '../../../../actors/support/options.ts';
 import { isError } from '../../../../actors/support/realms.ts';
 import { describeValue } from '../../../../actors/support/wording.ts';
 import { Violation } from '../violation.ts';
@@ -32,19 +32,8 @@ export function invariantChecker(
 ): (stateOf: StateOf) => void {
   const invariants = typeof given === 'function' ? given() : given;
   checkOption(INVARIANTS, invariants, 'invariants');
-  const knownRole = { ...oneOf(roles), isRequired: true };
   return (stateOf) => {
-    const state: ClusterState = {
-      actors<Context>(role: string): RoleActor<Context>[] {
-        // An invariant about a misspelled role would always hold.
-        checkOption(knownRole, role, 'role');
-        return nodes.flatMap((node) =>
-          (stateOf(node)?.actors ?? [])
-            .filter(({ address }) => roleOf(address) === role)
-            .map(({ address, snapshot: { value, context } }) => ({ node, address, value, context })),
-        );
-      },
-    };
+    const state = clusterState(nodes, roles, stateOf);
     for (const [name, invariant] of Object.entries(invariants)) {
       let result: unknown;
       try {
@@ -69,4 +58,43 @@ function verdictOn(name: string, cause: unknown): Error {
   const problem = `the invariant "${name}" has a mistake, and could not be checked (${cause.name}: ${cause.message})`;
   const remedy = 'Correct it. To report a failure, return false or use an assertion';
   return new BadProtocolError(located(userLocationOf(cause), `${problem}. ${remedy}`), { cause });
+}
+
+export function clusterState(
+  nodes: readonly string[],
+  roles: readonly string[],
+  stateOf: StateOf,
+): ClusterState {
+  return {
+    actors<Context>(role: string): RoleActor<Context>[] {
+      // An invariant about a misspelled role would always hold.
+      if (!roles.includes(role)) checkOption({ ...oneOf(roles), isRequired: true }, role, 'role');
+      return nodes.flatMap((node) =>
+        (stateOf(node)?.actors ?? [])
+          .filter(({ address }) => roleOf(address) === role)
+          .map(({ address, snapshot: { value, context } }) => ({ node, address, value, context })),
+      );
+    },
+  };
+}
+
+/**
+ * Evaluates a predicate of `sometimes`.
+ * @throws BadProtocolError if the predicate throws, or returns no boolean.
+ */
+export function isReached(
+  name: string,
+  predicate: (cluster: ClusterState) => boolean,
+  state: ClusterState,
+): boolean {
+  try {
+    const result = predicate(state);
+    checkOption(flag, result, 'its result');
+    return result === true;
+  } catch (cause) {
+    throw new BadProtocolError(
+      located(userLocationOf(Object(cause)), `sometimes "${name}" has a mistake (${String(cause)})`),
+      { cause },
+    );
+  }
 }

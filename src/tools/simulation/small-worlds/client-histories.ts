@@ -2,6 +2,7 @@ import type { Envelope } from '../../../../actors/core/address.ts';
 import type { Call } from '../../checks/linearizability/calls.ts';
 import { searchOrder } from '../../checks/linearizability/order-search.ts';
 import type { Action } from '../../checks/linearizability/sequential-models.ts';
+import type { Frames } from './frames.ts';
 import { Interned } from './interned.ts';
 import type { SmallOperation } from './small-protocol.ts';
 
@@ -33,9 +34,13 @@ export interface ClientHistory {
 export class ClientHistories {
   readonly #operations: readonly SmallOperation[];
   readonly #all = new Interned<ClientHistory>();
+  readonly #frames: Frames;
+  /** Memoizes the histories after a frame, by the numbers of both. */
+  readonly #received = new Map<string, ClientHistory>();
   readonly first: ClientHistory;
 
-  constructor(operations: readonly SmallOperation[]) {
+  constructor(operations: readonly SmallOperation[], frames: Frames) {
+    this.#frames = frames;
     this.#operations = operations;
     this.first = this.#intern(
       operations.map(() => ({ kind: 'ahead' })),
@@ -68,7 +73,20 @@ export class ClientHistories {
     return this.#intern(operations.with(operation, { kind: 'asked', invoked: moments }), moments + 1);
   }
 
-  receive(history: ClientHistory, response: Envelope): ClientHistory {
+  /** Returns the history after these frames have reached the clients. */
+  receive(history: ClientHistory, frames: readonly number[]): ClientHistory {
+    if (frames.length === 0) return history;
+    const key = `${history.number} ${frames}`;
+    const after =
+      this.#received.get(key) ??
+      frames
+        .flatMap((frame) => this.#frames.envelopesOf(frame))
+        .reduce((before, response) => this.#receive(before, response), history);
+    this.#received.set(key, after);
+    return after;
+  }
+
+  #receive(history: ClientHistory, response: Envelope): ClientHistory {
     for (const [index, operation] of this.#operations.entries()) {
       const before = history.operations[index]!;
       if (!('invoked' in before) || before.kind === 'answered' || before.kind === 'unknown') continue;

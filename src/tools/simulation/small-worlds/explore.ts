@@ -10,7 +10,6 @@ import {
   type Rule,
   required,
   whole,
-  withDefaults,
 } from '../../../../actors/support/options.ts';
 import { INSTRUMENTS } from '../experiment.ts';
 import type { DefinedProtocol } from '../own-protocol/define-protocol.ts';
@@ -18,17 +17,19 @@ import type { ProtocolDefinition } from '../own-protocol/definition.ts';
 import { BadProtocolError } from '../own-protocol/mistakes.ts';
 import { Violation } from '../violation.ts';
 import type { Instrument } from '../watch/instrumented-program.ts';
-import { type Bounds, Choices, type LeftOut } from './choices.ts';
-import { type EventTrace, traceEvents } from './event-trace.ts';
-import { type Explanation, explain } from './explanation.ts';
+import { caveatsOf } from './caveats.ts';
+import { type EventTrace, traceEvents } from './counterexamples/event-trace.ts';
+import { type Explanation, explain } from './counterexamples/explanation.ts';
+import { shorten } from './counterexamples/shorten.ts';
 import { defaultBoundsOf, smallProtocolOf } from './own/small-protocol-of.ts';
-import { PackedStates } from './packed-states.ts';
 import { SMALL_PROTOCOL_NAMES, SMALL_PROTOCOLS, type SmallProtocolName } from './protocols/index.ts';
-import { type SearchOptions, type SearchProgress, search, type Trail } from './search.ts';
-import { shorten } from './shorten.ts';
-import type { SmallProtocol } from './small-protocol.ts';
+import type { Bounds, LeftOut, Space } from './search/bounds.ts';
+import { Passes } from './search/passes.ts';
+import type { Finding, SearchProgress, Trail } from './search/search.ts';
+import type { PossibleFaults, SmallProtocol } from './small-protocol.ts';
 import { createSmallWorld, type SmallWorld } from './small-world.ts';
 import { LATE_NODES_MAX, type WorldEvent } from './world-events.ts';
+import { COUNTS, NO_COUNTS } from './world-state.ts';
 
 /** The size of the cluster to model-check (a "small world") and the bounds of the exploration. */
 export interface SmallWorldSettings extends Partial<Bounds> {
@@ -56,6 +57,11 @@ const PROTOCOL: Rule = {
 export interface ExploreOptions extends SmallWorldSettings {
   /** Whether to explore independent events in only one order (partial-order reduction). Defaults to true. */
   readonly reduces?: boolean;
+  /**
+   * Whether to alternate with searches in any order, whose bounds rise up to the given ones, as `synod explore` does
+   * by default. Defaults to false.
+   */
+  readonly alternates?: boolean;
   /** The maximum number of states to keep in memory. Defaults to 2,000,000. */
   readonly statesMax?: number;
   /** Called with the progress several times per second. Return true to stop the exploration. */
@@ -69,6 +75,9 @@ export const BOUND_RULES = {
   crashes: countMax(0),
   cuts: countMax(0),
   reorders: countMax(0),
+  batches: countMax(0),
+  overlaps: countMax(0),
+  retries: countMax(0),
   surprises: countMax(0),
 };
 
@@ -79,18 +88,33 @@ const EXPLORE_OPTIONS = required(
     after: listOf('events', object.accepts),
     instruments: INSTRUMENTS,
     reduces: flag,
+    alternates: flag,
     statesMax: countMax(1),
     isOver: callback,
   }),
 );
 
+/** One search of an exploration. */
+export interface ExploredPass extends Pick<Explored, 'states' | 'bySurprises' | 'isWhole' | 'bounds'> {
+  /** Whether the search has tried every order instead of counting surprises. */
+  readonly anyOrder: boolean;
+  /** Whether the search was limited to basic runs. */
+  readonly isBasic: boolean;
+}
+
 /** The result of an exploration. */
 export interface Explored extends SearchProgress {
   /** Whether all states within the bounds were explored. */
   readonly isWhole: boolean;
+  /** Whether at least the basic runs within the bounds were explored. See docs/protocols/model-checking.md. */
+  readonly areBasicRunsWhole: boolean;
+  /** The searches that have run, without those that a larger complete one includes. */
+  readonly passes: readonly ExploredPass[];
+  /** The names in `sometimes` that no state has satisfied. */
+  readonly unreached: readonly string[];
   /** The size of the cluster and the bounds that applied, including the defaults. */
   readonly bounds: WorldBounds;
-  /** Further limits of the result, for a protocol from `defineProtocol`. */
+  /** What the protocol uses that was not explored, and any deadlock that is no violation. */
   readonly caveats: readonly string[];
   /** For each bound, the number of states in which it excluded events. */
   readonly leftOut: LeftOut;
@@ -112,11 +136,25 @@ export interface WorldBounds extends Omit<Bounds, 'surprises'> {
   readonly operations: number;
 }
 
-export const DEFAULT_BOUNDS = { nodes: 3, operations: 2, timers: 8, crashes: 1, cuts: 1 } as const;
+export const DEFAULT_BOUNDS = {
+  nodes: 3,
+  operations: 2,
+  timers: 8,
+  crashes: 1,
+  cuts: 1,
+  batches: 1,
+  overlaps: 1,
+  retries: 1,
+} as const;
 
 /** A million states use about 1 GB, and the Node.js heap is limited to 2 to 4 GB. */
 const STATES_MAX = 2_000_000;
-const FIRST_PASS_STATES_MAX = 100_000;
+const ALL_FAULTS: PossibleFaults = {
+  duplicates: true,
+  losesResponses: true,
+  keepsUnflushed: true,
+  stopsSending: true,
+};
 
 /**
  * Model-checks a small cluster that runs the production roles. Explores every sequence of events within the
@@ -134,41 +172,77 @@ export async function exploreSmallWorld(options: ExploreOptions): Promise<Explor
   const small = await smallWorldOf(options, false);
   if (small instanceof Violation) return foundAtStart(small, bounds);
   const { own } = small.protocol;
-  const { surprises, statesMax = STATES_MAX, isOver = () => false } = options;
-  const searchWithin = async (timers: number, limits: Pick<SearchOptions, 'statesMax' | 'isOver'>) => {
-    const choices = new Choices(bounds.nodes, { ...bounds, timers, surprises }, small.world, own);
-    const result = await search({
-      ...limits,
-      world: small.world,
-      packed: new PackedStates(small.nodes, small.world.clients),
-      start: small.start,
-      choices,
-      surprisesMax: surprises,
-      // An invariant that remembers can tell the orders of independent events apart.
-      reduces: (options.reduces ?? true) && !own?.remembers,
-    });
-    return { ...result, leftOut: choices.leftOut };
+  const { surprises, alternates = false, statesMax = STATES_MAX, isOver = () => false } = options;
+  const passes = new Passes(small, { ...bounds, surprises }, alternates, {
+    faults: {
+      ...(own?.faults ?? ALL_FAULTS),
+      ...(options.retries !== undefined && { losesResponses: true }),
+    },
+    // An invariant that remembers can tell the orders of independent events apart.
+    reduces: (options.reduces ?? true) && !own?.remembers,
+  });
+  const progress = (): SearchProgress => {
+    const { main, results } = passes;
+    const total = (count: 'states' | 'events'): number =>
+      results.reduce((sum, result) => sum + result[count], 0);
+    const bySurprises = main.space.isBasic ? [] : main.bySurprises;
+    return {
+      states: alternates ? total('states') : main.states,
+      events: total('events'),
+      depth: main.depth,
+      bySurprises,
+    };
   };
-  // Retransmissions multiply the states, so a first pass without timers finds the bugs that need more surprises.
-  const first =
-    own === undefined || bounds.timers === 0
-      ? undefined
-      : await searchWithin(0, {
-          statesMax: Math.min(statesMax, FIRST_PASS_STATES_MAX),
-          isOver: (progress) => isOver({ ...progress, bySurprises: [] }),
-        });
-  const { found, ...seen } = first?.found ? first : await searchWithin(bounds.timers, { statesMax, isOver });
-  const { size: nodeStates, steps: nodeSteps } = small.nodes;
-  const counts = { ...seen, bounds, caveats: own?.caveats(found !== undefined) ?? [], nodeStates, nodeSteps };
-  if (found === undefined) return { ...counts, found };
+  await passes.run(statesMax, () => isOver(progress()));
+
+  const { isWhole, leftOut, space, found: finding } = passes.main;
+  const explained = (found: Finding | undefined) => found && counterexampleOf(small, options, found);
+  const unreached = [...(own?.unreached ?? [])];
+  const deadlock = await explained(
+    finding ? undefined : passes.results.find((each) => each.deadlock)?.deadlock,
+  );
+  const within = (limits: Space): WorldBounds => withBounds(bounds, limits);
+  return {
+    ...progress(),
+    isWhole,
+    leftOut,
+    unreached,
+    bounds: finding && alternates ? within(space) : bounds,
+    areBasicRunsWhole: passes.areBasicRunsWhole,
+    passes: passes.summary.map(({ space, states, bySurprises, isWhole }) => ({
+      anyOrder: space.surprises === undefined,
+      isBasic: space.isBasic,
+      bounds: within(space),
+      states,
+      bySurprises,
+      isWhole,
+    })),
+    caveats: caveatsOf(small, passes, deadlock?.story),
+    nodeStates: small.nodes.size,
+    nodeSteps: small.nodes.steps,
+    found: isWhole ? missedGoals(unreached) : await explained(finding),
+  };
+}
+
+function missedGoals(names: readonly string[]): Explored['found'] {
+  if (names.length === 0) return undefined;
+  const violation = new Violation('sometimes', `no run within the bounds reaches "${names.join('" or "')}"`);
+  return { story: { violation, lines: [] }, events: [] };
+}
+
+async function counterexampleOf(
+  small: SmallWorld,
+  settings: SmallWorldSettings,
+  found: Finding,
+): Promise<Explored['found']> {
   const events = await shorten(small, eventsOf(found.trail), found.violation);
-  const story = await replaySmallWorld(options, events);
+  const story = await replaySmallWorld(settings, events);
   if (story.violation === undefined)
     throw new BadProtocolError(
       `${found.violation.message}: the violation does not recur on replay, so distinct states were treated as equal. ` +
         'Keep all state of the roles in their contexts, and name every field that holds a time',
     );
-  return { ...counts, found: { story, events } };
+  return { story, events };
 }
 
 /**
@@ -214,12 +288,17 @@ function boundsOf(settings: SmallWorldSettings): WorldBounds {
     reorders: undefined,
     ...(definition && defaultBoundsOf(definition, settings.nodes)),
   };
-  const { nodes, operations, timers, crashes, cuts, reorders } = withDefaults<WorldBounds>(
-    defaults,
-    settings,
-  );
-  checkOption(BOUND_RULES.nodes, nodes, 'nodes');
-  return { nodes, operations, timers, crashes, cuts, reorders };
+  const bounds = withBounds(defaults, settings);
+  checkOption(BOUND_RULES.nodes, bounds.nodes, 'nodes');
+  return bounds;
+}
+
+/** Returns the bounds in `given`, without its other properties. */
+function withBounds(defaults: WorldBounds, given: Partial<WorldBounds>): WorldBounds {
+  const names = ['nodes', 'operations', ...COUNTS] as const;
+  return Object.fromEntries(
+    names.map((name) => [name, given[name] ?? defaults[name]]),
+  ) as unknown as WorldBounds;
 }
 
 /** Creates the world in which an exploration starts. Returns the violation if one occurs during setup. */
@@ -252,7 +331,10 @@ function foundAtStart(violation: Violation, bounds: WorldBounds): Explored {
     depth: 0,
     bySurprises: [],
     isWhole: false,
-    leftOut: { timers: 0, crashes: 0, cuts: 0, reorders: 0 },
+    leftOut: { ...NO_COUNTS },
+    areBasicRunsWhole: false,
+    passes: [],
+    unreached: [],
     nodeStates: 0,
     nodeSteps: 0,
     found: { story: { violation, lines: [] }, events: [] },

@@ -5,6 +5,7 @@ import { Interned } from './interned.ts';
 /** Interns frames, so that equal frames have the same number. */
 export class Frames {
   readonly #frames = new Interned<Uint8Array>();
+  readonly #envelopes: (readonly Envelope[])[] = [];
 
   numberOf(frame: Uint8Array): number {
     const key = Buffer.from(frame.buffer, frame.byteOffset, frame.byteLength).toString('latin1');
@@ -21,6 +22,7 @@ export class Frames {
   }
 
   envelopesOf(number: number): readonly Envelope[] {
-    return unpackFrame(this.bytesOf(number).slice());
+    this.#envelopes[number] ??= unpackFrame(this.bytesOf(number).slice());
+    return this.#envelopes[number];
   }
 }

@@ -2,7 +2,10 @@
  * A bounded model checker that explores every sequence of events for a few nodes and clients.
  *
  * ```
- *  explore ─▶ search ─▶ Choices        the events that may come next
+ *  explore ─▶ Passes                   which searches run, and in which order
+ *               │
+ *             Search ─▶ Choices        the events that may come next
+ *               ├─────▶ Variations     the other ways in which an event can unfold
  *               │
  *               └─────▶ World          the state after each event, and all invariants: claims, facts, client-histories
  *                         │
@@ -12,9 +15,10 @@
  * ```
  */
 export type { Claim, MakeClaim } from './claims.ts';
-export type { Explanation, Story } from './explanation.ts';
+export type { Explanation, Story } from './counterexamples/explanation.ts';
 export {
   type Explored,
+  type ExploredPass,
   type ExploreOptions,
   exploreSmallWorld,
   replaySmallWorld,

@@ -8,7 +8,7 @@ import type { DiskListener } from '../watch/disk-watch.ts';
 import type { Instrument } from '../watch/instrumented-program.ts';
 import type { MakeClaim } from './claims.ts';
 import type { Judging } from './facts.ts';
-import type { StateDescription } from './identity.ts';
+import type { StateDescription } from './nodes/identity.ts';
 
 /** Describes a protocol to the model checker: its program, its client operations and its invariants. */
 export interface SmallProtocol extends StateDescription {
@@ -47,6 +47,18 @@ export interface SmallProtocol extends StateDescription {
   operations(count: number, nodes: readonly string[]): readonly SmallOperation[];
 }
 
+/** The forms that the faults within the bounds may take. */
+export interface PossibleFaults {
+  /** Whether a frame may arrive twice. */
+  readonly duplicates: boolean;
+  /** Whether frames between clients and nodes may be lost. */
+  readonly losesResponses: boolean;
+  /** Whether a node may crash when a transaction is on disk, but none of its messages has left. */
+  readonly keepsUnflushed: boolean;
+  /** Whether a node may crash between two messages of a turn. */
+  readonly stopsSending: boolean;
+}
+
 /** Builds the program of a node. */
 export type LoadNode = (context: ProgramContext) => Promise<Program>;
 
@@ -73,8 +85,15 @@ export interface OwnProtocol {
   readonly needsTime: boolean;
   /** Whether the invariants depend on the earlier states of a run. */
   readonly remembers: boolean;
-  /** Whether a frame may arrive twice. */
-  readonly mayDuplicate: boolean;
+  readonly faults: PossibleFaults;
+  /** Whether the search includes all operations. If not, a client may be waiting for one that was left out. */
+  readonly hasAllOperations: boolean;
+  /** Whether a deadlock is a violation. */
+  readonly deadlockFree: boolean;
+  /** The names in `sometimes` that no state has satisfied so far. */
+  readonly unreached: ReadonlySet<string>;
+  /** Describes the fields that differ between two views of a node. */
+  changes(before: unknown, after: unknown, elapsedMs: number): string[];
   /**
    * Checks the invariants against successive states, each of which has the views of all nodes.
    * @throws Violation if an invariant does not hold.
@@ -83,7 +102,7 @@ export interface OwnProtocol {
   /** Shows a history that is not linearizable. `calls` has the call of each operation that may have had an effect. */
   draw(calls: readonly (Call | undefined)[]): string;
   /** Returns the limits of a finished exploration that its bounds do not show. */
-  caveats(isViolated: boolean): readonly string[];
+  caveats(): readonly string[];
 }
 
 /**

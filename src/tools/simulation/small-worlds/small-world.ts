@@ -12,11 +12,12 @@ import {
 import { ClaimCollector } from './claims.ts';
 import { FactSets } from './facts.ts';
 import { Frames } from './frames.ts';
-import { NodeStates } from './node-states.ts';
+import { NodeStates } from './nodes/node-states.ts';
 import type { LoadNode, SmallOperation, SmallProtocol } from './small-protocol.ts';
 import { type Next, World } from './world.ts';
 import type { WorldEvent } from './world-events.ts';
 import type { WorldState } from './world-state.ts';
+import { hasFaults, NO_COUNTS } from './world-state.ts';
 
 export interface SmallWorldOptions {
   readonly protocol: SmallProtocol;
@@ -41,6 +42,8 @@ export interface SmallWorld {
   readonly nodes: NodeStates;
   readonly world: World;
   readonly start: WorldState;
+  /** Whether nothing has happened since the nodes have started, so that the search can vary their start too. */
+  readonly isFresh: boolean;
 }
 
 /**
@@ -59,34 +62,18 @@ export async function createSmallWorld(options: SmallWorldOptions): Promise<Smal
   const facts = new FactSets(() => protocol.judging?.judge(names));
   const nodes = new NodeStates({ nodes: names, load, frames, claims, facts, protocol, isTraced });
   const world = new World({ names, operations, frames, nodes, facts, settle, own });
-  const started = [];
-  for (const name of names) started.push(await nodes.start(name));
-  let start: WorldState = {
-    nodes: started.map(({ next }) => next),
-    links: names.flatMap(() => names.map(() => [])),
-    held: [],
-    late: 0,
-    past: 0,
-    reorders: 0,
-    clients: world.clients.first,
-    isWaiting: false,
-    claims: 0,
-    facts: 0,
-    timers: 0,
-    crashes: 0,
-    cuts: 0,
-  };
-  for (const [node, step] of started.entries()) start = stateOrThrow(world.take(start, node, step));
+  let start = stateOrThrow((await world.start())!);
   if (own === undefined) start = await settled(world, start);
   for (const { role, client, message } of protocol.prepare(options.operations)) {
     const frame = frames.numberOfMessage(`${names[0]!}/${role}`, client, message);
     const step = await nodes.step(start.nodes[0]!, { kind: 'frame', frame, from: CLIENTS });
-    start = await settled(world, stateOrThrow(world.take(start, 0, step!)));
+    start = await settled(world, stateOrThrow(world.take(start, step)!));
   }
   for (const event of options.after) start = stateOrThrow(await afterSaved(world, start, event));
   // Setup events do not count toward the bounds.
-  start = { ...start, timers: 0, crashes: 0, cuts: 0, reorders: 0 };
-  return { protocol, names, operations, frames, nodes, world, start };
+  start = { ...start, ...NO_COUNTS, hasOtherFaults: hasFaults(start) };
+  const isFresh = own !== undefined && options.after.length === 0;
+  return { protocol, names, operations, frames, nodes, world, start, isFresh };
 }
 
 /**

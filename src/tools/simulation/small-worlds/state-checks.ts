@@ -1,6 +1,6 @@
 import { type Violation, violationIn } from '../violation.ts';
 import { Interned } from './interned.ts';
-import type { NodeState } from './node-states.ts';
+import type { NodeState } from './nodes/node-states.ts';
 import type { OwnProtocol } from './small-protocol.ts';
 
 /** A state of all nodes that satisfies the invariants, after the states of `before`. */

@@ -1,13 +1,55 @@
+import type { NodeVariation } from './nodes/node-events.ts';
+
 /** A one-way link between two nodes. */
 export interface Link {
   readonly from: number;
   readonly to: number;
 }
 
+/** How an event deviates from its default. The `draws` are those of all its steps in order. */
+export interface Variation extends NodeVariation {
+  /** For an event at all nodes, the node that deviates. */
+  readonly at?: number;
+  /** The node crashes before its first flush. */
+  readonly losesFlush?: boolean;
+  /** After its crash, the node stays down until it resumes. */
+  readonly staysDown?: boolean;
+  /** The index of a frame for clients that is lost. */
+  readonly losesResponse?: number;
+}
+
+export function isInterrupted({ pausesAt, crashesAt, losesFlush }: Variation): boolean {
+  return pausesAt !== undefined || crashesAt !== undefined || losesFlush === true;
+}
+
+/** Returns whether a node deviates in more than its draws. */
+export function isVaried(variation: Variation): boolean {
+  return isInterrupted(variation) || variation.lateMs !== undefined;
+}
+
+/** A client sends an operation to a node for the first time, or repeats its last request. */
+export interface RequestEvent {
+  readonly kind: 'ask' | 'retry';
+  readonly operation: number;
+  readonly node: number;
+  /** Whether a duplicate of the request is held back. */
+  readonly isRepeated?: boolean;
+  /** Set if the request does not arrive now, so that later ones may overtake it. */
+  readonly fate?: 'held' | 'lost';
+}
+
 /** An event that the model checker can apply to a small world. */
-export type WorldEvent =
-  /** The oldest frame on a link arrives. With `losesFlush`, the receiver crashes before its next flush. */
-  | (Link & { readonly kind: 'deliver'; readonly losesFlush?: boolean })
+export type WorldEvent = Variation & Cause;
+
+type Cause =
+  /** All nodes start for the first time. A run begins with this event only if it varies that start. */
+  | { readonly kind: 'start' }
+  /** A node that is down starts, or a paused one continues. See `NodeInput`. */
+  | { readonly kind: 'resume'; readonly node: number; readonly first?: number }
+  /** A link loses its oldest frame. */
+  | (Link & { readonly kind: 'lose' })
+  /** The oldest frame on a link arrives. */
+  | (Link & { readonly kind: 'deliver' })
   /** The link becomes delayed: its frames arrive after all other frames. */
   | (Link & { readonly kind: 'delay' })
   /** The link is no longer delayed. */
@@ -25,12 +67,11 @@ export type WorldEvent =
   /** Time advances at all nodes until just before the next timer, or by an hour if there is none. */
   | { readonly kind: 'idle' }
   /** Time advances at a single node until a timer has an effect. */
-  | { readonly kind: 'time'; readonly node: number; readonly losesFlush?: boolean }
+  | { readonly kind: 'time'; readonly node: number }
   /** A node crashes and restarts from its disks. */
   | { readonly kind: 'crash'; readonly node: number }
-  /** A client sends an operation to a node. With `isRepeated`, a duplicate of the request is held back. */
-  | { readonly kind: 'ask'; readonly operation: number; readonly node: number; readonly isRepeated?: boolean }
-  /** Checks that all nodes settle once faults stop. This event does not change the state. */
+  | RequestEvent
+  /** Checks that all nodes settle once faults stop or, for a user's protocol, for a deadlock. This event does not change the state. */
   | { readonly kind: 'rest' }
   /** Clients wait before their next operation. */
   | { readonly kind: 'wait' };
@@ -38,7 +79,7 @@ export type WorldEvent =
 /** An event that occurs at a single node. */
 export type EventAtNode = Extract<
   WorldEvent,
-  { readonly kind: 'deliver' | 'release' | 'time' | 'crash' | 'ask' }
+  { readonly kind: 'deliver' | 'release' | 'time' | 'crash' | 'resume' }
 >;
 
 export function nodeOfEvent(event: EventAtNode): number {

@@ -1,9 +1,19 @@
 import type { ClientHistory } from './client-histories.ts';
-import type { NodeState } from './node-states.ts';
+import type { TaskKind } from './nodes/node-events.ts';
+import type { NodeState } from './nodes/node-states.ts';
 import { LATE_NODES_MAX, type Late, type Link } from './world-events.ts';
 
+/** The kinds of events that a search limits. See `Bounds`. */
+export const COUNTS = ['timers', 'crashes', 'cuts', 'reorders', 'batches', 'overlaps', 'retries'] as const;
+export type Counts = Record<(typeof COUNTS)[number], number>;
+export const NO_COUNTS: Readonly<Counts> = Object.fromEntries(COUNTS.map((name) => [name, 0])) as Counts;
+
+export function boundOfPause(before: TaskKind): keyof Counts {
+  return before === 'flush' ? 'overlaps' : 'batches';
+}
+
 /** An immutable state of the whole world, which shares its larger parts with other states. */
-export interface WorldState {
+export interface WorldState extends Readonly<Counts> {
   readonly nodes: readonly NodeState[];
   /** The frames on each link, oldest first. The link from `a` to `b` is at index `a * nodes + b`. */
   readonly links: readonly (readonly number[])[];
@@ -17,11 +27,69 @@ export interface WorldState {
   readonly facts: number;
   /** Identifies the earlier states of the nodes, if invariants remember them. Otherwise 0. */
   readonly past: number;
-  /** This field and the following ones count the events that {@link Bounds} limits. */
-  readonly timers: number;
-  readonly crashes: number;
-  readonly cuts: number;
-  readonly reorders: number;
+  /** For each operation, the request whose response its client awaits, or 0. See {@link requestsOf}. */
+  readonly requests: readonly number[];
+  /** Whether a fault has occurred that the counts do not show: a loss for a client, or any fault of the setup. */
+  readonly hasOtherFaults: boolean;
+}
+
+/** Returns a changed copy. Unlike a spread, this gives all states one shape, without which a search is far slower. */
+export function changed(
+  state: WorldState,
+  changes?: Partial<WorldState>,
+): { -readonly [Key in keyof WorldState]: WorldState[Key] } {
+  const copy = {
+    nodes: state.nodes,
+    late: state.late,
+    clients: state.clients,
+    isWaiting: state.isWaiting,
+    claims: state.claims,
+    facts: state.facts,
+    timers: state.timers,
+    crashes: state.crashes,
+    cuts: state.cuts,
+    reorders: state.reorders,
+    batches: state.batches,
+    overlaps: state.overlaps,
+    retries: state.retries,
+    hasOtherFaults: state.hasOtherFaults,
+    requests: state.requests,
+    past: state.past,
+    held: state.held,
+    links: state.links,
+  };
+  return Object.assign(copy, changes);
+}
+
+export function hasFaults({ crashes, cuts, reorders, hasOtherFaults }: WorldState): boolean {
+  return hasOtherFaults || crashes + cuts + reorders > 0;
+}
+
+/** The last request of a client that waits. */
+export interface OpenRequest {
+  readonly operation: number;
+  readonly frame: number;
+  readonly to: number;
+  /** Whether the request or its response was lost. That loss has paid for the repetition. */
+  readonly isLost: boolean;
+}
+
+export function withRequest(state: WorldState, { operation, frame, to, isLost }: OpenRequest): WorldState {
+  const requests = state.requests.with(operation, 2 * ((frame + 1) * ENDS + to) + Number(isLost));
+  return changed(state, { requests, hasOtherFaults: state.hasOtherFaults || isLost });
+}
+
+export function requestsOf({ requests }: WorldState): OpenRequest[] {
+  const open: OpenRequest[] = [];
+  for (const [operation, code] of requests.entries())
+    if (code !== 0)
+      open.push({
+        operation,
+        frame: Math.floor(code / 2 / ENDS) - 1,
+        to: (code >> 1) % ENDS,
+        isLost: code % 2 === 1,
+      });
+  return open;
 }
 
 /** A frame that is held back. `from` is {@link FROM_CLIENT} for a request. */
@@ -35,7 +103,7 @@ const ENDS = FROM_CLIENT + 1;
 /** Returns the state with one more held frame. */
 export function holding(state: WorldState, { frame, from, to }: HeldFrame): WorldState {
   const held = [...state.held, (frame * ENDS + from) * ENDS + to].sort((a, b) => a - b);
-  return { ...state, held, reorders: state.reorders + 1 };
+  return changed(state, { held, reorders: state.reorders + 1 });
 }
 
 /** Decodes an element of {@link WorldState.held}. */
@@ -49,4 +117,8 @@ export function busyLinks({ links, nodes: { length } }: Pick<WorldState, 'links'
   for (let link = 0; link < links.length; link++)
     if (links[link]!.length > 0) busy.push({ from: Math.floor(link / length), to: link % length });
   return busy;
+}
+
+export function nextTimerMsOf({ nodes }: WorldState): number {
+  return nodes.reduce((first, { nextTimerMs }) => Math.min(first, nextTimerMs), Number.POSITIVE_INFINITY);
 }

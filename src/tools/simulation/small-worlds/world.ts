@@ -5,15 +5,38 @@ import { isError } from '../../../../actors/support/realms.ts';
 import { userLocationOf } from '../own-protocol/mistakes.ts';
 import { Violation } from '../violation.ts';
 import { ClaimSets } from './claims.ts';
-import { ClientHistories, type ClientHistory } from './client-histories.ts';
+import { ClientHistories } from './client-histories.ts';
+import { deadlockIn } from './deadlock.ts';
+import { EventSteps, lostResponseOf } from './event-steps.ts';
 import type { FactSets } from './facts.ts';
 import type { Frames } from './frames.ts';
 import { LivenessCheck } from './liveness.ts';
-import type { NodeEvent, NodeStates, Step } from './node-states.ts';
+import type { NodeInput } from './nodes/node-events.ts';
+import type { NodeState, NodeStates, Step } from './nodes/node-states.ts';
 import type { OwnProtocol, Settle, SmallOperation } from './small-protocol.ts';
 import { StateChecks } from './state-checks.ts';
-import { bitOfLink, bitOfNode, type EventAtNode, nodeOfEvent, type WorldEvent } from './world-events.ts';
-import { FROM_CLIENT, heldOf, holding, type WorldState } from './world-state.ts';
+import {
+  bitOfLink,
+  bitOfNode,
+  type EventAtNode,
+  type Link,
+  nodeOfEvent,
+  type RequestEvent,
+  type Variation,
+  type WorldEvent,
+} from './world-events.ts';
+import {
+  boundOfPause,
+  changed,
+  FROM_CLIENT,
+  heldOf,
+  holding,
+  NO_COUNTS,
+  nextTimerMsOf,
+  requestsOf,
+  type WorldState,
+  withRequest,
+} from './world-state.ts';
 
 interface WorldOptions {
   readonly names: readonly string[];
@@ -32,8 +55,8 @@ export type Next = WorldState | Violation;
 export interface WorldListener {
   /** Called before an event is applied to this state. */
   happens(state: WorldState, event: WorldEvent): void;
-  /** Called after a node has taken a step that led to `next`. */
-  steps(node: number, step: Step, next: Next): void;
+  /** Called after a node has taken a step from the state `before`. */
+  steps(before: NodeState, step: Step, isViolation: boolean): void;
 }
 
 /**
@@ -54,7 +77,7 @@ export class World {
 
   constructor(options: WorldOptions) {
     this.#options = options;
-    this.clients = new ClientHistories(options.operations);
+    this.clients = new ClientHistories(options.operations, options.frames);
     this.#checks = options.own && new StateChecks(options.own);
     if (options.settle !== undefined)
       this.#liveness = new LivenessCheck(options.settle, this.clients, async (state, event) =>
@@ -62,86 +85,145 @@ export class World {
       );
   }
 
-  /** Whether the protocol defines when its nodes have settled, which enables the liveness check. */
-  get hasRest(): boolean {
-    return this.#liveness !== undefined;
+  /** Returns the state in which all nodes have started for the first time. */
+  async start(
+    variation: Variation = {},
+    steps: EventSteps = new EventSteps(this.#options.nodes, variation),
+  ): Promise<Next | undefined> {
+    const { names, operations } = this.#options;
+    const nodes: NodeState[] = [];
+    for (const name of names) nodes.push(await this.#options.nodes.unstarted(name));
+    const state: WorldState = {
+      ...NO_COUNTS,
+      nodes,
+      links: names.flatMap(() => names.map(() => [])),
+      held: [],
+      late: 0,
+      past: 0,
+      clients: this.clients.first,
+      requests: operations.map(() => 0),
+      isWaiting: false,
+      hasOtherFaults: false,
+      claims: 0,
+      facts: 0,
+    };
+    return this.#atAllNodes(state, { kind: 'resume' }, variation, steps);
   }
 
   /**
    * Returns the state after an event, or undefined if the event is impossible or has no effect. Returns a
    * promise if roles must run.
    */
-  after(state: WorldState, event: WorldEvent): Next | undefined | Promise<Next | undefined> {
+  after(
+    state: WorldState,
+    event: WorldEvent,
+    steps: EventSteps = new EventSteps(this.#options.nodes, event),
+  ): Next | undefined | Promise<Next | undefined> {
     if (!this.#isPossible(state, event)) return undefined;
     this.listener?.happens(state, event);
     const { length } = state.nodes;
     switch (event.kind) {
       case 'delay':
-        return { ...state, late: state.late | bitOfLink(event, length) };
+        return changed(state, { late: state.late | bitOfLink(event, length) });
       case 'catchUp':
-        return { ...state, late: state.late & ~bitOfLink(event, length) };
+        return changed(state, { late: state.late & ~bitOfLink(event, length) });
       case 'isolate':
-        return { ...state, late: state.late | bitOfNode(event.node, length) };
+        return changed(state, { late: state.late | bitOfNode(event.node, length) });
       case 'rejoin':
-        return { ...state, late: state.late & ~bitOfNode(event.node, length) };
+        return changed(state, { late: state.late & ~bitOfNode(event.node, length) });
       case 'cut':
-        return {
-          ...state,
+        return changed(state, {
           links: state.links.with(event.from * length + event.to, []),
           cuts: state.cuts + 1,
-        };
+        });
+      case 'lose':
+        return changed(state, { links: this.#withoutOldest(state, event), cuts: state.cuts + 1 });
       case 'cutOff': {
         const isOfNode = (link: number) =>
           Math.floor(link / length) === event.node || link % length === event.node;
         const links = state.links.map((frames, link) => (isOfNode(link) ? [] : frames));
-        return { ...state, links, cuts: state.cuts + 1 };
+        return changed(state, { links, cuts: state.cuts + 1 });
       }
       case 'hold': {
         const link = this.#linkOf(event.from, event.to);
         const frames = state.links[link]!;
         const links = event.isCopy ? state.links : state.links.with(link, frames.slice(1));
-        return holding({ ...state, links }, { ...event, frame: frames[0]! });
+        return holding(changed(state, { links }), { ...event, frame: frames[0]! });
       }
       case 'wait':
-        return { ...state, isWaiting: true };
+        return changed(state, { isWaiting: true });
       case 'pass':
-        return this.#pass(state);
+        return this.#pass(state, event, steps);
       case 'idle':
-        return this.#idle(state);
+        return this.#idle(state, steps);
       case 'rest':
-        return this.#liveness?.check(state).then((violation) => violation ?? state);
+        return this.#rest(state);
+      case 'start':
+        return this.start(event, steps);
       case 'ask':
-        return this.#ask(state, event);
+        return this.#ask(state, event, steps);
+      case 'retry':
+        return this.#retry(state, event, steps);
       default:
-        return this.#atNode(state, event);
+        return this.#atNode(state, event, steps);
     }
   }
 
   /** An event may be impossible in a shortened run, or in a saved run of a protocol that has changed. */
-  #isPossible({ links, held, clients }: WorldState, event: WorldEvent): boolean {
-    if (event.kind === 'deliver' || event.kind === 'hold')
+  #isPossible(state: WorldState, event: WorldEvent): boolean {
+    const { links, held, clients, nodes } = state;
+    if (event.kind === 'resume') return (event.first ?? 0) < nodes[event.node]!.pending;
+    if (event.kind === 'crash') return nodes[event.node]!.phase !== 'down';
+    if (event.kind === 'retry')
+      return requestsOf(state).some(
+        ({ operation, to }) => operation === event.operation && to === event.node,
+      );
+    if (event.kind === 'deliver' || event.kind === 'hold' || event.kind === 'lose')
       return links[this.#linkOf(event.from, event.to)]!.length > 0;
     if (event.kind === 'release')
       return event.index < held.length && heldOf(held[event.index]!).to === event.node;
     return event.kind !== 'ask' || this.clients.next(clients) === event.operation;
   }
 
-  /** Returns the world state after a node has taken a step. */
-  take(state: WorldState, node: number, step: Step): Next {
-    const next = this.#take(state, node, step);
-    this.listener?.steps(node, step, next);
+  /** Returns the world state after a node has taken a step, or undefined if the step or its variation is impossible. */
+  take(state: WorldState, step: Step | undefined, variation: Variation = {}): Next | undefined {
+    if (step === undefined) return undefined;
+    const next = this.#checked(this.#take(state, step, variation));
+    this.listener?.steps(state.nodes[step.next.index]!, step, next instanceof Violation);
     return next;
   }
 
-  #take(state: WorldState, node: number, step: Step): Next {
+  /** Checks a user's invariants. */
+  #checked(state: Next | undefined): Next | undefined {
+    if (this.#checks === undefined || state === undefined || state instanceof Violation) return state;
+    const past = this.#checks.after(state.past, state.nodes);
+    if (typeof past !== 'number') return past;
+    return past === state.past ? state : changed(state, { past });
+  }
+
+  #take(state: WorldState, step: Step, variation: Variation): Next | undefined {
+    const losesResponse = lostResponseOf(variation, step);
+    if (losesResponse === undefined) return this.#apply(state, step);
+    const { operations } = this.clients.receive(
+      state.clients,
+      step.answers.slice(losesResponse, losesResponse + 1),
+    );
+    const lost = requestsOf(state).filter(({ operation }) => operations[operation]!.kind !== 'asked');
+    if (lost.length === 0) return undefined;
+    const marked = lost.reduce((before, request) => withRequest(before, { ...request, isLost: true }), state);
+    return this.#apply(changed(marked, { retries: state.retries + 1 }), {
+      ...step,
+      answers: step.answers.toSpliced(losesResponse, 1),
+    });
+  }
+
+  #apply(state: WorldState, step: Step): Next {
     const { names, own } = this.#options;
     const { next, sent, answers, claims, failure } = step;
+    const { index: node, phase } = next;
     if (failure instanceof Violation) return failure;
     if (failure !== undefined)
-      return new Violation('nodes do not fail', `${names[node]}: ${messageOf(failure)}`);
-    const nodes = state.nodes.with(node, next);
-    const past = this.#checks?.after(state.past, nodes) ?? 0;
-    if (typeof past !== 'number') return past;
+      return new Violation('nodes do not fail', `${next.node}: ${messageOf(failure)}`);
     let { links, claims: set } = state;
     for (const { to, frame } of sent) {
       // A user's role may send to a node that does not exist, which the next check of a state reports.
@@ -158,27 +240,35 @@ export class World {
         );
       set = extended;
     }
-    const clients = answers.length === 0 ? state.clients : this.#receive(state.clients, answers);
-    if (!clients.isLinearizable)
+    const clients = this.clients.receive(state.clients, answers);
+    if (!clients.isLinearizable) {
+      // An invariant that fails too names the cause more precisely.
+      const checked = this.#checks?.after(state.past, state.nodes.with(node, next));
+      if (checked instanceof Violation) return checked;
       return new Violation(
         'linearizable',
         own?.draw(this.clients.callsOf(clients.operations)) ??
           'no order of the operations explains the responses that clients received',
       );
+    }
     const known = this.#addFacts(state.facts, step);
     if (known instanceof Violation) return known;
     // A client whose operation was rejected may have to wait before it retries.
     const isWaiting = state.isWaiting || (clients !== state.clients && clients.isRefused);
-    return {
-      ...state,
-      nodes,
-      past,
-      links,
-      claims: set,
-      facts: known,
-      clients,
-      isWaiting,
-    };
+    const after = changed(state);
+    after.nodes = state.nodes.with(node, next);
+    after.links = links;
+    after.claims = set;
+    after.facts = known;
+    after.clients = clients;
+    after.isWaiting = isWaiting;
+    if (clients !== state.clients)
+      after.requests = state.requests.map((code, index) =>
+        clients.operations[index]!.kind === 'asked' ? code : 0,
+      );
+    if (step.hasCrashed) after.crashes += 1;
+    if (step.isActive && phase !== 'idle' && phase !== 'down') after[boundOfPause(phase)] += 1;
+    return after;
   }
 
   /**
@@ -191,7 +281,7 @@ export class World {
       if (extended instanceof Violation) return extended;
       known = extended;
     }
-    return this.#options.facts.see(known, next) ?? known;
+    return next.phase === 'idle' ? (this.#options.facts.see(known, next) ?? known) : known;
   }
 
   /**
@@ -199,130 +289,149 @@ export class World {
    * node responds.
    */
   async #ask(
-    state: WorldState,
-    { node, operation, isRepeated }: Extract<WorldEvent, { kind: 'ask' }>,
-  ): Promise<Next> {
-    const { message, next } = this.#options.operations[operation]!;
-    const clients = this.clients.ask(state.clients, operation);
-    const first = await this.#send(
-      { ...state, clients, isWaiting: false },
-      node,
-      operation,
-      message,
-      isRepeated,
-    );
-    if (next === undefined || first.after instanceof Violation) return first.after;
-    const answers = first.step.answers.flatMap((frame) => this.#options.frames.envelopesOf(frame));
-    const further = answers.map((answer) => next(answer)).find((each) => each !== undefined);
-    if (further === undefined) return first.after;
-    return (await this.#send(first.after, node, operation, further)).after;
+    start: WorldState,
+    event: RequestEvent & Variation,
+    steps: EventSteps,
+  ): Promise<Next | undefined> {
+    const { names, operations, frames } = this.#options;
+    const { node, operation, isRepeated } = event;
+    const { role, client, message, next } = operations[operation]!;
+    const frameOf = (content: Message): number =>
+      frames.numberOfMessage(`${names[node]!}/${role}`, client, content);
+    const frame = frameOf(message);
+    const asked = changed(start, { clients: this.clients.ask(start.clients, operation), isWaiting: false });
+    const state = isRepeated ? holding(asked, { frame, from: FROM_CLIENT, to: node }) : asked;
+    if (next === undefined) return this.#send(state, frame, event, steps);
+    const step = (await steps.plain(state.nodes[node]!, { kind: 'frame', frame, from: CLIENTS }))!;
+    const opened = this.take(state, step)!;
+    const further = step.answers
+      .flatMap((answer) => frames.envelopesOf(answer))
+      .map((answer) => next(answer))
+      .find((each) => each !== undefined);
+    if (further === undefined || opened instanceof Violation) return opened;
+    return this.#send(opened, frameOf(further), event, steps);
+  }
+
+  #retry(state: WorldState, event: RequestEvent & Variation, steps: EventSteps): Promise<Next | undefined> {
+    const { frame, isLost } = requestsOf(state).find(({ operation }) => operation === event.operation)!;
+    return this.#send(isLost ? state : changed(state, { retries: state.retries + 1 }), frame, event, steps);
   }
 
   async #send(
-    state: WorldState,
-    node: number,
-    operation: number,
-    message: Message,
-    isRepeated = false,
-  ): Promise<{ step: Step; after: Next }> {
-    const { names, operations, frames, nodes } = this.#options;
-    const { role, client } = operations[operation]!;
-    const frame = frames.numberOfMessage(`${names[node]!}/${role}`, client, message);
-    const step = (await nodes.step(state.nodes[node]!, { kind: 'frame', frame, from: CLIENTS }))!;
-    const before = isRepeated ? holding(state, { frame, from: FROM_CLIENT, to: node }) : state;
-    return { step, after: this.take(before, node, step) };
+    start: WorldState,
+    frame: number,
+    event: RequestEvent & Variation,
+    steps: EventSteps,
+  ): Promise<Next | undefined> {
+    const { operation, node: to, fate } = event;
+    const state = withRequest(start, { operation, frame, to, isLost: fate === 'lost' });
+    if (fate === 'lost') return changed(state, { retries: state.retries + 1 });
+    if (fate === 'held') return holding(state, { frame, from: FROM_CLIENT, to });
+    return this.take(
+      state,
+      await steps.varied(state.nodes[to]!, { kind: 'frame', frame, from: CLIENTS }),
+      event,
+    );
+  }
+
+  async #rest(state: WorldState): Promise<Next> {
+    const found =
+      this.#liveness?.check(state) ??
+      deadlockIn(state, this.#options.nodes, this.clients, this.#msWithoutTimers);
+    return (await found) ?? state;
+  }
+
+  get #msWithoutTimers(): number {
+    return this.#options.own?.readsTime ? HOUR_MS : 0;
   }
 
   /** Advances all clocks together, from timer to timer, until a timer has an effect. */
-  async #pass(start: WorldState): Promise<Next | undefined> {
-    let state: WorldState = { ...start, timers: start.timers + 1 };
+  async #pass(start: WorldState, variation: Variation, steps: EventSteps): Promise<Next | undefined> {
+    let state: WorldState = changed(start, { timers: start.timers + 1 });
     for (let passes = 0; passes < IDLE_PASSES_MAX; passes++) {
-      const ms = Math.min(...state.nodes.map(({ nextTimerMs }) => nextTimerMs));
+      const ms = nextTimerMsOf(state);
       if (ms === Number.POSITIVE_INFINITY) return undefined;
-      const steps = await this.#stepsAfter(state, ms);
-      const next = this.#takeAll(state, steps);
-      if (next instanceof Violation || steps.some(({ isActive }) => isActive)) return next;
+      const next = await this.#atAllNodes(state, { kind: 'pass', ms }, variation, steps);
+      if (next === undefined || next instanceof Violation || steps.active.length > 0) return next;
       state = next;
     }
     return undefined;
   }
 
-  async #idle(start: WorldState): Promise<Next | undefined> {
-    const nextMs = Math.min(...start.nodes.map(({ nextTimerMs }) => nextTimerMs));
-    const withoutTimersMs = this.#options.own?.readsTime ? HOUR_MS : 0;
-    const ms = nextMs === Number.POSITIVE_INFINITY ? withoutTimersMs : nextMs - 1;
+  #idle(state: WorldState, steps: EventSteps): Promise<Next | undefined> | undefined {
+    const nextMs = nextTimerMsOf(state);
+    const ms = nextMs === Number.POSITIVE_INFINITY ? this.#msWithoutTimers : nextMs - 1;
     if (ms <= 0) return undefined;
-    return this.#takeAll({ ...start, timers: start.timers + 1 }, await this.#stepsAfter(start, ms));
-  }
-
-  async #stepsAfter({ nodes }: WorldState, ms: number): Promise<Step[]> {
-    const steps: Step[] = [];
-    for (const before of nodes) steps.push((await this.#options.nodes.step(before, { kind: 'pass', ms }))!);
-    return steps;
+    return this.#atAllNodes(changed(state, { timers: state.timers + 1 }), { kind: 'pass', ms }, {}, steps);
   }
 
   /** Takes a step at each node. Invariants may compare times, so they see the new times of all nodes at once. */
-  #takeAll(start: WorldState, steps: readonly Step[]): Next {
-    let state: Next = this.#checks === undefined ? start : { ...start, nodes: steps.map(({ next }) => next) };
-    for (const [node, step] of steps.entries())
-      if (!(state instanceof Violation)) state = this.take(state, node, step);
-    return state;
+  async #atAllNodes(
+    start: WorldState,
+    input: NodeInput,
+    variation: Variation,
+    steps: EventSteps,
+  ): Promise<Next | undefined> {
+    let state: Next | undefined = start;
+    const taken: Step[] = [];
+    for (const before of start.nodes) {
+      const step = await steps.varied(before, input);
+      state = step && this.#take(state, step, variation);
+      if (state === undefined) return undefined;
+      taken.push(step!);
+      if (state instanceof Violation) break;
+    }
+    const next = this.#checked(state);
+    if (this.listener === undefined) return next;
+    let culprit: Step | undefined;
+    if (next instanceof Violation) culprit = state === next ? taken.at(-1) : this.#culpritAmong(taken, start);
+    for (const step of taken.toSorted((a, b) => Number(a === culprit) - Number(b === culprit)))
+      this.listener.steps(start.nodes[step.next.index]!, step, step === culprit);
+    return next;
+  }
+
+  /** Returns the step to blame if simultaneous steps violate an invariant: preferably one without which it would hold. */
+  #culpritAmong(steps: readonly Step[], { past, nodes }: WorldState): Step {
+    const holdsWith = (isTaken: (step: Step) => boolean): boolean =>
+      typeof this.#checks!.after(
+        past,
+        steps.map((step, node) => (isTaken(step) ? step.next : nodes[node]!)),
+      ) === 'number';
+    const active = steps.filter(({ isActive }) => isActive);
+    return (
+      active.findLast((step) => holdsWith((other) => other !== step)) ??
+      active.find((step) => !holdsWith((other) => other.next.index <= step.next.index)) ??
+      active.at(-1) ??
+      steps[0]!
+    );
   }
 
   #atNode(
     state: WorldState,
-    event: Exclude<EventAtNode, { kind: 'ask' }>,
+    event: EventAtNode,
+    steps: EventSteps,
   ): Next | undefined | Promise<Next | undefined> {
-    const node = nodeOfEvent(event);
+    const node = state.nodes[nodeOfEvent(event)]!;
     const before = this.#before(state, event);
-    if (event.kind === 'crash') return this.#restart(before, node);
-    const step = this.#options.nodes.step(state.nodes[node]!, this.#nodeEvent(state, event));
-    if ('losesFlush' in event && event.losesFlush === true) return this.#loseFlush(before, node, step);
-    if (types.isPromise(step)) return step.then((found) => found && this.take(before, node, found));
-    return step && this.take(before, node, step);
+    const step =
+      event.kind === 'crash'
+        ? this.#options.nodes.crash(node).then((crash) => steps.afterCrash(crash))
+        : steps.varied(node, this.#inputOf(state, event));
+    return types.isPromise(step)
+      ? step.then((found) => this.take(before, found, event))
+      : this.take(before, step, event);
   }
 
-  async #restart(state: WorldState, node: number): Promise<Next> {
-    return this.take(state, node, await this.#options.nodes.restart(state.nodes[node]!));
+  /** Returns the state with the delivered frame removed, or with the timer counted. */
+  #before(state: WorldState, event: EventAtNode): WorldState {
+    if (event.kind === 'deliver') return changed(state, { links: this.#withoutOldest(state, event) });
+    if (event.kind === 'release') return changed(state, { held: state.held.toSpliced(event.index, 1) });
+    return event.kind === 'time' ? changed(state, { timers: state.timers + 1 }) : state;
   }
 
-  /** Crashes a node before its flush, so that only the output from before the flush remains. */
-  async #loseFlush(
-    state: WorldState,
-    node: number,
-    step: Step | undefined | Promise<Step | undefined>,
-  ): Promise<Next | undefined> {
-    const early = (await step)?.early;
-    // Without a flush, this is equivalent to a crash after the turn.
-    if (early === undefined) return undefined;
-    const restarted = await this.#options.nodes.restart(state.nodes[node]!);
-    return this.take(state, node, {
-      ...restarted,
-      sent: [...early.sent, ...restarted.sent],
-      answers: [...early.answers, ...restarted.answers],
-      facts: [...early.facts, ...restarted.facts],
-    });
-  }
-
-  /** Returns the state with the delivered frame removed and the event counted toward its bound. */
-  #before(state: WorldState, event: Exclude<EventAtNode, { kind: 'ask' }>): WorldState {
-    const crashes = 'losesFlush' in event && event.losesFlush ? state.crashes + 1 : state.crashes;
-    switch (event.kind) {
-      case 'deliver': {
-        const link = this.#linkOf(event.from, event.to);
-        return { ...state, links: state.links.with(link, state.links[link]!.slice(1)), crashes };
-      }
-      case 'release':
-        return { ...state, held: state.held.toSpliced(event.index, 1) };
-      case 'time':
-        return { ...state, timers: state.timers + 1, crashes };
-      case 'crash':
-        return { ...state, crashes: state.crashes + 1 };
-    }
-  }
-
-  #nodeEvent({ links, held }: WorldState, event: Exclude<EventAtNode, { kind: 'crash' | 'ask' }>): NodeEvent {
+  #inputOf({ links, held }: WorldState, event: Exclude<EventAtNode, { kind: 'crash' }>): NodeInput {
     if (event.kind === 'time') return { kind: 'time' };
+    if (event.kind === 'resume') return { kind: 'resume', first: event.first };
     const { frame, from } =
       event.kind === 'release'
         ? heldOf(held[event.index]!)
@@ -330,10 +439,9 @@ export class World {
     return { kind: 'frame', frame, from: this.#options.names[from] ?? CLIENTS };
   }
 
-  #receive(history: ClientHistory, answers: readonly number[]): ClientHistory {
-    return answers
-      .flatMap((frame) => this.#options.frames.envelopesOf(frame))
-      .reduce((after, answer) => this.clients.receive(after, answer), history);
+  #withoutOldest({ links }: WorldState, { from, to }: Link): WorldState['links'] {
+    const link = this.#linkOf(from, to);
+    return links.with(link, links[link]!.slice(1));
   }
 
   #linkOf(from: number, to: number): number {

@@ -1,5 +1,9 @@
 import { expect } from 'chai';
-import { Workplace } from '../synod-process.ts';
+import { ROOT } from '../../../files.ts';
+import { ended, Workplace } from '../synod-process.ts';
+
+const moduleOf = (name: string) =>
+  new URL(`dist/test/src/tools/simulation/own-protocol/${name}.js`, ROOT).href;
 
 const TINY = [
   'explore',
@@ -50,6 +54,36 @@ describe('synod explore', () => {
     const other = await workplace.run(['explore', '--replay', workplace.file('other.json', '{}')]);
     expect(other.stderr).to.match(/^synod: .*other\.json was not written by synod explore --save\n$/);
     expect(other.status).to.equal(2);
+  });
+
+  it('alternates between both kinds of search unless it is given a bound, and reports each', async () => {
+    const command = [
+      'explore',
+      '--protocol',
+      moduleOf('lazy-register'),
+      '--operations',
+      '1',
+      '--nodes',
+      '1',
+      '--until',
+      '1h',
+    ];
+    const { stdout } = await workplace.run(command);
+    expect(stdout)
+      .to.match(/\n {2}all runs by surprises, .*: done \(/)
+      .and.match(/\n {2}all runs in any order, .*: done \(/);
+    expect((await workplace.run([...command, '--cuts', '0'])).stdout)
+      .to.include('\ncomplete')
+      .and.not.include('any order');
+  });
+
+  it('ends at its time limit, and on Ctrl-C, while a role runs an endless loop', async () => {
+    const command = ['explore', '--protocol', moduleOf('endless-protocol')];
+    const { status, stderr } = await workplace.run([...command, '--until', '1s']);
+    expect([status, stderr.includes('endless loop')]).to.deep.equal([2, true]);
+    const child = workplace.start([...command, '--until', '1h']);
+    child.stdout!.once('data', () => child.kill('SIGINT'));
+    expect((await ended(child)).status).to.equal(130);
   });
 
   it('rejects a node count that is out of range', async () => {

@@ -19,7 +19,7 @@ import { type Action, actionOf } from '../../../checks/linearizability/sequentia
 import { textOf, toValue } from '../../../checks/values.ts';
 import type { ClientOperation, ProtocolDefinition } from '../../own-protocol/definition.ts';
 import { BadProtocolError, located, userLocationOf } from '../../own-protocol/mistakes.ts';
-import { showMessage } from '../node-actions.ts';
+import { showMessage } from '../counterexamples/node-actions.ts';
 import { clientOf, type SmallOperation } from '../small-protocol.ts';
 
 const OPERATION = required(

@@ -6,7 +6,7 @@ import { referenceTo } from '../../../../cluster/programs/start-program.ts';
 import type { Call } from '../../../checks/linearizability/calls.ts';
 import type { FaultName } from '../../faults/index.ts';
 import type { ProtocolDefinition } from '../../own-protocol/definition.ts';
-import { invariantChecker } from '../../own-protocol/invariant-checker.ts';
+import { clusterState, invariantChecker, isReached } from '../../own-protocol/invariant-checker.ts';
 import { BadProtocolError, located, userLocationOf } from '../../own-protocol/mistakes.ts';
 import { Recipients } from '../../own-protocol/recipients.ts';
 import { UnseededWatch } from '../../own-protocol/unseeded.ts';
@@ -16,7 +16,14 @@ import {
   changedStart,
   type Instrument,
 } from '../../watch/instrumented-program.ts';
-import type { OwnProtocol, SmallOperation, SmallProtocol, StateCopy } from '../small-protocol.ts';
+import type {
+  OwnProtocol,
+  PossibleFaults,
+  SmallOperation,
+  SmallProtocol,
+  StateCopy,
+} from '../small-protocol.ts';
+import { changedFields } from './changed-fields.ts';
 import { ClientOperations } from './client-operations.ts';
 import { StateCopies } from './state-copies.ts';
 
@@ -75,7 +82,9 @@ export function smallProtocolOf(
 
 class UserProtocol implements OwnProtocol {
   readonly remembers: boolean;
-  readonly mayDuplicate: boolean;
+  readonly faults: PossibleFaults;
+  readonly deadlockFree: boolean;
+  readonly unreached: Set<string>;
   readonly #definition: ProtocolDefinition;
   readonly #nodes: readonly string[];
   readonly #instruments: readonly Instrument[];
@@ -84,15 +93,23 @@ class UserProtocol implements OwnProtocol {
   readonly #recipients: Recipients;
   readonly #roles = new Set<string>();
   readsTime = false;
-  #drawsNumbers = false;
+  hasAllOperations = true;
 
   constructor(definition: ProtocolDefinition, nodes: readonly string[], instruments: readonly Instrument[]) {
     this.#definition = definition;
     this.#nodes = nodes;
     this.#instruments = instruments;
     this.remembers = typeof definition.invariants === 'function';
-    this.mayDuplicate =
-      tolerates(definition, ['duplication', 'late']) || !tolerates(definition, ['reordering']);
+    // A bound that the user sets for a kind of fault that the protocol does not list allows all its forms.
+    const anyCrash = !tolerates(definition, FAULTS.crashes);
+    this.faults = {
+      duplicates: tolerates(definition, ['duplication', 'late']) || !tolerates(definition, ['reordering']),
+      losesResponses: tolerates(definition, ['client-loss', 'client-cut', 'reordering']),
+      keepsUnflushed: anyCrash || tolerates(definition, ['mid-turn', 'half-flush']),
+      stopsSending: anyCrash || tolerates(definition, ['bomb']),
+    };
+    this.deadlockFree = definition.deadlockFree === true;
+    this.unreached = new Set(Object.keys(definition.sometimes ?? {}));
     this.#operations = new ClientOperations(definition, nodes);
     this.#copies = new StateCopies(definition.times);
     this.#recipients = new Recipients(nodes);
@@ -104,6 +121,7 @@ class UserProtocol implements OwnProtocol {
 
   operations(count: number): SmallOperation[] {
     const operations = this.#operations.first(count);
+    this.hasAllOperations = count === this.#operations.all.length;
     for (const { to, message } of this.#operations.all.slice(0, count))
       for (const node of this.#nodes)
         this.#recipients.note({ to: to.includes('/') ? to : `${node}/${to}`, message }, true);
@@ -125,15 +143,8 @@ class UserProtocol implements OwnProtocol {
     return { ...program, roles: changedRoles(open), start: changedStart(open) };
   };
 
-  /** Returns an environment that notes whether the program depends on time or randomness. */
-  #watched({ random: constants, clock: { now }, ...rest }: ProgramContext): ProgramContext {
-    const draw =
-      <Values extends number[]>(from: (...values: Values) => number) =>
-      (...values: Values) => {
-        this.#drawsNumbers = true;
-        return from(...values);
-      };
-    const random = { next: draw(constants.next), integer: draw(constants.integer) };
+  /** Returns an environment that notes whether the program depends on time. */
+  #watched({ random, clock: { now }, ...rest }: ProgramContext): ProgramContext {
     const clock = { now, soon: rejectTimer, after: rejectTimer };
     this.#copies.declare({ random, clock });
     // States must differ by their time from the start, and not only after a role has first read the clock.
@@ -166,17 +177,25 @@ class UserProtocol implements OwnProtocol {
     this.#recipients.check();
     const check = invariantChecker(this.#definition, this.#nodes, [...this.#roles]);
     for (const views of states) check((node) => views[Number(node)] as NodeState);
+    const last = clusterState(
+      this.#nodes,
+      [...this.#roles],
+      (node) => states.at(-1)![Number(node)] as NodeState,
+    );
+    for (const name of this.unreached)
+      if (isReached(name, this.#definition.sometimes![name]!, last)) this.unreached.delete(name);
+  }
+
+  changes(before: unknown, after: unknown, elapsedMs: number): string[] {
+    // A time that has only grown older has not changed.
+    return changedFields(this.#copies.of(before as NodeState, elapsedMs), after as NodeState);
   }
 
   draw(calls: readonly (Call | undefined)[]): string {
     return this.#operations.draw(calls);
   }
 
-  caveats(isViolated: boolean): string[] {
-    const random = this.#drawsNumbers
-      ? ['each node always drew the same random numbers; other numbers were not explored']
-      : [];
-    if (isViolated) return random;
+  caveats(): string[] {
     const doubt = this.#recipients.check();
     const { invariants = {}, model } = this.#definition;
     const checksNothing = model === undefined && !this.remembers && Object.keys(invariants).length === 0;
@@ -187,7 +206,7 @@ class UserProtocol implements OwnProtocol {
       ...Array.from(this.#operations.unanswered, ({ name }) => `no run had a response to ${name}`),
       ...Array.from(this.#copies.unusedTimes, (name) => `times: no context had a field named ${name}`),
       ...(doubt === undefined ? [] : [doubt]),
-      ...random,
+      ...(this.hasAllOperations ? [] : ['some operations were left out, so deadlocks were not detected']),
       ...(this.readsTime
         ? ['roles read the clock only at timers, just before them, and after an hour without any']
         : []),

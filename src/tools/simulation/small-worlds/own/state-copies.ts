@@ -3,7 +3,7 @@ import type { NodeState } from '../../../../../actors/core/node.ts';
 import type { ProgramContext } from '../../../../../actors/core/program.ts';
 import { classNameOf, isObjectLiteral } from '../../../../../actors/support/realms.ts';
 import { BadProtocolError } from '../../own-protocol/mistakes.ts';
-import { roundedMs } from '../identity.ts';
+import { roundedMs } from '../nodes/identity.ts';
 import type { StateCopy } from '../small-protocol.ts';
 
 /** Copies the states of a user's nodes, and rejects the values that may hide state from a comparison. */
@@ -12,7 +12,7 @@ export class StateCopies {
   readonly unusedTimes: Set<string>;
   readonly #times: ReadonlySet<string> | undefined;
   /** The parts of the environment, and what takes their place in a copy that was made at some time. */
-  readonly #environment = new WeakMap<object, (nowMs: number) => unknown>();
+  readonly #environment = new WeakMap<object, (nowMs: number) => object | undefined>();
   readonly #enclosing = new Set<object>();
   /** The first path to each object of the state that is being copied. */
   readonly #paths = new Map<object, string>();
@@ -54,7 +54,12 @@ export class StateCopies {
     if (typeof value === 'symbol') throw incomparable(path, 'is a symbol');
     if ((typeof value !== 'object' && typeof value !== 'function') || value === null) return value;
     const substitute = this.#environment.get(value);
-    if (substitute !== undefined) return substitute(this.#times === undefined ? this.#nowMs : 0);
+    if (substitute !== undefined) {
+      const copy = substitute(this.#times === undefined ? this.#nowMs : 0);
+      // A copy may be copied again.
+      if (copy !== undefined) this.#environment.set(copy, substitute);
+      return copy;
+    }
     if (typeof value === 'function') throw incomparable(path, 'is a function');
     if (this.#enclosing.has(value)) throw incomparable(path, 'is a circular reference');
     const first = this.#paths.get(value);

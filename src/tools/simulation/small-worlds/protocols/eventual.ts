@@ -167,6 +167,7 @@ function judge(): Judge {
     new OrdersAreTransitive(history),
     acknowledged,
   ]);
+  const confirmed = new Set<string>();
   return {
     hear(fact) {
       if (fact.kind === 'record') disks.journal.put(fact.node, fact.key, fact.value);
@@ -174,6 +175,10 @@ function judge(): Judge {
         const { attachment, number, session } = fact.answer.message as Written;
         const origin = originOf(Number(fact.node));
         const counter = counterOf(session.past, origin);
+        // A repeated request is confirmed again. Only another counter would show that it was accepted twice.
+        const write = [fact.node, attachment, number, counter].join();
+        if (confirmed.has(write)) return;
+        confirmed.add(write);
         acknowledged.onAccepted(fact.node, attachment, number, { origin, first: counter, last: counter });
         acknowledged.onAcknowledged(fact.node, attachment, number, disks);
       }

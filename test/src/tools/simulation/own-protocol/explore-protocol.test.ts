@@ -129,10 +129,10 @@ describe("exploring a user's protocol", () => {
     }
 
     for (const bound of ['crashes', 'cuts', 'reorders'] as const) {
-      it(`reaches the same states as a naive search with ${bound}`, async () => {
+      it(`reaches the same basic states as a naive search with ${bound}`, async () => {
         const bounds = { crashes: 0, cuts: 0, reorders: 0, [bound]: 1 };
         const contexts = new Set<string>();
-        const { states, isWhole } = await explore(
+        const { passes } = await explore(
           flood,
           {
             sizes: [3],
@@ -147,11 +147,12 @@ describe("exploring a user's protocol", () => {
                 ),
             },
           },
-          { ...bounds, timers: 0 },
+          { ...bounds, timers: 0, batches: 0, retries: 0 },
         );
         const naive = naiveSearch(bounds);
-        expect({ states, isWhole }).to.deep.equal({ states: naive.states, isWhole: true });
-        expect([...contexts].sort()).to.deep.equal([...naive.contexts].sort());
+        expect(passes[0]).to.include({ states: naive.states, isWhole: true, isBasic: true });
+        // The basic runs come first.
+        expect([...contexts].slice(0, naive.contexts.size).sort()).to.deep.equal([...naive.contexts].sort());
         expect(contexts.size).to.be.above(20);
       });
     }
@@ -181,6 +182,9 @@ describe("exploring a user's protocol", () => {
       crashes: 0,
       cuts: 1,
       reorders: 0,
+      batches: 1,
+      overlaps: 1,
+      retries: 1,
       isWhole: true,
     });
   });
@@ -257,14 +261,14 @@ describe("exploring a user's protocol", () => {
       on: { go: { actions: ({ context }) => void context.a.push(1) } },
     });
     const operations = [{ to: '0/peer', message: { type: 'go' } }];
-    const { states } = await explore(only(machine), { operations }, { nodes: 1, timers: 1 });
+    const { states } = (await explore(only(machine), { operations }, { nodes: 1, timers: 1 })).passes[0]!;
     const copying = createMachine({
       ...machine.config,
       after: { 10: { actions: assign({ b: ({ context }) => (context.a.length > 0 ? [1] : context.a) }) } },
     });
-    expect((await explore(only(copying), { operations }, { nodes: 1, timers: 1 })).states).to.equal(
-      states + 1,
-    );
+    expect(
+      (await explore(only(copying), { operations }, { nodes: 1, timers: 1 })).passes[0]!.states,
+    ).to.equal(states + 1);
   });
 
   it('checks invariants that remember along every order of events', async () => {
@@ -306,8 +310,13 @@ describe("exploring a user's protocol", () => {
         never(({ sinceMs }) => sinceMs === 30),
         { nodes: 1 },
       );
-      expect(found?.story.lines.join()).to.match(/^(0 advances its clock by 10 ms,){3}0 is asked to go$/);
-      const [absolute, relative] = [await explore(stamping), await explore(stamping, { times: ['sinceMs'] })];
+      expect(found?.story.lines.join()).to.match(
+        /^(0 advances its clock by 10 ms,){3}0 is asked to go; peer sets sinceMs: -Infinity → 30$/,
+      );
+      const [absolute, relative] = [
+        await explore(stamping, {}, { batches: 0, retries: 0 }),
+        await explore(stamping, { times: ['sinceMs'] }, { batches: 0, retries: 0 }),
+      ];
       expect(relative.nodeStates).to.be.below(absolute.nodeStates / 3);
     });
 
@@ -317,7 +326,10 @@ describe("exploring a user's protocol", () => {
         never(({ sinceMs }) => sinceMs % 10 === 9),
         { nodes: 1, surprises: 1 },
       );
-      expect(found?.story.lines).to.deep.equal(['every node advances its clock by 9 ms', '0 is asked to go']);
+      expect(found?.story.lines).to.deep.equal([
+        'every node advances its clock by 9 ms',
+        '0 is asked to go; peer sets sinceMs: -Infinity → 9',
+      ]);
     });
 
     it('lets time pass without any timer, and shows the clock to invariants', async () => {

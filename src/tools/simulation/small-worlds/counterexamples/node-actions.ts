@@ -1,12 +1,13 @@
 import { inspect } from 'node:util';
-import { type Message, roleOf } from '../../../../actors/core/address.ts';
-import { shortened } from '../../../support/text.ts';
-import { showValue } from '../../../traces/show-record.ts';
-import type { Claim } from './claims.ts';
-import { roundedMs } from './identity.ts';
-import type { Step } from './node-states.ts';
-import type { SmallWorld } from './small-world.ts';
-import type { WorldEvent } from './world-events.ts';
+import { type Message, roleOf } from '../../../../../actors/core/address.ts';
+import { shortened } from '../../../../support/text.ts';
+import { showValue } from '../../../../traces/show-record.ts';
+import type { Claim } from '../claims.ts';
+import { lostResponseOf } from '../event-steps.ts';
+import { roundedMs } from '../nodes/identity.ts';
+import type { NodeState, Step } from '../nodes/node-states.ts';
+import type { SmallWorld } from '../small-world.ts';
+import type { WorldEvent } from '../world-events.ts';
 
 /** A node's response to an event, together with the actions that caused it. */
 export interface NodeAction {
@@ -32,22 +33,37 @@ export function causeOf(
   small: SmallWorld,
   event: WorldEvent,
   frames: readonly number[],
+  before?: NodeState,
   elapsedMs = 0,
 ): string {
+  const isDown = before?.phase === 'down';
+  const request = 'operation' in event ? small.operations[event.operation]!.name : undefined;
+  if (isDown && (request !== undefined || frames.length > 0))
+    return `is down, and misses ${request ?? messagesIn(small, frames)}`;
+  if ('fate' in event)
+    return `${event.fate === 'lost' ? 'never receives' : 'does not yet receive'} ${request}`;
   switch (event.kind) {
+    case 'start':
+      return 'starts';
+    case 'resume':
+      if (isDown) return 'restarts';
+      return before!.phase === 'flush' ? 'completes a flush' : 'continues';
+    case 'retry':
+      return `is asked again to ${request}`;
     case 'deliver':
       return `receives ${messagesIn(small, frames)}`;
     case 'release':
       return `belatedly receives ${messagesIn(small, frames)}`;
     case 'hold':
       return `does not yet receive ${event.isCopy ? 'a duplicate of ' : ''}${messagesIn(small, frames)}`;
+    case 'lose':
     case 'cut':
     case 'cutOff':
       return `never receives ${messagesIn(small, frames)}`;
     case 'ask':
-      return `is asked to ${small.operations[event.operation]!.name}`;
+      return `is asked to ${request}`;
     case 'crash':
-      return 'crashes and restarts';
+      return event.staysDown ? 'crashes' : 'crashes and restarts';
     default:
       return small.protocol.own === undefined ? ADVANCES : `${ADVANCES} by ${roundedMs(elapsedMs)} ms`;
   }
@@ -56,28 +72,60 @@ export function causeOf(
 export function consequencesOf(
   small: SmallWorld,
   event: WorldEvent,
-  { sent, answers, claims, changes }: Step,
+  before: NodeState,
+  step: Step,
 ): string[] {
+  const { sent, answers, claims, changes, draws, next, elapsedMs } = step;
+  const lost = lostResponseOf(event, step);
   const { frames, protocol } = small;
   const receivers = new Map<string, string[]>();
   for (const { to, frame } of sent) {
     const names = messagesIn(small, [frame]);
     receivers.set(names, [...(receivers.get(names) ?? []), to]);
   }
-  const responses = answers
-    .flatMap((frame) => frames.envelopesOf(frame))
-    .map(({ message }) => (protocol.own === undefined ? message.type : showMessage(message)));
+  const responses = answers.map((frame, index) => {
+    const shown = frames
+      .envelopesOf(frame)
+      .map(({ message }) => (protocol.own === undefined ? message.type : showMessage(message)));
+    return `sends ${shown.join(', ')} to a client${index === lost ? ', which never receives it' : ''}`;
+  });
+  const fields = protocol.own?.changes(before.view, next.view, elapsedMs) ?? [];
   const entered =
     protocol.own === undefined
       ? []
       : changes.filter(({ before, after }) => before !== null && after !== null);
   return [
-    ...('losesFlush' in event && event.losesFlush === true ? ['crashes before its flush'] : []),
+    ...(event.lateMs === undefined ? [] : [`runs ${event.lateMs} ms late`]),
+    ...(before.phase === 'flush' && event.kind !== 'resume' && step.tasks.length > 0
+      ? ['runs during that flush']
+      : []),
+    ...(draws.length === 0 ? [] : [`draws ${draws.map(({ value }) => value).join(', ')}`]),
     ...claims.map(({ subject, value }) => `${subject}: ${value}`),
     ...entered.map(({ actor, after }) => `${roleOf(actor)} enters ${showValue(after)}`),
+    ...(step.hasCrashed ? [] : fields),
     ...Array.from(receivers, ([names, to]) => `sends ${names} to ${to.join(' and ')}`),
-    ...(responses.length === 0 ? [] : [`sends ${responses.join(', ')} to a client`]),
+    ...responses,
+    ...interruptionOf(event, step),
+    ...(step.hasCrashed ? fields : []),
   ];
+}
+
+const PAUSES: Partial<Record<NodeState['phase'], string[]>> = {
+  input: ['leaves that for its next turn'],
+  turn: ['has another turn to run'],
+  flush: ['is still flushing'],
+};
+
+function interruptionOf(
+  { kind, crashesAt, staysDown }: WorldEvent,
+  { hasCrashed, isActive, next }: Step,
+): string[] {
+  if (!isActive || kind === 'crash') return [];
+  if (!hasCrashed) return PAUSES[next.phase] ?? [];
+  let point = 'before its next flush';
+  if (crashesAt && 'type' in crashesAt) point = 'before it sends anything else';
+  else if (crashesAt?.kept) point = 'just after a write has reached its disk';
+  return [`crashes ${point}${staysDown ? '' : ', and restarts'}`];
 }
 
 export function formatAction({ node, cause, senders, consequences }: NodeAction): string {

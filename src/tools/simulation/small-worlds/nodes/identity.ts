@@ -1,11 +1,11 @@
 import { createHash } from 'node:crypto';
 import { types } from 'node:util';
 import type { AnyMachineSnapshot } from 'xstate';
-import type { NodeState } from '../../../../actors/core/node.ts';
-import { isBinary } from '../../../../actors/encoding/plain-data.ts';
-import type { SortedRecords } from '../../../../actors/storage/sorted-records.ts';
-import { PRIVATE_STATE } from '../../../../actors/support/private-state.ts';
-import { isObjectLiteral } from '../../../../actors/support/realms.ts';
+import type { NodeState } from '../../../../../actors/core/node.ts';
+import { isBinary } from '../../../../../actors/encoding/plain-data.ts';
+import type { SortedRecords } from '../../../../../actors/storage/sorted-records.ts';
+import { PRIVATE_STATE } from '../../../../../actors/support/private-state.ts';
+import { isObjectLiteral } from '../../../../../actors/support/realms.ts';
 
 /** The content of a node's disks after a crash. */
 export interface DiskImage {

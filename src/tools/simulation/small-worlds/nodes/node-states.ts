@@ -1,22 +1,17 @@
-import { CLIENTS } from '../../../../actors/core/host.ts';
-import type { StateChange } from '../../../../actors/core/inspection/trace.ts';
-import type { ActorSelection, ActorView } from '../../../../actors/core/inspection/views.ts';
-import { BadProtocolError } from '../own-protocol/mistakes.ts';
-import type { Claim, ClaimCollector } from './claims.ts';
-import type { FactSets } from './facts.ts';
-import type { Frames } from './frames.ts';
+import { CLIENTS } from '../../../../../actors/core/host.ts';
+import type { StateChange } from '../../../../../actors/core/inspection/trace.ts';
+import type { ActorSelection, ActorView } from '../../../../../actors/core/inspection/views.ts';
+import { SortedRecords } from '../../../../../actors/storage/sorted-records.ts';
+import { BadProtocolError } from '../../own-protocol/mistakes.ts';
+import type { Claim, ClaimCollector } from '../claims.ts';
+import type { FactSets } from '../facts.ts';
+import type { Frames } from '../frames.ts';
+import { Interned } from '../interned.ts';
+import type { LoadNode, SmallProtocol } from '../small-protocol.ts';
+import type { Draw } from './draws.ts';
 import { type DiskImage, Identities, identityOfImage, type StateDescription } from './identity.ts';
-import { Interned } from './interned.ts';
-import { NodeRun } from './node-run.ts';
-import type { LoadNode, SmallProtocol } from './small-protocol.ts';
-
-/** An event at a single node. */
-export type NodeEvent =
-  | { readonly kind: 'frame'; readonly frame: number; readonly from: string }
-  /** The node's clock advances until a timer has an effect. */
-  | { readonly kind: 'time' }
-  /** The node's clock advances by `ms`. */
-  | { readonly kind: 'pass'; readonly ms: number };
+import { keyOf, type NodeEvent, type TaskKind, type Unflushed } from './node-events.ts';
+import { NodeRun, type Phase } from './node-run.ts';
 
 interface SentTo {
   readonly to: string;
@@ -36,8 +31,13 @@ interface Output {
 /** The result of an event. */
 export interface Step extends Output {
   readonly next: NodeState;
-  /** The output before the first flush, or undefined if nothing was written. */
-  readonly early: Output | undefined;
+  readonly tasks: readonly TaskKind[];
+  /** See {@link NodeRun.unflushed}. */
+  readonly unflushed?: Unflushed | undefined;
+  readonly draws: readonly Draw[];
+  /** See {@link NodeRun.slackMs}. */
+  readonly slackMs: number;
+  readonly hasCrashed: boolean;
   readonly claims: readonly Claim[];
   /** The changes of state values, if they are traced. */
   readonly changes: readonly StateChange[];
@@ -49,27 +49,31 @@ export interface Step extends Output {
   readonly failure: unknown;
 }
 
+interface Origin {
+  readonly before: NodeState;
+  readonly event: NodeEvent;
+}
+
 /** The state of one node, independent of the other nodes. */
 export interface NodeState {
   readonly number: number;
   readonly node: string;
+  readonly index: number;
+  readonly phase: Phase;
+  /** See {@link NodeRun.pending}. */
+  readonly pending: number;
   /** The time until the node's next timer. */
   readonly nextTimerMs: number;
   /** Whether clients treat the node as a leader. */
   readonly isLeading: boolean;
-  /** See {@link SmallProtocol.view}. */
-  readonly view: unknown;
+  /** See {@link SmallProtocol.view}. A node that is down has the view that a restart would give it. */
+  view: unknown;
   /** The violation that this state exhibits on its own, if any. */
   readonly broken: unknown;
   /** The content that the disks would have after a crash in this state. */
   readonly image: DiskImage;
-  /**
-   * The preceding state and event, or the disks that the node started from. A new run reaches this state by
-   * replaying this chain.
-   */
-  readonly origin:
-    | { readonly before: NodeState; readonly event: NodeEvent }
-    | { readonly image: DiskImage | undefined };
+  /** The preceding state and event, unless the node is down. A new run reaches this state by replaying this chain. */
+  readonly origin: Origin | undefined;
   /** The memoized result of each event, which is undefined if the event is impossible in this state. */
   readonly steps: Map<string, Step | undefined>;
 }
@@ -84,6 +88,21 @@ interface NodeStatesOptions {
     StateDescription;
   readonly isTraced: boolean;
 }
+
+const EMPTY_STEP: Omit<Step, 'next'> = {
+  sent: [],
+  answers: [],
+  facts: [],
+  claims: [],
+  changes: [],
+  tasks: [],
+  draws: [],
+  slackMs: 0,
+  elapsedMs: 0,
+  hasCrashed: false,
+  isActive: false,
+  failure: undefined,
+};
 
 const SHIFT_MS = 3_600_000;
 
@@ -100,9 +119,10 @@ export class NodeStates {
   readonly #options: NodeStatesOptions;
   readonly #identities: Identities;
   readonly #states = new Interned<NodeState>();
-  readonly #restarts = new Map<string, Step>();
   readonly #runs = new Map<NodeState, NodeRun>();
   #steps = 0;
+  /** What the nodes have used that the search does not vary completely. */
+  readonly used = { fixedDraws: false, timersMax: 0 };
 
   constructor(options: NodeStatesOptions) {
     this.#options = options;
@@ -122,9 +142,14 @@ export class NodeStates {
     return this.#states.at(number);
   }
 
-  /** Starts a node for the first time. */
-  start(node: string): Promise<Step> {
-    return this.#start(node, undefined);
+  /** Returns the state of a node before its first start. */
+  unstarted(node: string): Promise<NodeState> {
+    return this.#down(node, {
+      journal: new SortedRecords(),
+      store: new SortedRecords(),
+      starts: 0,
+      nowMs: 0,
+    });
   }
 
   /**
@@ -142,51 +167,94 @@ export class NodeStates {
 
   /** Returns the actors of a node in this state, as the inspector shows them. */
   async actorsOf(state: NodeState, selection: ActorSelection): Promise<readonly ActorView[]> {
+    if (state.phase === 'down') return [];
     const run = await this.#runAt(state, false);
     return run.actors(selection);
   }
 
-  /** Crashes the node and restarts it from its disks. */
-  async restart({ node, image }: NodeState): Promise<Step> {
-    const identity = `${node} ${identityOfImage(image)}`;
-    const known = this.#restarts.get(identity) ?? (await this.#start(node, image));
-    this.#restarts.set(identity, known);
-    return known;
+  /** Crashes a node, which loses its unflushed transactions. */
+  async crash(state: NodeState): Promise<Step> {
+    const step = state.steps.get('crash') ?? {
+      ...EMPTY_STEP,
+      isActive: true,
+      hasCrashed: true,
+      next: await this.#down(state.node, state.image),
+    };
+    state.steps.set('crash', step);
+    return step;
   }
 
-  async #compute(state: NodeState, event: NodeEvent): Promise<Step | undefined> {
-    const run = await this.#runAt(state);
+  async #down(node: string, image: DiskImage): Promise<NodeState> {
+    const create = (number: number): NodeState => ({
+      number,
+      node,
+      index: this.#options.nodes.indexOf(node),
+      phase: 'down',
+      pending: 1,
+      nextTimerMs: Number.POSITIVE_INFINITY,
+      isLeading: false,
+      view: undefined,
+      broken: undefined,
+      image,
+      origin: undefined,
+      steps: new Map(),
+    });
+    const state = this.at(this.#states.numberOf(`${node} down ${identityOfImage(image)}`, create));
+    state.view = (await this.step(state, { kind: 'resume' }))!.next.view;
+    return state;
+  }
+
+  async #compute(before: NodeState, event: NodeEvent): Promise<Step | undefined> {
+    const isDown = before.phase === 'down';
+    if (isDown && event.kind !== 'resume') return this.#whileDown(before, event);
+    const { claims, load, protocol } = this.#options;
+    const run = isDown ? this.#runOf(before) : await this.#runAt(before);
     // Discard the claims of replayed events, which were already handled.
-    this.#options.claims.take();
+    claims.take();
     this.#steps += 1;
     const { nowMs } = run;
-    const isActive = this.#applyEvent(run, event);
+    if (isDown) await run.start(load, event);
+    const isActive = isDown || run.apply(event);
+    const hasCrashed = run.phase === 'down';
     if (!isActive && event.kind === 'time') return undefined;
+    // The node has not come to the point at which it was to be interrupted.
+    if (run.phase === 'idle' && (event.crashesAt ?? event.pausesAt) !== undefined) return undefined;
+    this.used.fixedDraws ||= run.draws.hasFixed;
+    this.used.timersMax = Math.max(this.used.timersMax, run.state.timers.length);
+    const taken = this.#take(run);
+    const next = hasCrashed ? await this.#down(run.name, run.image) : this.#stateOf(run, { before, event });
     return {
-      ...this.#arrive(run, state.node, { before: state, event }),
+      sent: taken.sent,
+      answers: taken.answers,
+      facts: taken.facts,
+      // A claim of a turn that a crash has undone has misled nobody.
+      claims: hasCrashed ? [] : taken.claims,
+      changes: hasCrashed ? [] : taken.changes,
+      next,
+      hasCrashed,
       isActive,
+      tasks: run.tasks,
+      unflushed: run.unflushed,
+      draws: run.draws.branching,
+      // The timers of the built-in protocols are aligned to a beat.
+      slackMs: protocol.own === undefined ? 0 : run.slackMs,
       elapsedMs: run.nowMs - nowMs,
+      failure: run.failure ?? next.broken,
     };
   }
 
-  async #start(node: string, image: DiskImage | undefined): Promise<Step> {
-    const run = this.#runOf(node, image);
-    this.#options.claims.take();
-    await run.start(this.#options.load);
-    return { ...this.#arrive(run, node, { image }), isActive: true, elapsedMs: 0 };
+  /** A node that is down loses its frames, while its clock continues. */
+  async #whileDown(state: NodeState, event: NodeEvent): Promise<Step | undefined> {
+    if (event.kind === 'time') return undefined;
+    const elapsedMs = event.kind === 'pass' ? event.ms : 0;
+    const nowMs = this.#options.protocol.own?.needsTime ? state.image.nowMs + elapsedMs : 0;
+    return { ...EMPTY_STEP, elapsedMs, next: await this.#down(state.node, { ...state.image, nowMs }) };
   }
 
-  #runOf(name: string, image: DiskImage | undefined, shiftMs = 0): NodeRun {
-    const { nodes, protocol, isTraced } = this.#options;
-    return new NodeRun({
-      name,
-      nodes,
-      image,
-      watchers: protocol.watchers(),
-      own: protocol.own,
-      isTraced,
-      shiftMs,
-    });
+  #runOf({ node: name, image }: NodeState, shiftMs = 0): NodeRun {
+    const { nodes, frames, protocol, isTraced } = this.#options;
+    const { own } = protocol;
+    return new NodeRun({ name, nodes, image, frames, watchers: protocol.watchers(), own, isTraced, shiftMs });
   }
 
   /** Returns a run in this state for the caller's exclusive use. */
@@ -195,19 +263,17 @@ export class NodeStates {
     this.#runs.delete(state);
     if (kept !== undefined) return kept;
     const events: NodeEvent[] = [];
-    let { origin } = state;
-    while ('before' in origin) {
-      events.push(origin.event);
-      origin = origin.before.origin;
-    }
+    let down = state;
+    for (; down.origin !== undefined; down = down.origin.before) events.push(down.origin.event);
     const { own } = this.#options.protocol;
     // States that differ only in their time count as equal. A replay at another time shows whether they are.
     const isShifted = mayShift && own?.readsTime === true && !own.needsTime;
-    const run = this.#runOf(state.node, origin.image, isShifted ? SHIFT_MS : 0);
-    await run.start(this.#options.load);
-    for (const event of events.reverse()) this.#applyEvent(run, event);
+    const run = this.#runOf(down, isShifted ? SHIFT_MS : 0);
+    await run.start(this.#options.load, events.pop()!);
+    for (const event of events.reverse()) run.apply(event);
     this.#take(run);
-    if (own === undefined || this.#states.is(this.#identify(run).identity, state.number)) return run;
+    if (own === undefined || this.#states.is(this.#identify(run, state.origin!).identity, state.number))
+      return run;
     throw new BadProtocolError(
       isShifted
         ? `node ${state.node} reached another state when the same events occurred later. List every field that holds a time ` +
@@ -217,35 +283,34 @@ export class NodeStates {
     );
   }
 
-  #identify(run: NodeRun): { readonly identity: string; readonly image: DiskImage; readonly copy: unknown } {
+  #identify(
+    run: NodeRun,
+    { before, event }: Origin,
+  ): { readonly identity: string; readonly image: DiskImage; readonly copy: unknown } {
     const { name, nowMs, image, state } = run;
     const copy = this.#options.protocol.own?.copy(state, nowMs);
+    // The queues of a paused node cannot be compared, so it is identified by the way in which it came to pause.
+    const path = run.phase === 'idle' ? '' : `${before.number} ${keyOf(event)}`;
     return {
-      identity: `${name} ${this.#identities.of(copy ?? state, nowMs)} ${copy?.aliases} ${identityOfImage(image)}`,
+      identity: `${name} ${path} ${this.#identities.of(copy ?? state, nowMs)} ${copy?.aliases} ${identityOfImage(image)}`,
       image,
       copy,
     };
   }
 
-  #applyEvent(run: NodeRun, event: NodeEvent): boolean {
-    if (event.kind === 'time') return run.passTime();
-    if (event.kind === 'pass') return run.passMs(event.ms);
-    if (event.kind === 'frame') run.receive(this.#options.frames.bytesOf(event.frame), event.from);
-    return true;
-  }
-
-  #arrive(run: NodeRun, node: string, origin: NodeState['origin']): Omit<Step, 'isActive' | 'elapsedMs'> {
-    const taken = this.#take(run);
-    const { nextTimerMs } = run;
-    const { identity, image, copy } = this.#identify(run);
+  #stateOf(run: NodeRun, origin: Origin): NodeState {
+    const { identity, image, copy } = this.#identify(run, origin);
     const create = (number: number): NodeState => {
-      const isLeading = this.#options.protocol.isLeading(run.state);
+      const { name: node, phase, pending, nextTimerMs } = run;
       const state = {
         number,
         node,
+        index: origin.before.index,
+        phase,
+        pending,
         nextTimerMs,
-        isLeading,
-        ...(copy === undefined ? this.#viewOf(run) : { view: copy, broken: undefined }),
+        isLeading: this.#options.protocol.isLeading(run.state),
+        ...(copy === undefined && phase === 'idle' ? this.#viewOf(run) : { view: copy, broken: undefined }),
         image,
         origin,
         steps: new Map(),
@@ -253,8 +318,7 @@ export class NodeStates {
       this.#keep(state, run);
       return state;
     };
-    const next = this.at(this.#states.numberOf(identity, create));
-    return { next, ...taken, failure: taken.failure ?? next.broken };
+    return this.at(this.#states.numberOf(identity, create));
   }
 
   #viewOf({ state, name }: NodeRun): Pick<NodeState, 'view' | 'broken'> {
@@ -265,7 +329,7 @@ export class NodeStates {
     }
   }
 
-  #take(run: NodeRun): Omit<Step, 'next' | 'isActive' | 'elapsedMs'> {
+  #take(run: NodeRun): Output & Pick<Step, 'claims' | 'changes'> {
     const { frames, claims } = this.#options;
     const { sent: all, early } = run.takeSent();
     const sent = all.map(({ to, frame }) => ({ to, frame: frames.numberOf(frame) }));
@@ -276,10 +340,8 @@ export class NodeStates {
       sent: [...(before?.sent ?? []), ...after.sent],
       answers: [...(before?.answers ?? []), ...after.answers],
       facts: [...(before?.facts ?? []), ...written, ...after.facts],
-      early: before,
       claims: claims.take(),
       changes: run.changes.splice(0),
-      failure: run.failure,
     };
   }
 
@@ -325,9 +387,4 @@ export class NodeStates {
     const [oldest] = this.#runs.keys();
     this.#runs.delete(oldest!);
   }
-}
-
-function keyOf(event: NodeEvent): string {
-  if (event.kind === 'pass') return `${event.ms} ms`;
-  return event.kind === 'time' ? 'time' : `${event.frame} ${event.from}`;
 }

@@ -1,7 +1,7 @@
-import { minimize } from '../../../support/delta-debugging.ts';
-import type { Violation } from '../violation.ts';
-import { isViolation, type SmallWorld } from './small-world.ts';
-import type { WorldEvent } from './world-events.ts';
+import { minimize } from '../../../../support/delta-debugging.ts';
+import type { Violation } from '../../violation.ts';
+import { isViolation, type SmallWorld } from '../small-world.ts';
+import type { WorldEvent } from '../world-events.ts';
 
 /** Removes the events that a violation does not need, and the events that become impossible without them. */
 export function shorten(

@@ -1,12 +1,16 @@
-import type { StateChange } from '../../../../actors/core/inspection/trace.ts';
-import type { ActorSelection, ActorView } from '../../../../actors/core/inspection/views.ts';
-import { Node, type NodeState } from '../../../../actors/core/node.ts';
-import type { Clock, Random, World } from '../../../../actors/core/world.ts';
-import type { Journal, JournalKey } from '../../../../actors/storage/journal.ts';
-import { MemoryDisk, MemoryJournal } from '../../../../actors/storage/memory-journal.ts';
-import { type DiskListener, watchDisk } from '../watch/disk-watch.ts';
+import type { StateChange } from '../../../../../actors/core/inspection/trace.ts';
+import type { ActorSelection, ActorView } from '../../../../../actors/core/inspection/views.ts';
+import { Node, type NodeState } from '../../../../../actors/core/node.ts';
+import type { Timer } from '../../../../../actors/core/timers.ts';
+import type { Clock, Random, World } from '../../../../../actors/core/world.ts';
+import type { JournalKey } from '../../../../../actors/storage/journal.ts';
+import { MemoryDisk, MemoryJournal } from '../../../../../actors/storage/memory-journal.ts';
+import { type DiskListener, watchDisk } from '../../watch/disk-watch.ts';
+import type { Frames } from '../frames.ts';
+import type { LoadNode, OwnProtocol } from '../small-protocol.ts';
+import { Draws } from './draws.ts';
 import { type DiskImage, roundedMs } from './identity.ts';
-import type { LoadNode, OwnProtocol } from './small-protocol.ts';
+import type { NodeEvent, TaskKind, Unflushed } from './node-events.ts';
 
 /** A frame that a node has sent. */
 export interface SentFrame {
@@ -20,11 +24,15 @@ export interface WrittenRecord {
   readonly value: Uint8Array;
 }
 
+/** Whether a node has nothing to do, has crashed, or has paused before a task. */
+export type Phase = 'idle' | 'down' | TaskKind;
+
 export interface NodeRunOptions {
   readonly name: string;
   readonly nodes: readonly string[];
-  /** The disks to start from, or undefined for the node's first start. */
-  readonly image: DiskImage | undefined;
+  /** The disks to start from. */
+  readonly image: DiskImage;
+  readonly frames: Frames;
   readonly watchers: readonly DiskListener[];
   readonly own: Pick<OwnProtocol, 'run' | 'needsTime'> | undefined;
   /** Whether to record the changes of state values. */
@@ -41,21 +49,34 @@ const IDLE_TIMERS_MAX = 40;
 /** The maximum number of turns and flushes that one event may cause. */
 const RUNS_MAX = 1000;
 
+/** How long before its next timer a late node runs. */
+const MARGIN_MS = 0.1;
+
 /**
  * Runs a single node, using the same class as on threads, in a world that advances only on request. The
  * search delivers a frame or advances the clock, and the node then runs until it is idle and all its flushes
- * are complete.
+ * are complete, unless the event makes it pause or crash earlier.
  */
 export class NodeRun implements World {
   readonly random: Random;
   readonly clock: Clock;
-  readonly journal: Journal;
-  readonly store: Journal;
+  readonly journal: MemoryJournal;
+  readonly store: MemoryJournal;
   readonly inspect = undefined;
   readonly traceState: World['traceState'];
   /** The changes of state values that the caller has not removed yet. */
   readonly changes: StateChange[] = [];
   readonly name: string;
+  readonly draws: Draws;
+  /** The tasks that the last event has run. */
+  tasks: TaskKind[] = [];
+  /** The transactions that were waiting when the node crashed. */
+  unflushed: Unflushed | undefined;
+  phase: Phase = 'idle';
+  #event: NodeEvent = { kind: 'resume' };
+  /** The timers before the last event. */
+  #timers: readonly Timer[] = [];
+  readonly #frames: Frames;
   readonly #own: NodeRunOptions['own'];
   readonly #nodes: readonly string[];
   readonly #node: Node;
@@ -64,25 +85,25 @@ export class NodeRun implements World {
   readonly #turns: (() => void)[] = [];
   readonly #flushes: (() => void)[] = [];
   #nowMs: number;
-  #wakeUp: { readonly atMs: number; readonly run: () => void } | undefined;
+  #wakeUp: (() => void) | undefined;
   #sent: SentFrame[] = [];
   #written: WrittenRecord[] = [];
   #failure: unknown;
   /** The number of frames sent before the first flush completed. */
   #early: number | undefined;
 
-  constructor({ name, nodes, image, watchers, own, isTraced, shiftMs }: NodeRunOptions) {
+  constructor({ name, nodes, image, frames, watchers, own, isTraced, shiftMs }: NodeRunOptions) {
     this.#own = own;
-    this.#nowMs = (image?.nowMs ?? 0) + shiftMs;
+    this.#frames = frames;
+    this.#nowMs = image.nowMs + shiftMs;
     this.traceState = isTraced ? (change) => this.changes.push(change) : undefined;
     this.name = name;
     this.#nodes = nodes;
-    this.#starts = (image?.starts ?? 0) + 1;
-    this.random = constantRandom(nodes.indexOf(name), nodes.length, this.#starts);
-    if (image !== undefined) {
-      for (const disk of ['journal', 'store'] as const) {
-        for (const record of image[disk].from('')) this.#disks[disk].records.put(record);
-      }
+    this.#starts = image.starts + 1;
+    this.draws = new Draws(nodes.indexOf(name), nodes.length, this.#starts);
+    this.random = this.draws.random;
+    for (const disk of ['journal', 'store'] as const) {
+      for (const record of image[disk].from('')) this.#disks[disk].records.put(record);
     }
     this.#watch(watchers);
     this.journal = this.#journalOn(this.#disks.journal);
@@ -97,7 +118,8 @@ export class NodeRun implements World {
   }
 
   /** Loads the program and runs the actors' first turn. */
-  async start(load: LoadNode): Promise<void> {
+  async start(load: LoadNode, event: NodeEvent): Promise<void> {
+    this.#begin(event);
     const { journal, store, random, clock } = this;
     const memory = this.#starts === 1 ? 'new' : 'kept';
     const inject = this.#node.inject.bind(this.#node);
@@ -118,48 +140,72 @@ export class NodeRun implements World {
     this.#settle();
   }
 
-  /** Delivers a frame and runs the node until it is idle. */
-  receive(frame: Uint8Array, from: string): void {
+  /** Applies any event after the start. Returns false if only time has passed, without an effect. */
+  apply(event: NodeEvent): boolean {
+    this.#begin(event);
+    if (event.kind === 'time') return this.#passTime();
+    if (event.kind === 'pass') return this.#passMs(event.ms);
     // Copy the frame, because decoded messages are views into it and other runs receive the same frame.
-    this.#node.receive(frame.slice(), from);
+    if (event.kind === 'frame') this.#node.receive(this.#frames.bytesOf(event.frame).slice(), event.from);
     this.#settle();
+    return true;
   }
 
-  /**
-   * Advances the node's clock until a timer causes a send, a write or a state change. Returns false if no
-   * timer does.
-   */
-  passTime(): boolean {
-    const before = this.#activity();
-    for (let timers = 0; timers < IDLE_TIMERS_MAX && this.#wakeUp !== undefined; timers++) {
-      const { atMs, run } = this.#wakeUp;
-      this.#wakeUp = undefined;
-      this.#nowMs = atMs;
-      run();
-      this.#settle();
-      if (this.#activity() !== before) return true;
+  #begin(event: NodeEvent): void {
+    const { draws, crashesAt } = event;
+    this.#event = event;
+    this.#timers = this.state.timers;
+    this.tasks = [];
+    this.draws.beginEvent(draws);
+    if (crashesAt && 'type' in crashesAt)
+      this.#node.killAfter(crashesAt.sends, [crashesAt.type], () => this.#crash());
+  }
+
+  /** Advances the node's clock until a timer causes a send, a write or a state change. */
+  #passTime(): boolean {
+    for (let timers = 0; timers < IDLE_TIMERS_MAX; timers++) {
+      // The timers that are due already wait for the turn of a paused node.
+      const dueMs = firstDueMs(this.state.timers.filter((timer) => timer.dueMs > this.#nowMs));
+      if (dueMs === Number.POSITIVE_INFINITY) return false;
+      if (this.#wakeUpAt(dueMs)) return true;
     }
     return false;
   }
 
-  /** Advances the node's clock by `ms`. Returns whether a timer had an effect. */
-  passMs(ms: number): boolean {
-    const before = this.#activity();
+  #passMs(ms: number): boolean {
     this.#nowMs += ms;
-    const due = this.#wakeUp;
-    if (due !== undefined && roundedMs(due.atMs - this.#nowMs) <= 0) {
-      this.#wakeUp = undefined;
-      this.#nowMs = Math.max(this.#nowMs, due.atMs);
-      due.run();
-      this.#settle();
-    }
-    return this.#activity() !== before;
+    return roundedMs(this.nextTimerMs) <= 0 && this.#wakeUpAt(firstDueMs(this.state.timers));
+  }
+
+  /**
+   * Returns whether the timers had an effect. The node may have asked to wake up earlier, for a timer that it has
+   * cancelled since. Ignoring that gives equal states the same tasks.
+   */
+  #wakeUpAt(dueMs: number): boolean {
+    const [before, wasIdle, wakeUp] = [this.#activity(), this.phase === 'idle', this.#wakeUp];
+    this.#wakeUp = undefined;
+    this.#nowMs = Math.max(this.#nowMs, dueMs);
+    wakeUp?.();
+    this.#settle();
+    return !wasIdle || this.phase !== 'idle' || this.#activity() !== before;
+  }
+
+  /** The number of tasks that a paused node could run next. */
+  get pending(): number {
+    return this.#turns.length + this.#flushes.length;
+  }
+
+  /** If the last event has started a timer beside older ones, how much later it could have occurred. Otherwise 0. */
+  get slackMs(): number {
+    const { timers } = this.state;
+    const older = timers.filter((timer) => this.#timers.includes(timer));
+    const ms = roundedMs(firstDueMs(older) - this.#nowMs - MARGIN_MS);
+    return older.length < timers.length && Number.isFinite(ms) ? ms : 0;
   }
 
   /** The time until the node's next timer. */
   get nextTimerMs(): number {
-    const { timers } = this.#node.state;
-    return timers.reduce((next, { dueMs }) => Math.min(next, dueMs), Number.POSITIVE_INFINITY) - this.#nowMs;
+    return firstDueMs(this.state.timers) - this.#nowMs;
   }
 
   /**
@@ -241,7 +287,7 @@ export class NodeRun implements World {
 
   warn(): void {}
 
-  #journalOn(disk: MemoryDisk): Journal {
+  #journalOn(disk: MemoryDisk): MemoryJournal {
     const flush = (run: () => void) => {
       this.#early ??= this.#sent.length;
       run();
@@ -255,10 +301,9 @@ export class NodeRun implements World {
       return () => {};
     }
     // A node requests only one wake-up at a time, for its next timer.
-    const wakeUp = { atMs: this.#nowMs + ms, run };
-    this.#wakeUp = wakeUp;
+    this.#wakeUp = run;
     return () => {
-      if (this.#wakeUp === wakeUp) this.#wakeUp = undefined;
+      if (this.#wakeUp === run) this.#wakeUp = undefined;
     };
   }
 
@@ -267,13 +312,40 @@ export class NodeRun implements World {
    * sent first.
    */
   #settle(): void {
+    const { lateMs = 0, pausesAt, crashesAt } = this.#event;
+    this.#nowMs += lateMs;
     for (let runs = 0; runs < RUNS_MAX; runs++) {
-      const next = this.#turns.shift() ?? this.#flushes.shift();
-      if (next === undefined) return;
-      if (this.#own === undefined) next();
-      else this.#own.run(next);
+      if (this.phase === 'down') return;
+      this.phase = this.#nextPhase();
+      if (this.phase === 'idle' || this.tasks.length === pausesAt) return;
+      if (crashesAt && 'task' in crashesAt && crashesAt.task === this.tasks.length) this.#crash();
+      else this.#runTask(this.phase);
     }
     this.failed(new Error('the node never becomes idle, although it receives no input'));
+  }
+
+  #nextPhase(): TaskKind | 'idle' {
+    if (this.#turns.length === 0) return this.#flushes.length === 0 ? 'idle' : 'flush';
+    return this.tasks.length === 0 && this.#event.kind !== 'resume' ? 'input' : 'turn';
+  }
+
+  #runTask(kind: TaskKind): void {
+    const index = this.#event.kind === 'resume' && this.tasks.length === 0 ? (this.#event.first ?? 0) : 0;
+    const { length } = this.#turns;
+    const [task] = index < length ? this.#turns.splice(index, 1) : this.#flushes.splice(index - length, 1);
+    this.tasks.push(kind);
+    this.draws.beginTurn();
+    if (this.#own === undefined) task!();
+    else this.#own.run(task!);
+  }
+
+  #crash(): void {
+    const [journal, store] = this.#event.crashesAt!.kept ?? [];
+    this.unflushed = [this.journal.waiting, this.store.waiting];
+    this.phase = 'down';
+    this.#early ??= this.#sent.length;
+    this.journal.crash(journal);
+    this.store.crash(store);
   }
 
   #activity(): string {
@@ -285,14 +357,6 @@ export class NodeRun implements World {
   }
 }
 
-/**
- * Returns a random source that yields constants, so that states do not differ by how many numbers were drawn.
- * Each node has different constants, so that their timeouts differ. Integers from a large range serve as
- * names, so they also differ for each start of a node.
- */
-function constantRandom(node: number, nodes: number, starts: number): Random {
-  return {
-    next: () => node / nodes,
-    integer: (min, max) => Math.min(max, min + starts * nodes + node),
-  };
+function firstDueMs(timers: readonly Timer[]): number {
+  return timers.reduce((first, { dueMs }) => Math.min(first, dueMs), Number.POSITIVE_INFINITY);
 }

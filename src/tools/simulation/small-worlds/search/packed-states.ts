@@ -1,6 +1,6 @@
-import type { ClientHistories } from './client-histories.ts';
-import type { NodeStates } from './node-states.ts';
-import type { WorldState } from './world-state.ts';
+import type { ClientHistories } from '../client-histories.ts';
+import type { NodeStates } from '../nodes/node-states.ts';
+import type { WorldState } from '../world-state.ts';
 
 /** Numbers at or above this value are encoded in two characters. */
 const SMALL = 0x8000;
@@ -34,6 +34,11 @@ export class PackedStates {
     this.#put(state.crashes);
     this.#put(state.cuts);
     this.#put(state.reorders);
+    this.#put(state.batches);
+    this.#put(state.overlaps);
+    this.#put(state.retries);
+    this.#put(Number(state.hasOtherFaults));
+    this.#putFrames(state.requests);
     this.#put(state.past);
     this.#putFrames(state.held);
     for (const frames of state.links) this.#putFrames(frames);
@@ -43,7 +48,7 @@ export class PackedStates {
   unpack(packed: string, nodes: number): WorldState {
     this.#packed = packed;
     this.#next = 0;
-    const states = Array.from({ length: nodes }, () => this.#nodes.at(this.#read()));
+    const states = repeat(nodes, () => this.#nodes.at(this.#read()));
     const late = this.#read();
     const clients = this.#read();
     return {
@@ -57,9 +62,14 @@ export class PackedStates {
       crashes: this.#read(),
       cuts: this.#read(),
       reorders: this.#read(),
+      batches: this.#read(),
+      overlaps: this.#read(),
+      retries: this.#read(),
+      hasOtherFaults: this.#read() === 1,
+      requests: this.#readFrames(),
       past: this.#read(),
       held: this.#readFrames(),
-      links: Array.from({ length: nodes * nodes }, () => this.#readFrames()),
+      links: repeat(nodes * nodes, () => this.#readFrames()),
     };
   }
 
@@ -80,6 +90,13 @@ export class PackedStates {
 
   #readFrames(): readonly number[] {
     const length = this.#read();
-    return length === 0 ? EMPTY : Array.from({ length }, () => this.#read());
+    return length === 0 ? EMPTY : repeat(length, () => this.#read());
   }
+}
+
+/** `Array.from` is several times slower. */
+function repeat<Item>(count: number, create: () => Item): Item[] {
+  const items: Item[] = [];
+  while (items.length < count) items.push(create());
+  return items;
 }

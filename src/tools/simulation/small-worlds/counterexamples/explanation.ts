@@ -1,10 +1,10 @@
-import type { Violation } from '../violation.ts';
+import type { Violation } from '../../violation.ts';
+import type { NodeState, Step } from '../nodes/node-states.ts';
+import { afterSaved, isViolation, type SmallWorld } from '../small-world.ts';
+import type { WorldListener } from '../world.ts';
+import type { Link, WorldEvent } from '../world-events.ts';
+import { FROM_CLIENT, heldOf, type WorldState } from '../world-state.ts';
 import { ADVANCES, causeOf, consequencesOf, formatAction, type NodeAction } from './node-actions.ts';
-import type { Step } from './node-states.ts';
-import { afterSaved, isViolation, type SmallWorld } from './small-world.ts';
-import type { Next, WorldListener } from './world.ts';
-import type { Link, WorldEvent } from './world-events.ts';
-import { FROM_CLIENT, heldOf, type WorldState } from './world-state.ts';
 
 /** A violation and the actions that led to it. */
 export interface Explanation {
@@ -88,7 +88,12 @@ class ActionRecorder implements WorldListener {
       this.#frames = [frame];
       this.#from = from === FROM_CLIENT ? 'a client' : names[from];
       this.#sender = this.#heldSenders.get(frame);
-    } else if (event.kind === 'cut') this.#lose(event, links, event.from, event.to);
+    } else if (event.kind === 'lose') {
+      const link = this.#linkOf(event.from, event.to);
+      this.#addWithoutStep(event, links[link]!.slice(0, 1), event, this.#senders[link]!.splice(0, 1));
+    } else if ('fate' in event) this.#addWithoutStep(event, [], { from: FROM_CLIENT, to: event.node }, []);
+    else if (event.kind === 'start') for (const senders of this.#senders) senders.length = 0;
+    else if (event.kind === 'cut') this.#lose(event, links, event.from, event.to);
     else if (event.kind === 'cutOff')
       for (const other of this.#small.names.keys()) {
         this.#lose(event, links, event.node, other);
@@ -114,7 +119,7 @@ class ActionRecorder implements WorldListener {
       event,
       node: names[to]!,
       cause: causeOf(this.#small, event, frames),
-      senders: [names[from]!],
+      senders: [names[from] ?? 'a client'],
       consequences: [],
       claims: [],
       hasAnswered: false,
@@ -123,28 +128,28 @@ class ActionRecorder implements WorldListener {
     });
   }
 
-  steps(index: number, step: Step, next: Next): void {
+  steps(before: NodeState, step: Step, isViolation: boolean): void {
+    const { index, node } = before;
     const event = this.#event;
     // When time advances at all nodes, only some of them act.
-    if (event.kind === 'pass' && !step.isActive && !isViolation(next)) return;
+    if (event.kind === 'pass' && !step.isActive && !isViolation) return;
     if (event.kind === 'idle' && index > 0) return;
     const { names } = this.#small;
-    const node = names[index]!;
     const action: NodeAction = {
       event,
       node: event.kind === 'idle' ? 'every node' : node,
-      cause: causeOf(this.#small, event, this.#frames, step.elapsedMs),
+      cause: causeOf(this.#small, event, this.#frames, before, step.elapsedMs),
       senders: this.#from === undefined ? [] : [this.#from],
-      consequences: consequencesOf(this.#small, event, step),
+      consequences: consequencesOf(this.#small, event, before, step),
       claims: step.claims,
       hasAnswered: step.answers.length > 0,
-      isViolation: isViolation(next),
+      isViolation,
       causes: [this.#last.get(node), this.#sender].filter((cause) => cause !== undefined),
     };
     this.actions.push(action);
     this.#last.set(node, action);
     if (action.isViolation) return;
-    for (const { to } of step.sent) this.#senders[this.#linkOf(index, names.indexOf(to))]!.push(action);
+    for (const { to } of step.sent) this.#senders[this.#linkOf(index, names.indexOf(to))]?.push(action);
   }
 
   #linkOf(from: number, to: number): number {
@@ -166,7 +171,7 @@ function causesOf({ invariant }: Violation, actions: readonly NodeAction[]): rea
   const isPart = (action: NodeAction) =>
     action === end ||
     contradicts(action) ||
-    ['cut', 'cutOff', 'hold'].includes(action.event.kind) ||
+    ['cut', 'cutOff', 'lose', 'hold'].includes(action.event.kind) ||
     (invariant === 'linearizable' && action.hasAnswered);
   const shown = new Set(actions.filter(isPart).reverse());
   // The set grows during the iteration.
@@ -219,7 +224,8 @@ function addTo(lines: Line[], { action, rank }: Line): void {
   if (before !== undefined && before.action.event === action.event) {
     // Merge two steps of one event, in which a client opens a session and then sends its operation.
     const consequences = [...before.action.consequences, ...action.consequences];
-    lines[index] = { action: { ...action, consequences }, rank: Math.min(rank, before.rank) };
+    lines.splice(index, 1);
+    lines.push({ action: { ...action, consequences }, rank: Math.min(rank, before.rank) });
   } else if (before !== undefined && isCollecting(before.action, action)) {
     // The first action had no visible effect, so show both on one line.
     lines.splice(index, 1);

@@ -1,13 +1,14 @@
-import { CLIENTS } from '../../../../actors/core/host.ts';
-import type { FrameEvent, TraceEvent, TraceRecord } from '../../../../actors/core/inspection/trace.ts';
-import type { ActorSelection, ActorView } from '../../../../actors/core/inspection/views.ts';
-import { messageTypesOf } from '../../../../actors/encoding/codec.ts';
-import type { RunOutcome } from '../../../traces/trace.ts';
-import type { NodeState, Step } from './node-states.ts';
-import { afterSaved, isViolation, type SmallWorld } from './small-world.ts';
-import type { WorldListener } from './world.ts';
-import type { WorldEvent } from './world-events.ts';
-import { busyLinks, type HeldFrame, heldOf, type WorldState } from './world-state.ts';
+import { CLIENTS } from '../../../../../actors/core/host.ts';
+import type { FrameEvent, TraceEvent, TraceRecord } from '../../../../../actors/core/inspection/trace.ts';
+import type { ActorSelection, ActorView } from '../../../../../actors/core/inspection/views.ts';
+import { messageTypesOf } from '../../../../../actors/encoding/codec.ts';
+import type { RunOutcome } from '../../../../traces/trace.ts';
+import { lostResponseOf } from '../event-steps.ts';
+import type { NodeState, Step } from '../nodes/node-states.ts';
+import { afterSaved, isViolation, type SmallWorld } from '../small-world.ts';
+import type { WorldListener } from '../world.ts';
+import type { WorldEvent } from '../world-events.ts';
+import { busyLinks, type HeldFrame, heldOf, requestsOf, type WorldState } from '../world-state.ts';
 
 /** The events of an exploration in the form that the inspector shows. */
 export interface EventTrace {
@@ -20,7 +21,7 @@ export interface EventTrace {
 /** Replays events, and records them as a trace. */
 export async function traceEvents(small: SmallWorld, events: readonly WorldEvent[]): Promise<EventTrace> {
   const tracer = new Tracer(small);
-  await tracer.start();
+  if (events[0]?.kind !== 'start') await tracer.start();
   small.world.listener = tracer;
   let state = small.start;
   let outcome: RunOutcome = { violated: false };
@@ -47,6 +48,8 @@ const CLIENT = -1;
 /** An exploration has an order of events but no common time. This duration suits the inspector's timeline. */
 const STEP_MS = 5;
 
+const LOST: FrameEvent = { event: 'drop', reason: 'lost' };
+
 class Tracer implements WorldListener {
   readonly records: TraceRecord[] = [];
   /** The states of the nodes at each record. */
@@ -56,7 +59,7 @@ class Tracer implements WorldListener {
   readonly #inFlight = new Map<string, string[]>();
   #nodes: readonly NodeState[];
   #atMs = 0;
-  #hasCrashed = false;
+  #event: WorldEvent = { kind: 'start' };
 
   constructor(small: SmallWorld) {
     this.#small = small;
@@ -76,7 +79,7 @@ class Tracer implements WorldListener {
   }
 
   happens(state: WorldState, event: WorldEvent): void {
-    this.#hasCrashed = event.kind === 'crash' || ('losesFlush' in event && event.losesFlush === true);
+    this.#event = event;
     const queued = queuedIn(state).filter(({ from, to }) =>
       'from' in event
         ? from === event.from && to === event.to
@@ -86,37 +89,53 @@ class Tracer implements WorldListener {
     else if (event.kind === 'release') this.#arrive(heldOf(state.held[event.index]!));
     else if (event.kind === 'hold' && event.isCopy) this.#frame({ event: 'send' }, queued[0]!);
     else if (event.kind === 'cut' || event.kind === 'cutOff')
-      for (const frame of queued) this.#frame({ event: 'drop', reason: 'lost' }, frame);
-    else if (event.kind === 'ask') {
+      for (const frame of queued) this.#frame(LOST, frame);
+    else if (event.kind === 'lose') this.#frame(LOST, queued[0]!);
+    else if ('operation' in event) {
       const { operations, frames, names } = this.#small;
       const { role, client, message } = operations[event.operation]!;
-      const frame = frames.numberOfMessage(`${names[event.node]}/${role}`, client, message);
+      const repeated = requestsOf(state).find(({ operation }) => operation === event.operation);
+      const frame =
+        repeated?.frame ?? frames.numberOfMessage(`${names[event.node]}/${role}`, client, message);
       const request = { frame, from: CLIENT, to: event.node };
       for (let copies = event.isRepeated ? 2 : 1; copies > 0; copies--)
         this.#frame({ event: 'send' }, request);
-      this.#arrive(request);
+      if (event.fate === 'lost') this.#frame(LOST, request);
+      else if (event.fate === undefined) this.#arrive(request);
     }
   }
 
-  steps(from: number, { next, changes, sent, answers, isActive }: Step): void {
-    const { node, image } = next;
-    const isFirstOfEvent = this.records.at(-1)?.event !== 'deliver' || this.#hasCrashed;
+  steps(before: NodeState, step: Step): void {
+    const { next, changes, sent, answers, isActive, hasCrashed } = step;
+    const { node, image, index: from } = next;
+    const isDown = next.phase === 'down';
+    const isFirstOfEvent = this.records.at(-1)?.event !== 'deliver' || hasCrashed;
     if (isActive && isFirstOfEvent) this.#atMs += STEP_MS;
-    if (this.#hasCrashed) this.#add({ event: 'crash', node, life: image.starts - 1, reason: 'killed' });
+    if (isActive && before.phase === 'down')
+      this.#add({ event: 'start', node, life: before.image.starts + 1 });
     this.#nodes = this.#nodes.with(from, next);
-    if (this.#hasCrashed) this.#add({ event: 'start', node, life: image.starts });
+    if (hasCrashed && !isDown) {
+      this.#add({ event: 'crash', node, life: image.starts - 1, reason: 'killed' });
+      this.#add({ event: 'start', node, life: image.starts });
+    }
     // The step may have changed only a context, which the last record must then show.
     this.states[this.states.length - 1] = this.#nodes;
     for (const change of changes) this.#add({ event: 'state', node, ...change });
     for (const { to, frame } of sent)
       this.#frame({ event: 'send' }, { frame, from, to: this.#small.names.indexOf(to) });
     for (const frame of answers) this.#frame({ event: 'send' }, { frame, from, to: CLIENT });
-    for (const frame of answers) this.#arrive({ frame, from, to: CLIENT });
+    if (hasCrashed && isDown) this.#add({ event: 'crash', node, life: image.starts, reason: 'killed' });
+    for (const [index, frame] of answers.entries())
+      if (index === lostResponseOf(this.#event, step)) this.#frame(LOST, { frame, from, to: CLIENT });
+      else this.#arrive({ frame, from, to: CLIENT });
   }
 
   #arrive(frame: HeldFrame): void {
     this.#atMs += STEP_MS;
-    this.#frame({ event: 'deliver' }, frame);
+    this.#frame(
+      this.#nodes[frame.to]?.phase === 'down' ? { event: 'drop', reason: 'down' } : { event: 'deliver' },
+      frame,
+    );
   }
 
   #frame(event: FrameEvent, { frame, ...link }: HeldFrame): void {
@@ -125,7 +144,7 @@ class Tracer implements WorldListener {
     const key = `${from} ${to} ${frame}`;
     const ids = this.#inFlight.get(key) ?? [];
     this.#inFlight.set(key, ids);
-    const id = event.event === 'send' ? String(this.records.length) : ids.shift()!;
+    const id = event.event === 'send' ? String(this.records.length) : (ids.shift() ?? '');
     if (event.event === 'send') ids.push(id);
     const bytes = frames.bytesOf(frame);
     this.#add({ ...event, id, from, to, bytes: bytes.byteLength, messages: messageTypesOf(bytes) });

@@ -1,0 +1,245 @@
+import { types } from 'node:util';
+import { Violation } from '../../violation.ts';
+import { Deadlock } from '../deadlock.ts';
+import { EventSteps } from '../event-steps.ts';
+import type { PossibleFaults } from '../small-protocol.ts';
+import type { SmallWorld } from '../small-world.ts';
+import { type EventAtNode, nodeOfEvent, type WorldEvent } from '../world-events.ts';
+import type { WorldState } from '../world-state.ts';
+import { type LeftOut, Limits, type Space } from './bounds.ts';
+import { Choices } from './choices.ts';
+import { PackedStates } from './packed-states.ts';
+import { Variations } from './variations.ts';
+
+/** The events by which a state was first reached, as a linked list that starts with the last event. */
+export interface Trail {
+  readonly before: Trail | undefined;
+  readonly event: WorldEvent;
+  readonly depth: number;
+}
+
+interface Visit {
+  readonly state: string;
+  readonly trail: Trail | undefined;
+  /** The sleep set: the events that need not be explored in this state, as bits from {@link slotOf}. */
+  readonly sleep: number;
+  /** If the state was explored before, the events that were asleep then. Only these are explored now. */
+  readonly only: number | undefined;
+}
+
+export interface SearchOptions {
+  readonly faults: PossibleFaults;
+  /** Whether to explore independent events in only one order. */
+  readonly reduces: boolean;
+}
+
+export interface SearchProgress {
+  /** The number of distinct states reached and checked. */
+  readonly states: number;
+  /** The number of events explored. */
+  readonly events: number;
+  /** The length of the longest path. */
+  readonly depth: number;
+  /**
+   * At index n, the number of states that need n surprises to reach. Includes only fully explored values of
+   * n.
+   */
+  readonly bySurprises: readonly number[];
+}
+
+export interface Finding {
+  readonly violation: Violation;
+  readonly trail: Trail;
+}
+
+/** The result of a search, which changes while the search runs. */
+export interface SearchResult extends SearchProgress {
+  states: number;
+  events: number;
+  depth: number;
+  readonly bySurprises: number[];
+  readonly space: Space;
+  readonly leftOut: LeftOut;
+  /** Whether all states within the bounds were explored. */
+  isWhole: boolean;
+  found?: Finding;
+  /** The first deadlock, if that is no violation. */
+  deadlock?: Finding;
+}
+
+/** The work of one call to `advance`, in events. Basic runs get more, because they show most bugs. Running a node costs about as much as `perNodeStep` events. */
+const WORK = { basic: 2000, other: 700, perNodeStep: 100 };
+
+/**
+ * Explores every state once, in order of fewest surprises and then fewest events, so that the first violation
+ * has a short path.
+ */
+export class Search {
+  readonly result: SearchResult;
+  readonly #small: SmallWorld;
+  readonly #packed: PackedStates;
+  readonly #limits: Limits;
+  readonly #choices: Choices;
+  /** Undefined for basic runs. */
+  readonly #variations: Variations | undefined;
+  /** Whether sleep sets are used. The order of events matters for surprises, and for the bounds that variations share. */
+  readonly #reduces: boolean;
+  /** All states reached so far, with their sleep sets. */
+  readonly #seen = new Map<string, number>();
+  /** The states with the current number of surprises. */
+  #visits: Visit[] = [];
+  readonly #slices: AsyncGenerator<void>;
+  #workMax = 0;
+
+  constructor(small: SmallWorld, space: Space, { faults, reduces }: SearchOptions) {
+    const limits = new Limits(space);
+    this.result = {
+      space,
+      states: 0,
+      events: 0,
+      depth: 0,
+      bySurprises: [],
+      leftOut: limits.leftOut,
+      isWhole: false,
+    };
+    this.#small = small;
+    this.#packed = new PackedStates(small.nodes, small.world.clients);
+    this.#limits = limits;
+    this.#choices = new Choices(small, limits, faults);
+    this.#variations = space.isBasic ? undefined : new Variations(limits, faults, small.frames);
+    this.#reduces = reduces && space.isBasic && space.surprises === undefined;
+    this.#slices = this.#run();
+  }
+
+  /** Continues the search for a fixed amount of work. Returns whether it has ended. */
+  async advance(): Promise<boolean> {
+    this.#workMax = this.#work + (this.result.space.isBasic ? WORK.basic : WORK.other);
+    return (await this.#slices.next()).done === true;
+  }
+
+  get #work(): number {
+    return this.result.events + WORK.perNodeStep * this.#small.nodes.steps;
+  }
+
+  async *#run(): AsyncGenerator<void> {
+    const { result } = this;
+    this.#admit({ state: this.#packed.pack(this.#small.start), trail: undefined, sleep: 0, only: undefined });
+    let [before, earlier]: [Visit[], Visit[]] = [[], []];
+    for (let count = 0; count <= (result.space.surprises ?? 0); count++) {
+      for (const weight of [2, 1, 0] as const) {
+        yield* this.#explore([this.#visits, before, earlier][weight]!, weight);
+        if (result.found !== undefined) return;
+      }
+      result.bySurprises.push(this.#visits.length);
+      [before, earlier] = [this.#visits, before];
+      if (before.length + earlier.length === 0) break;
+      this.#visits = [];
+    }
+    result.isWhole = true;
+  }
+
+  /** Explores the events that cost `weight` surprises. For 0, `visits` grows during the iteration. */
+  async *#explore(visits: readonly Visit[], weight: 0 | 1 | 2): AsyncGenerator<void> {
+    const { result } = this;
+    const {
+      world,
+      nodes,
+      names: { length },
+    } = this.#small;
+    const mayDeviate = weight === 2 || result.space.surprises === undefined;
+    for (const { state: packed, trail, sleep, only } of visits) {
+      const state = this.#packed.unpack(packed, length);
+      const events = this.#eventsOf(state, weight, trail === undefined);
+      const isNew = newEventFilter();
+      let asleep = sleep;
+      // The array grows during the iteration.
+      for (const event of events) {
+        const slot = this.#reduces ? slotOf(event, length) : 0;
+        if ((slot & asleep) !== 0 || (only !== undefined && (slot & only) === 0)) continue;
+        if (this.#work >= this.#workMax) yield;
+        const steps = new EventSteps(nodes, event);
+        const after = world.after(state, event, steps);
+        const reached = types.isPromise(after) ? await after : after;
+        result.events += 1;
+        if (reached === undefined) continue;
+        const further: Trail = { before: trail, event, depth: (trail?.depth ?? 0) + 1 };
+        if (reached instanceof Violation) {
+          if (this.#endsWith({ violation: reached, trail: further })) return;
+          continue;
+        }
+        // An event and its variation may both count toward one bound.
+        if (!this.#limits.contains(reached)) continue;
+        if (this.#variations)
+          events.push(...this.#variations.of(state, event, steps, mayDeviate).filter(isNew));
+        // Events that clients can observe are not independent.
+        const inherited =
+          slot !== 0 && reached.clients === state.clients ? asleep & ~dependentOn(event, length) : 0;
+        this.#admit({ state: this.#packed.pack(reached), trail: further, sleep: inherited, only: undefined });
+        asleep |= slot;
+      }
+    }
+  }
+
+  #eventsOf(state: WorldState, weight: 0 | 1 | 2, isFirst: boolean): WorldEvent[] {
+    const events = weight === 0 ? this.#choices.course(state) : this.#choices.surprises(state, weight);
+    if (isFirst && weight !== 1 && this.#small.isFresh && this.#variations) events.push({ kind: 'start' });
+    return events;
+  }
+
+  /** Records a finding, and returns whether it ends the search. */
+  #endsWith(finding: Finding): boolean {
+    const isNote = finding.violation instanceof Deadlock && !this.#small.protocol.own?.deadlockFree;
+    this.result[isNote ? 'deadlock' : 'found'] ??= finding;
+    return !isNote;
+  }
+
+  /** Queues a state if it is new, or if some of its previously sleeping events are now awake. */
+  #admit(visit: Visit): void {
+    const slept = this.#seen.get(visit.state);
+    const awake = slept === undefined ? undefined : slept & ~visit.sleep;
+    if (awake === 0) return;
+    this.#seen.set(visit.state, slept === undefined ? visit.sleep : slept & visit.sleep);
+    this.#visits.push(awake === undefined ? visit : { ...visit, only: awake });
+    this.result.states = this.#seen.size;
+    this.result.depth = Math.max(this.result.depth, visit.trail?.depth ?? 0);
+  }
+}
+
+/** The draws of an event may be varied before or after anything else, with the same result. */
+function newEventFilter(): (event: WorldEvent) => boolean {
+  let known: Set<string> | undefined;
+  return (event) => {
+    if (event.draws === undefined) return true;
+    known ??= new Set();
+    return known.size < known.add(JSON.stringify([event.draws, { ...event, draws: undefined }])).size;
+  };
+}
+
+/*
+ * Events at different nodes are independent: they lead to the same state in any order, so exploring one order
+ * is enough (sleep sets; Godefroid, 1996). Once an event has been explored in a state, it sleeps in the
+ * successors reached by that state's other events, until another event occurs at its node. This reduces the
+ * number of events explored, not the number of states. When a state is reached again, the events that were
+ * asleep before but are now awake are explored.
+ */
+
+/** Returns the sleep set bit of an event, or 0 for the few kinds of events that are always explored. */
+export function slotOf(event: WorldEvent, nodes: number): number {
+  if (event.losesFlush === true) return 0;
+  if (event.kind === 'deliver') return 1 << (event.from * nodes + event.to);
+  return event.kind === 'time' ? 1 << (event.node * nodes + event.node) : 0;
+}
+
+/**
+ * Returns the events that this event wakes: the events at the same node and, for a timer, all other timers,
+ * which share a bound.
+ */
+export function dependentOn(event: WorldEvent, nodes: number): number {
+  const at = nodeOfEvent(event as EventAtNode);
+  let bits = 0;
+  for (let other = 0; other < nodes; other++) {
+    bits |= 1 << (other * nodes + at);
+    if (event.kind === 'time') bits |= 1 << (other * nodes + other);
+  }
+  return bits;
+}

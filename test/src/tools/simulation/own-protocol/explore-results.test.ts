@@ -1,0 +1,227 @@
+import { expect } from 'chai';
+import { send, sendEarly } from 'synod/runtime';
+import {
+  type ExploreOptions,
+  experiment,
+  exploreProtocol,
+  exploreSmallWorld,
+  type ProtocolDefinition,
+  replaySmallWorld,
+} from 'synod/simulation';
+import { traceSmallWorld } from '../../../../../src/tools/simulation/small-worlds/explore.ts';
+import { rejectionOf } from '../../../../errors.ts';
+import { moduleBeside } from '../../../../files.ts';
+import type { Any } from '../../../actor-system/functions/harness.ts';
+import { does, peers, ricartAgrawala, store } from './classics.ts';
+
+const go = (type = 'go') => ({ to: '0/peer', message: { type } });
+const ok = ({ from }: Any) => send(from, { type: 'ok' });
+const counts = ({ actors }: Any): number[] => actors('peer').map(({ context }: Any) => context.n);
+const define = (config: object, changes: Partial<ProtocolDefinition>) =>
+  peers(config, { n: 0 }, { sizes: [2], faults: [], ...changes });
+const explore = (
+  config: object,
+  changes: Partial<ProtocolDefinition>,
+  options: Partial<ExploreOptions> = {},
+) => exploreSmallWorld({ protocol: define(config, changes), ...options });
+const counting = { on: { go: does((self, event) => ++self.n && ok(event)) } };
+
+describe('a counterexample', () => {
+  const add = does((self) => ++self.n);
+  /** In each protocol, a counter reaches 2 only in the way that the text describes. */
+  const cases: Record<string, [config: object, changes: Partial<ProtocolDefinition>, bound?: string]> = {
+    'leaves that for its next turn': [
+      { on: { go: does(({ n, me }, event) => [ok(event), n === 0 && send(me, { type: 'add' })]), add } },
+      { operations: [go(), go()] },
+      'batches',
+    ],
+    'which never receives it': [counting, { faults: ['client-loss'] }, 'retries'],
+    'does not yet receive go': [
+      {
+        on: {
+          go: does((self, event) => [Object.assign(self, { n: 2 * self.n }), ok(event)]),
+          add: counting.on.go,
+        },
+      },
+      { operations: [go(), go('add')], faults: ['reordering'] },
+      'reorders',
+    ],
+    'crashes before its next flush': [
+      {
+        on: {
+          go: does((self, event) =>
+            self.n > 0
+              ? ok(event)
+              : [store({ n: ++self.n }), sendEarly('1/peer', { type: 'add' }), ok(event)],
+          ),
+          add,
+        },
+      },
+      { faults: ['crash'] },
+      'crashes',
+    ],
+    'starts; draws': [
+      { entry: does((self) => Object.assign(self, { n: self.random.integer(0, 7) === 6 ? 2 : 0 })).actions },
+      {},
+    ],
+  };
+
+  for (const [text, [config, changes, bound]] of Object.entries(cases))
+    it(`shows a node that "${text}", can be replayed and traced, and needs its bound`, async () => {
+      const protocol = define(config, {
+        ...changes,
+        invariants: { small: (state) => !counts(state).includes(2) },
+      });
+      for (const surprises of [2, undefined]) {
+        const settings = {
+          protocol,
+          surprises,
+          ...(bound === 'reorders' && { retries: 0 }),
+          ...(bound === 'retries' && { batches: 0 }),
+        };
+        const { story, events } = (await exploreSmallWorld(settings)).found!;
+        expect(story.lines.join('\n')).to.include(text);
+        expect(story.lines.at(-1)).to.match(/peer sets n: \d → 2/);
+        expect(await replaySmallWorld({ protocol }, JSON.parse(JSON.stringify(events)))).to.deep.equal(story);
+        expect((await traceSmallWorld({ protocol }, events)).outcome).to.include({ invariant: 'small' });
+        if (bound)
+          expect(await exploreSmallWorld({ ...settings, [bound]: 0 })).to.include({
+            isWhole: true,
+            found: undefined,
+          });
+      }
+    });
+
+  it('ends on the node whose timer violates the invariant, although other timers fire with it', async () => {
+    const { found } = await explore(
+      { after: { 10: add } },
+      { sizes: [3], operations: [], invariants: { second: (state) => counts(state)[1] === 0 } },
+      { surprises: 0 },
+    );
+    expect(found!.story.lines.at(-1)).to.equal('1 advances its clock by 10 ms; peer sets n: 0 → 1');
+  });
+});
+
+describe('an exploration', () => {
+  it('tries four small draws of a turn, ends a loop that rejects numbers, and names the other draws', async () => {
+    const seen = new Set<number>();
+    const toss = does((self, event) => {
+      self.n = [1, 2, 4, 8, 16].reduce((sum, bit) => sum + bit * self.random.integer(0, 1), 0);
+      while (self.random.integer(0, 20) !== 7);
+      return ok(event);
+    });
+    const { caveats } = await explore(
+      { on: { go: toss } },
+      { invariants: { collect: (state) => void seen.add(counts(state)[0]! % 16) } },
+      { surprises: 0 },
+    );
+    expect(seen.size).to.equal(16);
+    expect(caveats.join()).to.include('other random numbers').and.include('cost 2 surprises');
+  });
+
+  it('resolves with a caveat if only the basic runs fit', async () => {
+    const [module, options] = [
+      moduleBeside('./lazy-register', import.meta.url),
+      { anyOrder: true, operations: 1, timers: 1, crashes: 1 },
+    ];
+    const { passes } = await exploreProtocol(module, options);
+    const { isWhole, caveats } = await exploreProtocol(module, { ...options, statesMax: passes[0]!.states });
+    expect([isWhole, caveats.join().includes('only the basic runs are complete')]).to.deep.equal([
+      false,
+      true,
+    ]);
+    expect(
+      (await rejectionOf(exploreProtocol(module, { ...options, crashes: 9, statesMax: 1 }))).code,
+    ).to.equal('SYNOD_BAD_OPTION');
+  });
+
+  it('must reach each situation in `sometimes`', async () => {
+    const reaches = (n: number) => (state: Any) => counts(state).includes(n);
+    expect((await explore(counting, { sometimes: { one: reaches(1) } })).found).to.equal(undefined);
+    const { found } = await explore(counting, { sometimes: { one: reaches(1), nine: reaches(9) } });
+    expect(found!.story.violation!.message).to.equal('sometimes: no run within the bounds reaches "nine"');
+    expect((await rejectionOf(explore(counting, { sometimes: { list: counts as Any } }))).code).to.equal(
+      'SYNOD_BAD_PROTOCOL',
+    );
+  });
+});
+
+describe('a deadlock', () => {
+  it('is a note with its path unless the protocol claims to have none', async () => {
+    const { found, caveats } = await exploreSmallWorld({
+      protocol: ricartAgrawala('both defer', {}),
+      surprises: 1,
+    });
+    expect(found).to.equal(undefined);
+    expect(caveats[0]).to.match(
+      /^deadlock: .*enter at node 0 and enter at node 1.*\n {2}0 is asked to enter/,
+    );
+  });
+
+  const remember = does((self, { from }) => Object.assign(self, { from }));
+  const respond = does((self) => self.from && ok(self));
+
+  it('includes a repetition that causes only ignored messages', async () => {
+    const { found } = await explore(
+      { on: { go: does(() => send('1/peer', { type: 'ping' })) } },
+      { deadlockFree: true },
+    );
+    expect(found!.story.violation!.invariant).to.equal('deadlock');
+  });
+
+  for (const [title, [config, changes, options]] of Object.entries<
+    [object, Partial<ProtocolDefinition>, Partial<ExploreOptions>]
+  >({
+    'a timer beyond the bound': [{ on: { go: remember }, after: { 10: respond } }, {}, { timers: 0 }],
+    'an operation beyond the bound': [
+      { on: { go: remember, end: respond } },
+      { operations: [go(), go('end')] },
+      { operations: 1 },
+    ],
+    'a repetition beyond the bound': [
+      { on: { go: does((self, event) => ++self.n > 1 && ok(event)) } },
+      {},
+      { retries: 0 },
+    ],
+    'a repetition with another draw': [
+      { on: { go: does(({ random }, event) => random.integer(0, 1) === 0 && ok(event)) } },
+      {},
+      {},
+    ],
+    'a message that was lost': [
+      {
+        on: {
+          go: does(
+            (self, { from }) =>
+              !self.from && Object.assign(self, { from }) && send('1/peer', { type: 'ping' }),
+          ),
+          ping: does((_, event) => ok(event)),
+          ok: respond,
+        },
+      },
+      { faults: ['loss', 'crash', 'client-loss'] },
+      {},
+    ],
+  }))
+    it(`is not a wait for ${title}`, async () => {
+      expect(await explore(config, { ...changes, deadlockFree: true }, options)).to.include({
+        isWhole: true,
+        found: undefined,
+      });
+    });
+});
+
+describe('the simulator', () => {
+  it('restarts nodes only if the protocol lists a kind of crash', async () => {
+    for (const fault of ['delay', 'bomb'] as const) {
+      const events = new Set<string>();
+      await experiment({
+        protocol: define(counting, { faults: [fault] }),
+        seed: 1,
+        stormMs: 0,
+        trace: ({ event }) => void events.add(event),
+      });
+      expect(events.has('crash')).to.equal(fault === 'bomb');
+    }
+  });
+});
