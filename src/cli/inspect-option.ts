@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { type InspectorOptions, InspectorServer } from '../tools/inspector/server.ts';
+import { InspectorServer } from '../tools/inspector/server.ts';
 import type { Session } from '../tools/inspector/session.ts';
 import { integer } from './option-values.ts';
 
@@ -27,19 +27,11 @@ export function withInspect(command: Command, description: string): Command {
     );
 }
 
-/** Starts the inspector server and prints its URL. */
-export async function openPage(
-  session: Session,
-  { port, host }: InspectArguments,
-  output: NodeJS.WritableStream = process.stdout,
-): Promise<InspectorServer> {
-  const options: InspectorOptions = {
+export function startPage(session: Session, { port, host }: InspectArguments): Promise<InspectorServer> {
+  return InspectorServer.open(session, {
     ...(port !== undefined && { port }),
     ...(host !== undefined && { host }),
-  };
-  const server = await InspectorServer.open(session, options);
-  output.write(`${server.url}\n`);
-  return server;
+  });
 }
 
 /** Serves the inspector until `signal` is aborted. */
@@ -48,7 +40,8 @@ export async function showPage(
   options: InspectArguments,
   signal: AbortSignal,
 ): Promise<void> {
-  await using _ = await openPage(session, options);
+  await using server = await startPage(session, options);
+  process.stdout.write(`${server.url}\n`);
   process.stderr.write('synod: open this URL in a browser. Press Ctrl-C to stop\n');
   if (signal.aborted) return;
   await new Promise((resolve) => signal.addEventListener('abort', resolve, { once: true }));

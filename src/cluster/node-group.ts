@@ -23,6 +23,7 @@ import { type BadLinkOptions, LinkControls, type LinkEndpoint, type LinkOptions 
 import { Monitoring } from './metrics/monitoring.ts';
 import { Restarter } from './restarter.ts';
 import { Topology } from './topology.ts';
+import { WatchdogReports } from './watchdog-reports.ts';
 
 /** Callbacks for events in a cluster. */
 export interface ClusterEvents {
@@ -84,6 +85,7 @@ export abstract class NodeGroup implements AsyncDisposable {
   readonly #restartsMax: number;
   /** The restarters of the nodes that should be running. */
   readonly #restarters = new Map<string, Restarter>();
+  readonly #watchdogs = new WatchdogReports();
   protected readonly calls = new CallScope(() => this.gateway.hold());
   readonly #links: LinkControls;
   readonly #monitoring = new Monitoring();
@@ -131,6 +133,11 @@ export abstract class NodeGroup implements AsyncDisposable {
   /** Not for direct use. */
   static monitoringOf(group: NodeGroup): Monitoring {
     return group.#monitoring;
+  }
+
+  /** Not for direct use. */
+  static watchdogsOf(group: NodeGroup): Pick<WatchdogReports, 'trace'> {
+    return group.#watchdogs;
   }
 
   /** Not for direct use. Passes the listener of {@link inspect} on to the source of the events of users' actors. */
@@ -268,6 +275,9 @@ export abstract class NodeGroup implements AsyncDisposable {
     checkOption(callback, listener, 'listener');
     this.host.inspect(listener);
     this.#inspectHosted?.(listener);
+    this.#watchdogs.inspect(listener);
+    // This fails only if the cluster closes meanwhile.
+    if (listener !== undefined && this.#watchdogs.needsCharts) this.charts().catch(() => {});
   }
 
   /**
@@ -286,7 +296,7 @@ export abstract class NodeGroup implements AsyncDisposable {
   charts(): Promise<Readonly<Record<string, Chart>>> {
     return this.calls.run('reading the statecharts', async () => {
       const charts = await Promise.all(this.host.nodes.map((name) => this.host.charts(name)));
-      return Object.assign({}, ...charts);
+      return this.#watchdogs.addTo(Object.assign({}, ...charts));
     });
   }
 
@@ -297,12 +307,21 @@ export abstract class NodeGroup implements AsyncDisposable {
   actors(selection: ActorSelection = {}): Promise<Readonly<Record<string, readonly ActorView[]>>> {
     return this.calls.run('listing the actors', async () => {
       checkOptions(ACTOR_SELECTION, selection);
+      if (this.#watchdogs.needsCharts) await this.charts();
       const { nodes } = this.host;
-      const views = await Promise.all(nodes.map((name) => this.host.actors(name, selection)));
+      const views = await Promise.all(nodes.map((name) => this.#actorsOn(name, selection)));
       return Object.fromEntries(
         nodes.flatMap((name, index) => (views[index] === undefined ? [] : [[name, views[index]]])),
       );
     });
+  }
+
+  /** The watchdog of a node that is down is included only if the selection names it. */
+  async #actorsOn(name: string, selection: ActorSelection): Promise<readonly ActorView[] | undefined> {
+    const views = await this.host.actors(name, selection);
+    const watchdogs = this.#watchdogs.viewsOn(name, selection);
+    if (views !== undefined) return [...views, ...watchdogs].slice(0, selection.actorsMax);
+    return watchdogs.length > 0 && (selection.address ?? selection.roles) ? watchdogs : undefined;
   }
 
   /**
@@ -528,6 +547,7 @@ export abstract class NodeGroup implements AsyncDisposable {
           this.noteEnded(name);
           await this.host.kill(name);
         }),
+      stepped: (event, snapshot) => this.#watchdogs.noteStep(name, event, snapshot),
       recovered: () => this.events.onNodeRestarted?.(Number(name)),
       failed: (error) => {
         if (!this.topology.isUp(name)) this.gateway.outages.noteEnded(name, error);

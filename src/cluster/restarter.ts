@@ -1,3 +1,4 @@
+import type { Actor, AnyMachineSnapshot, EventObject } from 'xstate';
 import type { Cancel, Clock } from '../../actors/core/world.ts';
 import { isSynodError } from '../../actors/support/errors.ts';
 import { createActor } from '../../actors/xstate/library.ts';
@@ -32,6 +33,8 @@ export interface RestarterInput extends Pick<WatchdogInput, 'startServer' | 'sto
   readonly name: string;
   readonly clock: Clock;
   readonly restartsMax: number;
+  /** Called after the watchdog has processed an event. */
+  readonly stepped: (event: EventObject, snapshot: AnyMachineSnapshot) => void;
   /** Called when the node is running again after a failure. */
   readonly recovered: () => void;
   /** Called when the node stops on its own or fails to restart. */
@@ -40,7 +43,7 @@ export interface RestarterInput extends Pick<WatchdogInput, 'startServer' | 'sto
 
 /** Uses a watchdog to restart a node whenever it fails, up to a limit of consecutive failures. */
 export class Restarter {
-  readonly #watchdog;
+  readonly #watchdog: Actor<typeof watchdog>;
   readonly #input: RestarterInput;
   /** The number of consecutive failures. */
   #failures = 0;
@@ -54,6 +57,10 @@ export class Restarter {
     const { name, clock, startServer, stopServer } = input;
     this.#watchdog = createActor(watchdog, {
       input: { server: Number(name), startServer, stopServer, tell: (report) => this.#noteReport(report) },
+      inspect: (step) => {
+        if (step.type === '@xstate.snapshot' && step.actorRef === this.#watchdog)
+          input.stepped(step.event, step.snapshot as AnyMachineSnapshot);
+      },
       clock: {
         // The timer is unreferenced: a stopped node must not keep the process alive where a running one would
         // not.

@@ -3,6 +3,7 @@ import { type Chart, chartOf } from '../../../actors/core/inspection/chart.ts';
 import { importModule } from '../../../actors/support/import-module.ts';
 import { moduleExists, moduleUrlOf } from '../../../actors/support/module-files.ts';
 import { machinesOf } from '../../../machines/actor-system/executor/module/machines-module.ts';
+import { watchdog } from '../../../machines/shared/watchdog.ts';
 import { EXIT_OK, UsageError } from '../../support/exit-status.ts';
 import { chartsOf } from '../../tools/inspector/protocol-charts.ts';
 import { loadProtocol, SIMULATED_PROTOCOL_NAMES } from '../../tools/simulation/protocols/index.ts';
@@ -46,12 +47,13 @@ export function chartCommand(setExitStatus: (status: number) => void): Command {
 }
 
 async function findChart(machine: string): Promise<Chart> {
+  if (machine === 'watchdog') return chartOf(watchdog);
   const protocol = SIMULATED_PROTOCOL_NAMES.find(
     (name) => machine === name || machine.startsWith(`${name}/`),
   );
   if (protocol !== undefined)
     return choose(
-      await chartsOf(await loadProtocol(protocol)),
+      { ...(await chartsOf(await loadProtocol(protocol))), watchdog: chartOf(watchdog) },
       machine.slice(protocol.length + 1),
       `${protocol}/`,
     );

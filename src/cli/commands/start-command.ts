@@ -22,7 +22,7 @@ import { pagePrompt } from '../../tools/shell/page-prompt.ts';
 import type { ShellOptions } from '../../tools/shell/shell.ts';
 import { colorsFor } from '../../tools/shell/terminal.ts';
 import { journalOption } from '../input.ts';
-import { type InspectArguments, openPage, withInspect } from '../inspect-option.ts';
+import { type InspectArguments, startPage, withInspect } from '../inspect-option.ts';
 import { nodeCount } from '../option-values.ts';
 
 const HISTORY_FILE = 'shell-history';
@@ -82,7 +82,7 @@ async function start(options: StartArguments, signal: AbortSignal): Promise<numb
     input: process.stdin,
     output: process.stdout,
     errors: process.stderr,
-    greeting: `${greetingOf(options)}; ${describeStorage(data, folder)}`,
+    greeting: `${greetingOf(options)}; ${describeStorage(data, folder)}; type \`inspect\` to watch the statecharts in a browser`,
     historyFile: data === undefined ? undefined : join(resolve(data), HISTORY_FILE),
     signal,
   };
@@ -121,21 +121,18 @@ async function runShell(
   inspect: InspectArguments,
 ): Promise<number> {
   await using cluster = await starting;
-  await using _ = await openInspector(cluster, inspect);
-  // The `await` is needed because the cluster is closed when this function returns.
-  return await runClusterShell(cluster, shell);
-}
-
-/**
- * Starts the inspector if `--inspect` is set. Prints its URL to stderr, to keep it apart from command
- * results.
- */
-async function openInspector(
-  cluster: Parameters<typeof pagePrompt>[0],
-  options: InspectArguments,
-): Promise<InspectorServer | undefined> {
-  if (!options.inspect) return undefined;
-  return openPage(liveClusterSession(cluster, pagePrompt(cluster)), options, process.stderr);
+  let server: InspectorServer | undefined;
+  const open = async (): Promise<string> => {
+    server ??= await startPage(liveClusterSession(cluster, pagePrompt(cluster)), inspect);
+    return server.url;
+  };
+  try {
+    // Standard output has only the results of commands.
+    if (inspect.inspect) process.stderr.write(`${await open()}\n`);
+    return await runClusterShell(cluster, { ...shell, inspect: open });
+  } finally {
+    await server?.[Symbol.asyncDispose]();
+  }
 }
 
 function events(): ClusterEvents {

@@ -2,7 +2,7 @@ import type { TraceRecord } from '../../../actors/core/inspection/trace.ts';
 import type { Cancel } from '../../../actors/core/world.ts';
 import { isSynodError } from '../../../actors/support/errors.ts';
 import type { Actors } from '../../actor-system/references/actors.ts';
-import type { NodeGroup } from '../../cluster/node-group.ts';
+import { NodeGroup } from '../../cluster/node-group.ts';
 import type { Prompt } from '../shell/page-prompt.ts';
 import { isShown } from './events.ts';
 import { History } from './history.ts';
@@ -110,7 +110,15 @@ export class LiveSession implements Session {
   #startTracing(): void {
     if (this.#stop !== undefined) return;
     this.history.clear();
-    this.#stop = this.#options.cluster.trace((record) => this.#onRecord(record), { sampled: true });
+    const { cluster } = this.#options;
+    const stopNodes = cluster.trace((record) => this.#onRecord(record), { sampled: true });
+    const stopWatchdogs = NodeGroup.watchdogsOf(cluster).trace((node, change) =>
+      this.#buffered.push({ atMs: this.#nowMs, event: 'state', node, ...change, outlivesNode: true }),
+    );
+    this.#stop = () => {
+      stopNodes();
+      stopWatchdogs();
+    };
     this.#timer = setInterval(() => this.#sort(), INTERVAL_MS);
   }
 

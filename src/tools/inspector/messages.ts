@@ -15,7 +15,10 @@ export type OrderEvent =
   | { readonly event: 'outcome'; readonly order: number; readonly text: string; readonly failed: boolean };
 
 /** An event of the history that the page shows. */
-export type HistoryRecord = ExperimentRecord | At<OrderEvent>;
+export type HistoryRecord = (ExperimentRecord | At<OrderEvent>) & {
+  /** Marks the state of a watchdog, which a crash of its node does not end. */
+  readonly outlivesNode?: true;
+};
 
 /** What the server offers. The page reads this before it decides whether to subscribe to the events. */
 export interface Features {

@@ -7,6 +7,8 @@ export interface ProtocolView {
    * machines.
    */
   readonly roles: readonly string[];
+  /** The role whose chart the page opens on. Defaults to the first of `roles`. */
+  readonly openingRole?: string;
   /** The regions of a parallel machine that represent the state of its node. */
   readonly regions?: readonly string[];
   /** The colour tone of each state, by name. */
@@ -74,6 +76,7 @@ const VIEWS: Readonly<Record<string, ProtocolView>> = {
   '2pc': {
     title: 'Two-phase commit',
     roles: ['coordinator', 'participant'],
+    openingRole: 'leader',
     regions: ['followers', 'decisions'],
     tones: { settled: 'lead', none: 'calm', asking: 'busy' },
     routine: ['status'],

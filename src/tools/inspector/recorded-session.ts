@@ -1,7 +1,7 @@
 import type { Trace } from '../../traces/trace.ts';
 import { loadProtocol } from '../simulation/protocols/index.ts';
 import { replay } from '../simulation/replay.ts';
-import type { EventTrace } from '../simulation/small-worlds/event-trace.ts';
+import type { EventTrace } from '../simulation/small-worlds/counterexamples/event-trace.ts';
 import { isShown } from './events.ts';
 import { History } from './history.ts';
 import type { ClockStatus, Introduction, LookAnswer, LookRequest } from './messages.ts';

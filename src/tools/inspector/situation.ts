@@ -19,7 +19,8 @@ export class Situation {
         return;
       case 'crash':
         this.#nodes.set(record.node, record);
-        for (const [actor, { node }] of this.#actors) if (node === record.node) this.#actors.delete(actor);
+        for (const [actor, { node, outlivesNode }] of this.#actors)
+          if (node === record.node && !outlivesNode) this.#actors.delete(actor);
         return;
       case 'member':
         if (!record.present) this.#nodes.delete(record.node);
@@ -36,9 +37,11 @@ export class Situation {
 
   /** Returns records that reproduce this state, all with the time `atMs`. */
   toRecords(atMs: number): HistoryRecord[] {
-    const actors = [...this.#actors.values()].map(({ node, actor, after }) => {
-      return { event: 'state', node, actor, on: 'xstate.init', before: null, after } as const;
-    });
+    const actors = [...this.#actors.values()].map((record) => ({
+      ...record,
+      on: 'xstate.init',
+      before: null,
+    }));
     const all = [...this.#nodes.values(), ...actors, ...this.#links.values()];
     return all.map((record) => ({ ...record, atMs }));
   }

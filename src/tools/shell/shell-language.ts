@@ -56,6 +56,19 @@ export function withHelpAndExit<Session extends ShellOutput>(
   return all;
 }
 
+/** Adds `inspect` to a command table that already has `help` and `exit`. */
+export function withInspect<Session extends ShellOutput>(
+  { help: _, exit: __, ...commands }: Commands<ShellScope, Session>,
+  open: () => Promise<string>,
+): Commands<ShellScope, Session> {
+  const inspect = command<ShellScope, Session, []>({
+    arguments: [],
+    meaning: 'open the inspector, and print its URL',
+    act: async ({ print }) => print(await open()),
+  });
+  return withHelpAndExit({ ...commands, inspect });
+}
+
 /** Defines a command that cuts or restores the link between two nodes. `act` returns the message to show. */
 export function linkCommand<Session extends ShellOutput>(
   meaning: string,

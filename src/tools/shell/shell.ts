@@ -9,7 +9,7 @@ import { type Act, bindCommand, type Commands } from '../scenario/command.ts';
 import { LineError } from '../scenario/errors.ts';
 import { LineReader } from '../scenario/line-reader.ts';
 import { rejectOnAbort } from '../scenario/run-script.ts';
-import type { ShellOutput, ShellScope } from './shell-language.ts';
+import { type ShellOutput, type ShellScope, withInspect } from './shell-language.ts';
 import { colorsFor, type Output } from './terminal.ts';
 
 const HISTORY_LINES_MAX = 1000;
@@ -26,6 +26,8 @@ export interface ShellOptions {
   /** The file that persists the command history. */
   readonly historyFile: string | undefined;
   readonly signal: AbortSignal;
+  /** Starts the inspector unless it is running, and returns its URL. Adds the command `inspect`. */
+  readonly inspect?: () => Promise<string>;
 }
 
 /** The system that a shell operates on. */
@@ -42,10 +44,11 @@ type Language<System> = Commands<ShellScope, System & ShellOutput>;
  * line: 2 for an invalid command, 1 for a failed one.
  */
 export function runShell<System extends ShellSystem>(
-  language: Language<System>,
+  commands: Language<System>,
   system: System,
   options: ShellOptions,
 ): Promise<number> {
+  const language = options.inspect === undefined ? commands : withInspect(commands, options.inspect);
   const isKeyboard = options.input.isTTY === true && options.output.isTTY === true;
   return isKeyboard ? fromKeyboard(language, system, options) : fromPipe(language, system, options);
 }

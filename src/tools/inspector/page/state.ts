@@ -53,7 +53,11 @@ export const role = computed(() => {
   const names = Object.keys(charts);
   const isMain = (name: string) => charts[name]!.isHosted === true;
   return (
-    chosenRole.value ?? names.find(isMain) ?? view?.roles.find((name) => name in charts) ?? names[0] ?? ''
+    chosenRole.value ??
+    names.find(isMain) ??
+    [view?.openingRole ?? '', ...(view?.roles ?? [])].find((name) => name in charts) ??
+    names[0] ??
+    ''
   );
 });
 export const chart = computed(() => introduction.value?.charts[role.value]);

@@ -109,6 +109,18 @@ describe('synod start with piped input', () => {
       .and.not.to.match(/key/);
   });
 
+  it('names the command `inspect`, which opens one inspector', async () => {
+    const child = workplace.start(['start', '--nodes', '1', '--journal', 'memory']);
+    const result = ended(child);
+    child.stdin!.write('inspect\n');
+    const [line] = await once(child.stdout!, 'data');
+    expect(await (await fetch(line, { headers: { connection: 'close' } })).text()).to.include('<html');
+    child.stdin!.end('inspect\n');
+    const { status, stdout, stderr } = await result;
+    expect([status, stdout]).to.deep.equal([0, line + line]);
+    expect(stderr).to.include('type `inspect`');
+  });
+
   it('continues after an invalid command and exits with status 2', async () => {
     const commands = ['jump', 'get', 'crash 9', 'disconnect 0 0', 'get key'];
     const { status, stdout, stderr } = await workplace.run(['start', '--nodes', '1'], commands.join('\n'));

@@ -2,6 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { expect } from 'chai';
 import { assign, createMachine, fromPromise, setup } from 'xstate';
 import { chartOf } from '../../../../actors/core/inspection/chart.ts';
+import { watchdog } from '../../../../machines/shared/watchdog.ts';
 import { toDot } from '../../../../src/tools/inspector/drawing/to-dot.ts';
 import { toMermaid } from '../../../../src/tools/inspector/drawing/to-mermaid.ts';
 import { toSvg } from '../../../../src/tools/inspector/drawing/to-svg.ts';
@@ -41,7 +42,10 @@ describe('chart export', () => {
     for (const [name, protocol] of Object.entries(SIMULATED_PROTOCOLS)) {
       // Skip this protocol: its charts depend on the seed, and include the machine of the workload.
       if (name === 'actors') continue;
-      for (const [role, chart] of Object.entries(await chartsOf(protocol))) {
+      for (const [role, chart] of Object.entries({
+        ...(await chartsOf(protocol)),
+        watchdog: chartOf(watchdog),
+      })) {
         // Several protocols can share a role.
         const key = JSON.stringify(chart);
         if (seen.has(key)) continue;

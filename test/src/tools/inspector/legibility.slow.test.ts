@@ -95,6 +95,9 @@ describe('the panels of the inspector', () => {
     it(`break no word and overflow nowhere for ${protocol}`, async () => {
       const session = simulatedClusterSession({ protocol, nodes: 3, seed: 1, prompt: pagePrompt });
       await expectLegible(protocol, session, async (page) => {
+        // Between two transactions, the opening role has no actor with a context.
+        if (protocol === '2pc')
+          await page.locator('.chart').getByRole('button', { name: 'coordinator' }).click();
         for (const line of ['set favourite-colour a rather light shade of blue', 'status']) {
           const outcomes = () =>
             session.history.from(0, session.history.end).filter(({ event }) => event === 'outcome').length;

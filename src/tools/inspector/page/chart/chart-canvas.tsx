@@ -1,7 +1,6 @@
-import { useSignalEffect } from '@preact/signals';
-import { useMemo, useRef } from 'preact/hooks';
+import { useLayoutEffect, useMemo, useRef } from 'preact/hooks';
+import type { ChartState } from '../../../../../actors/core/inspection/chart.ts';
 import type { Drawing, Size, StateBox } from '../../drawing/geometry.ts';
-import type { Detail } from '../../drawing/text.ts';
 import { actors, chart, chooseActor, role } from '../state.ts';
 import { colourOf, focusedActor, isUserMachine, labelOf } from '../timeline/lanes.ts';
 import type { ActorTrack } from '../timeline/timeline.ts';
@@ -9,6 +8,7 @@ import { Lit, Plates } from './active-arrows.tsx';
 import { StaticLayer } from './static-layer.tsx';
 import { activeStates } from './taken-transitions.ts';
 import { measure } from './text-width.ts';
+import type { Level } from './use-drawing.ts';
 import { useZoom } from './zoom.ts';
 
 /** The maximum number of node tokens in one state. Beyond this, a count is shown. */
@@ -20,22 +20,30 @@ export function ChartCanvas({
   drawing,
   size,
   detail,
+  mustBeLegible,
 }: {
   readonly drawing: Drawing;
   readonly size: Size;
-  readonly detail: Detail;
+  readonly detail: Level;
+  /** Whether to show a part of a large chart rather than shrink it. */
+  readonly mustBeLegible: boolean;
 }) {
   const svg = useRef<SVGSVGElement>(null);
-  const view = useZoom(drawing, size, svg);
-  useSignalEffect(() => {
-    const { change } = focusedActor.value ?? {};
-    const active = new Set(
-      change === undefined ? [] : activeStates(chart.value!, change.after).map(({ id }) => id),
-    );
-    for (const element of svg.current?.querySelectorAll<SVGElement>('[data-state]') ?? [])
+  const { change, track: focused } = focusedActor.value ?? {};
+  const active = new Set(
+    change === undefined ? [] : activeStates(chart.value!, change.after).map(({ id }) => id),
+  );
+  const focus = drawing.states.findLast(({ state }) => active.has(state.id)) ?? drawing.states[0];
+  const view = useZoom(drawing, size, svg, mustBeLegible ? focus : undefined);
+  const regions =
+    chart.value!.type === 'parallel'
+      ? chart.value!.states.filter(({ type }) => type !== 'history')
+      : [chart.value!];
+  // A new drawing reuses the elements of other states, with their classes.
+  useLayoutEffect(() => {
+    for (const element of svg.current!.querySelectorAll<SVGElement>('[data-state]'))
       element.classList.toggle('active', active.has(element.dataset.state!));
-  });
-  const focused = focusedActor.value?.track;
+  }, [drawing, change]);
   return (
     <svg
       ref={svg}
@@ -49,7 +57,9 @@ export function ChartCanvas({
       <Lit drawing={drawing} />
       <StaticLayer drawing={drawing} part="labels" />
       <Plates drawing={drawing} />
-      <Tokens drawing={drawing} />
+      {regions.map((region) => (
+        <Tokens key={region.id} drawing={drawing} region={region} />
+      ))}
     </svg>
   );
 }
@@ -64,11 +74,13 @@ interface Token {
   readonly choose: (() => void) | undefined;
 }
 
-function Tokens({ drawing }: { readonly drawing: Drawing }) {
+/** Shows where each actor is in a machine or, if that is parallel, in one of its regions. */
+function Tokens({ drawing, region }: { readonly drawing: Drawing; readonly region: ChartState }) {
   const boxes = useMemo(() => new Map(drawing.states.map((box) => [box.state.id, box])), [drawing]);
   const at = new Map<StateBox, ActorTrack[]>();
   for (const { track, change } of actors.value) {
-    const box = boxes.get(tokenStateId(change.after));
+    const shown = activeStates(chart.value!, change.after).filter(({ id }) => boxes.has(id));
+    const box = boxes.get(tokenStateIn(region, shown).id);
     if (box !== undefined) at.set(box, [...(at.get(box) ?? []), track]);
   }
   const tokens = [...at].flatMap(([box, tracks]) => {
@@ -123,15 +135,8 @@ function shortened(label: string): string {
   return label.length > LABEL_LENGTH_MAX ? `…${label.slice(1 - LABEL_LENGTH_MAX)}` : label;
 }
 
-/**
- * Returns the id of the state that shows the token: the innermost active state that is not inside a parallel
- * region.
- */
-function tokenStateId(value: unknown): string {
-  let innermost = chart.value!;
-  for (const state of activeStates(chart.value!, value)) {
-    if (innermost.type === 'parallel') break;
-    innermost = state;
-  }
-  return innermost.id;
+/** Returns the innermost of the `shown` active states that is not inside a further parallel region. */
+function tokenStateIn(state: ChartState, shown: readonly ChartState[]): ChartState {
+  const inner = state.type === 'parallel' ? undefined : state.states.find((child) => shown.includes(child));
+  return inner === undefined ? state : tokenStateIn(inner, shown);
 }

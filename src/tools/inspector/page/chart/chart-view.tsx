@@ -1,13 +1,13 @@
 import { signal } from '@preact/signals';
 import { useRef } from 'preact/hooks';
-import type { Detail } from '../../drawing/text.ts';
 import { chart, chooseRole, introduction, nodes, role } from '../state.ts';
 import { isUserMachine } from '../timeline/lanes.ts';
 import { ChartCanvas } from './chart-canvas.tsx';
 import { StartButton } from './start-button.tsx';
-import { useDrawing, useSize } from './use-drawing.ts';
+import { type Level, useDrawing, useSize } from './use-drawing.ts';
 
-const DETAILS: readonly { readonly detail: Detail; readonly name: string; readonly title: string }[] = [
+const DETAILS: readonly { readonly detail: Level; readonly name: string; readonly title: string }[] = [
+  { detail: 'outline', name: 'Outline', title: 'Only the outermost states' },
   { detail: 'states', name: 'States', title: 'States and arrows' },
   { detail: 'events', name: 'Events', title: 'Also show events and delays' },
   { detail: 'all', name: 'All', title: 'Also show guards and actions' },
@@ -16,7 +16,7 @@ const DETAILS: readonly { readonly detail: Detail; readonly name: string; readon
 /** An actor's name plus the count of other actors is as wide as this many node tokens. */
 const ACTOR_TOKENS = 7;
 
-const chosenDetail = signal<Detail | undefined>(undefined);
+const chosenDetail = signal<Level | undefined>(undefined);
 
 /** The chart of a role, with a token for each actor. */
 export function ChartView() {
@@ -48,7 +48,14 @@ export function ChartView() {
       </nav>
       <div ref={area}>
         {problem === undefined ? null : <p role="alert">{problem}</p>}
-        {drawing === undefined ? null : <ChartCanvas drawing={drawing} size={size} detail={detail} />}
+        {drawing === undefined ? null : (
+          <ChartCanvas
+            drawing={drawing}
+            size={size}
+            detail={detail}
+            mustBeLegible={chosenDetail.value === undefined}
+          />
+        )}
       </div>
     </main>
   );

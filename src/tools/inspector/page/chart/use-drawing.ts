@@ -1,17 +1,18 @@
 import { useEffect, useState } from 'preact/hooks';
 import type { Chart } from '../../../../../actors/core/inspection/chart.ts';
 import type { Drawing, Size } from '../../drawing/geometry.ts';
-import { bestFit, type LayoutOptions, layoutsOf } from '../../drawing/layout.ts';
+import { bestFit, layoutsOf } from '../../drawing/layout.ts';
+import { outlinesOf } from '../../drawing/outline.ts';
 import type { Detail } from '../../drawing/text.ts';
 import { measure } from './text-width.ts';
-import { scaleIn } from './zoom.ts';
+import { SCALE_MIN, scaleIn } from './zoom.ts';
 
-/** Text is hard to read below this scale. */
-const SCALE_MIN = 0.78;
+/** An outline omits the nested states too. */
+export type Level = 'outline' | Detail;
 
 export interface FittedDrawing {
   readonly drawing?: Drawing;
-  readonly detail: Detail;
+  readonly detail: Level;
   /** The reason why the chart could not be laid out. */
   readonly problem?: string;
 }
@@ -36,13 +37,13 @@ export function useSize(element: { readonly current: Element | null }): Size {
 
 /**
  * Lays out the chart at the chosen level of detail. By default, shows events if they are legible in `area`,
- * and otherwise only states.
+ * and otherwise only states, or only their outline.
  */
 export function useDrawing(
   chart: Chart | undefined,
   area: Size,
   tokens: number,
-  chosen: Detail | undefined,
+  chosen: Level | undefined,
 ): FittedDrawing {
   const [result, setResult] = useState<{ readonly chart: Chart; readonly fitted: FittedDrawing }>();
   useEffect(() => {
@@ -64,24 +65,30 @@ async function layoutToFit(
   chart: Chart,
   area: Size,
   tokens: number,
-  chosen: Detail | undefined,
+  chosen: Level | undefined,
 ): Promise<FittedDrawing> {
-  const at = async (detail: Detail) => ({
+  const at = async (detail: Level) => ({
     detail,
-    drawing: bestFit(await cachedLayouts(chart, { measure, detail, tokens }), area),
+    drawing: bestFit(await cachedLayouts(chart, detail, tokens), area),
   });
   if (chosen !== undefined) return at(chosen);
   const states = await at('states');
   // Events only make a chart larger, and large charts are the slow ones to lay out.
-  if (scaleIn(states.drawing, area) < SCALE_MIN) return states;
+  if (scaleIn(states.drawing, area) < SCALE_MIN) return at('outline');
   const events = await at('events');
   return scaleIn(events.drawing, area) < SCALE_MIN ? states : events;
 }
 
-function cachedLayouts(chart: Chart, options: LayoutOptions): Promise<Drawing[]> {
+function cachedLayouts(chart: Chart, detail: Level, tokens: number): Promise<Drawing[]> {
   const known = layouts.get(chart) ?? new Map<string, Promise<Drawing[]>>();
   layouts.set(chart, known);
-  const key = `${options.detail} ${options.tokens}`;
-  if (!known.has(key)) known.set(key, layoutsOf(chart, options));
+  const key = `${detail} ${tokens}`;
+  if (!known.has(key))
+    known.set(
+      key,
+      detail === 'outline'
+        ? outlinesOf(chart, { measure, tokens })
+        : layoutsOf(chart, { measure, detail, tokens }),
+    );
   return known.get(key)!;
 }

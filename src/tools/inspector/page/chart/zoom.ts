@@ -1,6 +1,8 @@
-import { useEffect, useMemo, useState } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useMemo, useState } from 'preact/hooks';
 import type { Size } from '../../drawing/geometry.ts';
 
+/** Below this scale, the smallest text of a chart has less than 11 px. */
+export const SCALE_MIN = 0.96;
 /** The maximum scale of a drawing that is fitted to its area. */
 const SCALE_MAX = 1.25;
 /** The zoom limits, as multiples of the width of the full view. */
@@ -19,11 +21,21 @@ export function scaleIn(drawing: Size, area: Size): number {
 /**
  * Returns the visible part of a drawing. The wheel zooms, dragging pans, and a double click restores the full
  * view.
+ * @param focus If the full view is not legible, the part to show at first.
  */
-export function useZoom(drawing: Size, area: Size, svg: { readonly current: SVGSVGElement | null }): View {
+export function useZoom(
+  drawing: Size,
+  area: Size,
+  svg: { readonly current: SVGSVGElement | null },
+  focus?: View,
+): View {
   const whole = useMemo(() => wholeView(drawing, area), [drawing, area]);
-  const [view, setView] = useState(whole);
-  useEffect(() => setView(whole), [whole]);
+  const first = useMemo(
+    () => (focus && scaleIn(drawing, area) < SCALE_MIN ? legibleView(drawing, area, focus) : whole),
+    [whole, focus === undefined],
+  );
+  const [view, setView] = useState(first);
+  useLayoutEffect(() => setView(first), [first]);
   useEffect(() => {
     const element = svg.current!;
     const end = new AbortController();
@@ -53,6 +65,18 @@ function wholeView(drawing: Size, area: Size): View {
   const scale = scaleIn(drawing, area);
   const [width, height] = [area.width / scale, area.height / scale];
   return { x: (drawing.width - width) / 2, y: (drawing.height - height) / 2, width, height };
+}
+
+function legibleView(drawing: Size, area: Size, focus: View): View {
+  const [width, height] = [area.width / SCALE_MIN, area.height / SCALE_MIN];
+  const startOf = (center: number, shown: number, total: number): number =>
+    shown >= total ? (total - shown) / 2 : Math.max(0, Math.min(center - shown / 2, total - shown));
+  return {
+    x: startOf(focus.x + focus.width / 2, width, drawing.width),
+    y: startOf(focus.y, height, drawing.height),
+    width,
+    height,
+  };
 }
 
 /** Zooms around the point `x`, `y`, given as fractions of the view. */

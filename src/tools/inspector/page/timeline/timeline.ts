@@ -14,6 +14,7 @@ export interface StateChange extends Change {
   readonly before: unknown;
   /** Null if the actor has stopped. */
   readonly after: unknown;
+  readonly outlivesNode?: true;
 }
 
 /** An actor and all its state changes. */
@@ -104,6 +105,7 @@ export class Timeline {
   stateAt({ node, changes }: ActorTrack, moment: number): StateChange | undefined {
     const change = lastBefore(changes, moment);
     if (change === undefined || change.after === null) return undefined;
+    if (change.outlivesNode) return change;
     const nodeState = lastBefore(this.nodes.get(node) ?? [], moment);
     return nodeState?.isUp === true && nodeState.at <= change.at ? change : undefined;
   }
@@ -164,6 +166,7 @@ export class Timeline {
           on: record.on,
           before: record.before,
           after: record.after,
+          ...(record.outlivesNode && { outlivesNode: true }),
         });
         return;
       case 'link':
