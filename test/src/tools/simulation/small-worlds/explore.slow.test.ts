@@ -17,7 +17,16 @@ import { RAFT_RARE_BUGS } from '../support/raft-rare-bugs.ts';
 const SPLIT_VOTE = new URL('test/src/tools/simulation/small-worlds/split-vote.json', ROOT);
 
 /** One write and one timer. Exploring every order takes a few seconds. */
-const TINY = { protocol: 'raft', operations: 1, timers: 1, crashes: 0, cuts: 0 } as const;
+const TINY = {
+  protocol: 'raft',
+  operations: 1,
+  timers: 1,
+  crashes: 0,
+  cuts: 0,
+  batches: 0,
+  overlaps: 0,
+  retries: 0,
+} as const;
 
 /** Planted bugs, each with the world that exposes it soonest and the invariant that it violates there. */
 const EXPOSED_BUGS: readonly (readonly [bug: string, world: SmallWorldSettings, invariant: string])[] = [
@@ -137,6 +146,17 @@ describe('exhaustive exploration of a small world', () => {
       operations: 1,
       timers: 3,
       surprises: 1,
+    });
+    expect(explored).to.include({ found: undefined, isWhole: true });
+  });
+
+  it('finds no violation in eventual if a client repeats a write', async () => {
+    const explored = await exploreSmallWorld({
+      ...TINY,
+      protocol: 'eventual',
+      timers: 0,
+      retries: 1,
+      surprises: 2,
     });
     expect(explored).to.include({ found: undefined, isWhole: true });
   });
