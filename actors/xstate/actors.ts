@@ -4,6 +4,7 @@ import type {
   AnyActorLogic,
   AnyActorRef,
   AnyActorScope,
+  AnyEventObject,
   AnyMachineSnapshot,
   EventObject,
   InspectionEvent,
@@ -15,6 +16,7 @@ export interface PrivateActor extends AnyActorRef {
   readonly options?: ChildOptions;
   readonly system: AnyActorRef['system'] & {
     _sendInspectionEvent(event: InspectionEvent): void;
+    _relay(source: AnyActorRef, target: AnyActorRef, event: AnyEventObject): void;
     _unregister(actor: AnyActorRef): void;
   };
   readonly _actorScope: AnyActorScope;
@@ -163,7 +165,7 @@ export function stepBeforeStart(actor: AnyActorRef, event: EventObject, actions:
 
 /** Shows an action to XState's inspectors. XState has no public API for custom logic to do so. */
 export function announceAction(
-  { self, system }: AnyActorScope,
+  { self, system }: Pick<AnyActorScope, 'self' | 'system'>,
   action: { readonly type: string; readonly params: unknown },
 ): void {
   const event = { type: '@xstate.action', actorRef: self, action };

@@ -60,6 +60,8 @@ const MEMBERS = {
     '_sendInspectionEvent',
     // Releases the `systemId` of a child that is stopped before it starts.
     '_unregister',
+    // Delivers the result of a step with that step as its sender.
+    '_relay',
     // Is the first call for a new child, at which a role that spawns one is rejected.
     '_bookId',
     // Lets the timeouts of `withRetry` follow a simulated clock outside an actor system.

@@ -33,7 +33,8 @@ export interface ActorHost {
 
 type Hooked = PrivateActor & Pick<AnyActor, 'on' | 'subscribe'>;
 
-const HOOKS = Symbol('hooks');
+/** All copies of this module share the symbol. */
+const HOOKS = Symbol.for('synod.hooks');
 const INSPECT = Symbol('inspect');
 type HookedSystem = PrivateActor['system'] & {
   [HOOKS]: ActorHooks;
@@ -106,6 +107,10 @@ export function listenAsHost(actor: AnyActorRef, listener: (event: EventObject) 
 /** Inspects the system of an actor without counting as a listener of the user. */
 export function inspectAsHost({ system }: AnyActorRef, observer: (event: InspectionEvent) => void): void {
   ((system as HookedSystem)[INSPECT] ?? system.inspect)(observer);
+}
+
+export function hostOf({ system }: AnyActorRef): ActorHost | undefined {
+  return (system as Partial<HookedSystem>)[HOOKS]?.host;
 }
 
 function originalsOf(actor: object): Hooked {

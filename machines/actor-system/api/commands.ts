@@ -6,7 +6,11 @@ import { RemoteActor } from './remote-actor.ts';
  * receiver's shard, so no machine receives it. `by` is the sender.
  */
 export type Command = { readonly by: RemoteActor } /** See `Watcher` for `isCall`. */ & (
-  | { readonly type: 'synod.watch' | 'synod.unwatch'; readonly isCall?: boolean | undefined }
+  | {
+      readonly type: 'synod.watch' | 'synod.unwatch';
+      readonly isCall?: boolean | undefined;
+      readonly isProtected?: true | undefined;
+    }
   | { readonly type: 'synod.start'; readonly input: unknown; readonly isCall?: true }
   | { readonly type: 'synod.cancelCallee' }
   | { readonly type: 'synod.request'; readonly event: EventObject }

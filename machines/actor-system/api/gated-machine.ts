@@ -15,8 +15,8 @@ export interface EventGate {
   noteEntry(actor: AnyActorRef, state: AnyStateNode, context: unknown): void;
   /** Returns the address of the actor or of one of its descendants. */
   addressOf(actor: AnyActorRef): RemoteActor;
-  /** Returns an address of a child that no other child has, not even one of a later actor with the same id. */
-  uniqueAddressOf(child: AnyActorRef): RemoteActor;
+  /** Returns an address of a child, or else of the actor, that no other has, not even in a later actor with the same id. */
+  uniqueAddressOf(child?: AnyActorRef): RemoteActor;
   /** Delivers the events that the actor sends to other actors. */
   readonly outgoing: Outgoing;
   /** Returns a reference to any actor of the system. */

@@ -44,6 +44,9 @@ export interface Callee {
   readonly machine: string;
   readonly id: string;
   readonly input: unknown;
+  /** Set if an earlier run of the call has started the target. */
+  readonly isStarted?: true;
+  readonly isProtected?: true;
 }
 
 type State = Snapshot<unknown> & {
@@ -55,7 +58,7 @@ type State = Snapshot<unknown> & {
   readonly [WAITING_AT]?: string;
 };
 
-const BEGIN = 'synod.begin';
+export const BEGIN = 'synod.begin';
 /** Ends the wait of a `call` without cancelling its target. */
 export const DISOWN = 'synod.disown';
 const TO = required({
@@ -196,10 +199,14 @@ function begin(self: AnyActorRef, state: State, input: Input | Callee): State {
   const by = gate.uniqueAddressOf(self);
   const target = gate.referenceTo(machine, id);
   const isCall = 'to' in input ? undefined : true;
-  if (isCall) sendCommand(target, { type: 'synod.start', by, input: (input as Callee).input, isCall });
+  const { isStarted, isProtected } = input as Callee;
+  if (isCall && !isStarted)
+    sendCommand(target, { type: 'synod.start', by, input: (input as Callee).input, isCall });
   sendCommand(
     target,
-    event === undefined ? { type: 'synod.watch', by, isCall } : { type: 'synod.request', by, event },
+    event === undefined
+      ? { type: 'synod.watch', by, isCall, isProtected }
+      : { type: 'synod.request', by, event },
   );
   return {
     status: 'active',

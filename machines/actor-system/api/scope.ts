@@ -10,7 +10,7 @@ export interface Scope {
   /** The part of a durable function, if the code belongs to one. */
   readonly part?: 'body' | 'step' | undefined;
   /** Set in the body of a function. */
-  readonly execution?: { readonly isReplaying: boolean };
+  readonly execution?: { readonly isReplaying: boolean; readonly isCancelled: boolean };
   /** Set in an attempt, which fails if it ends without having noticed one of them. */
   readonly refusals?: Refusal[];
 }

@@ -51,6 +51,10 @@ export interface ActorRecord {
   capacity?: Capacity | undefined;
   /** The actor whose `call` has created this one. See `ownerOf`. */
   owner?: string | undefined;
+  /** The key of that actor, unless an earlier release has written the record. */
+  caller?: ActorKey | undefined;
+  /** Whether a cancellation waits in a mailbox that may be only on disk. */
+  hasParkedCancel?: boolean;
   /** Whether the machine has handled a cancellation. */
   wasCancelled?: boolean;
 
@@ -59,6 +63,7 @@ export interface ActorRecord {
   readonly watchers: Watcher[];
   /** The operation that made the actor fail permanently, if any. `retry` repeats it. */
   failedOperation?: MachineOperation | undefined;
+  /** The responses and the cancellation that a failed actor receives after its retry. */
   heldResponses?: readonly (EventOperation | EndOperation)[] | undefined;
   /** Undefined until the actor has emitted an event under the `emitted` option. */
   emitted?: EventLog | undefined;
@@ -111,6 +116,8 @@ type PackedRecord = [
   capacity?: Encoded<Capacity>,
   owner?: string,
   wasCancelled?: boolean,
+  caller?: ActorKey,
+  hasParkedCancel?: boolean,
 ];
 
 const ERROR = 4;
@@ -119,6 +126,8 @@ const RESTART_MS_IF_PAUSED = 15;
 const CAPACITY_FIELD = 16;
 const OWNER = 17;
 const WAS_CANCELLED = 18;
+const CALLER = 19;
+const HAS_PARKED_CANCEL = 20;
 
 export function actorWrite([machine, id]: ActorKey, record: ActorRecord): JournalWrite {
   const { incarnation, snapshot, steps, dueMs, error, restarts, restartMs, lastChild, watchers } = record;
@@ -144,6 +153,8 @@ export function actorWrite([machine, id]: ActorKey, record: ActorRecord): Journa
   if (record.capacity !== undefined) fields[CAPACITY_FIELD] = CAPACITY.encode(record.capacity);
   if (record.owner !== undefined) fields[OWNER] = record.owner;
   if (record.wasCancelled) fields[WAS_CANCELLED] = true;
+  if (record.caller !== undefined) fields[CALLER] = record.caller;
+  if (record.hasParkedCancel) fields[HAS_PARKED_CANCEL] = true;
   // Wrapping the fields in a second array reserves one byte for the format marker, which avoids a copy.
   const value = packPooled([fields]);
   value[0] = FORMAT_5;
@@ -174,6 +185,8 @@ export function readActor(journal: JournalView, key: ActorKey, bytes: Uint8Array
     capacity,
     owner,
     wasCancelled,
+    caller,
+    hasParkedCancel,
   ] = later;
   const watchers = list(TABLES.watcher, count, WATCHER);
   const record: ActorRecord = {
@@ -196,6 +209,8 @@ export function readActor(journal: JournalView, key: ActorKey, bytes: Uint8Array
   if (capacity) record.capacity = CAPACITY.decode(capacity);
   if (owner) record.owner = owner;
   if (wasCancelled) record.wasCancelled = true;
+  if (caller) record.caller = caller;
+  if (hasParkedCancel) record.hasParkedCancel = true;
   if (hasEmitted) record.emitted = readLog(journal, key);
   if (held)
     record.heldResponses = list(TABLES.heldResponse, held, operationFormat<EventOperation | EndOperation>());

@@ -21,19 +21,15 @@ export function eventTypeOf(operation: MachineOperation | undefined): string {
 /** The packed event that cancels an actor. */
 export const CANCEL_DATA: Uint8Array = new Uint8Array(data.tryPack({ type: CANCEL })!);
 
-/** Returns whether an operation cancels its actor, whichever way it was sent. */
-export function isCancel(operation: Operation): boolean {
-  return (
-    isEvent(operation) &&
-    !isEnd(operation) &&
-    operation.path.length === 0 &&
-    eventTypeOf(operation) === CANCEL
-  );
-}
+const CANCEL_TEXT = Buffer.from(CANCEL);
 
-/** Like {@link isCancel}, but decodes only the events that have the size of a cancellation without further fields. */
-export function isPlainCancel(operation: Operation): boolean {
-  return isEvent(operation) && operation.data?.byteLength === CANCEL_DATA.byteLength && isCancel(operation);
+/** Returns whether an operation cancels its actor, whichever way it was sent. Decodes only the events that contain the type. */
+export function isCancel(operation: Operation): boolean {
+  if (!isEvent(operation) || isEnd(operation) || operation.path.length > 0) return false;
+  const { buffer, byteOffset, byteLength } = operation.data;
+  return (
+    Buffer.from(buffer, byteOffset, byteLength).includes(CANCEL_TEXT) && eventTypeOf(operation) === CANCEL
+  );
 }
 
 /** Decodes the event that an operation delivers. Returns undefined if that fails. */

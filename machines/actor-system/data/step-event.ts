@@ -1,7 +1,6 @@
 import type { EventObject } from 'xstate';
 import { storedWaitOf } from '../api/responses.ts';
-import { DUE, FAILURE, labelOf } from '../api/steps/definition.ts';
-import type { DueEvent } from '../api/steps/step-children.ts';
+import { DUE, type DueEvent, FAILURE, labelOf } from '../api/steps/definition.ts';
 import type { StepsContext, StoredStep } from '../api/steps/types.ts';
 import { isInvocationPath } from '../messages/addresses.ts';
 import { isOutcome } from '../messages/child-events.ts';
@@ -36,7 +35,7 @@ export function withStepEvent(
   return operation;
 }
 
-function* functionsIn(root: SavedMachine): Iterable<{ path: string[]; saved: SavedMachine }> {
+export function* functionsIn(root: SavedMachine): Iterable<{ path: string[]; saved: SavedMachine }> {
   if (root.isFunction) yield { path: [], saved: root };
   for (const { path, child } of runningChildrenOf(root))
     if (child.snapshot.isFunction) yield { path, saved: child.snapshot };

@@ -1,12 +1,12 @@
 import type { Caller } from '../messages/addresses.ts';
+import type { Retry as RetryOfLoad } from '../messages/executor-messages.ts';
 import { mapOf, PLAIN, tupleOf } from '../messages/format.ts';
 import type { MachineOperation, Operation } from '../messages/operations.ts';
 import { OPERATION, operationFormat } from '../messages/operations.ts';
 import { type Put, putBriefly, readValue, TABLES } from './records.ts';
 
 /** What a retry must remember until it has succeeded. */
-export interface Retry {
-  readonly isSkipping: boolean;
+export interface Retry extends Omit<RetryOfLoad, 'input'> {
   /** The error with which the actor had failed. */
   readonly error: Uint8Array;
   /** The operation that had failed, unless the entry repeats it. */

@@ -6,6 +6,7 @@ import type { SynodError } from '../../../actors/support/errors.ts';
 import { UncaughtError } from '../api/errors.ts';
 import { rejectionOf, requesterOf } from '../api/responses.ts';
 import { scope } from '../api/scope.ts';
+import { isCancel } from '../data/event-type.ts';
 import { UserData } from '../data/user-data.ts';
 import type { ActorKey, ChildPath } from '../messages/addresses.ts';
 import { machineOf } from '../messages/addresses.ts';
@@ -18,7 +19,8 @@ import { Totals } from '../messages/measurements.ts';
 import { isResult } from '../messages/operations.ts';
 import { placeAmong } from '../messages/placement.ts';
 import type { ResolvedSettings } from '../settings.ts';
-import { Activation, type ActivationHost, type MachineEntry } from './activation/activation.ts';
+import { Activation } from './activation/activation.ts';
+import type { ActivationHost, MachineEntry } from './activation/activation-host.ts';
 import { checkActorKey, reportOfSent } from './activation/conversions.ts';
 import { HeldEmits } from './activation/held-emits.ts';
 import { SentReports, traced } from './activation/sent-reports.ts';
@@ -243,7 +245,7 @@ export class Executor implements WorkerProgram, ActivationHost {
     return this.isDurable ? this.#context.runAs(activation, ADAPTING, run) : run();
   }
 
-  saveLater(activation: Activation, delayMs: number): void {
+  saveLater(activation: Pick<Activation, 'number' | 'isOver'>, delayMs: number): void {
     const queueSave = (): void => {
       if (activation.isOver) return;
       this.#queues.push({ kind: 'save', activation: activation.number, sequence: NO_ENTRY });
@@ -288,6 +290,7 @@ export class Executor implements WorkerProgram, ActivationHost {
         continue;
       }
       this.#queues.finish(queue);
+      this.#activationOf(task)?.instance?.functions?.releaseHeld();
       if (this.#busy !== undefined) this.#updateBusy(this.#activationOf(task));
     }
     this.#checkBusy();
@@ -328,6 +331,8 @@ export class Executor implements WorkerProgram, ActivationHost {
       return true;
     }
     const { activation: number, sequence } = task;
+    if (queue.cancel !== undefined && this.#activations.has(number))
+      this.#activations.get(number)!.isCancelQueued = true;
     if (queue.progress?.kind === 'open') {
       const { sequence: step } = queue.progress;
       if (!this.#continueStep(this.#activations.get(number), step, queue)) return false;
@@ -342,6 +347,7 @@ export class Executor implements WorkerProgram, ActivationHost {
       if (previous !== undefined) this.#activations.delete(previous.number);
       const activation = new Activation(number, load, this);
       this.#activations.set(number, activation);
+      activation.isCancelQueued ||= queue.cancel !== undefined;
       if (load.retry !== undefined) this.totals.increment('operator', machineOf(load.key));
       return this.#inStep(activation, NO_ENTRY, queue, () => {
         activation.load(load, previous);
@@ -369,6 +375,9 @@ export class Executor implements WorkerProgram, ActivationHost {
       const hasTimers = afterTimersMs !== undefined && queue.progress === undefined;
       if (hasTimers && !this.#fireOverdue(activation, afterTimersMs, task, queue)) return false;
       if (activation.isOver) return true;
+      if (queue.cancel === task) queue.cancel = undefined;
+      if (activation.isCancelQueued && isCancel(task.operation))
+        activation.isCancelQueued = queue.cancel !== undefined;
       activation.isAcknowledged = task.isAcknowledged === true;
       return this.#inStep(activation, sequence, queue, () => this.#deliver(activation, task, queue));
     }
@@ -384,7 +393,8 @@ export class Executor implements WorkerProgram, ActivationHost {
       return true;
     }
     if (task.kind === 'permit') {
-      this.#runAs(activation, NO_ENTRY, () => activation.grant(task.ticket));
+      if (queue.cancel !== undefined && !activation.isOver) queue.tasks.push(task);
+      else this.#runAs(activation, NO_ENTRY, () => activation.grant(task.ticket));
       return true;
     }
     if (task.kind === 'stop' && activation.hasActiveChildren && !this.#isDurableUpTo(sequence)) return false;

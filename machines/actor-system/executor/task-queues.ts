@@ -1,4 +1,5 @@
 import { Queue } from '../../shared/queue.ts';
+import { isCancel } from '../data/event-type.ts';
 import type { Task } from '../messages/executor-messages.ts';
 
 /** The executor adds a `save` itself, to end a series of joined steps. */
@@ -12,6 +13,8 @@ export interface TaskQueue<Progress> {
   readonly tasks: Queue<QueuedTask>;
   /** What the first task has done before it had to wait. */
   progress: Progress | undefined;
+  /** The last cancellation that has yet to be delivered, unless its caller waits for that. */
+  cancel?: QueuedTask | undefined;
 }
 
 /**
@@ -110,6 +113,12 @@ export class TaskQueues<Progress> {
       this.#ready.push(queue);
     }
     queue.tasks.push(task);
+    if (
+      task.kind === 'deliver' &&
+      (task.isAcknowledged || task.operation.kind !== 'ask') &&
+      isCancel(task.operation)
+    )
+      queue.cancel = task;
   }
 }
 

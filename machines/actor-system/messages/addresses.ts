@@ -105,6 +105,8 @@ export interface Watcher {
   readonly isNotified?: true;
   /** Marks a `call`. Removing its link cancels the callee, unless the `unwatch` has `false` here. */
   readonly isCall?: boolean | undefined;
+  /** Marks a `call` with `cancellable: false`. */
+  readonly isProtected?: true | undefined;
 }
 
 export const WATCHER: Format<Watcher> = tupleOf({
@@ -115,6 +117,7 @@ export const WATCHER: Format<Watcher> = tupleOf({
   isForOutput: PLAIN,
   isNotified: PLAIN,
   isCall: PLAIN,
+  isProtected: PLAIN,
 });
 
 /** Identifies the actor that an invocation belongs to, and no later one with its id. Format 4 had no incarnations. */

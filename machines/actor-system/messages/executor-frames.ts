@@ -29,13 +29,18 @@ import { DEPLOYED_VERSION, VERSION_HISTORY } from './versions.ts';
  * The version of these frames. With partitions, they pass between hosts, so raise it with every change that
  * the other side cannot ignore. A leader then leaves out the executors of other releases.
  */
-export const FRAME_VERSION = 7;
+export const FRAME_VERSION = 8;
 
 const FOR_ACTOR = { activation: PLAIN, sequence: PLAIN } as const;
 const FOR_NO_ACTOR = { unused1: { filler: 0 }, unused2: { filler: 0 } } as const;
 const LOAD = mapOf<Load>({
   reservations: RESERVATIONS,
-  retry: tupleOf<Retry>({ isSkipping: PLAIN, input: operationFormat() }),
+  retry: tupleOf<Retry>({
+    isSkipping: PLAIN,
+    input: operationFormat(),
+    failedCallees: PLAIN,
+    goneCallees: PLAIN,
+  }),
   trace: TRACE_CONTEXT,
 });
 const TASKS = listOf(

@@ -89,6 +89,9 @@ export interface Retry {
   readonly isSkipping: boolean;
   /** The failed operation, if it concerns a timer or a child. */
   readonly input: MachineOperation | undefined;
+  /** The unique names of the callees whose failure has arrived after that of the actor, and of those that no longer exist. */
+  readonly failedCallees?: readonly string[] | undefined;
+  readonly goneCallees?: readonly string[] | undefined;
 }
 
 /** Names a part of loading that has ended a thread before. An actor that needs this part is unreadable. */

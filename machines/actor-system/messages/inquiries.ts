@@ -69,6 +69,7 @@ export interface PackedDescription {
   readonly waiting?: readonly string[] | undefined;
   /** Whether each waiting invocation waits for an output, by its address. A shard of an earlier release omits it. */
   readonly waits?: readonly (readonly [address: string, isForOutput: boolean])[];
+  readonly caller?: ActorKey;
 }
 
 export interface DeadLetterPage {

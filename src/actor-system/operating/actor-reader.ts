@@ -112,6 +112,15 @@ export class ActorReader {
     return descriptionOf(data, key, packed);
   }
 
+  async has(key: ActorKey, options?: WaitOptions): Promise<boolean> {
+    return (
+      (await placeActor(key, this.#options.shards).inquire(limitsOf(options), {
+        kind: 'describe',
+        actor: key,
+      })) !== null
+    );
+  }
+
   async *history(key: ActorKey, options?: WaitOptions): AsyncGenerator<HistoryEntry> {
     const { shards, data } = this.#options;
     const limits = limitsOf(options);

@@ -7,11 +7,12 @@ import {
   type SavedInstance,
   type SavedMachine,
 } from '../../../machines/actor-system/data/saved-machine.ts';
+import { functionsIn } from '../../../machines/actor-system/data/step-event.ts';
 import { fromStored } from '../../../machines/actor-system/data/stored-snapshot.ts';
 import type { UserData } from '../../../machines/actor-system/data/user-data.ts';
 import { decodeDeclaration } from '../../../machines/actor-system/executor/definitions/declarations.ts';
 import type { ActorKey } from '../../../machines/actor-system/messages/addresses.ts';
-import { namesOf } from '../../../machines/actor-system/messages/addresses.ts';
+import { namesOf, uniqueName } from '../../../machines/actor-system/messages/addresses.ts';
 import type { DeadLetterNotice } from '../../../machines/actor-system/messages/dead-letters.ts';
 import { ticketOf } from '../../../machines/actor-system/messages/executor-messages.ts';
 import type { Step } from '../../../machines/actor-system/messages/history.ts';
@@ -72,6 +73,7 @@ export function descriptionOf(data: UserData, key: ActorKey, packed: PackedDescr
   const isDone = summary.status === 'done';
   const waits: Waits = new Map(packed.waits);
   const delays = saved && stored!.timers.length > 0 ? namedDelaysOf(saved) : undefined;
+  const callees = saved === undefined ? [] : calleesOf(saved).map(namesOf);
   return {
     ...summaryOf({ ...namesOf(key), ...summary }),
     context: saved?.context,
@@ -91,8 +93,19 @@ export function descriptionOf(data: UserData, key: ActorKey, packed: PackedDescr
     invocations:
       isDone || saved === undefined ? [] : [...invocationsOf(stored!, packed.waiting ?? [], waits)],
     ...(saved?.isFunction && functionOf(saved, stored!.version, waits)),
+    ...(packed.caller && { caller: namesOf(packed.caller) }),
+    ...(callees.length > 0 && { callees }),
     mailboxDepth,
   };
+}
+
+function calleesOf(root: SavedMachine): ActorKey[] {
+  const steps = [...functionsIn(root)].flatMap(({ saved }) => (saved.context as StepsContext).steps);
+  return [
+    ...new Map(
+      steps.flatMap(({ callee }) => (callee ? [[uniqueName(callee), callee] as const] : [])),
+    ).values(),
+  ];
 }
 
 /** Whether each waiting invocation waits for an output, by its address. */
@@ -116,7 +129,18 @@ function functionOf(
 
 function stepsOf({ context, children = {} }: SavedMachine, waits: Waits): StepDescription[] {
   return (context as StepsContext).steps.map(
-    ({ child, order, insertedAtOrder, isAhead, isDetached, idempotencyKey, ...rest }) => {
+    ({
+      child,
+      order,
+      insertedAtOrder,
+      isAhead,
+      isDetached,
+      idempotencyKey,
+      callee,
+      kept,
+      isInterrupted,
+      ...rest
+    }) => {
       const step = isDetached && !isAhead ? { ...rest, isDetached } : rest;
       const snapshot = child === undefined ? {} : (children[child]?.snapshot ?? {});
       if (step.kind !== 'step') return { ...step, ...waitsForOf(snapshot, waits) };

@@ -32,3 +32,22 @@ export async function forEachActor<Actor>(
   }
   if (errors.length > 0) throw errors[0];
 }
+
+/** Groups actors so that each follows those that `earlierOf` names. The members of a cycle come last. */
+export function* levelsOf<Actor>(
+  actors: readonly Actor[],
+  nameOf: (actor: Actor) => string,
+  earlierOf: (actor: Actor) => readonly string[],
+): Generator<readonly Actor[]> {
+  const later = new Map(actors.map((actor): [string, Actor[]] => [nameOf(actor), []]));
+  const awaited = new Map(
+    actors.map((actor) => [actor, new Set(earlierOf(actor).filter((name) => later.has(name)))]),
+  );
+  for (const [actor, names] of awaited) for (const name of names) later.get(name)!.push(actor);
+  const isReady = (actor: Actor): boolean => awaited.get(actor)!.size === 0;
+  const freedBy = (name: string): Actor[] =>
+    later.get(name)!.filter((actor) => awaited.get(actor)!.delete(name) && isReady(actor));
+  for (let level = actors.filter(isReady); level.length > 0; level = level.map(nameOf).flatMap(freedBy))
+    yield level;
+  yield actors.filter((actor) => !isReady(actor));
+}

@@ -13,7 +13,7 @@ import type { ActorClient } from '../client/actor-client.ts';
 import { limitsOf, WAIT_RULES } from '../client/call-limits.ts';
 import type { WaitOptions } from '../client/types.ts';
 import type { ActorReader } from './actor-reader.ts';
-import { forEachActor } from './for-each-actor.ts';
+import { forEachActor, levelsOf } from './for-each-actor.ts';
 import type { ActorFilter, ActorSummary, CancelCounts, PauseAllOptions } from './types.ts';
 
 type Kind = 'pause' | 'resume';
@@ -63,7 +63,7 @@ export async function changeAll<Some extends keyof typeof COUNTS>(
   const counts = () => ({ [COUNTS[kind]]: count, ...(kind === 'cancel' && { unhandled }) }) as Counts<Some>;
   const active = { ...filter, status: 'active', ...(isPaused !== undefined && { isPaused }) } as const;
   const callees: Callee[] = [];
-  const change = async (actor: ActorSummary, sparesCallee: boolean): Promise<void> => {
+  const change = async (actor: ActorSummary, sparesCallee: boolean, wasCancelled = false): Promise<void> => {
     const operation = {
       kind,
       machine: actor.machine,
@@ -81,20 +81,18 @@ export async function changeAll<Some extends keyof typeof COUNTS>(
     if (reply?.kind === 'unhandled' || reply?.kind === 'failed') unhandled += 1;
     else {
       client.accepted(operation, reply);
+      if (wasCancelled) return;
       count += 1;
     }
     onProgress?.(counts(), kind === 'cancel' ? actor : { ...actor, isPaused: !isPaused });
   };
   await forEachActor(reader.list(active, wait), (actor) => change(actor, kind === 'cancel'));
   // A caller would fail if its callee were cancelled before it.
-  for (const level of levelsOf(callees)) await forEachActor(level, ({ actor }) => change(actor, false));
+  for (const level of levelsOf(
+    callees,
+    ({ lineage: [own] }) => own,
+    ({ lineage: [, owner] }) => (owner ? [owner] : []),
+  ))
+    await forEachActor(level, ({ actor, lineage: [, , wasCancelled] }) => change(actor, false, wasCancelled));
   return counts();
-}
-
-/** Groups callees so that each follows its caller. */
-function* levelsOf(callees: readonly Callee[]): Generator<readonly Callee[]> {
-  const byOwner = new Map(callees.map(({ lineage: [own] }): [string, Callee[]] => [own, []]));
-  let level: Callee[] = [];
-  for (const callee of callees) (byOwner.get(callee.lineage[1]) ?? level).push(callee);
-  for (; level.length > 0; level = level.flatMap(({ lineage: [own] }) => byOwner.get(own)!)) yield level;
 }

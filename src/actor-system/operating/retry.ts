@@ -8,28 +8,44 @@ import {
   optionsOf,
   required,
 } from '../../../actors/support/options.ts';
-import type { ActorKey } from '../../../machines/actor-system/messages/addresses.ts';
-import type { Reply } from '../../../machines/actor-system/messages/client-messages.ts';
+import {
+  type ActorKey,
+  keyOf,
+  namesOf,
+  uniqueName,
+} from '../../../machines/actor-system/messages/addresses.ts';
 import type { Operation } from '../../../machines/actor-system/messages/operations.ts';
 import type { ActorClient } from '../client/actor-client.ts';
 import { limitsOf, WAIT_RULES } from '../client/call-limits.ts';
+import type { WaitOptions } from '../client/types.ts';
 import type { ActorReader } from './actor-reader.ts';
-import { forEachActor } from './for-each-actor.ts';
-import type { ActorFilter, RetryActorOptions, RetryAllOptions, RetryCounts } from './types.ts';
+import { forEachActor, levelsOf } from './for-each-actor.ts';
+import type { ActorFilter, ActorSummary, RetryActorOptions, RetryAllOptions, RetryCounts } from './types.ts';
+
+interface Caller {
+  readonly actor: ActorSummary;
+  readonly callees: readonly ActorKey[];
+}
 
 const OPTIONS = optionsOf<RetryActorOptions>({ ...WAIT_RULES, skip: flag });
 const ALL_OPTIONS = optionsOf<RetryAllOptions>({ ...WAIT_RULES, skip: flag, onProgress: callback });
 
 export async function retryActor(
   client: ActorClient,
+  reader: ActorReader,
   key: ActorKey,
   options?: RetryActorOptions,
 ): Promise<void> {
   checkOptions(OPTIONS, options);
   const { skip = false, ...wait } = options ?? {};
-  const [machine, id] = key;
-  const operation: Operation = { kind: 'retry', machine, id, isSkipping: skip };
-  client.accepted(operation, await client.submit(operation, limitsOf(wait)));
+  const operation: Operation = { kind: 'retry', ...namesOf(key), isSkipping: skip };
+  const limits = limitsOf(wait);
+  let reply = await client.submit({ ...operation, listsCallees: true }, limits);
+  if (reply?.kind === 'response') {
+    const goneCallees = await goneAmong(reader, client.data.unpack(reply.data) as ActorKey[], wait);
+    reply = await client.submit({ ...operation, goneCallees }, limits);
+  }
+  client.accepted(operation, reply);
 }
 
 export async function retryActors(
@@ -44,14 +60,49 @@ export async function retryActors(
   const { skip = false, onProgress, ...wait } = options ?? {};
   const limits = limitsOf(wait);
   const counts = { retried: 0, failed: 0 };
-  await forEachActor(reader.list({ ...filter, status: 'error' }, wait), async (actor) => {
-    const operation: Operation = { kind: 'retry', machine: actor.machine, id: actor.id, isSkipping: skip };
-    const reply: Reply = await client.submit(operation, limits);
+  const callers: Caller[] = [];
+  const retry = async (actor: ActorSummary, callees?: readonly ActorKey[]): Promise<void> => {
+    const check = callees
+      ? { goneCallees: await goneAmong(reader, callees, wait) }
+      : { listsCallees: true as const };
+    const operation: Operation = {
+      kind: 'retry',
+      machine: actor.machine,
+      id: actor.id,
+      isSkipping: skip,
+      ...check,
+    };
+    const reply = await client.submit(operation, limits);
+    if (reply?.kind === 'response') {
+      callers.push({ actor, callees: client.data.unpack(reply.data) as ActorKey[] });
+      return;
+    }
     // Someone else has retried or stopped the actor since it was listed.
     if (reply?.kind === 'notFailed' || reply?.kind === 'restarting' || reply?.kind === 'noActor') return;
     const error = client.errorOf(operation, reply);
     counts[error === undefined ? 'retried' : 'failed'] += 1;
     onProgress?.({ ...counts }, actor, error);
-  });
+  };
+  await forEachActor(reader.list({ ...filter, status: 'error' }, wait), retry);
+  // A caller would fail again if it were retried before its callee.
+  const levels = levelsOf(
+    callers,
+    ({ actor }) => uniqueName(keyOf(actor)),
+    ({ callees }) => callees.map(uniqueName),
+  );
+  for (const level of levels) await forEachActor(level, ({ actor, callees }) => retry(actor, callees));
   return counts;
+}
+
+/** Returns the unique names of the actors that do not exist. */
+async function goneAmong(
+  reader: ActorReader,
+  keys: readonly ActorKey[],
+  wait: WaitOptions,
+): Promise<string[]> {
+  const gone: string[] = [];
+  await forEachActor(keys, async (key) => {
+    if (!(await reader.has(key, wait))) gone.push(uniqueName(key));
+  });
+  return gone;
 }

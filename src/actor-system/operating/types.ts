@@ -202,6 +202,10 @@ export interface ActorDescription extends ActorSummary {
   readonly steps?: readonly StepDescription[];
   /** The version of that function's run, if it has one. It is that of an entry of `previous` if the run keeps its code. */
   readonly version?: string;
+  /** The actor whose `call` has created this one. */
+  readonly caller?: Pick<AwaitedActor, 'machine' | 'id'>;
+  /** The actors that this function, or those that this statechart is running, have called. Absent if there are none. */
+  readonly callees?: readonly Pick<AwaitedActor, 'machine' | 'id'>[];
   /** The number of events and calls that the actor has not finished processing. */
   readonly mailboxDepth: number;
 }

@@ -537,7 +537,7 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
    * if (status === 'error') await order.retry({ skip: failedEvent?.type === 'cancel' });
    */
   retry(options?: RetryActorOptions): Promise<void> {
-    return retryActor(this.#client, this.#key, options);
+    return retryActor(this.#client, this.#reader, this.#key, options);
   }
 
   /**

@@ -2,6 +2,7 @@ import { type AsyncHook, createHook, executionAsyncResource } from 'node:async_h
 import { virtualDate } from '../../../actors/support/virtual-date.ts';
 import { scope as actorScope } from '../../../machines/actor-system/api/scope.ts';
 import { CALL_CONTEXT } from '../../../machines/actor-system/api/steps/scope.ts';
+import { notePromise, noteResolution } from './cancelled-branches.ts';
 import { writtenSocket } from './sockets.ts';
 import { Task } from './task.ts';
 
@@ -54,6 +55,7 @@ const hook: AsyncHook = createHook({
       return;
     }
     if (current !== undefined) owners.set(resource, current);
+    if (type === 'PROMISE') notePromise(id, resource as Promise<unknown>);
     if (type !== 'PROMISE') {
       for (const scope of openScopes)
         scope.noteResource(type, resource, scope === current?.scope ? current.task : undefined);
@@ -66,6 +68,7 @@ const hook: AsyncHook = createHook({
     }
   },
   promiseResolve(id) {
+    noteResolution(id);
     const task = unsettled.get(id);
     if (task !== undefined) task.isSettled = true;
     unsettled.delete(id);

@@ -43,7 +43,7 @@ export interface AttemptEnded extends EventObject {
   readonly key: string;
   readonly attempt: number;
   readonly result: AttemptResult;
-  /** Set if a step's attempt has failed, but may have taken effect after its timeout or before a crash. */
+  /** Set if a step's attempt has failed, but may have taken effect: it has returned or timed out, or has run before a crash. */
   readonly isInDoubt?: true;
 }
 
@@ -59,19 +59,22 @@ export function outcomeOfAttempt(event: EventObject, actorId: string): Outcome {
   return { type: `xstate.${result.kind}.actor.${actorId}`, actorId, ...ending };
 }
 
-export interface AttemptOptions {
+/** What all attempts of a step or of an invocation share. */
+export interface AttemptCode {
   /** The name of the step, or the id of the invocation. */
   readonly name: string;
   readonly create: PromiseCreator;
   readonly policy: RetryPolicy;
   readonly host: AttemptHost;
-  readonly scope: AnyActorScope;
+  /** Set for a step. Converts its result, which would otherwise fail the actor if it cannot be stored. */
+  readonly toStored?: Readonly<Record<'output' | 'error', (value: unknown) => unknown>>;
+}
+
+export interface AttemptOptions extends AttemptCode {
+  readonly scope: Pick<AnyActorScope, 'self' | 'system' | 'emit'>;
   readonly input: unknown;
   readonly number: number;
   readonly isRepeat: boolean;
-  readonly reportsDoubt: boolean;
-  /** Converts the last error, which would otherwise fail the actor if it cannot be stored. */
-  readonly toStored?: ((error: unknown) => unknown) | undefined;
 }
 
 /** Waits for a permit, runs the promise once, and posts at most one result. */
@@ -85,11 +88,11 @@ export class Attempt {
   #hasEnded = false;
   #isDisposed = false;
   #isLast = false;
-  isInDoubt: boolean;
+  #isInDoubt: boolean;
 
   constructor(options: AttemptOptions) {
     this.#options = options;
-    this.isInDoubt = options.isRepeat;
+    this.#isInDoubt = options.isRepeat;
   }
 
   get hasStarted(): boolean {
@@ -165,7 +168,7 @@ export class Attempt {
       this.#cancelTimeout = host.after(self, policy.timeoutMs, () => {
         if (!this.#end()) return;
         const error = new AttemptTimeoutError(self.id, number, policy.timeoutMs);
-        this.isInDoubt = true;
+        this.#isInDoubt = true;
         controller.abort(error);
         this.#fail(error);
       });
@@ -184,7 +187,11 @@ export class Attempt {
           : host.call(create, args, { step: name, attempt: number, refusals }),
       ),
     ).then(
-      (output) => settle(() => this.#post({ kind: 'done', output })),
+      (output) => {
+        // The code has taken effect, even if the attempt still fails.
+        this.#isInDoubt = true;
+        settle(() => this.#succeed(output));
+      },
       (error) => settle(() => this.#fail(error)),
     );
   }
@@ -195,6 +202,20 @@ export class Attempt {
     this.#hasEnded = true;
     this.#cancelTimeout?.();
     return true;
+  }
+
+  #succeed(result: unknown): void {
+    const { toStored } = this.#options;
+    let output: unknown;
+    try {
+      output = toStored === undefined ? result : toStored.output(result);
+    } catch (error) {
+      // The function can catch this error, and another attempt would only repeat the effect.
+      this.#isLast = true;
+      this.#fail(error);
+      return;
+    }
+    this.#post({ kind: 'done', output });
   }
 
   /** Calls `retryIf` and `backOffMs` before the error is stored, because a stored error may lose its class. */
@@ -231,13 +252,13 @@ export class Attempt {
     this.#trace?.end();
     // The invocation may have been stopped by an abort listener, or while `retryIf` was deciding.
     if (this.#isDisposed) return;
-    const { name, host, scope, number, toStored, reportsDoubt } = this.#options;
+    const { name, host, scope, number, toStored } = this.#options;
     if (result.kind !== 'done' && !(this.#isLast && isAbort(result.lastError)))
       host.noteFailure?.(error, { step: name, attempt: number, willRetry: result.kind === 'retry' });
     const key = idempotencyKey(scope.self);
     const stored =
-      result.kind === 'error' && toStored ? { ...result, error: toStored(result.error) } : result;
-    const doubt = reportsDoubt && this.isInDoubt && result.kind !== 'done' && { isInDoubt: true };
+      result.kind === 'error' && toStored ? { ...result, error: toStored.error(result.error) } : result;
+    const doubt = toStored && this.#isInDoubt && result.kind !== 'done' && { isInDoubt: true };
     host.post(scope.self, {
       type: ATTEMPT_ENDED,
       key,

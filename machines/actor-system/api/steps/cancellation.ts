@@ -1,11 +1,11 @@
 import { isSynodError } from '../../../../actors/support/errors.ts';
 import type { StepOutcome } from '../actor-errors.ts';
-import { isProtected } from './call.ts';
+import { type Call, isProtected } from './call.ts';
 import { isWait } from './definition.ts';
+import { BlockedCancellationError } from './errors.ts';
 import { isInserted } from './insertions.ts';
-import type { Progress } from './progress.ts';
-import type { StepChildren } from './step-children.ts';
-import type { StepLog } from './step-log.ts';
+import type { Progress, ProgressOptions } from './progress.ts';
+import { isOpenEnded } from './step-log.ts';
 import type { StoredStep } from './types.ts';
 
 /** What is stored about the end of a step. */
@@ -15,41 +15,52 @@ export type Ending = Pick<
 >;
 
 /**
- * Cancels a function so that its cleanup never overtakes its work. It first interrupts all steps. One that has ended stays
- * `running` with an `outcome`, so that the function sees nothing, even after a crash. When the last has ended, all become
- * `cancelled` at one position among the results, at which every execution aborts the function's signal.
+ * Cancels a function so that its cleanup never overtakes its work. It first interrupts all steps. One that has ended is
+ * `withheld`, so that the function sees nothing, even after a crash. When the last has ended, all become `cancelled` at one
+ * position among the results, at which every execution aborts the function's signal.
  */
 export class Cancellation {
-  /** See `StepsContext.cancelledAt`. */
-  requestedAt: number | undefined;
-  readonly #log: StepLog;
-  readonly #children: StepChildren;
+  readonly #parts: ProgressOptions;
   readonly #progress: Progress;
   /** The keys of the steps whose code or callee has yet to end. */
   readonly #busy = new Set<string>();
   #hasVisitedAll = false;
 
-  constructor(requestedAt: number | undefined, log: StepLog, children: StepChildren, progress: Progress) {
-    this.requestedAt = requestedAt;
-    this.#log = log;
-    this.#children = children;
+  constructor(parts: ProgressOptions, progress: Progress) {
+    this.#parts = parts;
     this.#progress = progress;
   }
 
-  /** Interrupts the pending calls. Returns whether that has produced results for the function. */
-  advance(nowMs: () => number): boolean {
-    if (!this.#isPending) return false;
+  /** Stores the cancellation, and passes it on to the callees, even if the function is about to fail. */
+  request(): void {
+    const { log, children, callees, host, nowMs } = this.#parts;
+    if (log.cancelledAt !== undefined) return;
+    log.cancelledAt = nowMs();
+    host.hasCancelled = true;
+    callees.release('cancelled');
+    for (const call of this.#progress.execution.waiting.values()) {
+      const step = log.get(call.key);
+      if (step?.callee && step.child && !isProtected(call) && !isInserted(step))
+        children.interrupt(step.child);
+    }
+  }
+
+  /** Interrupts the pending calls. Returns whether the function can then continue. */
+  advance(): boolean {
+    const { log, callees, nowMs } = this.#parts;
+    if (!log.isCancelling) return false;
     const { execution, isBehind } = this.#progress;
-    for (const key of this.#hasVisitedAll ? execution.changed : [...this.#log.running.values()])
-      this.#visit(key);
+    for (const key of this.#hasVisitedAll ? execution.changed : [...log.running.values()]) this.#visit(key);
     // A step that a deploy has inserted is like any other once the function has caught up.
     this.#hasVisitedAll = !isBehind;
-    if (isBehind || this.#busy.size > 0) return false;
+    if (isBehind) return this.#passInsertions();
+    if (this.#busy.size > 0) return false;
     const calls = [...execution.waiting.values()];
     // The function continues after such steps, and the cancellation rejects the calls that it makes next.
-    const completed = calls.filter(isProtected);
+    const completed = calls.filter((call) => isProtected(call) && hasRunToEnd(log.get(call.key)!));
+    if (completed.length === 0) callees.release('cancelled');
     for (const { key } of completed.length > 0 ? completed : calls) {
-      const { outcome, error } = this.#log.get(key)!;
+      const { outcome, error } = log.get(key)!;
       const ending = { endedAt: nowMs(), ...(error !== undefined && { error }) };
       if (completed.length === 0) execution.store(key, { ...ending, status: 'cancelled', outcome: outcome! });
       else execution.store(key, { ...ending, status: outcome === 'succeeded' ? 'done' : 'error' });
@@ -58,26 +69,51 @@ export class Cancellation {
   }
 
   /** Keeps the result of a step from the function, and returns true, if a cancellation is waiting for the step. */
-  holds(key: string, { status, ...result }: Ending, isInDoubt: boolean): boolean {
-    const step = this.#log.get(key)!;
-    if (!this.#isPending || isInserted(step)) return false;
+  withholds(key: string, { status, ...result }: Ending, isInDoubt: boolean): boolean {
+    const step = this.#parts.log.get(key)!;
+    if (!this.#parts.log.isCancelling || isInserted(step)) return false;
     const hasFailed = step.kind === 'call' ? isEndOfCallee(result.error) : !isInDoubt;
     // This only says that the callee is not going to end.
     const continues = step.kind === 'call' && codeOf(result.error) === 'SYNOD_UNHANDLED_REQUEST';
-    this.#note(
-      key,
-      continues ? step : { ...step, ...result },
-      status === 'done' ? 'succeeded' : hasFailed ? 'failed' : 'unknown',
-    );
+    const outcome = status === 'done' ? 'succeeded' : hasFailed ? 'failed' : 'unknown';
+    this.#note(key, continues ? step : { ...step, ...result }, outcome);
     return true;
   }
 
-  get #isPending(): boolean {
-    return this.requestedAt !== undefined && !this.#log.hasCancelled;
+  /**
+   * A cleanup knows only of the steps that the function has reached, so the inserted calls before stored work have to end
+   * first. Returns whether the function can continue.
+   * @throws BlockedCancellationError if these calls may never end.
+   */
+  #passInsertions(): boolean {
+    const { log, host, scope, nowMs } = this.#parts;
+    const { execution } = this.#progress;
+    const isPending = ({ key }: Call): boolean =>
+      log.get(key)?.status === 'running' && isInserted(log.get(key));
+    const inserted = [...execution.waiting.values()].filter(isPending);
+    if (inserted.every(isProtected) || execution.ahead.size === 0) return false;
+    const work = [...execution.ahead].map((key) => log.get(key)).find((step) => step && !isWait(step.kind));
+    if (work === undefined) {
+      for (const key of execution.ahead) {
+        if (log.get(key)?.status === 'running') log.end(key, { status: 'aborted', endedAt: nowMs() });
+        log.detach(key);
+      }
+      execution.ahead.clear();
+      return true;
+    }
+    const ending = inserted.filter(({ key }) => !isOpenEnded(log.get(key)!));
+    if (ending.length === 0)
+      throw new BlockedCancellationError(host.nameOf(scope.self), inserted[0]!.step, work);
+    // The waits of a loop keep their time, or one that polls would spin.
+    const wait = ending.find(
+      (call) => isWait(call.step.kind) && !isProtected(call) && !(call.step.id ?? call.step.number),
+    );
+    if (wait !== undefined) execution.store(wait.key, { status: 'done', endedAt: nowMs() });
+    return wait !== undefined;
   }
 
   #visit(key: string): void {
-    const [step, call] = [this.#log.get(key), this.#progress.execution.waiting.get(key)];
+    const [step, call] = [this.#parts.log.get(key), this.#progress.execution.waiting.get(key)];
     if (call === undefined || step?.status !== 'running' || step.outcome !== undefined) {
       this.#busy.delete(key);
     } else if (!isInserted(step)) {
@@ -89,20 +125,32 @@ export class Cancellation {
 
   /** Returns undefined if the step has yet to end. */
   #interrupt({ kind, child, dueAt }: StoredStep): StepOutcome | undefined {
-    if (kind === 'step' || kind === 'call') return this.#children.interrupt(child!, kind);
-    if (kind === 'request' || kind === 'output') return this.#children.has(child!) ? 'unknown' : 'notStarted';
     // A message has a due time once it has been sent.
-    return isWait(kind) || dueAt === undefined ? 'notStarted' : 'succeeded';
+    return !isWait(kind) && dueAt !== undefined ? 'succeeded' : this.#parts.children.interrupt(child!);
   }
 
-  #note(key: string, step: StoredStep, outcome: StepOutcome): void {
+  #note(key: string, step: StoredStep, seen: StepOutcome): void {
+    const { log, children } = this.#parts;
     // A step that is waiting for its next attempt has no other error.
-    const lastError = this.#children.get(step.child!)?.getSnapshot().retry?.lastError;
-    const cause = outcome !== 'succeeded' && step.error === undefined && lastError && { error: lastError };
-    this.#log.set(key, { ...step, ...cause, outcome });
-    this.#children.stop(step.child!);
+    const lastError = children.get(step.child!)?.getSnapshot().retry?.lastError;
+    const cause = seen !== 'succeeded' && step.error === undefined && lastError && { error: lastError };
+    // The log does not say how far a step had come before an operator's retry.
+    const isRetried =
+      log.get(key)!.idempotencyKey !== undefined || (seen === 'notStarted' && step.callee !== undefined);
+    const outcome = isRetried && seen !== 'succeeded' ? 'unknown' : seen;
+    log.set(key, {
+      ...step,
+      ...cause,
+      outcome,
+      ...(children.isInterrupted(step.child!) && { isInterrupted: true }),
+    });
     this.#busy.delete(key);
   }
+}
+
+/** A deploy can protect a step after it was interrupted. */
+function hasRunToEnd({ outcome, error, isInterrupted }: StoredStep): boolean {
+  return outcome === 'succeeded' || (error !== undefined && !isInterrupted);
 }
 
 function isEndOfCallee(error: unknown): boolean {

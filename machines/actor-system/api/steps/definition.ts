@@ -52,6 +52,17 @@ export const ADVANCE: EventObject = { type: 'synod.steps.advance' };
 /** The type of the event that ends the timer of a step. It is stored with the timer. */
 export const DUE = 'synod.steps.due';
 
+export interface DueEvent extends EventObject {
+  readonly child: string;
+  /** Set if the delay is too long for one timer of plain XState. */
+  readonly isEarly?: true;
+  /** For the timer of a failure: the index of the step after whose result the function has thrown. */
+  readonly after?: number;
+}
+
+/** Lets a function start what it has held for a cancellation that has not reached it. */
+export const RELEASE: DueEvent = { type: DUE, child: '' };
+
 /** The id of the timer after which the actor fails with the error of its function. */
 export const FAILURE = 'synod.steps.failure';
 

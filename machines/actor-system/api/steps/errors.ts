@@ -3,7 +3,7 @@ import { describeFailure, describeThrown } from '../thrown.ts';
 import { describeCall, labelOf } from './definition.ts';
 import type { Change } from './host.ts';
 import type { Entry } from './step-log.ts';
-import type { StepName } from './types.ts';
+import type { StepName, StoredStep } from './types.ts';
 
 export class TooManyStepsError extends SynodError {
   constructor(stepsMax: number) {
@@ -128,6 +128,43 @@ export class UnrepeatableStepError extends SynodError {
       'SYNOD_CANNOT_RETRY',
       `the function cannot repeat its failed ${failed.kind} '${labelOf(failed)}', because '${labelOf(later)}' has started since, and without that it throws again: ${describeThrown(cause)}. Correct the function, or delete the actor and start it again`,
       { cause },
+    );
+  }
+}
+
+export class CalleeGoneError extends SynodError {
+  constructor(call: StoredStep) {
+    super(
+      'SYNOD_CANNOT_RETRY',
+      `the function cannot repeat its failed ${describeCall(call)}, because the callee ${call.callee!.join('/')} was deleted or has outlived its retention, and a new one would repeat its work. To continue without its output, retry with { skip: true }`,
+    );
+  }
+}
+
+export class BlockedCancellationError extends SynodError {
+  constructor(name: string, inserted: StepName, stored: StepName) {
+    super(
+      'SYNOD_STEPS_CHANGED',
+      `the function '${name}' was cancelled in the inserted ${describeCall(inserted)}, where its cleanup would miss the stored ${describeCall(stored)}. The cancellation is stored. Give that receive a timeoutMs, which a cancellation ends early, and continue to the stored steps after a timeout`,
+    );
+  }
+}
+
+export class CaughtCancellationError extends SynodError {
+  constructor(name: string, step: StepName) {
+    super(
+      'SYNOD_CANCELLATION_CAUGHT',
+      `the function '${name}' has caught its cancellation and starts the ${step.kind} '${step.name}' again, which no further cancellation can stop. Begin the catch block with: signal.throwIfAborted();`,
+    );
+  }
+}
+
+export class MixedPatchError extends SynodError {
+  constructor(name: string, patch: string) {
+    const text = JSON.stringify(patch);
+    super(
+      'SYNOD_PATCH_MIXED',
+      `patched(${text}) has returned both false and true in one run of the function '${name}'. For one answer, call it once: const isPatched = patched(${text}); For one in each round of a loop: patched(${text}, { id })`,
     );
   }
 }

@@ -8,7 +8,7 @@ import { Insertions, isInserted } from './insertions.ts';
 import { methodsFor, type Request } from './requests.ts';
 import { BadStepError, captureContext } from './scope.ts';
 import { hasResult, keyOf, type Result, type StepLog } from './step-log.ts';
-import type { NameOptions, StepName, Steps, StoredAnswer, StoredStep } from './types.ts';
+import type { NameOptions, StepName, Steps, StoredAnswer } from './types.ts';
 
 /** All that an execution needs besides the stored steps. */
 export interface Environment
@@ -58,14 +58,14 @@ export class Execution {
   cancelledTurn: number = Number.POSITIVE_INFINITY;
   /** Whether the function has already run the code that follows its last result. */
   isReplaying: boolean;
-  /** The last value of `setState`, unless that call was replayed. */
+  /** The last value of `setState` that is known to be no older than the stored one. */
   published: { readonly state: unknown } | undefined;
   /** The call whose result the function has received last. */
   last: Call | undefined;
-  /** The errors that it has received since its last call. */
-  failures: StoredStep[] = [];
-  /** The last error that it has followed up with a call, and that call. */
-  handled: readonly [failed: StepName, later: StepName] | undefined;
+  /** The calls whose errors it has received since its last call. */
+  failures: Call[] = [];
+  /** The last error that it has followed up with a call, that call, and its turn. */
+  handled: { readonly failed: StepName; readonly later: StepName; readonly turn: number } | undefined;
   readonly #environment: Environment;
   readonly #scope: Scope;
   readonly #log: StepLog;
@@ -76,6 +76,11 @@ export class Execution {
   /** False while the function can only be waiting for its steps. */
   #isAwake = false;
   #end: Result | undefined;
+  /** The latest value of `setState`, and the order of the result that it has followed. */
+  #latest: Execution['published'];
+  #latestOrder = 0;
+  /** Set once a retry or an inserted step has made the function take another path than the one that has stored its state. */
+  #hasNewPath: boolean;
   /** Created on demand, because most functions never read their signal. */
   #controller: AbortController | undefined;
 
@@ -86,6 +91,7 @@ export class Execution {
     this.#onStray = onStray;
     this.#scope = { key: environment.key, part: 'body', execution: this };
     this.isReplaying = log.size > 0;
+    this.#hasNewPath = environment.isRetried;
     this.ahead = log.requiredKeys();
     this.insertions = new Insertions(log, this.ahead, environment.isStrict);
   }
@@ -124,11 +130,15 @@ export class Execution {
     return [...this.waiting.values()].filter(({ key }) => this.#log.isNew(key));
   }
 
-  /** Runs the function until it waits only for steps that have no result. Yields whenever promise jobs must run. */
-  *catchUp(): Generator<void, void> {
+  /**
+   * Runs the function until it waits only for steps that have no result. Yields whenever promise jobs must run.
+   * @param hidden The keys of results that the function never receives.
+   */
+  *catchUp(hidden?: ReadonlySet<string>): Generator<void, void> {
     this.#isAwake = true;
     if (!this.hasStarted) yield this.#start();
-    while (this.end === undefined && this.#passResult()) yield;
+    while (this.end === undefined && this.#passResult(hidden)) yield;
+    if (this.end !== undefined || !this.isBehind) this.published = this.#latest;
     this.#isAwake = false;
   }
 
@@ -173,11 +183,16 @@ export class Execution {
   }
 
   #setState(state: unknown): void {
-    const { isRetried, copy } = this.#environment;
     if (scope.getStore()?.part === 'step') throw new BadStepError('setState', 'nested');
     this.#checkAwake();
-    // A retry takes the function back to a point before the state that it has set last.
-    if (!this.isReplaying || isRetried) this.published = { state: copy(state, 'state') };
+    const cause = this.#log.get(this.last?.key ?? '');
+    const order = Math.min(cause?.order ?? 0, cause?.insertedAtOrder ?? Number.POSITIVE_INFINITY);
+    // The code after an inserted step may have run before, so its value waits until the function has caught up.
+    const isNew = !this.isReplaying && !(isInserted(cause) && this.isBehind);
+    if (!isNew && order < this.#latestOrder) return;
+    this.#latestOrder = order;
+    if (isNew || this.#hasNewPath) this.#latest = { state: this.#environment.copy(state, 'state') };
+    if (isNew) this.published = this.#latest;
   }
 
   #ownController(): AbortController {
@@ -189,7 +204,8 @@ export class Execution {
     return this.#controller;
   }
 
-  #passResult(): boolean {
+  #passResult(hidden: ReadonlySet<string> | undefined): boolean {
+    while (hidden?.has(this.#nextReady()?.key ?? '')) this.#ready.pop();
     const call = this.#nextReady();
     if (call === undefined || this.insertions.holdsBack(call)) return false;
     const isCancelled = (next: Call | undefined): boolean =>
@@ -216,7 +232,8 @@ export class Execution {
     this.isReplaying = call.isReplayed;
     this.turn += 1;
     this.insertions.notePassed(this.#orderOf(call.key));
-    if (status === 'error') this.failures.push(stored);
+    if (status === 'error') this.failures.push(call);
+    this.#hasNewPath ||= isInserted(stored);
     // The function may change its copy.
     const result = { status, output: copy(stored.output), error: copy(stored.error) };
     call.settle(
@@ -270,7 +287,8 @@ export class Execution {
     const { signal } = request.options ?? {};
     const step = this.#nameOf(request.kind, name, request.options);
     const key = keyOf(step);
-    if (this.failures.length > 0) [this.handled, this.failures] = [[this.failures.at(-1)!, step], []];
+    if (this.failures.length > 0)
+      this.handled = { failed: this.failures.splice(0).at(-1)!.step, later: step, turn: this.turn };
     const promise = new Promise((resolve, reject) => {
       const settle: Call['settle'] = ({ status, output, error }) => {
         this.waiting.delete(key);

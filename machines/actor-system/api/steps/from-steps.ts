@@ -15,8 +15,9 @@ import { overrideMachine } from '../../../../actors/xstate/overrides.ts';
 import { gates } from '../gated-machine.ts';
 import { DEFINITION, functionOf, previousOf, type StepsDefinition } from './definition.ts';
 import { codeLabelOf, type FunctionSnapshot, Run, runOf } from './run.ts';
-import { STEP_LOGIC } from './step-children.ts';
 import type { FromStepsOptions, Steps, StepsContext, StepsImplementations, StepsLogic } from './types.ts';
+import { StepAttempts } from './work/step-attempts.ts';
+import { STEP_LOGIC } from './work/step-children.ts';
 
 const OPTIONS = optionsOf<FromStepsOptions>({
   version: text,
@@ -107,7 +108,18 @@ function machineOf(config: object, definition: StepsDefinition): AnyStateMachine
     },
     restoreSnapshot(saved: FunctionSnapshot, scope: AnyActorScope) {
       const { value, context, version, signature } = saved;
-      return Object.assign(restoreSnapshot({ ...saved, value: {}, context: {} } as never, scope), {
+      const stored = Object.entries(saved.children as Record<string, { src: unknown; snapshot: never }>);
+      const actors = Object.fromEntries(stored.filter(([, { src }]) => src !== 'step'));
+      const restored = restoreSnapshot(
+        { ...saved, value: {}, context: {}, children: actors } as never,
+        scope,
+      );
+      const children = stored.map(([id, { src, snapshot }]) => [
+        id,
+        src === 'step' ? new StepAttempts(scope.self, id, snapshot) : restored.children[id],
+      ]);
+      return Object.assign(restored, {
+        children: Object.fromEntries(children),
         value,
         context,
         ...codeLabelOf({ version, signature }),

@@ -1,7 +1,8 @@
 import type { AnyActorRef, EventObject } from 'xstate';
+import type { SynodError } from '../../../../actors/support/errors.ts';
 import type { ActorKey } from '../../messages/addresses.ts';
 import type { DeadLetterReason } from '../../messages/dead-letters.ts';
-import type { Capacity } from '../../messages/executor-messages.ts';
+import type { Capacity, Retry } from '../../messages/executor-messages.ts';
 import type { StoredFeature } from '../../messages/features.ts';
 
 /** How many bytes an actor can still grow by. Functions subtract what they add, and each save corrects the figure. */
@@ -35,14 +36,14 @@ export interface StepsHost {
   /** The `services` of the system. */
   readonly services: unknown;
   /** Set if an operator's retry has loaded the actor. */
-  readonly retry: { readonly isSkipping: boolean } | undefined;
+  readonly retry: Omit<Retry, 'input'> | undefined;
   readonly strictDeploys: boolean;
   readonly space: Space;
   /** How many unreceived events a function keeps. */
   readonly eventsMax: number;
   /** Whether the current event has already been acknowledged to its sender. */
   readonly isAcknowledged: boolean;
-  /** Set if the mailbox held a cancellation when the actor was loaded or resumed. */
+  /** Whether a cancellation waits in the mailbox, behind the current event. */
   readonly isCancelQueued: boolean;
   /** Identifies the steps since the last save, if the snapshots of some were never published. */
   readonly unsavedSteps: object | undefined;
@@ -76,5 +77,8 @@ export interface StepsHost {
   /** Reports why the function cannot continue from its stored steps. Returns false if the host cannot strand an actor. */
   refuse(error: unknown): boolean;
   noteChange(actor: AnyActorRef, change: Change): void;
+  /** Once no cancellation is queued, the host sends `RELEASE` to each function that still holds steps. */
+  noteHeld(actor: AnyActorRef, isHeld: boolean): void;
+  warnOnce(topic: string, warning: () => SynodError): void;
   noteRun(actor: AnyActorRef, run: HostedRun): void;
 }

@@ -28,5 +28,7 @@ export const PLAIN_HOST: StepsHost = {
   useFeature: ignore,
   refuse: () => false,
   noteChange: ignore,
+  noteHeld: ignore,
+  warnOnce: ignore,
   noteRun: ignore,
 };

@@ -1,16 +1,18 @@
-import type { AnyActorRef } from 'xstate';
-import type { Call } from './call.ts';
+import { type Call, isProtected } from './call.ts';
 import { checkPath, isAdded } from './changes.ts';
 import { isWait } from './definition.ts';
-import { TooManyStepsError } from './errors.ts';
-import { type Environment, Execution } from './execution.ts';
+import { CaughtCancellationError, MixedPatchError, TooManyStepsError } from './errors.ts';
+import { Execution } from './execution.ts';
 import type { StepsHost } from './host.ts';
 import { isInserted } from './insertions.ts';
 import type { Room } from './room.ts';
-import type { StepChildren } from './step-children.ts';
 import { type Entry, isOpenEnded, keyOf, type StepLog } from './step-log.ts';
 import type { StepName, StoredStep } from './types.ts';
 import { undoFailure } from './undo-failure.ts';
+import type { UnreceivedEvents } from './unreceived-events.ts';
+import type { Callees } from './work/callees.ts';
+import type { StepChildren } from './work/step-children.ts';
+import type { RunParts } from './work/step-code.ts';
 
 /** Each load runs through all steps, and each snapshot walks them. */
 const STEPS_MAX = 10_000;
@@ -28,13 +30,11 @@ interface ProgressListener {
   stranded(): void;
 }
 
-interface ProgressOptions {
-  readonly self: AnyActorRef;
-  readonly host: StepsHost;
-  readonly environment: Environment;
-  readonly log: StepLog;
+export interface ProgressOptions extends RunParts {
   readonly room: Room;
+  readonly events: UnreceivedEvents;
   readonly children: StepChildren;
+  readonly callees: Callees;
   /** The signature of the code that ran the function before this load. */
   readonly earlierCode: string | undefined;
 }
@@ -42,32 +42,21 @@ interface ProgressOptions {
 /** Moves a function forward on the results in its log, and adds the steps that it may start. It starts none itself. */
 export class Progress {
   execution: Execution;
-  readonly #self: AnyActorRef;
+  readonly #parts: ProgressOptions;
   readonly #host: StepsHost;
-  readonly #environment: Environment;
   readonly #log: StepLog;
-  readonly #room: Room;
-  readonly #children: StepChildren;
   readonly #listener: ProgressListener;
-  readonly #earlierCode: string | undefined;
   /** Set until the function has caught up with its stored steps. */
   #needsCheck: boolean;
   /** The operator's retry, until the function has reached the failure that it concerns. */
   #retry: StepsHost['retry'];
 
-  constructor(
-    { self, host, environment, log, room, children, earlierCode }: ProgressOptions,
-    listener: ProgressListener,
-  ) {
-    this.#self = self;
-    this.#host = host;
-    this.#environment = environment;
-    this.#log = log;
-    this.#room = room;
-    this.#children = children;
+  constructor(parts: ProgressOptions, listener: ProgressListener) {
+    this.#parts = parts;
+    this.#host = parts.host;
+    this.#log = parts.log;
     this.#listener = listener;
-    this.#earlierCode = earlierCode;
-    this.#retry = host.retry;
+    this.#retry = parts.host.retry;
     this.execution = this.#newExecution();
     this.#needsCheck = this.execution.isBehind;
   }
@@ -77,7 +66,7 @@ export class Progress {
    * @throws StepsChangedError if it does not fit its stored steps.
    */
   *continue(isLoading: boolean): Generator<void, void> {
-    const isNewCode = this.#earlierCode !== this.#environment.definition.signature;
+    const isNewCode = this.#parts.earlierCode !== this.#parts.environment.definition.signature;
     if (isLoading && isNewCode && !this.execution.hasStarted) yield* this.#adapt();
     const execution = yield* this.#catchUp(isLoading);
     const held = this.#needsCheck ? new Set(yield* this.#check(isLoading)) : undefined;
@@ -88,8 +77,11 @@ export class Progress {
     execution.calls = held === undefined ? [] : calls.filter((call) => held.has(call));
     for (const call of calls) if (!held?.has(call)) this.#register(call);
     for (const answer of execution.answers.splice(0)) {
-      const earlierCode = answer.isPatched ? undefined : this.#earlierCode;
+      const earlierCode = answer.isPatched ? undefined : this.#parts.earlierCode;
       this.#log.answers.set(keyOf(answer), { ...answer, ...(earlierCode && { earlierCode }) });
+      const first = this.#log.answers.get(keyOf({ ...answer, number: 1 }));
+      if (answer.id === undefined && first?.isPatched === !answer.isPatched)
+        this.#host.warnOnce(`patched ${answer.name}`, () => new MixedPatchError(this.#name, answer.name));
     }
     if (!execution.isBehind) this.#noteCaughtUp();
   }
@@ -97,7 +89,7 @@ export class Progress {
   /** Runs the function once more without any effect, and returns how it differs. Returns undefined during a deploy. */
   *replay(): Generator<void, Difference | undefined> {
     if (this.#needsCheck) return undefined;
-    const execution = new Execution(this.#environment, this.#log);
+    const execution = new Execution(this.#parts.environment, this.#log);
     yield* execution.catchUp();
     const missed = [...execution.ahead].map((key) => this.#log.entry(key));
     return { missed, added: execution.newCalls.map(({ step }) => step) };
@@ -129,7 +121,7 @@ export class Progress {
    * step keeps the function from reaching. The timer starts again afterwards.
    */
   postpones(child: string): boolean {
-    if (!this.#needsCheck) return false;
+    if (!this.#needsCheck || this.#parts.events.list.length === 0) return false;
     const [log, { ahead }] = [this.#log, this.execution];
     const key = log.running.get(child) ?? '';
     if (!isWait(log.get(key)?.kind ?? 'step') || isInserted(log.get(key))) return false;
@@ -139,8 +131,12 @@ export class Progress {
     return isBlocked && running.some((step) => step.kind === 'receive' && ahead.has(keyOf(step)));
   }
 
+  get #name(): string {
+    return this.#host.nameOf(this.#parts.scope.self) || this.#parts.scope.self.id;
+  }
+
   #newExecution(): Execution {
-    const execution = new Execution(this.#environment, this.#log, () => {
+    const execution = new Execution(this.#parts.environment, this.#log, () => {
       if (execution === this.execution) this.#listener.strayed();
     });
     return execution;
@@ -150,12 +146,14 @@ export class Progress {
   *#catchUp(isLoading: boolean): Generator<void, Execution> {
     const [execution, retry] = [this.execution, this.#retry];
     yield* execution.catchUp();
+    for (const call of execution.calls) this.#parts.callees.note(call);
     if (retry === undefined || (execution.end === undefined && execution.isBehind)) return execution;
     this.#retry = undefined;
-    const isOld = (step: StoredStep) => !isInserted(step) && step.order! <= execution.insertions.orderAtStart;
+    const isOld = ({ key }: Call) =>
+      !isInserted(this.#log.get(key)) && this.#log.get(key)!.order! <= execution.insertions.orderAtStart;
     const isOldFailure = isLoading || (execution.failures.length > 0 && execution.failures.every(isOld));
     if (execution.end?.status !== 'error' || !isOldFailure) return execution;
-    if (!undoFailure(execution, retry.isSkipping, this.#log, this.#host, this.#self)) return execution;
+    if (!(yield* undoFailure(execution, retry, this.#parts))) return execution;
     this.execution = this.#newExecution();
     yield* this.execution.catchUp();
     return this.execution;
@@ -168,10 +166,10 @@ export class Progress {
   }
 
   *#check(isLoading: boolean): Generator<void, readonly Call[]> {
-    const [host, self] = [this.#host, this.#self];
+    const [host, self] = [this.#host, this.#parts.scope.self];
     return yield* checkPath({
       execution: this.execution,
-      environment: this.#environment,
+      environment: this.#parts.environment,
       log: this.#log,
       get name() {
         return host.nameOf(self) || self.id;
@@ -201,6 +199,7 @@ export class Progress {
     const [log, execution] = [this.#log, this.execution];
     const stored = log.get(key);
     const isPending = execution.waiting.has(key);
+    if (isPending) execution.changed.add(key);
     if (stored !== undefined && (stored.status !== 'aborted' || !isPending)) {
       this.#reattach(call, stored);
       return;
@@ -210,21 +209,25 @@ export class Progress {
     // The cleanup may need a step for each of the others.
     const stepsMax = execution.isCancelled ? 2 * STEPS_MAX : STEPS_MAX;
     if (stored === undefined && log.size >= stepsMax) throw new TooManyStepsError(stepsMax);
-    this.#room.addStep(step);
+    this.#parts.room.addStep(step);
     const { until } = call.request;
-    const startedAt = Math.floor(this.#host.timeMs(this.#self));
+    const startedAt = this.#parts.nowMs();
     if (!isPending) {
       log.set(key, { ...step, status: 'aborted', startedAt, endedAt: startedAt });
       return;
     }
-    const dueAt = until === undefined ? Number.POSITIVE_INFINITY : this.#children.dueAtOf(until);
+    if (log.isCancelledName(step) && !isProtected(call))
+      this.#host.warnOnce(`cancelled ${step.name}`, () => new CaughtCancellationError(this.#name, step));
+    const dueAt = until === undefined ? Number.POSITIVE_INFINITY : this.#parts.children.dueAtOf(until);
     log.set(key, {
       ...step,
       status: 'running',
       startedAt,
-      child: this.#children.unusedIdFor(step, log.running),
+      child: this.#parts.children.unusedIdFor(step, log.running),
       ...(execution.isBehind && execution.insertions.marksFor(call)),
       ...(stored?.idempotencyKey !== undefined && { idempotencyKey: stored.idempotencyKey }),
+      ...(stored?.callee && { callee: stored.callee }),
+      ...(stored?.kept && { kept: stored.kept }),
       ...(dueAt < Number.POSITIVE_INFINITY && { dueAt }),
     });
   }
@@ -236,7 +239,7 @@ export class Progress {
     if (!(changesTimeout || stored.isDetached || stored.isAhead)) return;
     const { isDetached, isAhead, dueAt, ...step } = stored;
     const newDueAt = changesTimeout ? stored.startedAt + (until as number) : dueAt;
-    if (changesTimeout) this.#children.stop(stored.child!);
+    if (changesTimeout) this.#parts.children.stop(stored.child!);
     this.#log.set(key, Number.isFinite(newDueAt) ? { ...step, dueAt: newDueAt! } : step);
   }
 }

@@ -21,6 +21,7 @@ import { RETRY_RULES, type RetryPolicy, retryPolicy } from '../retry/policy.ts';
 import { scheduleOf } from '../schedule.ts';
 import type {
   CallOptions,
+  CancellableOptions,
   NameOptions,
   ReceiveOptions,
   StepContext,
@@ -33,13 +34,13 @@ import type {
 /** What a function asks for, in terms of the parts from which all steps are built. */
 export interface Request {
   readonly kind: StepKind;
-  readonly options: (WaitingOptions & Pick<StepOptions, 'cancellable'>) | undefined;
+  readonly options: (WaitingOptions & CancellableOptions) | undefined;
   /** Code to run in attempts. */
   readonly attempts?: { readonly run: (context: StepContext) => unknown; readonly policy: RetryPolicy };
   /** The value to send, and its name in warnings. `input` and `effect` receive a copy from the time of the call. */
   readonly message?: { readonly subject: string; readonly value: unknown };
   /** Returns the input of a child that waits for another actor. `uniqueId` returns an id for a new one. */
-  readonly input?: (message: unknown, uniqueId: () => string) => object;
+  readonly input?: (message: unknown, uniqueId?: () => string) => object;
   /** When the step ends by itself. */
   readonly until?: number | Date | CronDelay | undefined;
   /** The types of event that a `receive` waits for, and its condition for them. */
@@ -56,9 +57,12 @@ const ID: Rule = {
   accepts: (value) => typeof value === 'string' || Number.isFinite(value),
 };
 const WAITING_RULES = { id: ID, added: flag, signal: abortSignal };
-const NAME_OPTIONS = optionsOf<NameOptions>({ id: ID, added: flag });
+const NAME_OPTIONS = optionsOf<NameOptions & CancellableOptions>({ id: ID, added: flag, cancellable: flag });
 const PATCHED_OPTIONS = optionsOf({ id: ID });
-const WAITING_OPTIONS = optionsOf<WaitingOptions>(WAITING_RULES);
+const WAITING_OPTIONS = optionsOf<WaitingOptions & CancellableOptions>({
+  ...WAITING_RULES,
+  cancellable: flag,
+});
 const STEP_OPTIONS = optionsOf<StepOptions>({
   ...RETRY_RULES,
   ...WAITING_RULES,
@@ -68,7 +72,12 @@ const STEP_OPTIONS = optionsOf<StepOptions>({
     accepts: (key) => typeof key === 'function' || ID.accepts(key),
   },
 });
-const CALL_OPTIONS = optionsOf<CallOptions>({ ...WAITING_RULES, id: text, input: anything });
+const CALL_OPTIONS = optionsOf<CallOptions>({
+  ...WAITING_RULES,
+  id: text,
+  input: anything,
+  cancellable: flag,
+});
 const RECEIVE_OPTIONS = required(
   optionsOf<ReceiveOptions<string, unknown>>({
     ...WAITING_RULES,
@@ -163,11 +172,12 @@ export function methodsFor(
     start(name, machine, options) {
       checkOption(NAME, name, 'name');
       // The `id` is that of the new actor. `startActor` checks it, so that a mistake rejects the step.
-      const { added, input, ...others } = options ?? {};
+      const { added, cancellable, input, ...others } = options ?? {};
       checkOption(flag, added, 'added');
+      checkOption(flag, cancellable, 'cancellable');
       return ask(name, {
         kind: 'start',
-        options: { added },
+        options: { added, cancellable },
         message: { subject: 'input', value: input },
         effect: (self, copy) => startActor(self, machine, { ...others, input: copy }),
       });
@@ -177,7 +187,7 @@ export function methodsFor(
       checkOptions(CALL_OPTIONS, options);
       const input: Request['input'] = (copy, uniqueId): Callee => ({
         machine,
-        id: options?.id ?? uniqueId(),
+        id: options?.id ?? uniqueId!(),
         input: copy,
       });
       return ask(name, {

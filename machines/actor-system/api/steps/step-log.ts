@@ -26,6 +26,25 @@ export function isOpenEnded({ kind, dueAt }: StoredStep): boolean {
   return dueAt === undefined && isWait(kind);
 }
 
+/** `withheld`: the work has ended, but a cancellation is waiting for other steps. It is stored as `running` with an `outcome`. */
+export type StepState = 'new' | 'withheld' | StoredStep['status'];
+
+const TRANSITIONS: Readonly<Record<StepState, readonly StepState[]>> = {
+  new: ['running', 'aborted'],
+  running: ['withheld', 'done', 'error', 'aborted'],
+  withheld: ['cancelled', 'done', 'error', 'aborted'],
+  // A retry withdraws a failure, and a skip replaces it.
+  error: ['aborted', 'done'],
+  // A skip withdraws an event.
+  done: ['aborted'],
+  aborted: ['running'],
+  cancelled: [],
+};
+
+export function stateOf(step: StoredStep | undefined): StepState {
+  return step?.status === 'running' && step.outcome !== undefined ? 'withheld' : (step?.status ?? 'new');
+}
+
 const STATUSES: readonly unknown[] = ['running', 'done', 'error', 'aborted', 'cancelled'];
 
 /** @throws Error if a migration has damaged the context of a function. */
@@ -80,23 +99,42 @@ class KeyedList<Item extends CallName> {
 
 /** The stored steps of one function, and the answers that `patched` has given it. */
 export class StepLog {
-  /** The keys of the running steps, by the ids of their children or timers. */
+  /** The keys of the `running` and `withheld` steps, by the ids of their children or timers. */
   readonly running: Map<string, string> = new Map();
   /** The keys of the failed steps that a retry is going to start again. */
   readonly withdrawn: Set<string> = new Set();
   readonly answers: KeyedList<StoredAnswer>;
   /** The highest `order` so far. */
   lastOrder = 0;
-  /** Whether a step is `cancelled`. */
-  hasCancelled = false;
+  /** See `StepsContext.cancelledAt`. It is set at most once. */
+  cancelledAt: number | undefined;
+  /** The kinds and names of the `cancelled` steps. All steps enter that state together. */
+  readonly #cancelled = new Set<string>();
+  readonly #stop: (child: string) => void;
   readonly #steps: KeyedList<StoredStep>;
   /** No earlier step is running. */
   #firstRunning = 0;
 
-  constructor({ steps, patches = [] }: StepsContext) {
+  /** @param stop Called with the child or the timer of each step that leaves the state `running`. */
+  constructor({ steps, patches = [], cancelledAt }: StepsContext, stop: (child: string) => void) {
+    this.cancelledAt = cancelledAt;
+    this.#stop = stop;
     this.#steps = new KeyedList(steps);
     this.answers = new KeyedList(patches);
     for (const key of this.#steps.indexes.keys()) this.#note(key, this.get(key)!);
+  }
+
+  get hasCancelled(): boolean {
+    return this.#cancelled.size > 0;
+  }
+
+  /** Whether the run has a cancellation that its function has yet to see. */
+  get isCancelling(): boolean {
+    return this.cancelledAt !== undefined && !this.hasCancelled;
+  }
+
+  isCancelledName({ kind, name }: CallName): boolean {
+    return this.hasCancelled && this.#cancelled.has(`${kind} ${name}`);
   }
 
   get size(): number {
@@ -150,15 +188,19 @@ export class StepLog {
 
   /** Adds or replaces a step. */
   set(key: string, step: StoredStep): void {
-    const child = this.get(key)?.child;
+    const before = this.get(key);
+    const [child, from, to] = [before?.child, stateOf(before), stateOf(step)];
+    if (from !== to && !TRANSITIONS[from].includes(to))
+      throw new Error(`a step cannot change from ${from} to ${to}`);
     if (child !== undefined && step.status !== 'running') this.running.delete(child);
     this.#steps.set(key, step);
     this.#note(key, step);
+    if (from === 'running' && to !== from) this.#stop(child!);
   }
 
   /** Stores how a step has ended. By default, its result follows all others. */
   end(key: string, ending: Pick<StoredStep, 'status' | 'endedAt'> & Partial<StoredStep>): void {
-    const { child, order: _, error, output, outcome, ...step } = this.get(key)!;
+    const { child, order: _, error, output, outcome, isInterrupted, ...step } = this.get(key)!;
     const order = orderOf(this.get(key)) ?? Math.floor(this.lastOrder) + 1;
     const result = ending.status === 'aborted' ? {} : { order, ...(output !== undefined && { output }) };
     this.set(key, { ...step, ...result, ...ending });
@@ -174,7 +216,7 @@ export class StepLog {
   #note(key: string, step: StoredStep): void {
     const { status, child } = step;
     this.lastOrder = Math.max(this.lastOrder, orderOf(step) ?? 0);
-    this.hasCancelled ||= status === 'cancelled';
+    if (status === 'cancelled') this.#cancelled.add(`${step.kind} ${step.name}`);
     if (status !== 'running') return;
     this.running.set(child!, key);
     this.#firstRunning = Math.min(this.#firstRunning, this.indexOf(key));

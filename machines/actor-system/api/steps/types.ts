@@ -25,17 +25,25 @@ export interface WaitingOptions extends NameOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** The options of `step`. `key` can also be the key itself. */
-export interface StepOptions<Input = unknown> extends WaitingOptions, Omit<RetryOptions<Input>, 'key'> {
-  /** The key to which `concurrencyMax` and `rate` apply, such as a tenant, or a function that returns it. */
-  readonly key?: string | number | RetryOptions<Input>['key'];
+/** The option of every method except `receive` and `patched`. */
+export interface CancellableOptions {
   /** With `false`, the step runs to its end although the function is cancelled. Defaults to `true`. */
   readonly cancellable?: boolean | undefined;
 }
 
+/** The options of `step`. `key` can also be the key itself. */
+export interface StepOptions<Input = unknown>
+  extends WaitingOptions,
+    CancellableOptions,
+    Omit<RetryOptions<Input>, 'key'> {
+  /** The key to which `concurrencyMax` and `rate` apply, such as a tenant, or a function that returns it. */
+  readonly key?: string | number | RetryOptions<Input>['key'];
+}
+
 /** The options of `call`. `input` is required if the machine declares an input. */
 export type CallOptions<Target = unknown> = Omit<StartActorOptions<Target>, 'id'> &
-  Omit<WaitingOptions, 'id'> & {
+  Omit<WaitingOptions, 'id'> &
+  CancellableOptions & {
     /** The id of the callee, which also distinguishes the step. By default, one is derived that is stable and unique. */
     readonly id?: string | undefined;
   };
@@ -157,7 +165,11 @@ export interface Steps<
    *   await sleep('next morning', cron('0 9 * * *', { timeZone: 'Europe/Berlin' }));
    * });
    */
-  readonly sleep: (name: string, until: number | Date | CronDelay, options?: WaitingOptions) => Promise<void>;
+  readonly sleep: (
+    name: string,
+    until: number | Date | CronDelay,
+    options?: WaitingOptions & CancellableOptions,
+  ) => Promise<void>;
   /**
    * Resolves with the oldest matching event that no other `receive` has consumed, even if it arrived before the
    * call. A `receive` that loses a `Promise.race` still consumes a later event, unless its `signal` is aborted.
@@ -199,7 +211,7 @@ export interface Steps<
     name: string,
     to: RemoteActor<Target>,
     event: NoInfer<EventOf<Target>>,
-    options?: NameOptions,
+    options?: NameOptions & CancellableOptions,
   ) => Promise<void>;
   /**
    * Starts an independent actor unless its id exists, and resolves with a reference to it.
@@ -213,7 +225,7 @@ export interface Steps<
   readonly start: <Target = unknown>(
     name: string,
     machine: string,
-    options: StartActorOptions<Target> & Pick<NameOptions, 'added'>,
+    options: StartActorOptions<Target> & Pick<NameOptions, 'added'> & CancellableOptions,
   ) => Promise<RemoteActor<Target>>;
   /**
    * Starts an actor unless its id exists, and resolves with its output. Rejects like `output`. An actor that the call has
@@ -246,7 +258,7 @@ export interface Steps<
     name: string,
     to: RemoteActor<Target>,
     event: Sent,
-    options?: WaitingOptions,
+    options?: WaitingOptions & CancellableOptions,
   ) => Promise<ReplyOf<OrUntyped<RequestsOfType<EventOf<Target>, Sent['type']>>>>;
   /**
    * Resolves with the output of an actor once it has reached a final state. Rejects if the actor does not exist,
@@ -255,7 +267,7 @@ export interface Steps<
   readonly output: <Target>(
     name: string,
     of: RemoteActor<Target>,
-    options?: WaitingOptions,
+    options?: WaitingOptions & CancellableOptions,
   ) => Promise<Target extends AnyActorLogic ? OutputFrom<Target> : unknown>;
   /**
    * Replies exactly once to an event from `receive`. Has no effect if the event is not a request.
@@ -270,15 +282,15 @@ export interface Steps<
     name: string,
     request: Request,
     ...rest: undefined extends ReplyOf<Request>
-      ? [value?: ReplyOf<Request>, options?: NameOptions]
-      : [value: ReplyOf<Request>, options?: NameOptions]
+      ? [value?: ReplyOf<Request>, options?: NameOptions & CancellableOptions]
+      : [value: ReplyOf<Request>, options?: NameOptions & CancellableOptions]
   ) => Promise<void>;
   /** Rejects a request from `receive` exactly once, without failing the function. Has no effect on other events. */
   readonly replyWithError: (
     name: string,
     request: EventObject,
     error: unknown,
-    options?: NameOptions,
+    options?: NameOptions & CancellableOptions,
   ) => Promise<void>;
 }
 
@@ -327,6 +339,12 @@ export interface StoredStep extends StepName {
   readonly error?: unknown;
   /** The key of a failed step, which a retry uses again. */
   readonly idempotencyKey?: string;
+  /** The actor of a `call` that has begun. That call never starts another. */
+  readonly callee?: readonly [machine: string, id: string];
+  /** Set while the function owns the callee of a call that has failed. */
+  readonly kept?: 'cancellable' | 'protected';
+  /** Set if a cancellation has aborted the code or the callee of a `running` step with an `outcome`. */
+  readonly isInterrupted?: true;
   /** The number of attempts of a finished step, if there were several. */
   readonly attempts?: number;
   /** Describes the error of the last attempt that failed, if the step had several attempts. */

@@ -1,62 +1,39 @@
-import type { AnyActorRef, AnyMachineSnapshot, AnyStateMachine, EventObject } from 'xstate';
-import type { Alarm } from '../../../../actors/core/world.ts';
+import type { AnyActorRef, AnyMachineSnapshot, EventObject } from 'xstate';
 import { isSynodError, type SynodError } from '../../../../actors/support/errors.ts';
 import { CANCEL } from '../../../../actors/xstate/machines.ts';
 import {
-  ChildLostError,
   DelayLostError,
   ListenerLostError,
-  RefusedLoadError,
   UncaughtError,
   UnhandledRejectionError,
   UnreadableActorError,
   UpgradePendingError,
 } from '../../api/errors.ts';
-import type { Outgoing } from '../../api/remote-actor.ts';
-import { REPLY_TO } from '../../api/responses.ts';
-import type { AttemptTrace, FailedAttempt } from '../../api/retry/attempt-host.ts';
+import type { AttemptTrace } from '../../api/retry/attempt-host.ts';
 import { isCancellation, isCancelled } from '../../api/steps/definition.ts';
-import { UncheckedDeployError } from '../../api/steps/errors.ts';
 import type { Space } from '../../api/steps/host.ts';
 import type { StoredSnapshot } from '../../data/stored-snapshot.ts';
-import type { UserData } from '../../data/user-data.ts';
-import { type ActorKey, type ChildPath, machineOf, uniqueName } from '../../messages/addresses.ts';
+import { uniqueName } from '../../messages/addresses.ts';
 import { INIT, isOutcome } from '../../messages/child-events.ts';
-import type { DeadLetterReason } from '../../messages/dead-letters.ts';
 import type { Load, Origin, Report, State, StateReport } from '../../messages/executor-messages.ts';
-import { STORED_FEATURES, type StoredFeature } from '../../messages/features.ts';
 import type { InputOperation } from '../../messages/operations/input.ts';
 import { type MachineOperation, withTrace } from '../../messages/operations.ts';
 import { stateTextOf } from '../../messages/summary.ts';
 import type { TraceContext } from '../../messages/trace-context.ts';
-import type { ResolvedSettings } from '../../settings.ts';
-import type { CallerLink } from '../caller/caller-link.ts';
-import type { LogicLocator } from '../definitions/logic-locator.ts';
-import type { PureEvents } from '../definitions/pure-events.ts';
 import { EmitRecorder } from '../instance/emit-recorder.ts';
 import type { Delivery, Input, StepMode } from '../instance/family.ts';
 import { Instance, type InstanceOptions } from '../instance/instance.ts';
-import type { InstanceFunctions } from '../instance/instance-functions.ts';
-import type { Interception } from '../instance/interception.ts';
-import type { Successors } from '../instance/successors.ts';
-import type { AttributeFunctions, TermTracker } from '../module/attributes.ts';
-import { ActivationMonitor, type MonitorHost } from '../monitoring/activation-monitor.ts';
+import type { TermTracker } from '../module/attributes.ts';
+import { ActivationMonitor } from '../monitoring/activation-monitor.ts';
 import type { Reconciled } from '../reconcile/reconcile.ts';
+import type { ActivationHost } from './activation-host.ts';
 import { deliveryOf, operationOfInput } from './conversions.ts';
-import type { HeldEmits } from './held-emits.ts';
+import { InstanceServices } from './instance-services.ts';
 import { JoinedSteps } from './joined-steps.ts';
 import { prepareLoad, releaseAbandonedWatches } from './loading.ts';
 import type { SentReports } from './sent-reports.ts';
-import { type SnapshotServices, Snapshots } from './snapshots.ts';
+import { Snapshots } from './snapshots.ts';
 import { EMITTED, StatePacker } from './state-packer.ts';
-
-/** A machine that the user's module exports. */
-export interface MachineEntry {
-  readonly machine: AnyStateMachine;
-  readonly pureEvents: PureEvents;
-  /** The topics of the warnings already emitted for this machine. */
-  readonly warned: Set<string>;
-}
 
 /** The snapshot from which an actor is being loaded. */
 interface Loading {
@@ -64,39 +41,12 @@ interface Loading {
   readonly isAdapted: boolean;
 }
 
-/** The services that an executor provides to its activations. */
-export interface ActivationHost extends Outgoing, MonitorHost, SnapshotServices {
-  readonly settings: ResolvedSettings;
-  readonly interception: Interception | undefined;
-  readonly caller: CallerLink | undefined;
-  readonly successors: Successors;
-  readonly heldEmits: HeldEmits;
-  readonly attributes: AttributeFunctions;
-  readonly alarm: Alarm;
-  /** See `TaskFrame`. */
-  readonly withheld: readonly StoredFeature[] | undefined;
-  machineNamed(name: string): MachineEntry | undefined;
-  /** Runs code that strands the actor, instead of failing it, if the code hangs or crashes the thread. */
-  adapt<Result>(activation: number, run: () => Result): Result;
-  /** Calls {@link Activation.save} after a delay, and after the tasks that have arrived by then. */
-  saveLater(activation: Activation, delayMs: number): void;
-  report(report: Report): void;
-  /** Reports an event that the current step has dropped. Has no effect between steps. */
-  dropped(key: ActorKey, path: ChildPath, event: EventObject, reason: DeadLetterReason): void;
-  warn(warning: SynodError): void;
-}
-
 /**
  * An actor that is loaded on an executor. Runs tasks as steps of the actor's instance, and reports the
  * results.
  */
-export class Activation implements InstanceOptions {
-  readonly number: number;
-  readonly key: ActorKey;
-  readonly incarnation: string;
+export class Activation extends InstanceServices implements InstanceOptions {
   readonly recorder: EmitRecorder | undefined;
-  readonly #host: ActivationHost;
-  readonly #entry: MachineEntry | undefined;
   readonly #monitor: ActivationMonitor;
   readonly #snapshots: Snapshots;
   readonly #packer: StatePacker;
@@ -115,41 +65,17 @@ export class Activation implements InstanceOptions {
   #hasFinished = false;
   #wasEvicted = false;
   #isPaused = false;
-  /** Set if an operator's retry has loaded the actor. */
-  retry: Load['retry'];
-  readonly eventsMax: number;
-  /** See `DeliverTask.isAcknowledged`. */
-  isAcknowledged = false;
-  /** See `Load.isCancelQueued`. */
-  isCancelQueued: boolean;
   /** What the unsaved steps have sent. */
   unsavedSent: SentReports | undefined;
   /** Whether the current step processes a result. Only such steps are joined. */
   isResult = false;
-  /** See `DeliverTask.isRepeat`. Any load may be one. */
-  isRepeat = true;
-  readonly unstarted: ReadonlySet<string> | undefined;
-  readonly #refusal: Load['refusal'];
   /** The rest of a step in which a durable function is running, and how that step is going to be reported. */
   #open: { readonly kind: StateReport['kind']; readonly resume: () => void } | undefined;
-  /** Whether the current step tries new code on a function, and whether a function had no room for its event. */
-  #isAdapting = false;
-  #isFull = false;
-  /** The features whose use the shard knows about. */
-  #features: Set<StoredFeature> | undefined;
 
   constructor(number: number, load: Load, host: ActivationHost) {
-    const { key, incarnation, recording, reportsPromises } = load;
-    this.eventsMax = load.mailboxMax ?? Number.POSITIVE_INFINITY;
-    this.#refusal = load.refusal;
-    this.isCancelQueued = load.isCancelQueued === true;
-    this.unstarted = load.unstarted && new Set(load.unstarted);
-    this.number = number;
-    this.key = key;
-    this.incarnation = incarnation;
-    this.#host = host;
+    super(number, load, host);
+    const { key, recording, reportsPromises } = load;
     this.#reportsPromises = reportsPromises;
-    this.#entry = host.machineNamed(machineOf(key));
     this.#snapshots = new Snapshots(key, host);
     this.#packer = new StatePacker(key, this.#snapshots, host.data);
     this.#joined = new JoinedSteps(load.savesEachStep !== true);
@@ -225,8 +151,8 @@ export class Activation implements InstanceOptions {
   /** Resumes the actor from its snapshot, if it has one. */
   load(load: Load, previous: Activation | undefined): void {
     if (previous !== undefined) this.#snapshots.inherit(previous.#snapshots);
-    if (load.snapshot === undefined && this.#entry !== undefined) return;
-    const resumeUnchanged = this.#host.adapt(this.number, () => this.#adapt(load));
+    if (load.snapshot === undefined && this.entry !== undefined) return;
+    const resumeUnchanged = this.host.adapt(this.number, () => this.#adapt(load));
     resumeUnchanged?.();
   }
 
@@ -236,7 +162,7 @@ export class Activation implements InstanceOptions {
    */
   unpack(operation: MachineOperation, origin: Origin): Delivery {
     if (operation.kind === 'start') this.#snapshots.spareBytes -= operation.data?.byteLength ?? 0;
-    return origin === 'live' ? this.#arrived!.shift()! : deliveryOf(operation, this.#host);
+    return origin === 'live' ? this.#arrived!.shift()! : deliveryOf(operation, this.host);
   }
 
   /**
@@ -244,9 +170,9 @@ export class Activation implements InstanceOptions {
    * input is on disk.
    */
   isPure(delivery: Delivery): boolean {
-    if ('input' in delivery) return this.#entry!.pureEvents.has(INIT);
+    if ('input' in delivery) return this.entry!.pureEvents.has(INIT);
     const type = this.hasActiveChildren ? undefined : this.#instance?.rootEventType(delivery);
-    return type !== undefined && this.#entry!.pureEvents.has(type);
+    return type !== undefined && this.entry!.pureEvents.has(type);
   }
 
   /** Returns whether the root machine has no transition for an event. */
@@ -272,7 +198,7 @@ export class Activation implements InstanceOptions {
       this.save();
       if (this.#isOver) return false;
     }
-    this.#host.report({ kind: 'skipped', activation: this.number });
+    this.host.report({ kind: 'skipped', activation: this.number });
     return false;
   }
 
@@ -310,7 +236,7 @@ export class Activation implements InstanceOptions {
     if (isPartOfStep) this.#monitor.resume();
     const start = () => this.#instance?.startHeld(isPartOfStep);
     if (isPartOfStep) this.#monitor.tracer.inStep(start);
-    else this.#host.tracing.run(undefined, start);
+    else this.host.tracing.run(undefined, start);
   }
 
   /** Starts the attempt that was waiting for this permit. */
@@ -337,7 +263,7 @@ export class Activation implements InstanceOptions {
     if (isRejection && this.#instance?.functions?.hasCancelled && isCancellation(thrown)) return;
     // The error alone would suggest that a `catch` around the later `await` has been skipped.
     const error = isRejection && this.#instance?.functions ? new UnhandledRejectionError(thrown) : thrown;
-    if (this.#isAdapting && this.#open?.kind === 'loaded') this.#strand(error);
+    if (this.isAdapting && this.#open?.kind === 'loaded') this.#strand(error);
     // A retry must deliver the result of the open step again.
     else this.fail(this.#open?.kind === 'stepped' ? 'threw' : 'failed', error);
   }
@@ -346,20 +272,20 @@ export class Activation implements InstanceOptions {
   fail(kind: 'threw' | 'failed', error: unknown): void {
     if (this.unsavedSteps !== undefined) {
       // The repetition may not lead to an error of asynchronous code again.
-      if (kind === 'failed') this.#host.warn(new UncaughtError(error));
+      if (kind === 'failed') this.host.warn(new UncaughtError(error));
       this.stop();
-      this.#host.report({ kind: 'interrupted', activation: this.number });
+      this.host.report({ kind: 'interrupted', activation: this.number });
       return;
     }
     const lastChild = this.#instance?.lastChild ?? 0;
     const reservations = this.#instance?.reservations;
-    const bytes = this.#host.data.packThrown(error);
+    const bytes = this.host.data.packThrown(error);
     const timer =
-      this.#firing && withTrace(operationOfInput(this.key, this.#firing, this.#host), this.stepTrace);
+      this.#firing && withTrace(operationOfInput(this.key, this.#firing, this.host), this.stepTrace);
     const failedStart = this.#eventType === INIT ? this.#packer.packFailedStart(this.#instance) : undefined;
     this.#monitor.fail(error);
     this.stop();
-    this.#host.report({
+    this.host.report({
       kind,
       activation: this.number,
       error: bytes,
@@ -379,16 +305,16 @@ export class Activation implements InstanceOptions {
     this.recorder?.stop();
     this.#monitor.close(() => {
       try {
-        this.#host.tracing.run(undefined, () => instance?.stop());
+        this.host.tracing.run(undefined, () => instance?.stop());
       } catch (error) {
-        this.#host.warn(new UncaughtError(error));
+        this.host.warn(new UncaughtError(error));
       }
     });
   }
 
   /** Stops the actor because its system closes. An in-memory actor never resumes. */
   shutDown(): void {
-    if (!this.#host.isDurable) this.#monitor.noteStopped();
+    if (!this.host.isDurable) this.#monitor.noteStopped();
     this.stop();
   }
 
@@ -400,96 +326,27 @@ export class Activation implements InstanceOptions {
     }
     this.#wasEvicted = true;
     this.#monitor.close(() => instance.release());
-    this.#host.successors.noteEvicted(this.#name, instance);
+    this.host.successors.noteEvicted(this.#name, instance);
     this.#instance = undefined;
     this.#isOver = true;
   }
 
-  // The following members implement InstanceOptions.
-
-  get machine(): AnyStateMachine {
-    return this.#entry!.machine;
-  }
+  // The following members complete InstanceOptions.
 
   get inspect(): InstanceOptions['inspect'] {
     return this.#monitor.inspect;
-  }
-
-  get logic(): LogicLocator {
-    return this.#host.logic;
-  }
-
-  get outgoing(): Outgoing {
-    return this.#host;
-  }
-
-  get interception(): Interception | undefined {
-    return this.#host.interception;
-  }
-
-  get alarm(): Alarm {
-    return this.#host.alarm;
-  }
-
-  get timeMs(): () => number {
-    return this.#host.timeMs;
-  }
-
-  exportNameOf(machine: AnyStateMachine): string | undefined {
-    return this.#host.versions.nameOf(machine);
   }
 
   noteChild(child: AnyActorRef, number: number): void {
     this.#monitor.tracer.noteChild(child, number);
   }
 
-  attemptStarted(ticket: string): void {
-    this.#host.report({ kind: 'started', activation: this.number, ticket });
-  }
-
-  attemptFailed(error: unknown, attempt: FailedAttempt): void {
-    this.#host.caller?.reportAttempt(this.key, error, attempt);
-  }
-
   traceAttempt(child: AnyActorRef, attempt: number): AttemptTrace {
     return this.#monitor.tracer.traceAttempt(child, attempt);
   }
 
-  get data(): UserData {
-    return this.#host.data;
-  }
-
   get space(): Space {
     return this.#snapshots;
-  }
-
-  get services(): unknown {
-    return this.#host.code.services;
-  }
-
-  get strictDeploys(): boolean {
-    return this.#host.code.strictDeploys === true;
-  }
-
-  beginAdapting(): Error | undefined {
-    if (this.#refusal !== undefined) return new RefusedLoadError(this.#refusal);
-    if (!this.#isAdapting) this.#host.report({ kind: 'adapting', activation: this.number });
-    this.#isAdapting = true;
-    return undefined;
-  }
-
-  useFeature(feature: StoredFeature): void {
-    if (this.#features?.has(feature)) return;
-    const isWithheld = this.#host.withheld?.includes(feature) === true;
-    this.#host.report({ kind: 'feature', activation: this.number, feature, isWithheld });
-    if (isWithheld) throw new UpgradePendingError(STORED_FEATURES[feature]);
-    this.#features = new Set(this.#features).add(feature);
-  }
-
-  deadLetter(path: ChildPath, event: EventObject, reason: DeadLetterReason): void {
-    // The shard rejects the call, or else records the dead letter. A request is rejected by its response.
-    if (reason === 'full' && path.length === 0 && !(REPLY_TO in event)) this.#isFull = true;
-    else this.#host.dropped(this.key, path, event, reason);
   }
 
   arrived(input: Input): void {
@@ -500,7 +357,7 @@ export class Activation implements InstanceOptions {
     let operation: InputOperation;
     try {
       operation = withTrace(
-        operationOfInput(this.key, input, this.#host),
+        operationOfInput(this.key, input, this.host),
         this.#monitor.tracer.traceOfArrived(input),
       );
     } catch (error) {
@@ -510,20 +367,20 @@ export class Activation implements InstanceOptions {
     this.#monitor.noteArrived(input);
     this.#arrived ??= [];
     if (!this.#isOver) this.#arrived.push(input);
-    this.#host.report({ kind: 'arrived', activation: this.number, incarnation: this.incarnation, operation });
+    this.host.report({ kind: 'arrived', activation: this.number, incarnation: this.incarnation, operation });
     if (this.#isPaused && operation.kind === 'outcome') this.#reportPause();
   }
 
   failed(error: unknown): void {
     // Defer the failure, because XState is still processing an event.
-    this.#host.alarm(0, () => this.#isOver || this.fail('failed', error));
+    this.host.alarm(0, () => this.#isOver || this.fail('failed', error));
   }
 
   listenerAdded(): void {
     if (this.#instance !== undefined) {
-      if (this.#checkUnsaved(this.#instance)) this.#host.report({ kind: 'pinned', activation: this.number });
+      if (this.checkUnsaved(this.#instance)) this.host.report({ kind: 'pinned', activation: this.number });
     } else if (this.#wasEvicted) {
-      this.#warnOnce('listener', () => new ListenerLostError(this.key.join('/')));
+      this.warnOnce('listener', () => new ListenerLostError(this.key.join('/')));
     }
   }
 
@@ -533,10 +390,6 @@ export class Activation implements InstanceOptions {
 
   emitted(emitted: EventObject): void {
     this.#packer.noteEmitted(emitted);
-  }
-
-  logged(values: readonly unknown[]): void {
-    console.log(`${this.key.join('/')}:`, ...values);
   }
 
   get #name(): string {
@@ -570,7 +423,7 @@ export class Activation implements InstanceOptions {
    * function that resumes the actor, because a hang in that function is not due to a deploy.
    */
   #adapt(load: Load): (() => void) | undefined {
-    const loaded = prepareLoad(load, this.#entry?.machine, this.#snapshots, this.#host.data);
+    const loaded = prepareLoad(load, this.entry?.machine, this.#snapshots, this.host.data);
     if ('error' in loaded) {
       this.#refuseLoad(loaded.error);
       return undefined;
@@ -595,10 +448,10 @@ export class Activation implements InstanceOptions {
       this.#instance = this.#monitor.tracer.inStep(
         () => new Instance(this, { saved, reservations, senders, settled }),
       );
-      this.#host.successors.noteLoaded(this.#name, this.#instance);
-      for (const type of lostDelays) this.#warnOnce(type, () => new DelayLostError(this.key.join('/'), type));
+      this.host.successors.noteLoaded(this.#name, this.#instance);
+      for (const type of lostDelays) this.warnOnce(type, () => new DelayLostError(this.key.join('/'), type));
       if (isChanged && this.#instance.snapshot.status === 'active')
-        releaseAbandonedWatches(this.key, stored.snapshot, this.#instance.save().snapshot, this.#host);
+        releaseAbandonedWatches(this.key, stored.snapshot, this.#instance.save().snapshot, this.host);
     } catch (cause) {
       this.#reportUnreadable(stored, cause);
       return;
@@ -615,14 +468,14 @@ export class Activation implements InstanceOptions {
       ? (['paused', instance.runningClaims] as const)
       : (['resumed', instance.claims] as const);
     const mayUnload = !instance.hasUnfinishedPromises && !this.#snapshots.hasLosses && !instance.unsaved;
-    this.#host.report({ kind, activation: this.number, claims, mayUnload });
+    this.host.report({ kind, activation: this.number, claims, mayUnload });
   }
 
   #reportUnreadable(stored: Pick<StoredSnapshot, 'snapshot' | 'version'>, cause: unknown): void {
     this.#refuseLoad(
       cause instanceof UpgradePendingError
         ? cause
-        : new UnreadableActorError(this.key.join('/'), stored, this.#entry?.machine.version, cause),
+        : new UnreadableActorError(this.key.join('/'), stored, this.entry?.machine.version, cause),
     );
   }
 
@@ -634,10 +487,10 @@ export class Activation implements InstanceOptions {
   #refuseLoad(error: SynodError): void {
     this.#monitor.fail(error);
     this.stop();
-    this.#host.report({
+    this.host.report({
       kind: 'unreadable',
       activation: this.number,
-      error: this.#host.data.packThrown(error),
+      error: this.host.data.packThrown(error),
     });
   }
 
@@ -655,7 +508,7 @@ export class Activation implements InstanceOptions {
       this.#open = { kind, resume };
     } else if (kind === 'stepped' && this.#mayJoin(instance)) {
       const { value } = instance.snapshot;
-      if (this.unsavedSteps === undefined) this.#host.saveLater(this, this.#joined.waitMs);
+      if (this.unsavedSteps === undefined) this.host.saveLater(this, this.#joined.waitMs);
       this.#joined.unsaved.push({
         kind: 'joined',
         activation: this.number,
@@ -701,11 +554,11 @@ export class Activation implements InstanceOptions {
     let state: State;
     let joined: readonly Report[];
     try {
-      const startMs = this.#host.clock.now();
+      const startMs = this.host.clock.now();
       const saved = this.#monitor.tracer.save(instance.save());
-      const isPinned = this.#checkUnsaved(instance) || !instance.isIdle;
+      const isPinned = this.checkUnsaved(instance) || !instance.isIdle;
       state = this.#packer.pack(instance, saved, this.#eventType, hasChanged, isPinned);
-      joined = this.#joined.noteSave(saved, this.#host.clock.now() - startMs);
+      joined = this.#joined.noteSave(saved, this.host.clock.now() - startMs);
     } catch (cause) {
       fail(cause);
       return;
@@ -714,46 +567,22 @@ export class Activation implements InstanceOptions {
     if (attributes !== undefined) state = { ...state, ...attributes };
     if (this.#reportsPromises) state = { ...state, hasPromises: instance.hasRunningPromises };
     const capacity = instance.functions?.root?.capacity;
-    if (capacity !== undefined) state = { ...state, capacity, isFull: this.#isFull };
+    if (capacity !== undefined) state = { ...state, capacity, isFull: this.isFull };
     if (isCancelled(instance.snapshot)) state = { ...state, isCancelled: true };
     if (kind !== 'loaded') instance.endStep();
-    this.#isAdapting = false;
-    this.#isFull = false;
+    this.isAdapting = false;
+    this.isFull = false;
     this.isAcknowledged = false;
-    if (instance.functions !== undefined && refusal === undefined) this.#warnOfChanges(instance.functions);
+    if (instance.functions !== undefined && refusal === undefined) this.warnOfChanges(instance.functions);
     this.retry = undefined;
     this.#firing = undefined;
     this.#monitor.end(value);
     this.#hasFinished = status !== 'active';
     if (this.#hasFinished) this.stop();
-    for (const report of joined) this.#host.report(report);
+    for (const report of joined) this.host.report(report);
     const emitted = this.recorder?.takeOfStep();
-    if (emitted !== undefined) this.#host.report({ kind: 'emitted', activation: this.number, ...emitted });
-    this.#host.report({ kind, activation: this.number, state });
+    if (emitted !== undefined) this.host.report({ kind: 'emitted', activation: this.number, ...emitted });
+    this.host.report({ kind, activation: this.number, state });
     this.#instance?.postQueued();
-  }
-
-  #warnOfChanges({ changes }: InstanceFunctions): void {
-    for (const { kind, name, text } of changes.splice(0)) {
-      if (kind === 'added' || kind === 'undecided') continue;
-      const topic = `${kind === 'deferred' ? kind : 'unchecked'} ${name}`;
-      this.#warnOnce(topic, () => new UncheckedDeployError(name, kind, text));
-    }
-  }
-
-  /** Returns whether evicting the actor would lose a part of it. If so, warns that a restart will lose that part. */
-  #checkUnsaved({ unsaved }: Instance): boolean {
-    if (unsaved === undefined || !this.#host.isDurable) return false;
-    const { kind, name } = unsaved;
-    this.#warnOnce(kind, () =>
-      kind === 'listener' ? new ListenerLostError(name) : new ChildLostError(name, kind),
-    );
-    return true;
-  }
-
-  #warnOnce(topic: string, warning: () => SynodError): void {
-    const { warned } = this.#entry!;
-    if (!warned.has(topic)) this.#host.warn(warning());
-    warned.add(topic);
   }
 }

@@ -126,6 +126,7 @@ function operationOfCommand(data: UserData, to: ActorKey, command: Command): Ope
         id,
         data: data.pack(to, command.input, INPUT),
         owner: command.isCall && ownerOf(watcher),
+        ...(command.isCall && { caller: keyOf(watcher) }),
       };
     case 'synod.cancelCallee':
       return { kind: 'cancel', machine, id, caller: watcher, isAwaited: true };
@@ -139,7 +140,7 @@ function operationOfCommand(data: UserData, to: ActorKey, command: Command): Ope
         kind: command.type === 'synod.watch' ? 'watch' : 'unwatch',
         machine,
         id,
-        watcher: { ...watcher, isCall: command.isCall },
+        watcher: { ...watcher, isCall: command.isCall, ...(command.isProtected && { isProtected: true }) },
       };
   }
 }

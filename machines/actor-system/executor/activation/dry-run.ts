@@ -23,7 +23,8 @@ function ignore(): void {}
 
 const NOWHERE = { sent: ignore };
 const WITHOUT_EFFECTS = {
-  inspect: disableEffects,
+  inspect: disableActions,
+  noteChild: (child: AnyActorRef) => isMachine(logicOf(child)) || preventStart(child),
   outgoing: NOWHERE,
   alarm: () => ignore,
   arrived: ignore,
@@ -120,13 +121,9 @@ function isUndecided(kind: Change['kind']): boolean {
 }
 
 /** XState announces each actor before it computes the actor's initial snapshot. */
-function disableEffects({ type, actorRef }: InspectionEvent): void {
+function disableActions({ type, actorRef }: InspectionEvent): void {
   if (type !== '@xstate.actor') return;
   const actor = actorRef as AnyActorRef;
-  if (!isMachine(logicOf(actor))) {
-    preventStart(actor);
-    return;
-  }
   interceptActions(actor, (action, execute) => {
     if (action.type.startsWith('xstate.')) execute(action);
   });

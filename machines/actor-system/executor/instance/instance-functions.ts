@@ -1,5 +1,7 @@
 import type { AnyActorRef, AnyStateMachine, EventObject } from 'xstate';
+import type { SynodError } from '../../../../actors/support/errors.ts';
 import { logicOf, parentOf } from '../../../../actors/xstate/actors.ts';
+import { RELEASE } from '../../api/steps/definition.ts';
 import type { Change, HostedRun, Space, StepsHost } from '../../api/steps/host.ts';
 import { HEADROOM_BYTES } from '../../api/steps/room.ts';
 import { DATA_BYTES_MAX, type PackOptions, type UserData } from '../../data/user-data.ts';
@@ -19,7 +21,14 @@ export interface InstanceFunctionsOptions
   extends Partial<
     Pick<
       StepsHost,
-      'services' | 'retry' | 'eventsMax' | 'isAcknowledged' | 'isCancelQueued' | 'unsavedSteps' | 'useFeature'
+      | 'services'
+      | 'retry'
+      | 'eventsMax'
+      | 'isAcknowledged'
+      | 'isCancelQueued'
+      | 'unsavedSteps'
+      | 'useFeature'
+      | 'warnOnce'
     >
   > {
   readonly key: ActorKey;
@@ -50,6 +59,8 @@ export class InstanceFunctions implements StepsHost {
   readonly space: Space;
   readonly #options: InstanceFunctionsOptions;
   readonly #addresses: Addresses;
+  /** The functions that hold steps for a queued cancellation, and whether each has been released. */
+  #held: Map<AnyActorRef, boolean> | undefined;
 
   constructor(options: InstanceFunctionsOptions, addresses: Addresses) {
     this.#options = options;
@@ -142,6 +153,27 @@ export class InstanceFunctions implements StepsHost {
 
   noteChange(actor: AnyActorRef, change: Change): void {
     this.changes.push({ ...change, name: this.nameOf(actor), isRoot: parentOf(actor) === undefined });
+  }
+
+  get hasHeld(): boolean {
+    return Boolean(this.#held?.size);
+  }
+
+  noteHeld(actor: AnyActorRef, isHeld: boolean): void {
+    if (isHeld) this.#held = (this.#held ?? new Map()).set(actor, false);
+    else this.#held?.delete(actor);
+  }
+
+  /** Call it between steps. A statechart may have ignored its cancellation, or kept it from a function. */
+  releaseHeld(): void {
+    for (const [actor, isReleased] of (!this.isCancelQueued && this.#held) || []) {
+      this.#held!.set(actor, true);
+      if (!isReleased) actor.send(RELEASE);
+    }
+  }
+
+  warnOnce(topic: string, warning: () => SynodError): void {
+    this.#options.warnOnce?.(topic, warning);
   }
 
   noteRun(actor: AnyActorRef, run: HostedRun): void {

@@ -73,9 +73,13 @@ export class InstanceGate implements EventGate {
     return this.#family.addresses.addressOf(actor);
   }
 
-  uniqueAddressOf(child: AnyActorRef): RemoteActor {
+  uniqueAddressOf(child?: AnyActorRef): RemoteActor {
     const { key, incarnation, outgoing } = this.#options;
-    return new RemoteActor(...key, invocationPath(this.#family.numberOf(child), incarnation), outgoing);
+    return new RemoteActor(
+      ...key,
+      invocationPath(child ? this.#family.numberOf(child) : 0, incarnation),
+      outgoing,
+    );
   }
 
   referenceTo(machine: string, id: string): RemoteActor {

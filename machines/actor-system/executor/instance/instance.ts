@@ -123,7 +123,7 @@ export class Instance {
   }
 
   get isIdle(): boolean {
-    return this.#family.isIdle;
+    return this.#family.isIdle && !this.functions?.hasHeld;
   }
 
   get unsaved(): Unsaved | undefined {

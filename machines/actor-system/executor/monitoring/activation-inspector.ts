@@ -6,6 +6,7 @@ import type {
   InspectionEvent,
 } from '../../../../actors/core/inspection/inspection.ts';
 import { logicOf, parentOf, rootOf } from '../../../../actors/xstate/actors.ts';
+import { isChildReference } from '../../../../actors/xstate/child-reference.ts';
 import { inspectAsHost } from '../../../../actors/xstate/host.ts';
 import { linkTo } from '../../../../actors/xstate/inspection.ts';
 import { isMachine } from '../../../../actors/xstate/machines.ts';
@@ -84,7 +85,7 @@ export class ActivationInspector {
   announce(): void {
     if (this.#root === undefined || this.#isClosed) return;
     for (const actor of [this.#root, ...descendantsOf(this.#root)]) {
-      if (isStopped(actor)) continue;
+      if (isStopped(actor) || isChildReference(actor)) continue;
       const snapshot = actor.getSnapshot();
       this.#noted.push({ type: '@xstate.actor', actor });
       this.#noted.push({ type: '@xstate.snapshot', actor, event: { type: INIT }, snapshot });
@@ -165,9 +166,9 @@ export class ActivationInspector {
     };
   }
 
-  /** Returns false for a reference to another actor of the system, which reports its own events. */
+  /** Returns false for a step, and for a reference to another actor of the system, which reports its own events. */
   #isLocal(actor: AnyActorRef): boolean {
-    return rootOf(actor) === this.#root;
+    return rootOf(actor) === this.#root && !isChildReference(actor);
   }
 }
 

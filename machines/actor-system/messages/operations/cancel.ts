@@ -9,12 +9,12 @@ export interface CancelOperation extends Addressed {
   readonly caller?: Watcher | undefined;
   /** Whether that invocation waits for the end of the actor, and must be notified if none is going to follow. */
   readonly isAwaited?: true | undefined;
-  /** Makes a callee respond with its {@link Lineage} instead, so that a filter can cancel its caller first. */
+  /** Makes a caller, a callee or a cancelled actor respond with its {@link Lineage} instead, so that a filter can order and count them. */
   readonly sparesCallee?: true | undefined;
 }
 
-/** The incarnations of a callee and of its caller. */
-export type Lineage = readonly [own: string, owner: string];
+/** The incarnations of an actor and of its caller, which may be empty. */
+export type Lineage = readonly [own: string, owner: string, wasCancelled?: boolean];
 
 export const CANCEL_ACTOR: Definition<CancelOperation, 'none'> = {
   layout: { ...BARE, caller: WATCHER, isAwaited: PLAIN, sparesCallee: PLAIN },

@@ -24,6 +24,8 @@ export interface EventOperation extends Addressed {
   readonly wantsResponse?: true | undefined;
   /** The {@link keyPath} that receives the outcome of processing the event. */
   readonly receiptPath?: ChildPath | undefined;
+  /** Set for `cancel()`, whose caller waits for the step only as long as nothing blocks the actor. */
+  readonly isImpatient?: true | undefined;
 }
 
 export const EVENT: Definition<EventOperation, 'machine'> = {
@@ -34,6 +36,7 @@ export const EVENT: Definition<EventOperation, 'machine'> = {
     trace: TRACE_CONTEXT,
     wantsResponse: PLAIN,
     receiptPath: PLAIN,
+    isImpatient: PLAIN,
   },
   writes: true,
   role: 'machine',

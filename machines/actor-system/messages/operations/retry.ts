@@ -4,10 +4,14 @@ import { ADDRESSED, type Addressed, type Definition, TRACE_AFTER_4 } from './def
 export interface RetryOperation extends Addressed {
   readonly kind: 'retry';
   readonly isSkipping: boolean;
+  /** Makes a failed caller respond with the keys of its callees instead. Only the client can tell whether they still exist. */
+  readonly listsCallees?: true | undefined;
+  /** The unique names of those that do not. */
+  readonly goneCallees?: readonly string[] | undefined;
 }
 
 export const RETRY: Definition<RetryOperation, 'barrier'> = {
-  layout: { ...ADDRESSED, isSkipping: PLAIN, ...TRACE_AFTER_4 },
+  layout: { ...ADDRESSED, isSkipping: PLAIN, ...TRACE_AFTER_4, listsCallees: PLAIN, goneCallees: PLAIN },
   writes: true,
   role: 'barrier',
 };

@@ -1,3 +1,4 @@
+import type { ActorKey } from '../addresses.ts';
 import { PLAIN } from '../format.ts';
 import { ADDRESSED, type Addressed, type Definition, TRACE_AFTER_4 } from './definition.ts';
 
@@ -7,10 +8,11 @@ export interface StartOperation extends Addressed {
   readonly data: Uint8Array;
   /** Set for a `call`. See `ownerOf`. */
   readonly owner?: string | undefined;
+  readonly caller?: ActorKey | undefined;
 }
 
 export const START: Definition<StartOperation, 'machine'> = {
-  layout: { ...ADDRESSED, data: PLAIN, ...TRACE_AFTER_4, owner: PLAIN },
+  layout: { ...ADDRESSED, data: PLAIN, ...TRACE_AFTER_4, owner: PLAIN, caller: PLAIN },
   writes: true,
   role: 'machine',
 };

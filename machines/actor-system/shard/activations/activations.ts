@@ -15,7 +15,7 @@ import type { Entry } from '../state/mailbox-entries.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
 import { LoadHazards } from './load-hazards.ts';
 import { Loads } from './loads.ts';
-import { hasCancelIn, sendersIn, settledIn } from './queued-inputs.ts';
+import { sendersIn, settledIn } from './queued-inputs.ts';
 import type { RecordingFor } from './recordings.ts';
 
 const THROTTLE_CHECK_MS = 100;
@@ -85,7 +85,7 @@ export class Activations {
       previous,
       isObserved,
       mailboxMax: this.#options.mailboxMax,
-      ...(hasCancelIn(actor) && { isCancelQueued: true }),
+      ...(actor.isCancelQueued && { isCancelQueued: true }),
       ...(refusal && { refusal }),
       ...(actor.savesEachStep && { savesEachStep: true }),
       ...(probation?.isActive && { reportsPromises: true }),
@@ -121,7 +121,7 @@ export class Activations {
     actor.executorPause = undefined;
     this.#options.executors.assign(actor.key, {
       kind: 'resume',
-      isCancelQueued: hasCancelIn(actor),
+      isCancelQueued: actor.isCancelQueued,
       activation: actor.activation!,
       sequence: NO_ENTRY,
     });

@@ -1,6 +1,6 @@
 import { type AttemptEnded, isLastResult } from '../../api/retry/attempt.ts';
 import { ATTEMPT_ENDED } from '../../api/retry/attempt-host.ts';
-import { eventOfOperation, isPlainCancel } from '../../data/event-type.ts';
+import { eventOfOperation } from '../../data/event-type.ts';
 import { isOutcome } from '../../messages/child-events.ts';
 import type { Load, StoredResult } from '../../messages/executor-messages.ts';
 import { partiesOf } from '../../messages/operations/input.ts';
@@ -20,10 +20,6 @@ export function sendersIn({ mailbox }: ManagedActor): Load['senders'] {
 export function settledIn({ mailbox }: ManagedActor): Load['settled'] {
   const settled = mailbox.slice(0).flatMap(settledBy);
   return settled.length === 0 ? undefined : settled;
-}
-
-export function hasCancelIn({ mailbox }: ManagedActor): boolean {
-  return mailbox.slice(0).some(({ operation }) => isPlainCancel(operation));
 }
 
 function settledBy({ operation }: Entry): StoredResult[] {

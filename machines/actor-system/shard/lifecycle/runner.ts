@@ -2,6 +2,7 @@ import { requesterOf } from '../../api/responses.ts';
 import { isCancel } from '../../data/event-type.ts';
 import type { Reply } from '../../messages/client-messages.ts';
 import type { DeadLetterReason } from '../../messages/dead-letters.ts';
+import type { EventOperation } from '../../messages/operations/event.ts';
 import {
   detached,
   isBarrier,
@@ -15,7 +16,7 @@ import { type Activations, isRepeatedRequest } from '../activations/activations.
 import type { ShardClock } from '../clock.ts';
 import type { Durability } from '../durability.ts';
 import type { Mailboxes } from '../mailboxes/mailboxes.ts';
-import { endRetry, holdResponse } from '../mailboxes/retries.ts';
+import { endRetry, holdCancel, holdResponse } from '../mailboxes/retries.ts';
 import type { Watchers } from '../mailboxes/watchers.ts';
 import type { Notices } from '../responses/notices.ts';
 import { snapshotReplyOf } from '../responses/stored-replies.ts';
@@ -110,6 +111,10 @@ export class Runner {
     else actor.rearrange((entries) => entries.filter((other) => other !== entry));
     if (actor.mailbox.length === 0) this.busy.delete(actor);
     this.#options.mailboxes.finish(entry, reply);
+    if (actor.record?.hasParkedCancel && !actor.isCancelQueued) {
+      actor.record.hasParkedCancel = false;
+      this.#options.directory.noteChanged(actor);
+    }
     // A poisoned entry was never delivered, so the instance is still running.
     if (entry.poison !== undefined) this.#options.activations.deactivate(actor);
     return entry;
@@ -120,8 +125,8 @@ export class Runner {
    * event.
    */
   discard(actor: ManagedActor, reason: DiscardReason): void {
-    const { operation, retry } = actor.mailbox.at(0)!;
-    this.reject(actor, operation, reason);
+    const { operation, retry, caller } = actor.mailbox.at(0)!;
+    this.reject(actor, operation, reason, caller !== undefined);
     const rejection: Reply =
       reason === 'failed' ? { kind: reason, error: actor.record?.error } : { kind: reason };
     // A retry has succeeded if the corrected machine no longer has the receiver of the event.
@@ -133,10 +138,13 @@ export class Runner {
     actor: ManagedActor | undefined,
     operation: Operation,
     reason: DiscardReason | 'full' | 'rejected',
+    hasCaller = false,
   ): void {
     const { directory, notices, watchers } = this.#options;
     if (reason === 'failed' && isEvent(operation)) holdResponse(directory, actor!, detached(operation));
-    if (reason !== 'ended' || !isCancel(operation)) notices.deadLetter(operation, reason);
+    if (reason === 'failed' && !hasCaller && isCancel(operation))
+      holdCancel(this.#options, actor!, operation as EventOperation);
+    else if (reason !== 'ended' || !isCancel(operation)) notices.deadLetter(operation, reason);
     const error = reason === 'failed' ? actor!.record!.error : undefined;
     if (reason !== 'full' && reason !== 'rejected') watchers.rejectRequest(operation, reason, error);
   }
@@ -214,7 +222,7 @@ export class Runner {
         actor.replaceHead({ ...operation, isRepeated: undefined });
       }
     } else if (state === 'absent' && operation.kind === 'start') {
-      this.#options.directory.begin(actor, head.incarnation!, operation.owner);
+      this.#options.directory.begin(actor, head.incarnation!, operation);
       this.change(actor, 'load');
     } else {
       this.discard(actor, state === 'absent' ? 'noActor' : state === 'done' ? 'ended' : 'failed');

@@ -94,10 +94,13 @@ export class Mailboxes {
   }
 
   /** Replies to the callers that are only waiting for their operation to be stored. */
-  acknowledgeSends({ mailbox }: ManagedActor): void {
+  acknowledgeSends({ mailbox, isBlocked }: ManagedActor): void {
     if (mailbox.length === 0) return;
-    for (const entry of mailbox)
-      if (AWAIT_STORAGE.has(entry.operation.kind) && entry.retry === undefined) this.acknowledge(entry);
+    for (const entry of mailbox) {
+      const { operation, retry } = entry;
+      const isImpatient = isBlocked && operation.kind === 'ask' && operation.isImpatient;
+      if ((isImpatient || AWAIT_STORAGE.has(operation.kind)) && retry === undefined) this.acknowledge(entry);
+    }
   }
 
   acknowledge(entry: Entry): void {
@@ -116,6 +119,10 @@ export class Mailboxes {
    */
   park(actor: ManagedActor, noteChanged: () => void): void {
     const { durability, entries, transaction } = this.#options;
+    if (isParkable(actor) && actor.isCancelQueued && !actor.record!.hasParkedCancel) {
+      actor.record!.hasParkedCancel = true;
+      noteChanged();
+    }
     if (!durability.stores || !isParkable(actor) || actor.mailbox.length === 0 || this.#parking.has(actor))
       return;
     const { last } = entries;

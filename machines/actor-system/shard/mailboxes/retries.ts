@@ -1,9 +1,10 @@
 import { isResponse, requesterOf } from '../../api/responses.ts';
 import { isRejection } from '../../api/retry/attempt.ts';
-import { eventOfOperation } from '../../data/event-type.ts';
+import { DataCodec } from '../../data/codec/data-codec.ts';
+import { eventOfOperation, isCancel } from '../../data/event-type.ts';
 import { recoverFormat4Failure } from '../../data/legacy/format-4-actors.ts';
 import type { Retry } from '../../data/stored-entry.ts';
-import { isInvocationPath, namesOf } from '../../messages/addresses.ts';
+import { isInvocationPath, keyOf, namesOf, uniqueName } from '../../messages/addresses.ts';
 import type { Reply } from '../../messages/client-messages.ts';
 import { EVENT_CAUSE, type Load } from '../../messages/executor-messages.ts';
 import { SKIPPED } from '../../messages/history.ts';
@@ -45,6 +46,23 @@ export function holdResponse(directory: Directory, actor: ManagedActor, response
   directory.noteChanged(actor);
 }
 
+/** Keeps a cancellation for the retry of a failed actor. The callees of a function do not wait for that retry. */
+export function holdCancel(
+  { directory, watchers }: RetryServices,
+  actor: ManagedActor,
+  { machine, id, data }: EventOperation,
+): void {
+  const { heldResponses = [], capacity, wasCancelled } = actor.record!;
+  if (heldResponses.some(isCancel)) return;
+  actor.record!.heldResponses = [
+    ...heldResponses,
+    { kind: 'post', machine, id, data: new Uint8Array(data), path: [] },
+  ];
+  directory.noteChanged(actor);
+  // Only a function has a capacity. After an earlier cancellation, its callees belong to its cleanup.
+  if (capacity !== undefined && !wasCancelled) watchers.cancelCallees(actor);
+}
+
 function isForSameInvocation(one: Operation, other: Operation): boolean {
   return isResponse(one) && isResponse(other) && (one as Response).path[0] === (other as Response).path[0];
 }
@@ -70,11 +88,13 @@ function isProvisional(actor: ManagedActor, operation: Operation): operation is 
 export function beginRetry(
   { directory, mailboxes, watchers }: RetryServices,
   actor: ManagedActor,
-  isSkipping: boolean,
+  { isSkipping, listsCallees, goneCallees }: Operation<'retry'>,
 ): Reply | undefined {
   if (actor.state === 'absent') return { kind: 'noActor' };
   if (actor.state === 'unreadable') return { kind: 'failed', error: actor.result };
   if (actor.state !== 'failed') return { kind: 'notFailed' };
+  if (listsCallees && actor.callees.length > 0)
+    return { kind: 'response', data: new DataCodec().pack(actor.callees.map(keyOf)) };
   const record = actor.record!;
   const { failedOperation, heldResponses = [] } = record;
   const isReplaceable = failedOperation !== undefined && isProvisional(actor, failedOperation);
@@ -91,7 +111,11 @@ export function beginRetry(
     !isSkipping &&
     !isProvisional(actor, failed) &&
     !(failed.kind === 'outcome' && isRejection(eventOfOperation(failed)));
-  entry.retry = { isSkipping, error: record.error!, unrepeated: isRepeated ? undefined : failed };
+  const failedCallees = heldResponses
+    .filter((held) => isProvisional(actor, held))
+    .map(({ watched }) => uniqueName(watched));
+  const callees = goneCallees && { failedCallees, goneCallees };
+  entry.retry = { isSkipping, error: record.error!, unrepeated: isRepeated ? undefined : failed, ...callees };
   // The repetition belongs to the trace of the operator's call, or else to the trace in which the event failed.
   const trace = entry.operation.trace ?? failed?.trace;
   const repeated: Operation = isRepeated ? withoutCaller(failed) : { kind: 'read', ...namesOf(actor.key) };
@@ -182,10 +206,11 @@ export function retryPartsOf({
   const reservations = record!.reservations?.filter(({ cause }) => isRepeating || cause !== EVENT_CAUSE);
   if (head?.retry === undefined) return { reservations };
   const failed = isRepeating || head.retry.isSkipping ? failedOperationOf(head) : undefined;
+  const { error, unrepeated, ...retry } = head.retry;
   return {
     reservations,
     retry: {
-      isSkipping: head.retry.isSkipping,
+      ...retry,
       input:
         failed && (isInput(failed) || (head.retry.isSkipping && isResponse(failed))) ? failed : undefined,
     },

@@ -5,6 +5,7 @@ import {
   type ActorKey,
   type ChildPath,
   callerPath,
+  invocationNumberOf,
   isInvocationPath,
   isKeyPath,
   namesOf,
@@ -37,7 +38,16 @@ export class Watchers {
   /** Passes on an operation that an actor has sent. */
   send(operation: Operation): void {
     this.#updateLinks(operation);
-    this.#outgoing.push(detached(operation));
+    // A function keeps a failed callee under the address of its actor, which waits for no response.
+    const isOnlyLink =
+      'watcher' in operation &&
+      operation.watcher.isCall !== undefined &&
+      invocationNumberOf(operation.watcher.path) === 0;
+    if (!isOnlyLink) this.#outgoing.push(detached(operation));
+  }
+
+  cancelCallees(actor: ManagedActor): void {
+    for (const link of actor.callees) if (!link.isProtected) this.#cancelCallee(link, actor.key);
   }
 
   /** Calls `run`, and adds the notifications that it causes to a trace. */
@@ -181,7 +191,9 @@ export class Watchers {
       isForOutput: operation.kind === 'watch',
     };
     if (operation.kind !== 'unwatch')
-      caller.record.watchers.push(watcher.isCall ? { ...link, isCall: true } : link);
+      caller.record.watchers.push(
+        watcher.isCall ? { ...link, isCall: true, isProtected: watcher.isProtected } : link,
+      );
     else if (caller.removeWatcher(link)?.isCall && watcher.isCall !== false)
       this.#cancelCallee(link, caller.key);
     this.#directory.noteChanged(caller);

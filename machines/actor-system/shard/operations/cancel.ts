@@ -18,7 +18,8 @@ export const cancel: Handler<'cancel'> = {
     { caller },
     { intake, watchers },
   ) {
-    const requester = isAwaited && invocation;
+    // A waiting invocation has been notified of a failure.
+    const requester = isAwaited && actor?.state !== 'failed' ? invocation : undefined;
     const event: EventOperation = {
       kind: 'post',
       machine,
@@ -30,14 +31,14 @@ export const cancel: Handler<'cancel'> = {
     };
     if (actor?.exists !== true) return invocation ? null : intake.reject(actor, event, 'noActor');
     const state = actor.stops === 0 ? actor.state : undefined;
-    // A waiting invocation has been notified of the end or the failure.
-    if (state === 'done' || (state === 'failed' && invocation !== undefined)) return null;
+    if (state === 'done') return null;
     if (invocation !== undefined && ownerOf(invocation) !== creatorOf(actor)) {
       watchers.rejectRequest(event, 'unhandled', undefined);
       return null;
     }
-    if (sparesCallee && actor.record?.owner !== undefined) {
-      const data = new DataCodec().pack([actor.record.incarnation, actor.record.owner] satisfies Lineage);
+    const { incarnation = '', owner = '', wasCancelled = actor.isCancelQueued } = actor.record ?? {};
+    if (sparesCallee && (owner !== '' || wasCancelled || actor.callees.length > 0)) {
+      const data = new DataCodec().pack([incarnation, owner, wasCancelled] satisfies Lineage);
       return intake.reply(caller!, actor, { kind: 'response', data });
     }
     if (caller !== undefined && (state === 'failed' || (state === 'unreadable' && !actor.awaitsUpgrade)))
@@ -45,7 +46,7 @@ export const cancel: Handler<'cancel'> = {
     // Only its step shows whether a statechart handles the event, but that of a paused actor may never come.
     return caller === undefined || (state !== undefined && actor.isBlocked)
       ? intake.enqueue(actor, event, undefined)
-      : intake.enqueue(actor, { ...event, kind: 'ask' }, caller);
+      : intake.enqueue(actor, { ...event, kind: 'ask', isImpatient: true }, caller);
   },
 };
 

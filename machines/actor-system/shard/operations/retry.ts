@@ -18,8 +18,8 @@ export const retry: Handler<'retry'> = {
     return intake.enqueue(actor, operation, caller);
   },
 
-  process({ isSkipping }, actor, parts) {
-    const rejection = beginRetry(parts, actor, isSkipping);
+  process(operation, actor, parts) {
+    const rejection = beginRetry(parts, actor, operation);
     if (rejection === undefined) parts.runner.change(actor, 'retry');
     else parts.runner.complete(actor, rejection);
   },

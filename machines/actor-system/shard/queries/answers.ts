@@ -123,5 +123,6 @@ export function describeRecord(
     mailboxDepth,
     ...(waiting && { waiting }),
     ...(waits.length > 0 && { waits }),
+    ...(record.caller && { caller: record.caller }),
   };
 }

@@ -148,9 +148,13 @@ export class Directory {
   }
 
   /** Creates the record of an actor that is being started. */
-  begin(actor: ManagedActor, incarnation: string, owner: string | undefined): void {
+  begin(
+    actor: ManagedActor,
+    incarnation: string,
+    { owner, caller }: Pick<ActorRecord, 'owner' | 'caller'>,
+  ): void {
     actor.record = newRecord(incarnation);
-    if (owner !== undefined) actor.record.owner = owner;
+    if (owner !== undefined) Object.assign(actor.record, { owner, caller });
     this.setStatus(actor, 'active');
     this.noteChanged(actor);
   }

@@ -2,6 +2,7 @@ import type { Cancel } from '../../../../actors/core/world.ts';
 import type { JournalWrite } from '../../../../actors/storage/journal.ts';
 import { Queue } from '../../../shared/queue.ts';
 import { type ActorRecord, actorWrite, dueKey, type FoundRecord } from '../../data/actor-record.ts';
+import { isCancel } from '../../data/event-type.ts';
 import { put, putOrRemove, remove, TABLES } from '../../data/records.ts';
 import type { CollectOptions } from '../../data/snapshot-log.ts';
 import {
@@ -44,6 +45,8 @@ export class ManagedActor {
   events = 0;
   stops = 0;
   controls = 0;
+  /** The cancellations in the mailbox. */
+  #cancels: Set<Entry> | undefined;
   /** The number of its inputs in `HeldInputs`. */
   heldInputs = 0;
   /** The size of all entries in the mailbox. */
@@ -118,6 +121,15 @@ export class ManagedActor {
   /** Whether the actor's events wait for something other than an executor, possibly forever. */
   get isBlocked(): boolean {
     return this.state === 'backingOff' || this.state === 'unreadable' || this.isPaused;
+  }
+
+  get isCancelQueued(): boolean {
+    return Boolean(this.#cancels?.size || (this.parked && this.record?.hasParkedCancel));
+  }
+
+  /** The links to the actors that the calls of its functions are waiting for, or that have failed. */
+  get callees(): Watcher[] {
+    return this.record?.watchers.filter(({ isLink, isCall }) => isLink && isCall) ?? [];
   }
 
   get hasSnapshot(): boolean {
@@ -242,7 +254,12 @@ export class ManagedActor {
     );
   }
 
-  #count({ operation }: Entry, change: number): void {
+  #count(entry: Entry, change: number): void {
+    const { operation } = entry;
+    if (change < 0) this.#cancels?.delete(entry);
+    // A repeated request may never be delivered.
+    else if (isCancel(operation) && !(operation.kind === 'post' && operation.isRepeated))
+      this.#cancels = (this.#cancels ?? new Set()).add(entry);
     this.bytes += change * bytesOf(operation);
     if (operation.kind === 'stop') this.stops += change;
     else if (isEvent(operation)) this.events += change;

@@ -1,7 +1,7 @@
 import { PoisonousEventError, type Symptom } from '../../api/errors.ts';
 import { isResponse } from '../../api/responses.ts';
 import { DataCodec } from '../../data/codec/data-codec.ts';
-import { eventTypeOf } from '../../data/event-type.ts';
+import { eventTypeOf, isCancel } from '../../data/event-type.ts';
 import { withStepEvent } from '../../data/step-event.ts';
 import { machineOf } from '../../messages/addresses.ts';
 import { EVENT_CAUSE } from '../../messages/executor-messages.ts';
@@ -15,6 +15,7 @@ import type { Watchers } from '../mailboxes/watchers.ts';
 import type { Notices } from '../responses/notices.ts';
 import type { Streams } from '../responses/streams.ts';
 import type { Directory } from '../state/directory.ts';
+import type { Entry } from '../state/mailbox-entries.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
 import { noteFailure } from './restart-count.ts';
 import type { StrandedActors } from './stranded-actors.ts';
@@ -72,11 +73,13 @@ export class Supervisor {
       record.lastChild = Math.max(record.lastChild, head!.childFloor ?? 0);
     directory.addStep(actor, eventTypeOf(failed), failed, error);
     // Keep the `start` entry for a restart, because a machine that never initialized can only restart from
-    // its input. Keep a response and the end of a watched actor too, because they are not sent again.
-    if (
-      endsEntry &&
-      !(restarts && (kind === 'start' || isResponse(head!.operation) || isEnd(head!.operation)))
-    ) {
+    // its input. Keep a response, the end of a watched actor and a cancellation too, because they are not sent again.
+    const isKept = ({ operation, caller }: Entry): boolean =>
+      kind === 'start' ||
+      isResponse(operation) ||
+      isEnd(operation) ||
+      (caller === undefined && isCancel(operation));
+    if (endsEntry && !(restarts && isKept(head!))) {
       const { operation } = runner.complete(
         actor,
         kind === 'ask' || isRetry ? { kind: 'failed', error } : null,

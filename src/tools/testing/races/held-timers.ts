@@ -1,7 +1,11 @@
 import { logicOf, parentOf } from '../../../../actors/xstate/actors.ts';
 import { isMachine, statesOf } from '../../../../actors/xstate/machines.ts';
-import { DUE, describeCall, isWait } from '../../../../machines/actor-system/api/steps/definition.ts';
-import type { DueEvent } from '../../../../machines/actor-system/api/steps/step-children.ts';
+import {
+  DUE,
+  type DueEvent,
+  describeCall,
+  isWait,
+} from '../../../../machines/actor-system/api/steps/definition.ts';
 import type { StepsContext } from '../../../../machines/actor-system/api/steps/types.ts';
 import type { DueTimer } from '../../../../machines/actor-system/executor/instance/interception.ts';
 import { AFTER } from '../../../../machines/actor-system/executor/reconcile/delays.ts';

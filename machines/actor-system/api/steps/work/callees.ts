@@ -1,0 +1,80 @@
+import { createHash } from 'node:crypto';
+import type { AnyActorRef } from 'xstate';
+import { isSynodError } from '../../../../../actors/support/errors.ts';
+import { type ActorKey, keyOf as actorKeyOf, namesOf } from '../../../messages/addresses.ts';
+import { sendCommand } from '../../commands.ts';
+import { gates, idempotencyKey } from '../../gated-machine.ts';
+import type { Callee } from '../../remote-invocation.ts';
+import { type Call, isProtected } from '../call.ts';
+import { keyOf, type StepLog } from '../step-log.ts';
+import type { StepChildren } from './step-children.ts';
+
+const ID_LENGTH = 32;
+/** A call rejects with these only after it has started its callee. */
+const ENDS = ['SYNOD_ACTOR_FAILED', 'SYNOD_CANCELLED', 'SYNOD_ACTOR_ENDED', 'SYNOD_NO_SUCH_ACTOR'];
+
+/**
+ * Stores which actors the calls of a function have started. A call that fails no longer watches its callee, so the function
+ * then keeps a link of its own, through which its shard can reach the callee while the function is not loaded.
+ */
+export class Callees {
+  readonly #self: AnyActorRef;
+  readonly #log: StepLog;
+  readonly #children: StepChildren;
+
+  constructor(self: AnyActorRef, log: StepLog, children: StepChildren) {
+    this.#self = self;
+    this.#log = log;
+    this.#children = children;
+  }
+
+  /** Returns the input for the child of a call. A repeated call only waits for the actor that it has started. */
+  inputOf(call: Call): Callee {
+    const { callee } = this.#log.get(call.key)!;
+    const uniqueId = (): string =>
+      createHash('sha256')
+        .update(`${idempotencyKey(this.#self)} ${call.key}`)
+        .digest('hex')
+        .slice(0, ID_LENGTH);
+    const input = callee
+      ? { ...namesOf(callee), isStarted: true }
+      : call.request.input!(call.message, uniqueId);
+    return { ...(input as Callee), ...(isProtected(call) && { isProtected: true }) };
+  }
+
+  /** Stores the callee of a call that has just begun, or that an earlier release has stored without it. */
+  note(call: Call): void {
+    const step = this.#log.get(call.key);
+    if (step?.kind !== 'call' || step.callee !== undefined) return;
+    const hasFailed = step.status === 'error' && isSynodError(step.error) && ENDS.includes(step.error.code);
+    const callee = hasFailed
+      ? actorKeyOf(this.inputOf(call))
+      : this.#children.get(step.child ?? '')?.getSnapshot().target;
+    if (callee !== undefined) this.#log.set(call.key, { ...step, callee: [...callee] as never });
+    if (hasFailed) this.keep(call.key, call);
+  }
+
+  /** @param call Undefined if the function has yet to reach the call. */
+  keep(key: string, call: Call | undefined): void {
+    const step = this.#log.get(key)!;
+    if (step.callee === undefined || step.kept !== undefined) return;
+    const kept = call && isProtected(call) ? 'protected' : 'cancellable';
+    this.#log.set(key, { ...step, kept });
+    this.#send(step.callee, 'synod.watch', true, kept === 'protected' || undefined);
+  }
+
+  /** Removes the links. The callees become independent if the function has `ended`, and are cancelled otherwise. */
+  release(reason: 'cancelled' | 'stopped' | 'ended'): void {
+    for (const { kept, ...step } of this.#log.steps.filter(({ kept }) => kept !== undefined)) {
+      if (reason === 'cancelled' && kept === 'protected') continue;
+      this.#log.set(keyOf(step), step);
+      this.#send(step.callee!, 'synod.unwatch', reason !== 'ended');
+    }
+  }
+
+  #send(callee: ActorKey, type: 'synod.watch' | 'synod.unwatch', isCall: boolean, isProtected?: true): void {
+    const gate = gates.get(this.#self.system);
+    if (gate !== undefined)
+      sendCommand(gate.referenceTo(...callee), { type, by: gate.uniqueAddressOf(), isCall, isProtected });
+  }
+}

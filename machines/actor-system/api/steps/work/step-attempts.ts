@@ -1,0 +1,96 @@
+import type { AnyActorLogic, AnyActorRef, EventObject } from 'xstate';
+import { cancelTimer, hasStarted } from '../../../../../actors/xstate/actors.ts';
+import { ChildReference } from '../../../../../actors/xstate/child-reference.ts';
+import { CancelledError, type StepOutcome } from '../../actor-errors.ts';
+import { Attempt } from '../../retry/attempt.ts';
+import {
+  type Attempts,
+  attemptsAfter,
+  BACK_OFF_ENDED,
+  beginBackOff,
+  hasStoredResult,
+  mayHaveRun,
+  NO_ATTEMPTS,
+} from '../../retry/progress.ts';
+import type { StepCode } from './step-code.ts';
+
+/** Never runs. It lets an executor treat the reference of a step like a `withRetry` actor. */
+export const ATTEMPTS_LOGIC = {
+  config() {},
+  start() {},
+  isIdle: (step: StepAttempts): boolean => !step.isRunning,
+} as unknown as AnyActorLogic;
+
+/** Runs the attempts of a `step`. Its snapshot is what is stored as the child of that step. */
+export class StepAttempts extends ChildReference<Attempts> {
+  /** Undefined until the function has asked for the step. */
+  #code: StepCode | undefined;
+  /** Whether the attempt or the back-off that the snapshot describes has begun. */
+  #state: 'restored' | 'due' | 'begun';
+  #attempt: Attempt | undefined;
+  /** Whether the due attempt may have run before. Only the event that has made it due can tell. */
+  #isRepeat: boolean | undefined;
+  #isInterrupted = false;
+
+  constructor(parent: AnyActorRef, id: string, restored?: Attempts) {
+    super(parent, id, 'step', ATTEMPTS_LOGIC, restored ?? NO_ATTEMPTS);
+    this.#state = restored === undefined ? 'due' : 'restored';
+    if (restored === undefined) this.#isRepeat = mayHaveRun(this.ref, 1, false);
+  }
+
+  get isRunning(): boolean {
+    return this.#attempt?.hasStarted === true;
+  }
+
+  /** Begins what is due. Later attempts follow by themselves, unless they are held. */
+  run(code: StepCode): void {
+    const [self, { status, retry }] = [this.ref, this.getSnapshot()];
+    this.#code = code;
+    if (this.#state === 'begun' || this.#isInterrupted || status !== 'active') return;
+    if (!hasStarted(self) || hasStoredResult(self) || (!retry.isBackingOff && code.holds())) return;
+    const wasRestored = this.#state === 'restored';
+    this.#state = 'begun';
+    if (retry.isBackingOff) {
+      const backOff = (): void => beginBackOff(self, retry, code.policy);
+      if (wasRestored) code.host.resumeBackOff(self, backOff, BACK_OFF_ENDED);
+      else backOff();
+      return;
+    }
+    const scope = { self, system: this.system, emit: (event: EventObject) => this.emit(event) };
+    this.#attempt = new Attempt({
+      ...code,
+      scope,
+      input: undefined,
+      number: retry.attempt,
+      isRepeat: this.#mayHaveRun,
+    });
+    this.#attempt.begin();
+  }
+
+  /** Aborts the running attempt, and starts no other. Returns the outcome if no result is going to follow. */
+  interrupt(): StepOutcome | undefined {
+    const { retry, isInDoubt } = this.getSnapshot();
+    this.#isInterrupted = true;
+    this.#attempt?.interrupt(new CancelledError('the function'));
+    if (this.isRunning || hasStoredResult(this.ref)) return undefined;
+    if (isInDoubt || (!retry.isBackingOff && this.#mayHaveRun)) return 'unknown';
+    return retry.attempt > 1 ? 'failed' : 'notStarted';
+  }
+
+  protected receive(event: EventObject): void {
+    const before = this.getSnapshot();
+    const after = attemptsAfter(before, event, this.ref, this.#isInterrupted);
+    if (after === before) return;
+    if (before.retry.isBackingOff) cancelTimer(this.ref, BACK_OFF_ENDED.type);
+    this.#attempt?.dispose();
+    this.#attempt = undefined;
+    this.#state = 'due';
+    this.#isRepeat = mayHaveRun(this.ref, after.retry.attempt, false);
+    this.update(after);
+    if (this.#code !== undefined) this.run(this.#code);
+  }
+
+  get #mayHaveRun(): boolean {
+    return this.#isRepeat ?? mayHaveRun(this.ref, this.getSnapshot().retry.attempt, true);
+  }
+}

@@ -1,0 +1,89 @@
+import type { AnyActorScope } from 'xstate';
+import { isLimited } from '../../../messages/quota-messages.ts';
+import { gates, idempotencyKey } from '../../gated-machine.ts';
+import { type AttemptCode, describeError } from '../../retry/attempt.ts';
+import { PlainHost } from '../../retry/plain-host.ts';
+import { attemptOf } from '../../retry/with-retry.ts';
+import { resolveIn, scope } from '../../scope.ts';
+import type { Call } from '../call.ts';
+import type { Environment } from '../execution.ts';
+import type { StepsHost } from '../host.ts';
+import type { StepLog } from '../step-log.ts';
+import type { StepContext } from '../types.ts';
+
+export interface StepCode extends AttemptCode {
+  /** Returns true if the due attempt must wait. The run then passes the code again later. */
+  holds(): boolean;
+}
+
+/** What all parts of a run share. */
+export interface RunParts {
+  readonly scope: AnyActorScope;
+  readonly host: StepsHost;
+  readonly environment: Environment;
+  readonly log: StepLog;
+  nowMs(): number;
+}
+
+/** The limits of steps under plain XState, by their function and name. */
+const plainHosts = new WeakMap<object, Map<string, PlainHost>>();
+
+function plainHostOf(identity: object, limitName: string): PlainHost {
+  const hosts = plainHosts.get(identity) ?? new Map<string, PlainHost>();
+  if (!hosts.has(limitName)) plainHosts.set(identity, hosts.set(limitName, new PlainHost()));
+  return hosts.get(limitName)!;
+}
+
+/** Returns the code and the limits for the attempts of a `step`. */
+export function codeOf(
+  { key, step, request, context }: Call,
+  parts: RunParts,
+  holds: StepCode['holds'],
+): StepCode {
+  const { name, id } = step;
+  const { definition, input, copy } = parts.environment;
+  const gate = gates.get(parts.scope.system);
+  const { policy } = request.attempts!;
+  const { priority } = policy;
+  const { steps = {} } = definition;
+  const run = Object.hasOwn(steps, name) ? steps[name]! : request.attempts!.run;
+  const limitName =
+    policy.limitName ?? (isLimited(policy) ? `${parts.host.nameOf(parts.scope.self)}.${name}` : '');
+  const earlierKey = parts.log.get(key)!.idempotencyKey;
+  return {
+    name,
+    holds,
+    host: gate?.attempts ?? plainHostOf(definition.identity, limitName),
+    create({ self, signal, emit, inTrace }) {
+      const argument: StepContext = {
+        get idempotencyKey() {
+          return earlierKey ?? idempotencyKey(self);
+        },
+        signal,
+        attempt: attemptOf(self),
+        // Without event streams, only the function's own actor has listeners.
+        emit: gate === undefined ? parts.scope.emit : emit,
+        id,
+        get input() {
+          return copy(input);
+        },
+      };
+      // Only the user's code gets the context of the call. The executor would pass it on to other actors.
+      const inStep = { ...scope.getStore(), part: 'step' } as const;
+      const call = (): unknown => resolveIn(inStep, () => run(argument));
+      return context!.runInAsyncScope(() => (inTrace === undefined ? call() : inTrace(call)));
+    },
+    policy: {
+      ...policy,
+      limitName,
+      key: policy.key && (() => policy.key!({ input })),
+      priority: typeof priority === 'function' ? () => priority({ input }) : priority,
+      retryIf: (error, attempt) =>
+        describeError(error).code !== 'SYNOD_BAD_STEP' && policy.retryIf(error, attempt),
+    },
+    toStored: {
+      output: (output) => copy(output, `the result of step '${name}'`),
+      error: (error) => parts.host.copyThrown(error, `the error of step '${name}'`),
+    },
+  };
+}

@@ -1,0 +1,158 @@
+import type { AnyStateMachine, EventObject } from 'xstate';
+import type { Alarm } from '../../../../actors/core/world.ts';
+import type { SynodError } from '../../../../actors/support/errors.ts';
+import {
+  ChildLostError,
+  ListenerLostError,
+  RefusedLoadError,
+  UpgradePendingError,
+} from '../../api/errors.ts';
+import type { Outgoing } from '../../api/remote-actor.ts';
+import { REPLY_TO } from '../../api/responses.ts';
+import type { FailedAttempt } from '../../api/retry/attempt-host.ts';
+import { UncheckedDeployError } from '../../api/steps/errors.ts';
+import type { UserData } from '../../data/user-data.ts';
+import { type ActorKey, type ChildPath, machineOf } from '../../messages/addresses.ts';
+import type { DeadLetterReason } from '../../messages/dead-letters.ts';
+import type { Load } from '../../messages/executor-messages.ts';
+import { STORED_FEATURES, type StoredFeature } from '../../messages/features.ts';
+import type { LogicLocator } from '../definitions/logic-locator.ts';
+import type { Instance } from '../instance/instance.ts';
+import type { InstanceFunctions } from '../instance/instance-functions.ts';
+import type { Interception } from '../instance/interception.ts';
+import type { ActivationHost, MachineEntry } from './activation-host.ts';
+
+/** What the instance of an activation may ask of its executor and its shard: settings, permissions and warnings. */
+export class InstanceServices {
+  readonly number: number;
+  readonly key: ActorKey;
+  readonly incarnation: string;
+  protected readonly host: ActivationHost;
+  protected readonly entry: MachineEntry | undefined;
+  /** Set if an operator's retry has loaded the actor. */
+  retry: Load['retry'];
+  readonly eventsMax: number;
+  /** See `DeliverTask.isAcknowledged`. */
+  isAcknowledged = false;
+  /** See `Load.isCancelQueued`. */
+  isCancelQueued: boolean;
+  /** See `DeliverTask.isRepeat`. Any load may be one. */
+  isRepeat = true;
+  readonly unstarted: ReadonlySet<string> | undefined;
+  readonly #refusal: Load['refusal'];
+  /** Whether the current step tries new code on a function, and whether a function had no room for its event. */
+  protected isAdapting = false;
+  protected isFull = false;
+  /** The features whose use the shard knows about. */
+  #features: Set<StoredFeature> | undefined;
+
+  constructor(number: number, load: Load, host: ActivationHost) {
+    const { key, incarnation } = load;
+    this.eventsMax = load.mailboxMax ?? Number.POSITIVE_INFINITY;
+    this.#refusal = load.refusal;
+    this.isCancelQueued = load.isCancelQueued === true;
+    this.unstarted = load.unstarted && new Set(load.unstarted);
+    this.number = number;
+    this.key = key;
+    this.incarnation = incarnation;
+    this.host = host;
+    this.entry = host.machineNamed(machineOf(key));
+  }
+
+  get machine(): AnyStateMachine {
+    return this.entry!.machine;
+  }
+
+  get logic(): LogicLocator {
+    return this.host.logic;
+  }
+
+  get outgoing(): Outgoing {
+    return this.host;
+  }
+
+  get interception(): Interception | undefined {
+    return this.host.interception;
+  }
+
+  get alarm(): Alarm {
+    return this.host.alarm;
+  }
+
+  get timeMs(): () => number {
+    return this.host.timeMs;
+  }
+
+  exportNameOf(machine: AnyStateMachine): string | undefined {
+    return this.host.versions.nameOf(machine);
+  }
+
+  attemptStarted(ticket: string): void {
+    this.host.report({ kind: 'started', activation: this.number, ticket });
+  }
+
+  attemptFailed(error: unknown, attempt: FailedAttempt): void {
+    this.host.caller?.reportAttempt(this.key, error, attempt);
+  }
+
+  get data(): UserData {
+    return this.host.data;
+  }
+
+  get services(): unknown {
+    return this.host.code.services;
+  }
+
+  get strictDeploys(): boolean {
+    return this.host.code.strictDeploys === true;
+  }
+
+  beginAdapting(): Error | undefined {
+    if (this.#refusal !== undefined) return new RefusedLoadError(this.#refusal);
+    if (!this.isAdapting) this.host.report({ kind: 'adapting', activation: this.number });
+    this.isAdapting = true;
+    return undefined;
+  }
+
+  useFeature(feature: StoredFeature): void {
+    if (this.#features?.has(feature)) return;
+    const isWithheld = this.host.withheld?.includes(feature) === true;
+    this.host.report({ kind: 'feature', activation: this.number, feature, isWithheld });
+    if (isWithheld) throw new UpgradePendingError(STORED_FEATURES[feature]);
+    this.#features = new Set(this.#features).add(feature);
+  }
+
+  deadLetter(path: ChildPath, event: EventObject, reason: DeadLetterReason): void {
+    // The shard rejects the call, or else records the dead letter. A request is rejected by its response.
+    if (reason === 'full' && path.length === 0 && !(REPLY_TO in event)) this.isFull = true;
+    else this.host.dropped(this.key, path, event, reason);
+  }
+
+  logged(values: readonly unknown[]): void {
+    console.log(`${this.key.join('/')}:`, ...values);
+  }
+
+  protected warnOfChanges({ changes }: InstanceFunctions): void {
+    for (const { kind, name, text } of changes.splice(0)) {
+      if (kind === 'added' || kind === 'undecided') continue;
+      const topic = `${kind === 'deferred' ? kind : 'unchecked'} ${name}`;
+      this.warnOnce(topic, () => new UncheckedDeployError(name, kind, text));
+    }
+  }
+
+  /** Returns whether evicting the actor would lose a part of it. If so, warns that a restart will lose that part. */
+  protected checkUnsaved({ unsaved }: Instance): boolean {
+    if (unsaved === undefined || !this.host.isDurable) return false;
+    const { kind, name } = unsaved;
+    this.warnOnce(kind, () =>
+      kind === 'listener' ? new ListenerLostError(name) : new ChildLostError(name, kind),
+    );
+    return true;
+  }
+
+  warnOnce(topic: string, warning: () => SynodError): void {
+    const { warned } = this.entry!;
+    if (!warned.has(topic)) this.host.warn(warning());
+    warned.add(topic);
+  }
+}

@@ -1,0 +1,314 @@
+import { pause } from '../../../../actors/core/world.ts';
+import type { ActorDescription, ActorSystem } from '../../../../src/index.ts';
+import type { Rollout } from '../../../../src/tools/simulation/protocols/actors/deploys/rollout.ts';
+import { settingsOf } from '../../../../src/tools/simulation/protocols/actors/settings.ts';
+import type {
+  ActorWorld,
+  Backup,
+} from '../../../../src/tools/simulation/protocols/actors/worlds/actor-world.ts';
+import { DurableWorld } from '../../../../src/tools/simulation/protocols/actors/worlds/durable-world.ts';
+import { PostgresWorld } from '../../../../src/tools/simulation/protocols/actors/worlds/postgres-world.ts';
+import type { CodedError } from '../../../errors.ts';
+import { moduleBeside } from '../../../files.ts';
+import { FAULT, type Facts, Ledger } from './ledger.ts';
+import type { Action, Scenario } from './scenarios.ts';
+
+export type Mode = 'durable' | 'postgres';
+
+const NODES = ['0', '1'];
+const WAIT = { timeoutMs: 60_000 };
+const POLL_MS = 250;
+/** By then, the shards have new owners, and have repeated their messages. */
+const RECOVERY_MS = 2000;
+/** The errors with which the manual lets an actor reject a call. */
+const REJECTIONS = /^SYNOD_(NO_SUCH_ACTOR|ACTOR_(ENDED|FAILED|UNREADABLE)|UNHANDLED_REQUEST|CANNOT_RETRY)$/;
+/** The errors of a call whose callee an operator has cancelled or deleted. */
+const LOST_CALLEES = /^SYNOD_(CANCELLED|ACTOR_ENDED|NO_SUCH_ACTOR)$/;
+
+/** Runs a scenario, and returns the promises that it has broken. */
+export async function violationsOf(scenario: Scenario, mode: Mode, seed: number): Promise<string[]> {
+  const operator = new Operator(scenario, mode, seed);
+  await using world = operator.world;
+  await world.host.runWhile(operator.run(), 3_600_000).finally(() => world.violations.throwFirst());
+  return [...Ledger.current.violations];
+}
+
+class Operator {
+  readonly world: ActorWorld;
+  readonly #scenario: Scenario;
+  readonly #ledger: Ledger;
+  #release = 1;
+  #recoveredMs = 0;
+  #backup: { readonly data: Backup; readonly facts: Facts } | undefined;
+
+  constructor(scenario: Scenario, mode: Mode, seed: number) {
+    const { idleMs, restartsMax, retention } = scenario;
+    const settings = {
+      ...settingsOf(seed, { mode }),
+      ...{ idleMs, restartsMax, retention, doneMs: 100, failedMs: Number.POSITIVE_INFINITY },
+      ...{ mailboxMax: 1000, deploys: true, operator: false, liveRestores: false, actorTable: false },
+    };
+    const options = {
+      seed,
+      nodes: NODES,
+      faults: {},
+      world: { seed },
+      markedForCrash: new Set<string>(),
+      settings,
+      instruments: [],
+    };
+    const rollout = {
+      codeOf: () => ({ machines: `${moduleBeside('./machines', import.meta.url)}?release=${this.#release}` }),
+      releaseOf: () => this.#release,
+      upgrade() {},
+    } as unknown as Rollout;
+    this.world =
+      mode === 'durable'
+        ? new DurableWorld(options, settings, rollout)
+        : new PostgresWorld(options, settings, [], rollout);
+    this.#scenario = scenario;
+    this.#ledger = new Ledger(this.world.host.clock);
+    Ledger.current = this.#ledger;
+  }
+
+  async run(): Promise<void> {
+    const { runs, clock } = this.#ledger;
+    await this.world.start();
+    await this.#system.start('sink', { id: 'sink' });
+    for (const [index, input] of this.#scenario.plans.entries()) {
+      runs.set(`r${index}`, { machine: input.machine });
+      await this.#system.start(input.machine, { id: `r${index}`, input });
+    }
+    for (const { afterMs, actions, target } of this.#scenario.script) {
+      await pause(clock, afterMs);
+      const id = [...runs.keys()][target % runs.size]!;
+      for (const action of actions) await this.#attempt(action, id, target);
+    }
+    await this.#settle();
+    await this.#repair();
+  }
+
+  get #system(): ActorSystem {
+    return this.world.owner as unknown as ActorSystem;
+  }
+
+  #actor(id: string) {
+    return this.#system.get(this.#ledger.runs.get(id)!.machine, id);
+  }
+
+  /** Returns the error with which the system has rejected an action. */
+  async #attempt(action: Action, id: string, number = 0): Promise<CodedError | undefined> {
+    try {
+      await this.#act(action, id, NODES[number % NODES.length]!);
+      return undefined;
+    } catch (thrown) {
+      const error = thrown as CodedError;
+      this.#ledger.check(
+        REJECTIONS.test(error.code),
+        'a call ends as documented',
+        `${action} ${id}: ${error}`,
+      );
+      return error;
+    }
+  }
+
+  async #act(action: Action, id: string, node: string): Promise<unknown> {
+    const [world, ledger, actor] = [this.world, this.#ledger, this.#actor(id)];
+    const { cancelled, abandoned } = ledger.facts;
+    switch (action) {
+      case 'cancel':
+        return actor.cancel(WAIT).then(() => cancelled.add(id));
+      case 'send a cancellation':
+        return actor.send({ type: 'synod.cancel', reason: 'sent' }, WAIT).then(() => cancelled.add(id));
+      case 'cancel all':
+        return this.#cancelAll();
+      case 'pause and cancel':
+        return Promise.all([this.#attempt('pause', id), this.#attempt('cancel', id)]);
+      case 'retry':
+      case 'skip':
+        return actor.retry({ ...WAIT, skip: action === 'skip' });
+      case 'retry all':
+        return this.#system.retry({}, WAIT);
+      case 'pause':
+      case 'resume':
+        return actor[action](WAIT);
+      case 'go':
+        return actor.send({ type: 'go', isHarmful: ledger.isBroken }, WAIT);
+      case 'delete':
+        await actor.describe(WAIT);
+        return actor.delete(WAIT).then(() => abandoned.add(id));
+      case 'repair':
+      case 'break':
+        ledger.isBroken = action === 'break';
+        return undefined;
+      case 'crash':
+        return this.#restart([node]);
+      case 'crash an executor':
+        return world.crashExecutor(node, 0);
+      case 'move':
+        if (world instanceof PostgresWorld) await world.host.drain(node);
+        return this.#restart([node]);
+      case 'deploy':
+        await this.#describeAll();
+        return this.#restart(NODES, 2);
+      case 'settle':
+        return this.#settle();
+      case 'back up':
+        this.#backup = { facts: structuredClone(ledger.facts), data: await world.backUp() };
+        return undefined;
+      case 'restore':
+        if (this.#backup !== undefined)
+          await world.restore(this.#backup.data, () => ledger.restore(this.#backup!.facts));
+        return this.#restart([]);
+    }
+  }
+
+  async #cancelAll(): Promise<void> {
+    const { cancelled } = this.#ledger.facts;
+    let count = 0;
+    await this.#system.cancel(
+      { machine: 'job' },
+      {
+        ...WAIT,
+        onProgress: (counts, { id }) => {
+          if (counts.cancelled === count) return;
+          this.#ledger.check(!cancelled.has(id), 'a filter counts a run once', id);
+          count = counts.cancelled;
+          cancelled.add(id);
+        },
+      },
+    );
+  }
+
+  async #restart(nodes: readonly string[], release = this.#release): Promise<void> {
+    await Promise.all(nodes.map((node) => this.world.group.crash(Number(node))));
+    this.#release = release;
+    await Promise.all(nodes.map((node) => this.world.restart(node)));
+    this.#recoveredMs = this.#ledger.clock.now() + RECOVERY_MS;
+  }
+
+  async #describeAll(): Promise<ActorDescription[]> {
+    const ledger = this.#ledger;
+    const describe = (id: string) =>
+      this.#actor(id)
+        .describe(WAIT)
+        .catch((error: CodedError) => (error.code === 'SYNOD_NO_SUCH_ACTOR' ? [] : Promise.reject(error)));
+    const runs = (await Promise.all([...ledger.runs.keys()].map(describe))).flat();
+    for (const { id, context, caller } of runs) {
+      ledger.noteState(id, Object(context).state ?? 0);
+      ledger.check(caller?.id === ledger.runs.get(id)!.call?.run, 'a callee names its caller', id);
+    }
+    return runs;
+  }
+
+  /** Waits until only the operator can make anything happen, and returns the runs. */
+  async #settle(): Promise<ActorDescription[]> {
+    const { clock } = this.#ledger;
+    await pause(clock, Math.max(0, this.#recoveredMs - clock.now()));
+    const untilMs = clock.now() + WAIT.timeoutMs;
+    for (let before = ''; ; await pause(clock, POLL_MS)) {
+      const runs = await this.#describeAll();
+      const text = JSON.stringify(runs);
+      if ((text === before && !runs.some(isBusy)) || clock.now() > untilMs) {
+        this.#noteCancelledCallees(runs);
+        for (const run of runs.filter(({ id }) => this.#ledger.facts.cancelled.has(id)))
+          this.#ledger.check(!ignoresCancellation(run), 'a cancellation does not wait for an event', run.id);
+        return runs;
+      }
+      before = text;
+    }
+  }
+
+  /** In a settled system, each cancellation has reached the callees, also through a function that has failed. */
+  #noteCancelledCallees(settled: readonly ActorDescription[]): void {
+    const { facts, runs, returnedRuns } = this.#ledger;
+    const failed = settled
+      .filter(({ machine, status }) => machine === 'job' && status === 'error')
+      .map(({ id }) => id);
+    for (const { id } of settled) {
+      const { run, isCancellable } = runs.get(id)!.call ?? {};
+      if (run === undefined || !isCancellable || returnedRuns.has(run)) continue;
+      if (facts.abandoned.has(run) || (facts.cancelled.has(run) && failed.includes(run)))
+        facts.cancelled.add(id);
+    }
+  }
+
+  /** Removes all faults, retries once, and checks how each run has ended. */
+  async #repair(): Promise<void> {
+    const ledger = this.#ledger;
+    ledger.isBroken = false;
+    await this.#restart(NODES, 3);
+    await this.#system.resume({}, WAIT);
+    await this.#finish();
+    const refusals = new Map<string, Error | undefined>();
+    await this.#system.retry({}, { ...WAIT, onProgress: (_, { id }, error) => refusals.set(id, error) });
+    const runs = await this.#finish();
+    const exists = (id: string): boolean => runs.some((run) => run.id === id);
+    const unfinished = runs.filter(({ status }) => status !== 'done');
+    for (const { id, status, error, isStranded } of unfinished) {
+      const callees = [...ledger.runs].filter(([, { call }]) => call?.run === id).map(([callee]) => callee);
+      if (unfinished.some((other) => callees.includes(other.id))) continue;
+      const refusal = refusals.get(id) ?? (isStranded ? await this.#attempt('go', id) : undefined);
+      // A call that a deploy has inserted would follow the cleanup.
+      if (/This run was cancelled/.test(`${refusal}`)) continue;
+      if (Object(refusal).code === 'SYNOD_CANNOT_RETRY')
+        ledger.check(
+          ledger.reacted.has(id) || !callees.every(exists),
+          'a retry is refused for a reason',
+          `${id}: ${refusal}`,
+        );
+      else if (status !== 'error') ledger.check(false, 'every run ends', `${id} ${refusal ?? 'waits'}`);
+      else if (`${error}`.includes(FAULT))
+        ledger.check(false, 'one retry repairs all', `${id}: ${refusal ?? error}`);
+      else
+        ledger.check(
+          LOST_CALLEES.test(Object(error).code),
+          'a run fails for a reason',
+          `${id}: ${refusal ?? error}`,
+        );
+    }
+  }
+
+  /** Sends the events for which the runs wait. */
+  async #finish(): Promise<ActorDescription[]> {
+    for (let left = 30; ; left--) {
+      const runs = await this.#settle();
+      const waiting = runs.filter(
+        (run) => isRunning(run) && pendingStepsOf(run).some(({ kind }) => kind === 'receive'),
+      );
+      if (waiting.length === 0 || left === 0) return runs;
+      await Promise.all(waiting.map(({ id }) => this.#attempt('go', id)));
+    }
+  }
+}
+
+function isRunning({ status, isPaused, isStranded }: ActorDescription): boolean {
+  return status === 'active' && !isPaused && !isStranded;
+}
+
+function pendingStepsOf({ invocations, steps = invocations[0]?.steps ?? [] }: ActorDescription) {
+  return steps.filter(({ status, outcome }) => status === 'running' && outcome === undefined);
+}
+
+function isBusy(run: ActorDescription): boolean {
+  const { mailboxDepth, timers, restartAt } = run;
+  const hasWork = pendingStepsOf(run).some(({ kind }) => kind === 'step' || kind === 'request');
+  // The stored steps behind an inserted `receive` wait for it.
+  const isBehind =
+    JSON.stringify(run).includes('insertedAtOrder') &&
+    pendingStepsOf(run).some(({ kind }) => kind === 'receive');
+  return (
+    isRunning(run) && (mailboxDepth + timers.length > 0 || restartAt !== undefined || (hasWork && !isBehind))
+  );
+}
+
+function ignoresCancellation(run: ActorDescription): boolean {
+  const isForWork = (name: string): boolean => !name.startsWith(`${run.id}.cleanup`);
+  return (
+    isRunning(run) &&
+    run.machine !== 'deaf' &&
+    pendingStepsOf(run).some(
+      ({ kind, name, isDetached }) => kind === 'receive' && !isDetached && isForWork(name),
+    )
+  );
+}

@@ -1,0 +1,125 @@
+/* Generates trees of functions and statecharts, and everything that can happen to them. Add each new feature of actors here. */
+import fc from '../../../fast-check.ts';
+
+/** `forwarding` and `deaf` are statecharts that invoke the function. The latter has no transition for a cancellation. */
+export type Machine = 'job' | 'forwarding' | 'deaf';
+
+export interface Plan {
+  readonly machine: Machine;
+  readonly work: readonly Part[];
+  /** Runs after a cancellation. */
+  readonly cleanup: readonly Part[];
+}
+
+export interface StepPart {
+  readonly kind: 'step';
+  readonly ms: number;
+  /** What the code does until the faults are repaired. */
+  readonly fault: 'none' | 'throws' | 'unstorable';
+  readonly attemptsMax: number;
+  readonly isLimited: boolean;
+  /** Whether another step follows its failure. */
+  readonly hasFallback: boolean;
+}
+
+export type Part = {
+  /** The first release in which the call has `cancellable: false`. */
+  readonly protectedFrom?: number | undefined;
+} & (
+  | StepPart
+  | { readonly kind: 'sleep'; readonly ms: number }
+  | { readonly kind: 'receive'; readonly throws: boolean }
+  | { readonly kind: 'send' | 'request' }
+  /** Release 2 inserts this call. */
+  | { readonly kind: 'added'; readonly method: 'step' | 'sleep' | 'receive' }
+  | { readonly kind: 'call'; readonly plan: Plan }
+  | { readonly kind: 'all' | 'allSettled'; readonly branches: readonly (readonly Part[])[] }
+);
+
+/** Single actions, and sequences that chance alone would rarely produce. */
+const SEQUENCES = [
+  ['cancel'],
+  ['send a cancellation'],
+  ['cancel all'],
+  ['retry'],
+  ['retry all'],
+  ['skip'],
+  ['pause'],
+  ['resume'],
+  ['pause and cancel'],
+  ['go'],
+  ['delete'],
+  ['repair'],
+  ['break'],
+  ['crash'],
+  ['crash an executor'],
+  ['move'],
+  ['deploy'],
+  ['settle'],
+  ['back up'],
+  ['restore'],
+  ['pause', 'go', 'cancel', 'resume'],
+  ['pause', 'settle', 'cancel', 'crash', 'resume'],
+  ['settle', 'cancel'],
+  ['deploy', 'cancel'],
+  ['cancel', 'deploy'],
+  ['settle', 'repair', 'retry'],
+  ['back up', 'go', 'restore'],
+] as const;
+
+export type Action = (typeof SEQUENCES)[number][number];
+
+const rarely = fc.integer({ min: 0, max: 3 }).map((number) => number === 3);
+const ms = fc.constantFrom(0, 5, 40, 200);
+const protectedFrom = fc.constantFrom(...Array<undefined>(7).fill(undefined), 1, 2);
+const kind = fc.constantFrom;
+
+function partsOf(depth: number, maxLength: number): fc.Arbitrary<Part[]> {
+  const step = fc.record({
+    kind: kind('step'),
+    ms,
+    fault: kind('none', 'none', 'none', 'throws', 'throws', 'unstorable'),
+    attemptsMax: kind(1, 2),
+    isLimited: rarely,
+    hasFallback: rarely,
+    protectedFrom,
+  });
+  const leaves = [
+    { weight: 5, arbitrary: step },
+    { weight: 2, arbitrary: fc.record({ kind: kind('receive'), throws: rarely }) },
+    fc.record({ kind: kind('sleep'), ms, protectedFrom }),
+    fc.record({ kind: kind('send', 'request'), protectedFrom }),
+    fc.record({ kind: kind('added'), method: kind('step', 'sleep', 'receive') }),
+  ];
+  const trees = (): fc.WeightedArbitrary<Part>[] => [
+    { weight: 4, arbitrary: fc.record({ kind: kind('call'), plan: planOf(depth - 1), protectedFrom }) },
+    {
+      weight: 3,
+      arbitrary: fc.record({
+        kind: kind('all', 'allSettled'),
+        branches: fc.array(partsOf(depth - 1, 2), { minLength: 2, maxLength: 3 }),
+      }),
+    },
+  ];
+  return fc.array(fc.oneof(...leaves, ...(depth > 0 ? trees() : [])), { minLength: 1, maxLength });
+}
+
+function planOf(depth: number): fc.Arbitrary<Plan> {
+  return fc.record({
+    machine: kind('job', 'job', 'job', 'job', 'forwarding', 'deaf'),
+    work: partsOf(depth, 3),
+    cleanup: fc.oneof(fc.constant([]), partsOf(Math.min(depth, 1), 1)),
+  });
+}
+
+export const scenarios = fc.record({
+  plans: fc.array(planOf(2), { minLength: 1, maxLength: 3 }),
+  script: fc.array(fc.record({ afterMs: ms, actions: kind(...SEQUENCES), target: fc.nat(11) }), {
+    maxLength: 8,
+  }),
+  idleMs: kind(10_000, 10),
+  restartsMax: kind(0, 0, 1),
+  retention: rarely,
+});
+
+export type Scenario = typeof scenarios extends fc.Arbitrary<infer Value> ? Value : never;
