@@ -62,7 +62,13 @@ export interface TraceHeader {
 export type RunOutcome =
   | { readonly violated: false }
   /** `invariant` is the name of the violated invariant, or `error` if any other error was thrown. */
-  | { readonly violated: true; readonly invariant: string; readonly message: string };
+  | {
+      readonly violated: true;
+      readonly invariant: string;
+      readonly message: string;
+      /** The node of the violating step, if the model checker has found it. */
+      readonly node?: string;
+    };
 
 /**
  * An event in a trace file. A cluster on threads produces only a subset of the event types of an experiment.

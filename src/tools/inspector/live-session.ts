@@ -112,8 +112,15 @@ export class LiveSession implements Session {
     this.history.clear();
     const { cluster } = this.#options;
     const stopNodes = cluster.trace((record) => this.#onRecord(record), { sampled: true });
+    // The current states arrive at once, before any record has told the cluster's time.
     const stopWatchdogs = NodeGroup.watchdogsOf(cluster).trace((node, change) =>
-      this.#buffered.push({ atMs: this.#nowMs, event: 'state', node, ...change, outlivesNode: true }),
+      this.#buffered.push({
+        atMs: this.#stop ? this.#nowMs : 0,
+        event: 'state',
+        node,
+        ...change,
+        outlivesNode: true,
+      }),
     );
     this.#stop = () => {
       stopNodes();

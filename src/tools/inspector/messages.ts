@@ -46,7 +46,7 @@ export interface Introduction {
   /** Marks a run of `testRaces`, which has steps instead of nodes and playback. */
   readonly isRace?: true;
   /** Set if a recorded run violated an invariant. */
-  readonly violation?: { readonly invariant: string; readonly message: string };
+  readonly violation?: { readonly invariant: string; readonly message: string; readonly node?: string };
 }
 
 /** The time and speed of the system's clock. */

@@ -42,7 +42,13 @@ export class RecordedSession implements Session {
       charts,
       prompt: [],
       ...(isRace && { isRace }),
-      ...(outcome.violated && { violation: { invariant: outcome.invariant, message: outcome.message } }),
+      ...(outcome.violated && {
+        violation: {
+          invariant: outcome.invariant,
+          message: outcome.message,
+          ...(outcome.node && { node: outcome.node }),
+        },
+      }),
     };
   }
 

@@ -73,7 +73,9 @@ export const actors = computed(() => {
   }
   return found;
 });
-export const focusedNode = computed(() => chosenNode.value ?? nodes.value[0]?.node);
+export const focusedNode = computed(
+  () => chosenNode.value ?? introduction.value?.violation?.node ?? nodes.value[0]?.node,
+);
 
 export function chooseActor({ address, node }: ActorTrack): void {
   chosenActor.value = address;

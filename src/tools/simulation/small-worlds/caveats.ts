@@ -17,6 +17,8 @@ export function caveatsOf(
 ): string[] {
   const { space, isWhole, found } = passes.main;
   const caveats = used.fixedDraws ? [FIXED_DRAWS] : [];
+  if (found !== undefined && own?.readsTime)
+    caveats.push('messages took no time, so successive steps can read the same time');
   if (found !== undefined) return caveats;
   if (deadlock !== undefined)
     caveats.push(
@@ -38,10 +40,12 @@ export function caveatsOf(
     new Set(operations.flatMap(({ of = names }) => of)).size > 1
   )
     caveats.push(
-      'requests to different nodes can overtake each other without a fault, but only `reorders` explores that',
+      'requests to different nodes can overtake each other without a fault, but only `reorders` explores that. Otherwise, explore `operations` in other orders too',
     );
   if (!space.hasOwnClocks && used.timersMax > 0)
-    caveats.push('the clocks advanced together, and no timer was late');
+    caveats.push(
+      'the clocks advanced together, no timer was late, and messages arrived only at a timer or just before it',
+    );
   if (space.hasOwnClocks && used.timersMax > 2)
     caveats.push('a node had more than two timers at once, and some of their orders may be missing');
   return caveats;

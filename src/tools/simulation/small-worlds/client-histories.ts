@@ -73,25 +73,25 @@ export class ClientHistories {
     return this.#intern(operations.with(operation, { kind: 'asked', invoked: moments }), moments + 1);
   }
 
-  /** Returns the history after these frames have reached the clients. */
-  receive(history: ClientHistory, frames: readonly number[]): ClientHistory {
+  /** Returns the history after these frames have reached the clients, except for those of the operations in `heldUp`. */
+  receive(history: ClientHistory, frames: readonly number[], heldUp: readonly number[] = []): ClientHistory {
     if (frames.length === 0) return history;
-    const key = `${history.number} ${frames}`;
+    const key = `${history.number} ${frames} ${heldUp}`;
     const after =
       this.#received.get(key) ??
       frames
         .flatMap((frame) => this.#frames.envelopesOf(frame))
-        .reduce((before, response) => this.#receive(before, response), history);
+        .reduce((before, response) => this.#receive(before, response, heldUp), history);
     this.#received.set(key, after);
     return after;
   }
 
-  #receive(history: ClientHistory, response: Envelope): ClientHistory {
+  #receive(history: ClientHistory, response: Envelope, heldUp: readonly number[]): ClientHistory {
     for (const [index, operation] of this.#operations.entries()) {
       const before = history.operations[index]!;
       if (!('invoked' in before) || before.kind === 'answered' || before.kind === 'unknown') continue;
       const action = operation.outcomeOf(response);
-      if (action === undefined) continue;
+      if (action === undefined || heldUp.includes(index)) continue;
       const { invoked } = before;
       if (action === 'again' || action === 'unknown') {
         const kind = action === 'again' ? 'refused' : action;

@@ -6,6 +6,8 @@ import type { NodeEvent } from './nodes/node-events.ts';
 import type { NodeState, NodeStates } from './nodes/node-states.ts';
 import { hasFaults, requestsOf, type WorldState } from './world-state.ts';
 
+const CENTURY_MS = 36_525 * 86_400_000;
+
 /** A client waits in a run without faults, nothing is left to happen, and repeating the request changes nothing. */
 export class Deadlock extends Violation {}
 
@@ -24,7 +26,7 @@ export async function deadlockIn(
   if (state.held.length > 0 || state.links.some((frames) => frames.length > 0)) return undefined;
   if (state.nodes.some(({ phase, nextTimerMs }) => phase !== 'idle' || Number.isFinite(nextTimerMs)))
     return undefined;
-  for (const ms of new Set([0, laterMs])) {
+  for (const ms of new Set([0, laterMs, laterMs && CENTURY_MS])) {
     const later: NodeState[] = [];
     for (const node of state.nodes) later.push((await nodes.step(node, { kind: 'pass', ms }))!.next);
     if (await repeatingHasEffect({ ...state, nodes: later }, nodes, clients)) return undefined;
@@ -46,8 +48,9 @@ async function repeatingHasEffect(
     add(state.nodes[to]!, { kind: 'frame', frame, from: CLIENTS });
   // The map grows during the iteration.
   for (const [node, event] of deliveries.values()) {
-    const { next, sent, answers, draws, failure } = (await nodes.step(node, event))!;
-    if (next !== node || failure !== undefined) return true;
+    const { next, sent, answers, draws, hasFixedDraws, failure } = (await nodes.step(node, event))!;
+    // Another random number might have an effect.
+    if (next !== node || failure !== undefined || hasFixedDraws) return true;
     if (clients.receive(state.clients, answers) !== state.clients) return true;
     for (const other of otherDraws(draws, event.draws)) add(node, { ...event, draws: other });
     // The exploration reports an unknown node as a mistake.

@@ -53,6 +53,8 @@ export interface PossibleFaults {
   readonly duplicates: boolean;
   /** Whether frames between clients and nodes may be lost. */
   readonly losesResponses: boolean;
+  /** Whether it matters which node's response reaches a client first. A loss covers that too. */
+  readonly racesResponses?: boolean;
   /** Whether a node may crash when a transaction is on disk, but none of its messages has left. */
   readonly keepsUnflushed: boolean;
   /** Whether a node may crash between two messages of a turn. */

@@ -16,6 +16,8 @@ export interface Variation extends NodeVariation {
   readonly staysDown?: boolean;
   /** The index of a frame for clients that is lost. */
   readonly losesResponse?: number;
+  /** Whether that frame is only slow. It then holds up the node's later responses, and causes no repetition. */
+  readonly isSlow?: true;
 }
 
 export function isInterrupted({ pausesAt, crashesAt, losesFlush }: Variation): boolean {

@@ -72,11 +72,19 @@ export interface OpenRequest {
   readonly to: number;
   /** Whether the request or its response was lost. That loss has paid for the repetition. */
   readonly isLost: boolean;
+  /** The node whose response is still on its way, so that those of other nodes overtake it, or -1. */
+  readonly slow?: number | undefined;
 }
 
-export function withRequest(state: WorldState, { operation, frame, to, isLost }: OpenRequest): WorldState {
-  const requests = state.requests.with(operation, 2 * ((frame + 1) * ENDS + to) + Number(isLost));
-  return changed(state, { requests, hasOtherFaults: state.hasOtherFaults || isLost });
+export function withRequest(
+  state: WorldState,
+  { operation, frame, to, isLost, slow = -1 }: OpenRequest,
+): WorldState {
+  const requests = state.requests.with(
+    operation,
+    2 * (((frame + 1) * ENDS + slow + 1) * ENDS + to) + Number(isLost),
+  );
+  return changed(state, { requests, hasOtherFaults: state.hasOtherFaults || isLost || slow >= 0 });
 }
 
 export function requestsOf({ requests }: WorldState): OpenRequest[] {
@@ -85,7 +93,8 @@ export function requestsOf({ requests }: WorldState): OpenRequest[] {
     if (code !== 0)
       open.push({
         operation,
-        frame: Math.floor(code / 2 / ENDS) - 1,
+        frame: Math.floor(code / 2 / ENDS ** 2) - 1,
+        slow: (Math.floor(code / 2 / ENDS) % ENDS) - 1,
         to: (code >> 1) % ENDS,
         isLost: code % 2 === 1,
       });

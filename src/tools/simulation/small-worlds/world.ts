@@ -210,6 +210,13 @@ export class World {
     );
     const lost = requestsOf(state).filter(({ operation }) => operations[operation]!.kind !== 'asked');
     if (lost.length === 0) return undefined;
+    if (variation.isSlow) {
+      const slowed = lost.reduce(
+        (before, request) => withRequest(before, { ...request, slow: step.next.index }),
+        state,
+      );
+      return this.#apply(changed(slowed, { overlaps: state.overlaps + 1 }), step);
+    }
     const marked = lost.reduce((before, request) => withRequest(before, { ...request, isLost: true }), state);
     return this.#apply(changed(marked, { retries: state.retries + 1 }), {
       ...step,
@@ -240,7 +247,11 @@ export class World {
         );
       set = extended;
     }
-    const clients = this.clients.receive(state.clients, answers);
+    const heldUp =
+      answers.length === 0
+        ? []
+        : requestsOf(state).flatMap(({ operation, slow }) => (slow === node ? operation : []));
+    const clients = this.clients.receive(state.clients, answers, heldUp);
     if (!clients.isLinearizable) {
       // An invariant that fails too names the cause more precisely.
       const checked = this.#checks?.after(state.past, state.nodes.with(node, next));
@@ -324,7 +335,8 @@ export class World {
     steps: EventSteps,
   ): Promise<Next | undefined> {
     const { operation, node: to, fate } = event;
-    const state = withRequest(start, { operation, frame, to, isLost: fate === 'lost' });
+    const slow = requestsOf(start).find((request) => request.operation === operation)?.slow;
+    const state = withRequest(start, { operation, frame, to, isLost: fate === 'lost', slow });
     if (fate === 'lost') return changed(state, { retries: state.retries + 1 });
     if (fate === 'held') return holding(state, { frame, from: FROM_CLIENT, to });
     return this.take(

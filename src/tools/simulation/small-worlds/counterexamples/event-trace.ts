@@ -28,7 +28,7 @@ export async function traceEvents(small: SmallWorld, events: readonly WorldEvent
   for (const event of events) {
     const next = await afterSaved(small.world, state, event);
     if (isViolation(next)) {
-      outcome = { violated: true, invariant: next.invariant, message: next.message };
+      outcome = { violated: true, invariant: next.invariant, message: next.message, ...tracer.culprit };
       break;
     }
     state = next;
@@ -51,6 +51,7 @@ const STEP_MS = 5;
 const LOST: FrameEvent = { event: 'drop', reason: 'lost' };
 
 class Tracer implements WorldListener {
+  culprit: { readonly node: string } | undefined;
   readonly records: TraceRecord[] = [];
   /** The states of the nodes at each record. */
   readonly states: (readonly NodeState[])[] = [];
@@ -105,7 +106,8 @@ class Tracer implements WorldListener {
     }
   }
 
-  steps(before: NodeState, step: Step): void {
+  steps(before: NodeState, step: Step, isViolating = false): void {
+    if (isViolating) this.culprit = { node: before.node };
     const { next, changes, sent, answers, isActive, hasCrashed } = step;
     const { node, image, index: from } = next;
     const isDown = next.phase === 'down';
@@ -126,8 +128,8 @@ class Tracer implements WorldListener {
     for (const frame of answers) this.#frame({ event: 'send' }, { frame, from, to: CLIENT });
     if (hasCrashed && isDown) this.#add({ event: 'crash', node, life: image.starts, reason: 'killed' });
     for (const [index, frame] of answers.entries())
-      if (index === lostResponseOf(this.#event, step)) this.#frame(LOST, { frame, from, to: CLIENT });
-      else this.#arrive({ frame, from, to: CLIENT });
+      if (index !== lostResponseOf(this.#event, step)) this.#arrive({ frame, from, to: CLIENT });
+      else if (!this.#event.isSlow) this.#frame(LOST, { frame, from, to: CLIENT });
   }
 
   #arrive(frame: HeldFrame): void {

@@ -87,7 +87,7 @@ export function consequencesOf(
     const shown = frames
       .envelopesOf(frame)
       .map(({ message }) => (protocol.own === undefined ? message.type : showMessage(message)));
-    return `sends ${shown.join(', ')} to a client${index === lost ? ', which never receives it' : ''}`;
+    return `sends ${shown.join(', ')} to a client${index === lost ? `, which ${event.isSlow ? 'does not yet receive' : 'never receives'} it` : ''}`;
   });
   const fields = protocol.own?.changes(before.view, next.view, elapsedMs) ?? [];
   const entered =

@@ -21,7 +21,7 @@ export class Draws {
   readonly random: Random;
   /** The draws of the current event that branch. */
   branching: Draw[] = [];
-  /** Whether any other draw has occurred. */
+  /** Whether that event has made any other draw. */
   hasFixed = false;
   #offsets: readonly number[] = [];
   #turn: { count: number; branched: number; varying?: Random } = { count: 0, branched: 0 };
@@ -37,6 +37,7 @@ export class Draws {
   beginEvent(offsets: readonly number[] = []): void {
     this.#offsets = offsets;
     this.branching = [];
+    this.hasFixed = false;
   }
 
   beginTurn(): void {

@@ -35,6 +35,7 @@ export interface Step extends Output {
   /** See {@link NodeRun.unflushed}. */
   readonly unflushed?: Unflushed | undefined;
   readonly draws: readonly Draw[];
+  readonly hasFixedDraws?: boolean;
   /** See {@link NodeRun.slackMs}. */
   readonly slackMs: number;
   readonly hasCrashed: boolean;
@@ -236,6 +237,7 @@ export class NodeStates {
       tasks: run.tasks,
       unflushed: run.unflushed,
       draws: run.draws.branching,
+      hasFixedDraws: run.draws.hasFixed,
       // The timers of the built-in protocols are aligned to a beat.
       slackMs: protocol.own === undefined ? 0 : run.slackMs,
       elapsedMs: run.nowMs - nowMs,

@@ -105,6 +105,7 @@ class UserProtocol implements OwnProtocol {
     this.faults = {
       duplicates: tolerates(definition, ['duplication', 'late']) || !tolerates(definition, ['reordering']),
       losesResponses: tolerates(definition, ['client-loss', 'client-cut', 'reordering']),
+      racesResponses: definition.model !== undefined && nodes.length > 1,
       keepsUnflushed: anyCrash || tolerates(definition, ['mid-turn', 'half-flush']),
       stopsSending: anyCrash || tolerates(definition, ['bomb']),
     };

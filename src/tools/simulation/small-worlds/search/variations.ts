@@ -41,6 +41,9 @@ export class Variations {
     const { hasOwnClocks } = limits.space;
     if (this.#faults.losesResponses && step.answers.length > 0 && limits.allows('retries', state))
       for (const losesResponse of step.answers.keys()) yield { losesResponse };
+    else if (this.#faults.racesResponses && !(this.#faults.losesResponses && limits.space.retries > 0))
+      for (const losesResponse of step.answers.keys())
+        if (limits.allows('overlaps', state)) yield { losesResponse, isSlow: true };
     if (event.crashesAt && !event.crashesAt.kept) yield* this.#crashes(this.#keeping(event.crashesAt, step));
     if (isInterrupted(event)) return;
     if (hasOwnClocks && event.lateMs === undefined && step.slackMs > 0) yield { lateMs: step.slackMs };

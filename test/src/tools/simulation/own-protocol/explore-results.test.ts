@@ -225,3 +225,33 @@ describe('the simulator', () => {
     }
   });
 });
+
+describe('several responses to one request', () => {
+  const respond = (client: string, value: unknown) => send(client, { type: 'ok', value });
+  const operations = [
+    { ...go('write'), call: { f: 'write', value: 1 } },
+    { ...go('read'), call: { f: 'read' }, result: ({ value }: Any) => ({ value }) },
+  ] as const;
+
+  for (const [other, invariant] of [
+    ['1/peer', 'linearizable'],
+    ['0/peer', undefined],
+  ] as const)
+    it(
+      invariant
+        ? 'race without any fault if they come from different nodes'
+        : 'keep their order if they come from one node',
+      async () => {
+        const on = {
+          write: does((self, event) => [Object.assign(self, { n: 1 }), ok(event)]),
+          read: does(({ n }, { from }) => [
+            respond(from, n || null),
+            send(other, { type: 'hedge', client: from }),
+          ]),
+          hedge: does((_, { client }) => respond(client, null)),
+        };
+        const { found } = await explore({ on }, { operations, model: 'register' }, { surprises: 2 });
+        expect(found?.story.violation?.invariant).to.equal(invariant);
+      },
+    );
+});
