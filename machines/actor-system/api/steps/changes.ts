@@ -19,7 +19,9 @@ export function* checkPath(standstill: Standstill): Generator<void, readonly Cal
   const { isStrict } = standstill.environment;
   const { ahead, end, newCalls } = execution;
   if (log.hasCancelled) checkCleanupComesLast(standstill);
-  const undeclared = newCalls.filter((call) => !isAdded(call));
+  // A step that a retry repeats beside an added one is not new.
+  const hasAdded = [...execution.waiting.values()].some(isAdded);
+  const undeclared = newCalls.filter((call) => !isAdded(call) && !(hasAdded && log.withdrawn.has(call.key)));
   if (undeclared.length === 0 && isRollback(standstill)) detachAnswers(execution, log);
   // The results that the function has yet to receive may abort these calls again.
   const aborted = pendingCalls(standstill, ({ status }) => status === 'aborted');

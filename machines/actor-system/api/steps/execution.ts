@@ -62,6 +62,8 @@ export class Execution {
   published: { readonly state: unknown } | undefined;
   /** The call whose result the function has received last. */
   last: Call | undefined;
+  /** All errors that it has received. */
+  readonly errors: Set<unknown> = new Set();
   /** The calls whose errors it has received since its last call. */
   failures: Call[] = [];
   /** The last error that it has followed up with a call, that call, and its turn. */
@@ -236,6 +238,7 @@ export class Execution {
     this.#hasNewPath ||= isInserted(stored);
     // The function may change its copy.
     const result = { status, output: copy(stored.output), error: copy(stored.error) };
+    if (status === 'error') this.errors.add(result.error);
     call.settle(
       status === 'cancelled'
         ? {

@@ -148,12 +148,22 @@ export class Progress {
     yield* execution.catchUp();
     for (const call of execution.calls) this.#parts.callees.note(call);
     if (retry === undefined || (execution.end === undefined && execution.isBehind)) return execution;
-    this.#retry = undefined;
+    const { failures, end, insertions, waiting } = execution;
     const isOld = ({ key }: Call) =>
-      !isInserted(this.#log.get(key)) && this.#log.get(key)!.order! <= execution.insertions.orderAtStart;
-    const isOldFailure = isLoading || (execution.failures.length > 0 && execution.failures.every(isOld));
-    if (execution.end?.status !== 'error' || !isOldFailure) return execution;
-    if (!(yield* undoFailure(execution, retry, this.#parts))) return execution;
+      !isInserted(this.#log.get(key)) && this.#log.get(key)!.order! <= insertions.orderAtStart;
+    const hasOldFailures = failures.length > 0 && failures.every(isOld);
+    // The function may throw them only after the event that is being repeated, or after an added step.
+    if (end === undefined && hasOldFailures && (!retry.isSkipping || [...waiting.values()].some(isAdded)))
+      return execution;
+    this.#retry = undefined;
+    if (end?.status !== 'error' || !(isLoading || hasOldFailures)) return execution;
+    try {
+      if (!(yield* undoFailure(execution, retry, this.#parts))) return execution;
+    } catch (refusal) {
+      // Only a load can still be refused. The function fails again instead.
+      if (isLoading) throw refusal;
+      return execution;
+    }
     this.execution = this.#newExecution();
     yield* this.execution.catchUp();
     return this.execution;
@@ -224,7 +234,9 @@ export class Progress {
       status: 'running',
       startedAt,
       child: this.#parts.children.unusedIdFor(step, log.running),
-      ...(execution.isBehind && execution.insertions.marksFor(call)),
+      ...(execution.isBehind &&
+        (!log.withdrawn.has(key) || isInserted(stored)) &&
+        execution.insertions.marksFor(call)),
       ...(stored?.idempotencyKey !== undefined && { idempotencyKey: stored.idempotencyKey }),
       ...(stored?.callee && { callee: stored.callee }),
       ...(stored?.kept && { kept: stored.kept }),

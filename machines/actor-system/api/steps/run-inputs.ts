@@ -13,8 +13,8 @@ const EARLIER_EVENTS_MAX = 1000;
 
 /** Adds the results, timers and events of a run to its log, and lets the function continue on them. */
 export class RunInputs {
-  /** Whether the last input must be stored before the function may fail on it. Failing rolls the actor's step back. */
-  mustBeStored = false;
+  /** What has woken the function last. */
+  #cause: 'load' | 'result' | 'event' | 'failure' = 'load';
   readonly #parts: ProgressOptions;
   readonly #progress: Progress;
   readonly #cancellation: Cancellation;
@@ -25,24 +25,33 @@ export class RunInputs {
     this.#cancellation = new Cancellation(parts, progress);
   }
 
+  /**
+   * Whether the last input must be stored before the function may fail, which rolls the actor's step back. An event fails
+   * it immediately, as in a statechart, unless the error is that of an earlier step.
+   */
+  get mustBeStored(): boolean {
+    const { errors, end, last } = this.#progress.execution;
+    const isEarlier = errors.has(end?.error) && this.#parts.log.get(last!.key)!.status !== 'error';
+    return this.#cause === 'result' || (this.#cause === 'event' && isEarlier);
+  }
+
   accept(event: EventObject): void {
     const { log, children, events } = this.#parts;
     if (isOutcome(event)) {
       const key = log.running.get(event.actorId);
-      this.mustBeStored = true;
+      this.#cause = 'result';
       // The result of a step is a copy already, and the function receives a copy of any result.
       if (key !== undefined) this.addResult(key, endingOf(event) as Result);
     } else if (event.type === DUE) {
       const { child, isEarly } = event as DueEvent;
       const key = log.running.get(child);
-      this.mustBeStored = child !== FAILURE;
+      this.#cause = child === FAILURE ? 'failure' : 'result';
       children.stop(child);
       if (key === undefined) return;
       if (isEarly || this.#progress.postpones(child)) this.#progress.execution.changed.add(key);
       else this.#end(key, { status: 'done' });
     } else {
-      // Any other event fails the actor immediately, as in a statechart.
-      this.mustBeStored = event.type === CANCEL;
+      this.#cause = event.type === CANCEL ? 'result' : 'event';
       events.add(event);
     }
   }

@@ -45,14 +45,15 @@ export function* undoFailure(
     .filter((step) => step.status === 'error' || (stateOf(step) === 'running' && isIn(failed, step)));
   // A call that is about to be cancelled needs no result.
   const isCancelling = log.isCancelling || (host.isCancelQueued && !log.hasCancelled);
-  for (const step of [...received, ...unreceived]) {
+  const steps = [...received, ...unreceived];
+  const lost = steps.find((step) => isIn(gone, step) && !(isCancelling && step.kept !== 'protected'));
+  if (lost !== undefined && !isSkipping) throw new CalleeGoneError(lost);
+  for (const step of steps) {
     const key = keyOf(step);
     if (isSkipping && step.kind !== 'receive') {
       if (step.child !== undefined) children.disown(step.child);
       callees.keep(key, waiting.get(key));
       log.end(key, { status: 'done', endedAt: nowMs() });
-    } else if (isIn(gone, step) && !(isCancelling && step.kept !== 'protected')) {
-      throw new CalleeGoneError(step);
     } else if (step.status === 'error') {
       withdraw(key);
     }

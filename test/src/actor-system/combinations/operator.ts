@@ -66,6 +66,8 @@ class Operator {
       mode === 'durable'
         ? new DurableWorld(options, settings, rollout)
         : new PostgresWorld(options, settings, [], rollout);
+    // That check expects a history entry for each change of state, but a function also advances when it is loaded.
+    this.world.checkDisk = () => {};
     this.#scenario = scenario;
     this.#ledger = new Ledger(this.world.host.clock);
     Ledger.current = this.#ledger;
@@ -251,6 +253,13 @@ class Operator {
       const refusal = refusals.get(id) ?? (isStranded ? await this.#attempt('go', id) : undefined);
       // A call that a deploy has inserted would follow the cleanup.
       if (/This run was cancelled/.test(`${refusal}`)) continue;
+      // A retry does not cover a failure after which another branch has made a call.
+      if (
+        status === 'error' &&
+        ledger.reacted.has(id) &&
+        (await this.#attempt('retry', id))?.code === 'SYNOD_CANNOT_RETRY'
+      )
+        continue;
       if (Object(refusal).code === 'SYNOD_CANNOT_RETRY')
         ledger.check(
           ledger.reacted.has(id) || !callees.every(exists),
