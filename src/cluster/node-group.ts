@@ -273,9 +273,11 @@ export abstract class NodeGroup implements AsyncDisposable {
   inspect(listener: ((event: InspectionEvent) => void) | undefined): void {
     if (listener !== undefined) this.calls.assertOpen('inspecting the cluster');
     checkOption(callback, listener, 'listener');
-    this.host.inspect(listener);
+    // The sources share one wrapper, so that an exception is reported once.
+    const isolated = listener && isolatedCallback('inspect', listener);
+    this.host.inspect(isolated);
     this.#inspectHosted?.(listener);
-    this.#watchdogs.inspect(listener);
+    this.#watchdogs.inspect(isolated);
     // This fails only if the cluster closes meanwhile.
     if (listener !== undefined && this.#watchdogs.needsCharts) this.charts().catch(() => {});
   }

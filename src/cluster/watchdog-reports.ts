@@ -5,7 +5,6 @@ import { type Chart, chartOf } from '../../actors/core/inspection/chart.ts';
 import type { InspectionEvent } from '../../actors/core/inspection/inspection.ts';
 import type { StateChange } from '../../actors/core/inspection/trace.ts';
 import { type ActorSelection, type ActorView, viewsOf } from '../../actors/core/inspection/views.ts';
-import { isolatedCallback } from '../../actors/support/isolated-callback.ts';
 import { watchdog } from '../../machines/shared/watchdog.ts';
 
 type Charts = Readonly<Record<string, Chart>>;
@@ -37,7 +36,7 @@ export class WatchdogReports {
   }
 
   inspect(listener: Listener | undefined): void {
-    this.#inspect = listener && isolatedCallback('inspect', listener);
+    this.#inspect = listener;
     this.#announce(this.#inspect, []);
   }
 

@@ -130,8 +130,8 @@ const START_MS_MAX = 20_000;
  * invariants.
  *
  * After the faults, the system is healed and all calls must complete within a virtual time limit. Finally,
- * if the protocol lists any kind of crash, one node restarts, and then all nodes restart together (one at a time if they run in memory); no data may
- * be lost. The seed determines the whole run.
+ * if the protocol lists any kind of crash, one node restarts, and then all nodes restart together (one at a
+ * time if they run in memory); no data may be lost. The seed determines the whole run.
  *
  * @throws Violation if an invariant is violated. An unexpected error from a role or a client is rethrown.
  * @example

@@ -38,6 +38,9 @@ export function* checkPath(standstill: Standstill): Generator<void, readonly Cal
     return execution.isBehind ? aborted : [];
   }
   if (end !== undefined && undeclared.length === 0 && endsOnAddedStep(execution, log)) return [];
+  // Another branch has failed meanwhile, and a retry continues both.
+  if (hasAdded && end?.status === 'error' && execution.errors.has(end.error))
+    return [...newCalls, ...aborted];
   const awaited = end === undefined ? awaitedInsertion(standstill, undeclared) : undefined;
   if (awaited !== undefined) {
     noteChange(waitingFor(awaited, undeclared[0], log.entry(ahead.values().next().value!)));

@@ -48,15 +48,14 @@ export class Progress {
   readonly #listener: ProgressListener;
   /** Set until the function has caught up with its stored steps. */
   #needsCheck: boolean;
-  /** The operator's retry, until the function has reached the failure that it concerns. */
-  #retry: StepsHost['retry'];
 
   constructor(parts: ProgressOptions, listener: ProgressListener) {
     this.#parts = parts;
     this.#host = parts.host;
     this.#log = parts.log;
     this.#listener = listener;
-    this.#retry = parts.host.retry;
+    if (parts.host.retry)
+      parts.log.retry = { isSkipping: parts.host.retry.isSkipping, order: parts.log.lastOrder };
     this.execution = this.#newExecution();
     this.#needsCheck = this.execution.isBehind;
   }
@@ -144,24 +143,25 @@ export class Progress {
 
   /** Passes the function its results. A retry withdraws those with which it fails, even if added steps have come first. */
   *#catchUp(isLoading: boolean): Generator<void, Execution> {
-    const [execution, retry] = [this.execution, this.#retry];
+    const [execution, retry] = [this.execution, this.#log.retry];
     yield* execution.catchUp();
     for (const call of execution.calls) this.#parts.callees.note(call);
     if (retry === undefined || (execution.end === undefined && execution.isBehind)) return execution;
-    const { failures, end, insertions, waiting } = execution;
+    const { failures, end, waiting } = execution;
     const isOld = ({ key }: Call) =>
-      !isInserted(this.#log.get(key)) && this.#log.get(key)!.order! <= insertions.orderAtStart;
+      !isInserted(this.#log.get(key)) && this.#log.get(key)!.order! <= retry.order;
     const hasOldFailures = failures.length > 0 && failures.every(isOld);
     // The function may throw them only after the event that is being repeated, or after an added step.
     if (end === undefined && hasOldFailures && (!retry.isSkipping || [...waiting.values()].some(isAdded)))
       return execution;
-    this.#retry = undefined;
-    if (end?.status !== 'error' || !(isLoading || hasOldFailures)) return execution;
+    this.#log.retry = undefined;
+    const requested = isLoading ? this.#host.retry : undefined;
+    if (end?.status !== 'error' || !(requested || hasOldFailures)) return execution;
     try {
-      if (!(yield* undoFailure(execution, retry, this.#parts))) return execution;
+      if (!(yield* undoFailure(execution, requested ?? retry, this.#parts))) return execution;
     } catch (refusal) {
-      // Only a load can still be refused. The function fails again instead.
-      if (isLoading) throw refusal;
+      // Once the operator's call has resolved, the function can only fail again.
+      if (requested) throw refusal;
       return execution;
     }
     this.execution = this.#newExecution();

@@ -184,7 +184,7 @@ export class Run implements HostedRun {
   /** Derives all that is stored about the run. */
   #snapshotAfter(snapshot: FunctionSnapshot): FunctionSnapshot {
     const { environment, log, events, children } = this.#parts;
-    const [patches, { cancelledAt }] = [log.answers.items, log];
+    const [patches, { cancelledAt, retry }] = [log.answers.items, log];
     const { state } = (this.#state !== 'stranded' && this.#progress.execution.published) || snapshot.context;
     return {
       ...snapshot,
@@ -197,6 +197,7 @@ export class Run implements HostedRun {
         ...(state !== undefined && { state }),
         ...(patches.length > 0 && { patches }),
         ...(cancelledAt !== undefined && { cancelledAt }),
+        ...(retry && { retry }),
       },
       children: children.listed,
     };
@@ -243,7 +244,7 @@ export class Run implements HostedRun {
     const { context, ...next } = this.#snapshotAfter(snapshot);
     const isIn = (whole: object, part: object): boolean =>
       Object.entries(part).every(([name, value]) => Object.is(Reflect.get(whole, name), value));
-    return isIn(snapshot, next) && isIn(snapshot.context, { state: undefined, ...context });
+    return isIn(snapshot, next) && isIn(snapshot.context, { state: undefined, retry: undefined, ...context });
   }
 
   /** Ends the run, or starts what the function is waiting for. Returns whether that has produced a result. */

@@ -33,8 +33,8 @@ const TRANSITIONS: Readonly<Record<StepState, readonly StepState[]>> = {
   new: ['running', 'aborted'],
   running: ['withheld', 'done', 'error', 'aborted'],
   withheld: ['cancelled', 'done', 'error', 'aborted'],
-  // A retry withdraws a failure, and a skip replaces it.
-  error: ['aborted', 'done'],
+  // A retry withdraws a failure or adds it to a cancellation, and a skip replaces it.
+  error: ['aborted', 'cancelled', 'done'],
   // A skip withdraws an event.
   done: ['aborted'],
   aborted: ['running'],
@@ -108,7 +108,8 @@ export class StepLog {
   lastOrder = 0;
   /** See `StepsContext.cancelledAt`. It is set at most once. */
   cancelledAt: number | undefined;
-  /** The kinds and names of the `cancelled` steps. All steps enter that state together. */
+  retry: StepsContext['retry'];
+  /** The kinds and names of the `cancelled` steps. The function receives them all together. */
   readonly #cancelled = new Set<string>();
   readonly #stop: (child: string) => void;
   readonly #steps: KeyedList<StoredStep>;
@@ -116,8 +117,9 @@ export class StepLog {
   #firstRunning = 0;
 
   /** @param stop Called with the child or the timer of each step that leaves the state `running`. */
-  constructor({ steps, patches = [], cancelledAt }: StepsContext, stop: (child: string) => void) {
+  constructor({ steps, patches = [], cancelledAt, retry }: StepsContext, stop: (child: string) => void) {
     this.cancelledAt = cancelledAt;
+    this.retry = retry;
     this.#stop = stop;
     this.#steps = new KeyedList(steps);
     this.answers = new KeyedList(patches);

@@ -381,6 +381,8 @@ export interface StepsContext<Input = unknown, State = unknown> {
   readonly patches?: readonly StoredAnswer[];
   /** When the function has received its cancellation, if it has. */
   readonly cancelledAt?: number;
+  /** An operator's retry, until the function has reached the failure. It concerns the results up to this `order`. */
+  readonly retry?: { readonly isSkipping: boolean; readonly order: number };
 }
 
 /** What `provide` supplies for a durable function. */

@@ -1,9 +1,10 @@
 import type { EventObject } from 'xstate';
 import { uniqueName } from '../../messages/addresses.ts';
+import { type Call, isProtected } from './call.ts';
 import { CalleeGoneError, UnrepeatableStepError } from './errors.ts';
 import { Execution } from './execution.ts';
 import type { StepsHost } from './host.ts';
-import { keyOf, stateOf } from './step-log.ts';
+import { stateOf } from './step-log.ts';
 import type { StoredStep } from './types.ts';
 import type { Callees } from './work/callees.ts';
 import type { StepChildren } from './work/step-children.ts';
@@ -40,21 +41,33 @@ export function* undoFailure(
   const [failed, gone] = [new Set(failedCallees), new Set(goneCallees)];
   const isIn = (names: ReadonlySet<string>, { callee }: StoredStep): boolean =>
     !!callee && names.has(uniqueName(callee));
-  const unreceived = [...waiting.keys()]
-    .flatMap((key) => log.get(key) ?? [])
-    .filter((step) => step.status === 'error' || (stateOf(step) === 'running' && isIn(failed, step)));
-  // A call that is about to be cancelled needs no result.
-  const isCancelling = log.isCancelling || (host.isCancelQueued && !log.hasCancelled);
-  const steps = [...received, ...unreceived];
-  const lost = steps.find((step) => isIn(gone, step) && !(isCancelling && step.kept !== 'protected'));
-  if (lost !== undefined && !isSkipping) throw new CalleeGoneError(lost);
-  for (const step of steps) {
-    const key = keyOf(step);
-    if (isSkipping && step.kind !== 'receive') {
-      if (step.child !== undefined) children.disown(step.child);
-      callees.keep(key, waiting.get(key));
+  const hasFailed = (step: StoredStep | undefined): boolean =>
+    step?.status === 'error' || (stateOf(step) === 'running' && isIn(failed, step!));
+  const calls = [...received, ...[...waiting.values()].filter(({ key }) => hasFailed(log.get(key)))];
+  const isCancelled = (call: Call): boolean =>
+    (log.cancelledAt !== undefined || host.isCancelQueued) &&
+    call.turn < execution.cancelledTurn &&
+    !isProtected(call);
+  const lost = calls.find((call) => isIn(gone, log.get(call.key)!) && !isCancelled(call));
+  if (lost !== undefined && !isSkipping) throw new CalleeGoneError(log.get(lost.key)!);
+  for (const call of calls) {
+    const [{ key }, { kind, child, status, error }] = [call, log.get(call.key)!];
+    if (execution.isCancelled && isCancelled(call)) {
+      // The work from before the cancellation must neither run again nor lead to more.
+      log.end(key, {
+        status: 'cancelled',
+        outcome: 'unknown',
+        error,
+        endedAt: nowMs(),
+        order: Math.floor(log.lastOrder) + 1,
+      });
+    } else if (isSkipping && kind !== 'receive') {
+      if (child !== undefined) {
+        children.disown(child);
+        callees.keep(key, call);
+      }
       log.end(key, { status: 'done', endedAt: nowMs() });
-    } else if (step.status === 'error') {
+    } else if (status === 'error') {
       withdraw(key);
     }
   }
@@ -68,13 +81,12 @@ export function* undoFailure(
 function* unhandledFailuresOf(
   { failures, handled }: Execution,
   { environment, log }: RunParts,
-): Generator<void, StoredStep[]> {
+): Generator<void, Call[]> {
   const earlier = new Set(failures.filter(({ turn }) => turn < (handled?.turn ?? 0)).map(({ key }) => key));
   if (earlier.size > 0) {
     const without = new Execution(environment, log);
     yield* without.catchUp(earlier);
-    if (without.end?.status !== 'error' || without.failures.length > failures.length - earlier.size)
-      earlier.clear();
+    if (without.end?.status !== 'error') earlier.clear();
   }
-  return failures.filter(({ key }) => !earlier.has(key)).map(({ key }) => log.get(key)!);
+  return failures.filter(({ key }) => !earlier.has(key));
 }

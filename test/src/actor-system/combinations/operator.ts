@@ -121,7 +121,9 @@ class Operator {
       case 'cancel':
         return actor.cancel(WAIT).then(() => cancelled.add(id));
       case 'send a cancellation':
-        return actor.send({ type: 'synod.cancel', reason: 'sent' }, WAIT).then(() => cancelled.add(id));
+        await actor.send({ type: 'synod.cancel', reason: 'sent' }, WAIT);
+        // A read follows the earlier events, unless the actor is paused.
+        return actor.getSnapshot(WAIT).then(() => cancelled.add(id));
       case 'cancel all':
         return this.#cancelAll();
       case 'pause and cancel':

@@ -64,7 +64,9 @@ describe('defineProtocol', () => {
     const workload: ProtocolDefinition['workload'] = ({ request }) =>
       request('0/register', operations++ === 0 ? { type: 'write', value: 1 } : { type: 'read' });
     let operations = 0;
-    expect(await rejectionOf(run({ invariants, workload }))).to.include({ invariant: 'a value stays' });
+    expect(await rejectionOf(run({ invariants, workload, faults: ['crash'] }))).to.include({
+      invariant: 'a value stays',
+    });
     expect(runs).to.equal(1);
   });
 
@@ -84,7 +86,7 @@ describe('defineProtocol', () => {
       const { value = 1 } = await request<Partial<Register>>('0/register', { type: call.f, value: 1 });
       end('ok', { value });
     };
-    expect(await rejectionOf(run({ model: 'register', workload }))).to.include({
+    expect(await rejectionOf(run({ model: 'register', workload, faults: ['crash'] }))).to.include({
       invariant: 'linearizability',
     });
     expect((await rejectionOf(run({ workload }))).message).to.match(/^model: /);
