@@ -81,6 +81,12 @@ export abstract class ChildReference<State extends Snapshot<unknown>> {
     if (this._snapshot.status === 'active') this.receive({ type: 'xstate.stop' });
   }
 
+  /** Call it when the parent no longer lists the child. */
+  drop(): void {
+    this._stop();
+    this.#host?.dropped(this.ref);
+  }
+
   protected abstract receive(event: EventObject): void;
 
   protected emit(event: EventObject): void {

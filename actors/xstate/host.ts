@@ -20,6 +20,8 @@ export interface ActorHost {
   stopping(child: AnyActorRef): void;
   /** Called when a child has finished, failed or stopped (`terminateActor`). */
   ended(child: AnyActorRef): void;
+  /** Called when a parent has dropped a `ChildReference`, to which nothing else refers. */
+  dropped(child: AnyActorRef): void;
   /**
    * Returns whether an actor may process an event now (`sendEvent`). `sender` is known only if XState has relayed
    * the event.

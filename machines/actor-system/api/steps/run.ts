@@ -188,7 +188,8 @@ export class Run implements HostedRun {
     const { state } = (this.#state !== 'stranded' && this.#progress.execution.published) || snapshot.context;
     return {
       ...snapshot,
-      ...codeLabelOf(environment.definition),
+      version: environment.definition.version,
+      signature: environment.definition.signature,
       value: this.#progress.currentName ?? snapshot.value,
       context: {
         input: environment.input,
@@ -282,7 +283,7 @@ export class Run implements HostedRun {
   #close(state: 'ended' | 'failed' | 'stopped'): void {
     const { children, callees, events, host, scope } = this.#parts;
     this.#enter(state);
-    for (const child of children.ids) children.stop(child);
+    for (const child of children.ids) children.stop(child, state === 'failed');
     callees.release(state === 'stopped' ? state : 'ended');
     events.discard(state === 'failed' ? state : 'ended');
     host.noteHeld(scope.self, false);

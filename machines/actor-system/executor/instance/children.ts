@@ -52,6 +52,15 @@ export function adopt(child: AnyActorRef): void {
   markChanged(child);
 }
 
+/** Removes a child from the tree, but not from the last listing of its parent. */
+export function remove(child: AnyActorRef): void {
+  const parent = parentOf(child) as Member;
+  parent[CHILDREN]!.delete(child);
+  parent[RUNNING]!.delete(child);
+  parent[CHANGED]?.delete(child);
+  markChanged(parent);
+}
+
 /** Makes the next save of the instance save an actor and its ancestors again. */
 export function markChanged(actor: AnyActorRef): void {
   const parent = parentOf(actor) as Member | undefined;
@@ -166,13 +175,7 @@ export function forgetUnreachable(
   pending.push(holders());
   while (pending.length > 0 && unreached.size > 0)
     for (const object of objectsIn(pending.splice(0))) if (isActor(object)) reach(object);
-  for (const child of unreached) {
-    const parent = parentOf(child) as Member;
-    parent[CHILDREN]!.delete(child);
-    parent[RUNNING]!.delete(child);
-    parent[CHANGED]?.delete(child);
-    markChanged(parent);
-  }
+  for (const child of unreached) remove(child);
   for (const parent of new Set(Array.from(unreached, parentOf)) as Set<Member>) {
     const listing = parent[LISTING];
     parent[LISTING] = listing && {

@@ -42,6 +42,7 @@ import {
   isStopped,
   markChanged,
   markStopped,
+  remove,
   someRunning,
   stopDescendantsOf,
 } from './children.ts';
@@ -255,10 +256,17 @@ export class Family implements ActorHost {
       () => [holders(), this.#queuedInStep],
     );
     if (forgotten.size > 0) this.addresses.forgetNames();
-    for (const child of forgotten) {
-      this.#numbered?.delete(child);
-      this.#children.forget(child);
-    }
+    for (const child of forgotten) this.#forget(child);
+  }
+
+  dropped(child: AnyActorRef): void {
+    remove(child);
+    this.#forget(child);
+  }
+
+  #forget(child: AnyActorRef): void {
+    this.#numbered?.delete(child);
+    this.#children.forget(child);
   }
 
   /** Returns the actor at a path, or the invocation that is waiting for a response there. */

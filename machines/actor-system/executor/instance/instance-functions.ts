@@ -106,7 +106,11 @@ export class InstanceFunctions implements StepsHost {
 
   copy(value: unknown, subject?: string): unknown {
     const { data, key } = this.#options;
-    if (data === undefined || (subject === undefined && Object(value) !== value)) return value;
+    const isSame =
+      subject === undefined
+        ? Object(value) !== value
+        : ['undefined', 'boolean', 'number'].includes(typeof value);
+    if (data === undefined || isSame) return value;
     const options: PackOptions =
       subject === undefined ? COPIED : { pathOf: (path) => [subject, ...path], bytesMax: RESULT_BYTES_MAX };
     return data.unpack(data.pack(key, value, options));

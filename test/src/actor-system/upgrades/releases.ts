@@ -9,30 +9,29 @@ import { temporaryPaths } from '../harness.ts';
 import type { Commands } from './release-process.ts';
 
 /** The release to which a deployment of this one can be rolled back. */
-export const PREVIOUS = '0275c026';
+export const PREVIOUS = '33d0a70e';
+
+/** The last release that lacks features whose data it would misread. */
+export const WITHOUT_FEATURES = '0275c026';
 
 /** The `node` arguments that run `release-process.ts` on a release. */
 export type Release = readonly string[];
 
 export const CURRENT: Release = nodeArguments(moduleBeside('./release-process', import.meta.url));
 
-/** Builds the previous release from the history of the repository, once for the enclosing suite. */
-export function usePreviousRelease(): () => Release {
+/** Builds an earlier release from the history of the repository, once for the enclosing suite. */
+export function useRelease(commit: string): () => Release {
   const newPath = temporaryPaths();
   let release: Release;
   before(function () {
     const root = fileURLToPath(ROOT);
     const isInHistory =
-      spawnSync('git', ['cat-file', '-e', `${PREVIOUS}^{commit}`], { cwd: root }).status === 0;
-    needs(
-      this,
-      `the commit ${PREVIOUS} in the history of the repository (git fetch --unshallow)`,
-      isInHistory,
-    );
+      spawnSync('git', ['cat-file', '-e', `${commit}^{commit}`], { cwd: root }).status === 0;
+    needs(this, `the commit ${commit} in the history of the repository (git fetch --unshallow)`, isInHistory);
     const [cwd, archive] = [newPath(), newPath()];
     mkdirSync(cwd);
     const paths = ['actors', 'machines', 'src', 'package.json', 'tsconfig.json'];
-    execFileSync('git', ['archive', '--output', archive, PREVIOUS, ...paths], { cwd: root });
+    execFileSync('git', ['archive', '--output', archive, commit, ...paths], { cwd: root });
     execFileSync('tar', ['-xf', archive], { cwd });
     symlinkSync(realpathSync(join(root, 'node_modules')), join(cwd, 'node_modules'), 'junction');
     // Within that package, `synod` refers to the package itself.

@@ -1,5 +1,6 @@
 // Runs under this release and the previous one, so it imports only packages.
-import { fromSteps, type Steps } from 'synod/actor';
+import { appendFileSync } from 'node:fs';
+import { fromSteps, type StepContext, type Steps } from 'synod/actor';
 import { assign, createMachine } from 'xstate';
 
 const HOUR_MS = 3_600_000;
@@ -69,3 +70,41 @@ export const calling = fromSteps(({ call }: Steps) => call('approval', 'queued')
 export const queued = fromSteps(({ step }: Steps) =>
   step('work', () => 'served', { total: { concurrencyMax: 1 } }),
 );
+
+/** Returns code that records its key in the file `KEYS`, and has a fault in a process with `BROKEN`. */
+function recorded(name: string, fault?: () => unknown) {
+  return ({ idempotencyKey }: StepContext): unknown => {
+    appendFileSync(process.env.KEYS!, `${name} ${idempotencyKey}\n`);
+    return process.env.BROKEN && fault?.();
+  };
+}
+
+const rejects = () => Promise.reject(new Error('broken'));
+
+export const fragile = fromSteps(({ step }: Steps) =>
+  step('work', recorded('fragile', rejects), { attemptsMax: 1 }),
+);
+
+export const everything = fromSteps(async ({ self: { id }, step, sleep, receive, call, signal }: Steps) => {
+  const run = (name: string, fault?: () => unknown, options?: object) =>
+    step(name, recorded(`${id}/${name}`, fault), options);
+  const limit = { limitName: id, concurrencyMax: 1 };
+  const controller = new AbortController();
+  try {
+    void sleep('aborted', HOUR_MS, { signal: controller.signal });
+    const pending = [
+      run('running', () => new Promise(() => {}), limit),
+      run('queued', undefined, limit),
+      run('backingOff', rejects, { attemptsMax: 1000, backOffMs: 500, backOffMsMax: 500 }),
+      call('callee', 'approval', { id }),
+    ];
+    await run('handled', rejects, { attemptsMax: 1 }).catch(() => controller.abort());
+    await run('done');
+    if (id === 'failed') await call('fragile', 'fragile', { id });
+    await Promise.all([...pending, receive('end', { type: 'end', timeoutMs: HOUR_MS })]);
+    return 'done';
+  } catch (error) {
+    if (!signal.aborted) throw error;
+    return run('cleanup').then(() => 'cleaned up');
+  }
+});

@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'chai';
@@ -14,8 +15,9 @@ import {
   PREVIOUS,
   type Release,
   type ReleaseProcess,
-  usePreviousRelease,
   useProcesses,
+  useRelease,
+  WITHOUT_FEATURES,
 } from './releases.ts';
 
 const END = { type: 'end' };
@@ -102,8 +104,9 @@ class Load {
   }
 }
 
-describe(`this release beside ${PREVIOUS}`, () => {
-  const previous = usePreviousRelease();
+describe(`this release beside ${PREVIOUS} and ${WITHOUT_FEATURES}`, () => {
+  const previous = useRelease(PREVIOUS);
+  const oldest = useRelease(WITHOUT_FEATURES);
   const newPath = temporaryPaths();
   const spawn = useProcesses();
 
@@ -118,7 +121,7 @@ describe(`this release beside ${PREVIOUS}`, () => {
   }
 
   async function expectRejection(options: object, code: string, format = 11): Promise<void> {
-    const error = await rejectionOf(open(previous(), options));
+    const error = await rejectionOf(open(oldest(), options));
     expect(error.code).to.equal(code);
     expect(error.message).to.match(new RegExp(`(format is|has version) ${format}`));
   }
@@ -192,7 +195,7 @@ describe(`this release beside ${PREVIOUS}`, () => {
       const shardsOf = async ({ pid }: ReleaseProcess): Promise<number[] | undefined> =>
         (await server().query(`SELECT shards FROM ${schema}.processes WHERE pid = ${pid}`)).rows[0]?.shards;
       // The old process must keep its lease until it is stopped, even on a busy machine.
-      const old = await open(previous(), { postgres: { ...options.postgres, leaseMs: 60_000 } });
+      const old = await open(oldest(), { postgres: { ...options.postgres, leaseMs: 60_000 } });
       const current = await open(CURRENT, options);
       await until(async () => (await shardsOf(current))?.length === SHARDS / 2);
       const [shard] = (await shardsOf(current))!;
@@ -225,8 +228,8 @@ describe(`this release beside ${PREVIOUS}`, () => {
     it('rejects a cancellation, and holds calls and queues back, until the old processes have exited', async () => {
       const options = newSchema();
       const patient = { postgres: { ...options.postgres, leaseMs: 60_000 } };
-      const [oldClient, client] = [spawn(previous()), spawn(CURRENT)];
-      const old = await open(previous(), patient);
+      const [oldClient, client] = [spawn(oldest()), spawn(CURRENT)];
+      const old = await open(oldest(), patient);
       await Promise.all([oldClient.call('connect', patient), client.call('connect', patient)]);
       const current = await open(CURRENT, options);
       const shardsOf = async (): Promise<number[]> =>
@@ -284,7 +287,7 @@ describe(`this release beside ${PREVIOUS}`, () => {
       const [first, second, old] = await Promise.all([
         open(CURRENT, places[0]!),
         open(CURRENT, places[1]!),
-        open(previous(), follower),
+        open(oldest(), follower),
       ]);
       await startWaiting(first, 'a', [first, second]);
       await old.close();
@@ -297,12 +300,44 @@ describe(`this release beside ${PREVIOUS}`, () => {
         await until(() => node.call('hasLocally', 'patching', 'a', nodes.indexOf(node)));
       await Promise.all(nodes.map((node) => node.kill()));
       await Promise.all(places.map((options) => expectRejection(options, 'SYNOD_WRONG_FOLDER')));
-      const restoring = spawn(previous()).call('restore', { file, dataDir: newPath() });
+      const restoring = spawn(oldest()).call('restore', { file, dataDir: newPath() });
       expect(await codeOf(restoring)).to.equal('SYNOD_BAD_BACKUP');
     });
   });
 
   describe('on a data folder', () => {
+    for (const direction of ['an upgrade', 'a rollback'])
+      it(`continues steps in every state with their keys after ${direction}`, async () => {
+        const [from, to] = direction === 'an upgrade' ? [previous(), CURRENT] : [CURRENT, previous()];
+        const [options, KEYS] = [{ dataDir: newPath() }, newPath()];
+        const first = await open(from, options, { KEYS, BROKEN: '1' });
+        const has = (id: string, text: string) =>
+          until(async () => JSON.stringify(await first.call('describe', 'everything', id)).includes(text));
+        for (const id of ['waiting', 'cancelled', 'failed']) await first.call('start', 'everything', id);
+        for (const id of ['waiting', 'cancelled']) await has(id, '"name":"end"');
+        await first.call('cancel', 'everything', 'cancelled');
+        await has('cancelled', '"outcome"');
+        await has('failed', '"failedEvent"');
+        await first.kill();
+
+        const second = await open(to, options, { KEYS });
+        await second.call('retry', 'fragile', 'failed');
+        await second.call('retry', 'everything', 'failed');
+        for (const id of ['waiting', 'failed']) {
+          for (const machine of ['approval', 'everything']) await second.call('send', machine, id, END);
+          expect(await second.call('output', 'everything', id)).to.equal('done');
+        }
+        expect(await second.call('output', 'everything', 'cancelled')).to.equal('cleaned up');
+        const attempts = readFileSync(KEYS, 'utf8').trim().split('\n');
+        const steps = attempts.map((line) => line.split(' ')[0]!);
+        expect(new Set(attempts).size, 'keys').to.equal(new Set(steps).size);
+        const once = steps.filter((step) => /done|handled|cancelled.(running|queued)/.test(step));
+        expect(once)
+          .to.have.length(7)
+          .and.to.deep.equal([...new Set(once)]);
+        expect(second.warnings).to.not.include('SYNOD_ACTOR_UNREADABLE');
+      });
+
     it('hands back a run whose undeclared step is still running, and its backup', async () => {
       const [options, file] = [{ dataDir: newPath(), closeGraceMs: 0 }, newPath()];
       const first = await open(CURRENT, options);
@@ -317,7 +352,7 @@ describe(`this release beside ${PREVIOUS}`, () => {
       await until(async () => (await second.call('steps', 'race', 'a')).includes('screen running'));
       await second.call('backUp', file);
       await second.close();
-      const old = await open(previous(), options, { SCREENING: 'ends' });
+      const old = await open(oldest(), options, { SCREENING: 'ends' });
       await old.call('send', 'race', 'a', END);
       expect(await old.call('output', 'race', 'a')).to.equal('paid');
       await old.call('restore', { file, dataDir: newPath() });
@@ -333,7 +368,7 @@ describe(`this release beside ${PREVIOUS}`, () => {
       await current.call('restore', { file, ...restored });
       await current.kill();
       const [{ code, message }] = await Promise.all([
-        rejectionOf(spawn(previous()).call('restore', { file, dataDir: newPath() })),
+        rejectionOf(spawn(oldest()).call('restore', { file, dataDir: newPath() })),
         expectRejection(options, 'SYNOD_WRONG_FOLDER'),
         expectRejection(restored, 'SYNOD_WRONG_FOLDER'),
       ]);
@@ -343,7 +378,7 @@ describe(`this release beside ${PREVIOUS}`, () => {
       // This is the state of a replica that has run the old release while it received the data.
       const cluster = join(restored.dataDir, 'cluster.json');
       writeCheckedJson(cluster, { ...readCheckedJson(cluster)!.content, formatVersion: 8 });
-      const old = spawn(previous());
+      const old = spawn(oldest());
       // The shard may fail before or after the system has opened.
       old.call('open', restored).catch(({ code }) => old.warnings.push(code));
       await until(() => old.warnings.includes('SYNOD_ROLE_FAILED'));

@@ -137,14 +137,18 @@ export class StepChildren {
     if (child?.src === 'call' && child.getSnapshot().status === 'active') child.send({ type: DISOWN });
   }
 
-  /** Removes a child or a timer, which aborts a running attempt. */
-  stop(id: string): void {
+  /**
+   * Removes a child or a timer, which aborts a running attempt.
+   * @param staysListed Set if no snapshot without the child follows.
+   */
+  stop(id: string, staysListed = false): void {
     if (this.#timers.delete(id)) cancelTimer(this.#scope.self, id);
     const child = this.get(id);
     if (child === undefined) return;
     delete this.#ownListed()[id];
     this.#states.delete(id);
-    if (child.getSnapshot().status === 'active') this.#scope.stopChild(child);
+    if (child.src === 'step' && !staysListed) (child as unknown as StepAttempts).drop();
+    else if (child.getSnapshot().status === 'active') this.#scope.stopChild(child);
   }
 
   /** Returns the children for a change. A copy for each of many results would take quadratic time. */
