@@ -79,13 +79,13 @@ export function* undoFailure(
  * further members of that may fail. These count as handled, which shows in that the function throws without them too.
  */
 function* unhandledFailuresOf(
-  { failures, handled }: Execution,
+  { failures, handled, waiting }: Execution,
   { environment, log }: RunParts,
 ): Generator<void, Call[]> {
   const earlier = new Set(failures.filter(({ turn }) => turn < (handled?.turn ?? 0)).map(({ key }) => key));
   if (earlier.size > 0) {
     const without = new Execution(environment, log);
-    yield* without.catchUp(earlier);
+    yield* without.catchUp(new Set([...earlier, ...waiting.keys()]));
     if (without.end?.status !== 'error') earlier.clear();
   }
   return failures.filter(({ key }) => !earlier.has(key));

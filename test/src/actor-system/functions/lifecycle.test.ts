@@ -42,6 +42,20 @@ describe('a retry of a function', () => {
         expect([(await actor.output()).length, ran.length]).to.deep.equal([100, skip ? 0 : 100]);
       });
 
+  it('repeats the steps that have failed together beside a handled one', async () => {
+    const { ran, code, repair } = outage();
+    const { actor } = await started(({ step }) =>
+      Promise.all([
+        step('optional', code('optional'), ONCE).catch(() => step('fallback', () => {})),
+        ...[1, 2].map(() => step('work', code('work'), ONCE)),
+      ]),
+    );
+    repair();
+    await actor.retry();
+    await actor.output();
+    expect(ran).to.deep.equal(['work', 'work']);
+  });
+
   it('repeats a failed compensation, but no step that has failed during it', async () => {
     const { ran, code, repair } = outage();
     const { actor } = await started(({ step }) =>
