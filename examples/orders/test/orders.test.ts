@@ -107,12 +107,13 @@ test('a cancellation that crosses the payment leaves either a charge or the book
 });
 
 test('orders of version 1 continue in version 2', async () => {
-  await using previous = await createTestSystem({ machines: version1 });
+  const { strictData, ...code } = options();
+  await using previous = await createTestSystem({ machines: version1, strictData });
   await (await previous.start('order', { id: 'delivered' })).send({ type: 'deliver' });
   await previous.advance(10 * DAY_MS);
   await previous.start('order', { id: 'open' });
 
-  const system = await previous.deploy(options());
+  const system = await previous.deploy(code);
   assert.equal(await stateOf(system, 'open'), 'awaitingPayment');
   // The longer return period counts from the delivery.
   await system.advance(19 * DAY_MS);

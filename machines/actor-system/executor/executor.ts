@@ -6,6 +6,7 @@ import type { SynodError } from '../../../actors/support/errors.ts';
 import { UncaughtError } from '../api/errors.ts';
 import { rejectionOf, requesterOf } from '../api/responses.ts';
 import { scope } from '../api/scope.ts';
+import { FAILURE } from '../api/steps/definition.ts';
 import { isCancel } from '../data/event-type.ts';
 import { UserData } from '../data/user-data.ts';
 import type { ActorKey, ChildPath } from '../messages/addresses.ts';
@@ -595,6 +596,8 @@ export class Executor implements WorkerProgram, ActivationHost {
 function mayJoin(task: QueuedTask, activation: Activation): boolean {
   if (task.kind !== 'deliver') return task.kind === 'permit';
   const { operation, afterTimersMs } = task;
+  // After that failure, the joined steps would be repeated with a save for each.
+  if (operation.kind === 'timer' && activation.instance?.timerIdOf(operation.timer) === FAILURE) return false;
   return (
     isResult(operation) &&
     (afterTimersMs === undefined || activation.timersDueBefore(afterTimersMs).length === 0)

@@ -105,7 +105,7 @@ export interface Watcher {
   readonly isNotified?: true;
   /** Marks a `call`. Removing its link cancels the callee, unless the `unwatch` has `false` here. */
   readonly isCall?: boolean | undefined;
-  /** Marks a `call` with `cancellable: false`. */
+  /** Marks a `call` to which the shard must not pass a cancellation on, as with `cancellable: false`. */
   readonly isProtected?: true | undefined;
 }
 

@@ -40,6 +40,7 @@ const LOAD = mapOf<Load>({
     input: operationFormat(),
     failedCallees: PLAIN,
     goneCallees: PLAIN,
+    repairedCallees: PLAIN,
   }),
   trace: TRACE_CONTEXT,
 });

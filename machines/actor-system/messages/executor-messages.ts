@@ -89,9 +89,11 @@ export interface Retry {
   readonly isSkipping: boolean;
   /** The failed operation, if it concerns a timer or a child. */
   readonly input: MachineOperation | undefined;
-  /** The unique names of the callees whose failure has arrived after that of the actor, and of those that no longer exist. */
+  /** The unique names of the callees whose failure has arrived after that of the actor. */
   readonly failedCallees?: readonly string[] | undefined;
+  /** See `RetryOperation`. */
   readonly goneCallees?: readonly string[] | undefined;
+  readonly repairedCallees?: readonly string[] | undefined;
 }
 
 /** Names a part of loading that has ended a thread before. An actor that needs this part is unreadable. */

@@ -14,6 +14,7 @@ import type {
   InquiryResult,
   ListCursor,
   ListedActor,
+  PackedDescription,
 } from '../../../machines/actor-system/messages/inquiries.ts';
 import { withStatus } from '../../../machines/actor-system/messages/legacy/paused-actors.ts';
 import { placeActor } from '../../../machines/actor-system/messages/placement.ts';
@@ -106,19 +107,13 @@ export class ActorReader {
   }
 
   async describe(key: ActorKey, options?: WaitOptions): Promise<ActorDescription> {
-    const { shards, data } = this.#options;
-    const packed = await placeActor(key, shards).inquire(limitsOf(options), { kind: 'describe', actor: key });
+    const packed = await this.find(key, options);
     if (packed === null) throw new NoSuchActorError(describeActor(key));
-    return descriptionOf(data, key, packed);
+    return descriptionOf(this.#options.data, key, packed);
   }
 
-  async has(key: ActorKey, options?: WaitOptions): Promise<boolean> {
-    return (
-      (await placeActor(key, this.#options.shards).inquire(limitsOf(options), {
-        kind: 'describe',
-        actor: key,
-      })) !== null
-    );
+  find(key: ActorKey, options?: WaitOptions): Promise<PackedDescription | null> {
+    return placeActor(key, this.#options.shards).inquire(limitsOf(options), { kind: 'describe', actor: key });
   }
 
   async *history(key: ActorKey, options?: WaitOptions): AsyncGenerator<HistoryEntry> {

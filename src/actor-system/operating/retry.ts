@@ -42,8 +42,8 @@ export async function retryActor(
   const limits = limitsOf(wait);
   let reply = await client.submit({ ...operation, listsCallees: true }, limits);
   if (reply?.kind === 'response') {
-    const goneCallees = await goneAmong(reader, client.data.unpack(reply.data) as ActorKey[], wait);
-    reply = await client.submit({ ...operation, goneCallees }, limits);
+    const checked = await checkCallees(reader, client.data.unpack(reply.data) as ActorKey[], wait);
+    reply = await client.submit({ ...operation, ...checked }, limits);
   }
   client.accepted(operation, reply);
 }
@@ -62,9 +62,7 @@ export async function retryActors(
   const counts = { retried: 0, failed: 0 };
   const callers: Caller[] = [];
   const retry = async (actor: ActorSummary, callees?: readonly ActorKey[]): Promise<void> => {
-    const check = callees
-      ? { goneCallees: await goneAmong(reader, callees, wait) }
-      : { listsCallees: true as const };
+    const check = callees ? await checkCallees(reader, callees, wait) : { listsCallees: true as const };
     const operation: Operation = {
       kind: 'retry',
       machine: actor.machine,
@@ -94,15 +92,16 @@ export async function retryActors(
   return counts;
 }
 
-/** Returns the unique names of the actors that do not exist. */
-async function goneAmong(
+async function checkCallees(
   reader: ActorReader,
   keys: readonly ActorKey[],
   wait: WaitOptions,
-): Promise<string[]> {
-  const gone: string[] = [];
+): Promise<Record<'goneCallees' | 'repairedCallees', string[]>> {
+  const [goneCallees, repairedCallees]: [string[], string[]] = [[], []];
   await forEachActor(keys, async (key) => {
-    if (!(await reader.has(key, wait))) gone.push(uniqueName(key));
+    const found = await reader.find(key, wait);
+    if (found?.summary.status !== 'error')
+      (found === null ? goneCallees : repairedCallees).push(uniqueName(key));
   });
-  return gone;
+  return { goneCallees, repairedCallees };
 }

@@ -22,8 +22,11 @@ export type Ending = Pick<
 export class Cancellation {
   readonly #parts: ProgressOptions;
   readonly #progress: Progress;
-  /** The keys of the steps whose code or callee has yet to end. */
+  /** The keys of the interrupted steps whose code or callee has yet to end, and of the protected ones that are running. */
   readonly #busy = new Set<string>();
+  readonly #protected = new Set<string>();
+  /** Whether the result of a protected step may be withheld. */
+  #hasCompleted = true;
   #hasVisitedAll = false;
 
   constructor(parts: ProgressOptions, progress: Progress) {
@@ -54,10 +57,12 @@ export class Cancellation {
     // A step that a deploy has inserted is like any other once the function has caught up.
     this.#hasVisitedAll = !isBehind;
     if (isBehind) return this.#passInsertions();
-    if (this.#busy.size > 0) return false;
+    if (this.#busy.size > 0 || (this.#protected.size > 0 && !this.#hasCompleted)) return false;
+    this.#hasCompleted = false;
     const calls = [...execution.waiting.values()];
     // The function continues after such steps, and the cancellation rejects the calls that it makes next.
     const completed = calls.filter((call) => isProtected(call) && hasRunToEnd(log.get(call.key)!));
+    if (completed.length === 0 && this.#protected.size > 0) return false;
     if (completed.length === 0) callees.release('cancelled');
     for (const { key } of completed.length > 0 ? completed : calls) {
       const { outcome, error } = log.get(key)!;
@@ -72,6 +77,11 @@ export class Cancellation {
   withholds(key: string, { status, ...result }: Ending, isInDoubt: boolean): boolean {
     const step = this.#parts.log.get(key)!;
     if (!this.#parts.log.isCancelling || isInserted(step)) return false;
+    // Protected steps may depend on each other, as a request does on the sleep that is its deadline.
+    const isFree =
+      this.#busy.size === 0 && !this.#hasCompleted && !this.#parts.children.isInterrupted(step.child!);
+    if (this.#protected.delete(key) && isFree) return false;
+    this.#hasCompleted = true;
     const hasFailed = step.kind === 'call' ? isEndOfCallee(result.error) : !isInDoubt;
     // This only says that the callee is not going to end.
     const continues = step.kind === 'call' && codeOf(result.error) === 'SYNOD_UNHANDLED_REQUEST';
@@ -101,24 +111,18 @@ export class Cancellation {
       execution.ahead.clear();
       return true;
     }
-    const ending = inserted.filter(({ key }) => !isOpenEnded(log.get(key)!));
-    if (ending.length === 0)
-      throw new BlockedCancellationError(host.nameOf(scope.self), inserted[0]!.step, work);
-    // The waits of a loop keep their time, or one that polls would spin.
-    const wait = ending.find(
-      (call) => isWait(call.step.kind) && !isProtected(call) && !(call.step.id ?? call.step.number),
-    );
-    if (wait !== undefined) execution.store(wait.key, { status: 'done', endedAt: nowMs() });
-    return wait !== undefined;
+    if (!inserted.every(({ key }) => isOpenEnded(log.get(key)!))) return false;
+    throw new BlockedCancellationError(host.nameOf(scope.self), inserted[0]!.step, work);
   }
 
   #visit(key: string): void {
     const [step, call] = [this.#parts.log.get(key), this.#progress.execution.waiting.get(key)];
     if (call === undefined || step?.status !== 'running' || step.outcome !== undefined) {
       this.#busy.delete(key);
+      this.#protected.delete(key);
     } else if (!isInserted(step)) {
       const outcome = isProtected(call) ? undefined : this.#interrupt(step);
-      if (outcome === undefined) this.#busy.add(key);
+      if (outcome === undefined) (isProtected(call) ? this.#protected : this.#busy).add(key);
       else this.#note(key, step, outcome);
     }
   }

@@ -145,7 +145,7 @@ export class BlockedCancellationError extends SynodError {
   constructor(name: string, inserted: StepName, stored: StepName) {
     super(
       'SYNOD_STEPS_CHANGED',
-      `the function '${name}' was cancelled in the inserted ${describeCall(inserted)}, where its cleanup would miss the stored ${describeCall(stored)}. The cancellation is stored. Give that receive a timeoutMs, which a cancellation ends early, and continue to the stored steps after a timeout`,
+      `the function '${name}' was cancelled in the inserted ${describeCall(inserted)}, where its cleanup would miss the stored ${describeCall(stored)}. The cancellation is stored. Give that receive a timeoutMs, and continue to the stored steps after a timeout`,
     );
   }
 }

@@ -140,7 +140,7 @@ export class Execution {
     this.#isAwake = true;
     if (!this.hasStarted) yield this.#start();
     while (this.end === undefined && this.#passResult(hidden)) yield;
-    if (this.end !== undefined || !this.isBehind) this.published = this.#latest;
+    if (this.end !== undefined || !this.isBehind) this.published = this.#latest ?? this.published;
     this.#isAwake = false;
   }
 

@@ -166,6 +166,8 @@ export class Progress {
     }
     this.execution = this.#newExecution();
     yield* this.execution.catchUp();
+    // The function had set its only state after the failure.
+    if (execution.published && !this.execution.isBehind) this.execution.published ??= { state: undefined };
     return this.execution;
   }
 

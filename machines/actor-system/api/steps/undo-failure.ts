@@ -18,7 +18,7 @@ import type { RunParts } from './work/step-code.ts';
  */
 export function* undoFailure(
   execution: Execution,
-  { isSkipping, failedCallees, goneCallees }: NonNullable<StepsHost['retry']>,
+  { isSkipping, failedCallees, goneCallees, repairedCallees }: NonNullable<StepsHost['retry']>,
   parts: RunParts & { readonly children: StepChildren; readonly callees: Callees },
 ): Generator<void, boolean> {
   const { log, host, scope, children, callees, nowMs } = parts;
@@ -38,7 +38,7 @@ export function* undoFailure(
     if (handled !== undefined) throw new UnrepeatableStepError(handled.failed, handled.later, end!.error);
     return false;
   }
-  const [failed, gone] = [new Set(failedCallees), new Set(goneCallees)];
+  const [failed, gone, repaired] = [new Set(failedCallees), new Set(goneCallees), new Set(repairedCallees)];
   const isIn = (names: ReadonlySet<string>, { callee }: StoredStep): boolean =>
     !!callee && names.has(uniqueName(callee));
   const hasFailed = (step: StoredStep | undefined): boolean =>
@@ -52,6 +52,8 @@ export function* undoFailure(
   if (lost !== undefined && !isSkipping) throw new CalleeGoneError(log.get(lost.key)!);
   for (const call of calls) {
     const [{ key }, { kind, child, status, error }] = [call, log.get(call.key)!];
+    const isRepaired =
+      isIn(repaired, log.get(key)!) && (status === 'running' || Object(error).code === 'SYNOD_ACTOR_FAILED');
     if (execution.isCancelled && isCancelled(call)) {
       // The work from before the cancellation must neither run again nor lead to more.
       log.end(key, {
@@ -61,7 +63,7 @@ export function* undoFailure(
         endedAt: nowMs(),
         order: Math.floor(log.lastOrder) + 1,
       });
-    } else if (isSkipping && kind !== 'receive') {
+    } else if (isSkipping && kind !== 'receive' && !isRepaired) {
       if (child !== undefined) {
         children.disown(child);
         callees.keep(key, call);

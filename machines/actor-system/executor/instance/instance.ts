@@ -181,6 +181,10 @@ export class Instance {
     return this.#family.receiverAt(path);
   }
 
+  timerIdOf(timer: number): string | undefined {
+    return this.#timers?.find(timer)?.scheduled.id;
+  }
+
   dueMsOf(timer: number): number | undefined {
     return this.#timers?.find(timer)?.dueMs;
   }

@@ -6,12 +6,20 @@ export interface RetryOperation extends Addressed {
   readonly isSkipping: boolean;
   /** Makes a failed caller respond with the keys of its callees instead. Only the client can tell whether they still exist. */
   readonly listsCallees?: true | undefined;
-  /** The unique names of those that do not. */
+  /** The unique names of those that do not, and of those that are not failed. */
   readonly goneCallees?: readonly string[] | undefined;
+  readonly repairedCallees?: readonly string[] | undefined;
 }
 
 export const RETRY: Definition<RetryOperation, 'barrier'> = {
-  layout: { ...ADDRESSED, isSkipping: PLAIN, ...TRACE_AFTER_4, listsCallees: PLAIN, goneCallees: PLAIN },
+  layout: {
+    ...ADDRESSED,
+    isSkipping: PLAIN,
+    ...TRACE_AFTER_4,
+    listsCallees: PLAIN,
+    goneCallees: PLAIN,
+    repairedCallees: PLAIN,
+  },
   writes: true,
   role: 'barrier',
 };

@@ -99,7 +99,13 @@ export class Runner {
     this.classify(actor);
     if (actor.parked === undefined || this.#options.mailboxes.unpark(actor, () => this.advance(actor)))
       this.#process(actor);
-    const { state, isPaused } = actor;
+    const { state, isPaused, record } = actor;
+    if (actor.isBlocked && actor.isCancelQueued && !record!.hasParkedCancel) {
+      record!.hasParkedCancel = true;
+      this.#options.directory.noteChanged(actor);
+      // Only a function has a capacity. A statechart may be in another state by the time of the event.
+      if (record!.capacity !== undefined) this.#options.watchers.cancelCallees(actor);
+    }
     const isAtExecutor = state === 'loading' || (state === 'running' && !isPaused) || state === 'stopping';
     if (isAtExecutor && actor.mailbox.length > 0) this.busy.add(actor);
     else this.busy.delete(actor);
@@ -215,7 +221,7 @@ export class Runner {
     } else if (state === 'running') {
       if (!isRepeatedRequest(operation)) return false;
       // All earlier entries have been processed, so the watchers tell whether the first request was among them.
-      if (actor.hasWatcher(requesterOf(operation)!)) {
+      if (isCancel(operation) ? actor.record!.wasCancelled : actor.hasWatcher(requesterOf(operation)!)) {
         this.#options.watchers.watch(actor, requesterOf(operation)!);
         this.complete(actor, null);
       } else {

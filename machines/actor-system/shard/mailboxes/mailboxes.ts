@@ -119,10 +119,6 @@ export class Mailboxes {
    */
   park(actor: ManagedActor, noteChanged: () => void): void {
     const { durability, entries, transaction } = this.#options;
-    if (isParkable(actor) && actor.isCancelQueued && !actor.record!.hasParkedCancel) {
-      actor.record!.hasParkedCancel = true;
-      noteChanged();
-    }
     if (!durability.stores || !isParkable(actor) || actor.mailbox.length === 0 || this.#parking.has(actor))
       return;
     const { last } = entries;

@@ -46,21 +46,20 @@ export function holdResponse(directory: Directory, actor: ManagedActor, response
   directory.noteChanged(actor);
 }
 
-/** Keeps a cancellation for the retry of a failed actor. The callees of a function do not wait for that retry. */
+/** Keeps a cancellation for the retry of a failed actor. Its callees do not wait for that retry. */
 export function holdCancel(
   { directory, watchers }: RetryServices,
   actor: ManagedActor,
   { machine, id, data }: EventOperation,
 ): void {
-  const { heldResponses = [], capacity, wasCancelled } = actor.record!;
+  const { heldResponses = [] } = actor.record!;
   if (heldResponses.some(isCancel)) return;
   actor.record!.heldResponses = [
     ...heldResponses,
     { kind: 'post', machine, id, data: new Uint8Array(data), path: [] },
   ];
   directory.noteChanged(actor);
-  // Only a function has a capacity. After an earlier cancellation, its callees belong to its cleanup.
-  if (capacity !== undefined && !wasCancelled) watchers.cancelCallees(actor);
+  watchers.cancelCallees(actor);
 }
 
 function isForSameInvocation(one: Operation, other: Operation): boolean {
@@ -88,7 +87,7 @@ function isProvisional(actor: ManagedActor, operation: Operation): operation is 
 export function beginRetry(
   { directory, mailboxes, watchers }: RetryServices,
   actor: ManagedActor,
-  { isSkipping, listsCallees, goneCallees }: Operation<'retry'>,
+  { isSkipping, listsCallees, goneCallees, repairedCallees }: Operation<'retry'>,
 ): Reply | undefined {
   if (actor.state === 'absent') return { kind: 'noActor' };
   if (actor.state === 'unreadable') return { kind: 'failed', error: actor.result };
@@ -114,7 +113,7 @@ export function beginRetry(
   const failedCallees = heldResponses
     .filter((held) => isProvisional(actor, held))
     .map(({ watched }) => uniqueName(watched));
-  const callees = goneCallees && { failedCallees, goneCallees };
+  const callees = goneCallees && { failedCallees, goneCallees, repairedCallees };
   entry.retry = { isSkipping, error: record.error!, unrepeated: isRepeated ? undefined : failed, ...callees };
   // The repetition belongs to the trace of the operator's call, or else to the trace in which the event failed.
   const trace = entry.operation.trace ?? failed?.trace;

@@ -46,7 +46,9 @@ export class Watchers {
     if (!isOnlyLink) this.#outgoing.push(detached(operation));
   }
 
+  /** Passes on the cancellation of an actor that cannot run now. After an earlier one, its callees belong to its cleanup. */
   cancelCallees(actor: ManagedActor): void {
+    if (actor.record!.wasCancelled) return;
     for (const link of actor.callees) if (!link.isProtected) this.#cancelCallee(link, actor.key);
   }
 

@@ -37,6 +37,9 @@ export const cancel: Handler<'cancel'> = {
       return null;
     }
     const { incarnation = '', owner = '', wasCancelled = actor.isCancelQueued } = actor.record ?? {};
+    // Both a caller and its shard may pass one cancellation on. Only the step shows whether a statechart has handled the first.
+    if (invocation !== undefined && wasCancelled && state !== undefined)
+      return requester ? intake.enqueue(actor, { ...event, isRepeated: true }, undefined) : null;
     if (sparesCallee && (owner !== '' || wasCancelled || actor.callees.length > 0)) {
       const data = new DataCodec().pack([incarnation, owner, wasCancelled] satisfies Lineage);
       return intake.reply(caller!, actor, { kind: 'response', data });

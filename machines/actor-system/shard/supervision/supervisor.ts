@@ -78,7 +78,8 @@ export class Supervisor {
       kind === 'start' ||
       isResponse(operation) ||
       isEnd(operation) ||
-      (caller === undefined && isCancel(operation));
+      ((caller === undefined || (operation.kind === 'ask' && operation.isImpatient === true)) &&
+        isCancel(operation));
     if (endsEntry && !(restarts && isKept(head!))) {
       const { operation } = runner.complete(
         actor,

@@ -223,11 +223,11 @@ class Operator {
     }
   }
 
-  /** In a settled system, each cancellation has reached the callees, also through a function that has failed. */
+  /** In a settled system, each cancellation has reached the callees, also through a caller that is failed or paused. */
   #noteCancelledCallees(settled: readonly ActorDescription[]): void {
     const { facts, runs, returnedRuns } = this.#ledger;
     const failed = settled
-      .filter(({ machine, status }) => machine === 'job' && status === 'error')
+      .filter(({ machine, status, isPaused }) => status === 'error' || (machine === 'job' && isPaused))
       .map(({ id }) => id);
     for (const { id } of settled) {
       const { run, isCancellable } = runs.get(id)!.call ?? {};

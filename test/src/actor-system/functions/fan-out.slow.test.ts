@@ -5,7 +5,7 @@ import { fromOutput, fromSteps, type Steps, startActor } from '../../../../machi
 import { CrashRun } from '../../../../src/tools/testing/crash-run.ts';
 import type { TestSystem } from '../../../../src/tools/testing/index.ts';
 import { patch } from '../../tools/simulation/support/actor-bugs.ts';
-import { type Body, never, started } from './harness.ts';
+import { type Body, fails, never, started } from './harness.ts';
 
 const WIDTH = 200;
 const numbers = (length: number): number[] => Array.from({ length }, (_, number) => number);
@@ -54,6 +54,16 @@ function countSaves() {
 }
 
 describe('a wide fan-out', () => {
+  it('is not saved for each of the callees that fail together', async () => {
+    using saves = countSaves();
+    const failing = fromSteps(({ step }: Steps) => step('work', fails('down'), { attemptsMax: 1 }));
+    const { actor, system } = await started(FAN_OUTS.calls!, { input: WIDTH, machines: { child: failing } });
+    await actor.retry();
+    await system.advance(0);
+    expect((await actor.describe()).status).to.equal('error');
+    expect(saves.count).to.be.below(WIDTH / 5);
+  });
+
   for (const [title, body] of Object.entries(FAN_OUTS)) {
     it(`of ${title} is saved once for the results that are ready, even with a subscriber`, async () => {
       using saves = countSaves();

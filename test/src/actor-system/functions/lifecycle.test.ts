@@ -125,6 +125,31 @@ describe('a retry of a function', () => {
 });
 
 describe('a failed callee', () => {
+  it('gives its result to a skip once it is repaired, which also takes back the state of the failure', async () => {
+    const { repair, machines } = outage();
+    const { actor, system } = await started(
+      ({ call, setState }) =>
+        Promise.all(['a', 'b'].map((id) => call('part', 'paying', { id }))).catch((error) => {
+          setState('failed');
+          throw error;
+        }),
+      {
+        machines: {
+          ...machines,
+          paying: fromSteps(({ call }: Steps) => call('part', 'part').then(() => 'paid')),
+        },
+      },
+    );
+    repair();
+    await system.get('paying', 'a').delete();
+    expect((await system.retry({})).failed).to.equal(1);
+    await actor.retry({ skip: true });
+    expect([await actor.output(), (await actor.getSnapshot()).context.state]).to.deep.equal([
+      [undefined, 'paid'],
+      undefined,
+    ]);
+  });
+
   for (const [end, cancellable, expected] of [
     ['cancel', true, ['undo', 'undo']],
     ['cancel', false, ['work']],
@@ -150,6 +175,41 @@ describe('a failed callee', () => {
 });
 
 describe('a queued cancellation', () => {
+  it('reaches a callee once, during the pause of its caller', async () => {
+    const { ran, does } = recorder();
+    const callee = createMachine({ on: { 'synod.cancel': { actions: does('refund') } } });
+    const { actor, system } = await started(({ call }) => call('part', 'callee'), { machines: { callee } });
+    await actor.pause();
+    for (const method of ['cancel', 'resume']) {
+      await actor[method]();
+      await system.advance(DAY_MS);
+      expect(ran).to.deep.equal(['refund']);
+    }
+  });
+
+  it('survives the restart of a statechart that has thrown on it', async () => {
+    const { ran, code, repair } = outage();
+    const run = createMachine({ on: { 'synod.cancel': { actions: code('refund') } } });
+    const { actor, system } = await started(never, { machines: { run }, supervision: { restartsMax: 3 } });
+    await actor.cancel();
+    repair();
+    await system.advance(DAY_MS);
+    expect(ran).to.deep.equal(['refund']);
+  });
+
+  it('lets a protected sleep be the deadline of a protected call', async () => {
+    const { actor } = await started(
+      ({ call, sleep }) =>
+        Promise.race([
+          call('refund', 'silent', { cancellable: false }),
+          sleep('deadline', 1000, { cancellable: false }).then(() => 'late'),
+        ]),
+      { machines: { silent: createMachine({}) } },
+    );
+    await actor.cancel();
+    expect(await actor.output()).to.equal('late');
+  });
+
   it('resolves behind a pause, survives a failure on an earlier event, and is counted once', async () => {
     const { ran, code, repair } = outage();
     const { actor, system, value } = await started(({ receive, step }) =>
@@ -229,7 +289,7 @@ describe('a cancellation in an added receive', () => {
     await deploy(consenting(body));
     await actor.cancel();
     expect(await whyStranded()).to.contain('timeoutMs');
-    await deploy(consenting(body, DAY_MS));
+    await deploy(consenting(body, 0));
     const { value, context } = await actor.getSnapshot();
     expect([value, context.state, ran]).to.deep.equal(['cancelled', 'charged', ['charge', 'refund']]);
   });

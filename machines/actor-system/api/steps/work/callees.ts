@@ -1,11 +1,15 @@
 import { createHash } from 'node:crypto';
 import type { AnyActorRef } from 'xstate';
 import { isSynodError } from '../../../../../actors/support/errors.ts';
+import { rootOf } from '../../../../../actors/xstate/actors.ts';
+import { CANCEL, enteredStatesOf } from '../../../../../actors/xstate/machines.ts';
 import { type ActorKey, keyOf as actorKeyOf, namesOf } from '../../../messages/addresses.ts';
 import { sendCommand } from '../../commands.ts';
 import { gates, idempotencyKey } from '../../gated-machine.ts';
 import type { Callee } from '../../remote-invocation.ts';
 import { type Call, isProtected } from '../call.ts';
+import { functionOf } from '../definition.ts';
+import { isInserted } from '../insertions.ts';
 import { keyOf, type StepLog } from '../step-log.ts';
 import type { StepChildren } from './step-children.ts';
 
@@ -39,7 +43,12 @@ export class Callees {
     const input = callee
       ? { ...namesOf(callee), isStarted: true }
       : call.request.input!(call.message, uniqueId);
-    return { ...(input as Callee), ...(isProtected(call) && { isProtected: true }) };
+    return {
+      ...(input as Callee),
+      ...((isProtected(call) || isInserted(this.#log.get(call.key)) || this.#isDeaf) && {
+        isProtected: true,
+      }),
+    };
   }
 
   /** Stores the callee of a call that has just begun, or that an earlier release has stored without it. */
@@ -60,7 +69,7 @@ export class Callees {
     if (step.callee === undefined || step.kept !== undefined) return;
     const kept = call && isProtected(call) ? 'protected' : 'cancellable';
     this.#log.set(key, { ...step, kept });
-    this.#send(step.callee, 'synod.watch', true, kept === 'protected' || undefined);
+    this.#send(step.callee, 'synod.watch', true, kept === 'protected' || this.#isDeaf || undefined);
   }
 
   /** Removes the links. The callees become independent if the function has `ended`, and are cancelled otherwise. */
@@ -70,6 +79,13 @@ export class Callees {
       this.#log.set(keyOf(step), step);
       this.#send(step.callee!, 'synod.unwatch', reason !== 'ended');
     }
+  }
+
+  /** Whether the actor is a statechart that has no transition for a cancellation in its current state. */
+  get #isDeaf(): boolean {
+    const snapshot = rootOf(this.#self).getSnapshot();
+    if (snapshot.machine === undefined || functionOf(snapshot.machine)) return false;
+    return !enteredStatesOf(snapshot).some(({ transitions }) => transitions.has(CANCEL));
   }
 
   #send(callee: ActorKey, type: 'synod.watch' | 'synod.unwatch', isCall: boolean, isProtected?: true): void {
