@@ -20,8 +20,9 @@ const WAIT = { timeoutMs: 60_000 };
 const POLL_MS = 250;
 /** By then, the shards have new owners, and have repeated their messages. */
 const RECOVERY_MS = 2000;
-/** The errors with which the manual lets an actor reject a call. */
-const REJECTIONS = /^SYNOD_(NO_SUCH_ACTOR|ACTOR_(ENDED|FAILED|UNREADABLE)|UNHANDLED_REQUEST|CANNOT_RETRY)$/;
+/** The errors with which the manual lets an actor reject a call, or with which it may have failed. */
+const REJECTIONS =
+  /^SYNOD_(NO_SUCH_ACTOR|ACTOR_(ENDED|FAILED|UNREADABLE)|UNHANDLED_REQUEST|CANNOT_RETRY|CANCELLED)$/;
 /** The errors of a call whose callee an operator has cancelled or deleted. */
 const LOST_CALLEES = /^SYNOD_(CANCELLED|ACTOR_ENDED|NO_SUCH_ACTOR)$/;
 
