@@ -104,6 +104,8 @@ export class LiveSession implements Session {
   }
 
   get #nowMs(): number {
+    // The watchdogs may report before any record has told the cluster's time.
+    if (this.#clockReading.nowMs === 0) return 0;
     return this.#clockReading.atMs + performance.now() - this.#clockReading.nowMs;
   }
 
@@ -112,10 +114,9 @@ export class LiveSession implements Session {
     this.history.clear();
     const { cluster } = this.#options;
     const stopNodes = cluster.trace((record) => this.#onRecord(record), { sampled: true });
-    // The current states arrive at once, before any record has told the cluster's time.
     const stopWatchdogs = NodeGroup.watchdogsOf(cluster).trace((node, change) =>
       this.#buffered.push({
-        atMs: this.#stop ? this.#nowMs : 0,
+        atMs: this.#nowMs,
         event: 'state',
         node,
         ...change,
@@ -137,7 +138,7 @@ export class LiveSession implements Session {
   }
 
   #onRecord(record: TraceRecord): void {
-    if (record.atMs > this.#clockReading.atMs)
+    if (record.atMs > this.#clockReading.atMs || this.#clockReading.nowMs === 0)
       this.#clockReading = { atMs: record.atMs, nowMs: performance.now() };
     if (isShown(record)) this.#buffered.push(record);
   }
