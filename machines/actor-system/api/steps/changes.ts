@@ -26,8 +26,9 @@ export function* checkPath(standstill: Standstill): Generator<void, readonly Cal
   // The results that the function has yet to receive may abort these calls again.
   const aborted = pendingCalls(standstill, ({ status }) => status === 'aborted');
   if (ahead.size === 0) {
-    if (isStrict && end === undefined && !execution.isBehind && aborted.length > 0)
-      throw errorFor(standstill, [aborted[0]!.key], { kind: 'restarts' });
+    const restarted = aborted.find(({ key }) => !log.get(key)!.isDetached);
+    if (isStrict && end === undefined && !execution.isBehind && restarted !== undefined)
+      throw errorFor(standstill, [restarted.key], { kind: 'restarts' });
     // The new step belongs before that result, which may have decided a race.
     const overtaken = isStrict && isLoading && end === undefined ? execution.unreceivedKey : undefined;
     if (overtaken !== undefined && undeclared.length > 0 && runningInsertions(standstill).length === 0)

@@ -23,7 +23,7 @@ function isInsertedByEarlierRelease(step: StoredStep | undefined): boolean {
  * original run did not spend, which must not change the winner of a race. Later results therefore wait for it.
  */
 export class Insertions {
-  /** The highest order that was stored when the execution began. */
+  /** The highest order that earlier executions may have received. */
   readonly orderAtStart: number;
   readonly #log: StepLog;
   readonly #ahead: ReadonlySet<string>;
@@ -38,7 +38,7 @@ export class Insertions {
     this.#isStrict = isStrict;
     this.#log = log;
     this.#ahead = ahead;
-    this.orderAtStart = log.lastOrder;
+    this.orderAtStart = log.thrownOrder ?? log.lastOrder;
   }
 
   /** @param lastOrder The order of the result that has led to the call. */

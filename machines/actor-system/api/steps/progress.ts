@@ -56,6 +56,7 @@ export class Progress {
     this.#listener = listener;
     if (parts.host.retry)
       parts.log.retry = { isSkipping: parts.host.retry.isSkipping, order: parts.log.lastOrder };
+    parts.log.thrownOrder = parts.log.steps[parts.children.thrownAfter ?? -1]?.order;
     this.execution = this.#newExecution();
     this.#needsCheck = this.execution.isBehind;
   }
@@ -157,6 +158,9 @@ export class Progress {
     this.#log.retry = undefined;
     const requested = isLoading ? this.#host.retry : undefined;
     if (end?.status !== 'error' || !(requested || hasOldFailures)) return execution;
+    // The next execution must find the calls that have waited for an added step.
+    if (!requested && execution.ahead.size === 0) for (const call of execution.calls) this.#register(call);
+    if (execution.ahead.size === 0) this.#log.thrownOrder = this.#log.get(execution.last?.key ?? '')?.order;
     try {
       if (!(yield* undoFailure(execution, requested ?? retry, this.#parts))) return execution;
     } catch (refusal) {
@@ -166,6 +170,8 @@ export class Progress {
     }
     this.execution = this.#newExecution();
     yield* this.execution.catchUp();
+    // An added step may hide further failures.
+    if (this.execution.ahead.size > 0) this.#log.retry = retry;
     // The function had set its only state after the failure.
     if (execution.published && !this.execution.isBehind) this.execution.published ??= { state: undefined };
     return this.execution;
@@ -195,6 +201,7 @@ export class Progress {
   /** The inserted steps are now steps like any other, for which no result waits. */
   #noteCaughtUp(): void {
     this.execution.insertions.clear();
+    this.#log.thrownOrder = undefined;
     if (!this.#needsCheck) return;
     this.#needsCheck = false;
     const inserted = this.#log.steps.filter(({ insertedAtOrder }) => insertedAtOrder !== undefined);

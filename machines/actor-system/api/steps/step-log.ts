@@ -109,6 +109,8 @@ export class StepLog {
   /** See `StepsContext.cancelledAt`. It is set at most once. */
   cancelledAt: number | undefined;
   retry: StepsContext['retry'];
+  /** The order of the result on which the function has thrown, until it has caught up. It has never seen the later ones. */
+  thrownOrder: number | undefined;
   /** The kinds and names of the `cancelled` steps. The function receives them all together. */
   readonly #cancelled = new Set<string>();
   readonly #stop: (child: string) => void;

@@ -78,7 +78,9 @@ class Interpreter {
         return steps.sleep(name, part.ms, options);
       case 'receive': {
         const { isHarmful } = await steps.receive(name, { type: 'go' });
-        if (part.throws && isHarmful && RELEASE < 3) throw new Error(FAULT);
+        // Within a branch, the correction would be an undeclared change of the past.
+        if (part.throws && isHarmful && RELEASE < 3 && steps.input.work.includes(part))
+          throw new Error(FAULT);
         return undefined;
       }
       case 'send':

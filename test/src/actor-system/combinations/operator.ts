@@ -257,12 +257,7 @@ class Operator {
       // A call that a deploy has inserted would follow the cleanup.
       if (/This run was cancelled/.test(`${refusal}`)) continue;
       // A retry does not cover a failure after which another branch has made a call.
-      if (
-        status === 'error' &&
-        ledger.reacted.has(id) &&
-        (await this.#attempt('retry', id))?.code === 'SYNOD_CANNOT_RETRY'
-      )
-        continue;
+      if (status === 'error' && ledger.reacted.has(id) && (await this.#isRefused(id))) continue;
       if (Object(refusal).code === 'SYNOD_CANNOT_RETRY')
         ledger.check(
           ledger.reacted.has(id) || !callees.every(exists),
@@ -279,6 +274,13 @@ class Operator {
           `${id}: ${refusal ?? error}`,
         );
     }
+  }
+
+  /** A retry that first has to run an added call resolves before it can know, so only the next one is refused. */
+  async #isRefused(id: string): Promise<boolean> {
+    const refusal =
+      (await this.#attempt('retry', id)) ?? (await this.#finish().then(() => this.#attempt('retry', id)));
+    return /cannot repeat its failed/.test(`${refusal}`);
   }
 
   /** Sends the events for which the runs wait. */

@@ -56,6 +56,32 @@ describe('a retry of a function', () => {
     expect(ran).to.deep.equal(['work', 'work']);
   });
 
+  for (const place of ['in a step', 'between steps'])
+    it(`continues the branches whose results have arrived just after an error ${place}`, async () => {
+      const { ran, code, repair } = outage();
+      const { actor } = await started(
+        ({ step }) =>
+          Promise.all([
+            place === 'in a step'
+              ? step('work', code('work'), ONCE)
+              : step('read', () => {}).then(code('work')),
+            ...[1, 2, 3].map((id) =>
+              step('pack', async () => await id, { id }).then(() => step('ship', code('ship'), { id })),
+            ),
+          ]),
+        STRICT,
+      );
+      expect((await actor.describe()).steps.slice(1).map(({ status }: Any) => status)).to.deep.equal([
+        'done',
+        'done',
+        'done',
+      ]);
+      repair();
+      await actor.retry();
+      await actor.output();
+      expect(ran.filter((name) => name === 'ship')).to.have.length(3);
+    });
+
   it('repeats a failed compensation, but no step that has failed during it', async () => {
     const { ran, code, repair } = outage();
     const { actor } = await started(({ step }) =>

@@ -8,7 +8,7 @@ import type { StepOutcome } from '../../actor-errors.ts';
 import { gates } from '../../gated-machine.ts';
 import { BEGIN, DISOWN, fromCallee, fromOutput, fromRequest } from '../../remote-invocation.ts';
 import { DELAY_MS_MAX } from '../../retry/plain-host.ts';
-import { DUE, type DueEvent, labelOf } from '../definition.ts';
+import { DUE, type DueEvent, FAILURE, labelOf } from '../definition.ts';
 import type { StepsHost } from '../host.ts';
 import type { Request } from '../requests.ts';
 import type { StepName, StoredStep } from '../types.ts';
@@ -27,6 +27,8 @@ export const STEP_LOGIC: Readonly<Record<string, AnyActorLogic>> = {
 
 /** The children and timers of one function. Only a step whose state is `running` has one, under the id in its `child`. */
 export class StepChildren {
+  /** Set if the function had thrown when it was stored. See `DueEvent.after`. */
+  readonly thrownAfter: number | undefined;
   #listed: Record<string, AnyActorRef>;
   /** Whether a snapshot has `#listed`, and the unsaved steps during which it was copied. */
   #isShared = true;
@@ -42,7 +44,9 @@ export class StepChildren {
     this.#listed = listed;
     this.#scope = scope;
     this.#host = host;
-    this.#timers = new Set(scheduledEventsOf(self).flatMap(({ source, id }) => (source === self ? id : [])));
+    const timers = scheduledEventsOf(self).filter(({ source }) => source === self);
+    this.#timers = new Set(timers.map(({ id }) => id));
+    this.thrownAfter = (timers.find(({ id }) => id === FAILURE)?.event as DueEvent | undefined)?.after;
     for (const [id, child] of Object.entries(listed)) {
       const { input, isCancelled } = child.getSnapshot();
       if (input !== undefined || isCancelled)
