@@ -6,7 +6,7 @@ function ignore(): void {}
 
 /**
  * An entry of `snapshot.children` for work that the parent runs itself. XState and a host can persist it and send to it, but
- * it is no actor: it has no mailbox or transitions, and no inspector hears of its creation.
+ * it is no actor: it has no mailbox or transitions, and its creation is not reported to inspectors.
  */
 export abstract class ChildReference<State extends Snapshot<unknown>> {
   readonly id: string;

@@ -104,7 +104,7 @@ export class LiveSession implements Session {
   }
 
   get #nowMs(): number {
-    // The watchdogs may report before any record has told the cluster's time.
+    // The watchdogs may report before any record has supplied the cluster's time.
     if (this.#clockReading.nowMs === 0) return 0;
     return this.#clockReading.atMs + performance.now() - this.#clockReading.nowMs;
   }

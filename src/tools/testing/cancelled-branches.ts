@@ -5,7 +5,7 @@
 import { inspect } from 'node:util';
 import { scope } from '../../../machines/actor-system/api/scope.ts';
 
-/** A handler cannot tell whether it is the only one, so only the text shows the reason without hiding another error. */
+/** A handler cannot know whether it is the only one, so only the text shows the reason without hiding another error. */
 const CANCELLED = /^Promise \{\s*<rejected> \[?(CancelledError|AggregateError.*SYNOD_CANCELLED)/s;
 
 /** The promises that each execution of a function has created, by their async ids. */

@@ -4,7 +4,7 @@ import { ADDRESSED, type Addressed, type Definition, TRACE_AFTER_4 } from './def
 export interface RetryOperation extends Addressed {
   readonly kind: 'retry';
   readonly isSkipping: boolean;
-  /** Makes a failed caller respond with the keys of its callees instead. Only the client can tell whether they still exist. */
+  /** Makes a failed caller respond with the keys of its callees instead. Only the client can check whether they still exist. */
   readonly listsCallees?: true | undefined;
   /** The unique names of those that do not, and of those that are not failed. */
   readonly goneCallees?: readonly string[] | undefined;

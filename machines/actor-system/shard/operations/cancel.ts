@@ -1,5 +1,5 @@
 import { DataCodec } from '../../data/codec/data-codec.ts';
-import { CANCEL_DATA } from '../../data/event-type.ts';
+import { CANCEL_DATA, isCancel } from '../../data/event-type.ts';
 import { ownerOf } from '../../messages/addresses.ts';
 import type { Lineage } from '../../messages/operations/cancel.ts';
 import type { EventOperation } from '../../messages/operations/event.ts';
@@ -38,8 +38,11 @@ export const cancel: Handler<'cancel'> = {
     }
     const { incarnation = '', owner = '', wasCancelled = actor.isCancelQueued } = actor.record ?? {};
     // Both a caller and its shard may pass one cancellation on. Only the step shows whether a statechart has handled the first.
-    if (invocation !== undefined && wasCancelled && state !== undefined)
-      return requester ? intake.enqueue(actor, { ...event, isRepeated: true }, undefined) : null;
+    if (invocation !== undefined && wasCancelled && state !== undefined) {
+      if (requester !== undefined) return intake.enqueue(actor, { ...event, isRepeated: true }, undefined);
+      // A queued one whose caller still waits may yet be rejected.
+      if (!actor.mailbox.slice(0).some((entry) => entry.caller && isCancel(entry.operation))) return null;
+    }
     if (sparesCallee && (owner !== '' || wasCancelled || actor.callees.length > 0)) {
       const data = new DataCodec().pack([incarnation, owner, wasCancelled] satisfies Lineage);
       return intake.reply(caller!, actor, { kind: 'response', data });

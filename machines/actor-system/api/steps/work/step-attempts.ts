@@ -28,7 +28,7 @@ export class StepAttempts extends ChildReference<Attempts> {
   /** Whether the attempt or the back-off that the snapshot describes has begun. */
   #state: 'restored' | 'due' | 'begun';
   #attempt: Attempt | undefined;
-  /** Whether the due attempt may have run before. Only the event that has made it due can tell. */
+  /** Whether the due attempt may have run before. That depends on the event that has made it due. */
   #isRepeat: boolean | undefined;
   #isInterrupted = false;
 

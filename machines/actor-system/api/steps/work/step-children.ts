@@ -36,7 +36,7 @@ export class StepChildren {
   readonly #scope: AnyActorScope;
   readonly #host: StepsHost;
   readonly #timers: Set<string>;
-  /** By id. A child in neither state is simply at work. */
+  /** By id. A child in neither state is running. */
   readonly #states = new Map<string, 'unsent' | 'interrupted'>();
 
   constructor(listed: Record<string, AnyActorRef>, scope: AnyActorScope, host: StepsHost) {

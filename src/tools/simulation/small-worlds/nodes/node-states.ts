@@ -228,7 +228,7 @@ export class NodeStates {
       sent: taken.sent,
       answers: taken.answers,
       facts: taken.facts,
-      // A claim of a turn that a crash has undone has misled nobody.
+      // A claim of a turn that a crash has undone has had no effect.
       claims: hasCrashed ? [] : taken.claims,
       changes: hasCrashed ? [] : taken.changes,
       next,

@@ -12,7 +12,7 @@ export interface Bounds {
   readonly reorders: number | undefined;
   /** The maximum number of times that a turn waits, so that one more frame or timer shares it. Defaults to 1. */
   readonly batches: number;
-  /** The maximum number of times that a flush is still under way when other events occur. Defaults to 1. */
+  /** The maximum number of times that a flush is still in progress when other events occur. Defaults to 1. */
   readonly overlaps: number;
   /** The maximum number of times that a client repeats a request, also after a lost response. Defaults to 1. */
   readonly retries: number;
@@ -27,7 +27,7 @@ export interface Bounds {
 export interface Space extends Bounds {
   /**
    * In basic runs, each input has its own turn and flush, draws are constant, clients lose and repeat nothing, and a
-   * crashed node restarts at once. They are far fewer, and show most bugs.
+   * crashed node restarts immediately. They are far fewer, and show most bugs.
    */
   readonly isBasic: boolean;
   /** Whether the clocks of the nodes advance independently. */

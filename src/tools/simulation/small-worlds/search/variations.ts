@@ -56,7 +56,7 @@ export class Variations {
 
   *#crashes(points: Iterable<CrashPoint>): Iterable<Variation> {
     for (const crashesAt of points) {
-      // In any order, a node that stays down may also restart at once.
+      // In any order, a node that stays down may also restart immediately.
       if (this.#limits.space.surprises !== undefined) yield { crashesAt, staysDown: false };
       yield { crashesAt, staysDown: true };
     }

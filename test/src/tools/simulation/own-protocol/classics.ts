@@ -31,7 +31,7 @@ export function peers(
 }
 
 export const store = (state: object) => persist({ key: ['state'], value: encode(state) });
-const tell = (all: Address[], message: Any) => all.map((to) => send(to, message));
+const broadcast = (all: Address[], message: Any) => all.map((to) => send(to, message));
 const withSender = (all: string[], { from }: Any) => [...new Set([...all, from])].sort();
 export const does = (action: (context: Any, event: Any) => unknown) => ({
   actions: ({ context, event }: Any) => action(context, event),
@@ -49,7 +49,7 @@ export function paxos(bug?: 'promise not stored' | 'promise not raised'): Define
       return [
         save(self),
         send(from, { type: 'proposed' }),
-        ...tell([self.me, ...self.others], { type: 'prepare', ballot }),
+        ...broadcast([self.me, ...self.others], { type: 'prepare', ballot }),
       ];
     }),
     prepare: does((self, { ballot, from }) => {
@@ -66,7 +66,7 @@ export function paxos(bug?: 'promise not stored' | 'promise not raised'): Define
       if (event.accepted[0] > self.best[0]) self.best = [...event.accepted];
       return self.promises.length < 2
         ? []
-        : tell([self.me, ...self.others], { type: 'accept', ballot: self.ballot, value: self.best[1] });
+        : broadcast([self.me, ...self.others], { type: 'accept', ballot: self.ballot, value: self.best[1] });
     }),
     accept: does((self, { ballot, value }) => {
       if (ballot < self.promised) return [];
@@ -119,7 +119,7 @@ export function raftElection(bug?: 'stale vote'): DefinedProtocol {
       candidate: {
         entry: does((self) => [
           store({ term: ++self.term }),
-          ...tell(self.others, { type: 'requestVote', term: self.term }),
+          ...broadcast(self.others, { type: 'requestVote', term: self.term }),
         ]).actions,
         after: campaign,
         on: {
@@ -174,7 +174,7 @@ export function ricartAgrawala(
       },
     },
     waiting: {
-      entry: does(({ others, stamp }) => tell(others, { type: 'ask', stamp })).actions,
+      entry: does(({ others, stamp }) => broadcast(others, { type: 'ask', stamp })).actions,
       on: {
         ask: answer(({ stamp, me }, event) =>
           stamp === event.stamp ? bug !== undefined || me < event.from : stamp < event.stamp,
@@ -190,7 +190,7 @@ export function ricartAgrawala(
           target: 'idle',
           ...does((self) => [
             send(self.client, { type: 'left' }),
-            ...tell(self.deferred.splice(0), { type: 'grant' }),
+            ...broadcast(self.deferred.splice(0), { type: 'grant' }),
           ]),
         },
       },

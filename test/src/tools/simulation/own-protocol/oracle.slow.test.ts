@@ -32,7 +32,7 @@ const PROFILES: Record<string, Profile & { bound?: keyof SimulatedRun['bounds'] 
   'concurrent timers': { causes: ['timer', 'timer', 'send'], features: [] },
 };
 
-/** Returns the states of a run that no exploration in any order reaches, or undefined if that is too large to tell. */
+/** Returns the states of a run that no exploration in any order reaches, or undefined if that is too large. */
 async function missedIn({ protocol, bounds, states }: SimulatedRun): Promise<string[] | undefined> {
   const missing = new Set(states);
   function collect(state: ClusterState): void {
