@@ -93,8 +93,9 @@ function awaitedInsertion(standstill: Standstill, undeclared: readonly Call[]): 
   if (undeclared.length === 0) return running[0] ?? added[0];
   // A guess about one undeclared step says nothing about the next.
   const declared = running.find((call) => environment.isStrict || isAdded(call));
-  // A deploy that has an undeclared step is refused before its declared ones run.
-  return declared ?? (isLoading ? undefined : added[0]);
+  // A deploy that has an undeclared step is refused before its declared ones run. After an error, that step may only
+  // follow a result that the function had not received.
+  return declared ?? (isLoading && standstill.log.thrownOrder === undefined ? undefined : added[0]);
 }
 
 function waitingFor({ step }: Call, deferred: Call | undefined, next: Entry): Change {

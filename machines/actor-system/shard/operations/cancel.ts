@@ -31,7 +31,7 @@ export const cancel: Handler<'cancel'> = {
     };
     if (actor?.exists !== true) return invocation ? null : intake.reject(actor, event, 'noActor');
     const state = actor.stops === 0 ? actor.state : undefined;
-    if (state === 'done') return null;
+    if (state === 'done') return sparesCallee ? 'ended' : null;
     if (invocation !== undefined && ownerOf(invocation) !== creatorOf(actor)) {
       watchers.rejectRequest(event, 'unhandled', undefined);
       return null;

@@ -154,8 +154,7 @@ class Operator {
         if (world instanceof PostgresWorld) await world.host.drain(node);
         return this.#restart([node]);
       case 'deploy':
-        await this.#describeAll();
-        return this.#restart(NODES, 2);
+        return this.#deploy();
       case 'settle':
         return this.#settle();
       case 'back up':
@@ -166,6 +165,16 @@ class Operator {
           await world.restore(this.#backup.data, () => ledger.restore(this.#backup!.facts));
         return this.#restart([]);
     }
+  }
+
+  async #deploy(): Promise<void> {
+    const stored = JSON.stringify(await this.#describeAll());
+    const { keys } = this.#ledger.facts;
+    await Promise.all(NODES.map((node) => this.world.group.crash(Number(node))));
+    // The manual promises no key to a step that has not been stored if its process is killed and restarts with other code.
+    for (const name of this.#release === 1 ? keys.keys() : [])
+      if (!stored.includes(`"${name}"`)) keys.delete(name);
+    await this.#restart(NODES, 2);
   }
 
   async #cancelAll(): Promise<void> {
@@ -249,6 +258,8 @@ class Operator {
     await this.#system.retry({}, { ...WAIT, onProgress: (_, { id }, error) => refusals.set(id, error) });
     const runs = await this.#finish();
     const exists = (id: string): boolean => runs.some((run) => run.id === id);
+    const isCancelled = (id: string): boolean =>
+      runs.some((run) => run.id === id && run.value === 'cancelled');
     const unfinished = runs.filter(({ status }) => status !== 'done');
     for (const { id, status, error, isStranded } of unfinished) {
       const callees = [...ledger.runs].filter(([, { call }]) => call?.run === id).map(([callee]) => callee);
@@ -256,8 +267,13 @@ class Operator {
       const refusal = refusals.get(id) ?? (isStranded ? await this.#attempt('go', id) : undefined);
       // A call that a deploy has inserted would follow the cleanup.
       if (/This run was cancelled/.test(`${refusal}`)) continue;
-      // A retry does not cover a failure after which another branch has made a call.
-      if (status === 'error' && ledger.reacted.has(id) && (await this.#isRefused(id))) continue;
+      // A retry does not cover a failure after which another branch has made a call. It can only ask a cancelled callee again.
+      if (
+        status === 'error' &&
+        ledger.reacted.has(id) &&
+        (callees.some(isCancelled) || (await this.#isRefused(id)))
+      )
+        continue;
       if (Object(refusal).code === 'SYNOD_CANNOT_RETRY')
         ledger.check(
           ledger.reacted.has(id) || !callees.every(exists),
