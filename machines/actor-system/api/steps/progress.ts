@@ -1,7 +1,12 @@
 import { type Call, isProtected } from './call.ts';
 import { checkPath, isAdded } from './changes.ts';
 import { isWait } from './definition.ts';
-import { CaughtCancellationError, MixedPatchError, TooManyStepsError } from './errors.ts';
+import {
+  CaughtCancellationError,
+  MixedPatchError,
+  TooManyStepsError,
+  UnrepeatableStepError,
+} from './errors.ts';
 import { Execution } from './execution.ts';
 import type { StepsHost } from './host.ts';
 import { isInserted } from './insertions.ts';
@@ -170,6 +175,16 @@ export class Progress {
     }
     this.execution = this.#newExecution();
     yield* this.execution.catchUp();
+    const { end: next, handled, errors } = this.execution;
+    // The failure that it throws was not among those.
+    if (
+      requested &&
+      handled &&
+      next?.status === 'error' &&
+      errors.has(next.error) &&
+      this.execution.failures.length === 0
+    )
+      throw new UnrepeatableStepError(handled.failed, handled.later, next.error);
     // An added step may hide further failures.
     if (this.execution.ahead.size > 0) this.#log.retry = retry;
     // The function had set its only state after the failure.

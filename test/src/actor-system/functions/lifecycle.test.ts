@@ -82,6 +82,17 @@ describe('a retry of a function', () => {
       expect(ran.filter((name) => name === 'ship')).to.have.length(3);
     });
 
+  it('is refused if the function throws a handled failure, although a later one could be repeated', async () => {
+    const { actor, system } = await started(({ step, sleep }) =>
+      step('charge', fails('down'), ONCE).finally(() => {
+        void step('notify', fails('down'), ONCE);
+        return sleep('pause', 1000);
+      }),
+    );
+    await system.advance(DAY_MS);
+    expect(await codeOf(actor.retry())).to.equal('SYNOD_CANNOT_RETRY');
+  });
+
   it('repeats a failed compensation, but no step that has failed during it', async () => {
     const { ran, code, repair } = outage();
     const { actor } = await started(({ step }) =>
