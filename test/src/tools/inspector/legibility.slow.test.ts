@@ -134,6 +134,8 @@ describe('the panels of the inspector', () => {
       async (page) => {
         await page.getByText('Violated: linearizable').click();
         await page.getByRole('button', { name: 'Actor', exact: true }).click();
+        await page.locator('button[aria-pressed=true] .badge', { hasText: /[12]/ }).waitFor();
+        await page.keyboard.press('0');
         await page.locator('.context dd', { hasText: '41' }).waitFor();
       },
     );
