@@ -1,19 +1,14 @@
 import { type Call, isProtected } from './call.ts';
 import { checkPath, isAdded } from './changes.ts';
 import { isWait } from './definition.ts';
-import {
-  CaughtCancellationError,
-  MixedPatchError,
-  TooManyStepsError,
-  UnrepeatableStepError,
-} from './errors.ts';
+import { CaughtCancellationError, MixedPatchError, TooManyStepsError } from './errors.ts';
 import { Execution } from './execution.ts';
 import type { StepsHost } from './host.ts';
 import { isInserted } from './insertions.ts';
 import type { Room } from './room.ts';
 import { type Entry, isOpenEnded, keyOf, type StepLog } from './step-log.ts';
 import type { StepName, StoredStep } from './types.ts';
-import { undoFailure } from './undo-failure.ts';
+import { applyRetry } from './undo-failure.ts';
 import type { UnreceivedEvents } from './unreceived-events.ts';
 import type { Callees } from './work/callees.ts';
 import type { StepChildren } from './work/step-children.ts';
@@ -61,7 +56,7 @@ export class Progress {
     this.#listener = listener;
     if (parts.host.retry)
       parts.log.retry = { isSkipping: parts.host.retry.isSkipping, order: parts.log.lastOrder };
-    parts.log.thrownOrder = parts.log.steps[parts.children.thrownAfter ?? -1]?.order;
+    parts.log.thrownOrder = parts.log.at(parts.children.thrownAfter ?? -1)?.order;
     this.execution = this.#newExecution();
     this.#needsCheck = this.execution.isBehind;
   }
@@ -147,48 +142,20 @@ export class Progress {
     return execution;
   }
 
-  /** Passes the function its results. A retry withdraws those with which it fails, even if added steps have come first. */
+  /** Passes the function its results, except those that a retry withdraws. */
   *#catchUp(isLoading: boolean): Generator<void, Execution> {
-    const [execution, retry] = [this.execution, this.#log.retry];
-    yield* execution.catchUp();
-    for (const call of execution.calls) this.#parts.callees.note(call);
-    if (retry === undefined || (execution.end === undefined && execution.isBehind)) return execution;
-    const { failures, end, waiting } = execution;
-    const isOld = ({ key }: Call) =>
-      !isInserted(this.#log.get(key)) && this.#log.get(key)!.order! <= retry.order;
-    const hasOldFailures = failures.length > 0 && failures.every(isOld);
-    // The function may throw them only after the event that is being repeated, or after an added step.
-    if (end === undefined && hasOldFailures && (!retry.isSkipping || [...waiting.values()].some(isAdded)))
-      return execution;
-    this.#log.retry = undefined;
-    const requested = isLoading ? this.#host.retry : undefined;
-    if (end?.status !== 'error' || !(requested || hasOldFailures)) return execution;
-    // The next execution must find the calls that have waited for an added step.
-    if (!requested && execution.ahead.size === 0) for (const call of execution.calls) this.#register(call);
-    if (execution.ahead.size === 0) this.#log.thrownOrder = this.#log.get(execution.last?.key ?? '')?.order;
-    try {
-      if (!(yield* undoFailure(execution, requested ?? retry, this.#parts))) return execution;
-    } catch (refusal) {
-      // Once the operator's call has resolved, the function can only fail again.
-      if (requested) throw refusal;
-      return execution;
-    }
-    this.execution = this.#newExecution();
     yield* this.execution.catchUp();
-    const { end: next, handled, errors } = this.execution;
-    // The failure that it throws was not among those.
-    if (
-      requested &&
-      handled &&
-      next?.status === 'error' &&
-      errors.has(next.error) &&
-      this.execution.failures.length === 0
-    )
-      throw new UnrepeatableStepError(handled.failed, handled.later, next.error);
-    // An added step may hide further failures.
-    if (this.execution.ahead.size > 0) this.#log.retry = retry;
-    // The function had set its only state after the failure.
-    if (execution.published && !this.execution.isBehind) this.execution.published ??= { state: undefined };
+    for (const call of this.execution.calls) this.#parts.callees.note(call);
+    if (this.#log.retry === undefined) return this.execution;
+    yield* applyRetry(this.execution, {
+      ...this.#parts,
+      request: isLoading ? this.#host.retry : undefined,
+      register: (call) => this.#register(call),
+      restart: () => {
+        this.execution = this.#newExecution();
+        return this.execution;
+      },
+    });
     return this.execution;
   }
 
@@ -199,16 +166,16 @@ export class Progress {
   }
 
   *#check(isLoading: boolean): Generator<void, readonly Call[]> {
-    const [host, self] = [this.#host, this.#parts.scope.self];
+    const nameOf = (): string => this.#name;
     return yield* checkPath({
       execution: this.execution,
       environment: this.#parts.environment,
       log: this.#log,
       get name() {
-        return host.nameOf(self) || self.id;
+        return nameOf();
       },
       isLoading,
-      noteChange: (change) => host.noteChange(self, change),
+      noteChange: (change) => this.#host.noteChange(this.#parts.scope.self, change),
       adapt: () => this.#adapt(),
     });
   }

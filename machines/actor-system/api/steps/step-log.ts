@@ -166,6 +166,10 @@ export class StepLog {
     return this.#steps.get(key);
   }
 
+  at(index: number): StoredStep | undefined {
+    return this.#steps.at(index);
+  }
+
   /** Returns the running step that has started first, among those that satisfy a condition. */
   oldestRunning(isWanted: (key: string) => boolean): StoredStep | undefined {
     for (let index = this.#firstRunning; index < this.size; index++) {

@@ -1,49 +1,112 @@
 import type { EventObject } from 'xstate';
 import { uniqueName } from '../../messages/addresses.ts';
 import { type Call, isProtected } from './call.ts';
+import { isAdded } from './changes.ts';
 import { CalleeGoneError, UnrepeatableStepError } from './errors.ts';
 import { Execution } from './execution.ts';
 import type { StepsHost } from './host.ts';
-import { stateOf } from './step-log.ts';
-import type { StoredStep } from './types.ts';
+import { isInserted } from './insertions.ts';
+import { type StepLog, stateOf } from './step-log.ts';
+import type { StepsContext, StoredStep } from './types.ts';
 import type { Callees } from './work/callees.ts';
 import type { StepChildren } from './work/step-children.ts';
 import type { RunParts } from './work/step-code.ts';
 
+type Retry = NonNullable<StepsContext['retry']>;
+
+interface RetryParts extends RunParts {
+  readonly children: StepChildren;
+  readonly callees: Callees;
+  /** Set while the operator's call is pending. It resolves early if the function needs an added step before it throws. */
+  readonly request: StepsHost['retry'];
+  /** Adds a call to the log. */
+  register(call: Call): void;
+  /** Replaces the execution with one that has not started. */
+  restart(): Execution;
+}
+
 /**
- * Withdraws the results that have made a function throw, and those that have failed with them, for an operator's retry.
- * Returns false if there are none.
+ * Applies the retry in the log: as long as the function throws after unhandled failures from before that retry, these are
+ * withdrawn, and the function runs again from its start.
  * @throws UnrepeatableStepError if the function has already reacted to the failure.
  * @throws CalleeGoneError if a call would have to start its callee again.
  */
-export function* undoFailure(
-  execution: Execution,
-  { isSkipping, failedCallees, goneCallees, repairedCallees }: NonNullable<StepsHost['retry']>,
-  parts: RunParts & { readonly children: StepChildren; readonly callees: Callees },
-): Generator<void, boolean> {
-  const { log, host, scope, children, callees, nowMs } = parts;
-  const { handled, last, end, waiting } = execution;
-  const withdraw = (key: string): void => {
-    log.end(key, { status: 'aborted', endedAt: nowMs() });
-    log.withdrawn.add(key);
-  };
-  const received = yield* unhandledFailuresOf(execution, parts);
-  if (received.length === 0) {
-    const event = last?.step.kind === 'receive' ? log.get(last.key)!.output : undefined;
-    if (isSkipping && event !== undefined) {
-      host.deadLetter(scope.self, event as EventObject, 'threw');
-      withdraw(last!.key);
-      return true;
-    }
-    if (handled !== undefined) throw new UnrepeatableStepError(handled.failed, handled.later, end!.error);
-    return false;
+export function* applyRetry(failed: Execution, parts: RetryParts): Generator<void, void> {
+  const { log, request } = parts;
+  const retry = log.retry!;
+  if (mayThrowLater(failed, log, retry)) return;
+  log.retry = undefined;
+  const isCovered = (execution: Execution): boolean =>
+    execution.end?.status === 'error' && (request !== undefined || hasOldFailures(execution, log, retry));
+  if (!isCovered(failed)) return;
+  if (failed.ahead.size === 0) {
+    // The next execution must find the calls that have waited for an added step.
+    if (request === undefined) for (const call of failed.calls) parts.register(call);
+    log.thrownOrder = log.get(failed.last?.key ?? '')?.order;
   }
+  let execution = failed;
+  do {
+    const failures = yield* unhandledFailuresOf(execution, parts);
+    if (failures.length > 0) undoFailures(execution, failures, request ?? retry, parts);
+    else if (!(execution === failed && retry.isSkipping && skipEvent(execution, parts))) break;
+    execution = parts.restart();
+    yield* execution.catchUp();
+  } while (isCovered(execution));
+  const { handled, end, errors } = execution;
+  const isStuck = execution === failed || (end?.status === 'error' && errors.has(end.error));
+  if (request && handled && isStuck)
+    throw new UnrepeatableStepError(handled.failed, handled.later, end!.error);
+  if (execution === failed) return;
+  // An added step may hide further failures.
+  if (execution.ahead.size > 0) log.retry = retry;
+  // The function had set its only state after the failure.
+  if (failed.published && !execution.isBehind) execution.published ??= { state: undefined };
+}
+
+/** A function may throw its failures only after the event that is being repeated, or after an added step. */
+function mayThrowLater(execution: Execution, log: StepLog, retry: Retry): boolean {
+  if (execution.end !== undefined) return false;
+  if (execution.isBehind) return true;
+  if (!hasOldFailures(execution, log, retry)) return false;
+  return !retry.isSkipping || [...execution.waiting.values()].some(isAdded);
+}
+
+function hasOldFailures({ failures }: Execution, log: StepLog, retry: Retry): boolean {
+  const isOld = ({ key }: Call): boolean => !isInserted(log.get(key)) && log.get(key)!.order! <= retry.order;
+  return failures.length > 0 && failures.every(isOld);
+}
+
+function withdraw(key: string, { log, nowMs }: RunParts): void {
+  log.end(key, { status: 'aborted', endedAt: nowMs() });
+  log.withdrawn.add(key);
+}
+
+/** Withdraws the event on which a function has thrown. Returns false if there is none. */
+function skipEvent({ last }: Execution, parts: RunParts): boolean {
+  const event = last?.step.kind === 'receive' ? parts.log.get(last.key)!.output : undefined;
+  if (event === undefined) return false;
+  parts.host.deadLetter(parts.scope.self, event as EventObject, 'threw');
+  withdraw(last!.key, parts);
+  return true;
+}
+
+/** Withdraws or skips the failures that a function has received, and those that it has yet to receive. */
+function undoFailures(
+  execution: Execution,
+  received: readonly Call[],
+  { isSkipping, failedCallees, goneCallees, repairedCallees }: NonNullable<StepsHost['retry']>,
+  parts: RetryParts,
+): void {
+  const { log, host, children, callees, nowMs } = parts;
   const [failed, gone, repaired] = [new Set(failedCallees), new Set(goneCallees), new Set(repairedCallees)];
   const isIn = (names: ReadonlySet<string>, { callee }: StoredStep): boolean =>
     !!callee && names.has(uniqueName(callee));
   const hasFailed = (step: StoredStep | undefined): boolean =>
     step?.status === 'error' || (stateOf(step) === 'running' && isIn(failed, step!));
-  const calls = [...received, ...[...waiting.values()].filter(({ key }) => hasFailed(log.get(key)))];
+  const calls = [
+    ...received,
+    ...[...execution.waiting.values()].filter(({ key }) => hasFailed(log.get(key))),
+  ];
   const isCancelled = (call: Call): boolean =>
     (log.cancelledAt !== undefined || host.isCancelQueued) &&
     call.turn < execution.cancelledTurn &&
@@ -70,10 +133,9 @@ export function* undoFailure(
       }
       log.end(key, { status: 'done', endedAt: nowMs() });
     } else if (status === 'error') {
-      withdraw(key);
+      withdraw(key, parts);
     }
   }
-  return true;
 }
 
 /**

@@ -56,6 +56,23 @@ describe('a retry of a function', () => {
     expect(ran).to.deep.equal(['work', 'work']);
   });
 
+  it('repeats a failure that has arrived during the fallback of another branch, if that fails too', async () => {
+    const { ran, code, repair } = outage();
+    const { actor, system } = await started(async ({ step, sleep }) => {
+      const both = Promise.all([
+        step('optional', code('optional'), ONCE).catch(() => step('fallback', code('fallback'), ONCE)),
+        step('work', code('work'), { attemptsMax: 2, backOffMs: 10 }),
+      ]);
+      await Promise.allSettled([both, sleep('pause', 1000)]);
+      return both;
+    });
+    await system.advance(DAY_MS);
+    repair();
+    await actor.retry();
+    await actor.output();
+    expect(ran).to.have.members(['fallback', 'work']);
+  });
+
   for (const place of ['in a step', 'between steps'])
     it(`continues the branches whose results have arrived just after an error ${place}`, async () => {
       const { ran, code, repair } = outage();
