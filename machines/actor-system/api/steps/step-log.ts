@@ -38,7 +38,8 @@ const TRANSITIONS: Readonly<Record<StepState, readonly StepState[]>> = {
   // A skip withdraws an event.
   done: ['aborted'],
   aborted: ['running'],
-  cancelled: [],
+  // A retry repeats a protected step, for which the cancellation has to wait again.
+  cancelled: ['withheld'],
 };
 
 export function stateOf(step: StoredStep | undefined): StepState {
@@ -212,6 +213,13 @@ export class StepLog {
     const order = orderOf(this.get(key)) ?? Math.floor(this.lastOrder) + 1;
     const result = ending.status === 'aborted' ? {} : { order, ...(output !== undefined && { output }) };
     this.set(key, { ...step, ...result, ...ending });
+  }
+
+  /** Withholds the cancelled steps again. The function must have made no call since it has seen them. */
+  postponeCancellation(childOf: (step: StoredStep) => string): void {
+    this.#cancelled.clear();
+    for (const { order, endedAt, ...step } of this.steps.filter(({ status }) => status === 'cancelled'))
+      this.set(keyOf(step), { ...step, status: 'running', child: childOf(step), isInterrupted: true });
   }
 
   /** Notes that the function no longer has to ask for an entry. */

@@ -113,11 +113,17 @@ function undoFailures(
     !isProtected(call);
   const lost = calls.find((call) => isIn(gone, log.get(call.key)!) && !isCancelled(call));
   if (lost !== undefined && !isSkipping) throw new CalleeGoneError(log.get(lost.key)!);
+  // Behind the cancellation, the calls that follow a repeated step would count as the cleanup.
+  if (
+    execution.isCancelled &&
+    received.some((call) => call.turn < execution.cancelledTurn && isProtected(call))
+  )
+    log.postponeCancellation((step) => children.unusedIdFor(step, log.running));
   for (const call of calls) {
     const [{ key }, { kind, child, status, error }] = [call, log.get(call.key)!];
     const isRepaired =
       isIn(repaired, log.get(key)!) && (status === 'running' || Object(error).code === 'SYNOD_ACTOR_FAILED');
-    if (execution.isCancelled && isCancelled(call)) {
+    if (execution.isCancelled && log.hasCancelled && isCancelled(call)) {
       // The work from before the cancellation must neither run again nor lead to more.
       log.end(key, {
         status: 'cancelled',

@@ -43,8 +43,9 @@ class Interpreter {
   }
 
   async #perform(part: Part, name: string): Promise<unknown> {
-    const { self, input, signal } = this.#steps;
-    const isCancellable = !signal.aborted && part.protectedFrom === undefined && input.machine !== 'deaf';
+    const { self, input } = this.#steps;
+    const isCleanup = name.startsWith(`${self.id}.cleanup`);
+    const isCancellable = !isCleanup && part.protectedFrom === undefined && input.machine !== 'deaf';
     const call = { run: self.id, name, isCancellable };
     this.#ledger.noteCall(call);
     if (this.#hasFailure) this.#ledger.reacted.add(self.id);
@@ -66,7 +67,7 @@ class Interpreter {
     switch (part.kind) {
       case 'step': {
         const limit = part.isLimited && { limitName: 'shared', concurrencyMax: 1 };
-        const retries = { attemptsMax: part.attemptsMax, backOffMs: 60 };
+        const retries = { attemptsMax: part.attemptsMax, backOffMs: part.isLimited ? () => 60 : 60 };
         const code = (context: StepContext) => this.#attempt(part, call, context);
         // A skip resolves the step with undefined, and may still be rolled back.
         return (

@@ -164,6 +164,22 @@ describe('a retry of a function', () => {
     expect(ran).to.deep.equal(['work']);
   });
 
+  for (const skip of [false, true])
+    it(`cancels the step that follows a protected one, which it ${skip ? 'skips' : 'repeats'}`, async () => {
+      const { ran, code, repair } = outage();
+      const { actor, system } = await started(async ({ step, sleep }) => {
+        const charge = step('charge', code('charge'), { ...ONCE, cancellable: false });
+        const branches = [charge.then(() => step('ship', code('ship'))), sleep('wait', DAY_MS)];
+        await Promise.allSettled(branches);
+        return Promise.all(branches);
+      });
+      await actor.cancel();
+      await system.advance(1);
+      repair();
+      await actor.retry({ skip });
+      expect([await codeOf(actor.output()), ran]).to.deep.equal(['SYNOD_CANCELLED', skip ? [] : ['charge']]);
+    });
+
   it('does not repeat a failure from before the cancellation', async () => {
     const { ran, code, repair } = outage();
     const { actor, system, value } = await started(({ step, sleep }) => {
