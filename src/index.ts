@@ -108,6 +108,7 @@ export type { EventsOptions, StreamedEvent, StreamedFrom } from './actor-system/
 export { fromReference } from './actor-system/references/from-reference.ts';
 export type { ActorSystem } from './actor-system/system/actor-system.ts';
 export type { ActorBackup, BackUpOptions, Backups } from './actor-system/system/back-up.ts';
+export type { CloseOptions } from './actor-system/system/closing.ts';
 export { chatService } from './applications/chat-service/application.ts';
 export { ChatStatus } from './applications/chat-service/chat-status.ts';
 export {

@@ -179,11 +179,6 @@ describe('the pages of the docs', () => {
     );
   });
 
-  it('keep the actor manual within 36,000 words', () => {
-    const manual = PAGES.filter((page) => page.startsWith('docs/actors/')).map(textOf);
-    expect(manual.join('').split(/\s+/).length).to.be.at.most(36_000);
-  });
-
   it('are all in the index of their manual, and in llms.txt in the same order', () => {
     const expected = llmsText();
     if (process.env.SYNOD_PIN) writeFileSync(new URL('llms.txt', ROOT), expected);

@@ -170,6 +170,8 @@ export interface Host extends AsyncDisposable {
    * waiting for a node can complete. Undefined if the host keeps the process alive anyway.
    */
   hold?(): Cancel;
+  /** Resolves when the programs of the nodes in this process have finished their running work. See `Program.drain`. */
+  quiesce?(): Promise<void>;
   /** Stops all nodes and closes all files. */
   [Symbol.asyncDispose](): Promise<void>;
   /** The same as `[Symbol.asyncDispose]()`. `ThreadHost` and `SimulatedHost` have it; other hosts may omit it. */

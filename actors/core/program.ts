@@ -128,8 +128,16 @@ export interface Program {
     readonly graceMs: number;
     /** The node runs until `begin` calls `done`, or for this long. Defaults to `graceMs`. */
     readonly timeoutMs?: number;
+    /** May be called once before `begin`. The program keeps serving, takes no further work, and calls `done` when it has none. */
+    quiesce?(done: () => void): void;
     begin(done: () => void, ready?: ReadyToStop): void;
   };
+}
+
+/** Calls `done` when a program has finished its running work, or immediately if it has no way to. */
+export function quiesce(program: Pick<Program, 'drain'> | undefined, done: () => void): void {
+  if (program?.drain?.quiesce === undefined) done();
+  else program.drain.quiesce(done);
 }
 
 /**

@@ -130,8 +130,8 @@ export interface LeasedWorker extends Pick<NodeWorker, 'post' | 'listen'> {
 
 export interface WorkerPoolListener {
   joined(worker: LeasedWorker): void;
-  /** The worker's node is about to close. It waits until the program releases the worker. */
-  leaving(worker: LeasedWorker): void;
+  /** The worker's node is about to close. It waits until the program releases the worker, for `drainMs` plus its grace period. */
+  leaving(worker: LeasedWorker, drainMs?: number): void;
   /** The lease has ended, and no more frames arrive. Unless its node is stalled, the worker has stopped its work. */
   left(worker: LeasedWorker): void;
 }

@@ -93,6 +93,12 @@ export abstract class ChildReference<State extends Snapshot<unknown>> {
     this._actorScope.emit(event);
   }
 
+  /** Changes what is stored, without notifying the observers. */
+  protected amend(changes: Partial<State>): void {
+    this.#host?.running(this.ref);
+    this._snapshot = { ...this._snapshot, ...changes };
+  }
+
   /** Publishes a snapshot. If that is a result, the parent receives the same event as from an actor. */
   protected update(snapshot: State): void {
     const { status, output, error } = snapshot;

@@ -82,5 +82,6 @@ await once(server, 'listening');
 console.log(`http://127.0.0.1:${(server.address() as AddressInfo).port}`);
 
 await Promise.race([once(process, 'SIGINT'), once(process, 'SIGTERM')]);
-await system.close();
+// A running answer finishes first, so that its tokens are not paid for twice.
+await system.close({ drainMs: 25_000 });
 process.exit();

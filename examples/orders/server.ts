@@ -100,7 +100,8 @@ async function stop(): Promise<void> {
   setTimeout(() => server.closeAllConnections(), FINISH_MS).unref();
   await once(server.close(), 'close');
   await inspector?.close();
-  await system.close();
+  // Together with the waits above, this must fit into terminationGracePeriodSeconds.
+  await system.close({ drainMs: 25_000 });
   if ('server' in provider) provider.server.close();
   cluster.worker?.disconnect();
 }

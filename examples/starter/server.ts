@@ -51,5 +51,6 @@ const server = serve({ fetch: app.fetch, hostname: HOST, port: Number(PORT) }, (
 // The listeners stay, because Ctrl-C can arrive twice: from the terminal, and from npm.
 await new Promise((resolve) => process.on('SIGINT', resolve).on('SIGTERM', resolve));
 server.close();
-await system.close();
+// Running steps finish first. Keep this below the time after which your platform kills the process.
+await system.close({ drainMs: 25_000 });
 process.exit();

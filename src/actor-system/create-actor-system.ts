@@ -35,6 +35,7 @@ import { type OnOpenOption, openSystem } from './opening/open-system.ts';
 import { SERVICE_RULES, type ServiceOptions } from './services/options.ts';
 import { ActorSystem } from './system/actor-system.ts';
 import type { ActorSystemEvents } from './system/base-actor-system.ts';
+import { CLOSE_RULES, type CloseOptions } from './system/closing.ts';
 
 /** Options for {@link createActorSystem}. */
 export interface CreateActorSystemOptions<Config = never, Services = object>
@@ -42,6 +43,7 @@ export interface CreateActorSystemOptions<Config = never, Services = object>
     ActorSettings,
     ServiceOptions<Services>,
     ListenMetricsOptions,
+    CloseOptions,
     Omit<ThreadOptions, 'journal' | 'trace' | 'seed'> {
   /** The folder in which the actors are stored. Without it, they exist only in memory. */
   readonly dataDir?: string;
@@ -117,6 +119,7 @@ const optionsRule = (replicate: Rule): Rule =>
       listenMetrics: LISTEN_METRICS,
       threads: whole(1),
       ...ACTOR_RULES,
+      ...CLOSE_RULES,
       ...SERVICE_RULES,
       replicate,
       postgres: anything,
@@ -249,7 +252,7 @@ async function startSystem<Module>(
 ): Promise<ActorSystem<Module> | ReplicatedActorSystem<Module>> {
   const { url, machines, codecs, schemas, provide } = module;
   // Only the executors receive `config`.
-  const { config, listenMetrics, postgres, ...options } = given;
+  const { config, listenMetrics, drainMs, postgres, ...options } = given;
   const { threads, dataDir, onActorFailed, onDeadLetter, onWarning, replicate } = options;
   const settings = actorSettings(options);
   const start: BackendOptions = {
@@ -270,6 +273,7 @@ async function startSystem<Module>(
       onActorFailed,
       onDeadLetter,
       onWarning,
+      drainMs,
       ...(listenMetrics !== undefined && { listenMetrics }),
     },
   };

@@ -4,7 +4,7 @@ import type { InspectionEvent } from '../../actors/core/inspection/inspection.ts
 import { type NodeTally, sumOfTallies } from '../../actors/core/inspection/tally.ts';
 import type { TraceOptions, TraceRecord } from '../../actors/core/inspection/trace.ts';
 import { ACTOR_SELECTION, type ActorSelection, type ActorView } from '../../actors/core/inspection/views.ts';
-import { pause } from '../../actors/core/world.ts';
+import { type Cancel, pause } from '../../actors/core/world.ts';
 import { asWarning, isSynodError, NoSuchNodeError, type Warning } from '../../actors/support/errors.ts';
 import { isolatedCallback } from '../../actors/support/isolated-callback.ts';
 import {
@@ -17,6 +17,7 @@ import {
   type Rules,
   required,
 } from '../../actors/support/options.ts';
+import { AttemptsAbortedError } from '../../machines/actor-system/api/errors.ts';
 import { Gateway } from '../client/gateway.ts';
 import { CallScope } from './call-scope.ts';
 import { type BadLinkOptions, LinkControls, type LinkEndpoint, type LinkOptions } from './link-controls.ts';
@@ -100,6 +101,9 @@ export abstract class NodeGroup implements AsyncDisposable {
   readonly #addedListeners = new Set<(node: number) => void>();
   #inspectHosted: NodeGroup['inspect'] | undefined;
   #clientCount = 0;
+  #quiesced: Promise<void> | undefined;
+  /** Each executor reports the attempts that closing has aborted, and one warning names their sum. */
+  #abortedAttempts = 0;
   #closing: Promise<void> | undefined;
 
   /** @param clientRole The role on each node that handles client requests. */
@@ -121,8 +125,27 @@ export abstract class NodeGroup implements AsyncDisposable {
       ended: (node, error) => this.noteFailed(node, error),
       started: (node) => this.#noteReached(node),
       restored: () => this.noteRestored(),
-      warn: (error) => events.onWarning?.(asWarning(error)),
+      warn: (error) => {
+        const warning = asWarning(error);
+        if (warning.code === 'SYNOD_ATTEMPTS_ABORTED')
+          this.#abortedAttempts += Number.parseInt(warning.message, 10);
+        else events.onWarning?.(warning);
+      },
     });
+  }
+
+  /** Not for direct use. Resolves when the nodes of this process have finished their running work, or after `drainMs`. */
+  static async quiesce(group: NodeGroup, drainMs: number): Promise<void> {
+    if (group.isClosed) return;
+    const { host, gateway } = group;
+    gateway.hold();
+    group.#quiesced ??= host.quiesce?.();
+    let cancel: Cancel | undefined;
+    const overdue = new Promise<void>((resolve) => {
+      if (Number.isFinite(drainMs)) cancel = host.clock.after(drainMs, resolve);
+    });
+    await Promise.race([group.#quiesced, overdue]);
+    cancel?.();
   }
 
   /** Not for direct use. Returns whether `close` has been called. */
@@ -358,6 +381,7 @@ export abstract class NodeGroup implements AsyncDisposable {
       this.calls.failAll();
       await this.#monitoring[Symbol.asyncDispose]();
     }
+    if (this.#abortedAttempts > 0) this.events.onWarning?.(new AttemptsAbortedError(this.#abortedAttempts));
     await this.#onClosed();
   }
 

@@ -200,6 +200,7 @@ function warnOfEnd(_node: number, error: Error | undefined): void {
 const IMPORTANT: ReadonlySet<string> = new Set([
   'SYNOD_ACTOR_SUSPECTED',
   'SYNOD_ACTOR_UNREADABLE',
+  'SYNOD_ATTEMPTS_ABORTED',
   'SYNOD_BAD_MIGRATION',
   'SYNOD_CANCELLATION_CAUGHT',
   'SYNOD_CLUSTER_CHANGED',

@@ -3,6 +3,7 @@ import type { StateChange } from '../../core/inspection/trace.ts';
 import type { ActorState } from '../../core/inspection/views.ts';
 import { Node } from '../../core/node.ts';
 import type { Program, ProgramContext, ReadyToStop } from '../../core/program.ts';
+import { quiesce } from '../../core/program.ts';
 import type { NodeWorker, WorkerPool } from '../../core/worker.ts';
 import type { Cancel, Clock, World } from '../../core/world.ts';
 import type { Journal } from '../../storage/journal.ts';
@@ -57,6 +58,7 @@ export class HostedNode implements World {
   #hasRun = false;
   #isStopped = false;
   readonly #timers = new Set<Cancel>();
+  #quiesced: (() => void) | undefined;
   /** Called when the program has drained, or when it stops before that. */
   #drained: (() => void) | undefined;
 
@@ -169,6 +171,12 @@ export class HostedNode implements World {
     return `${on}${address.slice(name.length)}` as Address;
   }
 
+  /** See `Program.drain`. Also calls `done` when the node stops. */
+  quiesce(done: () => void): void {
+    this.#quiesced = done;
+    quiesce(this.#program, done);
+  }
+
   /** Lets the program finish its work before the host closes. Calls `done` once, at the latest when the node stops. */
   drain(done: () => void, ready: ReadyToStop): void {
     this.#drained = done;
@@ -192,6 +200,7 @@ export class HostedNode implements World {
     this.#node.halt();
     this.#program.stop?.();
     for (const cancel of this.#timers) cancel();
+    this.#quiesced?.();
     this.#endDrain();
   }
 

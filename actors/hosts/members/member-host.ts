@@ -160,6 +160,10 @@ export class MemberHost implements Host {
     return this.#threads?.trace(listener, options) ?? (() => {});
   }
 
+  async quiesce(): Promise<void> {
+    await this.#threads?.quiesce();
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
     this.#isDisposed = true;
     this.#remote.close();

@@ -6,7 +6,7 @@ import type { DiskName, EndReason, LifeEvent, TraceEvent, TraceRecord } from '..
 import type { ActorSelection, ActorView, NodeResponses } from '../../core/inspection/views.ts';
 import { loadWorker } from '../../core/load-worker.ts';
 import type { NodeState } from '../../core/node.ts';
-import { loadProgram } from '../../core/program.ts';
+import { loadProgram, quiesce } from '../../core/program.ts';
 import type { Clock, Random, TurnStep } from '../../core/world.ts';
 import { packFrames, unpackFrame } from '../../encoding/codec.ts';
 import type { Memory } from '../../storage/memory.ts';
@@ -188,9 +188,17 @@ export class SimulatedHost implements Host {
    * Lets the program of a node finish its work, as a host does before it closes. Resolves when the program is done
    * or its grace period has passed. The node runs until it is killed.
    */
-  drain(node: string): Promise<void> {
-    const drain = this.#isUp(node) ? this.#table.of(node).incarnation!.node.drain : undefined;
-    if (drain === undefined) return Promise.resolve();
+  async drain(node: string, drainMs = 0): Promise<void> {
+    const drainOf = () => (this.#isUp(node) ? this.#table.of(node).incarnation!.node.drain : undefined);
+    const drain = drainOf();
+    if (drain === undefined) return;
+    if (drainMs > 0) await this.#within(drainMs, (done) => quiesce({ drain }, done));
+    // The node may have crashed meanwhile.
+    if (drainOf() === drain)
+      await this.#within(drain.timeoutMs ?? drain.graceMs, (done) => drain.begin(done));
+  }
+
+  #within(ms: number, begin: (done: () => void) => void): Promise<void> {
     this.#idleSkip?.noteChange();
     return new Promise((resolve) => {
       const done = (): void => {
@@ -198,8 +206,8 @@ export class SimulatedHost implements Host {
         this.#loop.reachClients();
         resolve();
       };
-      const cancel = this.clock.after(drain.timeoutMs ?? drain.graceMs, done);
-      drain.begin(done);
+      const cancel = this.clock.after(ms, done);
+      begin(done);
     });
   }
 

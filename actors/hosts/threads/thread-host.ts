@@ -333,6 +333,12 @@ export class ThreadHost implements Host {
     this.#release?.();
   }
 
+  async quiesce(): Promise<void> {
+    const draining = [...this.#incarnations.values()].filter(({ needsDrain }) => needsDrain);
+    this.#idlePause.end();
+    await Promise.all(draining.map((incarnation) => incarnation.quiesce()));
+  }
+
   /** Stops all nodes and closes all files. */
   async close(): Promise<void> {
     this.#disposed = true;

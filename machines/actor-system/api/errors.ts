@@ -288,3 +288,15 @@ export class UpgradePendingError extends SynodError {
     );
   }
 }
+
+/** A warning that closing has aborted attempts. Only its message passes between threads, so that starts with their number. */
+export class AttemptsAbortedError extends SynodError {
+  constructor(count: number) {
+    super(
+      'SYNOD_ATTEMPTS_ABORTED',
+      `${count} running ${count === 1 ? 'attempt was' : 'attempts were'} aborted by closing. A durable system repeats ` +
+        'an aborted attempt with its idempotency key. To let attempts finish, set `drainMs` to the duration of your ' +
+        'longest step (docs/actors/shutdown.md)',
+    );
+  }
+}

@@ -11,6 +11,8 @@ export interface Scope {
   readonly part?: 'body' | 'step' | undefined;
   /** Set in the body of a function. */
   readonly execution?: { readonly isReplaying: boolean; readonly isCancelled: boolean };
+  /** Identifies the attempt. */
+  readonly owner?: object;
   /** Set in an attempt, which fails if it ends without having noticed one of them. */
   readonly refusals?: Refusal[];
 }

@@ -44,6 +44,10 @@ export function shardProgram(
     stop: () => handle.shard?.stop(),
     drain: {
       graceMs: settings.closeGraceMs,
+      quiesce(done) {
+        handle.quiesced = done;
+        wake();
+      },
       begin(done, ready) {
         handle.closing = { done, ready };
         wake();

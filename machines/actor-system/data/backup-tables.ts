@@ -42,6 +42,7 @@ const BY_NAME: Readonly<Record<keyof typeof TABLES, Treatment>> = {
   quotaEpoch: 'dropped',
   rate: 'actor',
   rateDue: 'due',
+  remoteAttempt: 'dropped',
   runs: 'dropped',
   suspect: 'dropped',
   partitions: 'dropped',

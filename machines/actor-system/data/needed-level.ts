@@ -1,6 +1,6 @@
 import type { JournalKey, JournalView, JournalWrite } from '../../../actors/storage/journal.ts';
 import { SynodError } from '../../../actors/support/errors.ts';
-import { FEATURE_LEVEL, OPEN_LEVEL } from '../messages/features.ts';
+import { OPEN_LEVEL, STORED_LEVEL } from '../messages/features.ts';
 import { TABLES } from './records.ts';
 
 /*
@@ -22,17 +22,17 @@ export function neededLevelWrite(level: number): JournalWrite {
 /** @throws SynodError if this release lacks that level. */
 export function readNeededLevel(journal: JournalView): number {
   const level = journal.get(NEEDED_LEVEL)?.at(-1) ?? OPEN_LEVEL;
-  if (level <= FEATURE_LEVEL) return level;
+  if (level <= STORED_LEVEL) return level;
   throw new SynodError(
     'SYNOD_UNSUPPORTED',
-    `the stored data has format ${level}, but this release of Synod reads formats up to ${FEATURE_LEVEL}. Upgrade Synod`,
+    `the stored data has format ${level}, but this release of Synod reads formats up to ${STORED_LEVEL}. Upgrade Synod`,
   );
 }
 
 /** Finds the record in a piece of a backup without decoding that. User data can only make the result too high. */
 export function neededLevelIn({ buffer, byteOffset, byteLength }: Uint8Array): number {
   const bytes = Buffer.from(buffer, byteOffset, byteLength);
-  let level = FEATURE_LEVEL;
+  let level = STORED_LEVEL;
   while (level > OPEN_LEVEL && !bytes.includes(stampOf(level))) level--;
   return level;
 }

@@ -73,6 +73,8 @@ export const TABLES = {
   rate: 'rate',
   /** `[time, '', quota]`: an empty value. The record in `rate` may have expired by this time. */
   rateDue: 'rateDue',
+  /** `[holder, number]`: an attempt that an executor of an earlier run still runs. See `RemoteAttempts`. */
+  remoteAttempt: 'remote',
   /** `[]`: how the recent runs of the shard have ended. See `Probation`. */
   runs: 'runs',
   /** `[machine, id]`: the marker of an actor on probation, and the deaths of processes under its earlier markers. */

@@ -3,7 +3,7 @@ import { type Chart, chartOf } from '../../../actors/core/inspection/chart.ts';
 import type { WorkerContext, WorkerProgram } from '../../../actors/core/worker.ts';
 import type { Alarm, Cancel } from '../../../actors/core/world.ts';
 import type { SynodError } from '../../../actors/support/errors.ts';
-import { UncaughtError } from '../api/errors.ts';
+import { AttemptsAbortedError, UncaughtError } from '../api/errors.ts';
 import { rejectionOf, requesterOf } from '../api/responses.ts';
 import { scope } from '../api/scope.ts';
 import { FAILURE } from '../api/steps/definition.ts';
@@ -30,6 +30,7 @@ import type { CallerLink } from './caller/caller-link.ts';
 import { DeployedVersions } from './definitions/deployed-versions.ts';
 import { LogicLocator } from './definitions/logic-locator.ts';
 import { PureEvents } from './definitions/pure-events.ts';
+import { ExecutorDrain } from './handover/executor-drain.ts';
 import type { Delivery } from './instance/family.ts';
 import type { Interception } from './instance/interception.ts';
 import { Successors } from './instance/successors.ts';
@@ -113,13 +114,7 @@ export class Executor implements WorkerProgram, ActivationHost {
   /** The highest sequence numbers that a task has waited for, and that the shard was asked to make durable. */
   #needed = 0;
   #requested = 0;
-  /** After a `settle` or `drain` task, the actors whose promises have been running ever since. */
-  #busy: Set<Activation> | undefined;
-  #phase: 'serving' | 'draining' | 'drained' = 'serving';
-  /** Cancels the time limits of the `drain` tasks. */
-  readonly #cancelLimits: Cancel[] = [];
-  /** Whether a drain has aborted children, which may still be cleaning up. */
-  #hasCleanups = false;
+  readonly #drain: ExecutorDrain;
   #isStopped = false;
   #isScheduled = false;
 
@@ -136,6 +131,18 @@ export class Executor implements WorkerProgram, ActivationHost {
     this.timeMs = context.timeMs;
     this.clock = context.clock;
     this.heldEmits = new HeldEmits(context.clock, (report) => this.report(report));
+    this.#drain = new ExecutorDrain({
+      clock: context.clock,
+      activations: this.#activations,
+      report: (report) => this.report(report),
+      runFor: (activation, run) => this.#runAs(activation, NO_ENTRY, run),
+      isSuspended: ({ number }) => this.#queues.progressOf(number) !== undefined,
+      shutDown: (activation) => this.#shutDown([activation]),
+      stopAll: () => {
+        this.#post();
+        this.#stopAll();
+      },
+    });
     this.tracing = new ExecutorTracing(context);
     this.inspection = inspection && new InspectionSender(inspection);
     this.#stopAnnouncing = this.inspection?.onAttached(() => {
@@ -161,6 +168,11 @@ export class Executor implements WorkerProgram, ActivationHost {
     return this.#machines.get(name);
   }
 
+  /** Nothing would start the attempt of an in-memory actor later. */
+  holdsAttempts(activation: number): boolean {
+    return this.isDurable && this.#drain.holds(activation);
+  }
+
   receive(bytes: Uint8Array): void {
     const frame = unpackTasks(bytes);
     if (this.#isStopped || frame.epoch < this.#epoch || (frame.epoch === this.#epoch && this.#isFenced))
@@ -168,15 +180,14 @@ export class Executor implements WorkerProgram, ActivationHost {
     if (frame.epoch > this.#epoch || frame.kind === 'stop') this.#beginEpoch(frame.epoch);
     this.deployedMs ??= this.timeMs();
     this.#isFenced = frame.kind === 'stop';
-    if (frame.kind === 'stop' || this.#phase === 'drained') return;
+    if (frame.kind === 'stop' || this.#drain.phase === 'drained') return;
     if (frame.durable > this.#durable) this.#queues.noteDurable(frame.durable);
     this.#durable = frame.durable;
     this.withheld = frame.withheld;
     for (const task of frame.tasks) {
       if (task.kind === 'release') this.#release(task.count, task.partitions);
       else this.#queues.push(task);
-      if (task.kind === 'drain')
-        this.#cancelLimits.push(this.clock.after(task.withinMs, () => this.#endDrain()));
+      if (task.kind === 'drain') this.#drain.noteArrived(task);
     }
     if (!this.#isScheduled) this.#work();
   }
@@ -184,7 +195,7 @@ export class Executor implements WorkerProgram, ActivationHost {
   /** Stops the actors that still run, and ignores all later frames, even if the node becomes the leader. */
   stop(): void {
     this.interception?.noteStopping();
-    if (this.#phase !== 'drained') this.#endDrain();
+    this.#drain.abort();
     // An open port would keep this executor in memory, on a thread that continues to serve other shards.
     if (!this.#isStopped) this.#stopAnnouncing?.();
     this.#isStopped = true;
@@ -193,8 +204,10 @@ export class Executor implements WorkerProgram, ActivationHost {
   /** Stops like {@link stop}, and resolves when the children that were aborted have cleaned up. */
   async finish(): Promise<void> {
     this.stop();
+    const { abortedAttempts, hasCleanups } = this.#drain;
+    if (abortedAttempts > 0) this.#context.warn?.(new AttemptsAbortedError(abortedAttempts));
     // Wait only if children were aborted, because an open connection pool would keep the thread busy indefinitely.
-    if (this.#hasCleanups) await new Promise<void>((resolve) => this.#context.whenIdle(resolve));
+    if (hasCleanups) await new Promise<void>((resolve) => this.#context.whenIdle(resolve));
   }
 
   uncaught(error: unknown, owner: number, isRejection = false): void {
@@ -203,6 +216,8 @@ export class Executor implements WorkerProgram, ActivationHost {
       this.#runAs(activation, NO_ENTRY, () => activation.uncaught(error, isRejection));
       return;
     }
+    // The promise of such an attempt may never settle, and only its repetition can fail the actor.
+    this.#drain.detached.abandon(owner);
     const warning = new UncaughtError(error, this.#config);
     // No shard reads the reports during the start or on a follower.
     if (this.#context.warn !== undefined) this.#context.warn(warning);
@@ -232,7 +247,8 @@ export class Executor implements WorkerProgram, ActivationHost {
       this.#sentInStep.add(report);
     } else if (report.operation.kind !== 'unwatch') {
       // Between steps, an invocation stops only because its actor is unloaded. It resumes later and needs its watch.
-      this.report(traced(report, this.tracing.active));
+      const sent = traced(report, this.tracing.active);
+      if (!this.#drain.detached.keepsSent(sent)) this.report(sent);
     }
   }
 
@@ -291,10 +307,11 @@ export class Executor implements WorkerProgram, ActivationHost {
         continue;
       }
       this.#queues.finish(queue);
-      this.#activationOf(task)?.instance?.functions?.releaseHeld();
-      if (this.#busy !== undefined) this.#updateBusy(this.#activationOf(task));
+      const activation = this.#activationOf(task);
+      activation?.instance?.functions?.releaseHeld();
+      this.#drain.update(activation);
     }
-    this.#checkBusy();
+    this.#drain.check();
     this.#post();
     this.#isScheduled = false;
     if (this.#queues.hasReady || this.#queues.hasYielded) this.#schedule();
@@ -319,16 +336,15 @@ export class Executor implements WorkerProgram, ActivationHost {
   #runTask(task: QueuedTask, queue: TaskQueue<Suspended>): boolean {
     if (task.kind === 'describe') {
       // The executor serves a new leader, so the last drain was not for its own host.
-      this.#hasCleanups = false;
+      this.#drain.hasCleanups = false;
+      this.#drain.abortedAttempts = 0;
       for (const warning of [...checkMigrations(this.code), ...checkSchemas(this.code)]) this.warn(warning);
       if (this.isDurable) this.attributes.restart();
       this.report({ kind: 'machines', machines: this.versions.resume(task.histories) });
       return true;
     }
-    if (task.kind === 'settle' || task.kind === 'drain') {
-      if (task.kind === 'drain') this.#phase = 'draining';
-      this.#busy = new Set(this.#activations.values());
-      for (const activation of this.#busy) this.#updateBusy(activation);
+    if (!('activation' in task)) {
+      this.#drain.run(task);
       return true;
     }
     const { activation: number, sequence } = task;
@@ -341,7 +357,7 @@ export class Executor implements WorkerProgram, ActivationHost {
       if (task.kind === 'load' || step === sequence) return true;
     }
     if (task.kind === 'load') {
-      if (this.#phase === 'draining') return true;
+      if (this.#drain.phase === 'draining') return true;
       if (!this.#isDurableUpTo(sequence)) return false;
       const { load } = task;
       const previous = load.previous === undefined ? undefined : this.#activations.get(load.previous);
@@ -381,6 +397,10 @@ export class Executor implements WorkerProgram, ActivationHost {
         activation.isCancelQueued = queue.cancel !== undefined;
       activation.isAcknowledged = task.isAcknowledged === true;
       return this.#inStep(activation, sequence, queue, () => this.#deliver(activation, task, queue));
+    }
+    if (task.kind === 'exempt') {
+      this.#drain.exempt(activation);
+      return true;
     }
     if (task.kind === 'receipt') {
       activation.recorder!.noteReceipt();
@@ -537,41 +557,12 @@ export class Executor implements WorkerProgram, ActivationHost {
     this.deployedMs = undefined;
     this.#needed = 0;
     this.#requested = 0;
-    this.#phase = 'serving';
-  }
-
-  /** Returns whether an actor is still busy. If not, stops waiting for it, and in a drain also stops it. */
-  #updateBusy(activation: Activation | undefined): boolean {
-    if (activation === undefined || !this.#busy!.has(activation)) return false;
-    // A suspended task may hold the result of a promise.
-    const isSuspended = this.#queues.progressOf(activation.number) !== undefined;
-    if (isSuspended || activation.unsavedSteps || activation.hasRunningPromises) return true;
-    this.#busy!.delete(activation);
-    if (this.#phase === 'draining') this.#shutDown([activation]);
-    return false;
-  }
-
-  /** Responds to the `settle` or `drain` task if no actor is busy. An actor may also end outside of its tasks. */
-  #checkBusy(): void {
-    if (this.#busy === undefined) return;
-    for (const activation of this.#busy) if (this.#updateBusy(activation)) return;
-    this.#busy = undefined;
-    if (this.#phase === 'draining') this.#endDrain();
-    else this.report({ kind: 'settled' });
-  }
-
-  #endDrain(): void {
-    this.#phase = 'drained';
-    this.#post();
-    this.#stopAll();
-    this.report({ kind: 'drained' });
+    this.#drain.reset('serving');
   }
 
   #stopAll(): void {
     this.#queues = new TaskQueues();
     this.#held = [];
-    this.#busy = undefined;
-    for (const cancel of this.#cancelLimits.splice(0)) cancel();
     this.#shutDown([...this.#activations.values()]);
   }
 
@@ -586,7 +577,6 @@ export class Executor implements WorkerProgram, ActivationHost {
   }
 
   #shutDown(activations: readonly Activation[]): void {
-    if (this.#phase !== 'serving') this.#hasCleanups ||= activations.some((actor) => actor.hasActiveChildren);
     for (const { number } of activations) this.#activations.delete(number);
     for (const activation of activations) this.#runAs(activation, NO_ENTRY, () => activation.shutDown());
   }

@@ -8,6 +8,7 @@ import { type Encoded, type Format, formatOf, listOf, PLAIN, tupleOf, variantsOf
 import type { Inquire, Inquired } from './inquiries.ts';
 import type { Operation } from './operations.ts';
 import type { QuotaNotes } from './quota-messages.ts';
+import type { AttemptStatus } from './remote-attempts.ts';
 
 // Messages between clients and shards, and between shards. Any of them may be lost, duplicated or reordered.
 
@@ -327,6 +328,7 @@ export type ToShard =
   | Forward
   | Forwarded
   | QuotaNotes
+  | AttemptStatus
   | PermitDemand
   | PermitGrant;
 export type FromShard =

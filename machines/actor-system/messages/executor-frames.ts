@@ -29,7 +29,7 @@ import { DEPLOYED_VERSION, VERSION_HISTORY } from './versions.ts';
  * The version of these frames. With partitions, they pass between hosts, so raise it with every change that
  * the other side cannot ignore. A leader then leaves out the executors of other releases.
  */
-export const FRAME_VERSION = 8;
+export const FRAME_VERSION = 9;
 
 const FOR_ACTOR = { activation: PLAIN, sequence: PLAIN } as const;
 const FOR_NO_ACTOR = { unused1: { filler: 0 }, unused2: { filler: 0 } } as const;
@@ -65,8 +65,12 @@ const TASKS = listOf(
     receipt: FOR_ACTOR,
     permit: { ...FOR_ACTOR, ticket: PLAIN },
     release: { ...FOR_NO_ACTOR, count: PLAIN, partitions: PLAIN },
-    settle: FOR_NO_ACTOR,
-    drain: { ...FOR_NO_ACTOR, withinMs: PLAIN },
+    exempt: FOR_ACTOR,
+    hold: FOR_NO_ACTOR,
+    settle: { ...FOR_NO_ACTOR, detaches: PLAIN },
+    drain: { ...FOR_NO_ACTOR, withinMs: PLAIN, detaches: PLAIN },
+    verdict: { wanted: PLAIN, interrupted: PLAIN, isReceipt: PLAIN },
+    abandon: {},
     describe: {
       ...FOR_NO_ACTOR,
       histories: listOf(tupleOf<MachineHistory>({ machine: PLAIN, history: VERSION_HISTORY })),
@@ -92,6 +96,7 @@ const STATE = tupleOf<State>({
   capacity: CAPACITY,
   isFull: PLAIN,
   isCancelled: PLAIN,
+  remote: listOf(mapOf()),
 });
 const OF_ACTOR = { activation: PLAIN } as const;
 const WITH_STATE = { ...OF_ACTOR, state: STATE } as const;
@@ -127,6 +132,9 @@ const REPORT_FRAME = tupleOf<ReportFrame>({
       feature: { ...OF_ACTOR, feature: PLAIN, isWithheld: PLAIN },
       emitted: { ...OF_ACTOR, dropped: PLAIN, events: listOf(PACKED_EMIT), wantsReceipt: PLAIN },
       started: { ...OF_ACTOR, ticket: PLAIN },
+      saved: { ...OF_ACTOR, snapshot: PLAIN },
+      detached: { ...OF_ACTOR, number: PLAIN, path: PLAIN, child: PLAIN, attempt: PLAIN },
+      holderStatus: { status: mapOf() },
       paused: PAUSE,
       resumed: PAUSE,
       threw: FAILURE,

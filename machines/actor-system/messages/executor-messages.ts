@@ -1,5 +1,5 @@
 import type { WorkerEnd } from '../../../actors/core/worker.ts';
-import type { ActorKey } from './addresses.ts';
+import type { ActorKey, ChildPath } from './addresses.ts';
 import type { DeadLetterReason } from './dead-letters.ts';
 import type { EmitBatch, Recording } from './emitted-events.ts';
 import type { StoredFeature } from './features.ts';
@@ -8,6 +8,7 @@ import type { Total } from './measurements.ts';
 import type { InputOperation } from './operations/input.ts';
 import type { MachineOperation, Operation } from './operations.ts';
 import type { Demand } from './quota-messages.ts';
+import type { HolderStatus, Verdict } from './remote-attempts.ts';
 import type { StateText } from './summary.ts';
 import type { Term } from './terms.ts';
 import type { TraceContext } from './trace-context.ts';
@@ -57,6 +58,10 @@ export interface Load {
   readonly settled?: readonly StoredResult[] | undefined;
   /** The tickets of the waiting attempts that are known never to have started. */
   readonly unstarted?: readonly string[] | undefined;
+  /** The attempts that still run where the actor was before. See `RemoteAttempts`. */
+  readonly remote?:
+    | readonly { readonly id: string; readonly child: number; readonly attempt: number }[]
+    | undefined;
   /** The number of the failed activation, if this load is a supervised restart. */
   readonly previous: number | undefined;
   readonly isObserved: boolean;
@@ -149,6 +154,22 @@ export interface MachineHistory {
   readonly history: VersionHistory;
 }
 
+/** With `detaches`, the attempts of steps do not count as running promises, and outlive their actors. */
+export type HandoverTask =
+  /** No further attempt starts, unless it receives a permit. */
+  | { readonly kind: 'hold' }
+  /** The executor responds with `settled` once each actor that has running promises now has had none. */
+  | { readonly kind: 'settle'; readonly detaches: boolean }
+  /**
+   * Stops each actor as soon as it has no running promises, and ignores later loads. `withinMs` after this task
+   * has arrived, the executor stops all actors and drops its queue. It responds with `drained`.
+   */
+  | { readonly kind: 'drain'; readonly withinMs: number; readonly detaches: boolean }
+  /** Each receipt allows one `holderStatus` report. */
+  | (Verdict & { readonly kind: 'verdict'; readonly isReceipt: boolean })
+  /** Aborts the detached attempts that have not finished. */
+  | { readonly kind: 'abandon' };
+
 /** A unit of work for an executor. See `TaskQueues` for their order. */
 export type Task =
   | (ActorTask & { readonly kind: 'load'; readonly load: Load })
@@ -159,6 +180,8 @@ export type Task =
   /** Makes the actor ignore permits, or use them again. The executor responds with a {@link PauseReport}. */
   | (ActorTask & { readonly kind: 'pause' })
   | (ActorTask & Pick<Load, 'isCancelQueued'> & { readonly kind: 'resume' })
+  /** Exempts the actor from the last `hold`, because a caller has begun to wait for its result. */
+  | (ActorTask & { readonly kind: 'exempt' })
   /** Confirms that an {@link EmitBatch} is durable. */
   | (ActorTask & { readonly kind: 'receipt' })
   /** Grants the permit for the {@link Claim} with this ticket. */
@@ -168,13 +191,7 @@ export type Task =
    * these actors are dropped. The executor responds with `released`.
    */
   | { readonly kind: 'release'; readonly count: number; readonly partitions: readonly number[] }
-  /** The executor responds with `settled` once each actor that has running promises now has had none. */
-  | { readonly kind: 'settle' }
-  /**
-   * Stops each actor as soon as it has no running promises, and ignores later loads. `withinMs` after this task
-   * has arrived, the executor stops all actors and drops its queue. It responds with `drained`.
-   */
-  | { readonly kind: 'drain'; readonly withinMs: number }
+  | HandoverTask
   /** The executor responds with `machines`. */
   | { readonly kind: 'describe'; readonly histories: readonly MachineHistory[] };
 
@@ -282,6 +299,8 @@ export interface State {
   readonly isFull?: boolean | undefined;
   /** Whether that function has ended by its cancellation. */
   readonly isCancelled?: boolean | undefined;
+  /** Those of {@link Load.remote} for which the actor is still waiting. */
+  readonly remote?: readonly { readonly id: string; readonly isInterrupted: boolean }[] | undefined;
 }
 
 /** A step that shares the snapshot of a later one, whose {@link StateReport} follows in the same frame. */
@@ -323,6 +342,16 @@ export interface IndexedReport extends ForActivation {
   readonly json?: string | undefined;
 }
 
+/** The attempt of a step continues on the executor, although its actor stops. */
+export interface DetachedReport extends ForActivation {
+  readonly kind: 'detached';
+  /** See `AttemptOutput`. */
+  readonly number: number;
+  readonly path: ChildPath;
+  readonly child: number;
+  readonly attempt: number;
+}
+
 export interface SentReport {
   /** `unsent`: the event is a dead letter. Without a `reason`, it could not be packed, and has only its type. */
   readonly kind: 'sent' | 'unsent';
@@ -355,6 +384,10 @@ export type Report =
   | (ForActivation & EmitBatch & { readonly kind: 'emitted' })
   /** The attempt of a {@link Claim} with a rate has started. */
   | (ForActivation & { readonly kind: 'started'; readonly ticket: string })
+  /** The actor is about to stop. This snapshot differs from the last in the attempts that have started since. */
+  | (ForActivation & { readonly kind: 'saved'; readonly snapshot: Uint8Array })
+  | DetachedReport
+  | { readonly kind: 'holderStatus'; readonly status: HolderStatus }
   | PauseReport
   | FailureReport
   | IndexedReport

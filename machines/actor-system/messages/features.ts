@@ -15,6 +15,8 @@ export const FEATURES = {
   cancel: 12,
   /** `total` and `priority`, which an earlier coordinator would ignore. */
   fairQueues: 12,
+  /** Attempts that outlive the move of their shard. An earlier release would repeat them, and free their permits. */
+  remoteAttempts: 13,
 } as const;
 
 export type Feature = keyof typeof FEATURES;
@@ -36,10 +38,15 @@ export const STORED_FEATURES = {
 
 export type StoredFeature = keyof typeof STORED_FEATURES;
 
+/** The highest format that this release reads. */
+export const STORED_LEVEL: number = Math.max(
+  ...Object.keys(STORED_FEATURES).map((feature) => FEATURES[feature as StoredFeature]),
+);
+
 /** Data that uses none of these features needs no higher level than this. */
 export const OPEN_LEVEL: number = 10;
 
 /** Returns whether a format stands for a level of {@link STORED_FEATURES} that this release has. */
 export function isStoredLevel(format: number): boolean {
-  return format > OPEN_LEVEL && format <= FEATURE_LEVEL;
+  return format > OPEN_LEVEL && format <= STORED_LEVEL;
 }

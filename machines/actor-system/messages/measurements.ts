@@ -9,8 +9,11 @@ export const BOUNDS_MS = {
 
 export type HistogramName = keyof typeof BOUNDS_MS;
 
-/** `operator` is a call of `retry`, `restart` a supervised restart, and `attempt` a repetition by `withRetry`. */
-export const RETRY_KINDS = ['operator', 'restart', 'attempt'] as const;
+/**
+ * `operator` is a call of `retry`, `restart` a supervised restart, `attempt` a repetition after an error, and `interruption`
+ * the repetition of a step's attempt that has had no result.
+ */
+export const RETRY_KINDS = ['operator', 'restart', 'attempt', 'interruption'] as const;
 
 type RetryKind = (typeof RETRY_KINDS)[number];
 

@@ -34,7 +34,7 @@ export function hasRate({ rate, total }: Pick<Demand, 'rate' | 'total'>): boolea
 
 /** A step of the limiter's FIFO protocol. A ticket is a request for a permit, numbered by its shard's run. */
 export type QuotaNote =
-  /** Announces a ticket to the coordinator. Only a coordinator that has restarted receives one that is not waiting. */
+  /** Announces a ticket to the coordinator. It is waiting, unless one of the two shards has restarted. */
   | (Demand & {
       readonly kind: 'opened';
       readonly ticket: number;

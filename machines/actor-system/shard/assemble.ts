@@ -3,10 +3,12 @@ import type { NodeWorker } from '../../../actors/core/worker.ts';
 import { Queue } from '../../shared/queue.ts';
 import type { Writes } from '../data/records.ts';
 import { keyOf } from '../messages/addresses.ts';
+import type { SentReport } from '../messages/executor-messages.ts';
 import type { MachineOperation, Operation } from '../messages/operations.ts';
 import { placeActor } from '../messages/placement.ts';
 import { Activations } from './activations/activations.ts';
 import { recordingsOf } from './activations/recordings.ts';
+import { RemoteAttempts } from './activations/remote-attempts.ts';
 import type { ShardBackend } from './backend.ts';
 import { ShardClock } from './clock.ts';
 import { CallKeys } from './delivery/call-keys.ts';
@@ -84,6 +86,7 @@ export interface ShardOptions
 interface ShardListener extends ExecutorsListener {
   /** Called when the lease of an executor has ended. */
   readonly left: (link: ExecutorLink) => void;
+  readonly sent: (report: SentReport) => void;
   readonly isServing: () => boolean;
 }
 
@@ -166,9 +169,11 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
     const probe = (): void => {
       for (const report of pending) {
         if (report.kind === 'arrived') directory.probe(keyOf(report.operation));
-        if (report.kind === 'emitted') logs.probe(activations.actorOf(report.activation));
-        const actor = report.kind === 'unreadable' ? activations.actorOf(report.activation) : undefined;
-        if (actor !== undefined) stranded.probe(actor);
+        if (report.kind !== 'emitted' && report.kind !== 'unreadable') continue;
+        const actor = activations.actorOf(report.activation);
+        if (actor === undefined) continue;
+        if (report.kind === 'emitted') logs.probe(actor.key, actor);
+        else stranded.probe(actor);
       }
     };
     clock.defer(() => reads.when(executors, probe, run));
@@ -223,7 +228,25 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
         runner.advance(actor);
       },
     });
+  const remote: RemoteAttempts | undefined =
+    backend.handover &&
+    new RemoteAttempts({
+      handover: backend.handover,
+      directory,
+      mailboxes,
+      logs: eventsMax === undefined ? undefined : logs,
+      limiter,
+      executors,
+      totals: monitor.totals,
+      reads,
+      transaction,
+      clock,
+      advance: (actor) => runner.advance(actor),
+      sent: listener.sent,
+      isServing: listener.isServing,
+    });
   const activations = new Activations({
+    remote,
     executors,
     limiter,
     replies,
@@ -293,6 +316,7 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
     timeMs,
   });
   const reports = new Reports({
+    remote,
     level,
     directory,
     activations,
@@ -419,6 +443,7 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
     inMemoryMax: isDurable ? settings.inMemoryMax : Number.POSITIVE_INFINITY,
     reads,
   });
+  for (const key of remote?.actors ?? []) wakeUps.noteInterrupted(key);
   const eviction = isDurable
     ? new Eviction({ directory, loads, runner, limiter, wakeUps, records, transaction, clock, settings })
     : undefined;
@@ -499,6 +524,7 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
     notices,
     outbox,
     limiter,
+    remote,
     machines,
     level,
     stranded,
@@ -518,6 +544,7 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
     notices,
     executors,
     limiter,
+    remote,
     monitor,
     watchers,
     probation,

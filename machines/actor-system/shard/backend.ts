@@ -41,6 +41,20 @@ export interface ActorTable {
   findRows(keys: readonly ActorKey[], done: (causes: readonly (SynodError | undefined)[]) => void): void;
 }
 
+/** Lets the attempts of steps finish on their executors after the shard has moved. See `RemoteAttempts`. */
+export interface Handover {
+  /** An attempt that its holder has not confirmed for this long is lost. */
+  readonly leaseMs: number;
+  /** The latest time, by the monotonic clock, at which a drain aborts promises. */
+  abortAtMs: number;
+  /** Set by the shard, and called when that time or the next answer has changed. */
+  onChange?: () => void;
+  /** Returns whether the process is going to keep running, and all others understand remote attempts. */
+  mayDetach(): boolean;
+  /** Called for each attempt that the last commit of this run records. */
+  noteDetached(thread: number, number: number): void;
+}
+
 /** All that a shard knows about the backend that hosts it. */
 export interface ShardBackend {
   /** False if nothing survives a restart. The shard then neither writes to its journal nor evicts actors. */
@@ -81,6 +95,7 @@ export interface ShardBackend {
         readonly processId?: string | undefined;
       }
     | undefined;
+  readonly handover?: Handover;
   readonly inbox?: Inbox;
   readonly actorTable?: ActorTable;
   /**

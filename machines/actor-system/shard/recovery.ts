@@ -27,6 +27,7 @@ const RECOVERED_TABLES = [
   TABLES.notice,
   TABLES.discarded,
   TABLES.suspect,
+  TABLES.remoteAttempt,
 ];
 const RECOVERED_KEYS: readonly JournalKey[] = [
   [TABLES.indexed],

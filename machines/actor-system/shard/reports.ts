@@ -10,6 +10,7 @@ import type { PauseReport, Report, State, StateReport } from '../messages/execut
 import { detached, type MachineOperation } from '../messages/operations.ts';
 import type { ActorStatus } from '../messages/summary.ts';
 import type { Activations } from './activations/activations.ts';
+import type { RemoteAttempts } from './activations/remote-attempts.ts';
 import type { Reindex } from './deploys/reindex.ts';
 import type { Durability } from './durability.ts';
 import type { Monitor } from './lifecycle/monitor.ts';
@@ -35,6 +36,7 @@ export interface ReportsOptions {
   readonly supervisor: Supervisor;
   readonly watchers: Watchers;
   readonly limiter: Limiter;
+  readonly remote: RemoteAttempts | undefined;
   readonly streams: Streams;
   readonly monitor: Monitor;
   readonly transaction: Transaction;
@@ -98,6 +100,10 @@ export class Reports {
       runner.change(actor, 'executorEnded');
     } else if (report.kind === 'paused' || report.kind === 'resumed') {
       this.#applyPause(actor, report);
+    } else if (report.kind === 'detached') {
+      this.#options.remote!.add(actor, report);
+    } else if (report.kind === 'saved') {
+      this.#applySnapshot(actor, report.snapshot);
     } else if (report.kind === 'pinned') {
       actor.record!.dueMs = ALWAYS_DUE;
       directory.noteChanged(actor);
@@ -118,6 +124,18 @@ export class Reports {
       supervisor.strand(actor, new Uint8Array(report.error));
       if (actor.awaitsUpgrade) this.#options.level.noteAwaited(actor.awaitedFeature!);
     }
+  }
+
+  /** Leaves the due time as it is, because that keeps the place of an aborted attempt in its queue. */
+  #applySnapshot(actor: ManagedActor, snapshot: Uint8Array): void {
+    const { directory, streams } = this.#options;
+    const published = updateSnapshot(
+      actor.record!,
+      { snapshot, notifications: [] },
+      streams.formsFor(actor.name),
+    );
+    if (published?.patched.length) streams.publishStep(actor.name, revisionOf(actor.record!), published);
+    directory.noteChanged(actor);
   }
 
   #applySkip(actor: ManagedActor): void {
@@ -164,6 +182,7 @@ export class Reports {
     const record = actor.record!;
     const before = monitor.tracedState(actor);
     const dueMs = limiter.update(actor, claims, nextMs);
+    this.#options.remote?.update(actor, state.remote);
     if (snapshot !== undefined || dueMs !== record.dueMs) directory.noteChanged(actor);
     record.dueMs = dueMs;
     actor.hasLosses = hasLosses;

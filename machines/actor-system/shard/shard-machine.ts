@@ -15,6 +15,8 @@ import { Reads } from './storage/reads.ts';
 export interface ShardHandle {
   /** Undefined while the shard is recovering. */
   shard?: Shard;
+  /** The callback of `Shard.quiesce`. Set if the host asks for that before it closes. */
+  quiesced?: () => void;
   /** The callbacks of the drain. Set when the host starts closing. */
   closing?: { readonly done: () => void; readonly ready: ReadyToStop | undefined };
 }
@@ -58,6 +60,7 @@ const WORK = [
   'permitDemand',
   'permitGrant',
   'quotaNotes',
+  'attemptStatus',
   'backupRequest',
 ] as const;
 const OTHERS = ['closeSession', 'poll', 'forwarded', 'count'] as const;
@@ -97,6 +100,7 @@ export const shardMachine: Statechart<ShardContext, Arguments['event'], ShardInp
 
     recover({ context }: OnlyContext): Effect[] {
       context.handle.shard = new Shard(context.options, context.reads, context.mail);
+      quiesceIfDue(context.handle);
       for (const request of context.early.splice(0)) context.handle.shard.handle(request);
       return scheduleEndOfTurn(context);
     },
@@ -107,6 +111,7 @@ export const shardMachine: Statechart<ShardContext, Arguments['event'], ShardInp
     },
 
     runDeferred({ context }: OnlyContext): Effect[] {
+      quiesceIfDue(context.handle);
       context.handle.shard!.runDeferred();
       return scheduleEndOfTurn(context);
     },
@@ -180,6 +185,10 @@ export const shardMachine: Statechart<ShardContext, Arguments['event'], ShardInp
     },
   },
 });
+
+function quiesceIfDue({ shard, quiesced }: ShardHandle): void {
+  if (quiesced !== undefined) shard!.quiesce(quiesced);
+}
 
 /**
  * Sends `endTurn` to the shard itself. The message arrives after all others in the turn, so they share one

@@ -9,7 +9,7 @@ import { SynodError } from '../../../actors/support/errors.ts';
 import { type ActorKey, keyOf } from '../messages/addresses.ts';
 import type { Counted, ToShard } from '../messages/client-messages.ts';
 import { unpackReports } from '../messages/executor-frames.ts';
-import type { Report } from '../messages/executor-messages.ts';
+import type { Report, SentReport } from '../messages/executor-messages.ts';
 import { OPERATION, type Operation } from '../messages/operations.ts';
 import { placeActor } from '../messages/placement.ts';
 import { assemble, type ShardOptions } from './assemble.ts';
@@ -67,6 +67,7 @@ export class Shard {
       },
       ended: (end, link) => this.#handleEnd(end, link),
       left: (link) => this.#drain?.noteDrained(link),
+      sent: (report) => this.#handleSent(report),
       isServing: () => this.isServing,
     });
     this.#admission = new Admission({ ...this.#parts, shards: options.nodes.length });
@@ -88,7 +89,9 @@ export class Shard {
 
   /** Handles the messages of each sender in order, once they are admitted and the records of their actors are present. */
   handle(message: Received<ToShard>): void {
-    if (this.#reads.waitingCount < WAITING_MAX)
+    // A sign of life must not wait behind a backlog.
+    if (message.type === 'attemptStatus') this.#handleMessage(message);
+    else if (this.#reads.waitingCount < WAITING_MAX)
       for (const part of this.#admission.partsOf(message)) this.#queue(part);
   }
 
@@ -173,18 +176,37 @@ export class Shard {
     return effects.concat(transaction.takeWarnings());
   }
 
+  /** Starts no further attempt, and calls `done` once the running promises have finished. The shard keeps serving. */
+  quiesce(done: () => void): void {
+    const { clock, executors } = this.#parts;
+    if (executors.closing !== undefined) return;
+    executors.closing = 'quiescing';
+    const graceMs = Number.POSITIVE_INFINITY;
+    this.#drain = new Drain(executors.links, {
+      executors,
+      clock,
+      graceMs,
+      hasCallers: true,
+      ready: () => done(),
+    });
+  }
+
   /**
    * Lets the executors finish their tasks and promises, and stop their actors. Calls `done` when their last
    * results are durable.
    */
   drain(done: () => void, ready: ReadyToStop | undefined): void {
     const { clock, transaction, executors, backups, probation } = this.#parts;
+    const { hasSuccessor, handover } = this.#options.backend;
     backups.close();
+    executors.closing = 'draining';
+    if (handover !== undefined) handover.onChange = () => clock.defer(() => this.#drain!.updateLimit());
     this.#drain = new Drain(executors.links, {
       executors,
       clock,
       graceMs: this.#options.settings.closeGraceMs,
-      hasCallers: this.#options.backend.hasSuccessor,
+      hasCallers: hasSuccessor,
+      handover,
       ready: ready && ((stop) => ready(() => clock.defer(stop))),
       done() {
         probation?.close();
@@ -251,6 +273,9 @@ export class Shard {
       case 'quotaNotes':
         limiter.receive(nodeOf(message.from), message);
         return;
+      case 'attemptStatus':
+        this.#parts.remote?.receive(message);
+        return;
       case 'list':
         inquiries.listKeys(message);
         return;
@@ -315,7 +340,7 @@ export class Shard {
     const { backend } = this.#options;
     this.#cancelWait?.();
     this.#cancelWait = undefined;
-    for (const sender of [senders, replies, streams, notices, outbox]) sender.send();
+    for (const sender of [senders, replies, streams, notices, outbox, this.#parts.remote]) sender?.send();
     if (backend.isDurable && transaction.urgency === 'optional') return transaction.commit([]);
     const writes: JournalWrite[] = [];
     for (const store of stores) store?.collect(backend.isDurable ? writes : undefined);
@@ -330,39 +355,18 @@ export class Shard {
   }
 
   #handleReport(report: Report, link: ExecutorLink): void {
-    const {
-      transaction,
-      notices,
-      executors,
-      monitor,
-      watchers,
-      reports,
-      deploys,
-      intake,
-      mailboxes,
-      machines,
-      balancer,
-    } = this.#parts;
+    const { transaction, executors, monitor, reports, deploys, intake, mailboxes, machines, balancer } =
+      this.#parts;
     switch (report.kind) {
       case 'sent':
-        // The operation may follow an input that the same code has produced.
-        mailboxes.confirm();
-        watchers.send(report.operation);
+      case 'unsent':
+        this.#handleSent(report);
         return;
       case 'sentMany':
         for (const sent of unpackReports(report.frame).reports) this.#handleReport(sent, link);
         return;
-      case 'unsent': {
-        const { operation, reason = 'rejected' } = report;
-        // The receiver's shard must keep the dead letter, because an erasure searches no other shard.
-        if (
-          operation.kind !== 'post' ||
-          placeActor(keyOf(operation), this.#options.nodes) === this.#options.node
-        )
-          notices.deadLetter(operation, reason);
-        else watchers.send(rejectedOperation(operation.machine, operation.id, operation.data));
+      case 'holderStatus':
         return;
-      }
       case 'arrived':
         intake.acceptInput(report.operation, report.activation, report.incarnation);
         return;
@@ -399,6 +403,21 @@ export class Shard {
         return;
       default:
         reports.handle(report);
+    }
+  }
+
+  #handleSent({ kind, operation, reason = 'rejected' }: SentReport): void {
+    const { mailboxes, watchers, notices } = this.#parts;
+    const { node, nodes } = this.#options;
+    if (kind === 'sent') {
+      // The operation may follow an input that the same code has produced.
+      mailboxes.confirm();
+      watchers.send(operation);
+    } else if (operation.kind !== 'post' || placeActor(keyOf(operation), nodes) === node) {
+      notices.deadLetter(operation, reason);
+    } else {
+      // The receiver's shard must keep the dead letter, because an erasure searches no other shard.
+      watchers.send(rejectedOperation(operation.machine, operation.id, operation.data));
     }
   }
 

@@ -6,7 +6,7 @@ import type { Application } from '../application/application.ts';
 import type { Resign } from '../replica-messages.ts';
 import type { ReplicatedState } from '../replicated-state.ts';
 import { applyToJournal, type JournalOperation, ReplicatedRecords } from './journal-operations.ts';
-import { type LessorInput, lessor } from './leases/lessor.ts';
+import { type Leave, type LessorInput, lessor } from './leases/lessor.ts';
 import { primary } from './primary.ts';
 import type { ProgramRunOptions } from './program-run.ts';
 
@@ -120,10 +120,13 @@ export async function programsOf(
       if (running.size === 0) done();
       else onAllStopped = done;
     });
-  const leaves = lessors.map(({ role }) => (done: () => void): void => {
-    onClosed.set(role, done);
-    inject(role, { type: 'leave' });
-  });
+  const leave = (done: () => void, drainMs: number): void => {
+    const leaves = lessors.map(({ role }) => (closed: () => void): void => {
+      onClosed.set(role, closed);
+      inject(role, { type: 'leave', drainMs } as Leave);
+    });
+    afterAll([handOver, ...leaves], done);
+  };
   return {
     hosted: {
       isWithRoles: true,
@@ -135,7 +138,16 @@ export async function programsOf(
     },
     drain: {
       graceMs: Math.max(...withPrograms.map(({ graceMs = 0 }) => graceMs)),
-      begin: (done) => afterAll([handOver, ...leaves], done),
+      quiesce(done) {
+        // A follower serves the calls of its process without its workers.
+        if (running.size === 0) leave(done, Number.POSITIVE_INFINITY);
+        else
+          afterAll(
+            Array.from(running.values(), (hosted) => hosted.quiesce.bind(hosted)),
+            done,
+          );
+      },
+      begin: (done) => leave(done, 0),
     },
     roles: Object.fromEntries([
       ...inputs.map(({ role }) => [role, primary]),

@@ -68,7 +68,7 @@ export const FAMILIES: readonly MetricFamily[] = [
   ),
   counter(
     'synod_actor_retries_total',
-    'Calls of retry (operator), supervised restarts (restart) and repetitions by withRetry (attempt)',
+    'Calls of retry (operator), supervised restarts (restart), and repetitions of failed attempts (attempt) and of interrupted steps (interruption)',
     (totals) => RETRY_KINDS.flatMap((kind) => countsOf(totals, kind, 'machine', { kind })),
   ),
   counter('synod_actor_dead_letters_total', 'Events that were not processed', (totals) =>

@@ -28,7 +28,7 @@ export async function openSystem<
       if (typeof cleanUp === 'function') afterClose(system, cleanUp as () => unknown);
       return system;
     } catch (error) {
-      await system.close();
+      await system.close({ drainMs: 0 });
       throw error;
     }
   };

@@ -79,7 +79,7 @@ async function findOrOpen<Options extends BundledOptions, System extends AnySyst
   if (isDevelopment) {
     const superseded = others.filter((other) => other.revision !== revision || other.storage === storage);
     const renamed = [...systems].filter((other) => !existsSync(other.opener));
-    for (const { system } of [...superseded, ...renamed]) await system.close();
+    for (const { system } of [...superseded, ...renamed]) await system.close({ drainMs: 0 });
   }
   const system = await openBundle(options, open);
   const shared = { opener, revision, settings, storage, evaluations: new WeakSet([evaluation]), system };

@@ -1,5 +1,6 @@
 import type { StateValue } from 'xstate';
 import { storedWaitOf } from '../../../machines/actor-system/api/responses.ts';
+import type { Attempts } from '../../../machines/actor-system/api/retry/progress.ts';
 import type { RetryProgress } from '../../../machines/actor-system/api/retry/with-retry.ts';
 import type { StepsContext } from '../../../machines/actor-system/api/steps/types.ts';
 import {
@@ -144,9 +145,10 @@ function stepsOf({ context, children = {} }: SavedMachine, waits: Waits): StepDe
       const step = isDetached && !isAhead ? { ...rest, isDetached } : rest;
       const snapshot = child === undefined ? {} : (children[child]?.snapshot ?? {});
       if (step.kind !== 'step') return { ...step, ...waitsForOf(snapshot, waits) };
-      const { retry } = snapshot as { retry?: RetryProgress };
+      const { retry, interruptions } = snapshot as Partial<Attempts>;
       return {
         attempts: retry?.attempt ?? 1,
+        ...(interruptions && { interruptions }),
         ...(retry?.lastError && { lastError: retry.lastError }),
         ...step,
       };

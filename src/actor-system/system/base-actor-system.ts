@@ -28,6 +28,7 @@ import type {
 import type { Actors, Reference } from '../references/actors.ts';
 import type { ActorBackup, BackUpOptions, Backups } from './back-up.ts';
 import type { Backend, ClientOptions } from './backend.ts';
+import { type CloseOptions, Closing } from './closing.ts';
 
 const STATUS_MS = 1000;
 
@@ -59,7 +60,7 @@ export interface ActorSystemStatus {
   }[];
 }
 
-export interface SystemOptions extends ClientOptions, ListenMetricsOptions {}
+export interface SystemOptions extends ClientOptions, ListenMetricsOptions, CloseOptions {}
 
 /** The implementation of every actor system. Its subclasses only add the ways to reach their nodes. */
 export abstract class BaseActorSystem<Module, Status>
@@ -68,21 +69,24 @@ export abstract class BaseActorSystem<Module, Status>
   readonly #backend: Backend<Status>;
   readonly #actors: Actors<Module>;
   readonly #metrics: SystemMetrics;
+  readonly #closing: Closing;
 
   protected constructor(backend: Backend<Status>, actors: Actors<Module>) {
     this.#backend = backend;
     this.#actors = actors;
+    this.#closing = new Closing(backend.group);
     this.#metrics = new SystemMetrics(actors, NodeGroup.monitoringOf(backend.group));
   }
 
   /** Opens the system on a backend, and closes the backend if that fails. */
   protected static async openOn<Module, System extends BaseActorSystem<Module, unknown>>(
     backend: Backend<unknown>,
-    { listenMetrics, ...client }: SystemOptions,
+    { listenMetrics, drainMs = 0, ...client }: SystemOptions,
     create: (actors: Actors<Module>) => System,
   ): Promise<System> {
     try {
       const system = create(await backend.open<Module>(client));
+      system.#closing.defaultDrainMs = drainMs;
       await system.#metrics.listen(listenMetrics);
       return system;
     } catch (error) {
@@ -207,12 +211,21 @@ export abstract class BaseActorSystem<Module, Status>
   }
 
   /**
-   * Closes the system, and stops the threads or nodes that run in this process. Pending calls reject with
-   * `ClosedError`. Actors get up to `closeGraceMs` to process queued events, finish promises and clean up. The data
-   * on disk is kept, and unfinished work resumes at the next start. Closing again is safe.
+   * Closes the system, and stops the threads or nodes that run in this process. It first waits for up to `drainMs` until
+   * the running steps have finished, and serves all calls meanwhile. Pending calls then reject with `ClosedError`, and
+   * actors get up to `closeGraceMs` to process queued events, finish promises and clean up. The data on disk is kept,
+   * and unfinished work resumes at the next start. Closing again is safe, and a smaller `drainMs` shortens the wait.
+   *
+   * @throws BadOptionError if an option is invalid. The system then stays open.
+   *
+   * @example
+   * process.once('SIGTERM', () => system.close({ drainMs: 600_000 }));
    */
-  close(): Promise<void> {
-    return this.#backend.group.close();
+  close(options: CloseOptions | undefined): Promise<void>;
+  /** Closes the system with its own `drainMs`. */
+  close(): Promise<void>;
+  close(options?: CloseOptions): Promise<void> {
+    return this.#closing.close(options);
   }
 
   /** Calls {@link close} at the end of an `await using` block. */

@@ -56,6 +56,7 @@ export class NodeIncarnation {
   readonly #loaded = deferred();
   readonly #running = deferred();
   readonly #closed = deferred();
+  readonly #quiesced = deferred();
   readonly #drained = deferred();
   readonly #linked = new Map<number, () => void>();
   readonly #queries = new Map<number, (response: unknown) => void>();
@@ -162,6 +163,12 @@ export class NodeIncarnation {
     return this.#draining;
   }
 
+  /** Resolves when the program has finished its running work, or the node has stopped. Call it at most once. */
+  async quiesce(): Promise<void> {
+    this.post({ type: 'quiesce' });
+    await Promise.race([this.#quiesced.promise, this.ended]);
+  }
+
   async #drain(): Promise<void> {
     this.post({ type: 'drain' });
     // The timer runs on this thread, because the node's thread may be blocked.
@@ -248,6 +255,9 @@ export class NodeIncarnation {
       }
       case 'raiseFormat':
         this.#raiseFormat(message.format, message.flag);
+        return;
+      case 'quiesced':
+        this.#quiesced.resolve();
         return;
       case 'drained':
         this.#drained.resolve();

@@ -80,6 +80,8 @@ export type HostMessage =
   | { readonly type: 'probed'; readonly threadId: number; readonly isPaused: boolean }
   /** The host is closing, so the program should start to drain. */
   | { readonly type: 'drain' }
+  /** The host is going to close. The node responds with `quiesced`. */
+  | { readonly type: 'quiesce' }
   /** Time was paused, or resumed, for all nodes. */
   | { readonly type: 'pause' }
   | { readonly type: 'resume' };
@@ -98,6 +100,7 @@ export type NodeMessage =
   | { readonly type: 'probeDebugger'; readonly threadId: number }
   /** The node blocks until the host has raised the format of the data folder, and has set and notified `flag`. */
   | { readonly type: 'raiseFormat'; readonly format: number; readonly flag: Int32Array }
+  | { readonly type: 'quiesced' }
   | { readonly type: 'drained' }
   | { readonly type: 'running' }
   /** The node became idle or busy. */

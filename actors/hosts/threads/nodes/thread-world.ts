@@ -3,7 +3,7 @@ import type { InspectionEvent } from '../../../core/inspection/inspection.ts';
 import type { NodeTraffic } from '../../../core/inspection/tally.ts';
 import type { DiskName, StateChange } from '../../../core/inspection/trace.ts';
 import { Node } from '../../../core/node.ts';
-import { loadProgram, type Program } from '../../../core/program.ts';
+import { loadProgram, type Program, quiesce } from '../../../core/program.ts';
 import { pause, type Random, seededRandom, type World } from '../../../core/world.ts';
 import type { Admission } from '../../../network/identity/local-member.ts';
 import type { NodeNetwork } from '../../../network/node-network.ts';
@@ -327,6 +327,9 @@ export class ThreadWorld implements World {
         return;
       case 'probed':
         this.#workers.noteProbed(message.threadId, message.isPaused);
+        return;
+      case 'quiesce':
+        quiesce(this.#program, () => this.sendToHost({ type: 'quiesced' }));
         return;
       case 'drain':
         this.#drain().catch((error: unknown) => this.#fail(error));

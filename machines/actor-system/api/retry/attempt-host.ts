@@ -6,6 +6,9 @@ import type { Scope } from '../scope.ts';
 /** The type of the event that carries the result of an attempt to its actor. It is stored in mailboxes. */
 export const ATTEMPT_ENDED = 'synod.retry.ended';
 
+/** The type of the event that says that a remote attempt, which it names by an `id`, is going to have no result. */
+export const ATTEMPT_LOST = 'synod.retry.lost';
+
 /** The function that was passed to `fromPromise`. */
 export type PromiseCreator = (
   args: Pick<AnyActorScope, 'self' | 'system' | 'emit'> & {
@@ -59,6 +62,12 @@ export interface AttemptHost {
    * returned function releases the permit, or withdraws the request.
    */
   acquire(actor: AnyActorRef, request: PermitRequest): Cancel;
+  /** Holds an attempt without limits back while its actor is about to move. Returns undefined if it may start now. */
+  hold?(start: () => void): Cancel | undefined;
+  /** Returns the id of a restored attempt that still runs where its actor was before. */
+  remoteIdOf?(actor: AnyActorRef, attempt: number): string | undefined;
+  /** Notes that the attempt of a step is going to run again. */
+  noteInterruption?(): void;
   /** Restarts the back-off of a restored actor by calling `schedule`, or ends it by sending `due`. */
   resumeBackOff(actor: AnyActorRef, schedule: () => void, due: EventObject): void;
   /** Returns whether the result of the actor's current attempt is stored, but has not been delivered. */

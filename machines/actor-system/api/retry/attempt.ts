@@ -75,6 +75,8 @@ export interface AttemptOptions extends AttemptCode {
   readonly input: unknown;
   readonly number: number;
   readonly isRepeat: boolean;
+  /** Called just before the code runs. */
+  readonly onStart?: () => void;
 }
 
 /** Waits for a permit, runs the promise once, and posts at most one result. */
@@ -85,6 +87,8 @@ export class Attempt {
   #release: Cancel | undefined;
   #cancelTimeout: Cancel | undefined;
   #trace: AttemptTrace | undefined;
+  /** Receives the result instead of the actor. */
+  #redirect: ((event: AttemptEnded) => void) | undefined;
   #hasEnded = false;
   #isDisposed = false;
   #isLast = false;
@@ -100,8 +104,17 @@ export class Attempt {
   }
 
   begin(): void {
-    if (isLimited(this.#options.policy)) this.#acquire();
-    else this.#run();
+    if (isLimited(this.#options.policy)) {
+      this.#acquire();
+      return;
+    }
+    this.#release = this.#options.host.hold?.(() => this.#run());
+    if (this.#release === undefined) this.#run();
+  }
+
+  /** Passes the result to `post`, so that the attempt can outlive its actor. */
+  redirect(post: (event: AttemptEnded) => void): void {
+    this.#redirect = post;
   }
 
   /** Aborts the promise, but still posts its result. */
@@ -148,7 +161,8 @@ export class Attempt {
   }
 
   #run(): void {
-    const { host, scope, number } = this.#options;
+    const { host, scope, number, onStart } = this.#options;
+    onStart?.();
     this.#trace = host.traceAttempt?.(scope.self, number);
     if (this.#trace === undefined) this.#call();
     else this.#trace.run(() => this.#call());
@@ -184,7 +198,7 @@ export class Attempt {
       resolve(
         host.call === undefined
           ? create(args)
-          : host.call(create, args, { step: name, attempt: number, refusals }),
+          : host.call(create, args, { step: name, attempt: number, owner: this, refusals }),
       ),
     ).then(
       (output) => {
@@ -259,13 +273,9 @@ export class Attempt {
     const stored =
       result.kind === 'error' && toStored ? { ...result, error: toStored.error(result.error) } : result;
     const doubt = toStored && this.#isInDoubt && result.kind !== 'done' && { isInDoubt: true };
-    host.post(scope.self, {
-      type: ATTEMPT_ENDED,
-      key,
-      attempt: number,
-      result: stored,
-      ...doubt,
-    } as AttemptEnded);
+    const event = { type: ATTEMPT_ENDED, key, attempt: number, result: stored, ...doubt } as AttemptEnded;
+    if (this.#redirect === undefined) host.post(scope.self, event);
+    else this.#redirect(event);
   }
 }
 

@@ -24,6 +24,9 @@ export type Attempts = PromiseSnapshot<unknown, unknown> & {
   readonly hasResult?: true;
   /** See `AttemptEnded`. Any attempt so far counts. */
   readonly isInDoubt?: true;
+  /** For a step, the number of the attempt that has started, and has not been counted among the `interruptions`. */
+  readonly started?: number | undefined;
+  readonly interruptions?: number;
 };
 
 /** The event that ends a back-off. It is stored with the timer, whose id is its type. */

@@ -52,6 +52,10 @@ export class Quota<Ticket extends Waiter> {
     this.#noteWaiters(1);
   }
 
+  isHeldBy(ticket: Ticket): boolean {
+    return this.#holding.has(ticket);
+  }
+
   /** Gives a ticket a permit, whatever its limits. */
   hold(ticket: Ticket): void {
     this.#noteWaiters(-Number(this.#waiting.delete(ticket)));

@@ -11,7 +11,7 @@ import type { StoredStep } from './types.ts';
 /** What is stored about the end of a step. */
 export type Ending = Pick<
   StoredStep,
-  'status' | 'output' | 'error' | 'idempotencyKey' | 'attempts' | 'lastError'
+  'status' | 'output' | 'error' | 'idempotencyKey' | 'attempts' | 'interruptions' | 'lastError'
 >;
 
 /**

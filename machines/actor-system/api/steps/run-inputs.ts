@@ -114,15 +114,14 @@ export class RunInputs {
     const { execution } = this.#progress;
     const step = log.get(key)!;
     const child = children.get(step.child!);
-    const { status, retry, isInDoubt }: Partial<Attempts> = child?.getSnapshot() ?? {};
+    const { status, retry, isInDoubt, interruptions }: Partial<Attempts> = child?.getSnapshot() ?? {};
     const hasFailed = result.status === 'error';
     if (hasFailed && !children.isInterrupted(step.child!)) callees.keep(key, execution.waiting.get(key));
     const keyed = hasFailed && retry && { idempotencyKey: step.idempotencyKey ?? idempotencyKey(child!) };
     const retried = retry && retry.attempt > 1 && { attempts: retry.attempt, lastError: retry.lastError! };
+    const ending = { ...result, ...retried, ...keyed, ...(interruptions && { interruptions }) };
     // The result of a child that is done may have been too large.
-    if (
-      !this.#cancellation.withholds(key, { ...result, ...retried, ...keyed }, isInDoubt ?? status === 'done')
-    )
-      execution.store(key, { ...result, endedAt: nowMs(), ...retried, ...keyed });
+    if (!this.#cancellation.withholds(key, ending, isInDoubt ?? status === 'done'))
+      execution.store(key, { ...ending, endedAt: nowMs() });
   }
 }

@@ -347,6 +347,8 @@ export interface StoredStep extends StepName {
   readonly isInterrupted?: true;
   /** The number of attempts of a finished step, if there were several. */
   readonly attempts?: number;
+  /** How often an attempt of the step was repeated because a crash, a close or a failure of its actor had interrupted it. */
+  readonly interruptions?: number;
   /** Describes the error of the last attempt that failed, if the step had several attempts. */
   readonly lastError?: AttemptError;
   /**

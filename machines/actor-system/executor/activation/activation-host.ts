@@ -35,6 +35,8 @@ export interface ActivationHost extends Outgoing, MonitorHost, SnapshotServices 
   readonly alarm: Alarm;
   /** See `TaskFrame`. */
   readonly withheld: readonly StoredFeature[] | undefined;
+  /** Returns whether an activation must start no further attempt without a permit. */
+  holdsAttempts(activation: number): boolean;
   machineNamed(name: string): MachineEntry | undefined;
   /** Runs code that strands the actor, instead of failing it, if the code hangs or crashes the thread. */
   adapt<Result>(activation: number, run: () => Result): Result;

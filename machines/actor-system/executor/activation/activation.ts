@@ -20,6 +20,8 @@ import type { InputOperation } from '../../messages/operations/input.ts';
 import { type MachineOperation, withTrace } from '../../messages/operations.ts';
 import { stateTextOf } from '../../messages/summary.ts';
 import type { TraceContext } from '../../messages/trace-context.ts';
+import { isPendingPromise, stepOf } from '../definitions/logic-kinds.ts';
+import { someRunning } from '../instance/children.ts';
 import { EmitRecorder } from '../instance/emit-recorder.ts';
 import type { Delivery, Input, StepMode } from '../instance/family.ts';
 import { Instance, type InstanceOptions } from '../instance/instance.ts';
@@ -109,12 +111,15 @@ export class Activation extends InstanceServices implements InstanceOptions {
     return this.#instance?.hasActiveChildren === true;
   }
 
-  /** Whether a promise is pending anywhere in the actor, or its outcome is about to be processed. */
-  get hasRunningPromises(): boolean {
-    if (this.#instance === undefined) return false;
-    if (this.#isPaused) return this.#instance.hasUnfinishedPromises;
-    const hasOutcome = this.#arrived?.some((input) => 'event' in input && isOutcome(input.event));
-    return hasOutcome === true || this.#instance.hasRunningPromises;
+  /** Returns whether a promise is pending anywhere in the actor, or its outcome is about to be processed. */
+  isBusy(ignoresSteps: boolean): boolean {
+    const instance = this.#instance;
+    if (instance === undefined) return false;
+    if (!this.#isPaused && this.#arrived?.some((input) => 'event' in input && isOutcome(input.event)))
+      return true;
+    const isAwaited = (child: AnyActorRef): boolean =>
+      instance.hasResult(child) ? !this.#isPaused : !(ignoresSteps && stepOf(child));
+    return someRunning(instance.root, (child) => isPendingPromise(child) && isAwaited(child));
   }
 
   /** The trace of the current or last step. */
@@ -244,6 +249,36 @@ export class Activation extends InstanceServices implements InstanceOptions {
     if (!this.#isPaused) this.#instance?.grant(ticket);
   }
 
+  startHeldAttempts(): void {
+    if (!this.#isPaused && !this.isCancelQueued) this.#instance?.attempts?.startHeld();
+  }
+
+  /** Stores which attempts have started between steps, as on a permit, so that their repetitions can be counted. */
+  saveStarts(): void {
+    try {
+      const snapshot = this.#snapshots.pack(this.#monitor.tracer.save(this.#instance!.save()));
+      this.host.report({ kind: 'saved', activation: this.number, snapshot });
+    } catch {
+      // Asynchronous code has made the context unstorable, and the last snapshot is still valid.
+    }
+  }
+
+  /** Ends the spans of the children, which continue elsewhere. */
+  suspendTraces(): void {
+    this.#monitor.tracer.release();
+  }
+
+  /**
+   * Returns the operation with which an input passes through the mailbox.
+   * @throws Error if its event cannot be stored.
+   */
+  operationOf(input: Input): InputOperation {
+    return withTrace(
+      operationOfInput(this.key, input, this.host),
+      this.#monitor.tracer.traceOfArrived(input),
+    );
+  }
+
   setPaused(isPaused: boolean): void {
     this.#isPaused = isPaused;
     this.#reportPause();
@@ -356,10 +391,7 @@ export class Activation extends InstanceServices implements InstanceOptions {
     }
     let operation: InputOperation;
     try {
-      operation = withTrace(
-        operationOfInput(this.key, input, this.host),
-        this.#monitor.tracer.traceOfArrived(input),
-      );
+      operation = this.operationOf(input);
     } catch (error) {
       this.failed(error);
       return;
@@ -569,6 +601,7 @@ export class Activation extends InstanceServices implements InstanceOptions {
     const capacity = instance.functions?.root?.capacity;
     if (capacity !== undefined) state = { ...state, capacity, isFull: this.isFull };
     if (isCancelled(instance.snapshot)) state = { ...state, isCancelled: true };
+    if (this.remote !== undefined) state = { ...state, remote: instance.attempts!.remote };
     if (kind !== 'loaded') instance.endStep();
     this.isAdapting = false;
     this.isFull = false;

@@ -39,6 +39,7 @@ export class InstanceServices {
   /** See `DeliverTask.isRepeat`. Any load may be one. */
   isRepeat = true;
   readonly unstarted: ReadonlySet<string> | undefined;
+  readonly remote: Load['remote'];
   readonly #refusal: Load['refusal'];
   /** Whether the current step tries new code on a function, and whether a function had no room for its event. */
   protected isAdapting = false;
@@ -52,6 +53,7 @@ export class InstanceServices {
     this.#refusal = load.refusal;
     this.isCancelQueued = load.isCancelQueued === true;
     this.unstarted = load.unstarted && new Set(load.unstarted);
+    this.remote = load.remote;
     this.number = number;
     this.key = key;
     this.incarnation = incarnation;
@@ -89,6 +91,14 @@ export class InstanceServices {
 
   attemptStarted(ticket: string): void {
     this.host.report({ kind: 'started', activation: this.number, ticket });
+  }
+
+  get holdsAttempts(): boolean {
+    return this.host.holdsAttempts(this.number);
+  }
+
+  attemptInterrupted(): void {
+    this.host.totals.increment('interruption', machineOf(this.key));
   }
 
   attemptFailed(error: unknown, attempt: FailedAttempt): void {

@@ -1,8 +1,10 @@
 import type { AnyActorLogic, AnyActorRef, AnyMachineSnapshot, AnyStateMachine } from 'xstate';
 import { logicOf } from '../../../../actors/xstate/actors.ts';
+import { isChildReference } from '../../../../actors/xstate/child-reference.ts';
 import { createActor, fromPromise } from '../../../../actors/xstate/library.ts';
 import { isMachine } from '../../../../actors/xstate/machines.ts';
 import { waitingAddressOf } from '../../api/responses.ts';
+import type { StepAttempts } from '../../api/steps/work/step-attempts.ts';
 
 // XState does not label its kinds of logic, so these functions infer them.
 
@@ -44,7 +46,17 @@ export function saysIdle(child: AnyActorRef): boolean {
 
 /** Returns whether an active child is a promise, or runs an attempt of `withRetry`. */
 export function isPendingPromise(child: AnyActorRef): boolean {
-  return isPromise(child) || partsOf(child).isIdle?.(child) === false;
+  return isPromise(child) || runsAttempt(child);
+}
+
+/** Returns whether an active child is a step or has `withRetry`, and has started an attempt. */
+export function runsAttempt(child: AnyActorRef): boolean {
+  return partsOf(child).isIdle?.(child) === false;
+}
+
+/** Returns the attempts of a child that is a step of a function. */
+export function stepOf(child: AnyActorRef): StepAttempts | undefined {
+  return isChildReference(child) ? (child as unknown as StepAttempts) : undefined;
 }
 
 const PROMISE_START = String(fromPromise(async () => {}).start);

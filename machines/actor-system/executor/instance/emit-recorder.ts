@@ -68,6 +68,8 @@ export class EmitRecorder {
   readonly #options: EmitRecorderOptions;
   readonly #inStep = new EmitBuffer();
   readonly #betweenSteps = new EmitBuffer();
+  /** Receives the events of each step whose attempt outlives the instance. */
+  #detached: Map<AnyActorRef, (event: PackedEmit) => void> | undefined;
   #attached = 0;
   #unconfirmedBytes = 0;
   #isStopped = false;
@@ -85,16 +87,26 @@ export class EmitRecorder {
   attach(actor: AnyActorRef, members: Members): void {
     const ordinal = ++this.#attached;
     observeEmits(actor, (event) => {
+      const keep = this.#detached?.get(actor);
+      if (keep !== undefined) return keep(this.#pack(event, actor, ordinal));
       // A promise may keep running after it was aborted. Other logic can emit in the step that ends it.
       if (this.#isStopped || (hasEnded(actor) && (!members.isInStep || isPromise(actor)))) return;
-      if (typeof event?.type !== 'string')
-        throw new TypeError('an emitted event must be an object with a `type`');
-      const run = this.#runOf(actor, ordinal);
       const { eventsMax } = this.#recording;
       const buffer = members.isInStep ? this.#inStep : this.#betweenSteps;
-      buffer.add({ data: this.#options.pack(event), source: sourceOf(actor), run }, eventsMax);
+      buffer.add(this.#pack(event, actor, ordinal), eventsMax);
       if (!members.isInStep) this.#options.emittedBetweenSteps(buffer.events.length >= eventsMax / 4);
     });
+  }
+
+  /** Returns a buffer for the further events of a step, including those after {@link stop}. */
+  detach(step: AnyActorRef, emitted: () => void): { take(): EmitBatch | undefined } {
+    const buffer = new EmitBuffer();
+    this.#detached ??= new Map();
+    this.#detached.set(step, (event) => {
+      buffer.add(event, this.#recording.eventsMax);
+      emitted();
+    });
+    return buffer;
   }
 
   /** Call it only if the step is not rolled back. */
@@ -116,6 +128,12 @@ export class EmitRecorder {
 
   stop(): void {
     this.#isStopped = true;
+  }
+
+  #pack(event: EventObject, actor: AnyActorRef, ordinal: number): PackedEmit {
+    if (typeof event?.type !== 'string')
+      throw new TypeError('an emitted event must be an object with a `type`');
+    return { data: this.#options.pack(event), source: sourceOf(actor), run: this.#runOf(actor, ordinal) };
   }
 
   #runOf(actor: AnyActorRef, ordinal: number): string {

@@ -29,7 +29,14 @@ import {
 } from '../../messages/child-events.ts';
 import type { Load, StoredResult } from '../../messages/executor-messages.ts';
 import { outcomeCause } from '../../messages/executor-messages.ts';
-import { isIdle, isMachineSnapshot, isPromise, isTask, runsOnStart } from '../definitions/logic-kinds.ts';
+import {
+  isIdle,
+  isMachineSnapshot,
+  isPromise,
+  isTask,
+  runsOnStart,
+  stepOf,
+} from '../definitions/logic-kinds.ts';
 import { Addresses } from './addresses.ts';
 import { ChildNumbers } from './child-numbers.ts';
 import { ChildTable } from './child-table.ts';
@@ -202,6 +209,10 @@ export class Family implements ActorHost {
     return this.#childTable?.knownNumberOf(child);
   }
 
+  childNumbered(number: number): AnyActorRef | undefined {
+    return this.#childTable?.childNumbered(number);
+  }
+
   hasResult(child: AnyActorRef): boolean {
     return this.#childTable?.hasResult(child) === true;
   }
@@ -284,7 +295,8 @@ export class Family implements ActorHost {
     input: Extract<Input, { event: unknown }>,
   ): { receiver: AnyActorRef; event: EventObject } | undefined {
     if (input.child !== undefined) this.#children.countQueued(input.child, -1);
-    const receiver = input.between?.receiver ?? this.receiverAt(input.path);
+    const receiver =
+      input.between?.receiver ?? this.#stepNumbered(input.receiver) ?? this.receiverAt(input.path);
     if (receiver === undefined || hasEnded(receiver)) return undefined;
     if (input.receiver !== undefined && input.receiver !== this.knownNumberOf(receiver)) return undefined;
     if (isLastResult(input.event) && isPromise(receiver)) {
@@ -508,6 +520,12 @@ export class Family implements ActorHost {
       !isPromise(child) && child.getSnapshot().retry?.attempt === result.attempt,
     );
     return true;
+  }
+
+  /** The result of a remote attempt may have a path from before several deploys. */
+  #stepNumbered(number: number | undefined): AnyActorRef | undefined {
+    const child = number === undefined ? undefined : this.childNumbered(number);
+    return child && stepOf(child)?.ref;
   }
 
   #childNumbered(parent: AnyActorRef, number: number | undefined): AnyActorRef | undefined {

@@ -12,10 +12,11 @@ import type {
 import { resolveIn, type Scope } from '../../api/scope.ts';
 import type { ActorKey } from '../../messages/addresses.ts';
 import { machineOf } from '../../messages/addresses.ts';
-import { type Claim, ticketOf } from '../../messages/executor-messages.ts';
+import { type Claim, type Load, type State, ticketOf } from '../../messages/executor-messages.ts';
 import { hasRate } from '../../messages/quota-messages.ts';
+import { stepOf } from '../definitions/logic-kinds.ts';
 import type { LogicLocator } from '../definitions/logic-locator.ts';
-import { staticPathOf } from './children.ts';
+import { hasEnded, staticPathOf } from './children.ts';
 import type { Family, Input } from './family.ts';
 import type { Interception } from './interception.ts';
 
@@ -28,6 +29,10 @@ export interface InstanceAttemptsOptions {
   /** See `DeliverTask.isRepeat` and `Load.unstarted`. */
   readonly isRepeat?: boolean;
   readonly unstarted?: ReadonlySet<string> | undefined;
+  readonly remote?: Load['remote'];
+  /** Whether attempts without limits must wait, because the actor is about to move. */
+  readonly holdsAttempts?: boolean;
+  attemptInterrupted?(): void;
   arrived(input: Input): void;
   /** Called after an attempt with a rate has started. */
   attemptStarted?(ticket: string): void;
@@ -53,10 +58,49 @@ export class InstanceAttempts implements AttemptHost {
   readonly #options: InstanceAttemptsOptions;
   readonly #family: Family;
   readonly #requests = new Map<string, Request>();
+  /** The ids of the remote attempts by their tickets. */
+  readonly #remoteIds: ReadonlyMap<string, string> | undefined;
+  #held: Set<() => void> | undefined;
 
   constructor(options: InstanceAttemptsOptions, family: Family) {
     this.#options = options;
     this.#family = family;
+    this.#remoteIds =
+      options.remote &&
+      new Map(options.remote.map(({ id, child, attempt }) => [ticketOf(child, attempt), id]));
+  }
+
+  /** The remote attempts for which a step is still waiting. */
+  get remote(): State['remote'] {
+    return this.#options.remote?.flatMap(({ id, child: number }) => {
+      const child = this.#family.childNumbered(number);
+      const step = child === undefined || hasEnded(child) ? undefined : stepOf(child);
+      return step?.remoteId === id ? [{ id, isInterrupted: step.isInterrupted }] : [];
+    });
+  }
+
+  /** Whether an attempt is held or remote. The actor must then be stored as due, or nothing might start that attempt. */
+  get hasPending(): boolean {
+    return Boolean(this.#held?.size || this.remote?.length);
+  }
+
+  remoteIdOf(child: AnyActorRef, attempt: number): string | undefined {
+    return this.#remoteIds?.get(ticketOf(this.#family.numberOf(child), attempt));
+  }
+
+  hold(start: () => void): Cancel | undefined {
+    if (!this.#options.holdsAttempts) return undefined;
+    this.#held = (this.#held ?? new Set()).add(start);
+    return () => void this.#held!.delete(start);
+  }
+
+  startHeld(): void {
+    for (const start of this.#held ?? []) if (this.#held!.delete(start)) start();
+  }
+
+  noteInterruption(): void {
+    this.#family.hasChanged = true;
+    this.#options.attemptInterrupted?.();
   }
 
   /** The attempts that hold a permit or are waiting for one, or undefined if there are none. */

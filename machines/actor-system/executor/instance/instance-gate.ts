@@ -5,7 +5,6 @@ import { type Outgoing, RemoteActor, referenceTo } from '../../api/remote-actor.
 import type { Schedule } from '../../api/schedule.ts';
 import type { SavedInstance } from '../../data/saved-machine.ts';
 import { invocationPath } from '../../messages/addresses.ts';
-import type { Claim } from '../../messages/executor-messages.ts';
 import { staticPathOf } from './children.ts';
 import type { Family, FamilyOptions } from './family.ts';
 import { InstanceAttempts, type InstanceAttemptsOptions } from './instance-attempts.ts';
@@ -46,8 +45,9 @@ export class InstanceGate implements EventGate {
     return this.usedFunctions;
   }
 
-  get claims(): Claim[] | undefined {
-    return this.#attempts?.claims;
+  /** Undefined while the instance has had no attempt. */
+  get usedAttempts(): InstanceAttempts | undefined {
+    return this.#options.remote === undefined ? this.#attempts : this.attempts;
   }
 
   attach(root: AnyActorRef): void {

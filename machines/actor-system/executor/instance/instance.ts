@@ -15,11 +15,12 @@ import type { ChildPath } from '../../messages/addresses.ts';
 import { idOf } from '../../messages/addresses.ts';
 import type { Claim, Reservation } from '../../messages/executor-messages.ts';
 import { timerCause } from '../../messages/executor-messages.ts';
-import { isPendingPromise } from '../definitions/logic-kinds.ts';
+import { isPendingPromise, runsAttempt } from '../definitions/logic-kinds.ts';
 import type { CatchUp } from '../reconcile/plan.ts';
 import { catchUp } from './catch-up.ts';
-import { hasEnded, someRunning, stopDescendantsOf } from './children.ts';
+import { descendantsOf, hasEnded, someRunning, stopDescendantsOf } from './children.ts';
 import { Family, type FamilyStart, type Input, type StepMode } from './family.ts';
+import type { InstanceAttempts } from './instance-attempts.ts';
 import type { InstanceFunctions } from './instance-functions.ts';
 import { type GateOptions, InstanceGate } from './instance-gate.ts';
 import { InstanceSaver, type InstanceSaverOptions, type Unsaved } from './instance-saver.ts';
@@ -123,7 +124,31 @@ export class Instance {
   }
 
   get isIdle(): boolean {
-    return this.#family.isIdle && !this.functions?.hasHeld;
+    return this.#family.isIdle && !this.functions?.hasHeld && !this.attempts?.hasPending;
+  }
+
+  /** Whether stopping the instance would abort code of its children. */
+  get hasRunningCode(): boolean {
+    return !this.#family.isIdle;
+  }
+
+  get attempts(): InstanceAttempts | undefined {
+    return this.#gate.usedAttempts;
+  }
+
+  /** The children whose attempt has started, and has no result yet. */
+  get runningAttempts(): AnyActorRef[] {
+    return [...descendantsOf(this.#root)].filter(
+      (child) => !hasEnded(child) && runsAttempt(child) && !this.hasResult(child),
+    );
+  }
+
+  hasResult(child: AnyActorRef): boolean {
+    return this.#family.hasResult(child);
+  }
+
+  pathOf(child: AnyActorRef): ChildPath {
+    return this.#family.addresses.pathOf(child);
   }
 
   get unsaved(): Unsaved | undefined {
@@ -302,7 +327,7 @@ export class Instance {
   }
 
   get claims(): Claim[] | undefined {
-    return this.#gate.claims;
+    return this.attempts?.claims;
   }
 
   get runningClaims(): Claim[] | undefined {

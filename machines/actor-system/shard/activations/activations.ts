@@ -17,12 +17,14 @@ import { LoadHazards } from './load-hazards.ts';
 import { Loads } from './loads.ts';
 import { sendersIn, settledIn } from './queued-inputs.ts';
 import type { RecordingFor } from './recordings.ts';
+import type { RemoteAttempts } from './remote-attempts.ts';
 
 const THROTTLE_CHECK_MS = 100;
 
 interface ActivationsOptions {
   readonly executors: Executors;
   readonly limiter: Limiter;
+  readonly remote: RemoteAttempts | undefined;
   readonly replies: Replies;
   readonly streams: Streams;
   readonly probation: Probation | undefined;
@@ -55,6 +57,7 @@ export class Activations {
   noteState(actor: ManagedActor): void {
     this.loads.delete(actor);
     this.#options.limiter.noteState(actor);
+    this.#options.remote?.noteState(actor);
   }
 
   activate(actor: ManagedActor): void {
@@ -73,6 +76,7 @@ export class Activations {
     this.loads.add(actor);
     const isObserved = streams.isObserved(name);
     const refusal = this.hazards.refusalFor(actor);
+    const remote = this.#options.remote?.forLoad(actor);
     const load = {
       key,
       incarnation,
@@ -86,6 +90,7 @@ export class Activations {
       isObserved,
       mailboxMax: this.#options.mailboxMax,
       ...(actor.isCancelQueued && { isCancelQueued: true }),
+      ...(remote && { remote }),
       ...(refusal && { refusal }),
       ...(actor.savesEachStep && { savesEachStep: true }),
       ...(probation?.isActive && { reportsPromises: true }),
@@ -104,6 +109,13 @@ export class Activations {
     this.#options.executors.assign(key, { kind: 'unload', activation, sequence: NO_ENTRY });
     this.#byActivation.delete(activation);
     actor.activation = undefined;
+  }
+
+  /** Notes that a caller waits for the result of an actor. That caller may be a step for which a closing process is waiting. */
+  noteAwaited({ key, activation }: ManagedActor): void {
+    const { executors } = this.#options;
+    if (executors.closing === 'quiescing' && activation !== undefined)
+      executors.assign(key, { kind: 'exempt', activation, sequence: NO_ENTRY });
   }
 
   sendReceipt({ key }: ManagedActor, activation: number): void {

@@ -154,6 +154,7 @@ export class Intake {
     // Wake-ups from the journal skip actors that are in memory, so load this actor even if the operation does
     // not need it.
     if (actor !== undefined && result !== 'pending') runner.advance(actor);
+    if (actor !== undefined && awaitsResult(operation)) parts.activations.noteAwaited(actor);
     return result;
   }
 
@@ -279,4 +280,10 @@ export class Intake {
     this.#options.runner.reject(actor, operation, reason);
     return reason;
   }
+}
+
+/** Returns whether the caller of an operation waits for more than its processing. */
+function awaitsResult(operation: Operation): boolean {
+  if (operation.kind === 'keyed') return operation.awaits === 'response';
+  return operation.kind === 'subscribe' || (operation.kind === 'ask' && operation.wantsResponse === true);
 }

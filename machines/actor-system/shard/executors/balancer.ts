@@ -99,7 +99,7 @@ export class Balancer {
     });
     pool.listen({
       joined: (worker) => defer(() => this.#add(worker)),
-      leaving: (worker) => defer(() => this.#noteLeaving(this.#memberOf(worker))),
+      leaving: (worker, drainMs = 0) => defer(() => this.#noteLeaving(this.#memberOf(worker), drainMs)),
       left: (worker) => defer(() => this.#remove(this.#memberOf(worker))),
     });
   }
@@ -212,13 +212,20 @@ export class Balancer {
     if (!isDrained) this.#describe(link);
   }
 
-  #noteLeaving(member: Member): void {
+  #noteLeaving(member: Member, drainMs: number): void {
     const { executors, clock } = this.#options;
     const { worker, link } = member;
     member.isLeaving = true;
     if (member.isDrained) worker.release();
+    else if (member.drain !== undefined) member.drain.updateLimit(clock.now() + worker.graceMs / 2);
     else if (!worker.isLocal)
-      member.drain = new Drain([link], { executors, clock, graceMs: worker.graceMs, hasCallers: true });
+      member.drain = new Drain([link], {
+        executors,
+        clock,
+        graceMs: worker.graceMs,
+        drainMs,
+        hasCallers: true,
+      });
     this.#isPlanDue = true;
   }
 

@@ -19,6 +19,8 @@ export interface ExecutorLink {
   notified: number;
   /** Whether to keep the tasks back. */
   isPaused: boolean;
+  /** Whether the executor must start no further attempt. */
+  isHeld?: boolean;
 }
 
 /** A group of actors that always run on the same executor. */
@@ -54,6 +56,10 @@ export class Executors {
   readonly links: Set<ExecutorLink> = new Set();
   readonly partitions: readonly Partition[];
   readonly run: number;
+  /** Set once the shard's own host is closing, which holds all executors. See `Shard.quiesce` and `Shard.drain`. */
+  closing: 'quiescing' | 'draining' | undefined;
+  /** Increases whenever {@link isHeld} may have changed. */
+  holdChanges = 0;
   readonly #listener: ExecutorsListener;
   readonly #defer: Defer;
   readonly #level: DataLevel;
@@ -94,19 +100,33 @@ export class Executors {
       },
       ended: (end) =>
         this.#defer(() => {
-          link.tasks = [];
+          link.tasks = link.isHeld ? [{ kind: 'hold' }] : [];
           link.awaited = 0;
           link.notified = 0;
           this.#listener.ended(end, link);
         }),
     });
     this.links.add(link);
+    if (this.closing !== undefined) this.hold(link);
     return link;
   }
 
   disconnect(link: ExecutorLink): void {
     link.worker.listen(undefined);
     this.links.delete(link);
+  }
+
+  hold(link: ExecutorLink): void {
+    link.isHeld = true;
+    link.tasks.push({ kind: 'hold' });
+    this.holdChanges += 1;
+  }
+
+  /** Returns whether an actor must start no further attempt. */
+  isHeld(key: ActorKey): boolean {
+    return (
+      this.holdChanges > 0 && (this.closing !== undefined || this.partitionOf(key).link?.isHeld === true)
+    );
   }
 
   partitionOf(key: ActorKey): Partition {
@@ -116,6 +136,7 @@ export class Executors {
   /** Directs the tasks of a partition to an executor, starting with the held ones, or holds them from now on. */
   route(number: number, link: ExecutorLink | undefined): void {
     const partition = this.partitions[number]!;
+    if (partition.link?.isHeld || link?.isHeld) this.holdChanges += 1;
     partition.link = link;
     if (link !== undefined) for (const task of partition.held.splice(0)) link.tasks.push(task);
   }
@@ -164,9 +185,9 @@ export class Executors {
   }
 
   /** Asks an executor to finish its tasks and stop its actors. The executor responds with `drained`. */
-  drain(link: ExecutorLink, withinMs: number): void {
+  drain(link: ExecutorLink, withinMs: number, detaches: boolean): void {
     if (link.isPaused) link.tasks = [];
-    link.tasks.push({ kind: 'drain', withinMs });
+    link.tasks.push({ kind: 'drain', withinMs, detaches });
     this.sendTo(link);
   }
 

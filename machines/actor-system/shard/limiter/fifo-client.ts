@@ -60,7 +60,8 @@ export class FifoClient implements PermitClient {
   acquire(request: PermitRequest): void {
     const { total, priority } = request.limits;
     const coordinator = coordinatorOf(total?.pool ?? request.semaphore, this.#options.nodes);
-    const ticket: Ticket = { number: ++this.#lastTicket, request, coordinator, state: 'waiting' };
+    const state = request.state === 'sent' ? 'started' : 'waiting';
+    const ticket: Ticket = { number: ++this.#lastTicket, request, coordinator, state };
     this.#byNumber.set(ticket.number, ticket);
     this.#byRequest.set(request, ticket);
     const isNew = (total ?? priority) !== undefined;

@@ -34,6 +34,8 @@ export class FifoCoordinator {
   readonly #semaphores = new Map<string, Semaphore>();
   /** By shard and number. */
   readonly #tickets = new Map<string, Map<number, Ticket>>();
+  /** By shard, the permits of its earlier runs. Their attempts may have outlived those runs. */
+  readonly #inherited = new Map<string, Ticket[]>();
   readonly #changed = new Set<Semaphore>();
   /** The semaphores whose windows are being loaded. */
   readonly #loading = new Set<Semaphore>();
@@ -64,22 +66,27 @@ export class FifoCoordinator {
 
   receive(node: string, note: QuotaNote): void {
     if (note.kind === 'complete') {
+      for (const ticket of this.#inherited.get(node)?.splice(0) ?? []) this.#close(ticket);
       if (this.#awaited.delete(node) && this.isRecovered) this.#rates.begin();
     } else if (note.kind === 'opened') {
       this.#open(node, note);
     } else {
       const ticket = this.#tickets.get(node)!.get(note.ticket)!;
       if (note.kind === 'started') this.#noteStart(ticket);
-      else this.#close(ticket);
+      else if (this.#tickets.get(node)!.delete(note.ticket)) this.#close(ticket);
     }
   }
 
-  /** Removes the tickets of a shard that has restarted. It may have used each permit that it was granted. */
+  /** Removes the waiters of a shard that has restarted. It may have used each permit, and keeps them until it has listed its tickets. */
   forget(node: string): void {
+    const inherited = this.#inherited.get(node) ?? [];
+    this.#inherited.set(node, inherited);
     for (const ticket of this.#tickets.get(node)?.values() ?? []) {
       this.#noteStart(ticket);
-      this.#close(ticket);
+      if (ticket.semaphore.queue.isHeldBy(ticket)) inherited.push(ticket);
+      else this.#close(ticket);
     }
+    this.#tickets.delete(node);
   }
 
   /** Grants the free permits of the semaphores that have changed. Called on every turn. */
@@ -160,9 +167,7 @@ export class FifoCoordinator {
   }
 
   #close(ticket: Ticket): void {
-    const { node, number, semaphore } = ticket;
-    this.#tickets.get(node)!.delete(number);
-    semaphore.queue.remove(ticket);
+    ticket.semaphore.queue.remove(ticket);
     this.#noteChanged(ticket);
   }
 

@@ -27,6 +27,9 @@ interface Claimant {
   cancelAlarm?: Cancel;
 }
 
+/** The permit of a remote attempt, as it is stored. */
+export type HeldPermit = Pick<PermitRequest, 'semaphore' | 'limits' | 'sinceMs'>;
+
 /** How the limiter reaches the actors that are not loaded. */
 export interface EvictedActors {
   /** Loads an actor if it is evicted, and returns it unless its records must be read first. */
@@ -54,7 +57,7 @@ interface LimiterOptions extends Omit<ProtocolOptions, 'persist'> {
  *   serves the shards round-robin. Earlier releases use this protocol for such logic, and the protocols share no
  *   permits, so changing it would allow twice the limit during a rolling deploy.
  *
- * Permits are not stored, so none can leak in a crash or a failover. Instead, an actor with claims is stored as
+ * Only the permits of remote attempts are stored, so none can leak in a crash. Instead, an actor with claims is stored as
  * overdue since it began to wait. The next run of the shard makes its requests again from a `StoredWaiter`, or else
  * loads the actor, which then reports its claims. Each run has a higher epoch, which invalidates the messages of earlier
  * runs. A protocol stores its epoch on first use, so a system without limits stores nothing.
@@ -67,6 +70,9 @@ export class Limiter {
   readonly #stored: StoredWaiters;
   readonly #writes: JournalWrite[] = [];
   readonly #claimants = new Map<string, Claimant>();
+  /** The permits of remote attempts, by actor and ticket. */
+  readonly #adopted = new Map<string, Map<string, HeldPermit>>();
+  #holdChanges = 0;
   #hasStoredWaiters = false;
   #arrivalMs = 0;
 
@@ -135,12 +141,40 @@ export class Limiter {
     return this.#claimants.get(name)?.requests.every(isWaiting) === false;
   }
 
+  permitOf({ name }: ManagedActor, ticket: string): HeldPermit | undefined {
+    const request = this.#claimants.get(name)?.requests.find((other) => other.ticket === ticket);
+    return request && { semaphore: request.semaphore, limits: request.limits, sinceMs: request.sinceMs };
+  }
+
+  /** Holds the permit of an attempt that an earlier run has started. Call it before the first {@link grant}. */
+  adopt(key: ActorKey, ticket: string, permit: HeldPermit): Cancel {
+    const [name, client] = [uniqueName(key), this.#fifo];
+    const request: PermitRequest = {
+      ...permit,
+      key,
+      ticket,
+      client,
+      isResumed: true,
+      isRepeat: true,
+      state: 'sent',
+    };
+    const permits = (this.#adopted.get(name) ?? new Map()).set(ticket, permit);
+    this.#adopted.set(name, permits);
+    client.acquire(request);
+    return () => {
+      release(request);
+      permits.delete(ticket);
+      if (permits.size === 0) this.#adopted.delete(name);
+    };
+  }
+
   /** Replaces an actor's claims with those that its executor reported. Returns the due time to store. */
   update(
     actor: ManagedActor,
     claims: readonly Claim[] | undefined,
     dueMs: number | undefined,
   ): number | undefined {
+    this.#followHolds();
     const { requests: earlier = [], isStored } = this.#claimants.get(actor.name) ?? {};
     const added = new Map(claims?.map((claim) => [claim.ticket, claim]));
     const isCurrent = (request: PermitRequest): boolean => {
@@ -160,7 +194,8 @@ export class Limiter {
     const loadedMs = actor.state === 'loading' ? actor.record!.dueMs || undefined : undefined;
     for (const claim of added.values()) {
       const storedMs = isStored ? earlier.find(({ ticket }) => ticket === claim.ticket)?.sinceMs : undefined;
-      const sinceMs = storedMs ?? (loadedMs && loadedMs + requests.length * ARRIVAL_MS);
+      const adoptedMs = this.#adopted.get(actor.name)?.get(claim.ticket)?.sinceMs;
+      const sinceMs = adoptedMs ?? storedMs ?? (loadedMs && loadedMs + requests.length * ARRIVAL_MS);
       const client = claim.quota === undefined ? this.#counting : this.#fifo;
       requests.push(
         this.#acquire({ ...requestedBy(claim), key: actor.key, client }, sinceMs, claim.isRepeat === true),
@@ -214,6 +249,7 @@ export class Limiter {
   /** Grants the free permits. */
   grant(actors: EvictedActors): void {
     const fifo = this.#fifo;
+    this.#followHolds();
     if (!fifo.hasAllWaiters && (fifo.isInUse || this.#hasStoredWaiters))
       fifo.hasAllWaiters = this.#stored.scan((key, waiter) => this.#restore(key, waiter, actors));
     const granted = (request: PermitRequest): void => {
@@ -229,9 +265,25 @@ export class Limiter {
     this.#options.clock.requestTurn();
   }
 
+  /** Takes the waiters of held executors out of their queues, so that other processes get the permits, and returns the others. */
+  #followHolds(): void {
+    const { executors } = this.#options;
+    if (this.#holdChanges === executors.holdChanges) return;
+    this.#holdChanges = executors.holdChanges;
+    for (const request of [...this.#claimants.values()].flatMap(({ requests }) => requests)) {
+      const isWithdrawn = executors.isHeld(request.key);
+      if (request.isWithdrawn === isWithdrawn || !(isWaiting(request) || request.state === 'granted'))
+        continue;
+      release(request);
+      Object.assign(request, { state: 'waiting', isResumed: true, isWithdrawn });
+      if (!isWithdrawn) request.client.acquire(request);
+    }
+  }
+
   #restore(key: ActorKey, { requests: stored, timerMs }: StoredWaiter, actors: EvictedActors): void {
-    if (actors.isInMemory(key) || this.hasClaims(key)) return;
     const name = uniqueName(key);
+    // An actor with a remote attempt is loaded anyway.
+    if (actors.isInMemory(key) || this.hasClaims(key) || this.#adopted.has(name)) return;
     // An attempt may have had its permit when the earlier run ended.
     const requests = stored.map(({ sinceMs, ...request }) =>
       this.#acquire({ ...request, key, client: this.#fifo }, sinceMs, true),
@@ -264,8 +316,9 @@ export class Limiter {
       isResumed,
       isRepeat,
       state: 'waiting',
+      isWithdrawn: this.#options.executors.isHeld(key),
     };
-    client.acquire(request);
+    if (!request.isWithdrawn) client.acquire(request);
     return request;
   }
 
@@ -314,7 +367,7 @@ export class Limiter {
 }
 
 function release(request: PermitRequest): void {
-  if (request.state !== 'released') request.client.release(request);
+  if (request.state !== 'released' && !request.isWithdrawn) request.client.release(request);
   request.state = 'released';
 }
 

@@ -35,7 +35,9 @@ export interface PermitRequest {
   readonly limits: Demand;
   /** When the attempt began to wait, and whether that was before this request was made. */
   readonly sinceMs: number;
-  readonly isResumed: boolean;
+  isResumed: boolean;
+  /** Set while the request waits outside of its queue, because its actor is about to move. */
+  isWithdrawn?: boolean;
   /** See `Claim`. */
   readonly isRepeat: boolean;
   readonly client: PermitClient;

@@ -18,7 +18,7 @@ export interface StepNotifications {
  */
 export function updateSnapshot(
   record: ActorRecord,
-  { snapshot, notifications }: State,
+  { snapshot, notifications }: Pick<State, 'snapshot' | 'notifications'>,
   forms: StepNotifications | undefined,
 ): StepNotifications | undefined {
   let unapplied = snapshot;

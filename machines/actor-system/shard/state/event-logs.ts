@@ -59,8 +59,8 @@ export class EventLogs {
   }
 
   /** Makes the reads of {@link append}. See `Reads`. */
-  probe(actor: ManagedActor | undefined): void {
-    if (actor?.record !== undefined && actor.record.emitted === undefined) this.#orphanOf(actor.key);
+  probe(key: ActorKey, inMemory: ManagedActor | undefined): void {
+    if (inMemory?.record?.emitted === undefined) this.#orphanOf(key);
   }
 
   /** If the actor had no log, the caller must mark its record as changed. */

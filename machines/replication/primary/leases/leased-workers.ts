@@ -110,7 +110,7 @@ export class LeasedWorkers {
       if (message.type === 'leaseHeartbeat') stream.requestHeartbeat();
       for (const item of stream.receive(message)) {
         if (item[0] === 'frame') lease.listener?.receive(item[1]);
-        else if (item[0] === 'leaving') this.#listener!.leaving(lease);
+        else if (item[0] === 'leaving') this.#listener!.leaving(lease, item[1]);
         else if (item[0] === 'ended') {
           stream.push(['resumed']);
           lease.listener?.ended(item[1]);

@@ -39,8 +39,11 @@ interface LessorContext {
   isAwake: boolean;
 }
 
-/** `wake`: the worker has output. `leave`: the host is closing. */
-type LessorEvent = Received<Leadership | WorkerLeased | LeaseMessage | { readonly type: 'wake' | 'leave' }>;
+/** The host is closing. See `WorkerPoolListener.leaving`. */
+export type Leave = { readonly type: 'leave'; readonly drainMs?: number };
+
+/** `wake`: the worker has output. */
+type LessorEvent = Received<Leadership | WorkerLeased | LeaseMessage | Leave | { readonly type: 'wake' }>;
 
 interface Arguments {
   readonly context: LessorContext;
@@ -80,9 +83,9 @@ export const lessor: Statechart<LessorContext, LessorEvent, LessorInput> = setup
       return [];
     },
 
-    noteLeaving({ context }: OnlyContext): Effect[] {
+    noteLeaving({ context, event }: Arguments): Effect[] {
       context.isLeaving = true;
-      context.lease?.stream.push(['leaving']);
+      context.lease?.stream.push(['leaving', (event as Leave).drainMs]);
       return context.lease?.stream.takeEffects() ?? [];
     },
 
@@ -226,7 +229,7 @@ export const lessor: Statechart<LessorContext, LessorEvent, LessorInput> = setup
         leave: { actions: 'noteLeaving' },
       },
     },
-    closed: { entry: 'reportClosed' },
+    closed: { entry: 'reportClosed', on: { leave: { actions: 'reportClosed' } } },
   },
 });
 

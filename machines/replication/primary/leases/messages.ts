@@ -34,8 +34,8 @@ export type StreamItem =
   /** The worker has stopped. Its node drops all frames until the matching `resumed`. */
   | readonly [kind: 'ended', end: WorkerEnd]
   | readonly [kind: 'resumed']
-  /** The node is about to close. */
-  | readonly [kind: 'leaving'];
+  /** The node is about to close. With `drainMs`, it sends this again when its grace period begins. */
+  | readonly [kind: 'leaving', drainMs?: number | undefined];
 
 interface LeaseHeader {
   readonly epoch: number;

@@ -3,7 +3,7 @@ import { HostedNode, type HostedNodeOptions } from '../../../../actors/hosts/hos
 import type { WorkerChannel } from '../../../../actors/hosts/hosted/worker-channels.ts';
 import { shardProgram } from '../../../../machines/actor-system/backends/shard-program.ts';
 import { fitsJournal } from '../../../../machines/actor-system/data/records.ts';
-import type { ActorTable, ShardBackend } from '../../../../machines/actor-system/shard/backend.ts';
+import type { ActorTable, Handover, ShardBackend } from '../../../../machines/actor-system/shard/backend.ts';
 import type { TrialLocks } from '../../../../machines/actor-system/shard/probation/trial-locks.ts';
 import type { ShardSettings } from '../../../../machines/actor-system/shard/settings.ts';
 import type { View } from './database.ts';
@@ -21,6 +21,8 @@ export interface ShardRunOptions
   readonly probation: NonNullable<ShardBackend['probation']>;
   readonly supports: ShardBackend['supports'];
   readonly leavesToSuccessor: (machine: string) => boolean;
+  readonly leaseMs: number;
+  readonly mayDetach: Handover['mayDetach'];
 }
 
 /** One ownership of a shard, from its acquisition until it stops. */
@@ -37,7 +39,11 @@ export class ShardRun {
     isFilled: false,
     findRows: (keys, done) => this.journal.findRows(keys, done),
   };
-  isHandingOver = false;
+  readonly #handover: Handover;
+  /** By thread, the numbers of the attempts that outlive this run. */
+  readonly detached: Map<number, number[]> = new Map();
+  /** `settling` and `settled`: the member is closing, and the shard has running promises, or no longer has any. */
+  state: 'serving' | 'settling' | 'settled' | 'handingOver' = 'serving';
 
   constructor({
     channel,
@@ -47,6 +53,8 @@ export class ShardRun {
     probation,
     supports,
     leavesToSuccessor,
+    leaseMs,
+    mayDetach,
     ...options
   }: ShardRunOptions) {
     const { journal, run } = options;
@@ -56,6 +64,11 @@ export class ShardRun {
     this.channel = channel;
     this.locks = probation.locks;
     this.inbox = new ShardInbox(this.shard, options.services.timeMs, readInbox, convertRows);
+    const noteDetached = (thread: number, number: number): void => {
+      if (!this.detached.has(thread)) this.detached.set(thread, []);
+      this.detached.get(thread)!.push(number);
+    };
+    this.#handover = { leaseMs, mayDetach, noteDetached, abortAtMs: Number.POSITIVE_INFINITY };
     const program = (context: ProgramContext): Program =>
       shardProgram({ ...context, raiseFormat: (format) => journal.raiseFormat(format) }, settings, {
         isDurable: true,
@@ -66,11 +79,30 @@ export class ShardRun {
         startMs: run,
         noun: 'shard',
         probation,
+        handover: this.#handover,
         inbox: this.inbox,
         actorTable: this.#actorTable,
         leavesToSuccessor,
       });
     this.node = new HostedNode({ ...options, name: String(this.shard), program, workers: channel.workers });
+  }
+
+  quiesce(): void {
+    if (this.state !== 'serving') return;
+    this.state = 'settling';
+    this.node.quiesce(() => {
+      if (this.state === 'settling') this.state = 'settled';
+    });
+  }
+
+  /** Makes the handover abort the remaining promises at this time at the latest. */
+  hurry(abortAtMs: number): void {
+    this.#handover.abortAtMs = Math.min(this.#handover.abortAtMs, abortAtMs);
+    this.#handover.onChange?.();
+  }
+
+  get isHurried(): boolean {
+    return Number.isFinite(this.#handover.abortAtMs);
   }
 
   noteActorTable(viewed: View['actorTable']): void {

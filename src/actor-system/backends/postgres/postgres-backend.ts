@@ -15,7 +15,7 @@ export interface ProcessStatus {
   readonly id: string;
   /** Whether it is the process that has called `status()`. */
   readonly isSelf: boolean;
-  /** A hash of its machines, followed by the data format that it reads. Undefined if it runs no actors. */
+  /** A hash of its machines, followed by the level of its release's features. Undefined if it runs no actors. */
   readonly release: string | undefined;
   /**
    * - `running`: shards may move to it.

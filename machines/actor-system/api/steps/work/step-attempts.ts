@@ -2,7 +2,9 @@ import type { AnyActorLogic, AnyActorRef, EventObject } from 'xstate';
 import { cancelTimer, hasStarted } from '../../../../../actors/xstate/actors.ts';
 import { ChildReference } from '../../../../../actors/xstate/child-reference.ts';
 import { CancelledError, type StepOutcome } from '../../actor-errors.ts';
-import { Attempt } from '../../retry/attempt.ts';
+import { gates } from '../../gated-machine.ts';
+import { Attempt, type AttemptEnded } from '../../retry/attempt.ts';
+import { ATTEMPT_LOST } from '../../retry/attempt-host.ts';
 import {
   type Attempts,
   attemptsAfter,
@@ -31,6 +33,8 @@ export class StepAttempts extends ChildReference<Attempts> {
   /** Whether the due attempt may have run before. That depends on the event that has made it due. */
   #isRepeat: boolean | undefined;
   #isInterrupted = false;
+  /** Whether the restored attempt was remote, and has turned out to have no result. */
+  #isLost = false;
 
   constructor(parent: AnyActorRef, id: string, restored?: Attempts) {
     super(parent, id, 'step', ATTEMPTS_LOGIC, restored ?? NO_ATTEMPTS);
@@ -42,12 +46,31 @@ export class StepAttempts extends ChildReference<Attempts> {
     return this.#attempt?.hasStarted === true;
   }
 
+  get isInterrupted(): boolean {
+    return this.#isInterrupted;
+  }
+
+  /** Set while the step waits for an attempt that still runs where its actor was before. */
+  get remoteId(): string | undefined {
+    const { status, retry } = this.getSnapshot();
+    if (this.#state !== 'restored' || this.#isLost || status !== 'active') return undefined;
+    return gates.get(this.system)?.attempts.remoteIdOf?.(this.ref, retry.attempt);
+  }
+
+  /** Gives up the running attempt, which then passes its result to `post`. */
+  detach(post: (event: AttemptEnded) => void): Attempt {
+    const attempt = this.#attempt!;
+    this.#attempt = undefined;
+    attempt.redirect(post);
+    return attempt;
+  }
+
   /** Begins what is due. Later attempts follow by themselves, unless they are held. */
   run(code: StepCode): void {
     const [self, { status, retry }] = [this.ref, this.getSnapshot()];
     this.#code = code;
     if (this.#state === 'begun' || this.#isInterrupted || status !== 'active') return;
-    if (!hasStarted(self) || hasStoredResult(self) || (!retry.isBackingOff && code.holds())) return;
+    if (!hasStarted(self) || this.#expectsResult || (!retry.isBackingOff && code.holds())) return;
     const wasRestored = this.#state === 'restored';
     this.#state = 'begun';
     if (retry.isBackingOff) {
@@ -56,6 +79,7 @@ export class StepAttempts extends ChildReference<Attempts> {
       else backOff();
       return;
     }
+    if (wasRestored) this.#countInterruption(code);
     const scope = { self, system: this.system, emit: (event: EventObject) => this.emit(event) };
     this.#attempt = new Attempt({
       ...code,
@@ -63,6 +87,7 @@ export class StepAttempts extends ChildReference<Attempts> {
       input: undefined,
       number: retry.attempt,
       isRepeat: this.#mayHaveRun,
+      onStart: () => this.amend({ started: retry.attempt }),
     });
     this.#attempt.begin();
   }
@@ -72,12 +97,16 @@ export class StepAttempts extends ChildReference<Attempts> {
     const { retry, isInDoubt } = this.getSnapshot();
     this.#isInterrupted = true;
     this.#attempt?.interrupt(new CancelledError('the function'));
-    if (this.isRunning || hasStoredResult(this.ref)) return undefined;
+    if (this.isRunning || this.#expectsResult) return undefined;
     if (isInDoubt || (!retry.isBackingOff && this.#mayHaveRun)) return 'unknown';
     return retry.attempt > 1 ? 'failed' : 'notStarted';
   }
 
   protected receive(event: EventObject): void {
+    if (event.type === ATTEMPT_LOST) {
+      if (Reflect.get(event, 'id') === this.remoteId) this.#noteLost();
+      return;
+    }
     const before = this.getSnapshot();
     const after = attemptsAfter(before, event, this.ref, this.#isInterrupted);
     if (after === before) return;
@@ -88,6 +117,25 @@ export class StepAttempts extends ChildReference<Attempts> {
     this.#isRepeat = mayHaveRun(this.ref, after.retry.attempt, false);
     this.update(after);
     if (this.#code !== undefined) this.run(this.#code);
+  }
+
+  #noteLost(): void {
+    this.#isLost = true;
+    const error = new CancelledError('the function');
+    if (this.#isInterrupted)
+      this.update({ ...this.getSnapshot(), status: 'error', output: undefined, error, isInDoubt: true });
+    else if (this.#code !== undefined) this.run(this.#code);
+  }
+
+  #countInterruption({ host }: StepCode): void {
+    const { started, retry, interruptions = 0 } = this.getSnapshot();
+    if (started !== retry.attempt && !this.#isLost) return;
+    this.amend({ started: undefined, interruptions: interruptions + 1 });
+    host.noteInterruption?.();
+  }
+
+  get #expectsResult(): boolean {
+    return hasStoredResult(this.ref) || this.remoteId !== undefined;
   }
 
   get #mayHaveRun(): boolean {

@@ -23,6 +23,8 @@ export type Item =
   /** `from` is the node part of the sender's address. */
   | { readonly kind: 'toShard'; readonly shard: number; readonly from: string; readonly frame: Uint8Array }
   | { readonly kind: 'fromShard'; readonly shard: number; readonly run: number; readonly frame: Uint8Array }
+  /** A frame from a shard for the attempts that the receiver still runs. */
+  | { readonly kind: 'toHolders'; readonly frame: Uint8Array }
   /** The members or the owners have changed. */
   | { readonly kind: 'changed' }
   /** Newcomers keep dying, so the receiver should leave the shards of dead members to the sender. */
@@ -39,6 +41,7 @@ const PARCEL: Format<readonly Item[]> = listOf(
   variantsOf<Item>({
     toShard: { shard: PLAIN, from: PLAIN, frame: PLAIN },
     fromShard: { shard: PLAIN, run: PLAIN, frame: PLAIN },
+    toHolders: { frame: PLAIN },
     changed: {},
     standBy: {},
     problem: { member: PLAIN, code: PLAIN, message: PLAIN },

@@ -36,6 +36,8 @@ export interface LeaseHolder {
   stop(shard: number): void;
   /** Lets a shard finish its work. The holder then stops it and calls {@link Lease.surrender}. */
   handOver(shard: number): void;
+  /** Returns whether a leaving member should claim a shard that has no successor. */
+  needs(shard: number): boolean;
   /** Called before the shards stop because the lease has ended, or because the database has lost commits. */
   lost(reason: 'lapsed' | 'rewound'): void;
   /** Asks a newcomer to {@link Lease.standBy}. */
@@ -116,7 +118,7 @@ export class Lease {
     this.#patientUntilMs = this.#options.clock.now() + RETURN_INTERVALS * this.#intervalMs;
   }
 
-  /** Announces that no shard should move to this member. */
+  /** Hands over the shards whenever another member can take them. */
   beginLeaving(): void {
     this.#phase = 'leaving';
     this.#claims = [];
@@ -184,12 +186,14 @@ export class Lease {
     this.#newcomers.note(view, isJoining);
     if (leaseMs === 0) this.#phase = 'ended';
     else if (this.#phase !== 'ending' && clock.now() < validUntilMs) this.#extend(validUntilMs);
-    if (this.#phase === 'staying' && this.#validUntilMs !== undefined) {
+    const isStaying = this.#phase === 'staying';
+    if ((isStaying || (this.#phase === 'leaving' && isLeaving)) && this.#validUntilMs !== undefined) {
       for (const { shard, token } of granted) {
+        if (!isStaying && !this.#holder.needs(shard)) continue;
         const { run, sequence } = view.shards[shard]!;
         this.#holder.start({ shard, token, sequence }, run, this.#orphaned.has(shard));
       }
-      this.#follow(view, isLeaving);
+      this.#follow(view, isStaying ? isLeaving : !this.#options.fitness.isFit);
       // A claim fails while a commit of the previous owner locks the shard.
       if (this.isClaiming && granted.length === claims.length) this.refresh();
       else if (this.isClaiming) clock.after(CLAIM_RETRY_PART * this.#intervalMs, () => this.refresh());
@@ -234,7 +238,7 @@ export class Lease {
     const isPatient = clock.now() < this.#patientUntilMs;
     const mayGiveUp = isUnfit && fitness.hasRelief(view);
     if (mayGiveUp && view.shards.some(({ owner }) => owner === member)) database.abortCommit();
-    const isLastResort = isUnfit && receiversOf(view).length === 0;
+    const isLastResort = receiversOf(view).length === 0;
     const proven = view.members.filter(({ id }) => !this.#newcomers.isUnproven(id));
     const mayStandIn = receiversOf({ ...view, members: proven }).some(({ id }) => id === member);
     for (const { id } of mayStandIn && !isPatient ? view.members : [])
@@ -247,9 +251,10 @@ export class Lease {
       // All members have the same plan, so each shard keeps a claimant, whichever members they distrust.
       const standsIn =
         this.#newcomers.isUnproven(planned) && (owner === member || mayStandIn) && !this.#yielded.has(shard);
-      const isWanted = isUnfit
-        ? isLastResort || (owner === member && !mayGiveUp)
-        : planned === member || standsIn;
+      let isWanted = planned === member || standsIn;
+      if (isUnfit) isWanted = isLastResort || (owner === member && !mayGiveUp);
+      if (this.#phase === 'leaving')
+        isWanted = isLastResort && (this.#holder.tokenOf(shard) !== undefined || this.#holder.needs(shard));
       if (!isWanted) {
         // A shard that cannot commit cannot finish its work either.
         if (isUnfit) this.#holder.stop(shard);

@@ -9,12 +9,13 @@ export function releaseIdOf(code: string): string {
 
 /** Returns the highest feature level that all members have. */
 export function commonLevelOf({ members }: View): number {
-  const levels = members.map(({ release, lacksVersion }) => {
-    if (release !== null) return Number(release.split('.')[1] ?? 0);
-    // An old client would take a cancelled function for a successful one, and could not connect again.
-    return lacksVersion ? OPEN_LEVEL : FEATURE_LEVEL;
-  });
-  return Math.min(FEATURE_LEVEL, ...levels);
+  return Math.min(FEATURE_LEVEL, ...members.map(levelOf));
+}
+
+export function levelOf({ release, lacksVersion }: MemberRow): number {
+  if (release !== null) return Number(release.split('.')[1] ?? 0);
+  // An old client would take a cancelled function for a successful one, and could not connect again.
+  return lacksVersion ? OPEN_LEVEL : FEATURE_LEVEL;
 }
 
 /** Returns the members that shards may move to: those that stay, and that run the latest release among such members. */

@@ -83,6 +83,7 @@ export async function memberProgram(
       graceMs,
       // If the member gives up, its shards wait for the rest of its lease, so a longer lease justifies a longer attempt.
       timeoutMs: Math.max(graceMs, leaseMs / RENEWALS_PER_LEASE),
+      quiesce: (done) => member.quiesce(done),
       begin: (done) =>
         member.close(() => {
           database.close();

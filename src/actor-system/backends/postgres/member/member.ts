@@ -2,19 +2,21 @@ import { addressOf, type Message, nodeOf } from '../../../../../actors/core/addr
 import { type Effect, send, warn } from '../../../../../actors/core/effects.ts';
 import { CLIENTS, isClients } from '../../../../../actors/core/host.ts';
 import type { NodeWorker } from '../../../../../actors/core/worker.ts';
-import { drainTogether } from '../../../../../actors/hosts/hosted/drain-together.ts';
 import type { HostedNode, HostedNodeOptions } from '../../../../../actors/hosts/hosted/hosted-node.ts';
 import { SharedTime } from '../../../../../actors/hosts/hosted/shared-time.ts';
 import { WorkerChannels } from '../../../../../actors/hosts/hosted/worker-channels.ts';
 import type { SynodError } from '../../../../../actors/support/errors.ts';
 import { SYSTEM } from '../../../../../machines/actor-system/messages/client-messages.ts';
 import { FEATURES } from '../../../../../machines/actor-system/messages/features.ts';
+import { CALLERS_WAIT_MS_MAX } from '../../../../../machines/actor-system/shard/executors/drain.ts';
 import { TrialLocks, trialMemory } from '../../../../../machines/actor-system/shard/probation/trial-locks.ts';
 import type { ShardSettings } from '../../../../../machines/actor-system/shard/settings.ts';
 import { sizeMark } from '../../../../../machines/shared/limits.ts';
 import type { Database, Fence, Release, View } from '../../fleet/database.ts';
 import { Exchange, type Item } from '../../fleet/exchange/exchange.ts';
 import type { ConvertRows } from '../../fleet/exchange/inbox.ts';
+import { AttemptRelays, HOLDERS } from '../../fleet/handover/attempt-relays.ts';
+import { Departure } from '../../fleet/handover/departure.ts';
 import { DatabaseClock } from '../../fleet/leases/database-clock.ts';
 import { Fitness } from '../../fleet/leases/fitness.ts';
 import { Lease, type LeaseHolder } from '../../fleet/leases/lease.ts';
@@ -66,6 +68,8 @@ export class Member implements LeaseHolder {
   readonly #commits: SharedCommits;
   readonly #exchange: Exchange;
   readonly #channels: WorkerChannels;
+  readonly #relays: AttemptRelays;
+  readonly #departure: Departure;
   readonly #runs = new Map<number, ShardRun>();
   readonly #effects: Effect[] = [];
   /** The shards that have requested a turn, in that order. */
@@ -125,6 +129,27 @@ export class Member implements LeaseHolder {
       beginInboxReads: (shards = new Set(this.#runs.keys())) =>
         [...shards].flatMap((shard) => this.#runs.get(shard)?.inbox.beginRead() ?? []),
     });
+    this.#relays = new AttemptRelays({
+      member,
+      leaseMs,
+      clock,
+      sendToShard: (shard, from, frame) => this.#sendToShard(shard, from, frame),
+      warn: (warning) => this.#emit(warn(warning)),
+      release: (channel) => {
+        // The executors of a closing member wait for the cleanups of the actors on their open channels.
+        if (this.#departure.phase === 'staying') channel.close();
+        wake();
+      },
+    });
+    this.#departure = new Departure({
+      runs: this.#runs,
+      relays: this.#relays,
+      lease: this.#lease,
+      clock,
+      graceMs: actors?.settings.closeGraceMs ?? 0,
+      handOver: (shard) => this.handOver(shard),
+      wake,
+    });
   }
 
   get nodes(): HostedNode[] {
@@ -140,6 +165,7 @@ export class Member implements LeaseHolder {
   /** Runs the shards for one time slice, and then sends what they have produced in as few requests as possible. */
   takeTurn(): Effect[] {
     this.#runShards();
+    this.#departure.advance();
     this.#checkProblem();
     if (this.#databaseClock.hasJumped && !this.#lease.isRefreshing) this.#lease.refresh();
     if (this.#lease.hasEnded && this.#exchange.isIdle) {
@@ -153,15 +179,19 @@ export class Member implements LeaseHolder {
     return this.#effects.splice(0);
   }
 
+  /** Hands over the shards, and calls `done` when the running attempts have finished. */
+  quiesce(done: () => void): void {
+    this.#departure.quiesce(done);
+  }
+
   /** Lets all shards finish their work, frees them, and notifies the other members. */
   close(done: () => void): void {
     this.#closed = done;
-    this.#lease.beginLeaving();
-    drainTogether(this.nodes, () => {
-      // The channels stay open, so that the executors wait for the cleanups of their actors.
-      for (const run of this.#runs.values()) this.#end(run);
-      this.#lease.end();
-    });
+    this.#departure.close();
+  }
+
+  needs(shard: number): boolean {
+    return this.#options.actors !== undefined && this.#departure.needs(shard);
   }
 
   tokenOf(shard: number): string | undefined {
@@ -200,8 +230,11 @@ export class Member implements LeaseHolder {
       convertRows: this.#options.convertRows,
       supports: (feature) => this.#commonLevel >= FEATURES[feature],
       leavesToSuccessor: (machine) => this.#leavesToSuccessor(started, machine),
+      leaseMs: this.#options.leaseMs,
+      mayDetach: () => this.#mayDetach,
     });
     runs.set(shard, started);
+    if (this.#departure.phase !== 'staying') started.quiesce();
   }
 
   stop(shard: number): void {
@@ -213,11 +246,14 @@ export class Member implements LeaseHolder {
 
   handOver(shard: number): void {
     const run = this.#runs.get(shard)!;
-    if (run.isHandingOver || this.#closed !== undefined) return;
-    run.isHandingOver = true;
+    // Beside an earlier release, the attempts of a closing member can only finish while it has their shard.
+    if (run.state === 'handingOver' || (run.state === 'settling' && !this.#mayDetach && !run.isHurried))
+      return;
+    run.state = 'handingOver';
     const surrender = (): void => {
       if (this.#runs.get(shard) !== run) return;
-      this.stop(shard);
+      this.#end(run);
+      this.#relays.add(run);
       this.#lease.surrender(run.journal.fence);
     };
     run.node.drain(surrender, (stop) => stop());
@@ -226,10 +262,12 @@ export class Member implements LeaseHolder {
   lost(reason: 'lapsed' | 'rewound'): void {
     // These frames may stem from commits that the database no longer has.
     this.#exchange.dropOutgoing();
+    if (reason === 'rewound') this.#relays.discard();
+    else this.#relays.abandon();
     const backlog = this.nodes.reduce((sum, node) => sum + node.backlog, 0);
     this.#lapse = new LeaseLostError(this.#options.leaseMs, this.#busyMs, backlog);
     if (reason === 'rewound') this.#emit(warn(new RewoundError()));
-    else if (this.#runs.size > 0) this.#emit(warn(this.#lapse));
+    else if (this.#runs.size > 0 || !this.#relays.isEmpty) this.#emit(warn(this.#lapse));
     this.#report();
   }
 
@@ -249,6 +287,7 @@ export class Member implements LeaseHolder {
     if (fitness.isFit !== isFit) this.#lease.refresh();
     this.#view = view;
     this.#commonLevel = commonLevelOf(view);
+    this.#relays.noteView(view);
     // An earlier release would not maintain the rows. It cannot join while the table is on.
     const actorTable = this.#commonLevel >= FEATURES.actorTable ? view.actorTable : undefined;
     for (const run of this.#runs.values()) run.noteActorTable(actorTable);
@@ -263,6 +302,10 @@ export class Member implements LeaseHolder {
     this.#isAwake = true;
     this.#options.wake();
   };
+
+  get #mayDetach(): boolean {
+    return this.#commonLevel >= FEATURES.remoteAttempts && this.#departure.phase !== 'stopping';
+  }
 
   #runShards(): void {
     const { clock } = this.#options.services;
@@ -296,11 +339,18 @@ export class Member implements LeaseHolder {
     // The caller's process may have joined since the last view. The caller repeats its message.
     if (receivers.length === 0 || receivers.some((member) => member.id === id))
       return this.#lease.isRefreshing;
+    if (run.isHurried) return true;
+    // The caller's later operations wait behind this one.
+    run.hurry(services.clock.now() + CALLERS_WAIT_MS_MAX);
     services.clock.soon(() => this.#runs.get(run.shard) === run && this.handOver(run.shard));
     return true;
   }
 
   #route({ shard, run }: ShardRun, destination: string, frame: Uint8Array): void {
+    if (destination.startsWith(HOLDERS)) {
+      this.#send(destination.slice(HOLDERS.length), { kind: 'toHolders', frame });
+      return;
+    }
     if (!isClients(destination)) {
       this.#sendToShard(Number(destination), String(shard), frame);
       return;
@@ -328,6 +378,7 @@ export class Member implements LeaseHolder {
     if (item.kind === 'standBy') this.#lease.standBy();
     if (item.kind === 'problem') this.#noteProblemOf(item);
     if (item.kind === 'toShard') this.#runs.get(item.shard)?.node.receive(item.frame, item.from);
+    if (item.kind === 'toHolders') this.#relays.receive(item.frame);
     if (item.kind !== 'fromShard') return;
     const { shard, run, frame } = item;
     this.#notify<FromShardFrame>({ type: 'fromShard', shard, run, frame, ...sizeMark(frame.byteLength) });

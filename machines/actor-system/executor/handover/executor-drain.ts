@@ -1,0 +1,138 @@
+import type { Cancel } from '../../../../actors/core/world.ts';
+import type { HandoverTask } from '../../messages/executor-messages.ts';
+import type { Activation } from '../activation/activation.ts';
+import { stepOf } from '../definitions/logic-kinds.ts';
+import { DetachedAttempts, type DetachedHost } from './detached-attempts.ts';
+
+interface DrainHost extends DetachedHost {
+  readonly activations: ReadonlyMap<number, Activation>;
+  /** Returns whether a task of the actor has begun, and is waiting. */
+  isSuspended(activation: Activation): boolean;
+  shutDown(activation: Activation): void;
+  /** Posts the reports so far, drops all tasks, and stops all actors. */
+  stopAll(): void;
+}
+
+/** The executor's part in a move or a close. The shard's `Drain` decides on the times. */
+export class ExecutorDrain {
+  readonly detached: DetachedAttempts;
+  phase: 'serving' | 'draining' | 'drained' = 'serving';
+  /** Whether children were aborted, which may still be cleaning up, and how many of them were attempts. */
+  hasCleanups = false;
+  abortedAttempts = 0;
+  readonly #host: DrainHost;
+  /** After a `hold` task, the activations that still start attempts. */
+  #exempt: Set<number> | undefined;
+  /** After a `settle` or `drain` task, the actors whose promises have been running ever since. */
+  #busy: Set<Activation> | undefined;
+  #detaches = false;
+  /** Cancels the time limits of the `drain` tasks that have arrived. */
+  readonly #cancelLimits: Cancel[] = [];
+
+  constructor(host: DrainHost) {
+    this.#host = host;
+    this.detached = new DetachedAttempts(host);
+  }
+
+  /** Returns whether an activation must start no further attempt. */
+  holds(activation: number): boolean {
+    return this.#exempt?.has(activation) === false;
+  }
+
+  /** Lets an actor start its attempts again, and waits for those too. */
+  exempt(activation: Activation): void {
+    this.#exempt?.add(activation.number);
+    this.#host.runFor(activation, () => activation.startHeldAttempts());
+    this.#busy?.add(activation);
+  }
+
+  /** Starts the time limit of a task, which may have to wait behind others. */
+  noteArrived({ withinMs, detaches }: Extract<HandoverTask, { readonly kind: 'drain' }>): void {
+    const end = (): void => {
+      this.#detaches = detaches;
+      this.end();
+    };
+    this.#cancelLimits.push(this.#host.clock.after(withinMs, end));
+  }
+
+  run(task: HandoverTask): void {
+    if (task.kind === 'hold') {
+      this.#exempt = new Set();
+    } else if (task.kind === 'verdict') {
+      if (this.detached.apply(task, task.isReceipt) > 0) this.hasCleanups = true;
+    } else if (task.kind === 'abandon') {
+      this.#abandon();
+    } else {
+      if (task.kind === 'drain') this.phase = 'draining';
+      this.#detaches = task.detaches;
+      this.#busy = new Set(this.#host.activations.values());
+      for (const activation of this.#busy) this.update(activation);
+    }
+  }
+
+  /** Returns whether an actor is still busy. If not, stops waiting for it, and in a drain also stops it. */
+  update(activation: Activation | undefined): boolean {
+    if (activation === undefined || !this.#busy?.has(activation)) return false;
+    // A suspended task may hold the result of a promise.
+    if (this.#isInStep(activation) || activation.isBusy(this.#detaches)) return true;
+    this.#busy.delete(activation);
+    if (this.phase !== 'draining') return false;
+    this.#prepareStop(activation);
+    this.#host.shutDown(activation);
+    return false;
+  }
+
+  /** Responds to the `settle` or `drain` task if no actor is busy. An actor may also end outside of its tasks. */
+  check(): void {
+    if (this.#busy === undefined) return;
+    for (const activation of this.#busy) if (this.update(activation)) return;
+    this.#busy = undefined;
+    if (this.phase === 'draining') this.end();
+    else this.#host.report({ kind: 'settled' });
+  }
+
+  /** Stops all actors now. */
+  end(): void {
+    for (const activation of this.#host.activations.values()) this.#prepareStop(activation);
+    this.reset('drained');
+    this.#host.stopAll();
+    this.#host.report({ kind: 'drained' });
+  }
+
+  /** Stops all actors, and all attempts that have outlived theirs. */
+  abort(): void {
+    this.#detaches = false;
+    if (this.phase !== 'drained') this.end();
+    this.#abandon();
+  }
+
+  reset(phase: ExecutorDrain['phase']): void {
+    this.phase = phase;
+    this.#busy = undefined;
+    this.#exempt = undefined;
+    for (const cancel of this.#cancelLimits.splice(0)) cancel();
+  }
+
+  #abandon(): void {
+    const count = this.detached.abandon();
+    this.abortedAttempts += count;
+    this.hasCleanups ||= count > 0;
+  }
+
+  #isInStep(activation: Activation): boolean {
+    return this.#host.isSuspended(activation) || activation.unsavedSteps !== undefined;
+  }
+
+  #prepareStop(activation: Activation): void {
+    const attempts = activation.instance?.runningAttempts ?? [];
+    const steps = attempts.flatMap((child) => stepOf(child) ?? []);
+    // Without a `drain` task, no shard reads the reports.
+    if (steps.length > 0 && this.#cancelLimits.length > 0 && !this.#isInStep(activation))
+      this.#host.runFor(activation, () => activation.saveStarts());
+    const kept = this.#detaches ? steps : [];
+    for (const step of kept) this.detached.add(activation, step);
+    if (kept.length > 0) activation.suspendTraces();
+    this.abortedAttempts += attempts.length - kept.length;
+    this.hasCleanups ||= activation.instance?.hasRunningCode === true;
+  }
+}

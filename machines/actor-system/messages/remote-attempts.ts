@@ -1,0 +1,57 @@
+/*
+ * The attempt of a step is remote once its shard has moved away from the executor that runs it. That executor is its holder.
+ * The holder repeats one status until a verdict of the shard has acknowledged it, and also as a sign of life. These messages
+ * pass between releases, so only ever append fields.
+ */
+import { type EmitBatch, PACKED_EMIT } from './emitted-events.ts';
+import { type Encoded, type Format, listOf, mapOf, PLAIN, tupleOf } from './format.ts';
+import type { ChildOperation } from './operations/input.ts';
+import { OPERATION, type Operation, operationFormat } from './operations.ts';
+
+/** An event that the code of an attempt has sent, or has failed to send. See `SentReport`. */
+export interface SentEvent {
+  readonly kind: 'sent' | 'unsent';
+  readonly operation: Operation;
+}
+
+/** What an attempt has produced since the previous status. */
+export interface AttemptOutput {
+  /** Identifies the attempt within its holder. */
+  readonly number: number;
+  readonly sent: readonly SentEvent[];
+  readonly emitted: EmitBatch | undefined;
+  readonly result: ChildOperation | undefined;
+}
+
+export interface HolderStatus {
+  readonly outputs: Encoded<readonly AttemptOutput[]>;
+  /** The attempts from which more is to come. Any other attempt without a result is lost. */
+  readonly running: readonly number[];
+}
+
+export interface Verdict {
+  /** The holder aborts all other attempts, and discards their output. */
+  readonly wanted: readonly number[];
+  /** The attempts whose function is cancelled, and is waiting for their end. */
+  readonly interrupted: readonly number[];
+}
+
+/** The role in the sender's address is the name of the holder. `sequence` increases with each new list of outputs. */
+export type AttemptStatus = HolderStatus & { readonly type: 'attemptStatus'; readonly sequence: number };
+
+/** The shard has stored the outputs up to `sequence`. */
+export type AttemptVerdict = Verdict & { readonly type: 'attemptVerdict'; readonly sequence: number };
+
+export const ATTEMPT_OUTPUTS: Format<readonly AttemptOutput[]> = listOf(
+  tupleOf<AttemptOutput>({
+    number: PLAIN,
+    sent: listOf(tupleOf<SentEvent>({ kind: PLAIN, operation: OPERATION })),
+    emitted: mapOf<EmitBatch>({ events: listOf(PACKED_EMIT) }),
+    result: operationFormat<ChildOperation>(),
+  }),
+);
+
+/** Returns the name of a holder, which is unique within its shard. */
+export function holderOf(run: number, thread: number): string {
+  return `${run}.${thread}`;
+}

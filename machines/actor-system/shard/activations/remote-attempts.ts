@@ -1,0 +1,296 @@
+import { type Address, type Received, roleOf } from '../../../../actors/core/address.ts';
+import type { Cancel } from '../../../../actors/core/world.ts';
+import type { JournalWrite } from '../../../../actors/storage/journal.ts';
+import { isLastResult } from '../../api/retry/attempt.ts';
+import { ATTEMPT_LOST } from '../../api/retry/attempt-host.ts';
+import { DataCodec } from '../../data/codec/data-codec.ts';
+import { eventOfOperation } from '../../data/event-type.ts';
+import { put, readValue, remove, TABLES, type Writes } from '../../data/records.ts';
+import { type ActorKey, machineOf, namesOf, uniqueName } from '../../messages/addresses.ts';
+import { type DetachedReport, type Load, type State, ticketOf } from '../../messages/executor-messages.ts';
+import { mapOf, PLAIN, tupleOf } from '../../messages/format.ts';
+import type { Totals } from '../../messages/measurements.ts';
+import {
+  ATTEMPT_OUTPUTS,
+  type AttemptOutput,
+  type AttemptStatus,
+  type AttemptVerdict,
+  holderOf,
+  type SentEvent,
+} from '../../messages/remote-attempts.ts';
+import type { Handover } from '../backend.ts';
+import type { ShardClock } from '../clock.ts';
+import type { Executors } from '../executors/executors.ts';
+import type { HeldPermit, Limiter } from '../limiter/limiter.ts';
+import type { Mailboxes } from '../mailboxes/mailboxes.ts';
+import type { Directory } from '../state/directory.ts';
+import type { EventLogs } from '../state/event-logs.ts';
+import type { ManagedActor } from '../state/managed-actor.ts';
+import type { Reads } from '../storage/reads.ts';
+import type { Transaction } from '../storage/transaction.ts';
+
+interface AttemptRecord extends Pick<DetachedReport, 'path' | 'child' | 'attempt'> {
+  readonly key: ActorKey;
+  readonly incarnation: string;
+  readonly permit: HeldPermit | undefined;
+  /** The last status whose output for this attempt is stored. */
+  sequence: number;
+}
+
+const RECORD = tupleOf<AttemptRecord>({
+  key: PLAIN,
+  incarnation: PLAIN,
+  path: PLAIN,
+  child: PLAIN,
+  attempt: PLAIN,
+  permit: mapOf(),
+  sequence: PLAIN,
+});
+
+interface RemoteAttempt extends AttemptRecord {
+  readonly id: string;
+  readonly holder: Holder;
+  readonly number: number;
+  readonly releasePermit: Cancel | undefined;
+  /** A `lost` attempt has no record. It keeps its permit until its repetition is queued, so that no later job overtakes that. */
+  state: 'running' | 'interrupted' | 'lost';
+}
+
+interface Holder {
+  readonly name: string;
+  /** The attempts that have a record, by their number. */
+  readonly attempts: Map<number, RemoteAttempt>;
+  /** From the last status that this run has applied. */
+  address?: Address;
+  sequence: number;
+  cancelExpiry?: Cancel;
+}
+
+interface RemoteAttemptsOptions {
+  readonly handover: Handover;
+  readonly directory: Directory;
+  readonly mailboxes: Mailboxes;
+  /** Undefined unless the shard keeps emitted events. */
+  readonly logs: EventLogs | undefined;
+  readonly limiter: Limiter;
+  readonly executors: Executors;
+  readonly totals: Totals;
+  readonly reads: Reads;
+  readonly transaction: Transaction;
+  readonly clock: ShardClock;
+  advance(actor: ManagedActor): void;
+  sent(event: SentEvent): void;
+  isServing(): boolean;
+}
+
+/**
+ * Tracks the attempts of steps that the executors of earlier runs still run. An actor does not start an attempt that has a
+ * record. The commit that deletes the record also queues the attempt's result or its loss, so exactly one of them counts.
+ * Losing a record is always safe: the attempt then runs again with its key.
+ */
+export class RemoteAttempts {
+  readonly #options: RemoteAttemptsOptions;
+  readonly #holders = new Map<string, Holder>();
+  readonly #byActor = new Map<string, Set<RemoteAttempt>>();
+  /** The holders that need a verdict. */
+  readonly #due = new Set<Holder>();
+  readonly #writes: JournalWrite[] = [];
+
+  constructor(options: RemoteAttemptsOptions) {
+    this.#options = options;
+    for (const [[, name, number], bytes] of options.reads.journal.range([TABLES.remoteAttempt])) {
+      const [record, holder] = [readValue(bytes, RECORD)!, this.#holderNamed(String(name))];
+      const { key, permit, child } = record;
+      const releasePermit = permit && options.limiter.adopt(key, ticketOf(child, record.attempt), permit);
+      const identity = { id: `${name}.${number}`, holder, number: Number(number) };
+      const attempt: RemoteAttempt = { ...record, ...identity, releasePermit, state: 'running' };
+      holder.attempts.set(attempt.number, attempt);
+      this.#byActor.set(uniqueName(key), (this.#byActor.get(uniqueName(key)) ?? new Set()).add(attempt));
+    }
+    for (const holder of this.#holders.values()) this.#noteAlive(holder);
+  }
+
+  /** The actors that have remote attempts. Only a load shows whether their code still wants those. */
+  get actors(): ActorKey[] {
+    return Array.from(this.#byActor.values(), ([first]) => first!.key);
+  }
+
+  /** Records an attempt of this run for the next one. */
+  add(actor: ManagedActor, { number, path, child, attempt }: DetachedReport): void {
+    const { executors, limiter, handover } = this.#options;
+    const [{ key }, { incarnation }] = [actor, actor.record!];
+    const thread = executors.partitionOf(key).number;
+    const permit = limiter.permitOf(actor, ticketOf(child, attempt));
+    const record = { key, incarnation, path, child, attempt, permit, sequence: 0 };
+    this.#write(holderOf(executors.run, thread), number, record);
+    handover.noteDetached(thread, number);
+  }
+
+  /** Returns the attempts that a new activation must not start. */
+  forLoad({ name, record }: ManagedActor): Load['remote'] {
+    const attempts = this.#byActor.get(name);
+    if (attempts === undefined) return undefined;
+    return [...attempts]
+      .filter(({ state, incarnation }) => state !== 'lost' && incarnation === record!.incarnation)
+      .map(({ id, child, attempt }) => ({ id, child, attempt }));
+  }
+
+  /** Keeps only the attempts for which an actor is still waiting. */
+  update({ name }: ManagedActor, awaited: State['remote'] = []): void {
+    const attempts = this.#byActor.get(name);
+    if (attempts === undefined) return;
+    const interruptions = new Map(awaited.map(({ id, isInterrupted }) => [id, isInterrupted]));
+    for (const attempt of attempts) {
+      if (!interruptions.has(attempt.id)) this.#drop(attempt);
+      if (!interruptions.get(attempt.id) || attempt.state !== 'running') continue;
+      attempt.state = 'interrupted';
+      this.#due.add(attempt.holder);
+    }
+  }
+
+  /** Ends the attempts that an actor would have aborted on entering its lifecycle state. */
+  noteState({ name, state }: ManagedActor): void {
+    if (state === 'evicted' || state === 'loading' || state === 'running') return;
+    const keepsResults = state === 'paused' || state === 'unreadable';
+    for (const attempt of this.#byActor.get(name) ?? [])
+      if (!keepsResults || attempt.state === 'lost') this.#drop(attempt);
+  }
+
+  receive({ from, sequence, running, outputs }: Received<AttemptStatus>): void {
+    const holder = this.#holderNamed(roleOf(from));
+    this.#noteAlive(holder);
+    const byNumber = new Map(ATTEMPT_OUTPUTS.decode(outputs).map((output) => [output.number, output]));
+    const live = new Set(running);
+    const changed = [...holder.attempts.values()].filter(
+      ({ number }) => byNumber.has(number) || !live.has(number),
+    );
+    const change = (attempt: RemoteAttempt, actor: ManagedActor): void => {
+      const output = byNumber.get(attempt.number);
+      if (output !== undefined && sequence > attempt.sequence) this.#store(attempt, actor, output, sequence);
+      if (!live.has(attempt.number) && holder.attempts.has(attempt.number)) this.#lose(attempt, actor);
+    };
+    this.#change(changed, change, () => {
+      holder.address = from;
+      holder.sequence = sequence;
+      this.#due.add(holder);
+    });
+  }
+
+  /** Sends the verdicts with the next commit, which stores what they acknowledge. */
+  send(): void {
+    for (const { name, address, sequence, attempts } of this.#due) {
+      if (attempts.size === 0) this.#holders.delete(name);
+      if (address === undefined) continue;
+      const wanted = [...attempts.keys()];
+      const interrupted = wanted.filter((number) => attempts.get(number)!.state === 'interrupted');
+      this.#options.transaction.send<AttemptVerdict>(address, {
+        type: 'attemptVerdict',
+        sequence,
+        wanted,
+        interrupted,
+      });
+    }
+    this.#due.clear();
+  }
+
+  collect(writes: Writes): void {
+    for (const write of this.#writes.splice(0)) writes?.push(write);
+  }
+
+  #holderNamed(name: string): Holder {
+    if (!this.#holders.has(name)) this.#holders.set(name, { name, attempts: new Map(), sequence: -1 });
+    return this.#holders.get(name)!;
+  }
+
+  #noteAlive(holder: Holder): void {
+    const { clock, handover } = this.#options;
+    holder.cancelExpiry?.();
+    holder.cancelExpiry = clock.after(handover.leaseMs, () =>
+      this.#change([...holder.attempts.values()], (attempt, actor) => this.#lose(attempt, actor)),
+    );
+  }
+
+  /** Calls `change` for those of some attempts that still have a record once their actors can be read. */
+  #change(
+    attempts: readonly RemoteAttempt[],
+    change: (attempt: RemoteAttempt, actor: ManagedActor) => void,
+    done?: () => void,
+  ): void {
+    const { reads, directory, logs, advance, isServing } = this.#options;
+    const probe = (): void => {
+      for (const { key } of attempts) {
+        directory.probe(key);
+        logs?.probe(key, directory.inMemory(key));
+      }
+    };
+    reads.when(this, probe, () => {
+      // The holder repeats its status to the next run.
+      if (!isServing()) return;
+      for (const attempt of attempts) {
+        if (!attempt.holder.attempts.has(attempt.number)) continue;
+        const actor = directory.find(attempt.key);
+        // An earlier release may have replaced the actor, without knowing of the record.
+        if (actor?.record?.incarnation === attempt.incarnation && actor.stops === 0) change(attempt, actor);
+        else this.#drop(attempt);
+        if (actor !== undefined) advance(actor);
+      }
+      done?.();
+    });
+  }
+
+  #store(
+    attempt: RemoteAttempt,
+    actor: ManagedActor,
+    { sent, emitted, result }: AttemptOutput,
+    sequence: number,
+  ): void {
+    const { directory, mailboxes, logs, totals } = this.#options;
+    for (const event of sent) this.#options.sent(event);
+    if (emitted !== undefined && logs !== undefined) directory.addEmitted(actor, emitted);
+    if (result === undefined) {
+      attempt.sequence = sequence;
+      this.#write(attempt.holder.name, attempt.number, attempt);
+      return;
+    }
+    const event = eventOfOperation(result);
+    if (event !== undefined && !isLastResult(event)) totals.increment('attempt', machineOf(actor.key));
+    mailboxes.store(actor, result);
+    this.#drop(attempt);
+  }
+
+  #lose(attempt: RemoteAttempt, actor: ManagedActor): void {
+    const { id, key, path, child: receiver } = attempt;
+    const data = new DataCodec().pack({ type: ATTEMPT_LOST, id });
+    this.#options.mailboxes.store(actor, {
+      kind: 'outcome',
+      ...namesOf(key),
+      data,
+      path,
+      parties: { receiver },
+    });
+    this.#deleteRecord(attempt);
+    attempt.state = 'lost';
+    if (actor.isBlocked) this.#drop(attempt);
+  }
+
+  #drop(attempt: RemoteAttempt): void {
+    const name = uniqueName(attempt.key);
+    const attempts = this.#byActor.get(name)!;
+    attempts.delete(attempt);
+    if (attempts.size === 0) this.#byActor.delete(name);
+    this.#deleteRecord(attempt);
+    attempt.releasePermit?.();
+  }
+
+  #deleteRecord({ holder, number }: RemoteAttempt): void {
+    if (!holder.attempts.delete(number)) return;
+    this.#write(holder.name, number, undefined);
+    this.#due.add(holder);
+  }
+
+  #write(holder: string, number: number, record: AttemptRecord | undefined): void {
+    const key = [TABLES.remoteAttempt, holder, number];
+    this.#writes.push(record === undefined ? remove(key) : put(key, record, RECORD));
+    this.#options.transaction.require();
+  }
+}

@@ -1,0 +1,104 @@
+import { type Address, addressOf } from '../../../../../actors/core/address.ts';
+import type { Clock } from '../../../../../actors/core/world.ts';
+import { packFrame, unpackFrame } from '../../../../../actors/encoding/codec.ts';
+import type { WorkerChannel } from '../../../../../actors/hosts/hosted/worker-channels.ts';
+import { SHARD } from '../../../../../machines/actor-system/messages/client-messages.ts';
+import { FEATURES } from '../../../../../machines/actor-system/messages/features.ts';
+import {
+  type AttemptVerdict,
+  holderOf,
+} from '../../../../../machines/actor-system/messages/remote-attempts.ts';
+import type { View } from '../database.ts';
+import { levelOf } from '../leases/plan.ts';
+import type { ShardRun } from '../shard-run.ts';
+import { AttemptRelay } from './attempt-relay.ts';
+
+/** Precedes the id of a member in the node part of its holders' addresses. */
+export const HOLDERS = 'holders:';
+
+interface AttemptRelaysOptions {
+  readonly member: string;
+  readonly leaseMs: number;
+  readonly clock: Clock;
+  readonly sendToShard: (shard: number, from: string, frame: Uint8Array) => void;
+  readonly warn: (warning: Error) => void;
+  /** Called when the executors run no attempt of a run any longer. */
+  readonly release: (channel: WorkerChannel) => void;
+}
+
+interface Entry extends Pick<ShardRun, 'shard' | 'channel'> {
+  readonly relay: AttemptRelay;
+}
+
+/** The attempts that a member still runs for the shards that it has handed over. */
+export class AttemptRelays {
+  readonly #options: AttemptRelaysOptions;
+  readonly #entries = new Map<Address, Entry>();
+
+  constructor(options: AttemptRelaysOptions) {
+    this.#options = options;
+  }
+
+  get isEmpty(): boolean {
+    return this.#entries.size === 0;
+  }
+
+  has(shard: number): boolean {
+    return [...this.#entries.values()].some((entry) => entry.shard === shard);
+  }
+
+  /** Takes over the channel of a run that has stopped, and whose last commit has recorded its attempts. */
+  add({ shard, run, channel, detached }: ShardRun): void {
+    const { member, leaseMs, clock, sendToShard, warn, release } = this.#options;
+    const [node, to] = [`${HOLDERS}${member}`, addressOf(String(shard), SHARD)];
+    for (const [thread, numbers] of detached) {
+      const from = addressOf(node, holderOf(run, thread), String(shard));
+      const relay = new AttemptRelay({
+        ...{ worker: channel.workers[thread]!, run, numbers, leaseMs, clock, warn },
+        send: (message) => sendToShard(shard, node, packFrame([{ to, from, message }])),
+      });
+      this.#entries.set(from, { shard, channel, relay });
+    }
+    if (detached.size === 0) release(channel);
+  }
+
+  /** Handles a frame from a shard. */
+  receive(frame: Uint8Array): void {
+    for (const { to, message } of unpackFrame(frame)) {
+      const [entry, verdict] = [this.#entries.get(to), message as AttemptVerdict];
+      entry?.relay.receive(verdict);
+      if (entry !== undefined && verdict.wanted.length === 0) this.#delete(to, entry);
+    }
+  }
+
+  /** Confirms the attempts to the owners of their shards. */
+  noteView({ members, shards }: View): void {
+    for (const [address, entry] of this.#entries) {
+      const { owner: id, run } = shards[entry.shard]!;
+      const owner = members.find((member) => member.id === id);
+      if (owner === undefined || levelOf(owner) >= FEATURES.remoteAttempts) {
+        entry.relay.confirm(owner && run);
+      } else {
+        // An earlier release repeats the attempts, and never responds.
+        entry.relay.abandon();
+        this.#delete(address, entry);
+      }
+    }
+  }
+
+  /** See {@link AttemptRelay.abandon}. */
+  abandon(): void {
+    for (const { relay } of this.#entries.values()) relay.abandon();
+  }
+
+  /** See {@link AttemptRelay.discard}. */
+  discard(): void {
+    for (const { relay } of this.#entries.values()) relay.discard();
+  }
+
+  #delete(address: Address, { channel }: Entry): void {
+    this.#entries.delete(address);
+    if (![...this.#entries.values()].some((other) => other.channel === channel))
+      this.#options.release(channel);
+  }
+}

@@ -1,0 +1,39 @@
+import { checkOptions, milliseconds, optionsOf, type Rules } from '../../../actors/support/options.ts';
+import { isObject, isObjectLiteral } from '../../../actors/support/realms.ts';
+import { NodeGroup } from '../../cluster/node-group.ts';
+
+/** Options for `system.close()`. The same options of the system are their defaults. */
+export interface CloseOptions {
+  /**
+   * How long closing first waits for the running steps and promises. Meanwhile, the process serves all calls, but takes no
+   * further job. Defaults to 0. See docs/actors/shutdown.md.
+   */
+  readonly drainMs?: number | undefined;
+}
+
+export const CLOSE_RULES: Rules<CloseOptions> = { drainMs: milliseconds(0, Number.POSITIVE_INFINITY) };
+const OPTIONS = optionsOf<CloseOptions>(CLOSE_RULES);
+
+/** Drains the nodes of a system, and then closes them. */
+export class Closing {
+  defaultDrainMs = 0;
+  readonly #group: NodeGroup;
+  #drained: Promise<void> | undefined;
+
+  constructor(group: NodeGroup) {
+    this.#group = group;
+  }
+
+  /** A later call waits for the first, and can shorten its drain with a `drainMs` of its own. */
+  async close(given: unknown): Promise<void> {
+    // As a listener, `close` receives a signal's name or an event.
+    const options: CloseOptions = isObject(given) && isObjectLiteral(given) ? given : {};
+    checkOptions(OPTIONS, options);
+    const { drainMs = this.#drained === undefined ? this.defaultDrainMs : undefined } = options;
+    if (drainMs !== undefined)
+      this.#drained = drainMs === 0 ? undefined : NodeGroup.quiesce(this.#group, drainMs);
+    // Without a drain, calls must be rejected from this tick on.
+    if (this.#drained !== undefined) await this.#drained;
+    return this.#group.close();
+  }
+}
