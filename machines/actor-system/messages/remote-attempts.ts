@@ -55,3 +55,7 @@ export const ATTEMPT_OUTPUTS: Format<readonly AttemptOutput[]> = listOf(
 export function holderOf(run: number, thread: number): string {
   return `${run}.${thread}`;
 }
+
+export function runOfHolder(holder: string): number {
+  return Number.parseInt(holder, 10);
+}

@@ -45,6 +45,8 @@ export interface ActorTable {
 export interface Handover {
   /** An attempt that its holder has not confirmed for this long is lost. */
   readonly leaseMs: number;
+  /** The records of the runs up to this one are void, because the database has since gone back in time. */
+  readonly rewoundRun: number;
   /** The latest time, by the monotonic clock, at which a drain aborts promises. */
   abortAtMs: number;
   /** Set by the shard, and called when that time or the next answer has changed. */

@@ -16,6 +16,7 @@ import {
   type AttemptStatus,
   type AttemptVerdict,
   holderOf,
+  runOfHolder,
   type SentEvent,
 } from '../../messages/remote-attempts.ts';
 import type { Handover } from '../backend.ts';
@@ -98,14 +99,10 @@ export class RemoteAttempts {
 
   constructor(options: RemoteAttemptsOptions) {
     this.#options = options;
-    for (const [[, name, number], bytes] of options.reads.journal.range([TABLES.remoteAttempt])) {
-      const [record, holder] = [readValue(bytes, RECORD)!, this.#holderNamed(String(name))];
-      const { key, permit, child } = record;
-      const releasePermit = permit && options.limiter.adopt(key, ticketOf(child, record.attempt), permit);
-      const identity = { id: `${name}.${number}`, holder, number: Number(number) };
-      const attempt: RemoteAttempt = { ...record, ...identity, releasePermit, state: 'running' };
-      holder.attempts.set(attempt.number, attempt);
-      this.#byActor.set(uniqueName(key), (this.#byActor.get(uniqueName(key)) ?? new Set()).add(attempt));
+    for (const [key, bytes] of options.reads.journal.range([TABLES.remoteAttempt])) {
+      const [name, number] = [String(key[1]), Number(key[2])];
+      if (runOfHolder(name) <= options.handover.rewoundRun) this.#write(name, number, undefined);
+      else this.#restore(this.#holderNamed(name), number, readValue(bytes, RECORD)!);
     }
     for (const holder of this.#holders.values()) this.#noteAlive(holder);
   }
@@ -195,6 +192,15 @@ export class RemoteAttempts {
 
   collect(writes: Writes): void {
     for (const write of this.#writes.splice(0)) writes?.push(write);
+  }
+
+  #restore(holder: Holder, number: number, record: AttemptRecord): void {
+    const { key, permit, child } = record;
+    const releasePermit = permit && this.#options.limiter.adopt(key, ticketOf(child, record.attempt), permit);
+    const id = `${holder.name}.${number}`;
+    const attempt: RemoteAttempt = { ...record, id, holder, number, releasePermit, state: 'running' };
+    holder.attempts.set(number, attempt);
+    this.#byActor.set(uniqueName(key), (this.#byActor.get(uniqueName(key)) ?? new Set()).add(attempt));
   }
 
   #holderNamed(name: string): Holder {

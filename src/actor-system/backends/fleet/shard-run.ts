@@ -21,8 +21,7 @@ export interface ShardRunOptions
   readonly probation: NonNullable<ShardBackend['probation']>;
   readonly supports: ShardBackend['supports'];
   readonly leavesToSuccessor: (machine: string) => boolean;
-  readonly leaseMs: number;
-  readonly mayDetach: Handover['mayDetach'];
+  readonly handover: Pick<Handover, 'leaseMs' | 'rewoundRun' | 'mayDetach'>;
 }
 
 /** One ownership of a shard, from its acquisition until it stops. */
@@ -53,8 +52,7 @@ export class ShardRun {
     probation,
     supports,
     leavesToSuccessor,
-    leaseMs,
-    mayDetach,
+    handover,
     ...options
   }: ShardRunOptions) {
     const { journal, run } = options;
@@ -68,7 +66,7 @@ export class ShardRun {
       if (!this.detached.has(thread)) this.detached.set(thread, []);
       this.detached.get(thread)!.push(number);
     };
-    this.#handover = { leaseMs, mayDetach, noteDetached, abortAtMs: Number.POSITIVE_INFINITY };
+    this.#handover = { ...handover, noteDetached, abortAtMs: Number.POSITIVE_INFINITY };
     const program = (context: ProgramContext): Program =>
       shardProgram({ ...context, raiseFormat: (format) => journal.raiseFormat(format) }, settings, {
         isDurable: true,

@@ -108,9 +108,9 @@ export class ClosingWorld implements AsyncDisposable {
   }
 
   /** Closes nodes as their processes would. Resolves with the time that this has taken. */
-  async close(nodes: readonly number[]): Promise<number> {
+  async close(nodes: readonly number[], drainMs = 0): Promise<number> {
     const startMs = this.nowMs;
-    await this.run(Promise.all(nodes.map((node) => this.host.drain(String(node)))));
+    await this.run(Promise.all(nodes.map((node) => this.host.drain(String(node), drainMs))));
     const elapsedMs = this.nowMs - startMs;
     await this.run(Promise.all(nodes.map((node) => this.group.crash(node))));
     return elapsedMs;
@@ -160,7 +160,8 @@ export class ClosingWorld implements AsyncDisposable {
       after: { 30000: {} },
       on: { flip: {} },
     });
-    return { single, nested: invoking(invoking(work)), retried: invoking(retried), chain, lamp };
+    const queued = invoking(withRetry(work, { concurrencyMax: 8, limitName: 'queue' }));
+    return { queued, single, nested: invoking(invoking(work)), retried: invoking(retried), chain, lamp };
   }
 }
 

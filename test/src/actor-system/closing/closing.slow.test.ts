@@ -61,6 +61,32 @@ for (const [title, layout, nodes] of CLOSES)
       expect(repeatedJobs(world)).to.deep.equal([]);
     });
 
+    for (const [ms, drainMs] of [
+      [3000, 0],
+      [8000, NEVER_MS],
+    ] as const)
+      it(`ends with its running attempts, and takes no further job, with a drainMs of ${drainMs}`, async () => {
+        await using world = await ClosingWorld.open(layout);
+        const ids = [
+          ...(await world.start('queued', { ms })),
+          ...(await world.start('queued', { ms: 2500 })),
+        ];
+        expect(await world.close(nodes, drainMs)).to.be.closeTo(ms, 300);
+        expect(ids.slice(8).flatMap((id) => world.starts.get(id))).to.not.include(String(nodes[0]));
+        expect(world.aborts.size).to.equal(0);
+        // A follower that returned would abort the attempts of its partitions.
+        if (nodes !== ALL && layout.protocol) await world.outputsOf('queued', ids);
+        await world.restart(nodes);
+        expect(new Set(await world.outputsOf('queued', ids))).to.deep.equal(new Set(['complete']));
+        expect(repeatedJobs(world)).to.deep.equal([]);
+      });
+
+    it('aborts an attempt after drainMs and half of the grace period', async () => {
+      await using world = await ClosingWorld.open(layout);
+      await world.start('retried', { ms: NEVER_MS });
+      expect(await world.close(nodes, 1000)).to.be.closeTo(1000 + GRACE_MS / 2, 100);
+    });
+
     it('aborts a promise after half of the grace period, and discards what it then returns', async () => {
       await using world = await ClosingWorld.open(layout);
       const ids = await world.start('single', { ms: GRACE_MS / 2 + 300 });

@@ -1,18 +1,13 @@
 import { expect } from 'chai';
-import { CLIENT_CODE } from '../../../../src/tools/simulation/protocols/actors/worlds/actor-world.ts';
 import fc from '../../../fast-check.ts';
 import { seeds } from '../../../seeds.ts';
 import { deaf, forwarding, job, sink } from './machines.ts';
 import { violationsOf } from './operator.ts';
 import { scenarios } from './scenarios.ts';
-
-const MACHINES = { job, forwarding, deaf, sink };
+import { useMachines } from './worlds.ts';
 
 describe('trees of functions under random failures, retries, pauses, cancellations, deploys and restores', () => {
-  before(() => Object.assign(CLIENT_CODE.machines, MACHINES));
-  after(() => {
-    for (const name of Object.keys(MACHINES)) delete CLIENT_CODE.machines[name];
-  });
+  useMachines({ job, forwarding, deaf, sink });
 
   for (const [mode, storage, count] of [
     ['durable', 'a folder', 150],

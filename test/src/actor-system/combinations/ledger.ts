@@ -1,4 +1,5 @@
 import type { Clock } from '../../../../actors/core/world.ts';
+import type { StepContext } from '../../../../machines/actor-system/index.ts';
 import type { Machine } from './scenarios.ts';
 
 /** The message of every injected error. */
@@ -35,7 +36,11 @@ export class Ledger {
   readonly returnedRuns = new Set<string>();
   /** The runs that have made a call after a failure. */
   readonly reacted = new Set<string>();
+  /** The nodes that are stalled or cut off. */
+  readonly isolated = new Set<string>();
   isBroken = true;
+  /** Whether anything but an orderly move may have interrupted an attempt. */
+  mayRepeat = false;
   facts: Facts = {
     keys: new Map(),
     returned: new Set(),
@@ -46,6 +51,8 @@ export class Ledger {
   };
   /** Whether each call was first made after the acknowledgement of a cancellation. */
   readonly #isLate = new Map<string, boolean>();
+
+  readonly #attempts = new Set<string>();
 
   constructor(clock: Clock) {
     this.clock = clock;
@@ -69,7 +76,14 @@ export class Ledger {
     this.check(!this.#isLate.get(name), 'a cancelled run starts no call or message', name);
   }
 
-  noteAttempt(call: Call, key: string): void {
+  noteAttempt(call: Call, { idempotencyKey: key, attempt }: StepContext, node: string): void {
+    if (this.isolated.has(node)) return;
+    this.check(
+      this.mayRepeat || !this.#attempts.has(`${key} ${attempt}`),
+      'a move repeats no attempt',
+      call.name,
+    );
+    this.#attempts.add(`${key} ${attempt}`);
     const [{ name }, { keys, settled }] = [call, this.facts];
     this.check(
       (keys.get(name) ?? key) === key,

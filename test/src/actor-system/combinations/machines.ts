@@ -5,7 +5,8 @@ import { fromSteps, reply, type StepContext, type Steps } from '../../../../mach
 import { type Call, FAULT, Ledger } from './ledger.ts';
 import type { Part, Plan, StepPart } from './scenarios.ts';
 
-const RELEASE = Number(new URL(import.meta.url).searchParams.get('release') ?? 1);
+const query = new URL(import.meta.url).searchParams;
+const [RELEASE, NODE] = [Number(query.get('release') ?? 1), query.get('node')!];
 const UNSTORABLE = {
   get receipt(): never {
     throw new Error(FAULT);
@@ -108,12 +109,12 @@ class Interpreter {
       return receive(name, { type: 'consent', added, timeoutMs: RELEASE > 2 ? 100 : undefined });
     // A cancelled run needs its result in order to reach its stored steps.
     const needed = { ...call, isCancellable: false };
-    return step(name, ({ idempotencyKey }) => this.#ledger.noteAttempt(needed, idempotencyKey), { added });
+    return step(name, (context) => this.#ledger.noteAttempt(needed, context, NODE), { added });
   }
 
-  async #attempt({ ms, fault }: StepPart, call: Call, { idempotencyKey }: StepContext): Promise<unknown> {
+  async #attempt({ ms, fault }: StepPart, call: Call, context: StepContext): Promise<unknown> {
     const { clock, facts, isBroken } = this.#ledger;
-    this.#ledger.noteAttempt(call, idempotencyKey);
+    this.#ledger.noteAttempt(call, context, NODE);
     await pause(clock, ms);
     if (isBroken && fault === 'throws') throw new Error(FAULT);
     facts.returned.add(call.name);

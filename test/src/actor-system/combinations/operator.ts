@@ -1,23 +1,32 @@
 import { pause } from '../../../../actors/core/world.ts';
 import type { ActorDescription, ActorSystem } from '../../../../src/index.ts';
-import type { Rollout } from '../../../../src/tools/simulation/protocols/actors/deploys/rollout.ts';
-import { settingsOf } from '../../../../src/tools/simulation/protocols/actors/settings.ts';
 import type {
   ActorWorld,
   Backup,
 } from '../../../../src/tools/simulation/protocols/actors/worlds/actor-world.ts';
-import { DurableWorld } from '../../../../src/tools/simulation/protocols/actors/worlds/durable-world.ts';
 import { PostgresWorld } from '../../../../src/tools/simulation/protocols/actors/worlds/postgres-world.ts';
 import type { CodedError } from '../../../errors.ts';
 import { moduleBeside } from '../../../files.ts';
 import { FAULT, type Facts, Ledger } from './ledger.ts';
 import type { Action, Scenario } from './scenarios.ts';
-
-export type Mode = 'durable' | 'postgres';
+import { type Mode, worldOf } from './worlds.ts';
 
 const NODES = ['0', '1'];
 const WAIT = { timeoutMs: 60_000 };
 const POLL_MS = 250;
+const HANDOVER_MS = 30;
+/** The actions after which a running attempt may run again. */
+const FAULTS: readonly Action[] = [
+  'crash',
+  'crash an executor',
+  'stall',
+  'cut off',
+  'deploy',
+  'restore',
+  'retry',
+  'retry all',
+  'skip',
+];
 /** By then, the shards have new owners, and have repeated their messages. */
 const RECOVERY_MS = 2000;
 /** The errors with which the manual lets an actor reject a call, or with which it may have failed. */
@@ -38,39 +47,30 @@ class Operator {
   readonly world: ActorWorld;
   readonly #scenario: Scenario;
   readonly #ledger: Ledger;
+  readonly #moves = new Map<string, Promise<void>>();
   #release = 1;
   #recoveredMs = 0;
   #backup: { readonly data: Backup; readonly facts: Facts } | undefined;
 
   constructor(scenario: Scenario, mode: Mode, seed: number) {
     const { idleMs, restartsMax, retention } = scenario;
-    const settings = {
-      ...settingsOf(seed, { mode }),
-      ...{ idleMs, restartsMax, retention, doneMs: 100, failedMs: Number.POSITIVE_INFINITY },
-      ...{ mailboxMax: 1000, deploys: true, operator: false, liveRestores: false, actorTable: false },
-    };
-    const options = {
-      seed,
-      nodes: NODES,
-      faults: {},
-      world: { seed },
-      markedForCrash: new Set<string>(),
-      settings,
-      instruments: [],
-    };
-    const rollout = {
-      codeOf: () => ({ machines: `${moduleBeside('./machines', import.meta.url)}?release=${this.#release}` }),
-      releaseOf: () => this.#release,
-      upgrade() {},
-    } as unknown as Rollout;
-    this.world =
-      mode === 'durable'
-        ? new DurableWorld(options, settings, rollout)
-        : new PostgresWorld(options, settings, [], rollout);
-    // That check expects a history entry for each change of state, but a function also advances when it is loaded.
-    this.world.checkDisk = () => {};
+    this.world = worldOf({
+      ...{
+        mode,
+        seed,
+        nodes: NODES,
+        idleMs,
+        restartsMax,
+        retention,
+        doneMs: 100,
+        failedMs: Number.POSITIVE_INFINITY,
+      },
+      machines: String(moduleBeside('./machines', import.meta.url)),
+      release: () => this.#release,
+    });
     this.#scenario = scenario;
     this.#ledger = new Ledger(this.world.host.clock);
+    this.#ledger.mayRepeat = restartsMax > 0;
     Ledger.current = this.#ledger;
   }
 
@@ -118,6 +118,7 @@ class Operator {
   async #act(action: Action, id: string, node: string): Promise<unknown> {
     const [world, ledger, actor] = [this.world, this.#ledger, this.#actor(id)];
     const { cancelled, abandoned } = ledger.facts;
+    if (FAULTS.includes(action)) ledger.mayRepeat = true;
     switch (action) {
       case 'cancel':
         return actor.cancel(WAIT).then(() => cancelled.add(id));
@@ -151,8 +152,17 @@ class Operator {
       case 'crash an executor':
         return world.crashExecutor(node, 0);
       case 'move':
-        if (world instanceof PostgresWorld) await world.host.drain(node);
-        return this.#restart([node]);
+        return this.#move(node);
+      case 'move back':
+        return this.#move(NODES.find((other) => other !== node)!);
+      case 'roll out':
+        if (!(world instanceof PostgresWorld)) return this.#deploy();
+        await Promise.all(this.#moves.values());
+        this.#release = 2;
+        return void (await Promise.all(NODES.map((each) => this.#move(each))));
+      case 'stall':
+      case 'cut off':
+        return this.#isolate(node, action);
       case 'deploy':
         return this.#deploy();
       case 'settle':
@@ -161,10 +171,41 @@ class Operator {
         this.#backup = { facts: structuredClone(ledger.facts), data: await world.backUp() };
         return undefined;
       case 'restore':
+        await Promise.all(this.#moves.values());
         if (this.#backup !== undefined)
           await world.restore(this.#backup.data, () => ledger.restore(this.#backup!.facts));
         return this.#restart([]);
     }
+  }
+
+  /** Replaces a process in an orderly way. The script continues while that process drains. */
+  async #move(node: string): Promise<void> {
+    const { host, group } = this.world;
+    const replace = async (): Promise<void> => {
+      await host.drain(node, WAIT.timeoutMs);
+      // A fault has replaced the process meanwhile.
+      if (this.#moves.get(node) !== moved) return;
+      await group.crash(Number(node));
+      await this.world.restart(node);
+      this.#recoveredMs = Math.max(this.#recoveredMs, host.clock.now() + RECOVERY_MS);
+      this.#moves.delete(node);
+    };
+    const moved = this.#moves.get(node) ?? this.world.violations.watch(replace());
+    this.#moves.set(node, moved);
+    await pause(host.clock, HANDOVER_MS);
+  }
+
+  async #isolate(node: string, how: 'stall' | 'cut off'): Promise<void> {
+    const { world } = this;
+    if (!(world instanceof PostgresWorld)) return;
+    const [ms, { clock }] = [2 * world.settings.leaseMs, world.host];
+    if (how === 'stall') world.host.pause(node, ms);
+    else world.network.cutUntilMs.set(node, clock.now() + ms);
+    // The manual lets the code of such a process overlap with its repetition, and so with a later cancellation.
+    this.#ledger.isolated.add(node);
+    await pause(clock, ms + HANDOVER_MS);
+    this.#ledger.isolated.delete(node);
+    this.#recoveredMs = clock.now() + RECOVERY_MS;
   }
 
   async #deploy(): Promise<void> {
@@ -195,6 +236,8 @@ class Operator {
   }
 
   async #restart(nodes: readonly string[], release = this.#release): Promise<void> {
+    this.#ledger.mayRepeat = true;
+    for (const node of nodes) this.#moves.delete(node);
     await Promise.all(nodes.map((node) => this.world.group.crash(Number(node))));
     this.#release = release;
     await Promise.all(nodes.map((node) => this.world.restart(node)));
@@ -218,6 +261,7 @@ class Operator {
   /** Waits until only the operator can make anything happen, and returns the runs. */
   async #settle(): Promise<ActorDescription[]> {
     const { clock } = this.#ledger;
+    await Promise.all(this.#moves.values());
     await pause(clock, Math.max(0, this.#recoveredMs - clock.now()));
     const untilMs = clock.now() + WAIT.timeoutMs;
     for (let before = ''; ; await pause(clock, POLL_MS)) {

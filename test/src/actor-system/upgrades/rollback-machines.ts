@@ -1,5 +1,6 @@
 // Runs under this release and the previous one, so it imports only packages.
 import { appendFileSync } from 'node:fs';
+import { setTimeout as delay } from 'node:timers/promises';
 import { fromSteps, type StepContext, type Steps } from 'synod/actor';
 import { assign, createMachine } from 'xstate';
 
@@ -108,3 +109,19 @@ export const everything = fromSteps(async ({ self: { id }, step, sleep, receive,
     return run('cleanup').then(() => 'cleaned up');
   }
 });
+
+/** Its id is the duration of its step, which never ends in a process with `BROKEN`. `VERSION` stands for a change of its code. */
+export const lengthy = fromSteps(
+  Object.assign(
+    ({ self, step }: Steps) => {
+      const work = async (context: StepContext): Promise<number> => {
+        await recorded('start', () => new Promise(() => {}))(context);
+        await delay(Number(self.id));
+        recorded('end')(context);
+        return process.pid;
+      };
+      return step('work', work, { concurrencyMax: 8 });
+    },
+    { toString: () => `version ${process.env.VERSION}` },
+  ),
+);

@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'chai';
@@ -187,6 +187,26 @@ describe(`this release beside ${PREVIOUS} and ${WITHOUT_FEATURES}`, () => {
     it('loses and repeats no event in an upgrade, a restart of an old process, a rollback and another upgrade', () => {
       const options = newSchema();
       return rollBackAndForth([options, options], (killed) => expireLease(options.postgres.schema, killed));
+    });
+
+    it('lets the previous release repeat the steps that have outlived a move, and then discards their records', async () => {
+      const [options, KEYS, ids] = [newSchema(), newPath(), [...'12345678']];
+      const starts = () => (existsSync(KEYS) ? readFileSync(KEYS, 'utf8') : '').match(/^start .*/gm) ?? [];
+      const query = `SELECT 1 FROM ${options.postgres.schema}.records WHERE position('remote'::bytea IN key) > 0`;
+      const untilRecords = (count: number) =>
+        until(async () => (await server().query(query)).rows.length === count);
+      const first = await open(CURRENT, { ...options, drainMs: 600_000 }, { KEYS, BROKEN: '1' });
+      for (const id of ids) await first.call('start', 'lengthy', id);
+      await until(() => starts().length === ids.length);
+      const second = await open(CURRENT, options, { KEYS });
+      const closed = first.close();
+      await untilRecords(ids.length);
+      const old = await open(previous(), options, { KEYS });
+      await Promise.all([second.close(), closed]);
+      for (const id of ids) expect(await old.call('output', 'lengthy', id)).to.equal(old.pid);
+      await Promise.all([old.close(), open(CURRENT, options, { KEYS })]);
+      await untilRecords(0);
+      expect([starts().length, new Set(starts()).size]).to.deep.equal([2 * ids.length, ids.length]);
     });
 
     it('stores an answer of patched only once the old process has no lease, and then keeps that release out', async () => {

@@ -10,6 +10,7 @@ import {
   FEATURES,
   OPEN_LEVEL,
   STORED_FEATURES,
+  STORED_LEVEL,
   type StoredFeature,
 } from '../../../../machines/actor-system/messages/features.ts';
 import { readMachineRecords } from '../../../../machines/actor-system/shard/storage/machine-records.ts';
@@ -140,7 +141,7 @@ describe('data that the previous release would misread', () => {
 
   it('is rejected by this release if a later one has stored it', () => {
     const journal = new MemoryJournal();
-    journal.disk.write(neededLevelWrite(FEATURE_LEVEL + 1));
+    journal.disk.write(neededLevelWrite(STORED_LEVEL + 1));
     expect(() => readMachineRecords(journal)).to.throw('Upgrade Synod');
   });
 });

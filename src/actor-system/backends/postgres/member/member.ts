@@ -80,6 +80,7 @@ export class Member implements LeaseHolder {
   /** The shard that has last emitted each recent warning. */
   readonly #warned = new Map<string, number>();
   #view: View = { members: [], shards: [] };
+  #viewBeforeRewind: View | undefined;
   #commonLevel = 0;
   #problem: SynodError | undefined;
   /** Whether a commit has written since the last renewal. */
@@ -230,8 +231,11 @@ export class Member implements LeaseHolder {
       convertRows: this.#options.convertRows,
       supports: (feature) => this.#commonLevel >= FEATURES[feature],
       leavesToSuccessor: (machine) => this.#leavesToSuccessor(started, machine),
-      leaseMs: this.#options.leaseMs,
-      mayDetach: () => this.#mayDetach,
+      handover: {
+        leaseMs: this.#options.leaseMs,
+        rewoundRun: this.#viewBeforeRewind?.shards[shard]?.run ?? 0,
+        mayDetach: () => this.#mayDetach,
+      },
     });
     runs.set(shard, started);
     if (this.#departure.phase !== 'staying') started.quiesce();
@@ -262,6 +266,8 @@ export class Member implements LeaseHolder {
   lost(reason: 'lapsed' | 'rewound'): void {
     // These frames may stem from commits that the database no longer has.
     this.#exchange.dropOutgoing();
+    // Only one of a holder and its shard's owner may notice a rewind, so both void the attempts.
+    if (reason === 'rewound') this.#viewBeforeRewind = this.#view;
     if (reason === 'rewound') this.#relays.discard();
     else this.#relays.abandon();
     const backlog = this.nodes.reduce((sum, node) => sum + node.backlog, 0);

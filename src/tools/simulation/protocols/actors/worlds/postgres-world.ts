@@ -329,7 +329,8 @@ export class PostgresWorld extends ActorWorld {
   async #replace(node: string, absenceMs: number, upgrades: boolean): Promise<void> {
     const { host, group } = this;
     const member = this.#members.get(node);
-    await host.drain(node);
+    // Only the workload of queues has steps, which can outlive the move of their shard.
+    await host.drain(node, this.settings.queues ? absenceMs : 0);
     // Another fault may have restarted the node meanwhile.
     if (this.#members.get(node) !== member) return;
     if (upgrades) this.#rollout?.upgrade(node);

@@ -1,0 +1,112 @@
+import { expect } from 'chai';
+import { type ActorSystem, createActorSystem } from 'synod';
+import { type CodedError, codeOf } from '../../../errors.ts';
+import { moduleBeside } from '../../../files.ts';
+import { usePostgres } from '../../../postgres-server.ts';
+import { PATIENT } from '../../../timeouts.ts';
+import { until } from '../../../until.ts';
+import { STEADY_LEASE, temporaryPaths } from '../harness.ts';
+
+const ALONE = { concurrencyMax: 1 };
+const FOREVER = { drainMs: Number.POSITIVE_INFINITY };
+
+/** Opens a system in which the first steps of the jobs named `slow` run until `finish` is called. */
+async function open(options: object) {
+  const [started, warnings] = [[] as string[], [] as CodedError[]];
+  let finish!: () => void;
+  const finished = new Promise<void>((resolve) => {
+    finish = resolve;
+  });
+  const system: ActorSystem = await createActorSystem({
+    machines: moduleBeside('./drain-machines', import.meta.url),
+    services: { work: (name: string) => started.push(name) && /slow.*first/.test(name) && finished },
+    onWarning: (warning) => warning.code === 'SYNOD_ATTEMPTS_ABORTED' && warnings.push(warning),
+    threads: 2,
+    ...options,
+  });
+  const start = (id: string, input?: object) => system.start('job', { id, input, ...PATIENT });
+  return {
+    system,
+    start,
+    started,
+    warnings,
+    finish,
+    [Symbol.asyncDispose]: () => system.close({ drainMs: 0 }),
+  };
+}
+
+describe('a drain', () => {
+  const [newPath, server] = [temporaryPaths(), usePostgres()];
+  const storages = {
+    'a folder': () => ({ dataDir: newPath() }),
+    PostgreSQL: () => ({
+      postgres: { connectionString: server().url, schema: server().newSchema(), shards: 4, ...STEADY_LEASE },
+    }),
+    Raft: () => ({ dataDir: newPath(), threads: 1, replicate: { protocol: 'raft', nodes: 1 } }),
+  };
+
+  for (const [name, storageOf] of Object.entries(storages))
+    it(`on ${name} serves calls, takes no further job, and ends with the running step`, async () => {
+      const storage = storageOf();
+      await using first = await open({ ...storage, ...FOREVER, closeGraceMs: 30_000 });
+      await first.start('slow', ALONE);
+      await until(() => first.started.length === 1);
+      await first.start('queued', ALONE);
+      const closed = first.system.close();
+      await (await first.start('awaited')).output(PATIENT);
+      await first.start('late');
+      first.finish();
+      await closed;
+      expect([first.started, first.warnings]).to.deep.equal([
+        ['slow first', 'awaited first', 'awaited second'],
+        [],
+      ]);
+
+      await using second = await open(storage);
+      await until(() => second.started.length === 5);
+      expect(second.started).to.have.members([
+        'slow second',
+        'queued first',
+        'queued second',
+        'late first',
+        'late second',
+      ]);
+    });
+
+  for (const name of ['a folder', 'PostgreSQL'] as const)
+    it(`on ${name} can be cut short, after which the aborted attempts are reported once and counted`, async () => {
+      const [storage, ids] = [storages[name](), [...'abcde'].map((letter) => `slow-${letter}`)];
+      await using first = await open({ ...storage, closeGraceMs: 4000 });
+      for (const id of ids) await first.start(id, id === 'slow-a' ? ALONE : undefined);
+      await until(() => first.started.length === ids.length);
+      await first.start('queued', ALONE);
+      await Promise.all([
+        first.system.close(FOREVER),
+        first.system.close(),
+        first.system.close({ drainMs: 10 }),
+      ]);
+      expect(first.warnings).to.have.length(1);
+      expect(first.warnings[0]!.message).to.match(/^5 running attempts were aborted.*`drainMs`/);
+
+      await using second = await open({ ...storage, listenMetrics: '127.0.0.1:0' });
+      second.finish();
+      for (const id of [...ids, 'queued']) {
+        await second.system.get('job', id).output(PATIENT);
+        const { attempts, interruptions } = (await second.system.get('job', id).describe(PATIENT)).steps![0]!;
+        expect([attempts, interruptions], id).to.deep.equal([1, id === 'queued' ? undefined : 1]);
+      }
+      const metrics = async () => (await fetch(`http://${second.system.metricsAddress}/metrics`)).text();
+      await until(async () => /retries_total\{.*kind="interruption".*\} 5/.test(await metrics()));
+    });
+
+  it('lets in-memory functions run to their end, and rejects an invalid option without closing', async () => {
+    await using only = await open({ threads: 1, closeGraceMs: 0 });
+    expect(await codeOf(only.system.close({ drainMs: -1 }))).to.equal('SYNOD_BAD_OPTION');
+    const actor = await only.start('slow');
+    const closed = only.system.close(FOREVER);
+    await actor.describe(PATIENT);
+    only.finish();
+    await Promise.all([closed, only.system.close('SIGTERM' as never)]);
+    expect(only.started).to.deep.equal(['slow first', 'slow second']);
+  });
+});

@@ -1,0 +1,61 @@
+import type { AnyStateMachine } from 'xstate';
+import type { Rollout } from '../../../../src/tools/simulation/protocols/actors/deploys/rollout.ts';
+import {
+  type ActorExperimentSettings,
+  settingsOf,
+} from '../../../../src/tools/simulation/protocols/actors/settings.ts';
+import {
+  type ActorWorld,
+  CLIENT_CODE,
+} from '../../../../src/tools/simulation/protocols/actors/worlds/actor-world.ts';
+import { DurableWorld } from '../../../../src/tools/simulation/protocols/actors/worlds/durable-world.ts';
+import { PostgresWorld } from '../../../../src/tools/simulation/protocols/actors/worlds/postgres-world.ts';
+
+export type Mode = 'durable' | 'postgres';
+
+interface WorldOptions extends Partial<ActorExperimentSettings> {
+  readonly mode: Mode;
+  readonly seed: number;
+  readonly nodes: readonly string[];
+  /** The URL of the machines module. A node imports it with its release and its name in the query. */
+  readonly machines: string;
+  readonly release: () => number;
+}
+
+/** Creates a world of the simulator that runs a test's own machines, and whose client has a process of its own. */
+export function worldOf({ mode, seed, nodes, machines, release, ...given }: WorldOptions): ActorWorld {
+  const settings = {
+    ...settingsOf(seed, { mode }),
+    ...{ mailboxMax: 1000, deploys: true, operator: false, liveRestores: false, actorTable: false },
+    ...given,
+  };
+  const options = {
+    seed,
+    nodes,
+    faults: {},
+    world: { seed },
+    markedForCrash: new Set<string>(),
+    settings,
+    instruments: [],
+  };
+  const rollout = {
+    codeOf: (node: string) => ({ machines: `${machines}?release=${release()}&node=${node}` }),
+    releaseOf: release,
+    upgrade() {},
+  } as unknown as Rollout;
+  const world =
+    mode === 'durable'
+      ? new DurableWorld(options, settings, rollout)
+      : new PostgresWorld(options, settings, [], rollout);
+  // That check expects a history entry for each change of state, but a function also advances when it is loaded.
+  world.checkDisk = () => {};
+  return world;
+}
+
+/** Gives the clients of these worlds some machines, for the enclosing suite. */
+export function useMachines(machines: Record<string, unknown>): void {
+  before(() => Object.assign(CLIENT_CODE.machines, machines as Record<string, AnyStateMachine>));
+  after(() => {
+    for (const name of Object.keys(machines)) delete CLIENT_CODE.machines[name];
+  });
+}
