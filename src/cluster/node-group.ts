@@ -150,7 +150,7 @@ export abstract class NodeGroup implements AsyncDisposable {
 
   /** Not for direct use. Returns whether `close` has been called. */
   static isClosing(group: NodeGroup): boolean {
-    return group.isClosed;
+    return group.isClosed || group.#quiesced !== undefined;
   }
 
   /** Not for direct use. */

@@ -204,8 +204,9 @@ export class Executor implements WorkerProgram, ActivationHost {
   /** Stops like {@link stop}, and resolves when the children that were aborted have cleaned up. */
   async finish(): Promise<void> {
     this.stop();
-    const { abortedAttempts, hasCleanups } = this.#drain;
-    if (abortedAttempts > 0) this.#context.warn?.(new AttemptsAbortedError(abortedAttempts));
+    const { abortedAttempts, detached, hasCleanups } = this.#drain;
+    const count = abortedAttempts + detached.count;
+    if (count > 0) this.#context.warn?.(new AttemptsAbortedError(count));
     // Wait only if children were aborted, because an open connection pool would keep the thread busy indefinitely.
     if (hasCleanups) await new Promise<void>((resolve) => this.#context.whenIdle(resolve));
   }
@@ -550,6 +551,7 @@ export class Executor implements WorkerProgram, ActivationHost {
    * results can no longer be stored.
    */
   #beginEpoch(epoch: number): void {
+    this.#drain.noteFenced();
     this.#stopAll();
     this.heldEmits.clear();
     this.#reports = [];
@@ -557,7 +559,6 @@ export class Executor implements WorkerProgram, ActivationHost {
     this.deployedMs = undefined;
     this.#needed = 0;
     this.#requested = 0;
-    this.#drain.reset('serving');
   }
 
   #stopAll(): void {

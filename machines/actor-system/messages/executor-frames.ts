@@ -70,7 +70,7 @@ const TASKS = listOf(
     settle: { ...FOR_NO_ACTOR, detaches: PLAIN },
     drain: { ...FOR_NO_ACTOR, withinMs: PLAIN, detaches: PLAIN },
     verdict: { wanted: PLAIN, interrupted: PLAIN, isReceipt: PLAIN },
-    abandon: {},
+    abandon: { isClosing: PLAIN },
     describe: {
       ...FOR_NO_ACTOR,
       histories: listOf(tupleOf<MachineHistory>({ machine: PLAIN, history: VERSION_HISTORY })),

@@ -168,7 +168,7 @@ export type HandoverTask =
   /** Each receipt allows one `holderStatus` report. */
   | (Verdict & { readonly kind: 'verdict'; readonly isReceipt: boolean })
   /** Aborts the detached attempts that have not finished. */
-  | { readonly kind: 'abandon' };
+  | { readonly kind: 'abandon'; readonly isClosing: boolean };
 
 /** A unit of work for an executor. See `TaskQueues` for their order. */
 export type Task =

@@ -1,6 +1,6 @@
 /*
  * The attempt of a step is remote once its shard has moved away from the executor that runs it. That executor is its holder.
- * The holder repeats one status until a verdict of the shard has acknowledged it, and also as a sign of life. These messages
+ * The holder keeps sending its status, with new outputs once a verdict of the shard has acknowledged the last. These messages
  * pass between releases, so only ever append fields.
  */
 import { type EmitBatch, PACKED_EMIT } from './emitted-events.ts';
@@ -36,11 +36,18 @@ export interface Verdict {
   readonly interrupted: readonly number[];
 }
 
-/** The role in the sender's address is the name of the holder. `sequence` increases with each new list of outputs. */
-export type AttemptStatus = HolderStatus & { readonly type: 'attemptStatus'; readonly sequence: number };
+interface Position {
+  /** Numbers the lists of outputs. */
+  readonly sequence: number;
+  /** Numbers the holder's messages. A verdict on a later message shows whether the outputs of an earlier one were lost. */
+  readonly message: number;
+}
+
+/** The role in the sender's address is the name of the holder. */
+export type AttemptStatus = HolderStatus & Position & { readonly type: 'attemptStatus' };
 
 /** The shard has stored the outputs up to `sequence`. */
-export type AttemptVerdict = Verdict & { readonly type: 'attemptVerdict'; readonly sequence: number };
+export type AttemptVerdict = Verdict & Position & { readonly type: 'attemptVerdict' };
 
 export const ATTEMPT_OUTPUTS: Format<readonly AttemptOutput[]> = listOf(
   tupleOf<AttemptOutput>({

@@ -82,6 +82,10 @@ export class ShardConnection implements GatewayUser {
     return unsubscribe;
   }
 
+  renewWaitsOfSteps(): void {
+    this.#subscriptions.renewWaitsOfSteps();
+  }
+
   flush(): void {
     const { gateway, node, send } = this.#options;
     this.session.flush();

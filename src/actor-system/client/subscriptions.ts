@@ -1,3 +1,4 @@
+import { scope } from '../../../machines/actor-system/api/scope.ts';
 import {
   applyPatches,
   isPatch,
@@ -41,6 +42,8 @@ interface Subscription {
   readonly id: number;
   readonly key: ActorKey;
   readonly observer: ActorObserver;
+  /** Whether a service has subscribed for a step or a promise. */
+  readonly isForStep: boolean;
   /** The most recent `subscribe` operation for this subscription. */
   request: { readonly sends: number } | undefined;
   /**
@@ -99,6 +102,7 @@ export class Subscriptions {
       id,
       key,
       observer,
+      isForStep: scope.getStore()?.step !== undefined,
       request,
       revision: undefined,
       snapshot: undefined,
@@ -114,6 +118,12 @@ export class Subscriptions {
       if (holders?.delete(subscription) && holders.size === 0) this.#holders.delete(uniqueName(key));
       this.#host.submit({ kind: 'unsubscribe', machine, id: actorId, subscription: id });
     };
+  }
+
+  /** Repeats the requests for which steps are waiting. That has no effect, except that a draining shard lets those actors continue. */
+  renewWaitsOfSteps(): void {
+    for (const { id, key, observer, isForStep } of this.#subscriptions.values())
+      if (isForStep) this.#host.submit(subscribeOperation(key, id, observer));
   }
 
   /** Starts a new stream and resubscribes on it. Called when the current stream is lost. */

@@ -8,6 +8,9 @@ import { describeType } from '../../../machines/actor-system/executor/module/con
 import { inTrace } from '../../../machines/actor-system/executor/monitoring/tracing/open-telemetry.ts';
 import type { ServiceCall, ServiceResult } from '../../../machines/actor-system/messages/caller-channel.ts';
 
+/** A call to a draining system times out if it waits for a job that only the next process starts. */
+const INTERRUPTIONS = ['SYNOD_CLOSED', 'SYNOD_TIMEOUT'] as const;
+
 /** The state of a system, which matters because its services may call it. */
 export interface SystemState {
   /** Resolves when the application has the system. */
@@ -65,7 +68,7 @@ export class ServiceCalls {
     } catch (error) {
       call.release = () => end(true, this.#data.packThrown(error));
       // Closing must not use up an attempt, so this one remains unfinished, and runs again at the next start.
-      const isInterrupted = this.#system.isClosing() && isCausedBy(error, 'SYNOD_CLOSED');
+      const isInterrupted = this.#system.isClosing() && INTERRUPTIONS.some((code) => isCausedBy(error, code));
       if (!isInterrupted || signals.some(({ aborted }) => aborted)) call.release();
     }
   }

@@ -74,7 +74,7 @@ export abstract class BaseActorSystem<Module, Status>
   protected constructor(backend: Backend<Status>, actors: Actors<Module>) {
     this.#backend = backend;
     this.#actors = actors;
-    this.#closing = new Closing(backend.group);
+    this.#closing = new Closing(backend.group, actors.client);
     this.#metrics = new SystemMetrics(actors, NodeGroup.monitoringOf(backend.group));
   }
 

@@ -1,6 +1,7 @@
 import { checkOptions, milliseconds, optionsOf, type Rules } from '../../../actors/support/options.ts';
 import { isObject, isObjectLiteral } from '../../../actors/support/realms.ts';
 import { NodeGroup } from '../../cluster/node-group.ts';
+import type { ActorClient } from '../client/actor-client.ts';
 
 /** Options for `system.close()`. The same options of the system are their defaults. */
 export interface CloseOptions {
@@ -18,9 +19,11 @@ const OPTIONS = optionsOf<CloseOptions>(CLOSE_RULES);
 export class Closing {
   defaultDrainMs = 0;
   readonly #group: NodeGroup;
+  readonly #client: ActorClient;
   #drained: Promise<void> | undefined;
 
-  constructor(group: NodeGroup) {
+  constructor(group: NodeGroup, client: ActorClient) {
+    this.#client = client;
     this.#group = group;
   }
 
@@ -33,7 +36,9 @@ export class Closing {
     if (drainMs !== undefined)
       this.#drained = drainMs === 0 ? undefined : NodeGroup.quiesce(this.#group, drainMs);
     // Without a drain, calls must be rejected from this tick on.
-    if (this.#drained !== undefined) await this.#drained;
+    if (this.#drained === undefined) return this.#group.close();
+    for (const connection of this.#client.connections) connection.renewWaitsOfSteps();
+    await this.#drained;
     return this.#group.close();
   }
 }

@@ -44,10 +44,16 @@ export class DetachedAttempts {
   readonly #changed = new Set<Detached>();
   /** Whether the shard has stored the last status. */
   #mayReport = false;
+  #reportedResults = 0;
   #lastNumber = 0;
 
   constructor(host: DetachedHost) {
     this.#host = host;
+  }
+
+  /** The number of attempts that are running, or whose result the shard has not stored. */
+  get count(): number {
+    return this.#all.size + this.#reportedResults;
   }
 
   /** Takes over the running attempt of a step, whose actor is about to stop. */
@@ -87,6 +93,7 @@ export class DetachedAttempts {
       if (interrupted.has(number))
         this.#host.runFor(activation, () => attempt.interrupt(new CancelledError('the function')));
     this.#mayReport ||= isReceipt;
+    if (isReceipt || wanted.size === 0) this.#reportedResults = 0;
     // An executor that has replaced the holder has none of its attempts.
     if (this.#changed.size > 0 || wanted.size > this.#all.size) this.#report();
     return count;
@@ -134,6 +141,7 @@ export class DetachedAttempts {
       if (!isComplete) this.#changed.add(detached);
       if (result === undefined) continue;
       bytes += bytesOf(result);
+      this.#reportedResults += 1;
       this.#all.delete(detached.attempt);
     }
     const running = Array.from(this.#all.values(), ({ number }) => number);

@@ -61,7 +61,7 @@ export class ExecutorDrain {
     } else if (task.kind === 'verdict') {
       if (this.detached.apply(task, task.isReceipt) > 0) this.hasCleanups = true;
     } else if (task.kind === 'abandon') {
-      this.#abandon();
+      this.#abandon(task.isClosing);
     } else {
       if (task.kind === 'drain') this.phase = 'draining';
       this.#detaches = task.detaches;
@@ -94,7 +94,7 @@ export class ExecutorDrain {
   /** Stops all actors now. */
   end(): void {
     for (const activation of this.#host.activations.values()) this.#prepareStop(activation);
-    this.reset('drained');
+    this.#reset('drained');
     this.#host.stopAll();
     this.#host.report({ kind: 'drained' });
   }
@@ -103,19 +103,26 @@ export class ExecutorDrain {
   abort(): void {
     this.#detaches = false;
     if (this.phase !== 'drained') this.end();
-    this.#abandon();
+    this.#abandon(true);
   }
 
-  reset(phase: ExecutorDrain['phase']): void {
+  /** Call it before the actors stop for a new epoch. A leader that drains may have lost its majority. */
+  noteFenced(): void {
+    for (const { instance } of this.#exempt === undefined ? [] : this.#host.activations.values())
+      this.abortedAttempts += instance?.runningAttempts.length ?? 0;
+    this.#reset('serving');
+  }
+
+  #reset(phase: ExecutorDrain['phase']): void {
     this.phase = phase;
     this.#busy = undefined;
     this.#exempt = undefined;
     for (const cancel of this.#cancelLimits.splice(0)) cancel();
   }
 
-  #abandon(): void {
+  #abandon(isClosing: boolean): void {
     const count = this.detached.abandon();
-    this.abortedAttempts += count;
+    if (isClosing) this.abortedAttempts += count;
     this.hasCleanups ||= count > 0;
   }
 

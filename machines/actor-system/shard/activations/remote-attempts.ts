@@ -64,6 +64,7 @@ interface Holder {
   /** From the last status that this run has applied. */
   address?: Address;
   sequence: number;
+  message: number;
   cancelExpiry?: Cancel;
 }
 
@@ -153,7 +154,7 @@ export class RemoteAttempts {
       if (!keepsResults || attempt.state === 'lost') this.#drop(attempt);
   }
 
-  receive({ from, sequence, running, outputs }: Received<AttemptStatus>): void {
+  receive({ from, sequence, message, running, outputs }: Received<AttemptStatus>): void {
     const holder = this.#holderNamed(roleOf(from));
     this.#noteAlive(holder);
     const byNumber = new Map(ATTEMPT_OUTPUTS.decode(outputs).map((output) => [output.number, output]));
@@ -168,14 +169,15 @@ export class RemoteAttempts {
     };
     this.#change(changed, change, () => {
       holder.address = from;
-      holder.sequence = sequence;
+      holder.sequence = Math.max(holder.sequence, sequence);
+      holder.message = message;
       this.#due.add(holder);
     });
   }
 
   /** Sends the verdicts with the next commit, which stores what they acknowledge. */
   send(): void {
-    for (const { name, address, sequence, attempts } of this.#due) {
+    for (const { name, address, sequence, message, attempts } of this.#due) {
       if (attempts.size === 0) this.#holders.delete(name);
       if (address === undefined) continue;
       const wanted = [...attempts.keys()];
@@ -183,6 +185,7 @@ export class RemoteAttempts {
       this.#options.transaction.send<AttemptVerdict>(address, {
         type: 'attemptVerdict',
         sequence,
+        message,
         wanted,
         interrupted,
       });
@@ -204,7 +207,8 @@ export class RemoteAttempts {
   }
 
   #holderNamed(name: string): Holder {
-    if (!this.#holders.has(name)) this.#holders.set(name, { name, attempts: new Map(), sequence: -1 });
+    if (!this.#holders.has(name))
+      this.#holders.set(name, { name, attempts: new Map(), sequence: 0, message: 0 });
     return this.#holders.get(name)!;
   }
 

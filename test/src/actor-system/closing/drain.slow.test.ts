@@ -99,6 +99,31 @@ describe('a drain', () => {
       await until(async () => /retries_total\{.*kind="interruption".*\} 5/.test(await metrics()));
     });
 
+  for (const isQueued of [false, true])
+    it(`does not fail a step whose service waits for ${isQueued ? 'a queued job' : 'another function'}`, async () => {
+      const [dataDir, seen] = [newPath(), [] as unknown[]];
+      const work = async (name: string): Promise<unknown> => {
+        if (name === 'inner first') return until(() => seen.push('inner') && seen.includes('closing'));
+        if (name !== 'outer first') return undefined;
+        const inner = await first.start('inner', isQueued ? ALONE : undefined);
+        seen.push('waiting');
+        if (isQueued) await until(() => seen.includes('closing'));
+        return inner.output(isQueued ? { timeoutMs: 100 } : PATIENT).finally(() => seen.push('ended'));
+      };
+      await using first = await open({ dataDir, threads: 1, services: { work } });
+      const outer = await first.start('outer', { attemptsMax: 1 });
+      await until(() => seen.includes('inner') && seen.includes('waiting'));
+      await first.system.get('job', 'inner').getSnapshot(PATIENT);
+      const closed = first.system.close(FOREVER);
+      await first.system.get('job', 'inner').ask({ type: 'any' }, PATIENT);
+      seen.push('closing');
+      await until(() => seen.includes('ended'));
+      await (isQueued ? first.system.close({ drainMs: 0 }) : closed);
+      await using second = await open({ dataDir, threads: 1 });
+      await second.system.get('job', outer.id).output(PATIENT);
+      expect(second.started.includes('outer first')).to.equal(isQueued);
+    });
+
   it('lets in-memory functions run to their end, and rejects an invalid option without closing', async () => {
     await using only = await open({ threads: 1, closeGraceMs: 0 });
     expect(await codeOf(only.system.close({ drainMs: -1 }))).to.equal('SYNOD_BAD_OPTION');

@@ -153,6 +153,23 @@ describe('running steps on simulated PostgreSQL', () => {
       expect(sdk.paths.filter((path) => /^call > .*attempt step$/.test(path))).to.have.length(2);
     }));
 
+  it('send their result once to a slow owner, and again if it is lost', () =>
+    Fleet.run(async (fleet) => {
+      const { server, host } = fleet.world;
+      const actor = await fleet.start('a', { ms: 500 });
+      await fleet.replace();
+      const exchange = server.exchange.bind(server);
+      let copies = 0;
+      server.exchange = (request) => {
+        const hasResult = [...request.parcels.values()].some((parcel) =>
+          Buffer.from(parcel).includes('retry.ended'),
+        );
+        if (hasResult && ++copies === 2) host.pause('1', 0.6 * LEASE_MS);
+        return exchange(hasResult && copies === 1 ? { ...request, parcels: new Map() } : request);
+      };
+      expect([await actor.output(), copies]).to.deep.equal([0, 2]);
+    }));
+
   it('are not counted again by a rate', () =>
     Fleet.run(async (fleet) => {
       const work = { ...LONG, options: { rate: { count: 4, perMs: 60_000 } } };

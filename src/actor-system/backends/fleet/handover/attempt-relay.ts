@@ -11,6 +11,7 @@ import {
   ATTEMPT_OUTPUTS,
   type AttemptStatus,
   type AttemptVerdict,
+  type HolderStatus,
 } from '../../../../../machines/actor-system/messages/remote-attempts.ts';
 
 const NO_OUTPUTS = ATTEMPT_OUTPUTS.encode([]);
@@ -26,6 +27,8 @@ interface AttemptRelayOptions {
   readonly clock: Clock;
   readonly send: (status: AttemptStatus) => void;
   readonly warn: (warning: Error) => void;
+  /** Requests a call of {@link AttemptRelay.sendOutputs}. */
+  readonly wake: () => void;
 }
 
 /**
@@ -34,9 +37,11 @@ interface AttemptRelayOptions {
  */
 export class AttemptRelay {
   readonly #options: AttemptRelayOptions;
-  /** Has outputs only until a verdict has acknowledged them. */
-  #status: AttemptStatus;
-  #acknowledged = -1;
+  /** What the shard has acknowledged. Repeating it is the sign of life. */
+  #confirmed: Pick<AttemptStatus, 'sequence' | 'running'>;
+  /** The next status, and the number of the message that carries it, unless that is unsent or lost. */
+  #pending: (HolderStatus & { readonly bytes: number; message?: number | undefined }) | undefined;
+  #lastMessage = 0;
   /** The run from which the relay expects a verdict, and since when. */
   #ownerRun: number | undefined;
   #silentSinceMs = 0;
@@ -45,68 +50,99 @@ export class AttemptRelay {
   constructor(options: AttemptRelayOptions) {
     const { worker, numbers, warn } = options;
     this.#options = options;
-    this.#status = { type: 'attemptStatus', sequence: 0, running: numbers, outputs: NO_OUTPUTS };
+    this.#confirmed = { sequence: 0, running: numbers };
     worker.listen({
       receive: (frame) => {
-        for (const report of unpackReports(frame).reports) this.#handle(report);
+        for (const report of unpackReports(frame).reports) this.#handle(report, frame.byteLength);
       },
       ended: ({ reason, isReported }) => {
         if (!isReported) warn(new ExecutorEndedError(undefined, reason));
-        this.#update({ running: [] });
+        // A pending status leads to a receipt, after which the replacement denies the other attempts.
+        if (this.#pending === undefined) this.#deny();
       },
     });
+    postTask(options, { kind: 'verdict', wanted: numbers, interrupted: [], isReceipt: true });
+  }
+
+  get bytesInTransit(): number {
+    return this.#pending?.message === undefined ? 0 : this.#pending.bytes;
+  }
+
+  /** Sends the next status if it is due, and no larger than `bytesMax`. Returns its size, or 0. */
+  sendOutputs(bytesMax: number): number {
+    const pending = this.#pending;
+    if (pending === undefined || pending.message !== undefined) return 0;
+    if (this.#ownerRun === undefined || pending.bytes > bytesMax) return 0;
+    pending.message = this.#send(this.#confirmed.sequence + 1, pending);
+    return pending.bytes;
   }
 
   /**
-   * Repeats the status. Call it after each renewal of the lease.
+   * Sends a sign of life. Call it after each renewal of the lease.
    * @param ownerRun The present run of the shard, if its owner has a lease.
    */
   confirm(ownerRun: number | undefined): void {
-    const { clock, leaseMs, send } = this.#options;
-    if (ownerRun === undefined || ownerRun !== this.#ownerRun) this.#silentSinceMs = clock.now();
+    const { clock, leaseMs } = this.#options;
+    if (ownerRun === undefined || ownerRun !== this.#ownerRun) {
+      this.#silentSinceMs = clock.now();
+      if (this.#pending !== undefined) this.#pending.message = undefined;
+    }
     this.#ownerRun = ownerRun;
     // An owner that does not receive the status is repeating the attempts by now.
-    if (clock.now() - this.#silentSinceMs > SILENT_LEASES_MAX * leaseMs) this.abandon();
-    send(this.#status);
+    if (clock.now() - this.#silentSinceMs > SILENT_LEASES_MAX * leaseMs) this.abandon(false);
+    this.#send(this.#confirmed.sequence, { running: this.#confirmed.running, outputs: NO_OUTPUTS });
   }
 
-  receive({ sequence, wanted, interrupted }: AttemptVerdict): void {
-    const isReceipt = sequence === this.#status.sequence && sequence > this.#acknowledged;
+  receive({ sequence, message, wanted, interrupted }: AttemptVerdict): void {
+    const pending = this.#pending;
+    const isReceipt = pending !== undefined && sequence > this.#confirmed.sequence;
     this.#silentSinceMs = this.#options.clock.now();
     if (isReceipt) {
-      this.#acknowledged = sequence;
-      this.#status = { ...this.#status, outputs: NO_OUTPUTS };
+      this.#confirmed = { sequence, running: pending.running };
+      this.#pending = undefined;
+    } else if (pending?.message !== undefined && message > pending.message) {
+      pending.message = undefined;
     }
-    this.#post({ kind: 'verdict', wanted, interrupted, isReceipt });
+    postTask(this.#options, { kind: 'verdict', wanted, interrupted, isReceipt });
   }
 
   /** Aborts the attempts that are still running. The results of the others are delivered as before. */
-  abandon(): void {
-    if (!this.#isAbandoned) this.#post({ kind: 'abandon' });
+  abandon(isClosing: boolean): void {
+    if (!this.#isAbandoned) postTask(this.#options, { kind: 'abandon', isClosing });
     this.#isAbandoned = true;
   }
 
   /** Aborts all attempts, and denies them from now on, whether or not they have finished. */
   discard(): void {
     this.#options.worker.listen(undefined);
-    this.abandon();
-    this.#update({ running: [], outputs: NO_OUTPUTS });
+    this.#pending = undefined;
+    this.abandon(false);
+    this.#deny();
   }
 
-  #handle(report: Report): void {
-    if (report.kind === 'holderStatus')
-      this.#update({ ...report.status, sequence: this.#status.sequence + 1 });
+  #deny(): void {
+    this.#confirmed = { ...this.#confirmed, running: [] };
+    this.confirm(this.#ownerRun);
+  }
+
+  #handle(report: Report, bytes: number): void {
     if (report.kind === 'warning') this.#options.warn(new SynodError(report.code, report.message));
+    if (report.kind !== 'holderStatus') return;
+    this.#pending = { ...report.status, bytes };
+    this.#options.wake();
   }
 
-  #update(changes: Partial<AttemptStatus>): void {
-    this.#status = { ...this.#status, ...changes };
-    this.#options.send(this.#status);
+  #send(sequence: number, { running, outputs }: HolderStatus): number {
+    const message = ++this.#lastMessage;
+    this.#options.send({ type: 'attemptStatus', sequence, message, running, outputs });
+    return message;
   }
+}
 
-  /** The shard has stopped the epoch of its run. */
-  #post(task: HandoverTask): void {
-    const { worker, run } = this.#options;
-    worker.post(packTasks({ kind: 'tasks', epoch: run + 1, durable: 0, tasks: [task] }));
-  }
+/** Reaches an executor after the shard has stopped the epoch of its run. */
+export function postTask(
+  { worker, run }: Pick<AttemptRelayOptions, 'worker' | 'run'>,
+  task: HandoverTask,
+): void {
+  worker.post(packTasks({ kind: 'tasks', epoch: run + 1, durable: 0, tasks: [task] }));
 }

@@ -11,10 +11,13 @@ import {
 import type { View } from '../database.ts';
 import { levelOf } from '../leases/plan.ts';
 import type { ShardRun } from '../shard-run.ts';
-import { AttemptRelay } from './attempt-relay.ts';
+import { AttemptRelay, postTask } from './attempt-relay.ts';
 
 /** Precedes the id of a member in the node part of its holders' addresses. */
 export const HOLDERS = 'holders:';
+
+/** Calls share the exchange, so only small statuses are sent while this much is in transit. */
+const TRANSIT_BYTES = { max: 1024 * 1024, small: 16 * 1024 };
 
 interface AttemptRelaysOptions {
   readonly member: string;
@@ -22,6 +25,8 @@ interface AttemptRelaysOptions {
   readonly clock: Clock;
   readonly sendToShard: (shard: number, from: string, frame: Uint8Array) => void;
   readonly warn: (warning: Error) => void;
+  /** Requests a call of {@link AttemptRelays.advance}. */
+  readonly wake: () => void;
   /** Called when the executors run no attempt of a run any longer. */
   readonly release: (channel: WorkerChannel) => void;
 }
@@ -49,12 +54,18 @@ export class AttemptRelays {
 
   /** Takes over the channel of a run that has stopped, and whose last commit has recorded its attempts. */
   add({ shard, run, channel, detached }: ShardRun): void {
-    const { member, leaseMs, clock, sendToShard, warn, release } = this.#options;
+    const { member, leaseMs, clock, sendToShard, warn, wake, release } = this.#options;
     const [node, to] = [`${HOLDERS}${member}`, addressOf(String(shard), SHARD)];
-    for (const [thread, numbers] of detached) {
+    for (const [thread, worker] of channel.workers.entries()) {
+      const numbers = detached.get(thread);
+      if (numbers === undefined) {
+        // A blocked executor may still detach attempts, which no commit records any more.
+        postTask({ worker, run }, { kind: 'abandon', isClosing: false });
+        continue;
+      }
       const from = addressOf(node, holderOf(run, thread), String(shard));
       const relay = new AttemptRelay({
-        ...{ worker: channel.workers[thread]!, run, numbers, leaseMs, clock, warn },
+        ...{ worker, run, numbers, leaseMs, clock, warn, wake },
         send: (message) => sendToShard(shard, node, packFrame([{ to, from, message }])),
       });
       this.#entries.set(from, { shard, channel, relay });
@@ -62,8 +73,23 @@ export class AttemptRelays {
     if (detached.size === 0) release(channel);
   }
 
+  /** Sends the outputs for which there is room. The relays take turns. */
+  advance(): void {
+    if (this.isEmpty) return;
+    const entries = [...this.#entries];
+    let bytes = entries.reduce((sum, [, { relay }]) => sum + relay.bytesInTransit, 0);
+    for (const [address, entry] of entries) {
+      const sent = entry.relay.sendOutputs(
+        bytes < TRANSIT_BYTES.max ? Number.POSITIVE_INFINITY : TRANSIT_BYTES.small,
+      );
+      if (sent > 0 && this.#entries.delete(address)) this.#entries.set(address, entry);
+      bytes += sent;
+    }
+  }
+
   /** Handles a frame from a shard. */
   receive(frame: Uint8Array): void {
+    this.#options.wake();
     for (const { to, message } of unpackFrame(frame)) {
       const [entry, verdict] = [this.#entries.get(to), message as AttemptVerdict];
       entry?.relay.receive(verdict);
@@ -80,15 +106,15 @@ export class AttemptRelays {
         entry.relay.confirm(owner && run);
       } else {
         // An earlier release repeats the attempts, and never responds.
-        entry.relay.abandon();
+        entry.relay.abandon(false);
         this.#delete(address, entry);
       }
     }
   }
 
   /** See {@link AttemptRelay.abandon}. */
-  abandon(): void {
-    for (const { relay } of this.#entries.values()) relay.abandon();
+  abandon(isClosing: boolean): void {
+    for (const { relay } of this.#entries.values()) relay.abandon(isClosing);
   }
 
   /** See {@link AttemptRelay.discard}. */

@@ -69,7 +69,7 @@ export class Departure {
     const { runs, relays, lease, handOver } = this.#options;
     const isIdle = relays.isEmpty && [...runs.values()].every(({ state }) => state === 'settled');
     if (isIdle) for (const done of this.#whenIdle.splice(0)) done();
-    if (this.#passed.has('attempts')) relays.abandon();
+    if (this.#passed.has('attempts')) relays.abandon(true);
     // The shards keep serving meanwhile, because they may be the ones to store the results.
     if (!relays.isEmpty && !this.#passed.has('denials')) return;
     if (this.phase === 'closing' && (isIdle || this.#passed.has('settling'))) {

@@ -136,10 +136,10 @@ export class Member implements LeaseHolder {
       clock,
       sendToShard: (shard, from, frame) => this.#sendToShard(shard, from, frame),
       warn: (warning) => this.#emit(warn(warning)),
+      wake,
       release: (channel) => {
         // The executors of a closing member wait for the cleanups of the actors on their open channels.
         if (this.#departure.phase === 'staying') channel.close();
-        wake();
       },
     });
     this.#departure = new Departure({
@@ -167,6 +167,7 @@ export class Member implements LeaseHolder {
   takeTurn(): Effect[] {
     this.#runShards();
     this.#departure.advance();
+    this.#relays.advance();
     this.#checkProblem();
     if (this.#databaseClock.hasJumped && !this.#lease.isRefreshing) this.#lease.refresh();
     if (this.#lease.hasEnded && this.#exchange.isIdle) {
@@ -269,7 +270,7 @@ export class Member implements LeaseHolder {
     // Only one of a holder and its shard's owner may notice a rewind, so both void the attempts.
     if (reason === 'rewound') this.#viewBeforeRewind = this.#view;
     if (reason === 'rewound') this.#relays.discard();
-    else this.#relays.abandon();
+    else this.#relays.abandon(false);
     const backlog = this.nodes.reduce((sum, node) => sum + node.backlog, 0);
     this.#lapse = new LeaseLostError(this.#options.leaseMs, this.#busyMs, backlog);
     if (reason === 'rewound') this.#emit(warn(new RewoundError()));
