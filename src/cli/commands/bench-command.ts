@@ -9,6 +9,7 @@ import { COORDINATOR_KINDS, type CoordinatorKind } from '../../cluster/transacti
 import { TRANSACTION_NODES_MIN } from '../../cluster/transactions/transaction-options.ts';
 import { EXIT_OK, interruptible, UsageError } from '../../support/exit-status.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
+import { BACKLOG_OPERATIONS, benchBacklogs } from '../../tools/bench/actors/backlog.ts';
 import {
   COMPARED_WORKLOADS,
   type ComparisonOptions,
@@ -65,13 +66,14 @@ const VALUE_BYTES_MAX = 256 * 1024;
 const BENCH_PROTOCOLS = [...PROTOCOL_NAMES, '2pc', 'eventual', 'actors'] as const;
 type BenchProtocol = (typeof BENCH_PROTOCOLS)[number];
 const LOG_OPERATIONS = [...BENCH_OPERATIONS, 'simulation'] as const;
+const ON_ANY_STORAGE = ['overload', ...BACKLOG_OPERATIONS] as const;
 const ACTOR_OPERATIONS = [
   ...COMPARED_WORKLOADS,
   ...GROWTH_OPERATIONS,
   'partitions',
   ...RATED_ACTORS,
   'many',
-  'overload',
+  ...ON_ANY_STORAGE,
   ...POSTGRES_OPERATIONS,
 ] as const;
 const ALL_OPERATIONS = [...LOG_OPERATIONS, 'workload', ...ACTOR_OPERATIONS] as const;
@@ -109,7 +111,7 @@ const OPTIONAL_OPERATIONS: readonly AnyOperation[] = [
   ...GROWTH_OPERATIONS,
   'partitions',
   'many',
-  'overload',
+  ...ON_ANY_STORAGE,
   ...POSTGRES_OPERATIONS,
 ];
 const OPERATIONS: Readonly<Record<BenchProtocol, readonly AnyOperation[]>> = {
@@ -165,7 +167,7 @@ export function benchCommand(setExitStatus: (status: number) => void): Command {
     .option('--keys <number>', 'number of keys', integer('--keys', 1, KEYS_MAX), KEY_COUNT)
     .option(
       '--actors <number>',
-      'number of actors for the "many" and "takeover" operations',
+      'number of actors for the "many" and "takeover" operations, and at most for "backlog" and "recovery"',
       integer('--actors', 1, ACTORS_MAX),
       1_000_000,
     )
@@ -198,7 +200,7 @@ export function benchCommand(setExitStatus: (status: number) => void): Command {
     .option('--data <folder>', 'measure on the disk that holds this folder (default: the temporary folder)')
     .option(
       '--postgres <url>',
-      `the database for ${POSTGRES_OPERATIONS.join(', ')}, and optionally overload; they create and drop schemas`,
+      `the database for ${POSTGRES_OPERATIONS.join(', ')}, and optionally ${ON_ANY_STORAGE.join(', ')}; they create and drop schemas`,
     )
     .option('--plot <file>', 'plot throughput and latency to this SVG file')
     .option('--json', 'print one JSON line per result row', false)
@@ -219,7 +221,7 @@ async function runBench(options: BenchArguments, signal: AbortSignal): Promise<n
   if (
     options.postgres === undefined
       ? needsDatabase
-      : !needsDatabase && !options.operations?.includes('overload')
+      : !needsDatabase && !ON_ANY_STORAGE.some((name) => options.operations?.includes(name))
   )
     throw new UsageError(`--postgres and --operations ${POSTGRES_OPERATIONS.join(', ')} require each other`);
   checkPeer(options);
@@ -316,6 +318,8 @@ async function* rowsOf(
     if (rated.length > 0) yield* benchSends(rated, { ...planOf(SENDS_IN_FLIGHT), threads });
     if (requested.includes('many')) yield* benchManyActors({ ...options, ...dependencies, threads });
     if (requested.includes('overload')) yield* benchOverload({ ...planOf([], OVERLOAD_SECONDS), threads });
+    for (const operation of among(BACKLOG_OPERATIONS))
+      yield* benchBacklogs(operation, { ...planOf([]), threads });
     const onDatabase = { threads, postgres: options.postgres! };
     if (requested.includes('postgres'))
       yield* benchPostgres({ ...planOf(WORKLOADS_IN_FLIGHT), ...onDatabase });

@@ -1,4 +1,5 @@
 import Table from 'cli-table3';
+import { BACKLOG_OPERATIONS, type BacklogRow } from '../../tools/bench/actors/backlog.ts';
 import { COMPARED_WORKLOADS, type ComparisonRow } from '../../tools/bench/actors/comparison.ts';
 import type { GrowthRow } from '../../tools/bench/actors/growth.ts';
 import type { ManyActorsRow } from '../../tools/bench/actors/many-actors.ts';
@@ -19,6 +20,7 @@ export type AnyRow =
   | ComparisonRow
   | GrowthRow
   | OverloadRow
+  | BacklogRow
   | PartitionsRow
   | PostgresRow
   | ActorRow
@@ -101,6 +103,15 @@ export function drawRows(rows: readonly AnyRow[]): string {
       ['MB', (row) => grouped(row.memoryMb)],
       ['leases lost', (row) => row.losses],
       ['next call ms', (row) => grouped(row.recoveryMs)],
+    ]),
+    drawTable(rowsOf(...BACKLOG_OPERATIONS), [
+      ['system', (row) => row.system],
+      ['backlog', (row) => `${grouped(row.actors)} ${row.work}`],
+      ['kills', (row) => row.kills],
+      ['seconds', (row) => row.seconds],
+      ['call p50 ms', (row) => grouped(row.p50Ms)],
+      ['p99 ms', (row) => grouped(row.p99Ms)],
+      ['MB', (row) => grouped(row.memoryMb)],
     ]),
     drawTable(rowsOf('churn'), [
       ['until s', (row) => row.untilS],

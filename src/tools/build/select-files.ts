@@ -20,6 +20,7 @@ const LOADED_BY_PATH = [
   'src/cli/check/check-thread',
   'src/support/frameworks/next-loader',
   'src/tools/bench/actors/postgres/replica-process',
+  'src/tools/bench/actors/processes/part-process',
   'src/tools/bench/actors/workload-machines',
   'src/tools/bench/virtual-minute',
   ...['deploys', 'search'].flatMap((folder) =>

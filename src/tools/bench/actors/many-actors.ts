@@ -6,6 +6,7 @@ import { repeat } from '../closed-loop.ts';
 import { rounded } from '../figures.ts';
 import { PROGRESS_MS } from '../turns.ts';
 import { measureQueries, type QueryTimes } from './actor-queries.ts';
+import { inNewProcess, type Reporting } from './processes/new-process.ts';
 import { type ActorBenchOptions, MACHINES, type WorkloadMachines } from './runtime.ts';
 
 /** One in `PER_TIMER` actors has a pending timer, and one in `PER_ACTIVE` receives events. */
@@ -28,7 +29,7 @@ export interface ManyActorsRow {
   readonly openedS: number;
   /** Events per second while 1% of the actors are active. */
   readonly perSecond: number;
-  /** Peak memory of the process while starting all actors, and (`activeMb`) while 1% are active. */
+  /** Peak memory of the process that starts all actors, and (`activeMb`) of a new one while 1% are active. */
   readonly startingMb: number;
   readonly activeMb: number;
   /** The part of `activeMb` that consists of mapped files, which the system can reclaim. Known only on Linux. */
@@ -41,20 +42,14 @@ export interface ManyActorsOptions
   readonly actors: number;
 }
 
-/** Starts durable actors, closes and reopens the system, sends events to 1% of the actors, then lists and counts them. */
+type Reopened = Pick<ManyActorsRow, 'openedS' | 'perSecond' | 'activeMb' | 'mappedMb' | 'queryMs'>;
+
+/** Starts durable actors, reopens the system in a new process, sends events to 1% of the actors, then lists and counts them. */
 export async function* benchManyActors(options: ManyActorsOptions): AsyncGenerator<ManyActorsRow> {
   const { actors: count, threads, dataDir } = options;
-  const open = () =>
-    createActorSystem<WorkloadMachines>({
-      machines: MACHINES,
-      threads,
-      history: false,
-      dataDir: join(dataDir, 'many'),
-      onActorFailed: () => {},
-    });
   let earlyMs = 0;
   const starting = await withMemory(async () => {
-    await using system = await open();
+    await using system = await open(options);
     await failFew(system);
     earlyMs = Date.now() + 1;
     // The `await` keeps the system open until all actors have started.
@@ -62,23 +57,41 @@ export async function* benchManyActors(options: ManyActorsOptions): AsyncGenerat
       system.start(isSleeper(index) ? 'sleeper' : 'toggler', { id: idOf(index) }),
     );
   });
-  const openingMs = performance.now();
-  await using system = await open();
-  const openedS = (performance.now() - openingMs) / 1000;
-  const active = await withMemory(() => sendToFew(system, options));
   yield {
     protocol: 'actors',
     operation: 'many',
     actors: count,
     timers: Math.ceil(count / PER_TIMER),
     startedPerSecond: Math.round(starting.result),
+    startingMb: starting.megabytes,
+    ...(await inNewProcess<Reopened>('reopenMany', { actors: count, threads, dataDir, earlyMs }, options)),
+  };
+}
+
+export async function reopenMany(
+  options: ManyActorsOptions & { readonly earlyMs: number },
+): Promise<Reopened> {
+  const openingMs = performance.now();
+  await using system = await open(options);
+  const openedS = (performance.now() - openingMs) / 1000;
+  const active = await withMemory(() => sendToFew(system, options));
+  return {
     openedS: rounded(openedS),
     perSecond: Math.round(active.result),
-    startingMb: starting.megabytes,
     activeMb: active.megabytes,
     mappedMb: mappedMegabytes(),
-    queryMs: await measureQueries(system, earlyMs, idOf(Math.floor(count / 200))),
+    queryMs: await measureQueries(system, options.earlyMs, idOf(Math.floor(options.actors / 200))),
   };
+}
+
+function open({ threads, dataDir }: ManyActorsOptions): Promise<ActorSystem<WorkloadMachines>> {
+  return createActorSystem<WorkloadMachines>({
+    machines: MACHINES,
+    threads,
+    history: false,
+    dataDir: join(dataDir, 'many'),
+    onActorFailed: () => {},
+  });
 }
 
 async function failFew(system: ActorSystem<WorkloadMachines>): Promise<void> {
@@ -106,10 +119,10 @@ function idOf(index: number): string {
 }
 
 /** Runs `work` `count` times with bounded concurrency, and returns the rate per second. */
-async function measureRate(
+export async function measureRate(
   count: number,
   what: string,
-  { signal, progress }: ManyActorsOptions,
+  { signal, progress }: Reporting,
   work: (index: number) => Promise<unknown>,
 ): Promise<number> {
   const startedMs = performance.now();

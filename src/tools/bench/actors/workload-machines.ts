@@ -164,6 +164,34 @@ export const sleeper: Statechart<MachineContext, AnyEventObject> = setup({}).cre
   states: { asleep: { after: { 86400000: 'awake' } }, awake: {} },
 });
 
+/** `builder` is the id of the process that stores a backlog, and that must do none of it. */
+type Backlogged = { dueAt: number; builder: number };
+
+export const reminder: Statechart<Backlogged, AnyEventObject, Backlogged> = setup({
+  types: { context: {} as Backlogged, input: {} as Backlogged },
+  delays: { due: ({ context }) => Math.max(context.dueAt - Date.now(), 1000) },
+  guards: { isLater: ({ context }) => context.builder !== process.pid },
+}).createMachine({
+  context: ({ input }) => input,
+  initial: 'waiting',
+  states: {
+    waiting: {
+      after: {
+        due: [
+          { guard: 'isLater', target: 'sent' },
+          { target: 'waiting', reenter: true },
+        ],
+      },
+    },
+    sent: { type: 'final' },
+  },
+});
+
+export const job: StepsLogic<Backlogged, AnyEventObject, unknown> = fromSteps(
+  ({ input, step }: Steps<Backlogged>) =>
+    step('work', () => input.builder !== process.pid || new Promise(() => {}), { concurrencyMax: 50 }),
+);
+
 export const attributes = { sleeper: (): { hasTimer: boolean } => ({ hasTimer: true }) };
 
 /** A machine that fails on any event. */

@@ -67,6 +67,10 @@ export class BenchSchema implements AsyncDisposable {
     };
   }
 
+  get name(): string {
+    return this.#postgres.schema;
+  }
+
   /** Runs actors in this process. */
   async create(settings: ActorSettings & { onWarning?(warning: Error): void } = {}): Promise<BenchSystem> {
     const options = {
