@@ -199,6 +199,7 @@ function warnOfEnd(_node: number, error: Error | undefined): void {
  */
 const IMPORTANT: ReadonlySet<string> = new Set([
   'SYNOD_ACTOR_SUSPECTED',
+  'SYNOD_PROBATION',
   'SYNOD_ACTOR_UNREADABLE',
   'SYNOD_ATTEMPTS_ABORTED',
   'SYNOD_BAD_MIGRATION',

@@ -149,6 +149,18 @@ export class ExecutorEndedError extends SynodError {
   }
 }
 
+/** Warns that the shards of a process have begun to look for code that kills it. */
+export class ProbationError extends SynodError {
+  constructor() {
+    super(
+      'SYNOD_PROBATION',
+      'processes have ended repeatedly without closing the system, so pending work is marked before it runs, to find ' +
+        'an actor that may be the cause. It takes a little longer. Close the system on SIGTERM, and look for other ' +
+        'causes, such as the OOM killer or a supervisor',
+    );
+  }
+}
+
 /** Warns that actors start with a delay, because their code was running when a process died repeatedly. */
 export class SuspectedActorError extends SynodError {
   constructor(actor: string) {

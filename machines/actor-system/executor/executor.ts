@@ -26,6 +26,7 @@ import { checkActorKey, reportOfSent } from './activation/conversions.ts';
 import { HeldEmits } from './activation/held-emits.ts';
 import { SentReports, traced } from './activation/sent-reports.ts';
 import { storedTermsOf } from './activation/stored-terms.ts';
+import type { BackgroundTurns } from './background-turns.ts';
 import type { CallerLink } from './caller/caller-link.ts';
 import { DeployedVersions } from './definitions/deployed-versions.ts';
 import { LogicLocator } from './definitions/logic-locator.ts';
@@ -57,6 +58,8 @@ export interface ExecutorSettings extends ResolvedSettings {
   readonly inspection?: InspectionChannel | undefined;
   readonly interception?: Interception | undefined;
   readonly caller?: CallerLink | undefined;
+  /** Without them, as in a test system, background tasks run like any other. */
+  readonly turns?: BackgroundTurns | undefined;
 }
 
 /** The saved progress of a task that has to wait. */
@@ -98,7 +101,10 @@ export class Executor implements WorkerProgram, ActivationHost {
   readonly #stopAnnouncing: Cancel | undefined;
   readonly #machines = new Map<string, MachineEntry>();
   readonly #activations = new Map<number, Activation>();
-  #queues = new TaskQueues<Suspended>();
+  #queues: TaskQueues<Suspended>;
+  #hasTurn = false;
+  /** For how long background tasks may run without a turn. They earn as much time as the other tasks take. */
+  #creditMs = 0;
   /** Activations whose promises are held back until the journal is durable up to `sequence`. */
   #held: { readonly activation: Activation; readonly sequence: number }[] = [];
   #reports: Report[] = [];
@@ -122,6 +128,7 @@ export class Executor implements WorkerProgram, ActivationHost {
   constructor(context: WorkerContext, code: UserCode, settings: ExecutorSettings, config?: unknown) {
     const { isDurable, inspection } = settings;
     this.settings = settings;
+    this.#queues = new TaskQueues(settings.turns !== undefined);
     this.interception = settings.interception;
     this.caller = settings.caller;
     this.#config = config;
@@ -291,15 +298,41 @@ export class Executor implements WorkerProgram, ActivationHost {
     this.#context.clock.soon(() => scope.run(undefined, () => this.#work()));
   }
 
+  readonly #beginTurn = (): void => {
+    this.#hasTurn = true;
+    this.#schedule();
+  };
+
   #work(): void {
-    const { clock } = this.#context;
     // Suppress scheduling, because this call posts its reports when it finishes.
     this.#isScheduled = true;
-    const untilMs = clock.now() + SLICE_MS;
     this.#startHeld();
     this.#queues.beginSlice();
-    for (let left = SLICE_TASKS_MAX; left > 0 && this.#queues.hasReady && clock.now() < untilMs; left--) {
-      const queue = this.#queues.next();
+    const spentMs = this.#runSlice(SLICE_MS, false);
+    if (this.#queues.hasBackground) this.#runBackground(spentMs);
+    else this.#creditMs = 0;
+    this.#hasTurn = false;
+    this.#drain.check();
+    this.#post();
+    this.#isScheduled = false;
+    if (this.#queues.hasReady || this.#queues.hasYielded) this.#schedule();
+    if (this.#queues.hasBackground) this.settings.turns!.request(this.#beginTurn);
+  }
+
+  #runBackground(earnedMs: number): void {
+    if (!this.#hasTurn) this.settings.turns!.request(this.#beginTurn);
+    this.#creditMs = Math.min(this.#creditMs + earnedMs, Math.max(SLICE_MS, earnedMs));
+    if (this.#creditMs >= SLICE_MS) this.#creditMs -= this.#runSlice(this.#creditMs, true);
+    else if (this.#hasTurn) this.#runSlice(SLICE_MS, true);
+  }
+
+  /** Returns how long the tasks have taken. */
+  #runSlice(sliceMs: number, isBackground: boolean): number {
+    const { clock } = this.#context;
+    const startMs = clock.now();
+    for (let left = SLICE_TASKS_MAX; left > 0 && clock.now() < startMs + sliceMs; left--) {
+      if (!(isBackground ? this.#queues.hasBackground : this.#queues.hasReady)) break;
+      const queue = isBackground ? this.#queues.nextBackground() : this.#queues.next();
       const task = queue.tasks.at(0)!;
       clock.noteWork?.(1);
       if (!this.#runTask(task, queue)) {
@@ -312,10 +345,7 @@ export class Executor implements WorkerProgram, ActivationHost {
       activation?.instance?.functions?.releaseHeld();
       this.#drain.update(activation);
     }
-    this.#drain.check();
-    this.#post();
-    this.#isScheduled = false;
-    if (this.#queues.hasReady || this.#queues.hasYielded) this.#schedule();
+    return clock.now() - startMs;
   }
 
   #post(): void {
@@ -562,7 +592,7 @@ export class Executor implements WorkerProgram, ActivationHost {
   }
 
   #stopAll(): void {
-    this.#queues = new TaskQueues();
+    this.#queues = new TaskQueues(this.settings.turns !== undefined);
     this.#held = [];
     this.#shutDown([...this.#activations.values()]);
   }

@@ -11,6 +11,8 @@ export type QueuedTask =
 export interface TaskQueue<Progress> {
   readonly activation: number | undefined;
   readonly tasks: Queue<QueuedTask>;
+  /** Whether no caller waits for these tasks. */
+  isBackground: boolean;
   /** What the first task has done before it had to wait. */
   progress: Progress | undefined;
   /** The last cancellation that has yet to be delivered, unless its caller waits for that. */
@@ -20,15 +22,25 @@ export interface TaskQueue<Progress> {
 /**
  * The tasks of an executor. Those of one activation run in order, and activations take turns with one task each, so an
  * actor with a backlog, or one that waits for the journal, does not hold up the others. A task that belongs to no
- * activation runs after all earlier tasks, and before all later ones.
+ * activation runs after all earlier tasks, and before all later ones. Background queues take turns among themselves.
  */
 export class TaskQueues<Progress> {
   readonly #byActivation = new Map<number, TaskQueue<Progress>>();
   readonly #ready = new Queue<TaskQueue<Progress>>();
+  readonly #background = new Set<TaskQueue<Progress>>();
+  readonly #hasPriorities: boolean;
   #waiting: { readonly queue: TaskQueue<Progress>; readonly sequence: number }[] = [];
   #yielded: TaskQueue<Progress>[] = [];
   /** The first task without an activation, and all tasks that have arrived since. */
   readonly #later = new Queue<QueuedTask>();
+
+  constructor(hasPriorities: boolean) {
+    this.#hasPriorities = hasPriorities;
+  }
+
+  get hasBackground(): boolean {
+    return this.#background.size > 0;
+  }
 
   get hasReady(): boolean {
     return this.#ready.length > 0 || (this.#byActivation.size === 0 && this.#later.length > 0);
@@ -60,11 +72,18 @@ export class TaskQueues<Progress> {
     return queue;
   }
 
+  /** Like {@link next}, if {@link hasBackground}. */
+  nextBackground(): TaskQueue<Progress> {
+    const [queue] = this.#background;
+    this.#background.delete(queue!);
+    return queue!;
+  }
+
   /** Removes the first task of a queue. */
   finish(queue: TaskQueue<Progress>): void {
     queue.tasks.shift();
     queue.progress = undefined;
-    if (queue.tasks.length > 0) this.#ready.push(queue);
+    if (queue.tasks.length > 0) this.#makeReady(queue);
     else this.#byActivation.delete(queue.activation!);
   }
 
@@ -79,7 +98,7 @@ export class TaskQueues<Progress> {
   }
 
   beginSlice(): void {
-    for (const queue of this.#yielded) this.#ready.push(queue);
+    for (const queue of this.#yielded) this.#makeReady(queue);
     this.#yielded = [];
   }
 
@@ -87,7 +106,7 @@ export class TaskQueues<Progress> {
     const waiting = this.#waiting;
     this.#waiting = [];
     for (const entry of waiting)
-      if (entry.sequence <= durable) this.#ready.push(entry.queue);
+      if (entry.sequence <= durable) this.#makeReady(entry.queue);
       else this.#waiting.push(entry);
   }
 
@@ -98,19 +117,31 @@ export class TaskQueues<Progress> {
       for (const task of tasks.takeAll()) if (!isDropped(task)) tasks.push(task);
     };
     filter(this.#later);
-    for (const queue of this.#ready.takeAll()) {
+    const queues = [...this.#ready.takeAll(), ...this.#background];
+    this.#background.clear();
+    for (const queue of queues) {
       filter(queue.tasks);
-      if (queue.tasks.length > 0) this.#ready.push(queue);
+      if (queue.tasks.length > 0) this.#makeReady(queue);
       else this.#byActivation.delete(queue.activation!);
     }
   }
 
+  #makeReady(queue: TaskQueue<Progress>): void {
+    if (queue.isBackground) this.#background.add(queue);
+    else this.#ready.push(queue);
+  }
+
   #add(task: Extract<QueuedTask, { readonly activation: number }>): void {
+    const isBackground = this.#hasPriorities && 'isBackground' in task && task.isBackground === true;
     let queue = this.#byActivation.get(task.activation);
     if (queue === undefined) {
-      queue = queueOf(task.activation);
+      queue = queueOf(task.activation, isBackground);
       this.#byActivation.set(task.activation, queue);
-      this.#ready.push(queue);
+      this.#makeReady(queue);
+    } else if (queue.isBackground && task.kind === 'deliver' && !isBackground) {
+      // The caller also waits for the earlier tasks of its actor.
+      queue.isBackground = false;
+      if (this.#background.delete(queue)) this.#makeReady(queue);
     }
     queue.tasks.push(task);
     if (
@@ -122,6 +153,6 @@ export class TaskQueues<Progress> {
   }
 }
 
-function queueOf<Progress>(activation: number | undefined): TaskQueue<Progress> {
-  return { activation, tasks: new Queue(), progress: undefined };
+function queueOf<Progress>(activation: number | undefined, isBackground = false): TaskQueue<Progress> {
+  return { activation, isBackground, tasks: new Queue(), progress: undefined };
 }

@@ -7,6 +7,7 @@ import {
   loadApplications,
 } from '../../replication/application/load-applications.ts';
 import { type CallerChannel, connectToCaller } from '../messages/caller-channel.ts';
+import { BackgroundTurns } from './background-turns.ts';
 import { CallerLink } from './caller/caller-link.ts';
 import { Executor, type ExecutorSettings } from './executor.ts';
 import { unpackConfig } from './module/config.ts';
@@ -45,8 +46,9 @@ export const worker: LoadWorker = async (context, options) => {
     context.noteOpening?.('the provide function of the machines', (error) => onUncaught(error));
   const { code, close } = await provideCode(loaded, unpackConfig(config), loaded.provide, uncaught);
   const { timeMs, alarm } = timeMemory === undefined ? context : new SharedTime(context, timeMemory);
+  const turns = new BackgroundTurns(context.clock);
   const executorFor = (shard: WorkerContext): Executor =>
-    new Executor({ ...shard, timeMs, alarm }, code, { ...settings, caller }, unpackConfig(config));
+    new Executor({ ...shard, timeMs, alarm }, code, { ...settings, caller, turns }, unpackConfig(config));
   const executor = isShared ? new ChannelPrograms(context, executorFor) : executorFor(context);
   onUncaught = (error) => executor.uncaught(error, 0);
   return {

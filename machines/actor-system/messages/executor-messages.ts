@@ -133,7 +133,12 @@ interface ActorTask extends ForActivation {
   readonly sequence: number;
 }
 
-export interface DeliverTask extends ActorTask {
+interface WorkTask extends ActorTask {
+  /** Whether the tasks of actors that have callers go ahead of this one. */
+  readonly isBackground?: boolean | undefined;
+}
+
+export interface DeliverTask extends WorkTask {
   readonly kind: 'deliver';
   readonly operation: MachineOperation;
   readonly origin: Origin;
@@ -172,7 +177,7 @@ export type HandoverTask =
 
 /** A unit of work for an executor. See `TaskQueues` for their order. */
 export type Task =
-  | (ActorTask & { readonly kind: 'load'; readonly load: Load })
+  | (WorkTask & { readonly kind: 'load'; readonly load: Load })
   | DeliverTask
   /** Computes the attributes of a stored actor, under a number that no activation has. The response is `indexed`. */
   | (ActorTask & { readonly kind: 'index'; readonly key: ActorKey; readonly snapshot: Uint8Array })
@@ -185,7 +190,7 @@ export type Task =
   /** Confirms that an {@link EmitBatch} is durable. */
   | (ActorTask & { readonly kind: 'receipt' })
   /** Grants the permit for the {@link Claim} with this ticket. */
-  | (ActorTask & { readonly kind: 'permit'; readonly ticket: string })
+  | (WorkTask & { readonly kind: 'permit'; readonly ticket: string })
   /**
    * Stops the actors of some partitions, out of `count`. Unlike other tasks, it overtakes the queue, whose tasks for
    * these actors are dropped. The executor responds with `released`.

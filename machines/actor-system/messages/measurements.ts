@@ -50,6 +50,8 @@ export interface Measurement {
   readonly mailboxDepthMax: number;
   /** The number of attempts that are waiting for a permit. Earlier releases do not report it. */
   readonly attemptsWaiting?: number | undefined;
+  /** Set while the shard looks for code that kills its process. */
+  readonly isOnProbation?: boolean | undefined;
   /** Set if the members share the actors. */
   readonly partitions?: readonly PartitionCount[] | undefined;
 }

@@ -473,7 +473,17 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
     timeMs,
     fitsKey,
   });
-  const meter = new Meter({ directory, entries, monitor, notices, limiter, balancer, run, timeMs });
+  const meter = new Meter({
+    directory,
+    entries,
+    monitor,
+    notices,
+    limiter,
+    balancer,
+    probation,
+    run,
+    timeMs,
+  });
   const inquiries = new InquiryServer({
     answers,
     meter,

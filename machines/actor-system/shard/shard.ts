@@ -226,8 +226,8 @@ export class Shard {
   }
 
   readonly #load = (key: ActorKey): ManagedActor | undefined => {
-    const { directory, runner, wakeUps } = this.#parts;
-    if (!directory.canFind(key)) {
+    const { directory, activations, runner, wakeUps } = this.#parts;
+    if ((activations.loads.isFull && !this.#isInMemory(key)) || !directory.canFind(key)) {
       wakeUps.noteInterrupted(key);
       return undefined;
     }

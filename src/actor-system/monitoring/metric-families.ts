@@ -52,6 +52,11 @@ export const FAMILIES: readonly MetricFamily[] = [
   gauge('synod_actor_attempts_waiting', 'Number of attempts that are waiting for a permit', ({ shards }) =>
     shards?.reduce((sum, { attemptsWaiting = 0 }) => sum + attemptsWaiting, 0),
   ),
+  gauge(
+    'synod_actor_shards_on_probation',
+    'Number of shards that look for code that kills their process',
+    ({ shards }) => shards?.filter(({ isOnProbation }) => isOnProbation).length,
+  ),
   {
     name: 'synod_actor_partitions',
     help: 'Number of partitions that each node runs',

@@ -73,7 +73,9 @@ export class Activations {
     actor.executorPause = undefined;
     actor.isAdapting = false;
     actor.awaitedFeature = undefined;
-    this.loads.add(actor);
+    const isBackground = actor.isBackgroundAt(this.#options.clock.now());
+    // A suspect may be held back for a long time, during which others must still be woken.
+    this.loads.add(actor, isBackground && !probation?.accuses(actor));
     const isObserved = streams.isObserved(name);
     const refusal = this.hazards.refusalFor(actor);
     const remote = this.#options.remote?.forLoad(actor);
@@ -98,7 +100,8 @@ export class Activations {
     };
     actor.savesEachStep = false;
     // Loading resumes the actor's children, so the entries that started them must be durable first.
-    const send = (): void => executors.assign(key, { kind: 'load', activation, sequence: processed, load });
+    const send = (): void =>
+      executors.assign(key, { kind: 'load', activation, sequence: processed, load, isBackground });
     if (probation === undefined) send();
     else probation.admitLoad(actor, send);
   }
@@ -176,6 +179,7 @@ export class Activations {
         isObserved: streams.isObserved(name),
         isAcknowledged: (operation.kind === 'send' || operation.kind === 'ask') && entry.caller === undefined,
         isRepeat: entry.wasSent,
+        isBackground: actor.isBackgroundAt(this.#options.clock.now()),
       };
       entry.wasSent = true;
       executors.assign(

@@ -7,20 +7,28 @@ const LOAD_BYTES = 16 * 1024;
 const ENTRY_BYTES = 512;
 /** Once more than this many bytes are loading in all shards together, starts are slowed down. */
 const STARTING_BYTES_MAX = 32 * 1024 * 1024;
-/** No more actors are woken while this many bytes are being loaded, so that calls to other actors are still served. */
-const WAKING_BYTES_MAX = 4 * 1024 * 1024;
+/** The number of small actors that are woken at a time: in all shards together, and the bounds for one shard. */
+const WAKING = { total: 512, min: 32, max: 256 };
 /** Limits the memory for large actors, each of which counts only up to the share of its partition. */
 const TOTAL_BYTES_MAX = 64 * 1024 * 1024;
+
+interface Load {
+  /** Set if the load counts against the limit for wake-ups. Those of callers do not, or they could starve the others. */
+  readonly partition: number | undefined;
+  readonly bytes: number;
+}
 
 /**
  * Tracks the approximate size of the actors that executors are loading. A partition counts against the limit for
  * wake-ups only up to twice its even share, so that the partitions of a failed host do not hold up the others.
  */
 export class Loads {
+  /** The number of actors that may be at each stage of being woken. More would only wait in memory. */
+  readonly wakingMax: number;
   readonly #executors: Executors;
   readonly #shards: number;
   readonly #shareBytes: number;
-  readonly #loads = new Map<ManagedActor, { readonly partition: number; readonly bytes: number }>();
+  readonly #loads = new Map<ManagedActor, Load>();
   readonly #bytesByPartition: number[];
   #bytes = 0;
   #countedBytes = 0;
@@ -29,7 +37,8 @@ export class Loads {
   constructor(executors: Executors, shards: number) {
     this.#shards = shards;
     this.#executors = executors;
-    this.#shareBytes = Math.ceil((2 * WAKING_BYTES_MAX) / executors.partitions.length);
+    this.wakingMax = Math.min(WAKING.max, Math.max(WAKING.min, Math.ceil(WAKING.total / shards)));
+    this.#shareBytes = Math.ceil((2 * this.wakingMax * LOAD_BYTES) / executors.partitions.length);
     this.#bytesByPartition = executors.partitions.map(() => 0);
   }
 
@@ -43,7 +52,7 @@ export class Loads {
 
   /** Whether no more actors may be woken. */
   get isFull(): boolean {
-    return this.#countedBytes >= WAKING_BYTES_MAX || this.#bytes >= TOTAL_BYTES_MAX;
+    return this.#countedBytes >= this.wakingMax * LOAD_BYTES || this.#bytes >= TOTAL_BYTES_MAX;
   }
 
   /**
@@ -58,11 +67,11 @@ export class Loads {
     return this.#bytesByPartition[number]! < this.#shareBytes;
   }
 
-  add(actor: ManagedActor): void {
-    const { number } = this.#executors.partitionOf(actor.key);
+  add(actor: ManagedActor, isWoken: boolean): void {
+    const partition = isWoken ? this.#executors.partitionOf(actor.key).number : undefined;
     const bytes = LOAD_BYTES + ENTRY_BYTES * actor.mailbox.length + (actor.record!.snapshot?.byteLength ?? 0);
-    this.#loads.set(actor, { partition: number, bytes });
-    this.#count(number, bytes);
+    this.#loads.set(actor, { partition, bytes });
+    this.#count(partition, bytes);
   }
 
   delete(actor: ManagedActor): void {
@@ -72,11 +81,12 @@ export class Loads {
     this.#count(load.partition, -load.bytes);
   }
 
-  #count(partition: number, change: number): void {
-    const before = this.#bytesByPartition[partition]!;
-    this.#bytesByPartition[partition] = before + change;
+  #count(partition: number | undefined, change: number): void {
     this.#bytes += change;
     this.#isOverfull = this.#bytes > (this.#isOverfull ? 0 : STARTING_BYTES_MAX / this.#shards);
+    if (partition === undefined) return;
+    const before = this.#bytesByPartition[partition]!;
+    this.#bytesByPartition[partition] = before + change;
     this.#countedBytes += Math.min(before + change, this.#shareBytes) - Math.min(before, this.#shareBytes);
   }
 }

@@ -86,6 +86,8 @@ export class Intake {
   readonly #startMs: number;
   #incarnations = 0;
   #crowdedLoads = 0;
+  /** Whether the latest operation goes ahead of stored work. One that resumes or retries an actor releases such work. */
+  #hasCaller = false;
   /** Set while {@link acceptStored} runs. */
   #writtenMs: number | undefined;
 
@@ -149,7 +151,11 @@ export class Intake {
     if (needsActor && handler.isPostponable && caller === undefined && this.#postpone(key, operation))
       return null;
     const actor = needsActor ? directory.find(key) : undefined;
-    if (actor !== undefined) runner.classify(actor);
+    this.#hasCaller = caller !== undefined && operation.kind !== 'resume' && operation.kind !== 'retry';
+    if (actor !== undefined) {
+      this.#noteAddressed(actor);
+      runner.classify(actor);
+    }
     const result = handler.accept(operation, actor, call, parts);
     // Wake-ups from the journal skip actors that are in memory, so load this actor even if the operation does
     // not need it.
@@ -191,6 +197,11 @@ export class Intake {
   endTurn(): void {
     this.#crowdedLoads = 0;
     this.#options.held.release();
+  }
+
+  #noteAddressed(actor: ManagedActor): void {
+    actor.wasAddressed = true;
+    if (this.#hasCaller) actor.calledMs = this.#options.clock.now();
   }
 
   /** Returns the distinct actors whose records the operations need. */
@@ -238,6 +249,8 @@ export class Intake {
     incarnation?: string,
     isResent = false,
   ): Result {
+    // A start has only just created its actor.
+    if (!actor.wasAddressed) this.#noteAddressed(actor);
     const afterTimersMs = this.#afterTimersMs(operation, this.#overdueUntilMs(actor));
     this.#options.mailboxes[isResent ? 'offer' : 'store'](actor, operation, {
       caller,

@@ -32,7 +32,7 @@ export type HeldPermit = Pick<PermitRequest, 'semaphore' | 'limits' | 'sinceMs'>
 
 /** How the limiter reaches the actors that are not loaded. */
 export interface EvictedActors {
-  /** Loads an actor if it is evicted, and returns it unless its records must be read first. */
+  /** Loads an actor if it is evicted, and returns it unless it has to wait for its records or for room. */
   load(key: ActorKey): ManagedActor | undefined;
   /** Loads an actor when there is room. */
   wake(key: ActorKey, lane?: string): void;
@@ -333,13 +333,15 @@ export class Limiter {
     );
   }
 
-  #send({ key, activation }: ManagedActor, request: PermitRequest): void {
+  #send(actor: ManagedActor, request: PermitRequest): void {
+    const { key, activation } = actor;
     request.state = 'sent';
     this.#options.executors.assign(key, {
       kind: 'permit',
       activation: activation!,
       sequence: NO_ENTRY,
       ticket: request.ticket,
+      isBackground: actor.isBackgroundAt(this.#options.clock.now()),
     });
   }
 

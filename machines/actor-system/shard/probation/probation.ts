@@ -1,5 +1,5 @@
 import type { Cancel } from '../../../../actors/core/world.ts';
-import { SuspectedActorError } from '../../api/errors.ts';
+import { ProbationError, SuspectedActorError } from '../../api/errors.ts';
 import { ALWAYS_DUE } from '../../data/actor-record.ts';
 import { type ActorKey, uniqueName } from '../../messages/addresses.ts';
 import { NO_ENTRY } from '../../messages/executor-messages.ts';
@@ -8,40 +8,27 @@ import type { Limiter } from '../limiter/limiter.ts';
 import type { Entry, MailboxEntries } from '../state/mailbox-entries.ts';
 import { ManagedActor } from '../state/managed-actor.ts';
 import type { Transaction } from '../storage/transaction.ts';
+import { Batches } from './batches.ts';
 import { ENTRIES_MAX, Period } from './period.ts';
 import { INITIAL, type ProbationAction, type ProbationEvent, stepProbation } from './probation-chart.ts';
 import { afterDeath, CONVICTED, isAccused, isConvicted, isGuilty, STEADY, UNSUSPECTED } from './records.ts';
 import type { Suspects } from './suspects.ts';
 import { type Evidence, STEADY_MS, TICK_MS, type Timing, timingOf } from './timing.ts';
+import { POLL_MS, type Trial, type Work } from './trial.ts';
 import type { TrialLocks } from './trial-locks.ts';
 
 /*
  * Finds the actor whose code kills the whole process. After repeated unclean ends, a shard is on probation: the work
- * that may have caused them runs in *trials*, one load or event at a time in the process, each after a durable marker.
+ * that may have caused them runs in *trials*, each after a durable marker. They run in `Batches` until deaths have
+ * narrowed the search down, and then one load or event at a time in the process.
  * Code that a trial leaves running, such as a promise, keeps a marker too, but delays no other trial.
  *
  * The next run counts the death against the markers that it finds (`afterDeath`), and holds their actors back
  * (`timingOf`). A death that an actor causes moves with the start of its code, and a kill from outside does not.
  */
 
-/** A shard asks for a lock at this interval. */
-const POLL_MS = 20;
-
-/** Work that runs the code of an actor. */
-export interface Work {
-  start(): void;
-  /** Returns false once the work has finished or become obsolete. */
-  isPending(): boolean;
-  /** Called instead of `start` if the work keeps killing the process. */
-  giveUp(): void;
-}
-
-interface Trial extends Work {
-  readonly actor: ManagedActor;
-  /** The last mailbox entry to process, or `NO_ENTRY` for other work. */
-  readonly sequence: number;
-  readonly isBatch?: boolean;
-}
+/** After a death in a batch, about this many of its actors are tried together, in all shards. */
+const NARROWED_MAX = 32;
 
 interface ProbationOptions {
   readonly suspects: Suspects;
@@ -63,7 +50,11 @@ export class Probation {
   readonly #options: ProbationOptions;
   #state = INITIAL;
   #period: Period | undefined;
-  /** The trials that evidence holds back, and those that only wait for the step lock. */
+  readonly #batches: Batches;
+  readonly #narrowedMax: number;
+  /** Whether the last death has left too many suspects to try each alone. */
+  #hasManySuspects = false;
+  /** The trials that run alone: those that evidence holds back, and those that only wait for the step lock. */
   readonly #held = new Map<ManagedActor, Trial>();
   readonly #queued = new Map<ManagedActor, Trial>();
   #trial: Trial | undefined;
@@ -72,7 +63,7 @@ export class Probation {
   /** The actors whose running code has a marker. */
   readonly #watched = new Set<ManagedActor>();
   /** The actors whose first entry after their trial is suspect, because it may be an overdue timer. */
-  readonly #loaded = new Set<ManagedActor>();
+  #loaded = new WeakSet<ManagedActor>();
   #lockedMs = 0;
   #cancelTimer: Cancel | undefined;
 
@@ -81,7 +72,11 @@ export class Probation {
     beginPeriod: () => this.#beginPeriod(),
     forget: () => this.#forget(),
     storeMarker: () => this.#storeMarker(),
-    startTrial: () => this.#trial?.isPending() && this.#trial.start(),
+    startTrial: () => {
+      if (!this.#trial?.isPending()) return;
+      this.#trial.isStarted = true;
+      this.#trial.start();
+    },
     endTrial: () => this.#trial && this.#endTrial(this.#trial),
     releaseLock: () =>
       this.#options.transaction.afterDurable(() => {
@@ -93,12 +88,22 @@ export class Probation {
 
   constructor(options: ProbationOptions) {
     this.#options = options;
+    this.#narrowedMax = Math.ceil(NARROWED_MAX / options.locks.shards);
+    this.#batches = new Batches({
+      ...options,
+      narrowedMax: this.#narrowedMax,
+      end: (trial) => this.#endTrial(trial),
+    });
     this.#noteEnds();
   }
 
   /** Whether executors must report which actors have running promises. */
   get isActive(): boolean {
     return this.#period !== undefined;
+  }
+
+  accuses(actor: ManagedActor): boolean {
+    return this.#period !== undefined && isAccused(this.#options.suspects.of(actor));
   }
 
   /** Calls `load` now, or in a trial. */
@@ -108,7 +113,7 @@ export class Probation {
     if (mayBeRepaired && isConvicted(suspects.get(actor.name))) suspects.set(actor.key, undefined);
     // Without a snapshot, no code runs before the `start` entry.
     const runsCode = this.#period !== undefined && actor.record!.snapshot !== undefined;
-    if (!(runsCode && (this.#period!.coversLoad(actor) || isAccused(suspects.of(actor))))) {
+    if (!(runsCode && (this.#period!.coversLoad(actor) || this.accuses(actor)))) {
       load();
       return;
     }
@@ -145,9 +150,8 @@ export class Probation {
     if (this.#period === undefined) return true;
     const { sequence } = entry;
     const trial = this.#trialOf(actor);
-    if (trial !== undefined)
-      return sequence <= trial.sequence && trial === this.#trial && this.#isIn('trying');
-    const isAlone = this.#loaded.has(actor) || isAccused(this.#options.suspects.of(actor));
+    if (trial !== undefined) return sequence <= trial.sequence && trial.isStarted === true;
+    const isAlone = this.#loaded.has(actor) || this.accuses(actor);
     if (!this.#period.coversEntry(entry) && !isAlone) return true;
     const { activation, mailbox } = actor;
     if (entry !== mailbox.at(0)) return false;
@@ -155,7 +159,6 @@ export class Probation {
     this.#queue({
       actor,
       sequence: last.sequence,
-      isBatch: last !== entry,
       start: () => this.#options.advance(actor),
       isPending: () =>
         actor.activation === activation &&
@@ -172,11 +175,15 @@ export class Probation {
     if (this.#period === undefined) return;
     const { locks, clock } = this.#options;
     if (this.#isIn('trying') && !this.#trial?.isPending()) this.#send('finished');
-    if (!isServing || this.#trial !== undefined) return;
-    const isBlocked = this.#advanceHeld();
+    const mayBegin = isServing && this.#trial === undefined;
+    const isBlocked = mayBegin && this.#advanceHeld();
+    // The shard may have reserved the lock for a trial that it no longer has.
+    if (this.#isIn('idle') && (!isServing || this.#queued.size === 0)) locks.release('step');
+    this.#batches.advance(isServing);
+    if (!mayBegin) return;
     if (this.#isIn('idle') && (isBlocked || this.#queued.size > 0)) {
       this.#lockedMs = clock.now();
-      this.#send(this.#queued.size > 0 && locks.take('step') ? 'locked' : 'blocked');
+      this.#send(this.#queued.size > 0 && locks.takeAlone() ? 'locked' : 'blocked');
     }
     if (this.#isIn('holdingLock'))
       this.#send(this.#queued.size > 0 && !this.#hasHadItsTurn ? 'begin' : 'release');
@@ -189,6 +196,7 @@ export class Probation {
       if (hasRun(key)) suspects.set(key, afterDeath(suspect, suspects.runs));
     for (const actor of this.#watched) if (hasRun(actor.key)) this.#watched.delete(actor);
     if (this.#trial !== undefined && hasRun(this.#trial.actor.key)) this.#trial = undefined;
+    this.#batches.abandon(({ key }) => hasRun(key));
     suspects.updateRuns({ uncleanEnds: suspects.runs.uncleanEnds + 1 });
     this.#noteEnds();
   }
@@ -227,6 +235,7 @@ export class Probation {
     const { suspects, locks, entries, transaction, clock } = this.#options;
     this.#period = new Period(entries, clock);
     const all = suspects.all.sort(([, a], [, b]) => b.deaths - a.deaths || b.repeats - a.repeats);
+    this.#hasManySuspects = all.length > this.#narrowedMax;
     locks.setRivals(all.filter(([, suspect]) => this.#timingOf(suspect).gapMs !== undefined).length);
     if (all.length > 0) transaction.warn(new SuspectedActorError(all[0]![0].join('/')));
     this.#setTimer(TICK_MS, () => this.#tick());
@@ -236,7 +245,7 @@ export class Probation {
     const { suspects, locks } = this.#options;
     this.#cancelTimer?.();
     this.#period = undefined;
-    this.#loaded.clear();
+    this.#loaded = new WeakSet();
     for (const [key] of suspects.all) suspects.set(key, undefined);
     suspects.updateRuns(STEADY);
     locks.leave();
@@ -262,7 +271,8 @@ export class Probation {
       const { aliveMs } = suspects.runs;
       if (aliveMs === undefined || nowMs - aliveMs >= toleranceMs / 2)
         suspects.updateRuns({ aliveMs: nowMs });
-    } else if (this.#held.size + this.#queued.size === 0 && this.#period!.isCalm) this.#send('calm');
+    } else if (this.#held.size + this.#queued.size === 0 && this.#batches.isEmpty && this.#period!.isCalm)
+      this.#send('calm');
   }
 
   /** An attempt that is waiting for a permit starts without a step. */
@@ -280,13 +290,19 @@ export class Probation {
   #trialOf(actor: ManagedActor): Trial | undefined {
     const waiting = this.#queued.get(actor) ?? this.#held.get(actor);
     if (waiting?.isPending()) return waiting;
-    return this.#trial?.actor === actor ? this.#trial : undefined;
+    return this.#trial?.actor === actor ? this.#trial : this.#batches.trialOf(actor);
   }
 
   #queue(trial: Trial): void {
     const { actor } = trial;
-    for (const trials of [this.#queued, this.#held]) trials.delete(actor);
-    (isAccused(this.#options.suspects.of(actor)) ? this.#held : this.#queued).set(actor, trial);
+    const { suspects, locks, transaction } = this.#options;
+    const { batchDeaths, deaths, repeats } = suspects.of(actor);
+    if (locks.noteTrials()) transaction.warn(new ProbationError());
+    for (const trials of [this.#queued, this.#held, this.#batches]) trials.delete(actor);
+    if (!this.accuses(actor)) this.#batches.add(trial, false);
+    else if (this.#hasManySuspects && batchDeaths === 1 && deaths + repeats === 0)
+      this.#batches.add(trial, true);
+    else this.#held.set(actor, trial);
   }
 
   /**
@@ -334,19 +350,20 @@ export class Probation {
   #storeMarker(): void {
     const { suspects, transaction, clock } = this.#options;
     const [trial] = this.#queued.values();
-    const { actor, sequence, isBatch = false } = trial!;
+    const { actor, sequence } = trial!;
     this.#queued.delete(actor);
     if (trial!.isPending()) {
       this.#trial = trial;
-      suspects.update(actor, { marked: sequence, markedMs: clock.now(), isBatch });
+      suspects.update(actor, { marked: sequence, markedMs: clock.now(), isBatch: false });
     }
     transaction.afterDurable(() => this.#send('durable'));
   }
 
-  #endTrial({ actor, sequence }: Trial): void {
+  #endTrial(trial: Trial): void {
+    const { actor, sequence } = trial;
     const { suspects, clock, advance } = this.#options;
     const nowMs = clock.now();
-    this.#trial = undefined;
+    if (trial === this.#trial) this.#trial = undefined;
     this.#period!.lastTrialMs = nowMs;
     if (sequence === NO_ENTRY) this.#loaded.add(actor);
     else this.#loaded.delete(actor);
@@ -354,7 +371,7 @@ export class Probation {
     const isBlamed = blamed !== undefined && isPendingIn(actor, blamed);
     suspects.update(actor, {
       marked: undefined,
-      ...(!isBlamed && { blamed: undefined, deaths: 0, stepAgeMs: 0 }),
+      ...(!isBlamed && { blamed: undefined, batchDeaths: 0, deaths: 0, stepAgeMs: 0 }),
     });
     if (this.#hasRunningCode(actor)) {
       this.#watched.add(actor);

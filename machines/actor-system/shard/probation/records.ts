@@ -25,8 +25,9 @@ export interface Suspect extends Evidence {
   /** The marker of a step: the mailbox entry that is being processed, or `NO_ENTRY` for a load. */
   readonly marked: number | undefined;
   readonly markedMs: number;
-  /** Whether that marker covers earlier entries as well. A death under it does not count. */
+  /** Whether other work runs beside that of the marker. A death under it then counts only in `batchDeaths`. */
   readonly isBatch: boolean;
+  readonly batchDeaths: number;
   /** The value of that marker at the latest death under it. */
   readonly blamed: number | undefined;
   /** The marker of running code: when the actor's promises or callbacks have started. */
@@ -37,6 +38,7 @@ export const UNSUSPECTED: Suspect = {
   marked: undefined,
   markedMs: 0,
   isBatch: false,
+  batchDeaths: 0,
   blamed: undefined,
   deaths: 0,
   stepAgeMs: 0,
@@ -82,6 +84,7 @@ const SUSPECT: Format<Suspect> = tupleOf<Suspect>({
   runningMs: PLAIN,
   repeats: PLAIN,
   codeAgeMs: PLAIN,
+  batchDeaths: PLAIN,
 });
 
 export function readRuns(journal: JournalView): Runs | undefined {
@@ -127,7 +130,16 @@ export function afterDeath(suspect: Suspect, { uncleanEnds, aliveMs }: Runs): Su
     repeats = isRepeat ? repeats + 1 : 1;
     if (repeats === 1) codeAgeMs = ageOf(runningMs);
   }
-  return unmarked({ ...suspect, blamed: marked ?? blamed, deaths, stepAgeMs, repeats, codeAgeMs });
+  const batchDeaths = suspect.batchDeaths + Number(marked !== undefined && isBatch);
+  return unmarked({
+    ...suspect,
+    blamed: marked ?? blamed,
+    batchDeaths,
+    deaths,
+    stepAgeMs,
+    repeats,
+    codeAgeMs,
+  });
 }
 
 /**

@@ -2,6 +2,7 @@ import type { Measurement } from '../../messages/measurements.ts';
 import type { Balancer } from '../executors/balancer.ts';
 import type { Monitor } from '../lifecycle/monitor.ts';
 import type { Limiter } from '../limiter/limiter.ts';
+import type { Probation } from '../probation/probation.ts';
 import type { Notices } from '../responses/notices.ts';
 import type { Directory } from '../state/directory.ts';
 import type { MailboxEntries } from '../state/mailbox-entries.ts';
@@ -13,6 +14,7 @@ interface MeterOptions {
   readonly notices: Notices;
   readonly limiter: Limiter;
   readonly balancer: Balancer | undefined;
+  readonly probation: Probation | undefined;
   readonly run: number;
   readonly timeMs: () => number;
 }
@@ -27,7 +29,7 @@ export class Meter {
   }
 
   measure(groups: Measurement['groups']): Measurement {
-    const { directory, entries, monitor, notices, limiter, balancer, run, timeMs } = this.#options;
+    const { directory, entries, monitor, notices, limiter, balancer, probation, run, timeMs } = this.#options;
     this.#epoch ??= `${run} ${timeMs()}`;
     let mailboxDepthMax = 0;
     for (const { mailbox, parked } of directory.all)
@@ -41,6 +43,7 @@ export class Meter {
       mailboxDepth: entries.size,
       mailboxDepthMax,
       attemptsWaiting: limiter.waitingCount,
+      ...(probation?.isActive && { isOnProbation: true }),
       groups,
       partitions: balancer?.status.map(({ node, partitions }) => ({ node, count: partitions })),
     };

@@ -19,6 +19,8 @@ import type { LifecycleState } from './actor-lifecycle.ts';
 import type { Entry } from './mailbox-entries.ts';
 
 const NOTHING = new Uint8Array(0);
+/** A caller may wait for more than the reply, such as the output of a short function that it has started. */
+const CALLED_MS = 1000;
 
 /** A shard's in-memory state for one actor id: the record, the mailbox and the lifecycle state. */
 export class ManagedActor {
@@ -73,6 +75,10 @@ export class ManagedActor {
   crashes: { readonly count: number; readonly lastMs: number } | undefined;
   /** Whether the actor has been used since the last eviction sweep. */
   isUsed = true;
+  /** When a caller last addressed the actor, by the monotonic clock. */
+  calledMs: number = Number.NEGATIVE_INFINITY;
+  /** Whether an operation has arrived since the actor entered memory. Otherwise, only stored work has woken it. */
+  wasAddressed = false;
   /** Whether the stored snapshot lacks values that the executor has, such as functions or class instances. */
   hasLosses = false;
   /** Whether the actor has running promises. Known only if it was loaded on probation. */
@@ -134,6 +140,11 @@ export class ManagedActor {
 
   get hasSnapshot(): boolean {
     return this.record?.snapshot !== undefined;
+  }
+
+  /** Returns whether the work of the actor yields to that of the actors that have just been called. */
+  isBackgroundAt(nowMs: number): boolean {
+    return nowMs - this.calledMs >= CALLED_MS;
   }
 
   /** Returns whether the actor is a function that may have no room for the events in its mailbox, and a further one. */

@@ -13,8 +13,10 @@ import type { WakeUps } from './wake-ups.ts';
 /** The fraction of `inMemoryMax` to free when the limit is exceeded. */
 const FREED_FRACTION = 0.1;
 const SWEEP_MS_MIN = 100;
-/** As fractions of `inMemoryMax`: how many waiting actors make a long queue, and how many of them are evicted together. */
-const LONG_QUEUE = { length: 0.5, batch: 0.05 };
+/** As fractions of `inMemoryMax`: how many actors are not worth a commit to evict, and how many waiters stay loaded. */
+const KEPT = { actors: 0.01, waiters: 0.05 };
+/** How often a shard that is in use looks for actors that it no longer needs. */
+const SPARE_CHECK_MS = 200;
 
 interface EvictionOptions {
   readonly directory: Directory;
@@ -30,7 +32,7 @@ interface EvictionOptions {
 
 /**
  * Evicts durable actors from memory after they have been idle for between one and two times `idleMs`, or
- * earlier if `inMemoryMax` is exceeded or if they wait in a long queue.
+ * earlier if `inMemoryMax` is exceeded or if they are unlikely to be needed soon.
  */
 export class Eviction {
   readonly #options: EvictionOptions;
@@ -38,8 +40,7 @@ export class Eviction {
   #isSweepDue = false;
   /** Whether an eviction is waiting for the actors' records to become durable. */
   #isEvicting = false;
-  /** The lowest number of actors in memory since the last search for those in a long queue. */
-  #lowestSize = 0;
+  #spareCheck: 'scheduled' | 'due' | undefined;
 
   constructor(options: EvictionOptions) {
     this.#options = options;
@@ -60,7 +61,7 @@ export class Eviction {
     if (this.#isEvicting) return;
     let candidates = this.#isSweepDue ? this.#sweep() : [];
     if (candidates.length === 0 && directory.isFull) candidates = this.#oldest();
-    if (candidates.length === 0) candidates = this.#queued();
+    if (candidates.length === 0) candidates = this.#spare();
     if (candidates.length === 0) return;
     this.#isEvicting = true;
     transaction.afterDurable(() => this.#evict(candidates));
@@ -102,18 +103,40 @@ export class Eviction {
     return oldest;
   }
 
-  /** Most actors in a long queue would get no permit within `idleMs`, so they need not stay in memory until then. */
-  #queued(): ManagedActor[] {
-    const { directory, limiter, settings } = this.#options;
-    this.#lowestSize = Math.min(this.#lowestSize, directory.size);
-    if (limiter.claimantCount <= LONG_QUEUE.length * settings.inMemoryMax) return [];
-    if (directory.size - this.#lowestSize <= LONG_QUEUE.batch * settings.inMemoryMax) return [];
-    this.#lowestSize = directory.size;
-    const queued = [...directory.all].filter(
-      (actor) => limiter.hasClaims(actor.key) && !wouldChange(actor) && this.#isIdle(actor),
+  /** Returns the actors that have ended, that wait far back in a queue, or that have done what they were woken for. */
+  #spare(): ManagedActor[] {
+    const { directory, limiter, settings, clock } = this.#options;
+    if (this.#spareCheck !== 'due') {
+      if (directory.size > KEPT.actors * settings.inMemoryMax) this.#scheduleSpareCheck();
+      return [];
+    }
+    this.#spareCheck = undefined;
+    const [nowMs, soonMs] = [clock.now(), clock.timeMs() + settings.idleMs];
+    let waitersLeft = Math.floor(KEPT.waiters * settings.inMemoryMax);
+    const isSpare = (actor: ManagedActor): boolean => {
+      if (actor.state === 'running') {
+        if (limiter.claimantCount > 0 && limiter.hasClaims(actor.key)) return waitersLeft-- <= 0;
+        return !actor.wasAddressed && (actor.record!.dueMs ?? soonMs) >= soonMs;
+      }
+      if (actor.state !== 'done' && actor.state !== 'failed') return false;
+      if (actor.isBackgroundAt(nowMs)) return true;
+      // Its caller is likely to read the result, which would load the actor again.
+      this.#scheduleSpareCheck();
+      return false;
+    };
+    const spare = [...directory.all].filter(
+      (actor) => isSpare(actor) && !wouldChange(actor) && this.#isIdle(actor),
     );
-    for (const actor of queued) actor.isUsed = false;
-    return queued;
+    for (const actor of spare) actor.isUsed = false;
+    return spare;
+  }
+
+  #scheduleSpareCheck(): void {
+    if (this.#spareCheck !== undefined) return;
+    this.#spareCheck = 'scheduled';
+    this.#options.clock.after(SPARE_CHECK_MS, () => {
+      this.#spareCheck = 'due';
+    });
   }
 
   #evict(actors: readonly ManagedActor[]): void {

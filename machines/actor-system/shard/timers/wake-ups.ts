@@ -15,12 +15,8 @@ import type { Reads } from '../storage/reads.ts';
 
 /** The search for due actors pauses while this many wait for room in their partitions. */
 const POSTPONED_MAX = 100_000;
-/** It also pauses while this many inputs wait for the inbox, because their actors cannot be evicted. */
-const HELD_MAX = 256;
 /** Limits the work per turn for actors that need no load, such as those waiting for a restart. */
 const ACTORS_PER_TURN_MAX = 1000;
-/** The number of actors whose records are requested from the journal together. */
-const UNREAD_MAX = 256;
 /** The attempts of other quotas wait behind the loads from lanes, so only this many are in flight. */
 const LANE_LOADS_MAX = 16;
 
@@ -104,7 +100,7 @@ export class WakeUps {
     let count = 0;
     for (const key of this.#waiting()) {
       if (key !== undefined && !directory.canFind(key)) {
-        if (this.#unread.set(uniqueName(key), key).size >= UNREAD_MAX) return;
+        if (this.#unread.set(uniqueName(key), key).size >= loads.wakingMax) return;
         continue;
       }
       const actor = key && directory.find(key);
@@ -118,13 +114,13 @@ export class WakeUps {
 
   /** Yields the actors to wake now, and undefined for each that it postpones. */
   *#waiting(): IterableIterator<ActorKey | undefined> {
-    // Mail and timers take turns, so that a backlog of one does not hold up the other.
-    this.#isMailFirst = !this.#isMailFirst;
-    if (!this.#isMailFirst) yield* this.#withTimers();
     for (const [name, key] of [...this.#unread]) {
       this.#unread.delete(name);
       yield key;
     }
+    // Mail and timers take turns, so that a backlog of one does not hold up the other.
+    this.#isMailFirst = !this.#isMailFirst;
+    if (!this.#isMailFirst) yield* this.#withTimers();
     for (const { key } of this.#options.directory.unloaded.values()) {
       if (!this.#hasRoomForMail()) break;
       yield key;
@@ -158,7 +154,8 @@ export class WakeUps {
 
   *#withTimers(): IterableIterator<ActorKey | undefined> {
     const { executors, loads, held } = this.#options;
-    if (held.count >= HELD_MAX) return;
+    // Actors whose inputs wait for the inbox cannot be evicted.
+    if (held.count >= loads.wakingMax) return;
     for (const [partition, keys] of this.#postponed)
       while (keys.length > 0 && loads.hasRoomIn(partition)) {
         this.#postponedCount -= 1;

@@ -33,7 +33,12 @@ async function startWorkload(server: PostgresServer, connectionString = server.u
       await rounds.run({ systems: { first, second }, durationMs, hasElections: true, crash });
       await untilBalanced(first, 3);
       const warnings = [...replicas.flatMap(({ warnings }) => warnings), ...deployment.warningCodes];
-      const expected: unknown[] = ['SYNOD_LEASE_LOST', 'SYNOD_POSTGRES_UNAVAILABLE', 'SYNOD_ACTOR_SUSPECTED'];
+      const expected: unknown[] = [
+        'SYNOD_LEASE_LOST',
+        'SYNOD_POSTGRES_UNAVAILABLE',
+        'SYNOD_ACTOR_SUSPECTED',
+        'SYNOD_PROBATION',
+      ];
       expect(warnings.filter((code) => !expected.includes(code))).to.deep.equal([]);
     };
     const kill = async (random: Random) => {
