@@ -7,8 +7,8 @@ const LOAD_BYTES = 16 * 1024;
 const ENTRY_BYTES = 512;
 /** Once more than this many bytes are loading in all shards together, starts are slowed down. */
 const STARTING_BYTES_MAX = 32 * 1024 * 1024;
-/** The number of small actors that are woken at a time: in all shards together, and the bounds for one shard. */
-const WAKING = { total: 512, min: 32, max: 256 };
+/** The number of small actors that are woken at a time: in all shards together, and at least in each. */
+const WAKING = { total: 256, min: 8 };
 /** Limits the memory for large actors, each of which counts only up to the share of its partition. */
 const TOTAL_BYTES_MAX = 64 * 1024 * 1024;
 
@@ -37,7 +37,7 @@ export class Loads {
   constructor(executors: Executors, shards: number) {
     this.#shards = shards;
     this.#executors = executors;
-    this.wakingMax = Math.min(WAKING.max, Math.max(WAKING.min, Math.ceil(WAKING.total / shards)));
+    this.wakingMax = Math.max(WAKING.min, Math.ceil(WAKING.total / shards));
     this.#shareBytes = Math.ceil((2 * this.wakingMax * LOAD_BYTES) / executors.partitions.length);
     this.#bytesByPartition = executors.partitions.map(() => 0);
   }

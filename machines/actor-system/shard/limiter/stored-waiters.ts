@@ -3,8 +3,8 @@ import type { ActorKey } from '../../messages/addresses.ts';
 import type { Demand, Limits } from '../../messages/quota-messages.ts';
 import type { PermitRequest, ProtocolOptions } from './protocol.ts';
 
-/** Bounds the work of one turn. */
-const PER_TURN_MAX = 1000;
+/** Bounds the work of one turn: in all shards together, which may share a thread, and at least in each. */
+const PER_TURN = { total: 1000, min: 32 };
 /** All shards together load this many waiters for their terms in each period, so that the checks delay no permit. */
 const CHECKS = { count: 256, perMs: 1000 };
 
@@ -75,14 +75,14 @@ export class StoredWaiters {
 
   /** Continues the search, and returns whether it has ended. */
   scan(found: (key: ActorKey, waiter: StoredWaiter) => void): boolean {
-    const { reads, records, clock } = this.#options;
+    const { nodes, reads, records, clock } = this.#options;
     let count = 0;
     for (const due of reads.scan(records.due(this.#from))) {
       if (due === undefined) return false;
       if (due.dueMs > clock.timeMs()) break;
       this.#from = due;
       if (isWaiter(due.lane)) found(due.key, decodeWaiter(due.lane));
-      if (++count < PER_TURN_MAX) continue;
+      if (++count < Math.max(PER_TURN.min, PER_TURN.total / nodes.length)) continue;
       clock.requestTurn();
       return false;
     }

@@ -117,14 +117,14 @@ export class Reads {
   }
 
   /** Yields the items of a generator that reads a range. Ends with undefined if the next item must be loaded first. */
-  *scan<Item>(items: IterableIterator<Item>): IterableIterator<Item | undefined> {
+  *scan<Item>(items: IterableIterator<Item>, countMax?: number): IterableIterator<Item | undefined> {
     if ((this.#onDemand ?? this.#check) === undefined) return yield* items;
     try {
       let next: IteratorResult<Item>;
       const advance = (): void => {
         next = items.next();
       };
-      while (this.isReady(advance)) {
+      while (this.isReady(advance, countMax)) {
         if (next!.done) return;
         yield next!.value;
       }

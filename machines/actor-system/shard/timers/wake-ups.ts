@@ -15,8 +15,8 @@ import type { Reads } from '../storage/reads.ts';
 
 /** The search for due actors pauses while this many wait for room in their partitions. */
 const POSTPONED_MAX = 100_000;
-/** Limits the work per turn for actors that need no load, such as those waiting for a restart. */
-const ACTORS_PER_TURN_MAX = 1000;
+/** Limits the work per turn for actors that need no load, such as those waiting for a restart. A multiple of `wakingMax`. */
+const PER_TURN_FACTOR = 4;
 /** The attempts of other quotas wait behind the loads from lanes, so only this many are in flight. */
 const LANE_LOADS_MAX = 16;
 
@@ -106,7 +106,7 @@ export class WakeUps {
       const actor = key && directory.find(key);
       if (actor !== undefined) runner.advance(actor);
       if (loads.isFull || directory.isFull) return;
-      if (++count < ACTORS_PER_TURN_MAX) continue;
+      if (++count < PER_TURN_FACTOR * loads.wakingMax) continue;
       clock.requestTurn();
       return;
     }
@@ -201,9 +201,10 @@ export class WakeUps {
   }
 
   *#stored(): IterableIterator<ActorKey | undefined> {
-    const { directory, limiter, records, reads, clock } = this.#options;
+    const { directory, loads, limiter, records, reads, clock } = this.#options;
     const nowMs = clock.timeMs();
-    for (const due of reads.scan(records.due(this.#from))) {
+    // The load for the actors repeats this range, so it should hold little more than can be woken.
+    for (const due of reads.scan(records.due(this.#from), 3 * loads.wakingMax)) {
       if (due === undefined) {
         // Timers get the next turn, because a load for mail would displace the records that they are waiting for.
         this.#isMailFirst = true;

@@ -8,7 +8,7 @@ import { release, temporaryPaths } from '../harness.ts';
 
 const SUPERVISED = nodeArguments(moduleBeside('./supervised', import.meta.url));
 const CAUSES = [
-  { type: 'kill', deaths: { min: 5, max: 5 }, says: "while processing the event 'kill'" },
+  { type: 'kill', deaths: { min: 6, max: 6 }, says: "while processing the event 'kill'" },
   // On a busy host, the time of the death varies, which can restart the series of repeats.
   {
     type: 'killLater',
@@ -17,7 +17,7 @@ const CAUSES = [
   },
   {
     type: 'layMine',
-    deaths: { min: 5, max: 5 },
+    deaths: { min: 6, max: 6 },
     says: 'in its migration, a codec, its attributes, a promise or a callback',
   },
 ];

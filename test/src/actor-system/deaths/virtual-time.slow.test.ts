@@ -9,12 +9,12 @@ async function failureOf(actor: { output(options: typeof NO_TIMEOUT): Promise<un
 
 describe('an actor that kills its process, in virtual time', () => {
   const cases: readonly [Mode, PatientEvent, deathsMax: number][] = [
-    ['durable', { type: 'killInAssign' }, 5],
+    ['durable', { type: 'killInAssign' }, 6],
     ['durable', { type: 'work', killsAfterMs: 50 }, 8],
     ['durable', { type: 'work', killsAfterMs: 1100 }, 8],
     ['durable', { type: 'work', killsAfterMs: 40_000 }, 8],
-    ['replicated', { type: 'killInAction' }, 5],
-    ['partitioned', { type: 'killInAction' }, 6],
+    ['replicated', { type: 'killInAction' }, 6],
+    ['partitioned', { type: 'killInAction' }, 7],
   ];
   for (const [mode, event, deathsMax] of cases)
     it(`fails alone in a ${mode} system after ${JSON.stringify(event)}`, async () => {
@@ -84,6 +84,20 @@ describe('an actor that kills its process, in virtual time', () => {
     ).to.equal(5000);
     expect(world.deaths).to.be.at.most(2 + 6);
     expect(world.now() - startMs).to.be.below(8000);
+  });
+
+  it('is narrowed down among 300 actors with pending events, which each apply once', async () => {
+    await using world = await open('durable');
+    const actors = await world.run(
+      Promise.all(Array.from({ length: 300 }, (_, id) => world.start(String(id)))),
+    );
+    await world.run(Promise.all(actors.map((actor) => actor.getSnapshot())));
+    for (const [id, actor] of actors.entries())
+      actor.send({ type: id === 20 ? 'killInAction' : 'count' }, NO_TIMEOUT).catch(() => {});
+    expect(await world.run(failureOf(actors.splice(20, 1)[0]!))).to.equal('SYNOD_POISONOUS_EVENT');
+    expect(world.deaths).to.equal(7);
+    const snapshots = await world.run(Promise.all(actors.map((actor) => actor.getSnapshot(NO_TIMEOUT))));
+    expect(snapshots.map(({ context }) => context.count)).to.deep.equal(actors.map(() => 1));
   });
 
   it('is one of several, which all fail', async () => {

@@ -198,6 +198,33 @@ describe('synod bench', () => {
     expect(workplace.leftBehind).to.deep.equal([]);
   });
 
+  it('measures backlogs, and the recovery after kills', async () => {
+    const args = [
+      'bench',
+      '--json',
+      '--protocol',
+      'actors',
+      '--operations',
+      'backlog,recovery',
+      '--actors',
+      '40',
+    ];
+    const { status, stdout, stderr } = await workplace.run(args);
+    expect([stderr, status]).to.deep.equal(['', 0]);
+    const rows = stdout
+      .trim()
+      .split('\n')
+      .map((line) => JSON.parse(line));
+    expect(rows.map(({ work, kills }) => `${work} ${kills}`)).to.deep.equal([
+      'timers 0',
+      'jobs 0',
+      'timers 1',
+      'timers 2',
+    ]);
+    for (const row of rows) expect(Math.min(row.seconds, row.p99Ms, row.memoryMb)).to.be.above(0);
+    expect(workplace.leftBehind).to.deep.equal([]);
+  });
+
   it('measures a YCSB workload with in-memory journals', async () => {
     const args = [
       'bench',
