@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import type { WorkerContext } from '../../../actors/core/worker.ts';
 import { DataCodec } from '../../../machines/actor-system/data/codec/data-codec.ts';
+import { BackgroundTurns } from '../../../machines/actor-system/executor/background-turns.ts';
 import { Executor } from '../../../machines/actor-system/executor/executor.ts';
 import { userCodeOf } from '../../../machines/actor-system/executor/module/machines-module.ts';
 import { packTasks, unpackReports } from '../../../machines/actor-system/messages/executor-frames.ts';
@@ -34,17 +35,24 @@ describe('Executor', () => {
   });
 
   /** Starts the lists 1 and 2. The result sends tasks, and returns the actors that have stepped, in order. */
-  function withLists() {
+  function withLists(taskMs = 0) {
     const scheduled: (() => void)[] = [];
     const stepped: number[] = [];
     const context = contextWith(scheduled, (frame) => {
       for (const report of unpackReports(frame).reports)
         if (report.kind === 'stepped') stepped.push(report.activation);
     });
-    const executor = new Executor(context, userCodeOf(machines), { isDurable: true, strictData: false });
+    let nowMs = 0;
+    Object.assign(context.clock, { now: () => nowMs, noteWork: () => (nowMs += taskMs) });
+    const turns = new BackgroundTurns(context.clock);
+    const executor = new Executor(context, userCodeOf(machines), {
+      isDurable: true,
+      strictData: false,
+      turns,
+    });
     const run = (durable: number, tasks: Task[]): number[] => {
       executor.receive(packTasks({ kind: 'tasks', epoch: 0, durable, tasks }));
-      for (const work of scheduled.splice(0)) work();
+      while (scheduled.length > 0) scheduled.shift()!();
       return stepped.splice(0);
     };
     for (const activation of [1, 2]) {
@@ -81,6 +89,36 @@ describe('Executor', () => {
   it('lets actors take turns, so that a backlog does not delay another actor', () => {
     const backlog = [1, 2, 3].map((sequence) => delivery(1, sequence, 'add'));
     expect(withLists()(4, [...backlog, delivery(2, 4, 'add')])).to.deep.equal([1, 2, 1, 1]);
+  });
+
+  const events = (activation: number, length: number, isBackground: boolean): Task[] =>
+    Array.from({ length }, () => ({ ...delivery(activation, 1, 'add'), isBackground }));
+
+  it('serves a caller before background tasks that have arrived earlier', () => {
+    expect(withLists()(1, [...events(1, 3, true), ...events(2, 2, false)])).to.deep.equal([2, 2, 1, 1, 1]);
+  });
+
+  it('advances the background tasks of an actor that is called', () => {
+    const tasks = [...events(1, 2, true), ...events(2, 2, true), ...events(2, 1, false)];
+    expect(withLists()(1, tasks)).to.deep.equal([2, 2, 2, 1, 1]);
+  });
+
+  it('divides its time evenly if callers and background tasks both have a backlog', () => {
+    expect(withLists(1)(1, [...events(1, 8, true), ...events(2, 12, false)]).join('')).to.equal(
+      '22221111222211112222',
+    );
+  });
+
+  it('shares one background turn for each iteration of the event loop with the other executors of its thread', () => {
+    const scheduled: (() => void)[] = [];
+    const turns = new BackgroundTurns(contextWith(scheduled, () => {}).clock);
+    const begun: string[] = [];
+    for (const name of 'abc') turns.request(() => begun.push(name));
+    for (const name of 'abc') {
+      expect(begun.splice(0)).to.deep.equal([name]);
+      scheduled.shift()!();
+    }
+    expect(scheduled).to.deep.equal([]);
   });
 
   it('runs other actors while one waits for the journal', () => {

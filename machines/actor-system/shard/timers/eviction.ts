@@ -118,7 +118,7 @@ export class Eviction {
         if (limiter.claimantCount > 0 && limiter.hasClaims(actor.key)) return waitersLeft-- <= 0;
         return !actor.wasAddressed && (actor.record!.dueMs ?? soonMs) >= soonMs;
       }
-      if (actor.state !== 'done' && actor.state !== 'failed') return false;
+      if (actor.state !== 'done' && actor.state !== 'failed' && actor.state !== 'absent') return false;
       if (actor.isBackgroundAt(nowMs)) return true;
       // Its caller is likely to read the result, which would load the actor again.
       this.#scheduleSpareCheck();

@@ -86,18 +86,20 @@ describe('an actor that kills its process, in virtual time', () => {
     expect(world.now() - startMs).to.be.below(8000);
   });
 
-  it('is narrowed down among 300 actors with pending events, which each apply once', async () => {
+  it('is narrowed down among 100 actors that are loaded in one batch', async () => {
     await using world = await open('durable');
-    const actors = await world.run(
-      Promise.all(Array.from({ length: 300 }, (_, id) => world.start(String(id)))),
-    );
-    await world.run(Promise.all(actors.map((actor) => actor.getSnapshot())));
-    for (const [id, actor] of actors.entries())
-      actor.send({ type: id === 20 ? 'killInAction' : 'count' }, NO_TIMEOUT).catch(() => {});
-    expect(await world.run(failureOf(actors.splice(20, 1)[0]!))).to.equal('SYNOD_POISONOUS_EVENT');
+    const ids = Array.from({ length: 100 }, (_, id) => String(id));
+    const start = (id: string) => world.system.start('job', { id, input: { ...world.input(), id } });
+    const [victim] = await world.run(Promise.all(ids.map(start)));
+    await world.pass(1000);
+    world.onStep = (id) => {
+      if (id === '0') void world.kill();
+    };
+    await world.run(world.kill());
+    expect(await world.run(failureOf(victim!))).to.equal('SYNOD_POISONOUS_EVENT');
     expect(world.deaths).to.equal(7);
-    const snapshots = await world.run(Promise.all(actors.map((actor) => actor.getSnapshot(NO_TIMEOUT))));
-    expect(snapshots.map(({ context }) => context.count)).to.deep.equal(actors.map(() => 1));
+    await world.pass(20_000);
+    expect((await world.run(world.system.count({ status: 'active' }))).total).to.equal(99);
   });
 
   it('is one of several, which all fail', async () => {

@@ -1,0 +1,19 @@
+import { assign, createMachine } from 'xstate';
+import { fromSteps, type Steps } from '../../../../machines/actor-system/index.ts';
+
+export const DUE_MS = 30_000;
+
+export const reminder = createMachine({
+  initial: 'waiting',
+  states: { waiting: { after: { [DUE_MS]: 'sent' } }, sent: {} },
+});
+
+export const tally = createMachine({
+  context: { count: 0 },
+  on: { add: { actions: assign({ count: ({ context }) => context.count + 1 }) } },
+});
+
+/** The job with the input 0 keeps its permit. */
+export const queued = fromSteps(({ input, step }: Steps<number>) =>
+  step('work', () => input || new Promise<never>(() => {}), { concurrencyMax: 1 }),
+);

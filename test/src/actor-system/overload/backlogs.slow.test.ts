@@ -1,0 +1,99 @@
+import { expect } from 'chai';
+import { Registry } from 'prom-client';
+import { pause } from '../../../../actors/core/world.ts';
+import type { ActorSystem } from '../../../../src/index.ts';
+import type { CodedError } from '../../../errors.ts';
+import { moduleBeside } from '../../../files.ts';
+import { type Mode, useMachines, worldOf } from '../combinations/worlds.ts';
+import { DUE_MS, queued, reminder, tally } from './backlog-machines.ts';
+
+const PATIENT = { timeoutMs: 120_000 };
+const COUNT = 200;
+
+function open(mode: Mode) {
+  const world = worldOf({
+    ...{ mode, seed: 1, nodes: ['0'], shards: 4, leaseMs: 1200, lagMs: 0, notifications: true },
+    ...{ retention: false, inMemoryMax: 400, idleMs: 600_000 },
+    machines: String(moduleBeside('./backlog-machines', import.meta.url)),
+    release: () => 1,
+  });
+  const warnings: unknown[] = [];
+  Object.assign(world, { noteWarning: ({ code }: CodedError) => warnings.push(code) });
+  const system = () => world.owner as unknown as ActorSystem;
+  const wait = (ms: number) => pause(world.host.clock, ms);
+  return {
+    world,
+    warnings,
+    system,
+    wait,
+    startMany: (machine: string, length = COUNT) =>
+      Promise.all(
+        Array.from({ length }, (_, id) =>
+          system().start(machine, { id: `${id}`, input: id + 1, ...PATIENT }),
+        ),
+      ),
+    async gauge(name: string): Promise<number> {
+      const registry = new Registry();
+      system().registerMetrics(registry);
+      return (await registry.getSingleMetric(name)!.get()).values[0]!.value;
+    },
+    async kill(downMs: number): Promise<void> {
+      await world.group.crash(0);
+      await wait(downMs);
+      await world.restart('0');
+    },
+  };
+}
+
+for (const mode of ['durable', 'postgres'] as const)
+  describe(`a backlog in a simulated ${mode} system`, () => {
+    useMachines({ queued, reminder, tally });
+
+    const simulate = (script: (tools: ReturnType<typeof open>) => Promise<void>) => async () => {
+      const tools = open(mode);
+      await using world = tools.world;
+      await world.host.runWhile(
+        world.start().then(() => script(tools)),
+        600_000,
+      );
+      world.violations.throwFirst();
+    };
+
+    it(
+      'keeps only called actors and the front of a queue in memory, and loses no job',
+      simulate(async ({ system, wait, startMany, gauge }) => {
+        await startMany('tally', 50);
+        const blocker = await system().start('queued', { id: 'blocker', input: 0 });
+        await wait(500);
+        const jobs = await startMany('queued');
+        await wait(2000);
+        expect(await gauge('synod_actors_in_memory')).to.equal(50 + 20);
+        await blocker.delete();
+        const outputs = await Promise.all(jobs.map((job) => job.output(PATIENT)));
+        expect(outputs).to.deep.equal(jobs.map((_, id) => id + 1));
+        await wait(2000);
+        expect(await gauge('synod_actors_in_memory')).to.equal(50);
+      }),
+    );
+
+    it('takes at most twice as long after two kills as after one, and announces the probation', async () => {
+      const times: number[] = [];
+      for (const kills of [1, 2])
+        await simulate(async ({ world, warnings, system, wait, startMany, gauge, kill }) => {
+          await startMany('reminder');
+          await wait(1000);
+          if (kills === 2) await kill(2000).then(() => wait(4000));
+          await kill(DUE_MS);
+          const startMs = world.host.clock.now();
+          while ((await system().count({ machine: 'reminder', matches: 'sent' }, PATIENT)).total < COUNT)
+            await wait(20);
+          times.push(world.host.clock.now() - startMs);
+          expect((await gauge('synod_actor_shards_on_probation')) > 0).to.equal(kills === 2);
+          expect(warnings.filter((code) => code === 'SYNOD_PROBATION')).to.have.length(kills - 1);
+          await wait(3000);
+          expect(await gauge('synod_actor_shards_on_probation')).to.equal(0);
+          expect(await gauge('synod_actors_in_memory')).to.be.at.most(4);
+        })();
+      expect(times[1]).to.be.at.most(2 * times[0]!);
+    });
+  });
