@@ -49,8 +49,8 @@ const LAYERS = [
   ),
   ...within(
     'machines/actor-system/',
-    'executor/handover/ executor/background-turns.ts executor/task-queues.ts',
-    'executor/executor.ts executor/worker.ts backup/ backends/ index.ts',
+    'executor/handover/ executor/background-turns.ts executor/task-queues.ts ' +
+      'executor/executor.ts executor/worker.ts backup/ backends/ index.ts',
   ),
   'machines/legacy-names.ts',
   'machines/index.ts',

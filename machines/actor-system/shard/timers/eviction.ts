@@ -17,6 +17,8 @@ const SWEEP_MS_MIN = 100;
 const KEPT = { actors: 0.01, waiters: 0.05 };
 /** How often a shard that is in use looks for actors that it no longer needs. */
 const SPARE_CHECK_MS = 200;
+/** While a queue is long, it also looks whenever this fraction of its capacity has been added. */
+const SPARE_CHECK_GROWTH = 0.02;
 
 interface EvictionOptions {
   readonly directory: Directory;
@@ -40,6 +42,8 @@ export class Eviction {
   #isSweepDue = false;
   /** Whether an eviction is waiting for the actors' records to become durable. */
   #isEvicting = false;
+  /** The lowest number of actors in memory since the last search for spare ones. */
+  #lowestSize = 0;
   #spareCheck: 'scheduled' | 'due' | undefined;
 
   constructor(options: EvictionOptions) {
@@ -106,13 +110,17 @@ export class Eviction {
   /** Returns the actors that have ended, that wait far back in a queue, or that have done what they were woken for. */
   #spare(): ManagedActor[] {
     const { directory, limiter, settings, clock } = this.#options;
-    if (this.#spareCheck !== 'due') {
+    let waitersLeft = Math.floor(KEPT.waiters * settings.inMemoryMax);
+    this.#lowestSize = Math.min(this.#lowestSize, directory.size);
+    const hasGrown = directory.size - this.#lowestSize > SPARE_CHECK_GROWTH * directory.capacity;
+    if (this.#spareCheck === 'due') {
+      this.#spareCheck = undefined;
+    } else if (!hasGrown || limiter.claimantCount <= waitersLeft) {
       if (directory.size > KEPT.actors * settings.inMemoryMax) this.#scheduleSpareCheck();
       return [];
     }
-    this.#spareCheck = undefined;
+    this.#lowestSize = directory.size;
     const [nowMs, soonMs] = [clock.now(), clock.timeMs() + settings.idleMs];
-    let waitersLeft = Math.floor(KEPT.waiters * settings.inMemoryMax);
     const isSpare = (actor: ManagedActor): boolean => {
       if (actor.state === 'running') {
         if (limiter.claimantCount > 0 && limiter.hasClaims(actor.key)) return waitersLeft-- <= 0;

@@ -114,13 +114,13 @@ export class WakeUps {
 
   /** Yields the actors to wake now, and undefined for each that it postpones. */
   *#waiting(): IterableIterator<ActorKey | undefined> {
+    // Mail and timers take turns, so that a backlog of one does not hold up the other.
+    this.#isMailFirst = !this.#isMailFirst || this.#options.directory.unloaded.size === 0;
+    if (!this.#isMailFirst) yield* this.#withTimers();
     for (const [name, key] of [...this.#unread]) {
       this.#unread.delete(name);
       yield key;
     }
-    // Mail and timers take turns, so that a backlog of one does not hold up the other.
-    this.#isMailFirst = !this.#isMailFirst;
-    if (!this.#isMailFirst) yield* this.#withTimers();
     for (const { key } of this.#options.directory.unloaded.values()) {
       if (!this.#hasRoomForMail()) break;
       yield key;
