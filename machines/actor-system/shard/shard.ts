@@ -89,7 +89,7 @@ export class Shard {
 
   /** Handles the messages of each sender in order, once they are admitted and the records of their actors are present. */
   handle(message: Received<ToShard>): void {
-    // A sign of life must not wait behind a backlog.
+    // A heartbeat must not wait behind a backlog.
     if (message.type === 'attemptStatus') this.#handleMessage(message);
     else if (this.#reads.waitingCount < WAITING_MAX)
       for (const part of this.#admission.partsOf(message)) this.#queue(part);

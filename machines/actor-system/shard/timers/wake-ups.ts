@@ -100,8 +100,10 @@ export class WakeUps {
     let count = 0;
     for (const key of this.#waiting()) {
       if (key !== undefined && !directory.canFind(key)) {
-        if (this.#unread.set(uniqueName(key), key).size >= loads.wakingMax) return;
-        continue;
+        if (this.#unread.set(uniqueName(key), key).size < loads.wakingMax) continue;
+        // A large actor takes several loads, and each displaces the records that were not probed for it.
+        for (const unread of this.#unread.values()) directory.canFind(unread);
+        return;
       }
       const actor = key && directory.find(key);
       if (actor !== undefined) runner.advance(actor);

@@ -37,7 +37,7 @@ interface AttemptRelayOptions {
  */
 export class AttemptRelay {
   readonly #options: AttemptRelayOptions;
-  /** What the shard has acknowledged. Repeating it is the sign of life. */
+  /** What the shard has acknowledged. Repeating it is the heartbeat. */
   #confirmed: Pick<AttemptStatus, 'sequence' | 'running'>;
   /** The next status, and the number of the message that carries it, unless that is unsent or lost. */
   #pending: (HolderStatus & { readonly bytes: number; message?: number | undefined }) | undefined;
@@ -78,7 +78,7 @@ export class AttemptRelay {
   }
 
   /**
-   * Sends a sign of life. Call it after each renewal of the lease.
+   * Sends a heartbeat. Call it after each renewal of the lease.
    * @param ownerRun The present run of the shard, if its owner has a lease.
    */
   confirm(ownerRun: number | undefined): void {
