@@ -5,6 +5,9 @@ import { realClock, usageOf } from '../../../platform/real-time.ts';
 /** The interval at which the thread's usage is sampled. */
 const SAMPLE_MS = 250;
 
+/** The `threadId` of a thread that has exited. */
+const EXITED = -1;
+
 /** The number of threads that are loading. They share the CPU time of the process. */
 let loading = 0;
 
@@ -40,6 +43,9 @@ export function limitLoading(
     cancelSample();
   };
   const sample = () => {
+    // The message that starts a limit can arrive after the thread's exit. Such a thread uses no time, so the samples
+    // would keep the process alive forever.
+    if (thread.threadId === EXITED) return end();
     const now = usageOf(thread);
     // Active time includes waiting for a CPU. Per-thread CPU time is unavailable, so cap it at this thread's
     // share of the process.
