@@ -33,7 +33,7 @@ const LAYERS = [
   ...within('machines/actor-system/', 'settings.ts messages/ api/ data/'),
   ...within(
     'machines/actor-system/shard/',
-    'settings.ts probation/trial-locks.ts backend.ts clock.ts storage/transaction.ts durability.ts storage/ responses/ state/ executors/ limiter/',
+    'settings.ts pace.ts probation/trial-locks.ts backend.ts clock.ts storage/transaction.ts durability.ts storage/ responses/ state/ executors/ limiter/',
   ),
   ...within(
     'machines/actor-system/shard/',

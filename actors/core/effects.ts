@@ -11,7 +11,14 @@ import type { Address, Message } from './address.ts';
  * nothing, so a role can be loaded, visualized and stepped without a node.
  */
 export type Effect =
-  | { readonly effect: 'send'; readonly to: Address; readonly message: Message; readonly when: Departure }
+  | {
+      readonly effect: 'send';
+      readonly to: Address;
+      readonly message: Message;
+      readonly when: Departure;
+      /** Set if a previous owner of a fenced journal may send the message too. See `Journal.isFenced`. */
+      readonly isUnfenced?: boolean;
+    }
   | { readonly effect: 'persist'; readonly writes: readonly JournalWrite[] }
   | { readonly effect: 'awaitDurable'; readonly token: number }
   | { readonly effect: 'persistBehind'; readonly writes: readonly JournalWrite[]; readonly token: number }

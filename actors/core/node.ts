@@ -101,6 +101,8 @@ export class Node {
   #early: Envelope[] = [];
   /** Messages that are sent after the turn's writes are on disk. */
   #durable: Envelope[] = [];
+  /** How many of those need no fence. */
+  #unfenced = 0;
   #lazy: Envelope[] = [];
   #writes: JournalWrite[] = [];
   #behind: { readonly address: Address; readonly token: number; readonly writes: readonly JournalWrite[] }[] =
@@ -396,7 +398,9 @@ export class Node {
     this.#early = [];
     if (writes.length > 0 || this.#behind.length > 0) this.#idleWatch?.noteWork();
     const afterwards = joined(this.#takeAwaiting(), this.#takeBehind());
-    const mustCommit = writes.length > 0 || (durable.length > 0 && this.#world.journal.isFenced === true);
+    const needsFence = durable.length > this.#unfenced && this.#world.journal.isFenced === true;
+    this.#unfenced = 0;
+    const mustCommit = writes.length > 0 || needsFence;
     if (!mustCommit && this.#releases.waiting === 0) {
       // No flush is pending, so early and durable messages share one frame per destination.
       this.#releases.release({ durable: [...early, ...durable], lazy });
@@ -504,7 +508,10 @@ export class Node {
           (effect.when === 'lazy' || this.#follows(envelope) ? this.#later : this.#local).push(envelope);
         else if (effect.when === 'early') this.#early.push(envelope);
         else if (effect.when === 'lazy') this.#lazy.push(envelope);
-        else this.#durable.push(envelope);
+        else {
+          this.#durable.push(envelope);
+          if (effect.isUnfenced) this.#unfenced += 1;
+        }
         return;
       }
       case 'persist':

@@ -90,7 +90,7 @@ export interface Journal extends JournalView {
   readonly onDemand?: OnDemand;
   /**
    * Whether another host can take the journal over without this one noticing. The node then commits a transaction,
-   * even an empty one, before it sends any message, so a previous owner does not answer a read.
+   * even an empty one, before it sends a message without `isUnfenced`, so a previous owner does not answer a read.
    */
   readonly isFenced?: boolean;
   /** The number of completed flushes. Transactions that share a flush count once. */

@@ -6,29 +6,16 @@ import {
   type WorkerListener,
   type WorkerProgram,
 } from '../../core/worker.ts';
+import { Bundler, framesIn } from './bundles.ts';
 
 /*
  * Lets the hosted nodes of one thread share their workers. Each gets a channel, which behaves like a worker of its
- * own, except that all channels end together. A frame starts with the number of its channel, and a frame without
- * further bytes closes the channel.
+ * own, except that all channels end together. An empty frame closes its channel.
  */
 
-const HEADER_BYTES = 2;
 const CLOSE = new Uint8Array();
 /** The group of owner 0, which stands for code without an owner. No hosted node uses this channel. */
 const UNOWNED = 0;
-
-function withChannel(channel: number, payload: Uint8Array): Uint8Array<ArrayBuffer> {
-  const frame = new Uint8Array(HEADER_BYTES + payload.byteLength);
-  new DataView(frame.buffer).setUint16(0, channel);
-  frame.set(payload, HEADER_BYTES);
-  return frame;
-}
-
-function partsOf(frame: Uint8Array): { readonly channel: number; readonly payload: Uint8Array } {
-  const channel = new DataView(frame.buffer, frame.byteOffset).getUint16(0);
-  return { channel, payload: frame.subarray(HEADER_BYTES) };
-}
 
 /** One hosted node's handles to the shared workers. */
 export interface WorkerChannel {
@@ -40,17 +27,19 @@ export interface WorkerChannel {
 /** The node's end of the channels. The workers must run a {@link ChannelPrograms}. */
 export class WorkerChannels {
   readonly #workers: readonly NodeWorker[];
+  readonly #bundlers: readonly Bundler[];
   /** For each open channel, the listener of each worker. */
   readonly #listeners = new Map<number, (WorkerListener | undefined)[]>();
   #last = UNOWNED;
 
   constructor(workers: readonly NodeWorker[]) {
     this.#workers = workers;
+    this.#bundlers = workers.map((worker) => new Bundler((bundle) => worker.post(bundle)));
     for (const [index, worker] of workers.entries())
       worker.listen({
-        receive: (frame) => {
-          const { channel, payload } = partsOf(frame);
-          this.#listeners.get(channel)?.[index]?.receive(payload);
+        receive: (bundle) => {
+          for (const { channel, frame } of framesIn(bundle))
+            this.#listeners.get(channel)?.[index]?.receive(frame);
         },
         ended: (end) => {
           const blamed = this.#listeners.get(ownerGroupOf(end.owner))?.[index];
@@ -61,6 +50,13 @@ export class WorkerChannels {
           }
         },
       });
+  }
+
+  /** Calls `run`, and sends each worker one message with the frames that the channels post meanwhile. */
+  bundle(run: () => void): void {
+    for (const bundler of this.#bundlers) bundler.cork();
+    run();
+    for (const bundler of this.#bundlers) bundler.uncork();
   }
 
   open(): WorkerChannel {
@@ -76,14 +72,14 @@ export class WorkerChannels {
         get charts() {
           return worker.charts;
         },
-        post: (frame) => worker.post(withChannel(channel, frame)),
+        post: (frame) => this.#bundlers[index]!.post(channel, frame),
         listen: (listener) => {
           listeners[index] = listener;
         },
       })),
       close: () => {
         this.#listeners.delete(channel);
-        for (const worker of this.#workers) worker.post(withChannel(channel, CLOSE));
+        for (const bundler of this.#bundlers) bundler.post(channel, CLOSE);
       },
     };
   }
@@ -101,21 +97,25 @@ export class ChannelPrograms implements ChannelProgram {
   readonly #context: WorkerContext;
   readonly #create: (context: WorkerContext) => ChannelProgram;
   readonly #programs = new Map<number, ChannelProgram>();
+  /** Never corked, because the user code of one channel may block, and would hold back the results of the others. */
+  readonly #bundler: Bundler;
 
   constructor(context: WorkerContext, create: (context: WorkerContext) => ChannelProgram) {
     this.#context = context;
     this.#create = create;
+    this.#bundler = new Bundler((bundle) => context.post(bundle));
     this.charts = this.#programOf(UNOWNED).charts;
   }
 
-  receive(frame: Uint8Array): void {
-    const { channel, payload } = partsOf(frame);
-    if (payload.byteLength > 0) {
-      this.#programOf(channel).receive(payload);
-      return;
+  receive(bundle: Uint8Array): void {
+    for (const { channel, frame } of framesIn(bundle)) {
+      if (frame.byteLength > 0) {
+        this.#programOf(channel).receive(frame);
+      } else {
+        this.#programs.get(channel)?.stop();
+        this.#programs.delete(channel);
+      }
     }
-    this.#programs.get(channel)?.stop();
-    this.#programs.delete(channel);
   }
 
   uncaught(error: unknown, owner: number, isRejection?: boolean): void {
@@ -134,7 +134,7 @@ export class ChannelPrograms implements ChannelProgram {
     let program = this.#programs.get(channel);
     if (program === undefined) {
       const context = this.#context;
-      program = this.#create({ ...context, post: (frame) => context.post(withChannel(channel, frame)) });
+      program = this.#create({ ...context, post: (frame) => this.#bundler.post(channel, frame) });
       this.#programs.set(channel, program);
     }
     return program;

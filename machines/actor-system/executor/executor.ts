@@ -193,6 +193,7 @@ export class Executor implements WorkerProgram, ActivationHost {
     this.withheld = frame.withheld;
     for (const task of frame.tasks) {
       if (task.kind === 'release') this.#release(task.count, task.partitions);
+      else if (task.kind === 'promote') this.#queues.promote(task.activation);
       else this.#queues.push(task);
       if (task.kind === 'drain') this.#drain.noteArrived(task);
     }

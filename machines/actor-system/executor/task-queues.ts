@@ -4,7 +4,7 @@ import type { Task } from '../messages/executor-messages.ts';
 
 /** The executor adds a `save` itself, to end a series of joined steps. */
 export type QueuedTask =
-  | Exclude<Task, { readonly kind: 'release' }>
+  | Exclude<Task, { readonly kind: 'release' | 'promote' }>
   | { readonly kind: 'save'; readonly activation: number; readonly sequence: number };
 
 /** The pending tasks of one activation, or a single task that belongs to none. */
@@ -55,8 +55,23 @@ export class TaskQueues<Progress> {
   }
 
   push(task: QueuedTask): void {
-    if (this.#later.length === 0 && 'activation' in task) this.#add(task);
-    else this.#later.push(task);
+    if (this.#later.length > 0) {
+      this.#later.push(task);
+    } else if ('activation' in task) {
+      this.#add(task, this.#hasPriorities && 'isBackground' in task && task.isBackground === true);
+    } else {
+      // Calls wait behind this task, and so for all earlier ones.
+      for (const activation of this.#byActivation.keys()) this.promote(activation);
+      this.#later.push(task);
+    }
+  }
+
+  /** Takes the tasks of an activation out of the background. */
+  promote(activation: number): void {
+    const queue = this.#byActivation.get(activation);
+    if (queue === undefined) return;
+    queue.isBackground = false;
+    if (this.#background.delete(queue)) this.#makeReady(queue);
   }
 
   /** Returns the queue whose turn it is, if {@link hasReady}. End the turn with {@link finish} or {@link wait}. */
@@ -131,17 +146,12 @@ export class TaskQueues<Progress> {
     else this.#ready.push(queue);
   }
 
-  #add(task: Extract<QueuedTask, { readonly activation: number }>): void {
-    const isBackground = this.#hasPriorities && 'isBackground' in task && task.isBackground === true;
+  #add(task: Extract<QueuedTask, { readonly activation: number }>, isBackground = false): void {
     let queue = this.#byActivation.get(task.activation);
     if (queue === undefined) {
       queue = queueOf(task.activation, isBackground);
       this.#byActivation.set(task.activation, queue);
       this.#makeReady(queue);
-    } else if (queue.isBackground && task.kind === 'deliver' && !isBackground) {
-      // The caller also waits for the earlier tasks of its actor.
-      queue.isBackground = false;
-      if (this.#background.delete(queue)) this.#makeReady(queue);
     }
     queue.tasks.push(task);
     if (

@@ -67,6 +67,7 @@ const TASKS = listOf(
     permit: { ...FOR_ACTOR, ticket: PLAIN, isBackground: PLAIN },
     release: { ...FOR_NO_ACTOR, count: PLAIN, partitions: PLAIN },
     exempt: FOR_ACTOR,
+    promote: FOR_ACTOR,
     hold: FOR_NO_ACTOR,
     settle: { ...FOR_NO_ACTOR, detaches: PLAIN },
     drain: { ...FOR_NO_ACTOR, withinMs: PLAIN, detaches: PLAIN },

@@ -187,6 +187,8 @@ export type Task =
   | (ActorTask & Pick<Load, 'isCancelQueued'> & { readonly kind: 'resume' })
   /** Exempts the actor from the last `hold`, because a caller has begun to wait for its result. */
   | (ActorTask & { readonly kind: 'exempt' })
+  /** Takes the earlier tasks of the actor out of the background. */
+  | (ActorTask & { readonly kind: 'promote' })
   /** Confirms that an {@link EmitBatch} is durable. */
   | (ActorTask & { readonly kind: 'receipt' })
   /** Grants the permit for the {@link Claim} with this ticket. */

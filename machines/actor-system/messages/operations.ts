@@ -142,3 +142,7 @@ export function detached<Op extends Operation>(operation: Op): Op {
   const copy = data ? { ...operation, data: new Uint8Array(data) } : operation;
   return request ? { ...copy, request: new Uint8Array(request) } : copy;
 }
+
+export function isSubscription({ kind }: Operation): boolean {
+  return kind === 'subscribe' || kind === 'unsubscribe';
+}

@@ -29,6 +29,7 @@ import { Limiter } from './limiter/limiter.ts';
 import { Mailboxes } from './mailboxes/mailboxes.ts';
 import { Watchers } from './mailboxes/watchers.ts';
 import { HANDLERS } from './operations/handlers.ts';
+import { paceOf } from './pace.ts';
 import { Probation } from './probation/probation.ts';
 import { Suspects } from './probation/suspects.ts';
 import { Answers } from './queries/answers.ts';
@@ -105,6 +106,7 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
   // An in-memory shard derives its starting number from the clock, so that its numbers increase across
   // restarts.
   const origin = isDurable ? 0 : Math.floor(timeMs() * 1000) + 1;
+  const pace = paceOf(backend.countShardsHere ?? (() => nodes.length));
   const place = nodes.length > 1 ? `${backend.noun ?? 'thread'} ${node}` : undefined;
   const clock = new ShardClock(options);
 
@@ -192,6 +194,7 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
 
   // limiter/
   const limiter = new Limiter({
+    pace,
     node,
     nodes,
     origin,
@@ -246,6 +249,7 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
       isServing: listener.isServing,
     });
   const activations = new Activations({
+    pace,
     remote,
     executors,
     limiter,
@@ -258,7 +262,7 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
     shards: nodes.length,
   });
   const { loads } = activations;
-  const background = new Background({ directory, records, reads, transaction, clock });
+  const background = new Background({ pace, directory, records, reads, transaction, clock });
   const erasures: Erasures = new Erasures({
     journal,
     background,

@@ -85,6 +85,8 @@ export interface ShardBackend {
    * to the time of this host.
    */
   readonly startMs?: number;
+  /** Returns the number of shards in this process. Defaults to all. */
+  readonly countShardsHere?: () => number;
   /** What warnings call a shard. Defaults to `thread`. */
   readonly noun?: string;
   /** Set if the shard outlives its process, and has to find the code that kills it. See `Probation`. */

@@ -21,6 +21,7 @@ import { updateSnapshot } from './responses/step-notifications.ts';
 import { snapshotReplyOf } from './responses/stored-replies.ts';
 import type { Streams } from './responses/streams.ts';
 import type { Directory } from './state/directory.ts';
+import type { Entry } from './state/mailbox-entries.ts';
 import type { ManagedActor } from './state/managed-actor.ts';
 import type { DataLevel } from './storage/data-level.ts';
 import type { Transaction } from './storage/transaction.ts';
@@ -76,9 +77,14 @@ export class Reports {
       if (actor !== undefined) this.#options.limiter.noteStarted(actor, report.ticket);
     } else if (actor?.state === 'loading' || actor?.state === 'running') {
       const cause = report.kind === 'stepped' || report.kind === 'threw' ? actor.mailbox.at(0) : undefined;
-      if (report.kind !== 'loaded') transaction.hurry();
       // The notifications that the actor has finished or failed continue the trace of its last event.
-      watchers.inTrace(cause?.operation.trace, () => this.#apply(actor, report));
+      const apply = (): void => watchers.inTrace(cause?.operation.trace, () => this.#apply(actor, report));
+      if (precedesResult(report, cause)) {
+        transaction.lazily(apply);
+      } else {
+        if (report.kind !== 'loaded') transaction.hurry();
+        apply();
+      }
       this.#options.supervisor.advance(actor);
     } else if (report.kind === 'failed') {
       transaction.warn(new UncaughtError(new DataCodec(undefined, { isLenient: true }).unpack(report.error)));
@@ -229,4 +235,11 @@ export class Reports {
       runner.change(actor, 'loaded');
     }
   }
+}
+
+/** Returns whether a function has processed a stored entry, and runs an attempt, whose result will need a commit. */
+function precedesResult(report: ActorReport, cause: Entry | undefined): boolean {
+  if (report.kind !== 'stepped' || !cause!.isStored) return false;
+  // Only a function has a capacity. The actions of a statechart would be repeated after a crash.
+  return report.state.capacity !== undefined && report.state.dueMs === ALWAYS_DUE;
 }

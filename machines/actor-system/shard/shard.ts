@@ -26,6 +26,8 @@ import type { Reads } from './storage/reads.ts';
  * How long a commit waits for the results of its operations, so that operations and results share one flush.
  */
 const RESULTS_WAIT_MS = 2;
+/** How long the snapshot of a function waits for the commit of the next result. */
+const LAZY_MS = 20;
 /** A mailbox entry stays tentative for between one and two times this long. Its executor is blocked or far behind then. */
 const TENTATIVE_MS = 10;
 /** Further messages are dropped while this many wait for records or for their turn. Their senders repeat them. */
@@ -52,6 +54,8 @@ export class Shard {
   #committed: number;
   /** Set while a commit is waiting for executor results. */
   #cancelWait: Cancel | undefined;
+  /** Set while lazy changes are waiting for a commit. */
+  #cancelLazy: Cancel | undefined;
   #isConfirmationScheduled = false;
   /** Set once the host closes. */
   #drain: Drain | undefined;
@@ -103,6 +107,8 @@ export class Shard {
       (decoded ??= hasOperations ? message.operations.map(OPERATION.decode) : []);
     const { inbox, leavesToSuccessor } = this.#options.backend;
     const isInboxRead = inbox?.mark();
+    // This requests the read now, so that it overlaps with the load of the records.
+    if (isInboxRead && intake.alwaysNeedsInbox(operations())) isInboxRead();
     const mayRun = (): boolean => {
       if (!this.isServing) return true;
       if (operations().some(({ machine }) => leavesToSuccessor?.(machine))) return false;
@@ -334,6 +340,12 @@ export class Shard {
     });
   }
 
+  #limitLazy(): void {
+    const { transaction, clock } = this.#parts;
+    if (!this.isServing || this.#options.settings.resultsWaitMs === 0) transaction.hurry();
+    else this.#cancelLazy ??= clock.after(LAZY_MS, () => transaction.hurry());
+  }
+
   #commit(): Effect[] {
     const { transaction, entries, senders, replies, streams, notices, executors, outbox, stores } =
       this.#parts;
@@ -341,7 +353,11 @@ export class Shard {
     this.#cancelWait?.();
     this.#cancelWait = undefined;
     for (const sender of [senders, replies, streams, notices, outbox, this.#parts.remote]) sender?.send();
-    if (backend.isDurable && transaction.urgency === 'optional') return transaction.commit([]);
+    if (transaction.urgency === 'lazy') this.#limitLazy();
+    if (backend.isDurable && transaction.isDeferrable) return transaction.takeMessages();
+    this.#cancelLazy?.();
+    this.#cancelLazy = undefined;
+    streams.sendQuiet();
     const writes: JournalWrite[] = [];
     for (const store of stores) store?.collect(backend.isDurable ? writes : undefined);
     const { confirmed } = entries;

@@ -37,7 +37,11 @@ export interface Submission extends Outcome {
  * drop calls that nobody waits for, and reject those that would time out as well.
  */
 export class Backlog {
-  readonly calls: Queue<Submission> = new Queue();
+  readonly #calls = new Queue<Submission>();
+  /** The number of those calls for each actor id. */
+  readonly #counts = new Map<string, number>();
+  /** The reads of outputs that go ahead. Their work has been accepted, and is wasted if they time out. */
+  readonly #reads = new Queue<Submission>();
   readonly #window: SendWindow;
   /** The longest timeout that has proved too short in the current overload. */
   #shortMs = 0;
@@ -48,10 +52,51 @@ export class Backlog {
     this.#window = window;
   }
 
+  get length(): number {
+    return this.#reads.length + this.#calls.length;
+  }
+
+  get first(): Submission | undefined {
+    return this.#reads.at(0) ?? this.#calls.at(0);
+  }
+
+  get all(): Submission[] {
+    return [...this.#reads.slice(0), ...this.#calls.slice(0)];
+  }
+
+  push(call: Submission): void {
+    const { operation } = call;
+    const count = this.#counts.get(operation.id) ?? 0;
+    if (operation.kind === 'subscribe' && operation.skipsActive && count === 0) {
+      // Positions must not decrease in the order of sending.
+      call.position = this.#calls.at(0)?.position ?? call.position;
+      this.#reads.push(call);
+    } else {
+      this.#counts.set(operation.id, count + 1);
+      this.#calls.push(call);
+    }
+  }
+
+  /** Removes the first call, which must exist. */
+  shift(): Submission {
+    if (this.#reads.length > 0) return this.#reads.shift()!;
+    const call = this.#calls.shift()!;
+    const { id } = call.operation;
+    const count = this.#counts.get(id)!;
+    if (count === 1) this.#counts.delete(id);
+    else this.#counts.set(id, count - 1);
+    return call;
+  }
+
+  takeAll(): Submission[] {
+    this.#counts.clear();
+    return [...this.#reads.takeAll(), ...this.#calls.takeAll()];
+  }
+
   /** Returns whether a new call must be rejected. */
   rejects(timeoutMs: number, nowMs: number): boolean {
     if (this.#overloadedUntilMs === undefined || timeoutMs > this.#shortMs) return false;
-    if (isInTime(this.calls.length, timeoutMs, this.#window.paceAt(nowMs))) return false;
+    if (isInTime(this.length, timeoutMs, this.#window.paceAt(nowMs))) return false;
     this.#overloadedUntilMs = nowMs + OVERLOAD_MS;
     return true;
   }
@@ -65,7 +110,7 @@ export class Backlog {
 
   /** Notes that the caller of a waiting call has given up. */
   noteGivenUp({ timeoutMs, deadlineMs }: Submission, nowMs: number): void {
-    if (this.#overloadedUntilMs === undefined && this.calls.length < this.#window.countMax) return;
+    if (this.#overloadedUntilMs === undefined && this.length < this.#window.countMax) return;
     if (deadlineMs > 0) this.#shortMs = Math.max(this.#shortMs, timeoutMs);
     this.#overloadedUntilMs = nowMs + OVERLOAD_MS;
   }
@@ -77,7 +122,7 @@ export class Backlog {
   shed(nowMs: number): Submission[] {
     if (this.#overloadedUntilMs === undefined) return [];
     const pace = this.#window.paceAt(nowMs);
-    const calls = this.calls.takeAll();
+    const calls = this.takeAll();
     const awaited = new Set<string>();
     const [kept, dropped]: [Submission[], Submission[]] = [[], []];
     for (let index = calls.length - 1; index >= 0; index--) {
@@ -90,7 +135,7 @@ export class Backlog {
       if (stays && !call.hasReply) awaited.add(actor);
       (awaited.has(actor) ? kept : dropped).push(call);
     }
-    for (const call of kept.reverse()) this.calls.push(call);
+    for (const call of kept.reverse()) this.push(call);
     return dropped.reverse();
   }
 }

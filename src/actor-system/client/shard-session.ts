@@ -13,6 +13,7 @@ import { isDisguised } from '../../../machines/actor-system/messages/legacy/disg
 import {
   bytesOf,
   isReadOnly,
+  isSubscription,
   OPERATION,
   type Operation,
   roleOf,
@@ -168,14 +169,14 @@ export class ShardSession implements GatewayUser {
       return;
     }
     const queue = this.#queue;
-    const { calls } = this.#backlog;
+    const calls = this.#backlog;
     const probed = this.#isProbeDue ? PROBE_OPERATIONS_MAX : 0;
     const start = Math.max(queue.first, queue.nextToSend - probed);
     this.#isProbeDue = false;
     if (queue.nextToSend < queue.next || calls.length > 0) {
       const end = Math.min(queue.next + calls.length, queue.first + this.#window.countAt(this.#now));
       for (; queue.nextToSend < end && this.#sentBytes < this.#window.bytesMax; queue.nextToSend++) {
-        if (queue.nextToSend === queue.next) queue.push(calls.shift()!);
+        if (queue.nextToSend === queue.next) queue.push(calls.shift());
         this.#sentBytes += bytesOf(queue.at(queue.nextToSend)!.operation);
       }
     }
@@ -250,12 +251,12 @@ export class ShardSession implements GatewayUser {
   }
 
   get #pendingCount(): number {
-    return this.#backlog.calls.length + this.#queue.size + this.#awaiting.size;
+    return this.#backlog.length + this.#queue.size + this.#awaiting.size;
   }
 
   /** The first operation that the shard has not accepted. */
   get #oldest(): Submission | undefined {
-    return this.#queue.at(this.#queue.first) ?? this.#backlog.calls.at(0);
+    return this.#queue.at(this.#queue.first) ?? this.#backlog.first;
   }
 
   /** The number of the last operation that the shard has accepted. */
@@ -270,8 +271,7 @@ export class ShardSession implements GatewayUser {
   #admit(submission: Submission): void {
     const { operation, timeoutMs } = submission;
     if (this.#isClosed) throw new ClosedError(describeOperation(operation));
-    const isSubscription = operation.kind === 'subscribe' || operation.kind === 'unsubscribe';
-    if (this.#pendingCount >= SESSION_RESULTS_MAX && !isSubscription)
+    if (this.#pendingCount >= SESSION_RESULTS_MAX && !isSubscription(operation))
       throw new OverloadedError(
         describeOperation(operation),
         SESSION_RESULTS_MAX,
@@ -293,7 +293,7 @@ export class ShardSession implements GatewayUser {
   #enqueue(submission: Submission): void {
     if (this.#oldest === undefined) this.#backoff.reset(this.#now);
     submission.position = ++this.#lastPosition;
-    this.#backlog.calls.push(submission);
+    this.#backlog.push(submission);
     this.#nextDeadlineMs = Math.min(this.#nextDeadlineMs, submission.deadlineMs);
     this.#link.gateway.noteWaiting();
   }
@@ -342,7 +342,7 @@ export class ShardSession implements GatewayUser {
     this.#probes = 0;
     this.#window.noteFinished(finished, nowMs);
     this.#resolveWaiters();
-    if (queue.nextToSend < queue.next || this.#backlog.calls.length > 0) this.#link.gateway.requestFlush();
+    if (queue.nextToSend < queue.next || this.#backlog.length > 0) this.#link.gateway.requestFlush();
   }
 
   #resolveWaiters(): void {
@@ -431,7 +431,7 @@ export class ShardSession implements GatewayUser {
       submission.reject(replacement ?? outages.explain(error, blamedMs, [node]));
       return true;
     };
-    for (const submission of [...this.#queue.toArray(), ...this.#backlog.calls.slice(0)]) {
+    for (const submission of [...this.#queue.toArray(), ...this.#backlog.all]) {
       if (submission.hasReply || !rejectIfOverdue(submission, false)) continue;
       submission.hasReply = true;
       if (submission.sends === 0) this.#backlog.noteGivenUp(submission, nowMs);
@@ -486,7 +486,7 @@ export class ShardSession implements GatewayUser {
 
   /** Removes all pending operations, and continues the numbering at `next`. */
   #takeAll(next: number): Submission[] {
-    const all = [...this.#awaiting.values(), ...this.#queue.toArray(), ...this.#backlog.calls.takeAll()];
+    const all = [...this.#awaiting.values(), ...this.#queue.toArray(), ...this.#backlog.takeAll()];
     this.#queue.clear(next);
     this.#awaiting.clear();
     for (const { resolve } of this.#flushWaiters.splice(0)) resolve();

@@ -99,8 +99,14 @@ describe('Executor', () => {
   });
 
   it('advances the background tasks of an actor that is called', () => {
-    const tasks = [...events(1, 2, true), ...events(2, 2, true), ...events(2, 1, false)];
+    const promote: Task = { kind: 'promote', activation: 2, sequence: 0 };
+    const tasks = [...events(1, 2, true), ...events(2, 2, true), promote, ...events(2, 1, false)];
     expect(withLists()(1, tasks)).to.deep.equal([2, 2, 2, 1, 1]);
+  });
+
+  it('advances all background tasks that a move is waiting for', () => {
+    const tasks: Task[] = [...events(1, 2, true), ...events(2, 2, false), { kind: 'hold' }];
+    expect(withLists()(1, tasks)).to.deep.equal([2, 1, 2, 1]);
   });
 
   it('divides its time evenly if callers and background tasks both have a backlog', () => {

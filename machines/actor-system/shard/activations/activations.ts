@@ -8,6 +8,7 @@ import type { ShardClock } from '../clock.ts';
 import type { Executors } from '../executors/executors.ts';
 import type { Limiter } from '../limiter/limiter.ts';
 import { retryPartsOf } from '../mailboxes/retries.ts';
+import type { Pace } from '../pace.ts';
 import type { Probation } from '../probation/probation.ts';
 import type { Replies } from '../responses/replies.ts';
 import type { Streams } from '../responses/streams.ts';
@@ -32,6 +33,7 @@ interface ActivationsOptions {
   readonly recordingFor: RecordingFor | undefined;
   readonly mailboxMax: number;
   readonly shards: number;
+  readonly pace: Pace;
 }
 
 /** Loads actors on executors, passes them their mailbox entries, and unloads them. */
@@ -46,7 +48,7 @@ export class Activations {
 
   constructor(options: ActivationsOptions) {
     this.#options = options;
-    this.loads = new Loads(options.executors, options.shards);
+    this.loads = new Loads(options.executors, options.shards, options.pace);
   }
 
   actorOf(activation: number): ManagedActor | undefined {
@@ -112,6 +114,20 @@ export class Activations {
     this.#options.executors.assign(key, { kind: 'unload', activation, sequence: NO_ENTRY });
     this.#byActivation.delete(activation);
     actor.activation = undefined;
+  }
+
+  /** @param hasCaller Lets the actor go ahead of stored work, also with the tasks that its executor already has. */
+  noteAddressed(actor: ManagedActor, hasCaller: boolean): void {
+    actor.wasAddressed = true;
+    if (!hasCaller) return;
+    const { executors, limiter, clock } = this.#options;
+    const { key, activation, state, dispatched } = actor;
+    const nowMs = clock.now();
+    const wasBackground = actor.isBackgroundAt(nowMs);
+    actor.calledMs = nowMs;
+    if (!wasBackground || activation === undefined) return;
+    if (state === 'loading' || dispatched > 0 || limiter.isHeldBy(actor))
+      executors.assign(key, { kind: 'promote', activation, sequence: NO_ENTRY });
   }
 
   /** Notes that a caller waits for the result of an actor. That caller may be a step for which a closing process is waiting. */

@@ -1,4 +1,5 @@
 import type { Executors, Partition } from '../executors/executors.ts';
+import type { Pace } from '../pace.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
 
 /** The estimated overhead of loading an actor, in addition to the size of its snapshot. */
@@ -7,8 +8,6 @@ const LOAD_BYTES = 16 * 1024;
 const ENTRY_BYTES = 512;
 /** Once more than this many bytes are loading in all shards together, starts are slowed down. */
 const STARTING_BYTES_MAX = 32 * 1024 * 1024;
-/** The number of small actors that are woken at a time: in all shards together, and at least in each. */
-const WAKING = { total: 256, min: 8 };
 /** Limits the memory for large actors, each of which counts only up to the share of its partition. */
 const TOTAL_BYTES_MAX = 64 * 1024 * 1024;
 
@@ -23,22 +22,18 @@ interface Load {
  * wake-ups only up to twice its even share, so that the partitions of a failed host do not hold up the others.
  */
 export class Loads {
-  /** The number of actors that may be at each stage of being woken. More would only wait in memory. */
-  readonly wakingMax: number;
+  readonly pace: Pace;
   readonly #executors: Executors;
   readonly #shards: number;
-  readonly #shareBytes: number;
   readonly #loads = new Map<ManagedActor, Load>();
   readonly #bytesByPartition: number[];
   #bytes = 0;
-  #countedBytes = 0;
   #isOverfull = false;
 
-  constructor(executors: Executors, shards: number) {
+  constructor(executors: Executors, shards: number, pace: Pace) {
     this.#shards = shards;
     this.#executors = executors;
-    this.wakingMax = Math.max(WAKING.min, Math.ceil(WAKING.total / shards));
-    this.#shareBytes = Math.ceil((2 * this.wakingMax * LOAD_BYTES) / executors.partitions.length);
+    this.pace = pace;
     this.#bytesByPartition = executors.partitions.map(() => 0);
   }
 
@@ -46,13 +41,18 @@ export class Loads {
     return this.#loads.size;
   }
 
-  get bytes(): number {
-    return this.#bytes;
+  /** Whether a deploy must wait before it loads another actor, so that due timers and permits go first. */
+  get isHalfFull(): boolean {
+    return this.#bytes >= (this.pace() * LOAD_BYTES) / 2;
   }
 
   /** Whether no more actors may be woken. */
   get isFull(): boolean {
-    return this.#countedBytes >= this.wakingMax * LOAD_BYTES || this.#bytes >= TOTAL_BYTES_MAX;
+    const bytesMax = this.pace() * LOAD_BYTES;
+    if (this.#bytes < bytesMax) return false;
+    const shareBytes = this.#shareBytes;
+    const counted = this.#bytesByPartition.reduce((sum, bytes) => sum + Math.min(bytes, shareBytes), 0);
+    return counted >= bytesMax || this.#bytes >= TOTAL_BYTES_MAX;
   }
 
   /**
@@ -81,12 +81,13 @@ export class Loads {
     this.#count(load.partition, -load.bytes);
   }
 
+  get #shareBytes(): number {
+    return Math.ceil((2 * this.pace() * LOAD_BYTES) / this.#bytesByPartition.length);
+  }
+
   #count(partition: number | undefined, change: number): void {
     this.#bytes += change;
     this.#isOverfull = this.#bytes > (this.#isOverfull ? 0 : STARTING_BYTES_MAX / this.#shards);
-    if (partition === undefined) return;
-    const before = this.#bytesByPartition[partition]!;
-    this.#bytesByPartition[partition] = before + change;
-    this.#countedBytes += Math.min(before + change, this.#shareBytes) - Math.min(before, this.#shareBytes);
+    if (partition !== undefined) this.#bytesByPartition[partition]! += change;
   }
 }

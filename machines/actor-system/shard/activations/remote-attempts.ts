@@ -5,7 +5,7 @@ import { isLastResult } from '../../api/retry/attempt.ts';
 import { ATTEMPT_LOST } from '../../api/retry/attempt-host.ts';
 import { DataCodec } from '../../data/codec/data-codec.ts';
 import { eventOfOperation } from '../../data/event-type.ts';
-import { put, readValue, remove, TABLES, type Writes } from '../../data/records.ts';
+import { putOrRemove, readValue, TABLES, type Writes } from '../../data/records.ts';
 import { type ActorKey, machineOf, namesOf, uniqueName } from '../../messages/addresses.ts';
 import { type DetachedReport, type Load, type State, ticketOf } from '../../messages/executor-messages.ts';
 import { mapOf, PLAIN, tupleOf } from '../../messages/format.ts';
@@ -300,7 +300,7 @@ export class RemoteAttempts {
 
   #write(holder: string, number: number, record: AttemptRecord | undefined): void {
     const key = [TABLES.remoteAttempt, holder, number];
-    this.#writes.push(record === undefined ? remove(key) : put(key, record, RECORD));
+    this.#writes.push(putOrRemove(key, record, RECORD));
     this.#options.transaction.require();
   }
 }

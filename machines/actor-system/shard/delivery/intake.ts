@@ -86,8 +86,6 @@ export class Intake {
   readonly #startMs: number;
   #incarnations = 0;
   #crowdedLoads = 0;
-  /** Whether the latest operation goes ahead of stored work. One that resumes or retries an actor releases such work. */
-  #hasCaller = false;
   /** Set while {@link acceptStored} runs. */
   #writtenMs: number | undefined;
 
@@ -102,6 +100,11 @@ export class Intake {
     // Probing an actor reads its whole unloaded mailbox, so a probe for each operation would take quadratic time.
     for (const key of this.#actorsOf(operations)) directory.probe(key);
     for (const operation of operations) keys.probe(handlers[operation.kind].needs.key?.(operation));
+  }
+
+  /** Returns whether an operation must wait for the inbox, whatever the records say. */
+  alwaysNeedsInbox(operations: readonly Operation[]): boolean {
+    return operations.some(({ kind }) => this.#options.handlers[kind].needs.inbox === 'always');
   }
 
   /** Returns whether an operation must wait for the inbox. Needs the reads of {@link probe}. */
@@ -151,9 +154,9 @@ export class Intake {
     if (needsActor && handler.isPostponable && caller === undefined && this.#postpone(key, operation))
       return null;
     const actor = needsActor ? directory.find(key) : undefined;
-    this.#hasCaller = caller !== undefined && operation.kind !== 'resume' && operation.kind !== 'retry';
     if (actor !== undefined) {
-      this.#noteAddressed(actor);
+      const releasesStoredWork = operation.kind === 'resume' || operation.kind === 'retry';
+      parts.activations.noteAddressed(actor, caller !== undefined && !releasesStoredWork);
       runner.classify(actor);
     }
     const result = handler.accept(operation, actor, call, parts);
@@ -197,11 +200,6 @@ export class Intake {
   endTurn(): void {
     this.#crowdedLoads = 0;
     this.#options.held.release();
-  }
-
-  #noteAddressed(actor: ManagedActor): void {
-    actor.wasAddressed = true;
-    if (this.#hasCaller) actor.calledMs = this.#options.clock.now();
   }
 
   /** Returns the distinct actors whose records the operations need. */
@@ -249,8 +247,6 @@ export class Intake {
     incarnation?: string,
     isResent = false,
   ): Result {
-    // A start has only just created its actor.
-    if (!actor.wasAddressed) this.#noteAddressed(actor);
     const afterTimersMs = this.#afterTimersMs(operation, this.#overdueUntilMs(actor));
     this.#options.mailboxes[isResent ? 'offer' : 'store'](actor, operation, {
       caller,

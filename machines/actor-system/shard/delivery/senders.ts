@@ -13,7 +13,7 @@ import type {
   Submitted,
 } from '../../messages/client-messages.ts';
 import { isDisguised } from '../../messages/legacy/disguise.ts';
-import { isReadOnly, OPERATION } from '../../messages/operations.ts';
+import { isReadOnly, isSubscription, OPERATION } from '../../messages/operations.ts';
 import type { Notices } from '../responses/notices.ts';
 import type { Replies } from '../responses/replies.ts';
 import type { Streams } from '../responses/streams.ts';
@@ -40,6 +40,8 @@ interface Unsent extends Omit<Submitted, 'type'> {
   readonly to: Address;
   /** The sequence number of the last entry when the message was applied. */
   readonly sequence: number;
+  /** False for subscriptions, which a client renews with each run of the shard. */
+  readonly needsFence: boolean;
 }
 
 /**
@@ -113,7 +115,15 @@ export class Senders {
       // this node is still the leader.
       if (tentative < operations.length && !operations.every(isReadOnly)) transaction.require();
       if (applied.hasDuplicates && entries.confirm()) transaction.require();
-      this.#unsent.push({ to: from, session, first, results: applied.results, sequence: entries.last });
+      const needsFence = !operations.every(isSubscription);
+      this.#unsent.push({
+        to: from,
+        session,
+        first,
+        results: applied.results,
+        sequence: entries.last,
+        needsFence,
+      });
     }
   }
 
@@ -121,10 +131,10 @@ export class Senders {
   send(): void {
     const { entries, transaction } = this.#options;
     this.#unsent = this.#unsent.flatMap((unsent) => {
-      const { to, session, first, results, sequence } = unsent;
+      const { to, session, first, results, sequence, needsFence } = unsent;
       const count = results.length - Math.max(0, sequence - entries.confirmed);
       if (count <= 0) return [unsent];
-      transaction.send<Submitted>(to, {
+      transaction[needsFence ? 'send' : 'sendUnfenced']<Submitted>(to, {
         type: 'submitted',
         session,
         first,
@@ -142,7 +152,15 @@ export class Senders {
     const sent = streams.poll(message);
     const position = notices.positionOf(after, run);
     notices.acknowledge(position);
-    transaction.send<FromShard>(from, { type: 'polled', stream, sent, after, ...notices.page(position) });
+    const page = notices.page(position);
+    const hasNews = page.notices.length > 0 || page.first - 1 !== after || page.run !== run;
+    transaction[hasNews ? 'send' : 'sendUnfenced']<FromShard>(from, {
+      type: 'polled',
+      stream,
+      sent,
+      after,
+      ...page,
+    });
   }
 
   pauseForwards(): void {

@@ -15,8 +15,6 @@ import type { Transaction } from '../storage/transaction.ts';
 import type { StrandedActors } from '../supervision/stranded-actors.ts';
 import type { Reindex } from './reindex.ts';
 
-/** This limit is lower than the one for wake-ups, so that due timers go first. */
-const LOADING_BYTES_MAX = 1024 * 1024;
 /** The number of actors between two records of the progress. */
 const RELOADS_PER_PAGE = 256;
 const COUNTS_PER_TURN = 2000;
@@ -159,10 +157,7 @@ export class Deploys {
       else loaded?.(actor.key, actor.state === 'unreadable');
     };
     for (const [position, id] of ids.entries()) {
-      while (
-        (loading.size > 0 && loads.bytes >= LOADING_BYTES_MAX) ||
-        !this.#background.canFind(machine, ids, position)
-      ) {
+      while ((loading.size > 0 && loads.isHalfFull) || !this.#background.canFind(machine, ids, position)) {
         yield;
         loading.forEach(settle);
       }

@@ -89,16 +89,19 @@ export class FifoChannels {
     }
   }
 
-  /** Sends the notes and acknowledgements of this turn. */
-  flush(): void {
+  /**
+   * Sends the notes and acknowledgements of this turn.
+   * @param isBulk Makes new notes wait until the earlier ones are acknowledged, so that none is repeated.
+   */
+  flush(isBulk: boolean): void {
     if (!this.#hasChanged) return;
     this.#hasChanged = false;
     for (const channel of this.#channels.values()) {
       const { node, epoch: peerEpoch, unacknowledged, acknowledged: offset, received } = channel;
       const count = Math.min(unacknowledged.length, NOTES_PER_MESSAGE_MAX);
-      const hasUnsent = offset + count > channel.sent;
+      const hasUnsent = offset + count > channel.sent && !(isBulk && channel.sent > offset);
       if (!this.#due.delete(channel) && !hasUnsent) continue;
-      channel.sent = offset + count;
+      if (hasUnsent) channel.sent = offset + count;
       const notes = hasUnsent ? unacknowledged.slice(0, count) : [];
       const epochs = { epoch: this.#epoch, peerEpoch };
       const message: QuotaNotes = { type: 'quotaNotes', ...epochs, offset, received, notes };

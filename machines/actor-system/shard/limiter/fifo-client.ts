@@ -111,7 +111,7 @@ export class FifoClient implements PermitClient {
       }
       // An actor that cannot be loaded has just released its permit.
     } while (isComplete && this.#coordinator.hasChanged);
-    this.#channels.flush();
+    this.#channels.flush(!this.hasAllWaiters);
   }
 
   /** Returns false while it is unknown which releases are running. */

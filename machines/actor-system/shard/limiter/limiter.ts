@@ -132,9 +132,9 @@ export class Limiter {
   }
 
   /** Returns whether the limiter is going to find an overdue actor with a `StoredWaiter`. If not, it must be loaded. */
-  takesStoredWaiter({ dueMs }: DuePosition): boolean {
+  takesStoredWaiter(due: DuePosition): boolean {
     this.#hasStoredWaiters = true;
-    return !this.#fifo.hasAllWaiters && !this.#stored.hasPassed(dueMs);
+    return !this.#fifo.hasAllWaiters && !this.#stored.hasPassed(due);
   }
 
   isHeldBy({ name }: ManagedActor): boolean {

@@ -4,6 +4,7 @@ import { placeActor } from '../../messages/placement.ts';
 import type { Demand } from '../../messages/quota-messages.ts';
 import type { ShardBackend } from '../backend.ts';
 import type { ShardClock } from '../clock.ts';
+import type { Pace } from '../pace.ts';
 import type { ActorRecords } from '../storage/actor-records.ts';
 import type { Reads } from '../storage/reads.ts';
 import type { Transaction } from '../storage/transaction.ts';
@@ -22,6 +23,7 @@ export interface ProtocolOptions {
   readonly supports: ShardBackend['supports'];
   readonly transaction: Transaction;
   readonly clock: ShardClock;
+  readonly pace: Pace;
   /** Adds a write to the next commit, which the messages of this turn wait for. */
   readonly persist: (write: JournalWrite) => void;
 }

@@ -1,10 +1,9 @@
-import type { DuePosition } from '../../data/actor-record.ts';
+import { encodeKey } from '../../../../actors/encoding/key-bytes.ts';
+import { type DuePosition, dueKey } from '../../data/actor-record.ts';
 import type { ActorKey } from '../../messages/addresses.ts';
 import type { Demand, Limits } from '../../messages/quota-messages.ts';
 import type { PermitRequest, ProtocolOptions } from './protocol.ts';
 
-/** Bounds the work of one turn: in all shards together, which may share a thread, and at least in each. */
-const PER_TURN = { total: 1000, min: 32 };
 /** All shards together load this many waiters for their terms in each period, so that the checks delay no permit. */
 const CHECKS = { count: 256, perMs: 1000 };
 
@@ -69,22 +68,19 @@ export class StoredWaiters {
     this.#options = options;
   }
 
-  hasPassed(dueMs: number): boolean {
-    return dueMs <= this.#from.dueMs;
+  /** A burst gives many waiters the same time, so their keys count too. */
+  hasPassed(due: DuePosition): boolean {
+    return encodeKey(dueKey(due)) <= encodeKey(dueKey(this.#from));
   }
 
   /** Continues the search, and returns whether it has ended. */
   scan(found: (key: ActorKey, waiter: StoredWaiter) => void): boolean {
-    const { nodes, reads, records, clock } = this.#options;
-    let count = 0;
-    for (const due of reads.scan(records.due(this.#from))) {
+    const { pace, reads, records, clock } = this.#options;
+    for (const due of reads.scan(records.due(this.#from), 2 * pace(), () => clock.requestTurn())) {
       if (due === undefined) return false;
       if (due.dueMs > clock.timeMs()) break;
       this.#from = due;
       if (isWaiter(due.lane)) found(due.key, decodeWaiter(due.lane));
-      if (++count < Math.max(PER_TURN.min, PER_TURN.total / nodes.length)) continue;
-      clock.requestTurn();
-      return false;
     }
     return true;
   }

@@ -12,11 +12,8 @@ export const start: Handler<'start'> = {
     if (actor?.exists) return null;
     // Actors cannot be evicted while they load, so a start then resolves only after it has been processed.
     const waiting = activations.loads.isOverfull || durability.waitsForStep ? caller : undefined;
-    return intake.enqueue(
-      actor ?? directory.create(keyOf(operation)),
-      operation,
-      waiting,
-      intake.nextIncarnation(),
-    );
+    const started = actor ?? directory.create(keyOf(operation));
+    activations.noteAddressed(started, caller !== undefined);
+    return intake.enqueue(started, operation, waiting, intake.nextIncarnation());
   },
 };

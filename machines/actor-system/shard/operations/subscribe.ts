@@ -19,7 +19,12 @@ export const subscribe: Handler<'subscribe'> = {
   },
 
   process(_, actor, { streams }, { subscription }) {
-    if (subscription !== undefined) streams.activate(subscription, firstChangeOf(actor));
+    if (subscription === undefined) return;
+    streams.activate(
+      subscription,
+      firstChangeOf(actor),
+      subscription.skipsActive && actor.state === 'running',
+    );
   },
 };
 

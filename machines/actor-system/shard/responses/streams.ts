@@ -57,6 +57,8 @@ export class Streams {
   readonly #toSteps = new Map<string, Set<Subscription>>();
   readonly #toEnd = new Map<string, Set<Subscription>>();
   readonly #unsent = new Set<Stream>();
+  /** The streams with updates that are not worth a commit. */
+  readonly #quiet = new Set<Stream>();
 
   constructor(transaction: Transaction, clock: Pick<Clock, 'now'>) {
     this.#transaction = transaction;
@@ -118,12 +120,15 @@ export class Streams {
     if (subscription !== undefined) this.#remove(subscription);
   }
 
-  /** Activates a subscription and sends its first change, unless the subscription has already ended. */
-  activate(subscription: Subscription, change: Change): void {
+  /**
+   * Activates a subscription and sends its first change, unless the subscription has already ended.
+   * @param isQuiet Makes the change wait for the next commit, update or poll.
+   */
+  activate(subscription: Subscription, change: Change, isQuiet = false): void {
     const { id, stream } = subscription;
     if (stream.subscriptions.get(id) !== subscription) return;
     subscription.isActive = true;
-    this.#append(stream, { subscriptions: [id], change });
+    this.#append(stream, { subscriptions: [id], change }, isQuiet);
   }
 
   /** Notifies all subscribers of an actor that it has failed or was stopped. */
@@ -188,6 +193,13 @@ export class Streams {
     this.#unsent.clear();
   }
 
+  /** Like {@link send}, for the quiet updates. */
+  sendQuiet(): void {
+    for (const stream of this.#quiet) this.#unsent.add(stream);
+    this.#quiet.clear();
+    this.send();
+  }
+
   #publishTo(subscriptions: Iterable<Subscription> | undefined, change: Change): void {
     if (subscriptions === undefined) return;
     const byStream = new Map<Stream, number[]>();
@@ -199,7 +211,7 @@ export class Streams {
     for (const [stream, ids] of byStream) this.#append(stream, { subscriptions: ids, change });
   }
 
-  #append(stream: Stream, update: Update): void {
+  #append(stream: Stream, update: Update, isQuiet = false): void {
     const { updates, subscriptions, contactMs } = stream;
     const bytes = backlogBytesOf(update);
     const isBehind =
@@ -211,7 +223,7 @@ export class Streams {
     }
     updates.push(update);
     stream.bytes += bytes;
-    this.#unsent.add(stream);
+    (isQuiet ? this.#quiet : this.#unsent).add(stream);
   }
 
   #dropSilent(): void {

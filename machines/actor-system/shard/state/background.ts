@@ -1,4 +1,5 @@
 import type { ShardClock } from '../clock.ts';
+import type { Pace } from '../pace.ts';
 import type { ActorRecords } from '../storage/actor-records.ts';
 import type { Reads } from '../storage/reads.ts';
 import type { Transaction } from '../storage/transaction.ts';
@@ -13,6 +14,7 @@ interface BackgroundOptions {
   readonly reads: Reads;
   readonly transaction: Transaction;
   readonly clock: ShardClock;
+  readonly pace: Pace;
 }
 
 /** The steps with which background work goes through the stored actors. */
@@ -25,9 +27,10 @@ export class Background {
 
   /** If the records of an actor must be loaded, those of the following actors share that load. */
   canFind(machine: string, ids: readonly string[], position: number): boolean {
-    const { directory, reads } = this.#options;
+    const { directory, reads, pace } = this.#options;
     if (directory.canFind([machine, ids[position]!])) return true;
-    if (!reads.isLoading) for (const id of ids.slice(position + 1)) directory.canFind([machine, id]);
+    if (!reads.isLoading)
+      for (const id of ids.slice(position + 1, position + pace())) directory.canFind([machine, id]);
     return false;
   }
 

@@ -116,18 +116,29 @@ export class Reads {
     this.#waitingCount += 1;
   }
 
-  /** Yields the items of a generator that reads a range. Ends with undefined if the next item must be loaded first. */
-  *scan<Item>(items: IterableIterator<Item>, countMax?: number): IterableIterator<Item | undefined> {
-    if ((this.#onDemand ?? this.#check) === undefined) return yield* items;
+  /**
+   * Yields the items of a generator that reads a range. Ends with undefined if the caller must continue in a later turn,
+   * which then follows.
+   * @param countMax Limits the items of one turn, because each load for other work repeats their range.
+   */
+  *scan<Item>(
+    items: IterableIterator<Item>,
+    countMax: number,
+    requestTurn: () => void,
+  ): IterableIterator<Item | undefined> {
+    const isProbed = (this.#onDemand ?? this.#check) !== undefined;
+    let next: IteratorResult<Item>;
+    const advance = (): void => {
+      next = items.next();
+    };
     try {
-      let next: IteratorResult<Item>;
-      const advance = (): void => {
-        next = items.next();
-      };
-      while (this.isReady(advance, countMax)) {
+      for (let count = 0; count < countMax; count++) {
+        if (!isProbed) advance();
+        else if (!this.isReady(advance, countMax + 1)) return yield undefined;
         if (next!.done) return;
         yield next!.value;
       }
+      requestTurn();
       yield undefined;
     } finally {
       items.return?.();

@@ -8,10 +8,11 @@ import { Queue } from '../../../shared/queue.ts';
  *
  * - `optional`: only reads were served. Their records are written with the next commit, and their messages do
  *   not wait for it.
+ * - `lazy`: a restart would derive the changes from stored entries, so only a message needs their commit.
  * - `required`: no message may be sent before the commit, which may wait briefly for executor results.
  * - `urgent`: the commit must not wait.
  */
-type Urgency = 'optional' | 'required' | 'urgent';
+type Urgency = 'optional' | 'lazy' | 'required' | 'urgent';
 
 /**
  * Holds the messages and callbacks that are waiting for a shard's next commit. Each component of the shard
@@ -19,7 +20,9 @@ type Urgency = 'optional' | 'required' | 'urgent';
  */
 export class Transaction {
   #urgency: Urgency = 'optional';
-  #effects: Effect[] = [];
+  readonly #effects: Effect[] = [];
+  /** Whether any of those messages depends on the state of the shard. */
+  #hasReplies = false;
   readonly #warnings: Effect[] = [];
   #callbacks: (() => void)[] = [];
   /** The callbacks of commits that are not durable yet, oldest first. */
@@ -34,8 +37,21 @@ export class Transaction {
     return this.#callbacks.length > 0;
   }
 
+  /** Whether the pending changes can wait for a later commit. */
+  get isDeferrable(): boolean {
+    return this.#urgency === 'optional' || (this.#urgency === 'lazy' && !this.#hasReplies);
+  }
+
   require(): void {
-    if (this.#urgency === 'optional') this.#urgency = 'required';
+    if (this.#urgency !== 'urgent') this.#urgency = 'required';
+  }
+
+  /** Makes changes that a restart would derive from stored entries. */
+  lazily(change: () => void): void {
+    const { isDeferrable } = this;
+    change();
+    if (isDeferrable && this.#urgency === 'required' && !this.isAwaited) this.#urgency = 'lazy';
+    else this.hurry();
   }
 
   hurry(): void {
@@ -44,6 +60,18 @@ export class Transaction {
 
   send<Sent extends Message>(to: Address, message: Sent): void {
     this.#effects.push(send(to, message));
+    this.#hasReplies = true;
+  }
+
+  /** Sends a message that says nothing about the state of the shard. It keeps its order, but causes no commit. */
+  sendUnfenced<Sent extends Message>(to: Address, message: Sent): void {
+    this.#effects.push({ effect: 'send', to, message, when: 'durable', isUnfenced: true });
+  }
+
+  /** Returns the effects of the messages. Without a commit, call it only if {@link isDeferrable}. */
+  takeMessages(): Effect[] {
+    this.#hasReplies = false;
+    return this.#effects.splice(0);
   }
 
   warn(warning: Error): void {
@@ -63,14 +91,13 @@ export class Transaction {
 
   /** Returns the effects that persist the writes and then send the messages. */
   commit(writes: readonly JournalWrite[]): Effect[] {
-    const effects = this.#effects;
+    const effects = this.takeMessages();
     if (writes.length > 0) effects.push({ effect: 'persist', writes });
     if (this.#callbacks.length > 0) {
       this.#committed.push(this.#callbacks);
       this.#callbacks = [];
       effects.push(awaitDurable(0));
     }
-    this.#effects = [];
     this.#urgency = 'optional';
     return effects;
   }

@@ -15,7 +15,7 @@ import type { Reads } from '../storage/reads.ts';
 
 /** The search for due actors pauses while this many wait for room in their partitions. */
 const POSTPONED_MAX = 100_000;
-/** Limits the work per turn for actors that need no load, such as those waiting for a restart. A multiple of `wakingMax`. */
+/** Limits the work per turn for actors that need no load, such as those waiting for a restart. A multiple of the `Pace`. */
 const PER_TURN_FACTOR = 4;
 /** The attempts of other quotas wait behind the loads from lanes, so only this many are in flight. */
 const LANE_LOADS_MAX = 16;
@@ -100,7 +100,7 @@ export class WakeUps {
     let count = 0;
     for (const key of this.#waiting()) {
       if (key !== undefined && !directory.canFind(key)) {
-        if (this.#unread.set(uniqueName(key), key).size < loads.wakingMax) continue;
+        if (this.#unread.set(uniqueName(key), key).size < loads.pace()) continue;
         // A large actor takes several loads, and each displaces the records that were not probed for it.
         for (const unread of this.#unread.values()) directory.canFind(unread);
         return;
@@ -108,7 +108,7 @@ export class WakeUps {
       const actor = key && directory.find(key);
       if (actor !== undefined) runner.advance(actor);
       if (loads.isFull || directory.isFull) return;
-      if (++count < PER_TURN_FACTOR * loads.wakingMax) continue;
+      if (++count < PER_TURN_FACTOR * loads.pace()) continue;
       clock.requestTurn();
       return;
     }
@@ -157,7 +157,7 @@ export class WakeUps {
   *#withTimers(): IterableIterator<ActorKey | undefined> {
     const { executors, loads, held } = this.#options;
     // Actors whose inputs wait for the inbox cannot be evicted.
-    if (held.count >= loads.wakingMax) return;
+    if (held.count >= loads.pace()) return;
     for (const [partition, keys] of this.#postponed)
       while (keys.length > 0 && loads.hasRoomIn(partition)) {
         this.#postponedCount -= 1;
@@ -205,8 +205,7 @@ export class WakeUps {
   *#stored(): IterableIterator<ActorKey | undefined> {
     const { directory, loads, limiter, records, reads, clock } = this.#options;
     const nowMs = clock.timeMs();
-    // The load for the actors repeats this range, so it should hold little more than can be woken.
-    for (const due of reads.scan(records.due(this.#from), 3 * loads.wakingMax)) {
+    for (const due of reads.scan(records.due(this.#from), 3 * loads.pace(), () => clock.requestTurn())) {
       if (due === undefined) {
         // Timers get the next turn, because a load for mail would displace the records that they are waiting for.
         this.#isMailFirst = true;

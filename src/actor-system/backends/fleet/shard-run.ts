@@ -21,6 +21,7 @@ export interface ShardRunOptions
   readonly probation: NonNullable<ShardBackend['probation']>;
   readonly supports: ShardBackend['supports'];
   readonly leavesToSuccessor: (machine: string) => boolean;
+  readonly countShardsHere: () => number;
   readonly handover: Pick<Handover, 'leaseMs' | 'rewoundRun' | 'mayDetach'>;
 }
 
@@ -52,6 +53,7 @@ export class ShardRun {
     probation,
     supports,
     leavesToSuccessor,
+    countShardsHere,
     handover,
     ...options
   }: ShardRunOptions) {
@@ -81,6 +83,7 @@ export class ShardRun {
         inbox: this.inbox,
         actorTable: this.#actorTable,
         leavesToSuccessor,
+        countShardsHere,
       });
     this.node = new HostedNode({ ...options, name: String(this.shard), program, workers: channel.workers });
   }

@@ -48,6 +48,8 @@ class Operator {
   readonly #scenario: Scenario;
   readonly #ledger: Ledger;
   readonly #moves = new Map<string, Promise<void>>();
+  /** The runs for whose output a caller is waiting. */
+  readonly #awaited = new Set<string>();
   #release = 1;
   #recoveredMs = 0;
   #backup: { readonly data: Backup; readonly facts: Facts } | undefined;
@@ -89,6 +91,10 @@ class Operator {
     }
     await this.#settle();
     await this.#repair();
+    if (this.#awaited.size === 0) return;
+    await pause(clock, RECOVERY_MS);
+    for (const { id, status } of await this.#describeAll()) if (status === 'active') this.#awaited.delete(id);
+    for (const id of this.#awaited) this.#ledger.check(false, 'a wait for an output ends with its run', id);
   }
 
   get #system(): ActorSystem {
@@ -140,6 +146,11 @@ class Operator {
         return actor[action](WAIT);
       case 'go':
         return actor.send({ type: 'go', isHarmful: ledger.isBroken }, WAIT);
+      case 'await the output':
+        this.#awaited.add(id);
+        return void Promise.allSettled([actor.output({ timeoutMs: Number.POSITIVE_INFINITY })]).then(() =>
+          this.#awaited.delete(id),
+        );
       case 'delete':
         await actor.describe(WAIT);
         return actor.delete(WAIT).then(() => abandoned.add(id));

@@ -17,3 +17,14 @@ export const tally = createMachine({
 export const queued = fromSteps(({ input, step }: Steps<number>) =>
   step('work', () => input || new Promise<never>(() => {}), { concurrencyMax: 1 }),
 );
+
+export const threeSteps = fromSteps(async ({ input, step }: Steps<number>) => {
+  let sum = input;
+  for (const name of ['one', 'two', 'three']) sum = await step(name, async () => sum + 1);
+  return sum;
+});
+
+export const stuck = fromSteps(async ({ step }: Steps<undefined>) => {
+  await step('one', async () => 1);
+  await step('two', () => new Promise<never>(() => {}));
+});

@@ -35,7 +35,7 @@ const BUGS = [
       return patch(Backlog.prototype, {
         shed(this: Backlog, nowMs) {
           const dropped = shed.call(this, nowMs);
-          for (const call of this.calls.takeAll()) if (!call.hasReply) this.calls.push(call);
+          for (const call of this.takeAll()) if (!call.hasReply) this.push(call);
           return dropped;
         },
       });

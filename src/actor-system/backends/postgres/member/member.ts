@@ -165,7 +165,7 @@ export class Member implements LeaseHolder {
 
   /** Runs the shards for one time slice, and then sends what they have produced in as few requests as possible. */
   takeTurn(): Effect[] {
-    this.#runShards();
+    this.#channels.bundle(() => this.#runShards());
     this.#departure.advance();
     this.#relays.advance();
     this.#checkProblem();
@@ -232,6 +232,7 @@ export class Member implements LeaseHolder {
       convertRows: this.#options.convertRows,
       supports: (feature) => this.#commonLevel >= FEATURES[feature],
       leavesToSuccessor: (machine) => this.#leavesToSuccessor(started, machine),
+      countShardsHere: () => runs.size,
       handover: {
         leaseMs: this.#options.leaseMs,
         rewoundRun: this.#viewBeforeRewind?.shards[shard]?.run ?? 0,
