@@ -1,6 +1,7 @@
 import { assign, createMachine } from 'xstate';
 import { fromSteps, type Steps } from '../../../../machines/actor-system/index.ts';
 
+const RELEASE = new URL(import.meta.url).searchParams.get('release');
 export const DUE_MS = 30_000;
 
 export const reminder = createMachine({
@@ -10,6 +11,7 @@ export const reminder = createMachine({
 
 export const tally = createMachine({
   context: { count: 0 },
+  after: RELEASE === '2' ? { [DUE_MS]: {} } : {},
   on: { add: { actions: assign({ count: ({ context }) => context.count + 1 }) } },
 });
 

@@ -1,21 +1,38 @@
 import { expect } from 'chai';
 import { Registry } from 'prom-client';
 import { pause } from '../../../../actors/core/world.ts';
+import { Loads } from '../../../../machines/actor-system/shard/activations/loads.ts';
 import type { ActorSystem } from '../../../../src/index.ts';
 import type { CodedError } from '../../../errors.ts';
 import { moduleBeside } from '../../../files.ts';
+import { patch } from '../../tools/simulation/support/actor-bugs.ts';
 import { type Mode, useMachines, worldOf } from '../combinations/worlds.ts';
 import { DUE_MS, queued, reminder, tally } from './backlog-machines.ts';
 
 const PATIENT = { timeoutMs: 120_000 };
 const COUNT = 200;
 
+/** Counts the loads of actors, and the most that one shard has had in flight. */
+function watchLoads() {
+  const { add } = Loads.prototype;
+  const counts = { total: 0, peak: 0 };
+  const patched = patch(Loads.prototype, {
+    add(this: Loads, ...given) {
+      add.apply(this, given);
+      counts.total += 1;
+      counts.peak = Math.max(counts.peak, this.count);
+    },
+  });
+  return Object.assign(counts, patched);
+}
+
 function open(mode: Mode) {
+  let release = 1;
   const world = worldOf({
     ...{ mode, seed: 1, nodes: ['0'], shards: 4, leaseMs: 1200, lagMs: 0, notifications: true },
     ...{ retention: false, inMemoryMax: 400, idleMs: 600_000 },
     machines: String(moduleBeside('./backlog-machines', import.meta.url)),
-    release: () => 1,
+    release: () => release,
   });
   const warnings: unknown[] = [];
   Object.assign(world, { noteWarning: ({ code }: CodedError) => warnings.push(code) });
@@ -26,6 +43,7 @@ function open(mode: Mode) {
     warnings,
     system,
     wait,
+    deploy: () => ++release,
     startMany: (machine: string, length = COUNT) =>
       Promise.all(
         Array.from({ length }, (_, id) =>
@@ -73,6 +91,35 @@ for (const mode of ['durable', 'postgres'] as const)
         expect(outputs).to.deep.equal(jobs.map((_, id) => id + 1));
         await wait(2000);
         expect(await gauge('synod_actors_in_memory')).to.equal(50);
+      }),
+    );
+
+    it(
+      'loads only a few of the waiters of a burst after a restart',
+      simulate(async ({ system, wait, startMany, kill }) => {
+        await system().start('queued', { id: 'blocker', input: 0 });
+        await wait(500);
+        await startMany('queued', 4 * COUNT);
+        await wait(2000);
+        using loads = watchLoads();
+        await kill(2000);
+        await wait(5000);
+        // One for each shard, and the holder of the permit.
+        expect(loads.total).to.be.within(1, 5);
+      }),
+    );
+
+    it(
+      'keeps the pace of wake-ups while a deploy loads all actors',
+      simulate(async ({ wait, startMany, kill, deploy }) => {
+        await startMany('tally', 2 * COUNT);
+        await wait(1000);
+        using loads = watchLoads();
+        deploy();
+        await kill(2000);
+        await wait(5000);
+        expect(loads.total).to.equal(2 * COUNT);
+        expect(loads.peak).to.equal(mode === 'postgres' ? 128 / 4 : 128);
       }),
     );
 

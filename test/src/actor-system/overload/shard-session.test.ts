@@ -258,3 +258,34 @@ describe('the backlog of a session', () => {
     expect(link.outcomes).to.deep.equal({ SYNOD_TIMEOUT: 1, ok: 2000 });
   });
 });
+
+describe('a read of an output behind a backlog of calls', () => {
+  function afterBacklog(id: string): Link {
+    const link = new Link();
+    link.call(1000, 'busy');
+    link.call(1, 'last');
+    link.session.submit(
+      { kind: 'subscribe', machine: 'm', id, subscription: 1, skipsActive: true },
+      Number.POSITIVE_INFINITY,
+      { resolve() {}, reject() {} },
+    );
+    return link;
+  }
+
+  it('goes ahead of the calls to other actors, and a flush still waits for all', () => {
+    const link = afterBacklog('other');
+    let flushedAfter = 0;
+    link.session.afterAccepted(() => {
+      flushedAfter = link.applied.length;
+    });
+    link.respondToAll();
+    expect(link.applied.indexOf('other')).to.be.within(0, WINDOW.countMin);
+    expect(flushedAfter).to.equal(1002);
+  });
+
+  it('follows the calls to its own actor', () => {
+    const link = afterBacklog('busy');
+    link.respondToAll();
+    expect(link.applied.slice(-2)).to.deep.equal(['last', 'busy']);
+  });
+});
