@@ -1,6 +1,6 @@
 import { Queue } from '../../shared/queue.ts';
 import { isCancel } from '../data/event-type.ts';
-import type { Task } from '../messages/executor-messages.ts';
+import { RANK, type Rank, type Task } from '../messages/executor-messages.ts';
 
 /** The executor adds a `save` itself, to end a series of joined steps. */
 export type QueuedTask =
@@ -11,8 +11,8 @@ export type QueuedTask =
 export interface TaskQueue<Progress> {
   readonly activation: number | undefined;
   readonly tasks: Queue<QueuedTask>;
-  /** Whether no caller waits for these tasks. */
-  isBackground: boolean;
+  /** The most urgent rank of these tasks. */
+  rank: Rank;
   /** What the first task has done before it had to wait. */
   progress: Progress | undefined;
   /** The last cancellation that has yet to be delivered, unless its caller waits for that. */
@@ -22,12 +22,14 @@ export interface TaskQueue<Progress> {
 /**
  * The tasks of an executor. Those of one activation run in order, and activations take turns with one task each, so an
  * actor with a backlog, or one that waits for the journal, does not hold up the others. A task that belongs to no
- * activation runs after all earlier tasks, and before all later ones. Background queues take turns among themselves.
+ * activation runs after all earlier tasks, and before all later ones. The queues of each `Rank` take turns among themselves.
  */
 export class TaskQueues<Progress> {
   readonly #byActivation = new Map<number, TaskQueue<Progress>>();
   readonly #ready = new Queue<TaskQueue<Progress>>();
-  readonly #background = new Set<TaskQueue<Progress>>();
+  readonly #awaited = new Set<TaskQueue<Progress>>();
+  readonly #stored = new Set<TaskQueue<Progress>>();
+  #isStoredNext = false;
   readonly #hasPriorities: boolean;
   #waiting: { readonly queue: TaskQueue<Progress>; readonly sequence: number }[] = [];
   #yielded: TaskQueue<Progress>[] = [];
@@ -39,7 +41,7 @@ export class TaskQueues<Progress> {
   }
 
   get hasBackground(): boolean {
-    return this.#background.size > 0;
+    return this.#awaited.size + this.#stored.size > 0;
   }
 
   get hasReady(): boolean {
@@ -58,7 +60,7 @@ export class TaskQueues<Progress> {
     if (this.#later.length > 0) {
       this.#later.push(task);
     } else if ('activation' in task) {
-      this.#add(task, this.#hasPriorities && 'isBackground' in task && task.isBackground === true);
+      this.#add(task, this.#hasPriorities && 'rank' in task ? task.rank : undefined);
     } else {
       // Calls wait behind this task, and so for all earlier ones.
       for (const activation of this.#byActivation.keys()) this.promote(activation);
@@ -66,12 +68,12 @@ export class TaskQueues<Progress> {
     }
   }
 
-  /** Takes the tasks of an activation out of the background. */
-  promote(activation: number): void {
+  /** Makes the tasks of an activation at least this urgent. */
+  promote(activation: number, rank: Rank = RANK.called): void {
     const queue = this.#byActivation.get(activation);
-    if (queue === undefined) return;
-    queue.isBackground = false;
-    if (this.#background.delete(queue)) this.#makeReady(queue);
+    if (queue === undefined || queue.rank <= rank) return;
+    queue.rank = rank;
+    if (this.#awaited.delete(queue) || this.#stored.delete(queue)) this.#makeReady(queue);
   }
 
   /** Returns the queue whose turn it is, if {@link hasReady}. End the turn with {@link finish} or {@link wait}. */
@@ -89,8 +91,11 @@ export class TaskQueues<Progress> {
 
   /** Like {@link next}, if {@link hasBackground}. */
   nextBackground(): TaskQueue<Progress> {
-    const [queue] = this.#background;
-    this.#background.delete(queue!);
+    const isStored = this.#isStoredNext ? this.#stored.size > 0 : this.#awaited.size === 0;
+    this.#isStoredNext = !isStored;
+    const queues = isStored ? this.#stored : this.#awaited;
+    const [queue] = queues;
+    queues.delete(queue!);
     return queue!;
   }
 
@@ -132,8 +137,9 @@ export class TaskQueues<Progress> {
       for (const task of tasks.takeAll()) if (!isDropped(task)) tasks.push(task);
     };
     filter(this.#later);
-    const queues = [...this.#ready.takeAll(), ...this.#background];
-    this.#background.clear();
+    const queues = [...this.#ready.takeAll(), ...this.#awaited, ...this.#stored];
+    this.#awaited.clear();
+    this.#stored.clear();
     for (const queue of queues) {
       filter(queue.tasks);
       if (queue.tasks.length > 0) this.#makeReady(queue);
@@ -142,16 +148,18 @@ export class TaskQueues<Progress> {
   }
 
   #makeReady(queue: TaskQueue<Progress>): void {
-    if (queue.isBackground) this.#background.add(queue);
-    else this.#ready.push(queue);
+    if (queue.rank === RANK.called) this.#ready.push(queue);
+    else (queue.rank === RANK.awaited ? this.#awaited : this.#stored).add(queue);
   }
 
-  #add(task: Extract<QueuedTask, { readonly activation: number }>, isBackground = false): void {
+  #add(task: Extract<QueuedTask, { readonly activation: number }>, rank?: Rank): void {
     let queue = this.#byActivation.get(task.activation);
     if (queue === undefined) {
-      queue = queueOf(task.activation, isBackground);
+      queue = queueOf(task.activation, rank);
       this.#byActivation.set(task.activation, queue);
       this.#makeReady(queue);
+    } else if (rank !== undefined) {
+      this.promote(task.activation, rank);
     }
     queue.tasks.push(task);
     if (
@@ -163,6 +171,6 @@ export class TaskQueues<Progress> {
   }
 }
 
-function queueOf<Progress>(activation: number | undefined, isBackground = false): TaskQueue<Progress> {
-  return { activation, isBackground, tasks: new Queue(), progress: undefined };
+function queueOf<Progress>(activation: number | undefined, rank: Rank = RANK.called): TaskQueue<Progress> {
+  return { activation, rank, tasks: new Queue(), progress: undefined };
 }

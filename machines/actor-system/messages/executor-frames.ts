@@ -46,7 +46,7 @@ const LOAD = mapOf<Load>({
 });
 const TASKS = listOf(
   variantsOf<Task>({
-    load: { ...FOR_ACTOR, load: LOAD, isBackground: PLAIN },
+    load: { ...FOR_ACTOR, load: LOAD, rank: PLAIN },
     deliver: {
       ...FOR_ACTOR,
       operation: operationFormat(),
@@ -56,7 +56,7 @@ const TASKS = listOf(
       childFloor: PLAIN,
       isAcknowledged: PLAIN,
       isRepeat: PLAIN,
-      isBackground: PLAIN,
+      rank: PLAIN,
     },
     index: { ...FOR_ACTOR, key: PLAIN, snapshot: PLAIN },
     stop: FOR_ACTOR,
@@ -64,7 +64,7 @@ const TASKS = listOf(
     pause: FOR_ACTOR,
     resume: { ...FOR_ACTOR, isCancelQueued: PLAIN },
     receipt: FOR_ACTOR,
-    permit: { ...FOR_ACTOR, ticket: PLAIN, isBackground: PLAIN },
+    permit: { ...FOR_ACTOR, ticket: PLAIN, rank: PLAIN },
     release: { ...FOR_NO_ACTOR, count: PLAIN, partitions: PLAIN },
     exempt: FOR_ACTOR,
     promote: FOR_ACTOR,

@@ -134,9 +134,19 @@ interface ActorTask extends ForActivation {
 }
 
 interface WorkTask extends ActorTask {
-  /** Whether the tasks of actors that have callers go ahead of this one. */
-  readonly isBackground?: boolean | undefined;
+  /** Defaults to `called`. */
+  readonly rank?: Rank | undefined;
 }
+
+/**
+ * How urgent the tasks of an actor are. The last two ranks share the executor's background time.
+ *
+ * - `called`: a caller has just addressed the actor.
+ * - `awaited`: a caller or an actor waits for it, or an actor has just addressed it. There may be very many of those.
+ * - `stored`: nobody waits for it.
+ */
+export const RANK = { called: 0, awaited: 1, stored: 2 } as const;
+export type Rank = (typeof RANK)[keyof typeof RANK];
 
 export interface DeliverTask extends WorkTask {
   readonly kind: 'deliver';

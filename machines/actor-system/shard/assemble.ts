@@ -22,6 +22,7 @@ import { Reindex } from './deploys/reindex.ts';
 import { durable, IN_MEMORY } from './durability.ts';
 import { Balancer } from './executors/balancer.ts';
 import { type Defer, type ExecutorLink, Executors, type ExecutorsListener } from './executors/executors.ts';
+import { ranking } from './executors/ranks.ts';
 import { Erasures } from './lifecycle/erasures.ts';
 import { Monitor } from './lifecycle/monitor.ts';
 import { Runner } from './lifecycle/runner.ts';
@@ -193,7 +194,9 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
   );
 
   // limiter/
+  const rankOf = ranking(streams, replies, clock);
   const limiter = new Limiter({
+    rankOf,
     pace,
     node,
     nodes,
@@ -249,6 +252,7 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
       isServing: listener.isServing,
     });
   const activations = new Activations({
+    rankOf,
     pace,
     remote,
     executors,

@@ -5,7 +5,7 @@ import { BackgroundTurns } from '../../../machines/actor-system/executor/backgro
 import { Executor } from '../../../machines/actor-system/executor/executor.ts';
 import { userCodeOf } from '../../../machines/actor-system/executor/module/machines-module.ts';
 import { packTasks, unpackReports } from '../../../machines/actor-system/messages/executor-frames.ts';
-import type { Load, Task } from '../../../machines/actor-system/messages/executor-messages.ts';
+import { type Load, RANK, type Task } from '../../../machines/actor-system/messages/executor-messages.ts';
 import * as machines from './shard-machines.ts';
 
 function contextWith(scheduled: (() => void)[], post: WorkerContext['post']): WorkerContext {
@@ -34,7 +34,7 @@ describe('Executor', () => {
     expect(reportsPerFrame).to.deep.equal([64, 64, 22]);
   });
 
-  /** Starts the lists 1 and 2. The result sends tasks, and returns the actors that have stepped, in order. */
+  /** Starts the lists 1 to 3. The result sends tasks, and returns the actors that have stepped, in order. */
   function withLists(taskMs = 0) {
     const scheduled: (() => void)[] = [];
     const stepped: number[] = [];
@@ -55,7 +55,7 @@ describe('Executor', () => {
       while (scheduled.length > 0) scheduled.shift()!();
       return stepped.splice(0);
     };
-    for (const activation of [1, 2]) {
+    for (const activation of [1, 2, 3]) {
       const load = {
         key: ['list', `${activation}`],
         incarnation: 'a',
@@ -91,26 +91,33 @@ describe('Executor', () => {
     expect(withLists()(4, [...backlog, delivery(2, 4, 'add')])).to.deep.equal([1, 2, 1, 1]);
   });
 
-  const events = (activation: number, length: number, isBackground: boolean): Task[] =>
-    Array.from({ length }, () => ({ ...delivery(activation, 1, 'add'), isBackground }));
+  const events = (activation: number, length: number, rank: keyof typeof RANK): Task[] =>
+    Array.from({ length }, () => ({ ...delivery(activation, 1, 'add'), rank: RANK[rank] }));
 
   it('serves a caller before background tasks that have arrived earlier', () => {
-    expect(withLists()(1, [...events(1, 3, true), ...events(2, 2, false)])).to.deep.equal([2, 2, 1, 1, 1]);
+    expect(withLists()(1, [...events(1, 3, 'stored'), ...events(2, 2, 'called')])).to.deep.equal([
+      2, 2, 1, 1, 1,
+    ]);
   });
 
   it('advances the background tasks of an actor that is called', () => {
     const promote: Task = { kind: 'promote', activation: 2, sequence: 0 };
-    const tasks = [...events(1, 2, true), ...events(2, 2, true), promote, ...events(2, 1, false)];
-    expect(withLists()(1, tasks)).to.deep.equal([2, 2, 2, 1, 1]);
+    const tasks = [...events(1, 2, 'stored'), ...events(2, 2, 'stored'), promote];
+    expect(withLists()(1, tasks)).to.deep.equal([2, 2, 1, 1]);
   });
 
   it('advances all background tasks that a move is waiting for', () => {
-    const tasks: Task[] = [...events(1, 2, true), ...events(2, 2, false), { kind: 'hold' }];
+    const tasks: Task[] = [...events(1, 2, 'stored'), ...events(2, 2, 'called'), { kind: 'hold' }];
     expect(withLists()(1, tasks)).to.deep.equal([2, 1, 2, 1]);
   });
 
+  it('gives an awaited actor as many background turns as all stored work together', () => {
+    const tasks = [...events(1, 2, 'stored'), ...events(2, 2, 'stored'), ...events(3, 3, 'awaited')];
+    expect(withLists()(1, tasks).join('')).to.equal('3132312');
+  });
+
   it('divides its time evenly if callers and background tasks both have a backlog', () => {
-    expect(withLists(1)(1, [...events(1, 8, true), ...events(2, 12, false)]).join('')).to.equal(
+    expect(withLists(1)(1, [...events(1, 8, 'stored'), ...events(2, 12, 'called')]).join('')).to.equal(
       '22221111222211112222',
     );
   });

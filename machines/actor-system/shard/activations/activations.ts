@@ -6,6 +6,7 @@ import type { EventOperation } from '../../messages/operations/event.ts';
 import { isBarrier, isForMachine, type MachineOperation, type Operation } from '../../messages/operations.ts';
 import type { ShardClock } from '../clock.ts';
 import type { Executors } from '../executors/executors.ts';
+import type { RankOf } from '../executors/ranks.ts';
 import type { Limiter } from '../limiter/limiter.ts';
 import { retryPartsOf } from '../mailboxes/retries.ts';
 import type { Pace } from '../pace.ts';
@@ -22,8 +23,12 @@ import type { RemoteAttempts } from './remote-attempts.ts';
 
 const THROTTLE_CHECK_MS = 100;
 
+/** Where an operation comes from. An `operator` resumes or retries an actor, which releases stored work. */
+export type Source = 'caller' | 'actor' | 'inbox' | 'operator';
+
 interface ActivationsOptions {
   readonly executors: Executors;
+  readonly rankOf: RankOf;
   readonly limiter: Limiter;
   readonly remote: RemoteAttempts | undefined;
   readonly replies: Replies;
@@ -103,7 +108,13 @@ export class Activations {
     actor.savesEachStep = false;
     // Loading resumes the actor's children, so the entries that started them must be durable first.
     const send = (): void =>
-      executors.assign(key, { kind: 'load', activation, sequence: processed, load, isBackground });
+      executors.assign(key, {
+        kind: 'load',
+        activation,
+        sequence: processed,
+        load,
+        rank: this.#options.rankOf(actor),
+      });
     if (probation === undefined) send();
     else probation.admitLoad(actor, send);
   }
@@ -116,13 +127,15 @@ export class Activations {
     actor.activation = undefined;
   }
 
-  /** @param hasCaller Lets the actor go ahead of stored work, also with the tasks that its executor already has. */
-  noteAddressed(actor: ManagedActor, hasCaller: boolean): void {
-    actor.wasAddressed = true;
-    if (!hasCaller) return;
+  /** Updates the rank of an actor. A caller also advances the tasks that its executor already has. */
+  noteAddressed(actor: ManagedActor, source: Source): void {
     const { executors, limiter, clock } = this.#options;
     const { key, activation, state, dispatched } = actor;
     const nowMs = clock.now();
+    actor.wasAddressed = true;
+    if (source === 'actor') actor.signalledMs = nowMs;
+    if (source === 'operator') actor.calledMs = actor.signalledMs = Number.NEGATIVE_INFINITY;
+    if (source !== 'caller') return;
     const wasBackground = actor.isBackgroundAt(nowMs);
     actor.calledMs = nowMs;
     if (!wasBackground || activation === undefined) return;
@@ -195,7 +208,7 @@ export class Activations {
         isObserved: streams.isObserved(name),
         isAcknowledged: (operation.kind === 'send' || operation.kind === 'ask') && entry.caller === undefined,
         isRepeat: entry.wasSent,
-        isBackground: actor.isBackgroundAt(this.#options.clock.now()),
+        rank: this.#options.rankOf(actor),
       };
       entry.wasSent = true;
       executors.assign(

@@ -4,7 +4,7 @@ import type { Reply, Result } from '../../messages/client-messages.ts';
 import type { Feature } from '../../messages/features.ts';
 import type { InputOperation } from '../../messages/operations/input.ts';
 import { isEvent, isReadOnly, type Kind, type Operation } from '../../messages/operations.ts';
-import type { Activations } from '../activations/activations.ts';
+import type { Activations, Source } from '../activations/activations.ts';
 import type { ShardBackend, StoredOperation } from '../backend.ts';
 import type { ShardClock } from '../clock.ts';
 import type { Durability } from '../durability.ts';
@@ -27,8 +27,9 @@ const CROWDED_LOADS_MAX = 16;
 /** A shard that has just started learns within this time what the running members support. */
 const FEATURE_CHECK_MS = 5000;
 
-/** Who has sent an operation. Operations from actors have neither. */
+/** Who has sent an operation. Only a client has a `caller` and a stream. */
 export interface Call {
+  readonly source: Source;
   readonly caller: Caller | undefined;
   readonly openStream: (() => Stream | undefined) | undefined;
 }
@@ -145,7 +146,7 @@ export class Intake {
     const { handlers, directory, runner, held, fitsKey } = parts;
     held.release();
     const handler = handlers[operation.kind];
-    const call = { caller, openStream };
+    const call = { caller, openStream, source: this.#sourceOf(operation, caller) };
     const intercepted = handler.intercept?.(operation, call, parts);
     if (intercepted !== undefined) return intercepted;
     if (!this.#isSupported(operation)) return 'notUpgraded';
@@ -155,8 +156,7 @@ export class Intake {
       return null;
     const actor = needsActor ? directory.find(key) : undefined;
     if (actor !== undefined) {
-      const releasesStoredWork = operation.kind === 'resume' || operation.kind === 'retry';
-      parts.activations.noteAddressed(actor, caller !== undefined && !releasesStoredWork);
+      parts.activations.noteAddressed(actor, call.source);
       runner.classify(actor);
     }
     const result = handler.accept(operation, actor, call, parts);
@@ -200,6 +200,12 @@ export class Intake {
   endTurn(): void {
     this.#crowdedLoads = 0;
     this.#options.held.release();
+  }
+
+  #sourceOf({ kind }: Operation, caller: Caller | undefined): Source {
+    if (kind === 'resume' || kind === 'retry') return 'operator';
+    if (caller !== undefined) return 'caller';
+    return this.#writtenMs === undefined ? 'actor' : 'inbox';
   }
 
   /** Returns the distinct actors whose records the operations need. */

@@ -7,6 +7,7 @@ import type { PermitDemand, PermitGrant } from '../../messages/client-messages.t
 import { type Claim, childOfTicket, NO_ENTRY } from '../../messages/executor-messages.ts';
 import type { Demand, QuotaNotes } from '../../messages/quota-messages.ts';
 import type { Executors } from '../executors/executors.ts';
+import type { RankOf } from '../executors/ranks.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
 import { CountingClient } from './counting-client.ts';
 import { FifoClient } from './fifo-client.ts';
@@ -41,6 +42,7 @@ export interface EvictedActors {
 
 interface LimiterOptions extends Omit<ProtocolOptions, 'persist'> {
   readonly executors: Executors;
+  readonly rankOf: RankOf;
 }
 
 /**
@@ -341,7 +343,7 @@ export class Limiter {
       activation: activation!,
       sequence: NO_ENTRY,
       ticket: request.ticket,
-      isBackground: actor.isBackgroundAt(this.#options.clock.now()),
+      rank: this.#options.rankOf(actor),
     });
   }
 

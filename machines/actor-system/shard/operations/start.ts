@@ -8,12 +8,12 @@ export const start: Handler<'start'> = {
 
   intercept: (operation, _, { fitsKey }) => (fitsKey(keyOf(operation)) ? undefined : 'tooLong'),
 
-  accept(operation, actor, { caller }, { intake, activations, directory, durability }) {
+  accept(operation, actor, { caller, source }, { intake, activations, directory, durability }) {
     if (actor?.exists) return null;
     // Actors cannot be evicted while they load, so a start then resolves only after it has been processed.
     const waiting = activations.loads.isOverfull || durability.waitsForStep ? caller : undefined;
     const started = actor ?? directory.create(keyOf(operation));
-    activations.noteAddressed(started, caller !== undefined);
+    activations.noteAddressed(started, source);
     return intake.enqueue(started, operation, waiting, intake.nextIncarnation());
   },
 };

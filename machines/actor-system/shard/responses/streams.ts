@@ -65,6 +65,10 @@ export class Streams {
     this.#clock = clock;
   }
 
+  hasSubscribers(actor: string): boolean {
+    return this.#toEnd.has(actor) || this.isObserved(actor);
+  }
+
   /** Returns whether a subscriber needs every step of an actor. */
   isObserved(actor: string): boolean {
     return this.#toSteps.size > 0 && this.#toSteps.has(actor);

@@ -20,7 +20,7 @@ import type { Entry } from './mailbox-entries.ts';
 
 const NOTHING = new Uint8Array(0);
 /** A caller may wait for more than the reply, such as the output of a short function that it has started. */
-const CALLED_MS = 1000;
+export const CALLED_MS = 1000;
 
 /** A shard's in-memory state for one actor id: the record, the mailbox and the lifecycle state. */
 export class ManagedActor {
@@ -75,8 +75,9 @@ export class ManagedActor {
   crashes: { readonly count: number; readonly lastMs: number } | undefined;
   /** Whether the actor has been used since the last eviction sweep. */
   isUsed = true;
-  /** When a caller last addressed the actor, by the monotonic clock. */
+  /** When a caller, and when another actor last addressed the actor, by the monotonic clock. */
   calledMs: number = Number.NEGATIVE_INFINITY;
+  signalledMs: number = Number.NEGATIVE_INFINITY;
   /** Whether an operation has arrived since the actor entered memory. Otherwise, only stored work has woken it. */
   wasAddressed = false;
   /** Whether the stored snapshot lacks values that the executor has, such as functions or class instances. */

@@ -30,3 +30,8 @@ export const stuck = fromSteps(async ({ step }: Steps<undefined>) => {
   await step('one', async () => 1);
   await step('two', () => new Promise<never>(() => {}));
 });
+
+export const lateCaller = fromSteps(async ({ sleep, call }: Steps<undefined>) => {
+  await sleep('first', 2000);
+  return call('callee', 'threeSteps', { id: 'callee', input: 0 });
+});

@@ -1,13 +1,15 @@
 import { expect } from 'chai';
 import { Registry } from 'prom-client';
 import { pause } from '../../../../actors/core/world.ts';
+import { RANK } from '../../../../machines/actor-system/messages/executor-messages.ts';
 import { Loads } from '../../../../machines/actor-system/shard/activations/loads.ts';
+import { Executors } from '../../../../machines/actor-system/shard/executors/executors.ts';
 import type { ActorSystem } from '../../../../src/index.ts';
 import type { CodedError } from '../../../errors.ts';
 import { moduleBeside } from '../../../files.ts';
 import { patch } from '../../tools/simulation/support/actor-bugs.ts';
 import { type Mode, useMachines, worldOf } from '../combinations/worlds.ts';
-import { DUE_MS, queued, reminder, tally } from './backlog-machines.ts';
+import { DUE_MS, lateCaller, queued, reminder, tally, threeSteps } from './backlog-machines.ts';
 
 const PATIENT = { timeoutMs: 120_000 };
 const COUNT = 200;
@@ -65,7 +67,7 @@ function open(mode: Mode) {
 
 for (const mode of ['durable', 'postgres'] as const)
   describe(`a backlog in a simulated ${mode} system`, () => {
-    useMachines({ queued, reminder, tally });
+    useMachines({ lateCaller, queued, reminder, tally, threeSteps });
 
     const simulate = (script: (tools: ReturnType<typeof open>) => Promise<void>) => async () => {
       const tools = open(mode);
@@ -120,6 +122,32 @@ for (const mode of ['durable', 'postgres'] as const)
         await wait(5000);
         expect(loads.total).to.equal(2 * COUNT);
         expect(loads.peak).to.equal(mode === 'postgres' ? 128 / 4 : 128);
+      }),
+    );
+
+    it(
+      'ranks an awaited function and its callee above the events of an actor that was just resumed',
+      simulate(async ({ system, wait }) => {
+        const output = (await system().start('lateCaller', { id: 'caller' })).output();
+        await wait(1500);
+        const resumed = await system().start('tally', { id: 'resumed' });
+        await resumed.pause();
+        await resumed.send({ type: 'add' });
+        const { assign } = Executors.prototype;
+        const ranks = new Set<string>();
+        using _ = patch(Executors.prototype, {
+          assign(this: Executors, key, task) {
+            if ('rank' in task) ranks.add(`${key[1]} ${task.rank}`);
+            assign.call(this, key, task);
+          },
+        });
+        await resumed.resume();
+        expect(await output).to.equal(3);
+        expect([...ranks]).to.have.members([
+          `resumed ${RANK.stored}`,
+          `caller ${RANK.awaited}`,
+          `callee ${RANK.awaited}`,
+        ]);
       }),
     );
 
