@@ -31,6 +31,7 @@ const LOST_COMMIT = [
   ORDER,
   ACTIONS,
   TRANSACTION,
+  'nothing is lost',
 ];
 
 export const POSTGRES_BUGS: readonly PostgresBug[] = [
