@@ -317,11 +317,11 @@ export class Executor implements WorkerProgram, ActivationHost {
     this.#post();
     this.#isScheduled = false;
     if (this.#queues.hasReady || this.#queues.hasYielded) this.#schedule();
-    if (this.#queues.hasBackground) this.settings.turns!.request(this.#beginTurn);
+    if (this.#queues.hasBackground) this.settings.turns!.request(this.#beginTurn, this.#queues.hasAwaited);
   }
 
   #runBackground(earnedMs: number): void {
-    if (!this.#hasTurn) this.settings.turns!.request(this.#beginTurn);
+    if (!this.#hasTurn) this.settings.turns!.request(this.#beginTurn, this.#queues.hasAwaited);
     this.#creditMs = Math.min(this.#creditMs + earnedMs, Math.max(SLICE_MS, earnedMs));
     if (this.#creditMs >= SLICE_MS) this.#creditMs -= this.#runSlice(this.#creditMs, true);
     else if (this.#hasTurn) this.#runSlice(SLICE_MS, true);

@@ -1,6 +1,7 @@
 import { Queue } from '../../shared/queue.ts';
 import { isCancel } from '../data/event-type.ts';
 import { RANK, type Rank, type Task } from '../messages/executor-messages.ts';
+import { BackgroundLines } from './background-turns.ts';
 
 /** The executor adds a `save` itself, to end a series of joined steps. */
 export type QueuedTask =
@@ -27,9 +28,7 @@ export interface TaskQueue<Progress> {
 export class TaskQueues<Progress> {
   readonly #byActivation = new Map<number, TaskQueue<Progress>>();
   readonly #ready = new Queue<TaskQueue<Progress>>();
-  readonly #awaited = new Set<TaskQueue<Progress>>();
-  readonly #stored = new Set<TaskQueue<Progress>>();
-  #isStoredNext = false;
+  readonly #background = new BackgroundLines<TaskQueue<Progress>>();
   readonly #hasPriorities: boolean;
   #waiting: { readonly queue: TaskQueue<Progress>; readonly sequence: number }[] = [];
   #yielded: TaskQueue<Progress>[] = [];
@@ -41,7 +40,11 @@ export class TaskQueues<Progress> {
   }
 
   get hasBackground(): boolean {
-    return this.#awaited.size + this.#stored.size > 0;
+    return this.#background.size > 0;
+  }
+
+  get hasAwaited(): boolean {
+    return this.#background.hasAwaited;
   }
 
   get hasReady(): boolean {
@@ -73,7 +76,7 @@ export class TaskQueues<Progress> {
     const queue = this.#byActivation.get(activation);
     if (queue === undefined || queue.rank <= rank) return;
     queue.rank = rank;
-    if (this.#awaited.delete(queue) || this.#stored.delete(queue)) this.#makeReady(queue);
+    if (this.#background.delete(queue)) this.#makeReady(queue);
   }
 
   /** Returns the queue whose turn it is, if {@link hasReady}. End the turn with {@link finish} or {@link wait}. */
@@ -91,12 +94,7 @@ export class TaskQueues<Progress> {
 
   /** Like {@link next}, if {@link hasBackground}. */
   nextBackground(): TaskQueue<Progress> {
-    const isStored = this.#isStoredNext ? this.#stored.size > 0 : this.#awaited.size === 0;
-    this.#isStoredNext = !isStored;
-    const queues = isStored ? this.#stored : this.#awaited;
-    const [queue] = queues;
-    queues.delete(queue!);
-    return queue!;
+    return this.#background.shift()!;
   }
 
   /** Removes the first task of a queue. */
@@ -137,9 +135,8 @@ export class TaskQueues<Progress> {
       for (const task of tasks.takeAll()) if (!isDropped(task)) tasks.push(task);
     };
     filter(this.#later);
-    const queues = [...this.#ready.takeAll(), ...this.#awaited, ...this.#stored];
-    this.#awaited.clear();
-    this.#stored.clear();
+    const queues = this.#ready.takeAll();
+    while (this.hasBackground) queues.push(this.nextBackground());
     for (const queue of queues) {
       filter(queue.tasks);
       if (queue.tasks.length > 0) this.#makeReady(queue);
@@ -149,7 +146,7 @@ export class TaskQueues<Progress> {
 
   #makeReady(queue: TaskQueue<Progress>): void {
     if (queue.rank === RANK.called) this.#ready.push(queue);
-    else (queue.rank === RANK.awaited ? this.#awaited : this.#stored).add(queue);
+    else this.#background.add(queue, queue.rank === RANK.awaited);
   }
 
   #add(task: Extract<QueuedTask, { readonly activation: number }>, rank?: Rank): void {

@@ -493,6 +493,7 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
     timeMs,
   });
   const inquiries = new InquiryServer({
+    activations,
     answers,
     meter,
     directory,

@@ -126,8 +126,8 @@ describe('Executor', () => {
     const scheduled: (() => void)[] = [];
     const turns = new BackgroundTurns(contextWith(scheduled, () => {}).clock);
     const begun: string[] = [];
-    for (const name of 'abc') turns.request(() => begun.push(name));
-    for (const name of 'abc') {
+    for (const name of 'abcXY') turns.request(() => begun.push(name), 'XY'.includes(name));
+    for (const name of 'aXbYc') {
       expect(begun.splice(0)).to.deep.equal([name]);
       scheduled.shift()!();
     }

@@ -230,7 +230,9 @@ export class Intake {
     if (!(loads.isFull || directory.isFull) || directory.inMemory(key) !== undefined) return false;
     const { kind } = operation;
     if (directory.isBeingStopped(key)) return false;
-    if (!loads.isOverfull && this.#crowdedLoads++ < CROWDED_LOADS_MAX) return false;
+    // Rows of the inbox are stored work, whereas a caller may be waiting for an actor that sends.
+    const isLive = this.#writtenMs === undefined;
+    if (isLive && !loads.isOverfull && this.#crowdedLoads++ < CROWDED_LOADS_MAX) return false;
     const exists = directory.has(key);
     if (kind !== 'start' && exists)
       mailboxes.postpone(operation, { afterTimersMs: this.#afterTimersMs(operation, clock.timeMs()) });

@@ -1,6 +1,7 @@
 import type { Address, Received } from '../../../../actors/core/address.ts';
 import type { Cancel } from '../../../../actors/core/world.ts';
 import { sizeMark } from '../../../shared/limits.ts';
+import { type ActorKey, uniqueName } from '../../messages/addresses.ts';
 import type { List } from '../../messages/client-messages.ts';
 import type {
   ActorPage,
@@ -13,6 +14,7 @@ import type {
 import { INQUIRY, resultFormat, resultOfInquiry } from '../../messages/inquiries.ts';
 import { inquiryFor, listedFrom } from '../../messages/legacy/key-lists.ts';
 import { MEASUREMENT } from '../../messages/measurements.ts';
+import type { Activations } from '../activations/activations.ts';
 import type { ShardClock } from '../clock.ts';
 import type { Durability } from '../durability.ts';
 import type { Runner } from '../lifecycle/runner.ts';
@@ -29,6 +31,7 @@ import type { Meter } from './meter.ts';
 const CATCH_UP_MS = 1000;
 
 interface InquiryServerOptions {
+  readonly activations: Activations;
   readonly answers: Answers;
   readonly meter: Meter;
   readonly directory: Directory;
@@ -94,6 +97,21 @@ export class InquiryServer {
       after: isContinued(inquiry) ? 0 : entries.last,
     };
     this.#waiting.add(waiting);
+    if (inquiry.kind === 'describe' || inquiry.kind === 'history') this.#hurry(inquiry.actor);
+  }
+
+  /** Lets the pending operations of an actor go ahead of other stored work. An actor without any stays unloaded. */
+  #hurry(key: ActorKey): void {
+    const { directory, runner, activations, reads } = this.#options;
+    const hasMail = (): boolean =>
+      directory.unloaded.has(uniqueName(key)) || runner.busy.has(directory.inMemory(key)!);
+    const advance = (): void => {
+      if (!hasMail()) return;
+      const actor = directory.find(key)!;
+      activations.noteAddressed(actor, 'caller');
+      runner.advance(actor);
+    };
+    if (hasMail()) reads.when(key, () => directory.probe(key), advance);
   }
 
   #hasCaughtUp(waiting: Waiting): boolean {
@@ -101,11 +119,13 @@ export class InquiryServer {
     const { inquiry, after } = waiting;
     if (this.#lacksIndex(inquiry)) return false;
     if (after === 0) return true;
-    if (directory.unloaded.size > 0) return false;
     const isBehind = (actor: ManagedActor | undefined): boolean =>
       actor !== undefined && runner.busy.has(actor) && (actor.mailbox.at(0)?.sequence ?? Infinity) <= after;
     if (inquiry.kind === 'describe' || inquiry.kind === 'history')
-      return !isBehind(directory.inMemory(inquiry.actor));
+      return (
+        !directory.unloaded.has(uniqueName(inquiry.actor)) && !isBehind(directory.inMemory(inquiry.actor))
+      );
+    if (directory.unloaded.size > 0) return false;
     waiting.busy ??= [...runner.busy];
     const { busy } = waiting;
     while (busy.length > 0 && !isBehind(busy.at(-1))) busy.pop();

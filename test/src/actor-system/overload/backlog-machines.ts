@@ -35,3 +35,7 @@ export const lateCaller = fromSteps(async ({ sleep, call }: Steps<undefined>) =>
   await sleep('first', 2000);
   return call('callee', 'threeSteps', { id: 'callee', input: 0 });
 });
+
+export const starter = fromSteps(async ({ input, start }: Steps<number>) => {
+  await Promise.all(Array.from({ length: input }, (_, id) => start('start', 'tally', { id: `${id}` })));
+});

@@ -4,12 +4,13 @@ import { pause } from '../../../../actors/core/world.ts';
 import { RANK } from '../../../../machines/actor-system/messages/executor-messages.ts';
 import { Loads } from '../../../../machines/actor-system/shard/activations/loads.ts';
 import { Executors } from '../../../../machines/actor-system/shard/executors/executors.ts';
+import { WakeUps } from '../../../../machines/actor-system/shard/timers/wake-ups.ts';
 import type { ActorSystem } from '../../../../src/index.ts';
 import type { CodedError } from '../../../errors.ts';
 import { moduleBeside } from '../../../files.ts';
 import { patch } from '../../tools/simulation/support/actor-bugs.ts';
 import { type Mode, useMachines, worldOf } from '../combinations/worlds.ts';
-import { DUE_MS, lateCaller, queued, reminder, tally, threeSteps } from './backlog-machines.ts';
+import { DUE_MS, lateCaller, queued, reminder, starter, tally, threeSteps } from './backlog-machines.ts';
 
 const PATIENT = { timeoutMs: 120_000 };
 const COUNT = 200;
@@ -67,7 +68,7 @@ function open(mode: Mode) {
 
 for (const mode of ['durable', 'postgres'] as const)
   describe(`a backlog in a simulated ${mode} system`, () => {
-    useMachines({ lateCaller, queued, reminder, tally, threeSteps });
+    useMachines({ lateCaller, queued, reminder, starter, tally, threeSteps });
 
     const simulate = (script: (tools: ReturnType<typeof open>) => Promise<void>) => async () => {
       const tools = open(mode);
@@ -148,6 +149,21 @@ for (const mode of ['durable', 'postgres'] as const)
           `caller ${RANK.awaited}`,
           `callee ${RANK.awaited}`,
         ]);
+      }),
+    );
+
+    it(
+      'describes an idle actor, and one whose start is stored, without waiting for the other stored events',
+      simulate(async ({ world, system, wait }) => {
+        await system().start('tally', { id: 'idle' });
+        using _ = patch(WakeUps.prototype, { wake() {} });
+        await system().start('starter', { id: 'starter', input: 5 * COUNT });
+        await wait(2000);
+        expect((await system().count({ machine: 'tally' })).total).to.be.below(5 * COUNT);
+        const startMs = world.host.clock.now();
+        for (const id of ['idle', `${5 * COUNT - 1}`])
+          expect((await system().get('tally', id).describe()).context).to.deep.equal({ count: 0 });
+        expect(world.host.clock.now() - startMs).to.be.below(100);
       }),
     );
 
