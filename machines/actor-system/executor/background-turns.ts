@@ -33,30 +33,48 @@ export class BackgroundLines<Item> {
   }
 }
 
+/** Runs background tasks for this long, or for one slice if that is longer. */
+type Turn = (ms: number) => void;
+
 /**
- * Gives the executors of one thread turns for their background tasks, one in each iteration of the event loop. A call
- * therefore waits for one slice of such work, however many shards share the thread.
+ * Gives the executors of one thread turns for their background tasks: one in each iteration of the event loop, and more
+ * for as long as the other tasks of that iteration have taken. A single call therefore waits for one slice of such work,
+ * however many shards share the thread, and the calls to one shard cannot starve another.
  */
 export class BackgroundTurns {
   readonly #clock: Clock;
-  readonly #waiting = new BackgroundLines<() => void>();
-  #isTaken = false;
+  readonly #waiting = new BackgroundLines<Turn>();
+  #isScheduled = false;
+  #earnedMs = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  /** Calls `begin` now if the turn is free, and otherwise after those that have entered its line earlier. */
-  request(begin: () => void, isAwaited: boolean): void {
-    this.#waiting.add(begin, isAwaited);
-    if (!this.#isTaken) this.#pass();
+  request(turn: Turn, isAwaited: boolean): void {
+    this.#waiting.add(turn, isAwaited);
+    this.#schedule();
   }
 
-  #pass(): void {
-    const begin = this.#waiting.shift();
-    this.#isTaken = begin !== undefined;
-    if (begin === undefined) return;
-    begin();
-    this.#clock.soon(() => this.#pass());
+  noteForeground(ms: number): void {
+    if (this.#isScheduled) this.#earnedMs += ms;
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    this.#clock.soon(() => this.#run());
+  }
+
+  #run(): void {
+    const untilMs = this.#clock.now() + this.#earnedMs;
+    const shareMs = this.#earnedMs / this.#waiting.size;
+    this.#earnedMs = 0;
+    this.#isScheduled = false;
+    for (let left = this.#waiting.size; left > 0; left--) {
+      this.#waiting.shift()!(shareMs);
+      if (this.#clock.now() >= untilMs) break;
+    }
+    if (this.#waiting.size > 0) this.#schedule();
   }
 }

@@ -102,9 +102,6 @@ export class Executor implements WorkerProgram, ActivationHost {
   readonly #machines = new Map<string, MachineEntry>();
   readonly #activations = new Map<number, Activation>();
   #queues: TaskQueues<Suspended>;
-  #hasTurn = false;
-  /** For how long background tasks may run without a turn. They earn as much time as the other tasks take. */
-  #creditMs = 0;
   /** Activations whose promises are held back until the journal is durable up to `sequence`. */
   #held: { readonly activation: Activation; readonly sequence: number }[] = [];
   #reports: Report[] = [];
@@ -299,32 +296,32 @@ export class Executor implements WorkerProgram, ActivationHost {
     this.#context.clock.soon(() => scope.run(undefined, () => this.#work()));
   }
 
-  readonly #beginTurn = (): void => {
-    this.#hasTurn = true;
-    this.#schedule();
-  };
-
   #work(): void {
     // Suppress scheduling, because this call posts its reports when it finishes.
     this.#isScheduled = true;
     this.#startHeld();
     this.#queues.beginSlice();
     const spentMs = this.#runSlice(SLICE_MS, false);
-    if (this.#queues.hasBackground) this.#runBackground(spentMs);
-    else this.#creditMs = 0;
-    this.#hasTurn = false;
-    this.#drain.check();
-    this.#post();
-    this.#isScheduled = false;
-    if (this.#queues.hasReady || this.#queues.hasYielded) this.#schedule();
-    if (this.#queues.hasBackground) this.settings.turns!.request(this.#beginTurn, this.#queues.hasAwaited);
+    this.#endSlice(false);
+    this.settings.turns?.noteForeground(spentMs);
   }
 
-  #runBackground(earnedMs: number): void {
-    if (!this.#hasTurn) this.settings.turns!.request(this.#beginTurn, this.#queues.hasAwaited);
-    this.#creditMs = Math.min(this.#creditMs + earnedMs, Math.max(SLICE_MS, earnedMs));
-    if (this.#creditMs >= SLICE_MS) this.#creditMs -= this.#runSlice(this.#creditMs, true);
-    else if (this.#hasTurn) this.#runSlice(SLICE_MS, true);
+  readonly #workInBackground = (ms: number): void =>
+    scope.run(undefined, () => {
+      const wasScheduled = this.#isScheduled;
+      this.#isScheduled = true;
+      this.#startHeld();
+      this.#runSlice(Math.max(ms, SLICE_MS), true);
+      this.#endSlice(wasScheduled);
+    });
+
+  #endSlice(isScheduled: boolean): void {
+    this.#drain.check();
+    this.#post();
+    const queues = this.#queues;
+    this.#isScheduled = isScheduled;
+    if (queues.hasBackground) this.settings.turns!.request(this.#workInBackground, queues.hasAwaited);
+    if (queues.hasReady || queues.hasYielded) this.#schedule();
   }
 
   /** Returns how long the tasks have taken. */

@@ -1,5 +1,5 @@
 /** The number of small actors that are woken at a time: in all shards of a process together, and at least in each. */
-const WAKING = { total: 256, min: 8 };
+const WAKING = { total: 128, min: 8 };
 
 /**
  * Returns how many actors of a shard may be at each stage of stored work, such as being read or being loaded. More would

@@ -122,14 +122,27 @@ describe('Executor', () => {
     );
   });
 
+  it('lets other executors run background tasks for as long as its calls have taken', () => {
+    const scheduled: (() => void)[] = [];
+    const begun: string[] = [];
+    const turns = new BackgroundTurns({
+      ...contextWith(scheduled, () => {}).clock,
+      now: () => 4 * begun.length,
+    });
+    for (const name of 'abcde') turns.request(() => begun.push(name), false);
+    turns.noteForeground(12);
+    scheduled.shift()!();
+    expect(begun.join('')).to.equal('abc');
+  });
+
   it('shares one background turn for each iteration of the event loop with the other executors of its thread', () => {
     const scheduled: (() => void)[] = [];
     const turns = new BackgroundTurns(contextWith(scheduled, () => {}).clock);
     const begun: string[] = [];
     for (const name of 'abcXY') turns.request(() => begun.push(name), 'XY'.includes(name));
-    for (const name of 'aXbYc') {
-      expect(begun.splice(0)).to.deep.equal([name]);
+    for (const name of 'XaYbc') {
       scheduled.shift()!();
+      expect(begun.splice(0)).to.deep.equal([name]);
     }
     expect(scheduled).to.deep.equal([]);
   });

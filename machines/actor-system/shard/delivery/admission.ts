@@ -7,6 +7,7 @@ import { SendWindow } from '../../messages/send-window.ts';
 import type { ShardClock } from '../clock.ts';
 import type { ExecutorLink, Executors } from '../executors/executors.ts';
 import type { Runner } from '../lifecycle/runner.ts';
+import type { Streams } from '../responses/streams.ts';
 import type { MailboxEntries } from '../state/mailbox-entries.ts';
 
 /**
@@ -27,6 +28,7 @@ interface AdmissionOptions {
   readonly shards: number;
   readonly entries: MailboxEntries;
   readonly runner: Runner;
+  readonly streams: Streams;
   readonly executors: Executors;
   readonly clock: ShardClock;
 }
@@ -127,19 +129,22 @@ export class Admission {
    * Returns by how many entries a session is ahead of the executors. An entry counts only while its caller waits, because
    * mailboxes exist to store events for later. Executors serve their actors in turn, so a long mailbox delays only its own
    * callers, whereas holding back a session delays all its calls. The longest mailbox therefore does not count, and one
-   * whose callers are patient counts as one entry.
+   * whose callers are patient counts as one entry. A start is acknowledged long before its actor ends, so further starts
+   * also wait for the busy actors whose outputs the session awaits.
    */
-  #excessOf({ session, isPatient }: Submit, nowMs: number): number {
-    const { shards, entries, runner, executors } = this.#options;
+  #excessOf({ session, isPatient, operations }: Submit, nowMs: number): number {
+    const { shards, entries, runner, executors, streams } = this.#options;
     const countMax = this.#window.countAt(nowMs);
     if (entries.size <= countMax) return 0;
     const patientUpTo = this.#patientUpTo.get(session) ?? 0;
     let [actors, count, longest] = [0, 0, 0];
-    for (const { key, mailbox, dispatched } of runner.busy) {
+    const hasStarts = operations.some((operation) => OPERATION.decode(operation).kind === 'start');
+    for (const { key, name, mailbox, dispatched } of runner.busy) {
       const head = mailbox.at(0);
       const caller = head?.caller;
       // The entry of a call with an idempotency key does not name its session.
-      if (caller?.session !== session && !(head && keyPathOf(head.operation))) continue;
+      const isCalled = caller?.session === session || (head && keyPathOf(head.operation));
+      if (!isCalled && !(hasStarts && streams.awaitsOutput(session, name))) continue;
       const reportedMs = this.#reportedMs.get(executors.partitionOf(key).link!);
       if (reportedMs === undefined || nowMs - reportedMs >= SILENCE_MS) continue;
       const weight = (caller ? caller.operation <= patientUpTo : isPatient)

@@ -65,6 +65,12 @@ export class Streams {
     this.#clock = clock;
   }
 
+  awaitsOutput(session: number, actor: string): boolean {
+    for (const { stream } of this.#toEnd.get(actor) ?? [])
+      if (stream === this.#streams.get(session)) return true;
+    return false;
+  }
+
   hasSubscribers(actor: string): boolean {
     return this.#toEnd.has(actor) || this.isObserved(actor);
   }

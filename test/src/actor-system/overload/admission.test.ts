@@ -30,7 +30,15 @@ function behind(
     requestTurn: () => clock.turns++,
   };
   const executors = { partitionOf: () => ({ link }) };
-  const admission = new Admission({ shards: 1, entries, runner: { busy }, executors, clock } as never);
+  const streams = { awaitsOutput: (session: number) => session === 1 };
+  const admission = new Admission({
+    shards: 1,
+    entries,
+    runner: { busy },
+    executors,
+    clock,
+    streams,
+  } as never);
   const report = (): void => admission.noteReported(link as never);
   report();
   return { admission, entries, busy, clock, report };
@@ -50,6 +58,13 @@ describe('the admission of messages to a shard', () => {
     for (const depths of [[9000, ...Array(20).fill(1)], Array(8).fill(1000)])
       expect(behind(depths, { session: 1 }).admission.admits(submit(1))).to.equal(true);
     expect(behind(Array(500).fill(100), undefined).admission.admits(submit(1))).to.equal(true);
+  });
+
+  it('holds back only the starts of a client that waits for the outputs of many busy actors', () => {
+    const { admission } = behind(Array(500).fill(1), undefined);
+    const operations = [OPERATION.encode({ kind: 'start', machine: 'm', id: 'a', data: new Uint8Array() })];
+    const messages = [submit(1), { ...submit(2), operations }, { ...submit(1), operations }];
+    expect(messages.map((message) => admission.admits(message))).to.deep.equal([true, true, false]);
   });
 
   it('counts only the actors of a patient burst, also for the calls that follow it', () => {

@@ -122,7 +122,7 @@ for (const mode of ['durable', 'postgres'] as const)
         await kill(2000);
         await wait(5000);
         expect(loads.total).to.equal(2 * COUNT);
-        expect(loads.peak).to.equal(mode === 'postgres' ? 128 / 4 : 128);
+        expect(loads.peak).to.equal(mode === 'postgres' ? 64 / 4 : 64);
       }),
     );
 
