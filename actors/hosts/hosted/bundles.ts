@@ -12,7 +12,7 @@ export interface ChannelFrame {
   readonly frame: Uint8Array;
 }
 
-/** Sends frames at once, or together while it is corked. */
+/** Sends frames immediately, or together while it is corked. */
 export class Bundler {
   readonly #send: (bundle: Uint8Array<ArrayBuffer>) => void;
   readonly #frames: ChannelFrame[] = [];

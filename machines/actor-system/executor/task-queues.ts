@@ -60,15 +60,12 @@ export class TaskQueues<Progress> {
   }
 
   push(task: QueuedTask): void {
-    if (this.#later.length > 0) {
-      this.#later.push(task);
-    } else if ('activation' in task) {
-      this.#add(task, this.#hasPriorities && 'rank' in task ? task.rank : undefined);
-    } else {
-      // Calls wait behind this task, and so for all earlier ones.
-      for (const activation of this.#byActivation.keys()) this.promote(activation);
-      this.#later.push(task);
+    if (this.#later.length === 0 && 'activation' in task) {
+      this.#add(task);
+      return;
     }
+    if (this.#later.length === 0) this.#promoteAll();
+    this.#later.push(task);
   }
 
   /** Makes the tasks of an activation at least this urgent. */
@@ -89,6 +86,7 @@ export class TaskQueues<Progress> {
       this.#add(task);
       this.#later.shift();
     }
+    if (this.#later.length > 0) this.#promoteAll();
     return queue;
   }
 
@@ -144,12 +142,18 @@ export class TaskQueues<Progress> {
     }
   }
 
+  /** Calls wait behind a task without an activation, and so for all tasks before it. */
+  #promoteAll(): void {
+    for (const activation of this.#byActivation.keys()) this.promote(activation);
+  }
+
   #makeReady(queue: TaskQueue<Progress>): void {
     if (queue.rank === RANK.called) this.#ready.push(queue);
     else this.#background.add(queue, queue.rank === RANK.awaited);
   }
 
-  #add(task: Extract<QueuedTask, { readonly activation: number }>, rank?: Rank): void {
+  #add(task: Extract<QueuedTask, { readonly activation: number }>): void {
+    const rank = this.#hasPriorities && 'rank' in task ? task.rank : undefined;
     let queue = this.#byActivation.get(task.activation);
     if (queue === undefined) {
       queue = queueOf(task.activation, rank);

@@ -143,7 +143,7 @@ interface WorkTask extends ActorTask {
  *
  * - `called`: a caller has just addressed the actor.
  * - `awaited`: a caller or an actor waits for it, or an actor has just addressed it. There may be very many of those.
- * - `stored`: nobody waits for it.
+ * - `stored`: neither is the case.
  */
 export const RANK = { called: 0, awaited: 1, stored: 2 } as const;
 export type Rank = (typeof RANK)[keyof typeof RANK];

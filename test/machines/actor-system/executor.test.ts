@@ -111,6 +111,15 @@ describe('Executor', () => {
     expect(withLists()(1, tasks)).to.deep.equal([2, 1, 2, 1]);
   });
 
+  it('keeps the ranks of the tasks that follow the first task of a run', () => {
+    const tasks: Task[] = [
+      { kind: 'describe', histories: [] },
+      ...events(1, 2, 'stored'),
+      ...events(2, 2, 'called'),
+    ];
+    expect(withLists()(1, tasks)).to.deep.equal([2, 2, 1, 1]);
+  });
+
   it('gives an awaited actor as many background turns as all stored work together', () => {
     const tasks = [...events(1, 2, 'stored'), ...events(2, 2, 'stored'), ...events(3, 3, 'awaited')];
     expect(withLists()(1, tasks).join('')).to.equal('3132312');

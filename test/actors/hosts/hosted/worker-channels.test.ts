@@ -16,7 +16,7 @@ describe('the channels to a shared worker', () => {
     return { messages, channels, first: channels.open(), second: channels.open() };
   }
 
-  it('send the frames of one turn in one message, and any other frame at once', () => {
+  it('send the frames of one turn in one message, and any other frame immediately', () => {
     const { messages, channels, first, second } = open();
     channels.bundle(() => {
       first.workers[0]!.post(new Uint8Array(3));
