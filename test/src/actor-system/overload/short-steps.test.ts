@@ -46,8 +46,13 @@ describe('short steps on the simulated PostgreSQL', () => {
     for (const seed of [1, 2, 3, 4, 5])
       await simulate(seed, async ({ system, commits, wait }) => {
         expect(await (await system.start('threeSteps', { id: 'a', input: 1 })).output()).to.equal(4);
+        const { length } = commits;
         await wait(200);
-        expect(commits.map(({ writes }) => writes)).to.deep.equal([true, true, true, true, true]);
+        expect(commits).to.have.length(length);
+        // A read that arrives after the last commit has begun needs a fence of its own.
+        expect(commits.map(({ writes }) => (writes ? 'write' : 'fence')).join(' ')).to.match(
+          /^write( write){4}( fence)?$/,
+        );
       });
   });
 
