@@ -123,3 +123,35 @@ groups:
           severity: warning
         annotations:
           summary: Events arrive faster than actors process them. Check the processing time, the flush time and paused actors.
+
+      - alert: SynodActorsStranded
+        expr: sum by (job, machine) (synod_actors_stranded) > 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: Actors do not fit the deployed code. List them with --stranded, and deploy a fix.
+
+      - alert: SynodQueueBehind
+        expr: max by (job, queue) (synod_queue_oldest_wait_seconds) > 900 unless max by (job, queue) (synod_queue_paused) == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: A job has waited for more than 15 minutes. Look for running jobs that hang, raise the limits, or add workers.
+
+      - alert: SynodQueueLeftPaused
+        expr: sum by (job, queue) (synod_queue_waiting) > 0 and max by (job, queue) (synod_queue_paused) == 1
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: Jobs have been waiting in a paused queue for an hour. Resume it.
+
+      - alert: SynodInboxNotDraining
+        expr: min_over_time(synod_actor_inbox_depth[5m]) > 1000 or (synod_actor_inbox_depth > 0 and synod_actor_system_up == 0)
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Enqueued jobs and events stay in the inbox. Check that workers are running, and that they keep up.

@@ -103,6 +103,8 @@ export { type MachineActors, type OpenActorsOptions, openActors } from './actor-
 export type { DeleteOptions } from './actor-system/operating/remove.ts';
 export { IndexNotReadyError } from './actor-system/operating/searches.ts';
 export type * from './actor-system/operating/types.ts';
+export type { QueueOperations, QueueReference } from './actor-system/queues/queue-reference.ts';
+export type * from './actor-system/queues/types.ts';
 export type { ActorReference } from './actor-system/references/actor-reference.ts';
 export type { EventsOptions, StreamedEvent, StreamedFrom } from './actor-system/references/event-types.ts';
 export { fromReference } from './actor-system/references/from-reference.ts';

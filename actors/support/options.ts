@@ -181,6 +181,16 @@ export function optionsOf<Options extends object>(
   };
 }
 
+/** Returns the rule for an object with any names, all of whose values follow one rule. */
+export function recordOf(rule: Rule): Rule {
+  return {
+    ...object,
+    checkInside(value, path) {
+      for (const [name, part] of Object.entries(value as object)) checkOption(rule, part, nameIn(path, name));
+    },
+  };
+}
+
 function checkOrders<Options extends object>(
   { defaults, orders }: Relations<Options>,
   given: Partial<Options>,

@@ -14,15 +14,18 @@ export interface Shop {
 export type Question = { id: string; tenant: string; messages: UIMessage[] };
 export type Services = { model: Model; shop: AsyncServices<Shop> };
 
+/** The limits of each tenant. */
+export const queues = { model: { concurrencyMax: 10 }, shop: { rate: { count: 5, perMs: 1000 } } };
+
 /** Writes one answer. The SDK runs the loop of model calls and tools, and each of those is a step. */
 export const answer = fromSteps(async (steps: Steps<Question, Decision, Services, Progress>) => {
   const { id, tenant, messages } = steps.input;
   const { model, execute, publish } = durable(steps, id);
   const { services } = steps;
   const inputSchema = z.object({ order: z.string() });
-  const limits = { limitName: 'shop', key: tenant, rate: { count: 5, perMs: 1000 }, timeoutMs: 10_000 };
+  const limits = { queue: 'shop', key: tenant, timeoutMs: 10_000 };
   const result = streamText({
-    model: model(services.model, { key: tenant, concurrencyMax: 10, timeoutMs: 120_000 }),
+    model: model(services.model, { queue: 'model', key: tenant, timeoutMs: 120_000 }),
     system: 'You are the support agent of a shop. Answer briefly, and use the tools for orders.',
     messages: await convertToModelMessages(messages, { ignoreIncompleteToolCalls: true }),
     tools: {

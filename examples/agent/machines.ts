@@ -6,7 +6,7 @@ import type { Shop } from './answer.ts';
 import type { conversation } from './conversation.ts';
 import { scriptedModel } from './stand-in.ts';
 
-export { answer } from './answer.ts';
+export { answer, queues } from './answer.ts';
 export { conversation } from './conversation.ts';
 
 export const strictDeploys = true;

@@ -6,6 +6,7 @@ import { connectPayments, paymentActors } from './payments.ts';
 
 export { delivery } from './delivery.ts';
 export { order } from './order.ts';
+export { queues } from './payments.ts';
 export { shipment } from './shipment.ts';
 export { stock } from './stock.ts';
 

@@ -26,9 +26,11 @@ export function isDeclined(error: unknown): boolean {
   return (error as { code?: string } | undefined)?.code === DECLINED;
 }
 
-const LIMITS = { timeoutMs: 10_000, concurrencyMax: 20 };
+export const queues = { charge: { concurrencyMax: 20 }, refund: { concurrencyMax: 20 } };
+
+const CHARGE_POLICY = { queue: 'charge', timeoutMs: 10_000, attemptsMax: 8 };
 /** A customer is owed this money, so a refund never gives up. */
-export const REFUND_POLICY = { ...LIMITS, attemptsMax: Number.POSITIVE_INFINITY, limitName: 'refund' };
+export const REFUND_POLICY = { queue: 'refund', timeoutMs: 10_000, attemptsMax: Number.POSITIVE_INFINITY };
 
 /** Returns the order's payment actors. Tests call this with a fake provider, and so keep the retry policies. */
 export function paymentActors(payments: Payments) {
@@ -39,7 +41,7 @@ export function paymentActors(payments: Payments) {
     payments.refund(input, { key: idempotencyKey(self), signal }),
   );
   return {
-    charge: withRetry(charge, { ...LIMITS, attemptsMax: 8, retryIf: (error) => !isDeclined(error) }),
+    charge: withRetry(charge, { ...CHARGE_POLICY, retryIf: (error) => !isDeclined(error) }),
     refund: withRetry(refund, REFUND_POLICY),
   };
 }

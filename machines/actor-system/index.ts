@@ -38,5 +38,7 @@ export { watch } from './api/watch.ts';
 export { fromMachine } from './backends/from-machine.ts';
 export type { Codec, Codecs } from './data/codec/data-codec.ts';
 export type { Attributes } from './executor/module/attributes.ts';
+export type { Queues } from './executor/module/declared-queues.ts';
 export type { Migrate } from './executor/module/machines-module.ts';
 export type { Schemas } from './executor/module/schemas.ts';
+export type { QueueLimits } from './messages/queues.ts';

@@ -1,11 +1,14 @@
 /* The options that shards, executors and callers share. CONTRIBUTING.md says how to add one. */
 import {
+  checkOption,
   countMax,
   flag,
   milliseconds,
+  oneOf,
   optionsOf,
   type Rule,
   type Rules,
+  recordOf,
   required,
   whole,
   withDefaults,
@@ -44,6 +47,8 @@ export interface RetentionSettings {
   readonly failedMs: number;
   /** Forgets the `idempotencyKey` of a call this long after its event was accepted. Defaults to 24 hours. */
   readonly keysMs: number;
+  /** Replaces `doneMs` or `failedMs` for the machines with these export names. */
+  readonly machines?: Readonly<Record<string, Partial<Pick<RetentionSettings, 'doneMs' | 'failedMs'>>>>;
 }
 
 /** The settings that also apply to a process that only calls actors. */
@@ -112,6 +117,7 @@ export const ACTOR_RULES: Rules<ActorSettings> = {
   retention: optionsOf<RetentionSettings>({
     doneMs: RETENTION_MS,
     failedMs: RETENTION_MS,
+    machines: recordOf(optionsOf({ doneMs: RETENTION_MS, failedMs: RETENTION_MS })),
     keysMs: milliseconds(1, Number.POSITIVE_INFINITY),
   }),
 };
@@ -125,6 +131,12 @@ const RETENTION: RetentionSettings = {
   failedMs: Number.POSITIVE_INFINITY,
   keysMs: 24 * 3_600_000,
 };
+
+/** @throws BadOptionError if `retention` names an unknown machine. The intended one might lose its actors too early. */
+export function checkRetention({ retention }: ActorSettings, machines: readonly string[]): void {
+  for (const name of Object.keys(retention?.machines ?? {}))
+    checkOption(oneOf(machines), name, 'retention.machines');
+}
 
 /** Returns the settings of a caller with defaults applied. Unrelated options are dropped. */
 export function callerSettings({ strictData = false }: CallerSettings): Required<CallerSettings> {

@@ -17,7 +17,12 @@ import { shallowCopyOf } from '../../actors/support/shallow-copy.ts';
 import type { ConfigOf } from '../../machines/actor-system/api/provide.ts';
 import type { ServicesOf } from '../../machines/actor-system/api/services.ts';
 import { packConfig } from '../../machines/actor-system/executor/module/config.ts';
-import { ACTOR_RULES, type ActorSettings, actorSettings } from '../../machines/actor-system/settings.ts';
+import {
+  ACTOR_RULES,
+  type ActorSettings,
+  actorSettings,
+  checkRetention,
+} from '../../machines/actor-system/settings.ts';
 import { GROUP_RULES, NodeGroup } from '../cluster/node-group.ts';
 import { THREAD_RULES, type ThreadOptions } from '../cluster/start-on-threads.ts';
 import type { BackendOptions } from './backends/backend-options.ts';
@@ -254,6 +259,7 @@ async function startSystem<Module>(
   // Only the executors receive `config`.
   const { config, listenMetrics, drainMs, postgres, ...options } = given;
   const { threads, dataDir, onActorFailed, onDeadLetter, onWarning, replicate } = options;
+  checkRetention(options, Object.keys(machines));
   const settings = actorSettings(options);
   const start: BackendOptions = {
     shards: {

@@ -17,18 +17,23 @@ import { CLIENT } from '../client/client-options.ts';
 import { connectActors } from './backends/replicated/connect-actors.ts';
 import type { StartOptions, WaitOptions } from './client/types.ts';
 import type { ActorFilter, ActorOperations, AttributeFilter } from './operating/types.ts';
+import type { QueueOperations } from './queues/queue-reference.ts';
+import type { Job } from './queues/types.ts';
 import type { ActorReference } from './references/actor-reference.ts';
 
 /**
  * A client for the actors of a machine that runs as a cluster application. Returned by {@link openActors}.
  */
 export interface MachineActors<Machine extends AnyStateMachine, Values = AttributeValues>
-  extends Omit<ActorOperations<string, ActorFilter<string, AttributeFilter<Values>>>, 'list'> {
+  extends Omit<ActorOperations<string, ActorFilter<string, AttributeFilter<Values>>>, 'list'>,
+    QueueOperations {
   /**
    * Starts an actor, and resolves with a reference to it once a majority of the nodes has stored the start.
    * It is safe to retry: if the id already exists, the call returns that actor and ignores `input`.
    */
   start(options: StartOptions<Machine>): Promise<ActorReference<Machine>>;
+  /** Starts an actor for each job, like `enqueue` of an actor system. */
+  enqueue(jobs: readonly Job<Machine>[], options?: WaitOptions): Promise<ActorReference<Machine>[]>;
   /** Returns a reference to an actor without checking that the actor exists. */
   get(id: string): ActorReference<Machine>;
   /** Yields the ids of the actors that match a filter, in no particular order. */
@@ -87,6 +92,9 @@ export function openActors<Machine extends AnyStateMachine, Values = AttributeVa
       : { ...filter, machine: filter.machine ?? name }) as ActorFilter;
   return {
     start: (start) => actors.start(key, start as never),
+    enqueue: (jobs, wait) => actors.enqueue(key, jobs as never, wait),
+    queue: (queue) => actors.queue(queue),
+    queues: (wait) => actors.queues(wait),
     get: (id) => actors.get(key, id) as ActorReference<Machine>,
     async *list(filter, wait) {
       for await (const { id } of actors.reader.list(withMachine(filter), wait)) yield id;

@@ -37,6 +37,11 @@ export class SharedTime {
     return timeMs() - (this.#origin[0]! + clock.now()) || 0;
   }
 
+  /** The reference itself, on which the hosts agree more closely than on {@link timeMs}. */
+  get referenceMs(): number {
+    return this.#origin[0]! + this.#clocks.clock.now() || this.#clocks.timeMs();
+  }
+
   /** Moves the reference as little as possible so that it is now between two times. It starts at the wall clock. */
   confine(earliestMs: number, latestMs: number): void {
     const { clock, timeMs } = this.#clocks;

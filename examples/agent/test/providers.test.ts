@@ -7,7 +7,7 @@ import { createGateway, generateText, streamText } from 'ai';
 import { fromSteps, type Steps } from 'synod/actor';
 import { createTestSystem } from 'synod/testing';
 import { type Decision, durable, type Model, type Progress } from '../ai-sdk.ts';
-import { answer, conversation } from '../machines.ts';
+import { answer, conversation, queues } from '../machines.ts';
 
 const QUESTION = 'I live at 17 Juniper Lane, c/o bob';
 
@@ -42,6 +42,7 @@ async function converse(responses: Response[], shop: object = {}, create?: typeo
   }, create);
   const system = await createTestSystem({
     machines: {
+      queues,
       answer,
       conversation,
       strictDeploys: true,

@@ -21,6 +21,7 @@ export class UnreadableActorError extends SynodError {
       cause instanceof UndecodableError ||
       cause instanceof IncompleteSnapshotError ||
       cause instanceof RefusedLoadError ||
+      cause instanceof QueueRemovedError ||
       (cause instanceof NotExportedError && snapshot === undefined)
         ? `cannot be loaded: ${cause.message}`
         : cause instanceof NewerVersionError || cause instanceof NotExportedError
@@ -297,6 +298,23 @@ export class UpgradePendingError extends SynodError {
       `${subject} that ${use} is waiting, because a process with an earlier release of Synod would misread its data. ` +
         'It continues by itself once all processes run this release. A member of a cluster that is down counts ' +
         'until it has returned or been removed (docs/upgrading.md)',
+    );
+  }
+}
+
+/** The reason why an actor is unreadable if it waits in a queue that the code lacks. */
+export class QueueRemovedError extends Error {
+  constructor(queue: string, problem: string) {
+    super(`it waits in the queue '${queue}', but ${problem}. Declare the queue until it is empty`);
+  }
+}
+
+/** A warning that attempts share the name of an inline limit, but not its numbers. */
+export class LimitsDifferError extends SynodError {
+  constructor(name: string, one: string, other: string) {
+    super(
+      'SYNOD_LIMITS_DIFFER',
+      `the limit '${name}' has ${one}, but ${other}. Each attempt obeys only its own numbers. Declare the limit in the export \`queues\`, and use the option \`queue\` (docs/actors/jobs.md)`,
     );
   }
 }

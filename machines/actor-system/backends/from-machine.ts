@@ -8,6 +8,7 @@ import {
   having,
   optionsOf,
   type Rule,
+  recordOf,
   required,
   text,
   whole,
@@ -15,9 +16,11 @@ import {
 import { checkXStateOf } from '../../../actors/xstate/library.ts';
 import { APPLICATION_NAME } from '../../replication/application/applications.ts';
 import type { AnyProvide, ProvideOne } from '../api/provide.ts';
+import { QUEUE_LIMITS } from '../api/retry/limits.ts';
 import { CODECS_RULE, type Codecs } from '../data/codec/data-codec.ts';
 import type { AttributesOf, AttributeValues } from '../executor/module/attributes.ts';
 import { packConfig } from '../executor/module/config.ts';
+import { DeclaredQueues, type Queues } from '../executor/module/declared-queues.ts';
 import type { Migrate, UserCode } from '../executor/module/machines-module.ts';
 import { SCHEMAS_RULE, type SchemasOf } from '../executor/module/schemas.ts';
 import {
@@ -25,6 +28,7 @@ import {
   type ActorSettings,
   type CallerSettings,
   callerSettings,
+  checkRetention,
   PARTITIONS_RULE,
 } from '../settings.ts';
 import { type ActorsApplication, replicatedActors } from './replicated.ts';
@@ -57,6 +61,8 @@ export interface FromMachineOptions<
   readonly codecs?: Codecs;
   /** Opens the machine's dependencies and returns its implementations. Runs once on each executor thread. */
   readonly provide?: ProvideOne<Machine, Config>;
+  /** The limits of the queues that the machine uses, like the export `queues` of a machines module. */
+  readonly queues?: Queues;
   /** Plain data for `provide`. Each node evaluates the module, and so computes its own value. */
   readonly config?: Config;
   /** The number of threads on each node that run the actors. Defaults to 1. */
@@ -94,6 +100,7 @@ const OPTIONS = required(
     attributes: callback,
     schemas: SCHEMAS_RULE,
     codecs: CODECS_RULE,
+    queues: recordOf(QUEUE_LIMITS),
     provide: callback,
     config: anything,
     threads: whole(1),
@@ -130,6 +137,7 @@ export function fromMachine<
   checkOptions(OPTIONS, options);
   const { module, name = machine.id, migrate, attributes, codecs, provide } = options;
   checkOption(required(NAME), name, 'name');
+  checkRetention(options, [name]);
   const machines = new Map([[name, machine]]);
   const provideByName: AnyProvide | undefined =
     provide && (async (config, context) => ({ [name]: (await provide(config, context)) ?? null }));
@@ -141,6 +149,7 @@ export function fromMachine<
     strictDeploys: options.strictDeploys,
     attributes: attributes && { [name]: attributes },
     schemas: options.schemas && { [name]: options.schemas },
+    queues: new DeclaredQueues(options.queues),
     provide: provideByName,
     exported: { [name]: machine },
   };

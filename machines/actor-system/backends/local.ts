@@ -1,4 +1,5 @@
 import type { LoadProgram, ProgramReference } from '../../../actors/core/program.ts';
+import { Arrivals } from '../../shared/arrivals.ts';
 import { fitsJournal } from '../data/records.ts';
 import { type ActorSettings, actorSettings } from '../settings.ts';
 import { TrialLocks } from '../shard/probation/trial-locks.ts';
@@ -16,6 +17,8 @@ export interface ActorSystemProgramOptions
   readonly isDurable: boolean;
   /** From `trialMemory`. Without it, the shards do not look for code that kills their process. */
   readonly trialMemory?: SharedArrayBuffer | undefined;
+  /** See `Arrivals`. */
+  readonly arrivalMemory?: SharedArrayBuffer | undefined;
 }
 
 export function actorSystemProgram(options: ActorSystemProgramOptions): ProgramReference {
@@ -28,6 +31,7 @@ export const program: LoadProgram = async (context, options) => {
     config,
     isDurable,
     trialMemory,
+    arrivalMemory,
     resultsWaitMs,
     transit,
     checksReads,
@@ -49,6 +53,7 @@ export const program: LoadProgram = async (context, options) => {
   return shardProgram({ ...context, workers }, settings, {
     isDurable,
     hasSuccessor: false,
+    arrivals: new Arrivals(context.timeMs!, arrivalMemory),
     mayHaveUnindexedRuns: false,
     supports: () => true,
     fitsKey: (key) => fitsJournal(key, false),

@@ -13,10 +13,11 @@ import { type ActorKey, keyOf } from '../messages/addresses.ts';
 import { actorOfNotice, isDeadLetter, NOTICE, type Notice } from '../messages/dead-letters.ts';
 import { OPEN_LEVEL } from '../messages/features.ts';
 import { OPERATION } from '../messages/operations.ts';
-import { placeActor } from '../messages/placement.ts';
+import { placeActor, placeAmong } from '../messages/placement.ts';
 import { SUMMARY } from '../messages/summary.ts';
 import { exchangesOf } from '../shard/delivery/sessions.ts';
 import { RESTORED } from '../shard/delivery/stored-operations.ts';
+import { type RestoredRate, restoredRate } from '../shard/limiter/rate-records.ts';
 import { upgradeJournal } from '../shard/recovery.ts';
 import { readProgress } from '../shard/state/index-records.ts';
 import { machineWrite, readMachineRecords } from '../shard/storage/machine-records.ts';
@@ -65,13 +66,15 @@ export class Reshard {
   add(source: number, records: Iterable<StoredRecord>): ShardWrites {
     for (const [key, view] of records) {
       const treatment = KEPT_TABLES.get(String(key[0]));
-      if (treatment === undefined) continue;
+      if (treatment === undefined || treatment === 'rebuilt') continue;
       // A view would keep the whole page in memory.
       const value = new Uint8Array(view);
       if (treatment === 'shard') {
         this.#sources[source]!.disk.write({ key, value });
       } else if (treatment === 'mailbox') {
         this.#addEntry(value);
+      } else if (treatment === 'rate') {
+        this.#addRate(source, restoredRate(key, value));
       } else if (treatment === 'key') {
         const record = readValue(value, KEY_RECORD)!;
         const { writes } = this.#targets[placementOf(record) % this.#targets.length]!;
@@ -113,6 +116,18 @@ export class Reshard {
     }
     if (this.#tooLong.size > 0) throw tooLongError([...this.#tooLong]);
     return this.#takeWrites();
+  }
+
+  #addRate(source: number, { pool, writes }: RestoredRate): void {
+    const [sources, targets] = [this.#sources.length, this.#targets];
+    if (pool !== undefined) {
+      // A restore by release 0.2.0 may have left an outdated record on another shard.
+      if (placeAmong(['', pool], sources) === source) this.#targetOf(['', pool]).writes.push(...writes);
+      return;
+    }
+    // Every shard that can have the same hash as the source gets a copy. The needless ones expire.
+    const candidates = targets.map((_, turn) => targets[(source + turn * sources) % targets.length]!);
+    for (const target of new Set(candidates)) target.writes.push(...writes);
   }
 
   /** Appends a mailbox entry without its caller, whose session is not restored. */

@@ -69,10 +69,12 @@ export const TABLES = {
   permitEpoch: 'permitEpoch',
   /** `[]`: the epoch of the last run in which the shard has exchanged notes about quotas with other shards. */
   quotaEpoch: 'quotaEpoch',
-  /** `['', quota]`: the recent starts of a quota with a rate. It is placed like an actor with this key. */
+  /** `['', quota]`: the recent starts of a quota with a rate. Its coordinator has the record. */
   rate: 'rate',
   /** `[time, '', quota]`: an empty value. The record in `rate` may have expired by this time. */
   rateDue: 'rateDue',
+  /** `['', pool]`: the `Steering` of a declared queue. It is placed like an actor with this key. */
+  queue: 'queue',
   /** `[holder, number]`: an attempt that an executor of an earlier run still runs. See `RemoteAttempts`. */
   remoteAttempt: 'remote',
   /** `[]`: how the recent runs of the shard have ended. See `Probation`. */

@@ -18,6 +18,16 @@ export interface SavedTimer {
   readonly isForgotten: boolean;
 }
 
+/** The place of an attempt that waits for a permit or holds one. In a declared queue, that includes its key and priority. */
+export interface SavedPlace {
+  readonly ticket: string;
+  /** When the event that has led to the attempt was accepted, or when its timer was due. */
+  readonly sinceMs: number;
+  readonly queue?: string | undefined;
+  readonly key?: string | undefined;
+  readonly priority?: number | undefined;
+}
+
 /** The state needed to resume an instance, as plain data. */
 export interface SavedInstance {
   readonly snapshot: unknown;
@@ -29,6 +39,7 @@ export interface SavedInstance {
   readonly lastTimer?: number;
   /** The latest due time of a timer that has fired. Absent until the actor uses a schedule. */
   readonly firedMs?: number;
+  readonly places?: readonly SavedPlace[] | undefined;
   /** The trace in which each timer and child was started, by its number. Absent if none has a trace. */
   readonly traces?: Readonly<
     Record<'timers' | 'children', readonly (readonly [number, Encoded<TraceContext>])[]>

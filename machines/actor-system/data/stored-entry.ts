@@ -32,6 +32,8 @@ export interface StoredEntry {
   childFloor?: number | undefined;
   /** Set once a `retry` has resumed the actor. `operation` is then the one that had failed, or a read. */
   retry?: Retry | undefined;
+  /** When the operation was accepted, which orders the attempts that it leads to. Release 0.2.0 did not store it. */
+  readonly acceptedMs?: number | undefined;
 }
 
 const STORED_ENTRY = tupleOf<StoredEntry>({
@@ -41,13 +43,11 @@ const STORED_ENTRY = tupleOf<StoredEntry>({
   afterTimersMs: PLAIN,
   retry: mapOf<Retry>({ unrepeated: operationFormat() }),
   childFloor: PLAIN,
+  acceptedMs: PLAIN,
 });
 
 export function entryWrite(sequence: number, entry: StoredEntry): Put {
-  const { operation, caller, incarnation, afterTimersMs, retry, childFloor } = entry;
-  const isShort = (afterTimersMs ?? retry ?? childFloor) === undefined;
-  const fields = { operation, caller, incarnation, ...(!isShort && { afterTimersMs, retry, childFloor }) };
-  return putBriefly([TABLES.mailbox, sequence], fields, STORED_ENTRY);
+  return putBriefly([TABLES.mailbox, sequence], entry, STORED_ENTRY);
 }
 
 export function readEntry(bytes: Uint8Array): StoredEntry {

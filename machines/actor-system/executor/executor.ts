@@ -369,7 +369,11 @@ export class Executor implements WorkerProgram, ActivationHost {
       this.#drain.abortedAttempts = 0;
       for (const warning of [...checkMigrations(this.code), ...checkSchemas(this.code)]) this.warn(warning);
       if (this.isDurable) this.attributes.restart();
-      this.report({ kind: 'machines', machines: this.versions.resume(task.histories) });
+      this.report({
+        kind: 'machines',
+        machines: this.versions.resume(task.histories),
+        queues: this.code.queues.list,
+      });
       return true;
     }
     if (!('activation' in task)) {
@@ -417,6 +421,7 @@ export class Executor implements WorkerProgram, ActivationHost {
       activation.isResult = isResult(task.operation);
       activation.setChildFloor(task.childFloor ?? 0);
       activation.isRepeat = task.isRepeat === true;
+      activation.acceptedMs = task.acceptedMs;
       const { afterTimersMs } = task;
       const hasTimers = afterTimersMs !== undefined && queue.progress === undefined;
       if (hasTimers && !this.#fireOverdue(activation, afterTimersMs, task, queue)) return false;
@@ -444,7 +449,7 @@ export class Executor implements WorkerProgram, ActivationHost {
     }
     if (task.kind === 'permit') {
       if (queue.cancel !== undefined && !activation.isOver) queue.tasks.push(task);
-      else this.#runAs(activation, NO_ENTRY, () => activation.grant(task.ticket));
+      else this.#runAs(activation, NO_ENTRY, () => activation.grant(task.ticket, task.hasRate));
       return true;
     }
     if (task.kind === 'stop' && activation.hasActiveChildren && !this.#isDurableUpTo(sequence)) return false;

@@ -315,7 +315,11 @@ export interface ExecutorStatus {
   readonly partitions: number;
 }
 
+/** Says that the inbox has new rows. If the message is lost or ignored, the next regular read finds them. */
+export type ReadInbox = { readonly type: 'readInbox' };
+
 export type ToShard =
+  | ReadInbox
   | OpenSession
   | CloseSession
   | Submit

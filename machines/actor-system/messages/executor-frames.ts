@@ -16,10 +16,11 @@ import {
   type TaskFrame,
 } from './executor-messages.ts';
 import type { StoredFeature } from './features.ts';
-import { type Encoded, listOf, mapOf, PLAIN, tupleOf, variantsOf } from './format.ts';
+import { type Encoded, listOf, mapOf, PLAIN, tupleOf, unconverted, variantsOf } from './format.ts';
 import { TOTALS } from './measurements.ts';
 import type { InputOperation } from './operations/input.ts';
 import { OPERATION, operationFormat } from './operations.ts';
+import type { JobLabel } from './queues.ts';
 import { TRACE_CONTEXT } from './trace-context.ts';
 import { DEPLOYED_VERSION, VERSION_HISTORY } from './versions.ts';
 
@@ -29,7 +30,7 @@ import { DEPLOYED_VERSION, VERSION_HISTORY } from './versions.ts';
  * The version of these frames. With partitions, they pass between hosts, so raise it with every change that
  * the other side cannot ignore. A leader then leaves out the executors of other releases.
  */
-export const FRAME_VERSION = 9;
+export const FRAME_VERSION = 10;
 
 const FOR_ACTOR = { activation: PLAIN, sequence: PLAIN } as const;
 const FOR_NO_ACTOR = { unused1: { filler: 0 }, unused2: { filler: 0 } } as const;
@@ -57,6 +58,7 @@ const TASKS = listOf(
       isAcknowledged: PLAIN,
       isRepeat: PLAIN,
       rank: PLAIN,
+      acceptedMs: PLAIN,
     },
     index: { ...FOR_ACTOR, key: PLAIN, snapshot: PLAIN },
     stop: FOR_ACTOR,
@@ -64,7 +66,7 @@ const TASKS = listOf(
     pause: FOR_ACTOR,
     resume: { ...FOR_ACTOR, isCancelQueued: PLAIN },
     receipt: FOR_ACTOR,
-    permit: { ...FOR_ACTOR, ticket: PLAIN, rank: PLAIN },
+    permit: { ...FOR_ACTOR, ticket: PLAIN, rank: PLAIN, hasRate: PLAIN },
     release: { ...FOR_NO_ACTOR, count: PLAIN, partitions: PLAIN },
     exempt: FOR_ACTOR,
     promote: FOR_ACTOR,
@@ -81,7 +83,15 @@ const TASKS = listOf(
 );
 
 const CLAIMS = listOf(
-  tupleOf<Claim>({ ticket: PLAIN, pool: PLAIN, limit: PLAIN, quota: mapOf(), isRepeat: PLAIN }),
+  tupleOf<Claim>({
+    ticket: PLAIN,
+    pool: PLAIN,
+    limit: PLAIN,
+    quota: mapOf(),
+    isRepeat: PLAIN,
+    sinceMs: PLAIN,
+    label: tupleOf<JobLabel>({ name: PLAIN, step: PLAIN, key: PLAIN }),
+  }),
 );
 const STATE = tupleOf<State>({
   snapshot: PLAIN,
@@ -149,7 +159,7 @@ const REPORT_FRAME = tupleOf<ReportFrame>({
       sentMany: { frame: PLAIN },
       waiting: { sequence: PLAIN },
       warning: { code: PLAIN, message: PLAIN },
-      machines: { machines: listOf(MACHINE_SUMMARY) },
+      machines: { machines: listOf(MACHINE_SUMMARY), queues: unconverted() },
       attributeNames: { machine: PLAIN, names: PLAIN },
       earlierVersion: { machine: PLAIN, version: PLAIN },
       totals: { totals: TOTALS },

@@ -7,6 +7,7 @@ import { type Format, listOf, PLAIN, tupleOf } from './format.ts';
 import type { Total } from './measurements.ts';
 import type { InputOperation } from './operations/input.ts';
 import type { MachineOperation, Operation } from './operations.ts';
+import type { JobLabel, QueueList } from './queues.ts';
 import type { Demand } from './quota-messages.ts';
 import type { HolderStatus, Verdict } from './remote-attempts.ts';
 import type { StateText } from './summary.ts';
@@ -58,6 +59,8 @@ export interface Load {
   readonly settled?: readonly StoredResult[] | undefined;
   /** The tickets of the waiting attempts that are known never to have started. */
   readonly unstarted?: readonly string[] | undefined;
+  /** The place of the attempts that have no stored one. */
+  readonly sinceMs?: number | undefined;
   /** The attempts that still run where the actor was before. See `RemoteAttempts`. */
   readonly remote?:
     | readonly { readonly id: string; readonly child: number; readonly attempt: number }[]
@@ -161,6 +164,8 @@ export interface DeliverTask extends WorkTask {
   readonly isAcknowledged?: boolean | undefined;
   /** Whether an earlier activation may have run this step, and the attempts that it starts. */
   readonly isRepeat?: boolean | undefined;
+  /** See `StoredEntry`. */
+  readonly acceptedMs?: number | undefined;
 }
 
 /** The versions of a machine that have run so far. */
@@ -201,8 +206,8 @@ export type Task =
   | (ActorTask & { readonly kind: 'promote' })
   /** Confirms that an {@link EmitBatch} is durable. */
   | (ActorTask & { readonly kind: 'receipt' })
-  /** Grants the permit for the {@link Claim} with this ticket. */
-  | (WorkTask & { readonly kind: 'permit'; readonly ticket: string })
+  /** Grants the permit for the {@link Claim} with this ticket. If a rate counts it, the executor responds with `started`. */
+  | (WorkTask & { readonly kind: 'permit'; readonly ticket: string; readonly hasRate?: boolean | undefined })
   /**
    * Stops the actors of some partitions, out of `count`. Unlike other tasks, it overtakes the queue, whose tasks for
    * these actors are dropped. The executor responds with `released`.
@@ -249,6 +254,9 @@ export interface Claim {
   readonly quota?: Omit<Demand, 'concurrencyMax'> | undefined;
   /** Whether an earlier activation may have run the attempt. */
   readonly isRepeat?: boolean | undefined;
+  /** See `SavedPlace`. */
+  readonly sinceMs: number;
+  readonly label: JobLabel;
 }
 
 /** Returns the ticket for an attempt of the child with this number. */
@@ -421,7 +429,7 @@ export type Report =
   /** The executor is waiting for the journal to become durable up to this sequence number. */
   | { readonly kind: 'waiting'; readonly sequence: number }
   | { readonly kind: 'warning'; readonly code: `SYNOD_${string}`; readonly message: string }
-  | { readonly kind: 'machines'; readonly machines: readonly MachineSummary[] }
+  | { readonly kind: 'machines'; readonly machines: readonly MachineSummary[]; readonly queues?: QueueList }
   /** The `attributes` function of a machine has returned a name for the first time. */
   | { readonly kind: 'attributeNames'; readonly machine: string; readonly names: readonly string[] }
   /** A snapshot has a version that is older than the history of its machine. */

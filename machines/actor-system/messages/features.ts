@@ -17,6 +17,7 @@ export const FEATURES = {
   fairQueues: 12,
   /** Attempts that outlive the move of their shard. An earlier release would repeat them, and free their permits. */
   remoteAttempts: 13,
+  queues: 14,
 } as const;
 
 export type Feature = keyof typeof FEATURES;
@@ -34,19 +35,22 @@ export const STORED_FEATURES = {
   manyEvents: 'has 1,000 events that it has not received',
   call: 'uses `call`',
   cancel: 'is cancelled',
+  queues: 'uses `queue`',
 } as const satisfies Partial<Record<Feature, string>>;
 
 export type StoredFeature = keyof typeof STORED_FEATURES;
 
-/** The highest format that this release reads. */
-export const STORED_LEVEL: number = Math.max(
-  ...Object.keys(STORED_FEATURES).map((feature) => FEATURES[feature as StoredFeature]),
+const STORED_LEVELS: readonly number[] = Object.keys(STORED_FEATURES).map(
+  (feature) => FEATURES[feature as StoredFeature],
 );
+
+/** The highest format that this release reads. */
+export const STORED_LEVEL: number = Math.max(...STORED_LEVELS);
 
 /** Data that uses none of these features needs no higher level than this. */
 export const OPEN_LEVEL: number = 10;
 
 /** Returns whether a format stands for a level of {@link STORED_FEATURES} that this release has. */
 export function isStoredLevel(format: number): boolean {
-  return format > OPEN_LEVEL && format <= STORED_LEVEL;
+  return STORED_LEVELS.includes(format);
 }

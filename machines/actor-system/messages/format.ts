@@ -46,6 +46,12 @@ export function formatOf<Value, Data>(
   return { encode, decode } as unknown as Format<Value>;
 }
 
+/** Returns the format of a value with objects that is sent as it is. */
+export function unconverted<Value>(): Format<Value> {
+  const keep = (value: Value): Value => value;
+  return formatOf(keep, keep);
+}
+
 /** Encodes an object as an array. The array ends with the last field that the object has, even if that is undefined. */
 export function tupleOf<Value>(layout: Layout<NoInfer<Value>>): Format<Value> {
   const positions = Object.entries(layout as Record<string, Conversion>).map(([name, conversion]) => ({

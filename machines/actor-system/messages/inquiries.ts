@@ -1,9 +1,19 @@
 import { type ActorKey, REVISION, type Revision } from './addresses.ts';
 import { type DeadLetterNotice, NOTICE } from './dead-letters.ts';
-import { type Encoded, type Format, listOf, mapOf, PLAIN, variantsOf } from './format.ts';
+import {
+  type Encoded,
+  type Format,
+  formatOf,
+  listOf,
+  mapOf,
+  PLAIN,
+  unconverted,
+  variantsOf,
+} from './format.ts';
 import { STEP, STEPS, type Step } from './history.ts';
 import { tupleWithStatusOf } from './legacy/paused-actors.ts';
 import type { Measurement } from './measurements.ts';
+import type { JobCursor, JobPhase, ListedJob, QueueReport } from './queues.ts';
 import {
   GROUP_LAYOUT,
   type GroupCount,
@@ -67,6 +77,8 @@ export interface PackedDescription {
   readonly mailboxDepth: number;
   /** The tickets of the attempts that are waiting for a permit. */
   readonly waiting?: readonly string[] | undefined;
+  /** The tickets of those that hold one. */
+  readonly running?: readonly string[] | undefined;
   /** Whether each waiting invocation waits for an output, by its address. A shard of an earlier release omits it. */
   readonly waits?: readonly (readonly [address: string, isForOutput: boolean])[];
   readonly caller?: ActorKey;
@@ -88,7 +100,22 @@ export type Inquiry =
   | { readonly kind: 'groups'; readonly filter: SummaryFilter }
   | { readonly kind: 'describe'; readonly actor: ActorKey }
   | { readonly kind: 'history'; readonly actor: ActorKey; readonly from: Revision | undefined }
-  | { readonly kind: 'deadLetters'; readonly from: number | undefined };
+  | { readonly kind: 'deadLetters'; readonly from: number | undefined }
+  | { readonly kind: 'queues' }
+  | JobsInquiry;
+
+export interface JobsInquiry {
+  readonly kind: 'jobs';
+  readonly name: string;
+  readonly phase: JobPhase | undefined;
+  /** The last job of the previous page. */
+  readonly from: JobCursor | undefined;
+  readonly countMax: number;
+}
+
+export function isAboutQueues({ kind }: Inquiry | Measure): boolean {
+  return kind === 'queues' || kind === 'jobs';
+}
 
 export type InquiryKind = Inquiry['kind'];
 
@@ -99,6 +126,9 @@ interface InquiryResults {
   readonly describe: PackedDescription | null;
   readonly history: HistoryPage | null;
   readonly deadLetters: DeadLetterPage;
+  /** The result from an earlier release lacks the list. */
+  readonly queues: { readonly list?: readonly QueueReport[] };
+  readonly jobs: { readonly list?: readonly ListedJob[] };
 }
 
 export type InquiryResult<Kind extends InquiryKind = InquiryKind> = InquiryResults[Kind];
@@ -110,6 +140,8 @@ export interface Inquiries {
   describe(actor: ActorKey): InquiryResult<'describe'>;
   history(actor: ActorKey, from: Revision | undefined): InquiryResult<'history'>;
   deadLetters(from: number | undefined): InquiryResult<'deadLetters'>;
+  /** Undefined for a data folder. */
+  readonly census?: { reports(): QueueReport[]; jobs(inquiry: JobsInquiry): ListedJob[] };
 }
 
 export function resultOfInquiry(inquiry: Inquiry, inquiries: Inquiries): InquiryResult {
@@ -122,6 +154,10 @@ export function resultOfInquiry(inquiry: Inquiry, inquiries: Inquiries): Inquiry
       return inquiries.describe(inquiry.actor);
     case 'history':
       return inquiries.history(inquiry.actor, inquiry.from);
+    case 'queues':
+      return { list: inquiries.census!.reports() };
+    case 'jobs':
+      return { list: inquiries.census!.jobs(inquiry) };
     default:
       return inquiries.deadLetters(inquiry.from);
   }
@@ -159,14 +195,28 @@ const LISTED_ACTOR = tupleWithStatusOf<ListedActor>({
   enteredAt: PLAIN,
 });
 
-export const INQUIRY: Format<Inquiry | Measure> = variantsOf<Inquiry | Measure>({
+const VARIANTS = variantsOf<Inquiry | Measure>({
   list: { filter: mapOf(), from: LIST_CURSOR, countMax: PLAIN },
   groups: { filter: mapOf() },
   describe: { actor: PLAIN },
   history: { actor: PLAIN, from: REVISION },
   deadLetters: { from: PLAIN },
+  queues: {},
+  jobs: { name: PLAIN, phase: PLAIN, from: mapOf(), countMax: PLAIN },
   measure: {},
 });
+
+/** Release 0.2.0 fails on a kind that it does not know, so a later kind follows a request for no dead letters. */
+export const INQUIRY: Format<Inquiry | Measure> = formatOf<Inquiry | Measure, unknown>(
+  (inquiry) => {
+    const data = VARIANTS.encode(inquiry);
+    return isAboutQueues(inquiry) ? ['deadLetters', Number.MAX_SAFE_INTEGER, data] : data;
+  },
+  (data) => {
+    const [kind, , later = data] = data as unknown[];
+    return VARIANTS.decode((kind === 'deadLetters' ? later : data) as Encoded<Inquiry>);
+  },
+);
 
 const RESULTS: { readonly [Kind in InquiryKind]: Format<NonNullable<InquiryResult<Kind>>> } = {
   list: mapOf<ActorPage>({ actors: listOf(LISTED_ACTOR), next: LIST_CURSOR }),
@@ -177,6 +227,8 @@ const RESULTS: { readonly [Kind in InquiryKind]: Format<NonNullable<InquiryResul
   }),
   history: mapOf<HistoryPage>({ steps: STEPS, next: REVISION }),
   deadLetters: mapOf<DeadLetterPage>({ deadLetters: listOf(NOTICE as Format<DeadLetterNotice>) }),
+  queues: unconverted(),
+  jobs: unconverted(),
 };
 
 /** Returns the format of the result for a kind of inquiry. */

@@ -1,10 +1,17 @@
 import { type Format, listOf, mapOf, PLAIN, tupleOf } from './format.ts';
+import type { QueueReport } from './queues.ts';
 import { GROUP_COUNT, type GroupCount } from './summary.ts';
+
+const JOB_BOUNDS_MS = [
+  10, 50, 250, 1000, 5000, 15_000, 60_000, 300_000, 900_000, 3_600_000, 21_600_000,
+] as const;
 
 /** The upper bounds of the buckets of each histogram, in milliseconds. Nodes and clients must agree on them. */
 export const BOUNDS_MS = {
   processing: [0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 1000, 5000],
   lateness: [1, 5, 10, 25, 50, 100, 250, 500, 1000, 5000, 30_000, 300_000, 3_600_000],
+  queueWait: JOB_BOUNDS_MS,
+  queueRun: JOB_BOUNDS_MS,
 } as const;
 
 export type HistogramName = keyof typeof BOUNDS_MS;
@@ -22,7 +29,7 @@ export type TotalName = 'events' | 'failures' | 'deadLetters' | RetryKind | Hist
 /** Values that only grow. */
 export interface Total {
   readonly name: TotalName;
-  /** The name of a machine, or the reason for a dead letter. */
+  /** The name of a machine or a queue, or the reason for a dead letter. */
   readonly label: string;
   /** A counter has one value. A histogram has a count for each bound, an overflow count and the sum. */
   readonly values: readonly number[];
@@ -42,6 +49,7 @@ interface PartitionCount {
 export interface Measurement {
   /** Changes when the shard restarts or moves to another node, which resets its totals. */
   readonly epoch: string;
+  readonly atMs?: number;
   readonly totals: readonly Total[];
   /** Undefined while the index is being built. */
   readonly groups: readonly GroupCount[] | undefined;
@@ -50,6 +58,9 @@ export interface Measurement {
   readonly mailboxDepthMax: number;
   /** The number of attempts that are waiting for a permit. Earlier releases do not report it. */
   readonly attemptsWaiting?: number | undefined;
+  /** Undefined until the shard has found its stored waiters. */
+  readonly queues?: readonly QueueReport[] | undefined;
+  readonly stranded?: readonly (readonly [machine: string, count: number])[];
   /** Set while the shard looks for code that kills its process. */
   readonly isOnProbation?: boolean | undefined;
   /** Set if the members share the actors. */

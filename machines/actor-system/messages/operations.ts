@@ -11,6 +11,7 @@ import { PAUSE } from './operations/pause.ts';
 import { READ } from './operations/read.ts';
 import { RETRY } from './operations/retry.ts';
 import { START, type StartOperation } from './operations/start.ts';
+import { STEER } from './operations/steer.ts';
 import { STOP } from './operations/stop.ts';
 import { SUBSCRIBE, UNSUBSCRIBE } from './operations/subscribe.ts';
 import { UNKNOWN } from './operations/unknown.ts';
@@ -40,6 +41,7 @@ export const DEFINITIONS = {
   cancel: CANCEL_ACTOR,
   stop: STOP,
   erase: ERASE,
+  steer: STEER,
   unknown: UNKNOWN,
 } as const;
 

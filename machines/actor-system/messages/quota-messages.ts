@@ -1,10 +1,4 @@
-/** No period of `perMs` milliseconds has more than `count` starts. */
-export interface Rate {
-  /** The maximum number of attempts that start in one period, including retries. */
-  readonly count: number;
-  /** The length of the period in milliseconds. The window slides, and survives restarts. */
-  readonly perMs: number;
-}
+import type { RankedQueues, Rate } from './queues.ts';
 
 /** The limits under which an attempt may start. */
 export interface Limits {
@@ -17,6 +11,8 @@ export interface Demand extends Limits {
   readonly priority?: number | undefined;
   /** The limits of all keys together, and the name of their semaphore. */
   readonly total?: (Limits & { readonly pool: string }) | undefined;
+  /** Names a declared queue. Its coordinator knows the limits, so the attempt brings none. */
+  readonly queue?: string | undefined;
 }
 
 /** Returns whether attempts need a permit. */
@@ -24,11 +20,12 @@ export function isLimited({
   concurrencyMax,
   rate,
   total,
-}: Limits & { readonly total?: Limits | undefined }): boolean {
-  return concurrencyMax < Number.POSITIVE_INFINITY || (rate ?? total) !== undefined;
+  queue,
+}: Omit<Demand, 'total' | 'priority'> & { readonly total?: Limits | undefined }): boolean {
+  return concurrencyMax < Number.POSITIVE_INFINITY || (rate ?? total ?? queue) !== undefined;
 }
 
-export function hasRate({ rate, total }: Pick<Demand, 'rate' | 'total'>): boolean {
+export function hasRate({ rate, total }: Limits & { readonly total?: Limits | undefined }): boolean {
   return (rate ?? total?.rate) !== undefined;
 }
 
@@ -41,12 +38,18 @@ export type QuotaNote =
       /** The name of the semaphore. */
       readonly pool: string;
       readonly state: 'waiting' | 'granted' | 'started';
-      /** When the attempt began to wait, unless that was just now. */
+      /** The place of the attempt in its queue. Release 0.2.0 omits it for a new attempt. */
       readonly sinceMs?: number | undefined;
+      /** The process in which an attempt of a declared queue runs. */
+      readonly process?: string | undefined;
     })
-  | { readonly kind: 'granted' | 'started' | 'closed'; readonly ticket: number }
-  /** Follows the tickets that the sender had when it learned the epoch of the receiver. */
-  | { readonly kind: 'complete' };
+  | { readonly kind: 'granted'; readonly ticket: number; readonly hasRate?: boolean }
+  | { readonly kind: 'started' | 'closed'; readonly ticket: number }
+  /**
+   * Follows the tickets that the sender had when it learned the epoch of the receiver. It is repeated with the sender's
+   * declarations once those are known, because release 0.2.0 would fail on another kind of note.
+   */
+  | { readonly kind: 'complete'; readonly declared?: RankedQueues | undefined };
 
 /** Carries the notes that the receiver has not acknowledged, and acknowledges those of the receiver. */
 export type QuotaNotes = {

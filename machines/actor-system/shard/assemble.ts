@@ -1,5 +1,6 @@
 import type { ProgramContext } from '../../../actors/core/program.ts';
 import type { NodeWorker } from '../../../actors/core/worker.ts';
+import { Arrivals } from '../../shared/arrivals.ts';
 import { Queue } from '../../shared/queue.ts';
 import type { Writes } from '../data/records.ts';
 import { keyOf } from '../messages/addresses.ts';
@@ -100,7 +101,14 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
   const { journal } = reads;
   const { node, nodes, backend, settings, workers, workerPool: pool, run, random, timeMs, tracer } = options;
   const { partitions = workers.length, supervision, mailboxMax, history, inspection } = settings;
-  const { isDurable, mayHaveUnindexedRuns, fitsKey, snapshot, supports } = backend;
+  const {
+    isDurable,
+    mayHaveUnindexedRuns,
+    fitsKey,
+    snapshot,
+    supports,
+    arrivals = new Arrivals(timeMs),
+  } = backend;
   const nonce = [timeMs(), random.integer(0, 2 ** 31 - 1)]
     .map((part) => Math.floor(part).toString(36))
     .join('');
@@ -133,7 +141,11 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
   const notices = new Notices(journal, transaction, origin, timeMs, backend.startMs);
 
   // state/
-  const entries = new MailboxEntries(journal, mail, { nonce, startMs: backend.startMs ?? timeMs() });
+  const entries = new MailboxEntries(journal, mail, {
+    nonce,
+    arrivals,
+    startMs: backend.startMs ?? timeMs(),
+  });
   for (const caller of mail.callers.splice(0)) replies.expect(caller);
   const rows: ActorRows = new ActorRows(backend.actorTable, transaction, {
     inMemory: (key) => directory.inMemory(key),
@@ -195,7 +207,11 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
 
   // limiter/
   const rankOf = ranking(streams, replies, clock);
-  const limiter = new Limiter({
+  const limiter: Limiter = new Limiter({
+    arrivals,
+    level,
+    rank: () => backend.process?.rank() ?? 0,
+    requestCode: () => deploys.request(),
     rankOf,
     pace,
     node,
@@ -252,6 +268,7 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
       isServing: listener.isServing,
     });
   const activations = new Activations({
+    arrivals,
     rankOf,
     pace,
     remote,
@@ -349,6 +366,7 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
     clock,
   });
   const deploys: Deploys = new Deploys({
+    executors,
     directory,
     loads,
     runner,
@@ -361,10 +379,6 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
     place,
     durability,
   });
-  /** An in-memory shard has no earlier code to compare with. */
-  const introduce = (link: ExecutorLink): void => {
-    if (isDurable) deploys.introduce(link);
-  };
   // With a pool, a balancer shares the actors among the executors of all members. Otherwise each has one partition.
   const balancer =
     pool &&
@@ -375,7 +389,7 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
       pool,
       journal,
       defer,
-      introduce,
+      introduce: (link) => deploys.introduce(link),
       interrupt(lost) {
         for (const { key, lane } of crashes.interrupt(lost)) wakeUps.noteInterrupted(key, lane);
         reindex.interrupt();
@@ -385,9 +399,9 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
       isServing: listener.isServing,
     });
   for (const [number, worker] of pool === undefined ? workers.entries() : []) {
-    const link = executors.connect(worker, run);
+    const link = executors.connect(worker, run, backend.process?.id ?? '');
     executors.route(number, link);
-    introduce(link);
+    deploys.introduce(link);
   }
 
   // delivery/
@@ -464,7 +478,6 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
     records,
     deploys,
     reindex,
-    executors,
     journal,
     memory: isDurable ? undefined : new MemoryLists(directory),
     fitsKey,
@@ -482,6 +495,8 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
     fitsKey,
   });
   const meter = new Meter({
+    stranded,
+    deploys,
     directory,
     entries,
     monitor,
@@ -493,6 +508,9 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
     timeMs,
   });
   const inquiries = new InquiryServer({
+    limiter,
+    inbox: backend.inbox,
+    fitsKey,
     activations,
     answers,
     meter,
@@ -587,6 +605,5 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
     balancer,
     stores,
     outgoing,
-    introduce,
   };
 }

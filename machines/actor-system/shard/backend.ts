@@ -1,5 +1,6 @@
 import type { Journal, JournalKey } from '../../../actors/storage/journal.ts';
 import type { SynodError } from '../../../actors/support/errors.ts';
+import type { Arrivals } from '../../shared/arrivals.ts';
 import type { ActorKey } from '../messages/addresses.ts';
 import type { Feature } from '../messages/features.ts';
 import type { Operation } from '../messages/operations.ts';
@@ -11,6 +12,8 @@ export interface StoredOperation {
   readonly operation: Operation;
   /** When it was written, by the shard's clock. Only the timers that were due before then precede it. */
   readonly writtenMs?: number | undefined;
+  /** The same time by the database's clock, which orders the rows of all shards. */
+  readonly acceptedMs?: number | undefined;
 }
 
 /** Holds operations that do not come through a session. */
@@ -85,6 +88,10 @@ export interface ShardBackend {
    * to the time of this host.
    */
   readonly startMs?: number;
+  /** Orders the operations of all shards. By default, the time of this host does. */
+  readonly arrivals?: Arrivals | undefined;
+  /** Set if the shards run in several processes. Code that has been deployed later has a higher rank. */
+  readonly process?: { readonly id: string; rank(): number };
   /** Returns the number of shards in this process. Defaults to all. */
   readonly countShardsHere?: () => number;
   /** What warnings call a shard. Defaults to `thread`. */

@@ -57,6 +57,7 @@ const WORK = [
   'list',
   'inquire',
   'readEvents',
+  'readInbox',
   'permitDemand',
   'permitGrant',
   'quotaNotes',

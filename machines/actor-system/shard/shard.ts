@@ -288,6 +288,9 @@ export class Shard {
       case 'inquire':
         inquiries.inquire(message);
         return;
+      case 'readInbox':
+        this.#options.backend.inbox?.mark()();
+        return;
       case 'readEvents':
         this.#parts.events.handle(message);
         return;
@@ -398,10 +401,14 @@ export class Shard {
       case 'totals':
         for (const total of report.totals) monitor.totals.add(total);
         return;
-      case 'machines':
+      case 'machines': {
+        const { queues = [] } = report;
         // Only the leader's own machines count as deployed.
-        if (balancer?.noteMachines(link, report.machines) ?? true) deploys.noteMachines(report.machines);
+        if (balancer?.noteMachines(link, report.machines, queues) === false) return;
+        deploys.noteMachines(report.machines);
+        this.#parts.limiter.declare(queues);
         return;
+      }
       case 'attributeNames':
         machines.noteNames(report.machine, report.names);
         return;
@@ -438,12 +445,12 @@ export class Shard {
   }
 
   #handleEnd(end: WorkerEnd, link: ExecutorLink): void {
-    const { crashes, wakeUps, balancer, introduce } = this.#parts;
+    const { crashes, wakeUps, balancer, deploys } = this.#parts;
     if (!this.isServing) {
       this.#noteDrained(link);
       return;
     }
-    if (balancer === undefined) introduce(link);
+    if (balancer === undefined) deploys.introduce(link);
     else balancer.noteEnded(link);
     for (const { key, lane } of crashes.executorEnded(end, link)) wakeUps.noteInterrupted(key, lane);
     this.#parts.reindex.interrupt(end);

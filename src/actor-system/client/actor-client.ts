@@ -253,10 +253,10 @@ export class ActorClient implements Outgoing {
     return replied.finally(() => signal.removeEventListener('abort', abort!));
   }
 
-  /** Writes an operation in a transaction of the application, instead of submitting it. */
+  /** Writes operations in a transaction of the application, instead of submitting them. */
   async writeIn(
     transaction: ApplicationTransaction,
-    operation: Operation,
+    operations: readonly Operation[],
     signal?: AbortSignal,
   ): Promise<void> {
     if (this.#writeInTransaction === undefined)
@@ -264,8 +264,8 @@ export class ActorClient implements Outgoing {
         'SYNOD_UNSUPPORTED',
         'the `transaction` option needs a system on PostgreSQL. Create the system with `postgres`, or omit the option',
       );
-    if (signal?.aborted) throw abortErrorOf(operation);
-    await this.#writeInTransaction(transaction, traced(operation));
+    if (signal?.aborted) throw abortErrorOf(operations[0]!);
+    await this.#writeInTransaction(transaction, operations.map(traced));
   }
 
   /** Returns the reply, or throws its error if the shard has rejected the operation. */

@@ -10,6 +10,7 @@ import type { Codecs } from '../../../machines/actor-system/data/codec/data-code
 import { attributesSignatureOf } from '../../../machines/actor-system/executor/module/attributes.ts';
 import { machinesOf, userCodeOf } from '../../../machines/actor-system/executor/module/machines-module.ts';
 import { type SchemaTable, schemasOf } from '../../../machines/actor-system/executor/module/schemas.ts';
+import type { QueueList } from '../../../machines/actor-system/messages/queues.ts';
 import { BadOptionError } from '../../errors.ts';
 
 const IMPORT_MS_MAX = 15_000;
@@ -28,6 +29,7 @@ export interface MachinesModule {
   readonly provide: AnyProvide | undefined;
   /** The signature of each machine's `attributes` function. Empty if there is none. */
   readonly attributes?: readonly string[];
+  readonly queues?: QueueList;
 }
 
 /**
@@ -48,6 +50,7 @@ export async function loadMachines(module: URL | string): Promise<MachinesModule
     schemas: schemasOf(code),
     provide,
     attributes,
+    queues: code.queues.list,
   };
 }
 

@@ -63,8 +63,11 @@ export interface SqlTransaction {
 /** An open transaction of the application: a database client, or the transaction of an ORM. */
 export type ApplicationTransaction = SqlTransaction | OrmTransaction;
 
-/** Writes an operation so that it takes effect if, and only if, the transaction commits. */
-export type WriteInTransaction = (transaction: ApplicationTransaction, operation: Operation) => Promise<void>;
+/** Writes operations of one kind so that they take effect if, and only if, the transaction commits. */
+export type WriteInTransaction = (
+  transaction: ApplicationTransaction,
+  operations: readonly Operation[],
+) => Promise<void>;
 
 /** Options for `request`. */
 export interface ActorRequestOptions extends WaitOptions {

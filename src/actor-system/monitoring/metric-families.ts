@@ -7,6 +7,7 @@ import {
   type TotalName,
   type Totals,
 } from '../../../machines/actor-system/messages/measurements.ts';
+import type { QueueReport } from '../../../machines/actor-system/messages/queues.ts';
 import { stateValueOf } from '../../../machines/actor-system/messages/summary.ts';
 import { flushesOf, histogramValues } from '../../cluster/metrics/histograms.ts';
 import type { Labels, MetricValue, MetricValues } from '../../cluster/metrics/prometheus.ts';
@@ -16,8 +17,9 @@ import { leafPathsOf } from '../operating/counts.ts';
 export interface Scrape {
   /** Whether every shard has responded. Undefined on a follower that knows a leader. */
   readonly isUp: boolean | undefined;
-  /** Undefined unless every shard has responded, because a partial sum would look like a real decrease. */
+  /** The last measurement of each shard, because a partial sum would look like a real decrease. Undefined if none has responded. */
   readonly shards: readonly Measurement[] | undefined;
+  readonly inboxDepth: number | undefined;
   readonly totals: Totals;
   readonly flushTimes: FlushTimes | undefined;
 }
@@ -52,6 +54,41 @@ export const FAMILIES: readonly MetricFamily[] = [
   gauge('synod_actor_attempts_waiting', 'Number of attempts that are waiting for a permit', ({ shards }) =>
     shards?.reduce((sum, { attemptsWaiting = 0 }) => sum + attemptsWaiting, 0),
   ),
+  {
+    name: 'synod_actors_stranded',
+    help: 'Number of actors whose snapshot does not fit the code',
+    type: 'gauge',
+    valuesOf: ({ shards = [] }) =>
+      byLabel(
+        'machine',
+        shards.flatMap(({ stranded = [] }) => stranded),
+      ),
+  },
+  gauge(
+    'synod_actor_inbox_depth',
+    'Number of rows in the inbox on PostgreSQL that no worker has accepted',
+    ({ inboxDepth }) => inboxDepth,
+  ),
+  queueGauge('synod_queue_waiting', 'Number of jobs that wait for a permit', ({ waiting }) => waiting),
+  queueGauge('synod_queue_running', 'Number of jobs that hold a permit', ({ running }) => running),
+  queueGauge(
+    'synod_queue_paused',
+    '1 if the queue is paused, and this process reports its coordinator',
+    ({ steering }) => Number(steering?.isPaused === true),
+  ),
+  queueGauge(
+    'synod_queue_oldest_wait_seconds',
+    'Time for which the oldest waiting job has waited',
+    ({ oldestMs }, { atMs = 0 }) => Math.max(0, atMs - (oldestMs ?? atMs)) / 1000,
+    Math.max,
+  ),
+  histogram(
+    'synod_queue_wait_seconds',
+    'Time from the arrival of a job until it has its permit',
+    'queueWait',
+    'queue',
+  ),
+  histogram('synod_queue_run_seconds', 'Time for which a job has held its permit', 'queueRun', 'queue'),
   gauge(
     'synod_actor_shards_on_probation',
     'Number of shards that look for code that kills their process',
@@ -100,14 +137,43 @@ function gauge(name: string, help: string, read: (scrape: Scrape) => number | un
   return { name, help, type: 'gauge', valuesOf };
 }
 
+function queueGauge(
+  name: string,
+  help: string,
+  read: (queue: QueueReport, shard: Measurement) => number,
+  combine?: Combine,
+): MetricFamily {
+  const valuesIn = (shard: Measurement): Labelled[] =>
+    (shard.queues ?? []).map((queue) => [queue.name, read(queue, shard)]);
+  return {
+    name,
+    help,
+    type: 'gauge',
+    valuesOf: ({ shards = [] }) => byLabel('queue', shards.flatMap(valuesIn), combine),
+  };
+}
+
+type Labelled = readonly [label: string, value: number];
+type Combine = (one: number, other: number) => number;
+
+function byLabel(
+  labelName: string,
+  values: readonly Labelled[],
+  combine: Combine = (one, other) => one + other,
+): MetricValue[] {
+  const combined = new Map<string, number>();
+  for (const [label, value] of values) combined.set(label, combine(combined.get(label) ?? 0, value));
+  return Array.from(combined, ([label, value]) => ({ labels: { [labelName]: label }, value }));
+}
+
 function counter(name: string, help: string, read: (totals: Totals) => MetricValue[]): MetricFamily {
   return { name, help, type: 'counter', valuesOf: ({ totals }) => read(totals) };
 }
 
-function histogram(name: string, help: string, total: HistogramName): MetricFamily {
+function histogram(name: string, help: string, total: HistogramName, labelName = 'machine'): MetricFamily {
   const valuesOf = ({ totals }: Scrape): MetricValue[] =>
-    [...totals.named(total)].flatMap(([machine, counts]) =>
-      histogramValues(name, BOUNDS_MS[total], counts, { machine }),
+    [...totals.named(total)].flatMap(([label, counts]) =>
+      histogramValues(name, BOUNDS_MS[total], counts, { [labelName]: label }),
     );
   return { name, help, type: 'histogram', valuesOf };
 }
@@ -120,11 +186,12 @@ function countsOf(totals: Totals, name: TotalName, labelName: string, labels: La
 }
 
 function partitionsByNode({ shards = [] }: Scrape): MetricValue[] {
-  const counts = new Map<number, number>();
-  for (const { node, count } of shards.flatMap(({ partitions }) => partitions ?? []))
-    counts.set(node, (counts.get(node) ?? 0) + count);
+  const counts = shards.flatMap(({ partitions = [] }) => partitions);
   // A member's own `node` label names the leader, which reports for all.
-  return Array.from(counts, ([node, value]) => ({ labels: { member: String(node) }, value }));
+  return byLabel(
+    'member',
+    counts.map(({ node, count }) => [String(node), count]),
+  );
 }
 
 /** Counts leaf states instead of state values, because parallel states have too many combinations. */

@@ -13,6 +13,7 @@ export type Measured = Measurement | undefined | null;
 export interface ScraperOptions extends Pick<Monitoring, 'flushTimes' | 'memberState'> {
   readonly machines: readonly string[];
   measure(): Promise<readonly Measured[]>;
+  inboxDepth?(): Promise<number | undefined>;
 }
 
 /**
@@ -24,6 +25,8 @@ export class Scraper {
   readonly #totals = new Totals();
   /** The last totals of each shard. */
   readonly #previous: { readonly epoch: string; readonly totals: Totals }[] = [];
+  /** The last measurement of each shard that this process reports. */
+  #latest: readonly Measured[] = [];
   #pending: Promise<Scrape> | undefined;
 
   constructor(options: ScraperOptions) {
@@ -45,13 +48,21 @@ export class Scraper {
   }
 
   async #scrape(): Promise<Scrape> {
-    const measured = await this.#measure();
+    const [measured, inboxDepth] = await Promise.all([this.#measure(), this.#options.inboxDepth?.()]);
     for (const [shard, measurement] of measured?.entries() ?? [])
       if (measurement) this.#accumulate(shard, measurement);
-    const own = measured?.filter((measurement) => measurement !== null);
-    const shards = own?.every((measurement) => measurement !== undefined) ? own : undefined;
-    const isUp = measured && shards !== undefined;
-    return { isUp, shards, totals: this.#totals, flushTimes: this.#options.flushTimes() };
+    this.#latest = (measured ?? []).map((measurement, shard) => {
+      const last = this.#latest[shard];
+      if (measurement === undefined) return last;
+      // A shard that has just started has yet to count its waiters.
+      return measurement && !measurement.queues && last?.queues
+        ? { ...measurement, queues: last.queues }
+        : measurement;
+    });
+    const isUp = measured && !measured.includes(undefined);
+    const shards =
+      isUp || measured?.some(Boolean) ? this.#latest.flatMap((measurement) => measurement ?? []) : undefined;
+    return { isUp, shards, inboxDepth, totals: this.#totals, flushTimes: this.#options.flushTimes() };
   }
 
   /** Among the members of a cluster, only the leader measures, so that a sum over all members is correct. */

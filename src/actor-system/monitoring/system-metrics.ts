@@ -1,3 +1,4 @@
+import { realClock } from '../../../actors/platform/real-time.ts';
 import {
   checkOption,
   checkOptions,
@@ -55,6 +56,7 @@ export class SystemMetrics {
     this.#scraper = new Scraper({
       machines: actors.machineNames,
       measure: () => this.#measure(),
+      inboxDepth: () => this.#inboxDepth(),
       flushTimes: monitoring.flushTimes,
       memberState: monitoring.memberState,
     });
@@ -100,6 +102,15 @@ export class SystemMetrics {
     return sharing?.problem() === undefined
       ? this.#actors.measure(RESPONSE_MS, sharing?.measures)
       : [undefined];
+  }
+
+  /** Resolves with undefined if the database fails or is slow, which must not hold up the other metrics. */
+  #inboxDepth(): Promise<number | undefined> {
+    return new Promise((resolve) => {
+      const depth = this.#monitoring.sharing?.inboxDepth().catch(() => undefined);
+      if (depth === undefined) return resolve(undefined);
+      void depth.then(resolve).then(realClock.after(RESPONSE_MS, () => resolve(undefined)));
+    });
   }
 
   async #problem(): Promise<string | undefined> {

@@ -10,7 +10,7 @@ export async function cancelActor(
 ): Promise<void> {
   const limits = limitsOf(options, DELETE_OPTIONS);
   if (options?.transaction !== undefined)
-    return client.writeIn(options.transaction, operation, limits.signal);
+    return client.writeIn(options.transaction, [operation], limits.signal);
   const reply = await client.submit(operation, limits);
   if (reply?.kind !== 'ended') client.accepted(operation, reply);
 }

@@ -73,6 +73,7 @@ export function descriptionOf(data: UserData, key: ActorKey, packed: PackedDescr
   const saved = stored?.snapshot as SavedMachine | undefined;
   const isDone = summary.status === 'done';
   const waits: Waits = new Map(packed.waits);
+  const isWaiting = waitersOf(stored, packed);
   const delays = saved && stored!.timers.length > 0 ? namedDelaysOf(saved) : undefined;
   const callees = saved === undefined ? [] : calleesOf(saved).map(namesOf);
   return {
@@ -91,9 +92,8 @@ export function descriptionOf(data: UserData, key: ActorKey, packed: PackedDescr
         ...delays?.get(JSON.stringify([source, event.type])),
         ...(source.length > 0 && { child: source }),
       })),
-    invocations:
-      isDone || saved === undefined ? [] : [...invocationsOf(stored!, packed.waiting ?? [], waits)],
-    ...(saved?.isFunction && functionOf(saved, stored!.version, waits)),
+    invocations: isDone || saved === undefined ? [] : [...invocationsOf(stored!, isWaiting, waits)],
+    ...(saved?.isFunction && functionOf(saved, stored!.version, waits, isWaiting)),
     ...(packed.caller && { caller: namesOf(packed.caller) }),
     ...(callees.length > 0 && { callees }),
     mailboxDepth,
@@ -112,6 +112,26 @@ function calleesOf(root: SavedMachine): ActorKey[] {
 /** Whether each waiting invocation waits for an output, by its address. */
 type Waits = ReadonlyMap<string, boolean>;
 
+/** Returns whether the child with this snapshot needs a permit, and has none. */
+type IsWaiting = (snapshot: object) => boolean;
+
+/** The shard has no request for the place of a paused or stranded actor, and a snapshot of 0.2.0 has no places. */
+function waitersOf(
+  stored: SavedInstance | undefined,
+  { waiting = [], running = [] }: PackedDescription,
+): IsWaiting {
+  const tickets = new Set([...waiting, ...(stored?.places ?? []).map(({ ticket }) => ticket)]);
+  for (const ticket of running) tickets.delete(ticket);
+  if (stored === undefined || tickets.size === 0) return () => false;
+  const numbers = new Map(stored.children?.map(([path, number]) => [JSON.stringify(path), number]));
+  const waiters = new Set<object>();
+  for (const { child, path } of runningChildrenOf(stored.snapshot as SavedMachine)) {
+    const { attempt = 1 } = (child.snapshot as Partial<Attempts>).retry ?? {};
+    if (tickets.has(ticketOf(numbers.get(JSON.stringify(path)) ?? 0, attempt))) waiters.add(child.snapshot);
+  }
+  return (snapshot) => waiters.has(snapshot);
+}
+
 function waitsForOf(snapshot: object, waits: Waits): { waitsFor: AwaitedActor } | undefined {
   const wait = storedWaitOf(snapshot);
   if (wait === undefined) return undefined;
@@ -124,11 +144,16 @@ function functionOf(
   saved: SavedMachine,
   version: string | undefined,
   waits: Waits,
+  isWaiting: IsWaiting,
 ): Pick<ActorDescription, 'steps' | 'version'> {
-  return { steps: stepsOf(saved, waits), ...(version !== undefined && { version }) };
+  return { steps: stepsOf(saved, waits, isWaiting), ...(version !== undefined && { version }) };
 }
 
-function stepsOf({ context, children = {} }: SavedMachine, waits: Waits): StepDescription[] {
+function stepsOf(
+  { context, children = {} }: SavedMachine,
+  waits: Waits,
+  isWaiting: IsWaiting,
+): StepDescription[] {
   return (context as StepsContext).steps.map(
     ({
       child,
@@ -146,8 +171,10 @@ function stepsOf({ context, children = {} }: SavedMachine, waits: Waits): StepDe
       const snapshot = child === undefined ? {} : (children[child]?.snapshot ?? {});
       if (step.kind !== 'step') return { ...step, ...waitsForOf(snapshot, waits) };
       const { retry, interruptions } = snapshot as Partial<Attempts>;
+      const phase = retry?.isBackingOff ? 'backingOff' : isWaiting(snapshot) ? 'waiting' : 'running';
       return {
         attempts: retry?.attempt ?? 1,
+        ...(step.status === 'running' && { phase }),
         ...(interruptions && { interruptions }),
         ...(retry?.lastError && { lastError: retry.lastError }),
         ...step,
@@ -180,11 +207,9 @@ function namedDelaysOf(root: SavedMachine): Map<string, NamedDelay> {
 
 function* invocationsOf(
   stored: SavedInstance,
-  waiting: readonly string[],
+  isWaiting: IsWaiting,
   waits: Waits,
 ): Iterable<InvocationDescription> {
-  const tickets = new Set(waiting);
-  const numbers = new Map(stored.children?.map(([path, number]) => [JSON.stringify(path), number]));
   for (const { key, child, path } of runningChildrenOf(stored.snapshot as SavedMachine)) {
     const { src, snapshot } = child;
     const {
@@ -198,13 +223,11 @@ function* invocationsOf(
       src: typeof src === 'string' ? src : undefined,
       attempt,
       isBackingOff,
-      ...(tickets.has(ticketOf(numbers.get(JSON.stringify(path)) ?? 0, attempt)) && {
-        isWaitingForPermit: true,
-      }),
+      ...(isWaiting(snapshot) && { isWaitingForPermit: true }),
       ...waitsForOf(snapshot, waits),
       lastError,
       ...(snapshot.value !== undefined && { value: snapshot.value as StateValue, context: snapshot.context }),
-      ...(snapshot.isFunction && functionOf(snapshot, snapshot.version, waits)),
+      ...(snapshot.isFunction && functionOf(snapshot, snapshot.version, waits, isWaiting)),
     };
   }
 }

@@ -8,7 +8,7 @@ import type {
   InquiryResult,
   Measured,
 } from '../../../machines/actor-system/messages/inquiries.ts';
-import { INQUIRY, resultFormat } from '../../../machines/actor-system/messages/inquiries.ts';
+import { INQUIRY, isAboutQueues, resultFormat } from '../../../machines/actor-system/messages/inquiries.ts';
 import { isSearch } from '../../../machines/actor-system/messages/summary.ts';
 import type { Gateway } from '../../client/gateway.ts';
 import type { Requests } from '../../client/requests.ts';
@@ -28,6 +28,8 @@ const NAMES: Readonly<Record<InquiryKind, string>> = {
   describe: 'the request to describe an actor',
   history: "the request for an actor's history",
   deadLetters: 'the request for the dead letters',
+  queues: 'the request to describe the queues',
+  jobs: 'the request to list the jobs of a queue',
 };
 
 /** One call asks all shards with the same signal. They share a listener, because Node.js warns about more than ten. */
@@ -75,6 +77,8 @@ export class LiveShard implements InquiredShard {
           timeoutMs,
         );
         if (response === undefined) throw timeout();
+        if (response.result === undefined && isAboutQueues(inquiry) && gateway.clock.now() >= untilMs)
+          throw timeout();
         if (response.result === undefined) continue;
         const result = resultFormat(kind).decode(response.result) as InquiryResult<Asked['kind']>;
         const leftMs = untilMs - gateway.clock.now();

@@ -18,6 +18,7 @@ export async function removeActor(
   options?: DeleteOptions,
 ): Promise<void> {
   const limits = limitsOf(options, DELETE_OPTIONS);
-  if (options?.transaction !== undefined) await client.writeIn(options.transaction, operation, limits.signal);
+  if (options?.transaction !== undefined)
+    await client.writeIn(options.transaction, [operation], limits.signal);
   else client.accepted(operation, await client.submit(operation, limits));
 }

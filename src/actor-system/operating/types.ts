@@ -174,6 +174,11 @@ export interface StepDescription
     > {
   /** The number of the current or last attempt, or of the next one during a back-off. Only for the kind `step`. */
   readonly attempts?: number;
+  /**
+   * Set for the kind `step` while its `status` is `running`: whether it waits for a permit, runs its code, or waits before its
+   * next attempt.
+   */
+  readonly phase?: 'waiting' | 'running' | 'backingOff';
   readonly waitsFor?: AwaitedActor;
 }
 

@@ -180,7 +180,7 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
     const operation =
       key === undefined ? sent : this.#client.withKey(sent, event, key, 'acceptance', options);
     if (options?.transaction !== undefined)
-      await this.#client.writeIn(options.transaction, operation, limits.signal);
+      await this.#client.writeIn(options.transaction, [operation], limits.signal);
     else this.#client.accepted(operation, await this.#client.submit(operation, limits));
   }
 

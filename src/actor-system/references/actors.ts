@@ -21,7 +21,7 @@ import type { CallScope } from '../../cluster/call-scope.ts';
 import { BadOptionError } from '../../errors.ts';
 import { ActorClient, type ActorClientOptions } from '../client/actor-client.ts';
 import { CALL_MS, TRANSACTION_RULE } from '../client/call-limits.ts';
-import type { MachineName, MachineOf, StartOptions } from '../client/types.ts';
+import type { MachineName, MachineOf, StartOptions, WaitOptions } from '../client/types.ts';
 import { ActorReader } from '../operating/actor-reader.ts';
 import { LiveShard } from '../operating/live-shard.ts';
 import { changeAll } from '../operating/pause.ts';
@@ -36,6 +36,10 @@ import type {
   RetryAllOptions,
   RetryCounts,
 } from '../operating/types.ts';
+import { type EnqueueSettings, enqueue } from '../queues/enqueue.ts';
+import { QueueReader } from '../queues/queue-reader.ts';
+import { QueueReference } from '../queues/queue-reference.ts';
+import type { EnqueueOptions, Job, QueueDescription } from '../queues/types.ts';
 import { ActorReference, type ReadStale } from './actor-reference.ts';
 
 const START_OPTIONS = required(
@@ -51,7 +55,7 @@ const START_OPTIONS = required(
 /** A reference to an actor of the machine that `Module` exports as `Name`. */
 export type Reference<Module, Name extends keyof Module> = ActorReference<MachineOf<Module, Name>>;
 
-export interface ActorsOptions extends ActorClientOptions {
+export interface ActorsOptions extends ActorClientOptions, EnqueueSettings {
   readonly calls: CallScope;
   /** Set only in a replicated system. */
   readonly readStale?: ReadStale;
@@ -62,6 +66,7 @@ export class Actors<Module = Record<string, AnyStateMachine>> {
   readonly client: ActorClient;
   readonly reader: ActorReader;
   readonly #options: ActorsOptions;
+  readonly #queues: QueueReader;
   readonly #requests: Requests<Inquired | Counted | Measured>;
   #isClosed = false;
 
@@ -81,6 +86,7 @@ export class Actors<Module = Record<string, AnyStateMachine>> {
           session: connections[index]!.session,
         }),
     );
+    this.#queues = new QueueReader(shards);
     this.reader = new ActorReader({ shards, data, machines, warn: this.client.warn, clock: gateway.clock });
   }
 
@@ -95,10 +101,30 @@ export class Actors<Module = Record<string, AnyStateMachine>> {
       const reference = this.#referenceTo(machine, id);
       const packed = this.client.pack([machine, id], 'input', input);
       const operation: Operation = { kind: 'start', machine, id, data: packed };
-      if (transaction !== undefined) await this.client.writeIn(transaction, operation, signal);
+      if (transaction !== undefined) await this.client.writeIn(transaction, [operation], signal);
       else this.client.accepted(operation, await this.client.submit(operation, { timeoutMs, signal }));
       return reference;
     });
+  }
+
+  enqueue<Name extends MachineName<Module>>(
+    machine: Name,
+    jobs: readonly Job<MachineOf<Module, Name>>[],
+    options?: EnqueueOptions,
+  ): Promise<Reference<Module, Name>[]> {
+    return this.#options.calls.run('the request to enqueue jobs', async () => {
+      this.#checkMachine(machine);
+      const ids = await enqueue(this.client, this.#options, machine, jobs, options);
+      return ids.map((id) => this.#referenceTo(machine, id));
+    });
+  }
+
+  queue(name: string): QueueReference {
+    return new QueueReference(name, this.client, this.#queues);
+  }
+
+  queues(options?: WaitOptions): Promise<QueueDescription[]> {
+    return this.#queues.describeAll(options);
   }
 
   /** Returns a reference to an actor without checking that the actor exists. */
@@ -116,14 +142,7 @@ export class Actors<Module = Record<string, AnyStateMachine>> {
     remedy = '',
   ): Reference<Module, Name> {
     const { machines, readStale } = this.#options;
-    if (typeof machine !== 'string' || !Object.hasOwn(machines, machine)) {
-      const names = Object.keys(machines).join("', '");
-      const hint = Object.hasOwn(machines, 'default')
-        ? ' (a default export has no other name; use a named export)'
-        : '';
-      const problem = `expected the name of an exported machine: '${names}'${hint}; received ${describeValue(machine)}`;
-      throw new BadOptionError('machine', machine, '', `machine: ${problem}${remedy}`);
-    }
+    this.#checkMachine(machine, remedy);
     checkOption(ACTOR_ID, id, 'id');
     return new ActorReference(
       [machine, id],
@@ -132,6 +151,17 @@ export class Actors<Module = Record<string, AnyStateMachine>> {
       this.reader,
       readStale,
     );
+  }
+
+  #checkMachine(machine: string, remedy = ''): void {
+    const { machines } = this.#options;
+    if (typeof machine === 'string' && Object.hasOwn(machines, machine)) return;
+    const names = Object.keys(machines).join("', '");
+    const hint = Object.hasOwn(machines, 'default')
+      ? ' (a default export has no other name; use a named export)'
+      : '';
+    const problem = `expected the name of an exported machine: '${names}'${hint}; received ${describeValue(machine)}`;
+    throw new BadOptionError('machine', machine, '', `machine: ${problem}${remedy}`);
   }
 
   /** Erases an actor, even if its machine is not exported. */

@@ -1,11 +1,12 @@
 import type { Counted } from '../../../machines/actor-system/messages/client-messages.ts';
 import type { NodeGroup } from '../../cluster/node-group.ts';
 import type { ActorClientOptions } from '../client/actor-client.ts';
+import type { EnqueueSettings } from '../queues/enqueue.ts';
 import type { Actors } from '../references/actors.ts';
 import type { ActorBackup, BackUpOptions } from './back-up.ts';
 
 /** The options of a client that do not depend on where the shards run. */
-export type ClientOptions = Omit<ActorClientOptions, 'gateway' | 'name' | 'nodes'>;
+export type ClientOptions = Omit<ActorClientOptions, 'gateway' | 'name' | 'nodes'> & EnqueueSettings;
 
 /**
  * Decides where the journals of a system's shards live, and how a client reaches those shards. Everything else about

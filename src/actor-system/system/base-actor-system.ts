@@ -25,6 +25,8 @@ import type {
   RetryAllOptions,
   RetryCounts,
 } from '../operating/types.ts';
+import type { QueueOperations, QueueReference } from '../queues/queue-reference.ts';
+import type { EnqueueOptions, Job, QueueDescription } from '../queues/types.ts';
 import type { Actors, Reference } from '../references/actors.ts';
 import type { ActorBackup, BackUpOptions, Backups } from './back-up.ts';
 import type { Backend, ClientOptions } from './backend.ts';
@@ -64,7 +66,12 @@ export interface SystemOptions extends ClientOptions, ListenMetricsOptions, Clos
 
 /** The implementation of every actor system. Its subclasses only add the ways to reach their nodes. */
 export abstract class BaseActorSystem<Module, Status>
-  implements ActorOperations<MachineName<Module>, FilterOf<Module>>, ActorMetrics, Backups, AsyncDisposable
+  implements
+    ActorOperations<MachineName<Module>, FilterOf<Module>>,
+    QueueOperations,
+    ActorMetrics,
+    Backups,
+    AsyncDisposable
 {
   readonly #backend: Backend<Status>;
   readonly #actors: Actors<Module>;
@@ -126,6 +133,33 @@ export abstract class BaseActorSystem<Module, Status>
     options: StartOptions<MachineOf<Module, Name>>,
   ): Promise<Reference<Module, Name>> {
     return this.#actors.start(machine, options);
+  }
+
+  /**
+   * Starts an actor for each job, and resolves with their references once the starts are stored. It makes up missing ids, and
+   * skips the ids that exist. On PostgreSQL, it stores all jobs or none, and needs no running worker. Elsewhere, a call that
+   * fails may have started some. Give the jobs ids if you may repeat the call.
+   *
+   * @param jobs Up to 100,000, with up to 64 MiB together.
+   * @throws BadOptionError or InvalidDataError if any job is invalid. None is started then.
+   *
+   * @example
+   * const orders = await system.enqueue('order', [{ input: { item: 'book' } }, { id: 'o-17', input: { item: 'pen' } }]);
+   */
+  enqueue<Name extends MachineName<Module>>(
+    machine: Name,
+    jobs: readonly Job<MachineOf<Module, Name>>[],
+    options?: EnqueueOptions,
+  ): Promise<Reference<Module, Name>[]> {
+    return this.#actors.enqueue(machine, jobs, options);
+  }
+
+  queue(name: string): QueueReference {
+    return this.#actors.queue(name);
+  }
+
+  queues(options?: WaitOptions): Promise<QueueDescription[]> {
+    return this.#actors.queues(options);
   }
 
   /**

@@ -150,7 +150,7 @@ function deadLetters(filter: DeadLetterFilter): Work {
 }
 
 /** Prints a table or JSON lines, and returns the number of items. */
-async function printItems<Item>(
+export async function printItems<Item>(
   { terminal, isJson }: Run,
   heading: readonly string[],
   items: AsyncIterable<Item>,

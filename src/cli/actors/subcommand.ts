@@ -49,7 +49,7 @@ export function addSubcommand<Options>(
     .option('--json', 'print JSON, one line per item', false)
     .helpOption('-h, --help', 'display help for command')
     .exitOverride()
-    .showHelpAfterError(`(run synod actors ${command.name()} --help for usage)`)
+    .showHelpAfterError(`(run synod ${parent.name()} ${command.name()} --help for usage)`)
     .configureOutput({
       writeErr: (text) => terminal.stderr.write(text),
       outputError: (text, write) => write(withoutCredentials(text).split('\n').map(inert).join('\n')),

@@ -14,6 +14,8 @@ export interface Sharing {
   problem(): string | undefined;
   /** Returns whether this process reports the metrics of a shard, so that a sum over all processes is correct. */
   measures(shard: string): boolean;
+  /** Resolves with the number of rows in the inboxes of those shards. */
+  inboxDepth(): Promise<number>;
 }
 
 /** The sources and the consumers of a cluster's metrics in this process. Closes with the cluster. */

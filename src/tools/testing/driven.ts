@@ -1,4 +1,5 @@
 import { types } from 'node:util';
+import { QueueReference } from '../../actor-system/queues/queue-reference.ts';
 import { ActorReference } from '../../actor-system/references/actor-reference.ts';
 import { NodeGroup } from '../../cluster/node-group.ts';
 
@@ -23,8 +24,11 @@ export function driven<Target extends object>(target: Target, caller: Caller, ex
         target,
         name,
       );
+    if (name === 'enqueue' && Array.isArray(value))
+      return value.map((reference) => driven(reference, caller));
     const hasCalls =
-      value instanceof ActorReference || value instanceof NodeGroup || types.isGeneratorObject(value);
+      [ActorReference, QueueReference, NodeGroup].some((kind) => value instanceof kind) ||
+      types.isGeneratorObject(value);
     return hasCalls ? driven(value as object, caller) : value;
   };
   const view: Target = new Proxy(target, {

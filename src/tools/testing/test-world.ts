@@ -8,8 +8,9 @@ import { actorSystemProgram } from '../../../machines/actor-system/backends/loca
 import { replicatedSystem } from '../../../machines/actor-system/backends/replicated.ts';
 import type { Interception } from '../../../machines/actor-system/executor/instance/interception.ts';
 import type { UserCode } from '../../../machines/actor-system/executor/module/machines-module.ts';
-import { actorSettings } from '../../../machines/actor-system/settings.ts';
+import { actorSettings, checkRetention } from '../../../machines/actor-system/settings.ts';
 import type { Transit } from '../../../machines/actor-system/shard/settings.ts';
+import { Arrivals, arrivalMemory } from '../../../machines/shared/arrivals.ts';
 import { LocalBackend } from '../../actor-system/backends/local/local-backend.ts';
 import { openReplicated } from '../../actor-system/backends/replicated/replicated-backend.ts';
 import { settingsInProcess } from '../../actor-system/backends/replicated/start-replicated.ts';
@@ -78,7 +79,9 @@ export class TestWorld {
   #originMs = 0;
   /** Resolves when all requested restarts have finished. */
   #restarted: Promise<unknown> = Promise.resolve();
+  readonly #arrivalMemory = arrivalMemory();
   #clients = 0;
+  #jobs = 0;
   #closeScope: (() => void) | undefined;
   #closing: Promise<void> | undefined;
 
@@ -96,6 +99,7 @@ export class TestWorld {
     this.#options = options;
     this.#interference = interference;
     this.#deployment = new Deployment(versionOf(options));
+    checkRetention(options, Object.keys(this.#deployment.machines));
     const loops = new DelayLoops();
     this.#activity = new Activity((deed) => {
       if (isEffect(deed)) realWork.renew();
@@ -134,7 +138,7 @@ export class TestWorld {
     const nodes = Array.from({ length: replicate?.nodes ?? threads }, (_, node) => String(node));
     this.host = new SimulatedHost({
       nodes,
-      program: programOf(options, nodes),
+      program: programOf(options, nodes, this.#arrivalMemory),
       ...(interference && { sharedOptions: { transit: interference.transit } }),
       seed,
       // Messages and flushes take no time, so that a delay ends exactly when a test expects it to.
@@ -243,6 +247,7 @@ export class TestWorld {
     const options = {
       machines,
       clientId: CLIENT_ID,
+      makeId: () => `00000000-0000-4000-8000-${String(++this.#jobs).padStart(12, '0')}`,
       transit: this.#interference?.calls,
       codecs,
       schemas,
@@ -251,7 +256,11 @@ export class TestWorld {
       onDeadLetter,
       onWarning,
     };
-    if (group instanceof LocalBackend) return ActorSystem.open(group, options);
+    if (group instanceof LocalBackend)
+      return ActorSystem.open(group, {
+        ...options,
+        arrivals: new Arrivals(() => this.now(), this.#arrivalMemory),
+      });
     await group.start();
     const system = await openReplicated(group, options);
     // Elections leave the clock at a fraction of a millisecond.
@@ -339,11 +348,16 @@ export class TestWorld {
   }
 }
 
-function programOf(options: AnyTestOptions, nodes: readonly string[]): ProgramReference {
+function programOf(
+  options: AnyTestOptions,
+  nodes: readonly string[],
+  memory: SharedArrayBuffer,
+): ProgramReference {
   const { threads, replicate } = options;
   // No executor imports the module, so its URL is irrelevant.
   const settings = { machines: '', ...actorSettings(options), resultsWaitMs: 0 };
-  if (replicate === undefined) return actorSystemProgram({ ...settings, isDurable: true });
+  if (replicate === undefined)
+    return actorSystemProgram({ ...settings, isDurable: true, arrivalMemory: memory });
   const applications = [replicatedSystem({ ...settings, threads, partitions: replicate.partitions })];
   return PROTOCOLS[replicate.protocol].program({
     nodes,

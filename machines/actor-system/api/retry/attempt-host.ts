@@ -38,6 +38,9 @@ export interface PermitRequest extends Limits {
   /** Undefined if the limits apply to the logic as a whole. */
   readonly key: string | undefined;
   readonly limitName: string | undefined;
+  readonly queue: string | undefined;
+  /** The name of the step, or the id of the invocation. */
+  readonly step: string;
   readonly start: () => void;
 }
 
@@ -60,8 +63,11 @@ export interface AttemptHost {
   /**
    * Calls `start` once the limits of the actor's logic and key allow it, but never before it has returned. The
    * returned function releases the permit, or withdraws the request.
+   * @throws BadOptionError if the queue is not declared.
    */
   acquire(actor: AnyActorRef, request: PermitRequest): Cancel;
+  /** Notes an attempt that has a `limitName`, but no limits. */
+  noteUnlimited?(request: PermitRequest): void;
   /** Holds an attempt without limits back while its actor is about to move. Returns undefined if it may start now. */
   hold?(start: () => void): Cancel | undefined;
   /** Returns the id of a restored attempt that still runs where its actor was before. */

@@ -13,6 +13,7 @@ import {
   ATTEMPT_STARTED,
   type AttemptHost,
   type AttemptTrace,
+  type PermitRequest,
   type PromiseCreator,
 } from './attempt-host.ts';
 import type { RetryPolicy } from './policy.ts';
@@ -108,6 +109,11 @@ export class Attempt {
       this.#acquire();
       return;
     }
+    try {
+      if (this.#options.policy.limitName) this.#options.host.noteUnlimited?.(this.#request());
+    } catch {
+      // Without a limit, an invalid key has no effect.
+    }
     this.#release = this.#options.host.hold?.(() => this.#run());
     if (this.#release === undefined) this.#run();
   }
@@ -132,32 +138,25 @@ export class Attempt {
   }
 
   #acquire(): void {
-    const { policy, host, scope, input, number: attempt, isRepeat } = this.#options;
-    const { concurrencyMax, rate, limitName } = policy;
-    let key: string | undefined;
-    let priority: number | undefined;
+    const { host, scope } = this.#options;
     try {
-      key = limitKeyOf(policy, input);
-      priority = priorityOf(policy, input);
+      this.#release = host.acquire(scope.self, this.#request());
     } catch (error) {
       // Another attempt would have the same input. The actor stays in memory until the result has been posted.
       this.#controller = new AbortController();
       void Promise.resolve().then(() =>
         this.#post({ kind: 'error', lastError: describeError(error), error }, error),
       );
-      return;
     }
-    this.#release = host.acquire(scope.self, {
-      attempt,
-      key,
-      limitName,
-      concurrencyMax,
-      rate,
-      priority,
-      total: policy.total,
-      isRepeat,
-      start: () => this.#run(),
-    });
+  }
+
+  /** Throws like {@link limitKeyOf}. */
+  #request(): PermitRequest {
+    const { name: step, policy, input, number: attempt, isRepeat } = this.#options;
+    const { concurrencyMax, rate, total, limitName, queue } = policy;
+    const [key, priority] = [limitKeyOf(policy, input), priorityOf(policy, input)];
+    const start = (): void => this.#run();
+    return { step, attempt, queue, limitName, key, priority, concurrencyMax, rate, total, isRepeat, start };
   }
 
   #run(): void {

@@ -3,7 +3,7 @@ import type { Cancel } from '../../../../actors/core/world.ts';
 import { currentDateMs } from '../../../../actors/platform/real-time.ts';
 import { clockOf } from '../../../../actors/xstate/actors.ts';
 import type { AttemptHost, PermitRequest } from './attempt-host.ts';
-import { Quota } from './quota.ts';
+import { Quota, type QuotaLimits } from './quota.ts';
 import { RateWindow } from './rate-window.ts';
 
 interface Ticket extends PermitRequest {
@@ -17,6 +17,9 @@ interface Pool {
   readonly total?: Pool | undefined;
   cancelTimer?: Cancel | undefined;
 }
+
+/** Without a machines module, a declared queue has no limits. */
+const ownLimits = (ticket: Ticket): QuotaLimits => ticket;
 
 /** Runs the attempts of one `withRetry` logic under XState's own `createActor`. */
 export class PlainHost implements AttemptHost {
@@ -60,9 +63,16 @@ export class PlainHost implements AttemptHost {
         if (quota.isEmpty && (window.endMs ?? nowMs) <= nowMs) this.#pools.delete(other);
       this.#sweepSize = 2 * this.#pools.size;
     }
-    this.#total ??= limits && { quota: new Quota(), window: new RateWindow(limits.rate?.perMs ?? 0) };
+    this.#total ??= limits && {
+      quota: new Quota(ownLimits),
+      window: new RateWindow(limits.rate?.perMs ?? 0),
+    };
     const total = limits && this.#total;
-    const pool = { quota: new Quota<Ticket>(total?.quota), window: new RateWindow(rate?.perMs ?? 0), total };
+    const pool = {
+      quota: new Quota(ownLimits, total?.quota),
+      window: new RateWindow(rate?.perMs ?? 0),
+      total,
+    };
     this.#pools.set(key, pool);
     return pool;
   }

@@ -8,12 +8,12 @@ import {
   milliseconds,
   optionsOf,
   type Rule,
-  required,
   text,
-  whole,
   withDefaults,
 } from '../../../../actors/support/options.ts';
-import { isLimited, type Limits, type Rate } from '../../messages/quota-messages.ts';
+import type { Rate } from '../../messages/queues.ts';
+import { isLimited, type Limits } from '../../messages/quota-messages.ts';
+import { LIMIT_RULES, limitsOf, QUEUE_NAME } from './limits.ts';
 
 type BackOffFunction = (error: unknown, attempt: number) => number | undefined;
 
@@ -43,6 +43,11 @@ export interface RetryOptions<Input = unknown> {
    */
   readonly retryIf?: ((error: unknown, attempt: number) => boolean | PromiseLike<boolean>) | undefined;
   /**
+   * Makes each attempt wait in a queue that the machines module declares in its export `queues`. It cannot be combined with
+   * `concurrencyMax`, `rate`, `total` or `limitName`. Under plain XState, it limits nothing.
+   */
+  readonly queue?: string | undefined;
+  /**
    * The maximum number of attempts of this logic, or of each `key`, that run at the same time in the whole actor
    * system. Defaults to `Infinity`.
    */
@@ -61,7 +66,7 @@ export interface RetryOptions<Input = unknown> {
   readonly total?: Pick<RetryOptions, 'concurrencyMax' | 'rate'> | undefined;
   /**
    * Orders the attempts that wait for a permit, lowest first, or returns that number. Defaults to 0. It needs
-   * `concurrencyMax`, `rate` or `total`.
+   * `queue`, `concurrencyMax`, `rate` or `total`.
    */
   readonly priority?: number | ((args: { readonly input: Input }) => number) | undefined;
   /**
@@ -71,7 +76,7 @@ export interface RetryOptions<Input = unknown> {
   readonly limitName?: string | undefined;
 }
 
-type Optional = 'rate' | 'key' | 'priority' | 'limitName';
+type Optional = 'rate' | 'key' | 'priority' | 'limitName' | 'queue';
 
 export type RetryPolicy = Pick<RetryOptions, Optional> & {
   readonly total?: Limits | undefined;
@@ -99,10 +104,7 @@ const CHOSEN_DELAY: Rule = {
   accepts: Number.isFinite,
 };
 
-const LIMIT_RULES = {
-  concurrencyMax: countMax(1),
-  rate: optionsOf<Rate>({ count: required(whole(1)), perMs: required(milliseconds(1)) }),
-};
+const INLINE_OPTIONS = ['concurrencyMax', 'rate', 'total', 'limitName'] as const;
 
 export const RETRY_RULES: Readonly<Record<keyof RetryOptions, Rule>> = {
   attemptsMax: countMax(1),
@@ -121,6 +123,7 @@ export const RETRY_RULES: Readonly<Record<keyof RetryOptions, Rule>> = {
   },
   key: callback,
   limitName: text,
+  queue: QUEUE_NAME,
 };
 
 const RETRY_OPTIONS = optionsOf<RetryOptions>(RETRY_RULES, {
@@ -142,6 +145,13 @@ const RETRY_OPTIONS = optionsOf<RetryOptions>(RETRY_RULES, {
  */
 export function retryPolicy(options: RetryOptions<never> | undefined): RetryPolicy {
   checkOptions(RETRY_OPTIONS, options);
+  const inline = options?.queue && INLINE_OPTIONS.find((name) => options[name] !== undefined);
+  if (inline)
+    throw new BadOptionError(
+      inline,
+      options[inline],
+      'no value, because `queue` is set and the export `queues` has its limits',
+    );
   const policy = {
     ...withDefaults(DEFAULTS, options as Partial<RetryPolicy> | undefined),
     ...backOffOf(options),
@@ -153,7 +163,7 @@ export function retryPolicy(options: RetryOptions<never> | undefined): RetryPoli
       'priority',
       complete.priority,
       '',
-      'priority: has no effect without a limit, because no attempt waits. Add concurrencyMax, rate or total',
+      'priority: has no effect without a limit, because no attempt waits. Add queue, concurrencyMax, rate or total',
     );
   return complete;
 }
@@ -173,11 +183,6 @@ function backOffOf({ backOffMs = 0, backOffMsMax }: RetryOptions<never> = {}): P
       return Math.min(Math.max(0, chosenMs), backOffMsMax ?? Number.MAX_SAFE_INTEGER);
     },
   };
-}
-
-/** Returns plain data, which can be sent to other threads. */
-function limitsOf({ concurrencyMax = Number.POSITIVE_INFINITY, rate }: Partial<Limits>): Limits {
-  return { concurrencyMax, rate: rate && { count: rate.count, perMs: rate.perMs } };
 }
 
 /**

@@ -2,35 +2,54 @@ import { PriorityQueue } from '../../../shared/priority-queue.ts';
 import type { Limits } from '../../messages/quota-messages.ts';
 import type { RateWindow } from './rate-window.ts';
 
-interface Waiter extends Limits {
-  readonly priority?: number | undefined;
-  readonly total?: Limits | undefined;
+interface TotalLimits extends Limits {
+  readonly perProcessMax?: number | undefined;
 }
 
+/** The limits of a key, and of all keys together. */
+export interface QuotaLimits extends Limits {
+  readonly total?: TotalLimits | undefined;
+}
+
+interface Waiter {
+  readonly priority?: number | undefined;
+  /** Orders the tickets of one priority. Equal ones keep the order of their arrival. */
+  readonly sinceMs?: number | undefined;
+  /** Where the attempt is going to run. Set it only if all tickets have the same limits, including a total. */
+  readonly process?: string | undefined;
+}
+
+/** Has no empty queue. */
+type ByProcess<Item> = Map<Waiter['process'], PriorityQueue<Item>>;
+
 /**
- * The attempts of one logic and key, which get their permits by priority, and then in order of arrival. Each attempt brings
- * its own limits, because two versions of the code may run at the same time.
+ * The attempts of one key, which get their permits by priority, and then by their place. Attempts with inline limits can
+ * differ in those, because two versions of the code may run at the same time.
  *
  * With a total, the quota of a key grants nothing itself. While its limits allow its next attempt, it waits for its turn in
- * the quota of the total.
+ * the quota of the total. It does so once for each process, so that a full process blocks no other.
  */
 export class Quota<Ticket extends Waiter> {
+  readonly #limitsOf: (ticket: Ticket) => QuotaLimits;
   readonly #total: Quota<Ticket> | undefined;
-  readonly #waiting = new PriorityQueue<Ticket>();
+  readonly #waiting: ByProcess<Ticket> = new Map();
   readonly #holding = new Set<Ticket>();
   /** The holders that have a rate, and may start at any time. They count against every window until then. */
   readonly #unstarted = new Set<Ticket>();
-  /** Set for a total: the keys whose next attempt waits only for it, and the number of the waiters of all keys. */
-  #keys: PriorityQueue<Quota<Ticket>> | undefined;
+  /** Set for a total: the keys whose next attempt waits only for it, and the number of holders in each process. */
+  #offers: ByProcess<Quota<Ticket>> | undefined;
+  #running: Map<Waiter['process'], number> | undefined;
   #waitersOfKeys = 0;
   /** For a key, its position in the rotation. For a total, the last position. */
   #turn = 0;
   #window: RateWindow | undefined;
 
-  constructor(total?: Quota<Ticket>) {
+  constructor(limitsOf: (ticket: Ticket) => QuotaLimits, total?: Quota<Ticket>) {
+    this.#limitsOf = limitsOf;
     this.#total = total;
     if (total === undefined) return;
-    total.#keys ??= new PriorityQueue();
+    total.#offers ??= new Map();
+    total.#running ??= new Map();
     this.#turn = ++total.#turn;
   }
 
@@ -38,30 +57,39 @@ export class Quota<Ticket extends Waiter> {
     return this.#waiting.size + this.#waitersOfKeys + this.#holding.size === 0;
   }
 
+  /** The next waiter. For a key with waiters in several processes, that of any of them. */
   get first(): Ticket | undefined {
-    return this.#next.#waiting.first;
+    return this.#next()?.ticket;
+  }
+
+  get holders(): number {
+    return this.#holding.size;
   }
 
   get unstarted(): number {
     return this.#unstarted.size;
   }
 
-  /** @param position Orders the tickets of one priority. Pass it for all tickets or for none. */
-  enqueue(ticket: Ticket, position?: number): void {
-    this.#waiting.add(ticket, ticket.priority ?? 0, position);
-    this.#noteWaiters(1);
+  enqueue(ticket: Ticket): void {
+    this.withdraw();
+    add(this.#waiting, ticket, ticket, ticket.sinceMs);
+    if (this.#total !== undefined) this.#total.#waitersOfKeys += 1;
   }
 
   isHeldBy(ticket: Ticket): boolean {
     return this.#holding.has(ticket);
   }
 
-  /** Gives a ticket a permit, whatever its limits. */
-  hold(ticket: Ticket): void {
-    this.#noteWaiters(-Number(this.#waiting.delete(ticket)));
+  /**
+   * Gives a ticket a permit, whatever its limits.
+   * @param hadRate Whether an earlier coordinator has granted the permit under a rate, which this one may not know yet.
+   */
+  hold(ticket: Ticket, hadRate = false): void {
+    this.#dequeue(ticket);
     this.#holding.add(ticket);
-    if (this.#limitsOf(ticket).rate !== undefined) this.#unstarted.add(ticket);
-    this.#total?.hold(ticket);
+    this.#countRunning(ticket, 1);
+    if (hadRate || this.#ownLimitsOf(ticket).rate !== undefined) this.#unstarted.add(ticket);
+    this.#total?.hold(ticket, hadRate);
   }
 
   /** Returns whether the caller must add the start to the window. It must also call this for the total. */
@@ -70,10 +98,16 @@ export class Quota<Ticket extends Waiter> {
   }
 
   remove(ticket: Ticket): void {
-    this.#noteWaiters(-Number(this.#waiting.delete(ticket)));
-    this.#holding.delete(ticket);
+    this.#dequeue(ticket);
+    if (this.#holding.delete(ticket)) this.#countRunning(ticket, -1);
     this.#unstarted.delete(ticket);
     this.#total?.remove(ticket);
+  }
+
+  /** Takes a key out of the rotation until its next {@link grant}, because its waiters, holders or limits change. */
+  withdraw(): void {
+    if (this.#total === undefined) return;
+    for (const process of this.#waiting.keys()) remove<Quota<Ticket>>(this.#total.#offers!, process, this);
   }
 
   /**
@@ -88,56 +122,100 @@ export class Quota<Ticket extends Waiter> {
   ): number | undefined {
     this.#window = window;
     if (this.#total !== undefined) return this.#offer(nowMs);
-    for (let ticket = this.first; ticket !== undefined; ticket = this.first) {
+    for (let next = this.#next(); next !== undefined; next = this.#next()) {
+      const { key, ticket } = next;
       if (!this.#allows(ticket, nowMs)) return this.#dueMsOf(ticket);
-      const next = this.#next;
-      next.hold(ticket);
-      if (next !== this) {
-        next.#turn = ++this.#turn;
-        next.#offer(nowMs);
+      key.hold(ticket);
+      if (key !== this) {
+        key.#turn = ++this.#turn;
+        key.#offer(nowMs);
       }
       granted(ticket);
     }
     return undefined;
   }
 
-  /** The quota whose first waiter is next. */
-  get #next(): Quota<Ticket> {
-    return this.#keys?.first ?? this;
+  #next(): Candidate<Ticket> | undefined {
+    for (const { first } of this.#waiting.values()) return { key: this, ticket: first!, turn: 0 };
+    let best: Candidate<Ticket> | undefined;
+    for (const [process, keys] of this.#offers ?? []) {
+      const key = keys.first!;
+      const ticket = key.#waiting.get(process)!.first!;
+      const { perProcessMax = Number.POSITIVE_INFINITY } = this.#ownLimitsOf(ticket);
+      if ((this.#running!.get(process) ?? 0) >= perProcessMax) continue;
+      const candidate = { key, ticket, turn: key.#turn };
+      if (best === undefined || isBefore(candidate, best)) best = candidate;
+    }
+    return best;
   }
 
-  #limitsOf(ticket: Ticket): Limits {
-    return this.#keys === undefined ? ticket : ticket.total!;
+  #ownLimitsOf(ticket: Ticket): TotalLimits {
+    const limits = this.#limitsOf(ticket);
+    return this.#offers === undefined ? limits : limits.total!;
   }
 
   #allows(ticket: Ticket, nowMs: number): boolean {
-    const { concurrencyMax, rate } = this.#limitsOf(ticket);
+    const { concurrencyMax, rate } = this.#ownLimitsOf(ticket);
     if (this.#holding.size >= concurrencyMax) return false;
     if (rate === undefined) return true;
     const window = this.#window!;
-    window.perMs = rate.perMs;
+    window.use(rate.perMs);
     window.expire(nowMs);
     return window.count + this.#unstarted.size < rate.count;
   }
 
   #dueMsOf(ticket: Ticket): number | undefined {
-    return this.#holding.size >= this.#limitsOf(ticket).concurrencyMax ? undefined : this.#window!.nextMs;
+    return this.#holding.size >= this.#ownLimitsOf(ticket).concurrencyMax ? undefined : this.#window!.nextMs;
   }
 
   /** Makes a key wait for its turn, if its own limits allow its next attempt. */
   #offer(nowMs: number): number | undefined {
-    const [keys, ticket] = [this.#total!.#keys!, this.first];
-    keys.delete(this);
+    const ticket = this.first;
+    this.withdraw();
     if (ticket === undefined) return undefined;
     if (!this.#allows(ticket, nowMs)) return this.#dueMsOf(ticket);
-    keys.add(this, ticket.priority ?? 0, this.#turn);
+    for (const { first } of this.#waiting.values())
+      add<Quota<Ticket>>(this.#total!.#offers!, first!, this, this.#turn);
     return undefined;
   }
 
-  /** Withdraws the offer of a key, whose next attempt or whose holders have changed. */
-  #noteWaiters(change: number): void {
-    if (this.#total === undefined) return;
-    this.#total.#waitersOfKeys += change;
-    this.#total.#keys!.delete(this);
+  #dequeue(ticket: Ticket): void {
+    this.withdraw();
+    if (remove(this.#waiting, ticket.process, ticket) && this.#total !== undefined)
+      this.#total.#waitersOfKeys -= 1;
   }
+
+  #countRunning({ process }: Ticket, change: number): void {
+    const count = (this.#running?.get(process) ?? 0) + change;
+    if (count === 0) this.#running?.delete(process);
+    else this.#running?.set(process, count);
+  }
+}
+
+interface Candidate<Ticket extends Waiter> {
+  readonly key: Quota<Ticket>;
+  readonly ticket: Ticket;
+  readonly turn: number;
+}
+
+function isBefore<Ticket extends Waiter>(a: Candidate<Ticket>, b: Candidate<Ticket>): boolean {
+  const byPriority = (a.ticket.priority ?? 0) - (b.ticket.priority ?? 0);
+  return (byPriority || a.turn - b.turn || a.ticket.sinceMs! - b.ticket.sinceMs!) < 0;
+}
+
+function add<Item>(
+  queues: ByProcess<Item>,
+  { process, priority = 0 }: Waiter,
+  item: Item,
+  position: number | undefined,
+): void {
+  if (!queues.has(process)) queues.set(process, new PriorityQueue());
+  queues.get(process)!.add(item, priority, position);
+}
+
+function remove<Item>(queues: ByProcess<Item>, process: Waiter['process'], item: Item): boolean {
+  const queue = queues.get(process);
+  if (!queue?.delete(item)) return false;
+  if (queue.size === 0) queues.delete(process);
+  return true;
 }

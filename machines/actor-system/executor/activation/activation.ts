@@ -245,8 +245,9 @@ export class Activation extends InstanceServices implements InstanceOptions {
   }
 
   /** Starts the attempt that was waiting for this permit. */
-  grant(ticket: string): void {
-    if (!this.#isPaused) this.#instance?.grant(ticket);
+  grant(ticket: string, hasRate = false): void {
+    if (this.#isPaused || !this.#instance?.attempts?.grant(ticket)) return;
+    if (hasRate) this.host.report({ kind: 'started', activation: this.number, ticket });
   }
 
   startHeldAttempts(): void {
@@ -432,6 +433,7 @@ export class Activation extends InstanceServices implements InstanceOptions {
   #deliver(input: Input, mode: StepMode, isObserved: boolean, trace: TraceContext | undefined): boolean {
     const instance = this.#instance;
     this.#eventType = instance?.eventType(input) ?? '';
+    this.timerMs = 'timer' in input ? instance?.dueMsOf(input.timer) : undefined;
     this.#customActions = instance?.customActions ?? 0;
     if (this.unsavedSteps === undefined) this.#packer.reset(isObserved);
     else this.#packer.join(isObserved);

@@ -9,7 +9,7 @@ import {
 } from '../../api/errors.ts';
 import type { Outgoing } from '../../api/remote-actor.ts';
 import { REPLY_TO } from '../../api/responses.ts';
-import type { FailedAttempt } from '../../api/retry/attempt-host.ts';
+import type { FailedAttempt, PermitRequest } from '../../api/retry/attempt-host.ts';
 import { UncheckedDeployError } from '../../api/steps/errors.ts';
 import type { UserData } from '../../data/user-data.ts';
 import { type ActorKey, type ChildPath, machineOf } from '../../messages/addresses.ts';
@@ -20,6 +20,8 @@ import type { LogicLocator } from '../definitions/logic-locator.ts';
 import type { Instance } from '../instance/instance.ts';
 import type { InstanceFunctions } from '../instance/instance-functions.ts';
 import type { Interception } from '../instance/interception.ts';
+import type { DeclaredQueues } from '../module/declared-queues.ts';
+import { Namesakes } from '../module/namesakes.ts';
 import type { ActivationHost, MachineEntry } from './activation-host.ts';
 
 /** What the instance of an activation may ask of its executor and its shard: settings, permissions and warnings. */
@@ -38,6 +40,9 @@ export class InstanceServices {
   isCancelQueued: boolean;
   /** See `DeliverTask.isRepeat`. Any load may be one. */
   isRepeat = true;
+  /** See `InstanceAttemptsOptions`. */
+  acceptedMs: number | undefined;
+  timerMs: number | undefined;
   readonly unstarted: ReadonlySet<string> | undefined;
   readonly remote: Load['remote'];
   readonly #refusal: Load['refusal'];
@@ -54,6 +59,7 @@ export class InstanceServices {
     this.isCancelQueued = load.isCancelQueued === true;
     this.unstarted = load.unstarted && new Set(load.unstarted);
     this.remote = load.remote;
+    this.acceptedMs = load.sinceMs;
     this.number = number;
     this.key = key;
     this.incarnation = incarnation;
@@ -89,8 +95,13 @@ export class InstanceServices {
     return this.host.versions.nameOf(machine);
   }
 
-  attemptStarted(ticket: string): void {
-    this.host.report({ kind: 'started', activation: this.number, ticket });
+  get queues(): DeclaredQueues {
+    return this.host.code.queues;
+  }
+
+  compareLimits(request: PermitRequest): void {
+    const warning = Namesakes.of(this.queues).compare(request);
+    if (warning !== undefined) this.host.warn(warning);
   }
 
   get holdsAttempts(): boolean {

@@ -46,7 +46,12 @@ export function prepareLoad(
     const resumable = withoutError(stored);
     const skippedTimer = retry?.isSkipping && retry.input?.kind === 'timer' ? retry.input.timer : undefined;
     const reconciled = snapshots.reconcile(
-      { ...resumable, lastChild: Math.max(lastChild, stored.lastChild ?? 0) },
+      // A retry joins the end of its queue.
+      {
+        ...resumable,
+        ...(retry && { places: undefined }),
+        lastChild: Math.max(lastChild, stored.lastChild ?? 0),
+      },
       { beforeAdapting: refuse, skippedTimer },
     );
     if (resumable !== stored && hasInvocations(machine!, reconciled.saved))

@@ -1,6 +1,6 @@
-import { createHash } from 'node:crypto';
 import type { AnyActorRef, EventObject } from 'xstate';
 import type { Alarm, Cancel } from '../../../../actors/core/world.ts';
+import { BadOptionError } from '../../../../actors/support/errors.ts';
 import { logicOf, scheduledEventsOf } from '../../../../actors/xstate/actors.ts';
 import type {
   AttemptHost,
@@ -9,18 +9,28 @@ import type {
   PermitRequest,
   PromiseCreator,
 } from '../../api/retry/attempt-host.ts';
+import { attemptOf } from '../../api/retry/with-retry.ts';
 import { resolveIn, type Scope } from '../../api/scope.ts';
+import type { StepsHost } from '../../api/steps/host.ts';
+import type { SavedPlace } from '../../data/saved-machine.ts';
 import type { ActorKey } from '../../messages/addresses.ts';
 import { machineOf } from '../../messages/addresses.ts';
-import { type Claim, type Load, type State, ticketOf } from '../../messages/executor-messages.ts';
-import { hasRate } from '../../messages/quota-messages.ts';
-import { stepOf } from '../definitions/logic-kinds.ts';
+import {
+  type Claim,
+  childOfTicket,
+  type Load,
+  type State,
+  ticketOf,
+} from '../../messages/executor-messages.ts';
+import { isPendingPromise, stepOf } from '../definitions/logic-kinds.ts';
 import type { LogicLocator } from '../definitions/logic-locator.ts';
+import type { DeclaredQueues } from '../module/declared-queues.ts';
 import { hasEnded, staticPathOf } from './children.ts';
+import { claimOf, placeOf } from './claims.ts';
 import type { Family, Input } from './family.ts';
 import type { Interception } from './interception.ts';
 
-export interface InstanceAttemptsOptions {
+export interface InstanceAttemptsOptions extends Partial<Pick<StepsHost, 'useFeature'>> {
   readonly key: ActorKey;
   readonly logic: LogicLocator;
   readonly alarm: Alarm;
@@ -34,14 +44,14 @@ export interface InstanceAttemptsOptions {
   readonly holdsAttempts?: boolean;
   attemptInterrupted?(): void;
   arrived(input: Input): void;
-  /** Called after an attempt with a rate has started. */
-  attemptStarted?(ticket: string): void;
+  /** When the event of the current step was accepted, and if it is from a timer, when that was due. */
+  readonly acceptedMs?: number | undefined;
+  readonly timerMs?: number | undefined;
+  readonly queues?: DeclaredQueues;
+  compareLimits?(request: PermitRequest): void;
   attemptFailed?(error: unknown, attempt: FailedAttempt): void;
   traceAttempt?(child: AnyActorRef, attempt: number): AttemptTrace;
 }
-
-/** The name of a quota is part of journal keys, so a longer one is replaced by its hash. */
-const QUOTA_NAME_LENGTH_MAX = 128;
 
 interface Request {
   readonly child: AnyActorRef;
@@ -58,11 +68,14 @@ export class InstanceAttempts implements AttemptHost {
   readonly #options: InstanceAttemptsOptions;
   readonly #family: Family;
   readonly #requests = new Map<string, Request>();
+  readonly #places = new Map<string, SavedPlace>();
+  readonly #refuse: (error: unknown) => void;
   /** The ids of the remote attempts by their tickets. */
   readonly #remoteIds: ReadonlyMap<string, string> | undefined;
   #held: Set<() => void> | undefined;
 
-  constructor(options: InstanceAttemptsOptions, family: Family) {
+  constructor(options: InstanceAttemptsOptions, family: Family, refuse: (error: unknown) => void) {
+    this.#refuse = refuse;
     this.#options = options;
     this.#family = family;
     this.#remoteIds =
@@ -125,14 +138,14 @@ export class InstanceAttempts implements AttemptHost {
     return isRestored ? !unstarted?.has(ticketOf(this.#family.numberOf(child), attempt)) : isRepeat;
   }
 
-  /** Starts the attempt with this ticket, unless it was cancelled while the permit was in flight. */
-  grant(ticket: string): void {
+  /** Starts the attempt with this ticket. Returns false if it was cancelled while the permit was in flight. */
+  grant(ticket: string): boolean {
     const request = this.#requests.get(ticket);
-    if (request === undefined) return;
-    const { claim, start } = request;
+    if (request === undefined) return false;
+    const { start } = request;
     request.start = undefined;
     start?.();
-    if (claim.quota !== undefined && hasRate(claim.quota)) this.#options.attemptStarted?.(ticket);
+    return true;
   }
 
   after(owner: AnyActorRef, delayMs: number, run: () => void): Cancel {
@@ -163,24 +176,36 @@ export class InstanceAttempts implements AttemptHost {
   }
 
   acquire(child: AnyActorRef, request: PermitRequest): Cancel {
-    const { attempt, key, limitName, concurrencyMax: limit, rate, priority, isRepeat, start } = request;
+    const { acceptedMs = this.#options.timeMs(), timerMs = acceptedMs } = this.#options;
+    const { attempt, queue, start } = request;
+    const mayClaim = queue === undefined || this.#useQueue(queue);
+    this.#options.compareLimits?.(request);
     const ticket = ticketOf(this.#family.numberOf(child), attempt);
-    const pool = limitName === undefined ? this.#poolOf(child) : `#${limitName}`;
-    const total = request.total && { ...request.total, pool: quotaNameOf(pool) };
-    const quota = { rate, ...(priority !== undefined && { priority }), ...(total && { total }) };
-    // A key belongs to one total, so its name differs from that of the same key without a total.
-    const claim: Claim =
-      (key ?? rate ?? limitName ?? priority ?? total) === undefined
-        ? { ticket, pool, limit, isRepeat }
-        : {
-            ticket,
-            pool: total ? quotaNameOf(pool, 'total', key) : quotaNameOf(pool, key),
-            limit,
-            quota,
-            isRepeat,
-          };
-    this.#requests.set(ticket, { child, claim, start });
-    return () => void this.#requests.delete(ticket);
+    // A retry joins the end, even if its back-off was due earlier.
+    const sinceMs = attempt > 1 ? acceptedMs : timerMs;
+    const place = placeOf(request, this.#places.get(ticket) ?? { ticket, sinceMs });
+    this.#places.set(ticket, place);
+    if (mayClaim)
+      this.#requests.set(ticket, { child, claim: claimOf(request, place, () => this.#poolOf(child)), start });
+    return () => {
+      this.#requests.delete(ticket);
+      this.#places.delete(ticket);
+    };
+  }
+
+  noteUnlimited(request: PermitRequest): void {
+    this.#options.compareLimits?.(request);
+  }
+
+  restorePlaces(places: readonly SavedPlace[]): void {
+    for (const place of places) this.#places.set(place.ticket, place);
+  }
+
+  /** Includes the places of the attempts that have yet to claim theirs again, such as remote ones. */
+  savePlaces(): SavedPlace[] {
+    for (const ticket of this.#places.size > this.#requests.size ? this.#places.keys() : [])
+      if (!this.#requests.has(ticket) && !this.#isPending(ticket)) this.#places.delete(ticket);
+    return [...this.#places.values()];
   }
 
   /**
@@ -196,6 +221,31 @@ export class InstanceAttempts implements AttemptHost {
     });
   }
 
+  #isPending(ticket: string): boolean {
+    const child = this.#family.childNumbered(childOfTicket(ticket));
+    if (child === undefined || hasEnded(child) || isPendingPromise(child)) return false;
+    return ticket === ticketOf(childOfTicket(ticket), attemptOf(child));
+  }
+
+  /** Returns false, and strands the actor, if it must wait for an upgrade. */
+  #useQueue(queue: string): boolean {
+    const { queues } = this.#options;
+    if (queues?.has(queue) === false)
+      throw new BadOptionError(
+        'queue',
+        queue,
+        '',
+        `queue: cannot use '${queue}', because ${queues.problemOf(queue)}`,
+      );
+    try {
+      this.#options.useFeature?.('queues');
+      return true;
+    } catch (error) {
+      this.#refuse(error);
+      return false;
+    }
+  }
+
   /**
    * Returns a name for the child's logic that is the same on every executor: its location in the machines
    * module or, if the module does not reveal it, the position of the child.
@@ -204,9 +254,4 @@ export class InstanceAttempts implements AttemptHost {
     const { key, logic } = this.#options;
     return logic.locationOf(logicOf(child)!).place || ['', machineOf(key), ...staticPathOf(child)].join('/');
   }
-}
-
-function quotaNameOf(...parts: (string | undefined)[]): string {
-  const name = JSON.stringify(parts);
-  return name.length <= QUOTA_NAME_LENGTH_MAX ? name : createHash('sha256').update(name).digest('base64url');
 }

@@ -36,7 +36,9 @@ export class InstanceGate implements EventGate {
   }
 
   get attempts(): InstanceAttempts {
-    this.#attempts ??= new InstanceAttempts(this.#options, this.#family);
+    this.#attempts ??= new InstanceAttempts(this.#options, this.#family, (error) =>
+      this.functions.refuse(error),
+    );
     return this.#attempts;
   }
 

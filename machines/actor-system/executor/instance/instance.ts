@@ -75,6 +75,7 @@ export class Instance {
     this.#saver = new InstanceSaver(options, family);
     this.#gate = new InstanceGate(options, family, this.#saver);
     this.#gate.firedMs = saved?.firedMs;
+    if (saved?.places !== undefined) this.#gate.attempts.restorePlaces(saved.places);
     this.#root = createGated(this.#gate, machine, {
       id: idOf(key),
       ...start,
@@ -303,6 +304,8 @@ export class Instance {
       this.#timers?.save() ?? [],
       this.#timers?.last ?? this.#lastTimer,
     );
+    const places = this.attempts?.savePlaces();
+    if (places?.length) Object.assign(saved, { places });
     const { firedMs } = this.#gate;
     return firedMs === undefined ? saved : Object.assign(saved, { firedMs });
   }
@@ -332,11 +335,6 @@ export class Instance {
 
   get runningClaims(): Claim[] | undefined {
     return this.#gate.attempts.runningClaims;
-  }
-
-  /** Starts the attempt that was waiting for this permit. */
-  grant(ticket: string): void {
-    this.#gate.attempts.grant(ticket);
   }
 
   get #ownTimers(): InstanceTimers {

@@ -6,6 +6,7 @@ import { isMachine } from '../../../../actors/xstate/machines.ts';
 import type { AnyProvide } from '../../api/provide.ts';
 import { CODECS_RULE, type Codecs } from '../../data/codec/data-codec.ts';
 import { describeType } from './config.ts';
+import { DeclaredQueues } from './declared-queues.ts';
 
 /**
  * Converts a stored snapshot for the current version of a machine. Export migrations by machine name as
@@ -40,6 +41,7 @@ export interface UserCode {
   readonly attributes?: unknown;
   /** The export of this name, which may be unrelated. See `schemasOf`. */
   readonly schemas?: unknown;
+  readonly queues: DeclaredQueues;
   /** Supplies implementations for the machines. `provideCode` applies it. */
   readonly provide?: AnyProvide | undefined;
   /** The `services` of the system, which are no export. */
@@ -49,7 +51,7 @@ export interface UserCode {
 }
 
 /**
- * Extracts the machines, migrations, codecs, attributes, schemas and `provide` function from the exports of a module.
+ * Extracts the machines, migrations, codecs, attributes, schemas, queues and `provide` function from the exports of a module.
  * @throws BadOptionError if the codecs, `provide` or `strictDeploys` are invalid.
  */
 export function userCodeOf(exported: ModuleExports): UserCode {
@@ -73,6 +75,7 @@ export function userCodeOf(exported: ModuleExports): UserCode {
     strictDeploys: strictDeploys === true,
     attributes: exported.attributes,
     schemas: exported.schemas,
+    queues: new DeclaredQueues(exported.queues),
     provide: provide as AnyProvide | undefined,
     exported,
   };

@@ -9,10 +9,12 @@ export interface StartOperation extends Addressed {
   /** Set for a `call`. See `ownerOf`. */
   readonly owner?: string | undefined;
   readonly caller?: ActorKey | undefined;
+  /** Keeps the order of a batch that is spread over several shards. See `Arrivals`. */
+  readonly acceptedMs?: number | undefined;
 }
 
 export const START: Definition<StartOperation, 'machine'> = {
-  layout: { ...ADDRESSED, data: PLAIN, ...TRACE_AFTER_4, owner: PLAIN, caller: PLAIN },
+  layout: { ...ADDRESSED, data: PLAIN, ...TRACE_AFTER_4, owner: PLAIN, caller: PLAIN, acceptedMs: PLAIN },
   writes: true,
   role: 'machine',
 };

@@ -1,3 +1,4 @@
+import type { Arrivals } from '../../../shared/arrivals.ts';
 import { FORMAT_4_INCARNATION } from '../../data/legacy/format-4-names.ts';
 import { type Caller, callerPath } from '../../messages/addresses.ts';
 import type { Task } from '../../messages/executor-messages.ts';
@@ -39,6 +40,7 @@ interface ActivationsOptions {
   readonly mailboxMax: number;
   readonly shards: number;
   readonly pace: Pace;
+  readonly arrivals: Arrivals;
 }
 
 /** Loads actors on executors, passes them their mailbox entries, and unloads them. */
@@ -70,7 +72,7 @@ export class Activations {
   activate(actor: ManagedActor): void {
     const { executors, streams, probation, recordingFor } = this.#options;
     const { key, name, activation: previous, processed } = actor;
-    const { incarnation, snapshot, lastChild } = actor.record!;
+    const { incarnation, snapshot, lastChild, dueMs } = actor.record!;
     const activation = executors.nextActivation();
     if (previous !== undefined) this.#byActivation.delete(previous);
     this.#byActivation.set(activation, actor);
@@ -94,6 +96,8 @@ export class Activations {
       senders: sendersIn(actor),
       settled: settledIn(actor),
       unstarted: this.#options.limiter.unstartedTicketsOf(key),
+      // An overdue actor has been waiting since it became due.
+      sinceMs: dueMs && dueMs <= actor.loadMs ? dueMs : this.#options.arrivals.nextMs(),
       ...retryPartsOf(actor),
       previous,
       isObserved,
@@ -208,6 +212,7 @@ export class Activations {
         isObserved: streams.isObserved(name),
         isAcknowledged: (operation.kind === 'send' || operation.kind === 'ask') && entry.caller === undefined,
         isRepeat: entry.wasSent,
+        acceptedMs: entry.acceptedMs,
         rank: this.#options.rankOf(actor),
       };
       entry.wasSent = true;

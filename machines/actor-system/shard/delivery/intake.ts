@@ -89,6 +89,7 @@ export class Intake {
   #crowdedLoads = 0;
   /** Set while {@link acceptStored} runs. */
   #writtenMs: number | undefined;
+  #acceptedMs: number | undefined;
 
   constructor(options: IntakeOptions) {
     this.#options = { ...options, intake: this };
@@ -152,7 +153,7 @@ export class Intake {
     if (!this.#isSupported(operation)) return 'notUpgraded';
     const key = keyOf(operation);
     const needsActor = handler.needs.actor && fitsKey(key);
-    if (needsActor && handler.isPostponable && caller === undefined && this.#postpone(key, operation))
+    if (needsActor && handler.isPostponable && caller === undefined && this.#postpone(key, operation, call))
       return null;
     const actor = needsActor ? directory.find(key) : undefined;
     if (actor !== undefined) {
@@ -168,11 +169,13 @@ export class Intake {
   }
 
   /** Accepts an operation from the inbox or from a backup. One without a time counts from now. */
-  acceptStored({ operation, writtenMs = Number.POSITIVE_INFINITY }: StoredOperation): void {
+  acceptStored({ operation, writtenMs, acceptedMs = writtenMs }: StoredOperation): void {
+    this.#acceptedMs = acceptedMs;
     // The clock that has given the time may be ahead of this one.
-    this.#writtenMs = Math.min(writtenMs, this.#options.clock.timeMs());
+    this.#writtenMs = Math.min(writtenMs ?? Number.POSITIVE_INFINITY, this.#options.clock.timeMs());
     this.accept(operation);
     this.#writtenMs = undefined;
+    this.#acceptedMs = undefined;
   }
 
   /**
@@ -224,19 +227,22 @@ export class Intake {
    * Keeps a burst of starts or events from loading all their actors at once. Their senders cannot be slowed down, because
    * one step may have sent them all. Returns false if the operation must be accepted as usual.
    */
-  #postpone(key: ActorKey, operation: Operation): boolean {
+  #postpone(key: ActorKey, operation: Operation, { source }: Call): boolean {
     const { directory, mailboxes, activations, clock } = this.#options;
     const { loads } = activations;
     if (!(loads.isFull || directory.isFull) || directory.inMemory(key) !== undefined) return false;
     const { kind } = operation;
     if (directory.isBeingStopped(key)) return false;
     // Rows of the inbox are stored work, whereas a caller may be waiting for an actor that sends.
-    const isLive = this.#writtenMs === undefined;
-    if (isLive && !loads.isOverfull && this.#crowdedLoads++ < CROWDED_LOADS_MAX) return false;
-    const exists = directory.has(key);
+    if (source !== 'inbox' && !loads.isOverfull && this.#crowdedLoads++ < CROWDED_LOADS_MAX) return false;
+    const [exists, acceptedMs] = [directory.has(key), this.#acceptedMs];
     if (kind !== 'start' && exists)
-      mailboxes.postpone(operation, { afterTimersMs: this.#afterTimersMs(operation, clock.timeMs()) });
-    if (kind === 'start' && !exists) mailboxes.postpone(operation, { incarnation: this.nextIncarnation() });
+      mailboxes.postpone(operation, {
+        acceptedMs,
+        afterTimersMs: this.#afterTimersMs(operation, clock.timeMs()),
+      });
+    if (kind === 'start' && !exists)
+      mailboxes.postpone(operation, { acceptedMs, incarnation: this.nextIncarnation() });
     return kind === 'start' || exists;
   }
 
@@ -260,6 +266,7 @@ export class Intake {
       caller,
       incarnation,
       afterTimersMs,
+      acceptedMs: this.#acceptedMs ?? (operation.kind === 'start' ? operation.acceptedMs : undefined),
     });
     this.#options.runner.advance(actor);
     return caller === undefined ? null : 'pending';

@@ -4,7 +4,7 @@ import { type ActorKey, idOf } from '../../messages/addresses.ts';
 import type { MachineSummary } from '../../messages/executor-messages.ts';
 import type { Loads } from '../activations/loads.ts';
 import type { Durability } from '../durability.ts';
-import type { ExecutorLink } from '../executors/executors.ts';
+import type { ExecutorLink, Executors } from '../executors/executors.ts';
 import type { Runner } from '../lifecycle/runner.ts';
 import type { Background, Work } from '../state/background.ts';
 import type { Directory } from '../state/directory.ts';
@@ -21,6 +21,7 @@ const COUNTS_PER_TURN = 2000;
 
 interface DeploysOptions {
   readonly directory: Directory;
+  readonly executors: Executors;
   readonly loads: Loads;
   readonly runner: Runner;
   readonly records: ActorRecords;
@@ -46,10 +47,13 @@ export class Deploys {
   #deployed: ReadonlyMap<string, MachineSummary> | undefined;
   #work: Work | undefined;
   #isSettled = true;
+  /** An in-memory shard has no earlier code to compare with, so it asks for the machines only on demand. */
+  #isWanted: boolean;
 
   constructor(options: DeploysOptions) {
     this.#options = options;
     this.#background = options.background;
+    this.#isWanted = options.durability.stores;
   }
 
   get deployed(): ReadonlyMap<string, MachineSummary> | undefined {
@@ -70,7 +74,14 @@ export class Deploys {
    * than the first snapshot of that version.
    */
   introduce(link: ExecutorLink): void {
-    link.tasks.push({ kind: 'describe', histories: this.#options.machines.histories });
+    if (this.#isWanted) link.tasks.push({ kind: 'describe', histories: this.#options.machines.histories });
+  }
+
+  /** Ensures that {@link deployed} becomes known. */
+  request(): void {
+    if (this.#isWanted) return;
+    this.#isWanted = true;
+    for (const link of this.#options.executors.links) this.introduce(link);
   }
 
   noteMachines(summaries: readonly MachineSummary[]): void {

@@ -7,6 +7,7 @@ import type { ExecutorStatus } from '../../messages/client-messages.ts';
 import type { MachineSummary } from '../../messages/executor-messages.ts';
 import type { Encoded, Format } from '../../messages/format.ts';
 import { formatOf, PLAIN, tupleOf } from '../../messages/format.ts';
+import type { QueueList } from '../../messages/queues.ts';
 import type { ShardClock } from '../clock.ts';
 import type { Transaction } from '../storage/transaction.ts';
 import { Drain } from './drain.ts';
@@ -24,7 +25,7 @@ const RESTART_MS_MAX = 5000;
 /** The executor that a partition was last assigned to. */
 export type Owner = Pick<LeasedWorker, 'node' | 'index' | 'epoch'> | undefined;
 
-/** The version and fingerprint of each machine, by name. */
+/** The version and fingerprint of each machine, and the limits of the queues, by export name. */
 type Code = ReadonlyMap<string, string>;
 
 /** An executor on any member. */
@@ -114,10 +115,11 @@ export class Balancer {
   }
 
   /** Handles the description of an executor's machines. Returns whether that executor runs on the leader. */
-  noteMachines(link: ExecutorLink, machines: readonly MachineSummary[]): boolean {
+  noteMachines(link: ExecutorLink, machines: readonly MachineSummary[], queues: QueueList): boolean {
     const member = this.#members.get(link)!;
     member.cancelRestartLimit?.();
-    member.code = new Map(machines.map(({ machine, ...code }) => [machine, JSON.stringify(code)]));
+    const codes = new Map(machines.map(({ machine, ...code }) => [machine, JSON.stringify(code)]));
+    member.code = queues.length === 0 ? codes : codes.set('queues', JSON.stringify(queues));
     if (member.worker.isLocal) this.#leaderCode = member.code;
     if (this.#differences(member)?.length !== 0) this.#takeBack(member);
     link.isPaused = false;
@@ -198,7 +200,7 @@ export class Balancer {
   }
 
   #add(worker: LeasedWorker): void {
-    const link = this.#options.executors.connect(worker, worker.epoch);
+    const link = this.#options.executors.connect(worker, worker.epoch, worker.node);
     const isDrained = !this.#options.isServing();
     this.#members.set(link, {
       worker,

@@ -13,6 +13,8 @@ export interface ExecutorLink {
   readonly worker: Pick<NodeWorker, 'post' | 'listen'>;
   /** Fences off the executor's earlier work. See {@link TaskFrame}. */
   readonly epoch: number;
+  /** Identifies the process of the executor among those of the system. */
+  readonly process: string;
   tasks: Task[];
   /** The highest sequence number that the executor has waited for, and the last durable one that it has received. */
   awaited: number;
@@ -58,8 +60,8 @@ export class Executors {
   readonly run: number;
   /** Set once the shard's own host is closing, which holds all executors. See `Shard.quiesce` and `Shard.drain`. */
   closing: 'quiescing' | 'draining' | undefined;
-  /** Increases whenever {@link isHeld} may have changed. */
-  holdChanges = 0;
+  /** Increases whenever {@link isHeld} or the link of a partition may have changed. */
+  routeChanges = 0;
   readonly #listener: ExecutorsListener;
   readonly #defer: Defer;
   readonly #level: DataLevel;
@@ -89,8 +91,16 @@ export class Executors {
     return this.#durable;
   }
 
-  connect(worker: ExecutorLink['worker'], epoch: number): ExecutorLink {
-    const link: ExecutorLink = { worker, epoch, tasks: [], awaited: 0, notified: 0, isPaused: false };
+  connect(worker: ExecutorLink['worker'], epoch: number, process: string): ExecutorLink {
+    const link: ExecutorLink = {
+      worker,
+      epoch,
+      process,
+      tasks: [],
+      awaited: 0,
+      notified: 0,
+      isPaused: false,
+    };
     worker.listen({
       receive: (frame) => {
         const { epoch: frameEpoch, reports } = unpackReports(frame);
@@ -119,14 +129,12 @@ export class Executors {
   hold(link: ExecutorLink): void {
     link.isHeld = true;
     link.tasks.push({ kind: 'hold' });
-    this.holdChanges += 1;
+    this.routeChanges += 1;
   }
 
   /** Returns whether an actor must start no further attempt. */
   isHeld(key: ActorKey): boolean {
-    return (
-      this.holdChanges > 0 && (this.closing !== undefined || this.partitionOf(key).link?.isHeld === true)
-    );
+    return this.closing !== undefined || this.partitionOf(key).link?.isHeld === true;
   }
 
   partitionOf(key: ActorKey): Partition {
@@ -136,7 +144,7 @@ export class Executors {
   /** Directs the tasks of a partition to an executor, starting with the held ones, or holds them from now on. */
   route(number: number, link: ExecutorLink | undefined): void {
     const partition = this.partitions[number]!;
-    if (partition.link?.isHeld || link?.isHeld) this.holdChanges += 1;
+    this.routeChanges += 1;
     partition.link = link;
     if (link !== undefined) for (const task of partition.held.splice(0)) link.tasks.push(task);
   }

@@ -1,4 +1,5 @@
 import { addressOf } from '../../../../actors/core/address.ts';
+import { PriorityQueue } from '../../../shared/priority-queue.ts';
 import { Queue } from '../../../shared/queue.ts';
 import { put, readValue, TABLES } from '../../data/records.ts';
 import { type PermitDemand, type PermitGrant, SHARD } from '../../messages/client-messages.ts';
@@ -10,8 +11,7 @@ import { coordinatorOf, RESEND_MS, throttle } from './protocol.ts';
 interface Semaphore {
   readonly name: string;
   limit: number;
-  /** In order of arrival. */
-  readonly waiters: Set<PermitRequest>;
+  readonly waiters: PriorityQueue<PermitRequest>;
   held: number;
   /** The latest known epoch of the coordinator. */
   homeEpoch: number;
@@ -48,7 +48,7 @@ export class CountingClient implements PermitClient {
   acquire(request: PermitRequest): void {
     const semaphore = this.#semaphoreNamed(request.semaphore);
     semaphore.limit = request.limits.concurrencyMax;
-    semaphore.waiters.add(request);
+    semaphore.waiters.add(request, 0, request.sinceMs);
     this.#changed.add(semaphore);
   }
 
@@ -85,8 +85,8 @@ export class CountingClient implements PermitClient {
     if (homeEpoch > semaphore.homeEpoch) Object.assign(semaphore, { homeEpoch, received: 0 });
     this.#changed.add(semaphore);
     if (epoch !== this.#epoch) return;
-    for (const request of semaphore.waiters) {
-      if (semaphore.received >= grant.granted) break;
+    while (semaphore.waiters.size > 0 && semaphore.received < grant.granted) {
+      const request = semaphore.waiters.first!;
       semaphore.waiters.delete(request);
       semaphore.received += 1;
       semaphore.held += 1;
@@ -119,7 +119,14 @@ export class CountingClient implements PermitClient {
 
   #semaphoreNamed(name: string): Semaphore {
     if (!this.#semaphores.has(name))
-      this.#semaphores.set(name, { name, limit: 0, waiters: new Set(), held: 0, homeEpoch: 0, received: 0 });
+      this.#semaphores.set(name, {
+        name,
+        limit: 0,
+        waiters: new PriorityQueue(),
+        held: 0,
+        homeEpoch: 0,
+        received: 0,
+      });
     return this.#semaphores.get(name)!;
   }
 

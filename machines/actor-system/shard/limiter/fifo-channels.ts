@@ -58,6 +58,10 @@ export class FifoChannels {
     if (previous !== undefined) this.connectAll();
   }
 
+  get peers(): Iterable<string> {
+    return this.#channels.keys();
+  }
+
   connectAll(): void {
     for (const node of this.#options.nodes) if (node !== this.#options.node) this.#channelTo(node);
   }

@@ -1,4 +1,5 @@
 import { UpgradePendingError } from '../../api/errors.ts';
+import { poolOfQueue, type RankedQueues } from '../../messages/queues.ts';
 import { hasRate, type QuotaNote, type QuotaNotes } from '../../messages/quota-messages.ts';
 import { FifoChannels } from './fifo-channels.ts';
 import { FifoCoordinator } from './fifo-coordinator.ts';
@@ -10,6 +11,7 @@ import {
   RESEND_MS,
   throttle,
 } from './protocol.ts';
+import type { QueueRecords } from './queue-records.ts';
 import type { RateRecords } from './rate-records.ts';
 
 /** A request, with the number and the state by which its coordinator knows it. */
@@ -17,6 +19,7 @@ interface Ticket {
   readonly number: number;
   readonly request: PermitRequest;
   readonly coordinator: string;
+  /** Only a permit that a rate counts is `granted` before it is `started`. */
   state: 'waiting' | 'granted' | 'started';
 }
 
@@ -25,6 +28,7 @@ export class FifoClient implements PermitClient {
   readonly #options: ProtocolOptions;
   readonly #channels: FifoChannels;
   readonly #coordinator: FifoCoordinator;
+  readonly #queues: QueueRecords;
   /** In order of arrival. */
   readonly #byNumber = new Map<number, Ticket>();
   readonly #byRequest = new Map<PermitRequest, Ticket>();
@@ -40,7 +44,8 @@ export class FifoClient implements PermitClient {
   hasAllWaiters = false;
   #lastTicket = 0;
 
-  constructor(options: ProtocolOptions, rates: RateRecords) {
+  constructor(options: ProtocolOptions, rates: RateRecords, queues: QueueRecords) {
+    this.#queues = queues;
     this.#options = options;
     this.#scheduleTurn = throttle(options.clock, RESEND_MS, () => {});
     this.#channels = new FifoChannels(options, {
@@ -49,7 +54,12 @@ export class FifoClient implements PermitClient {
       isBusy: () => this.#byNumber.size > 0 || !this.#coordinator.isEmpty,
     });
     const others = options.nodes.filter((node) => node !== options.node);
-    this.#coordinator = new FifoCoordinator(options, rates, this.#channels.mayHaveRestarted ? others : []);
+    this.#coordinator = new FifoCoordinator(
+      options,
+      rates,
+      queues,
+      this.#channels.mayHaveRestarted ? others : [],
+    );
   }
 
   /** Whether anything waits for {@link hasAllWaiters}. */
@@ -57,22 +67,36 @@ export class FifoClient implements PermitClient {
     return this.#byNumber.size + this.#incomplete.size > 0 || !this.#coordinator.isEmpty;
   }
 
+  permitsOf(queue: string): number {
+    return this.#coordinator.permitsOf(queue);
+  }
+
+  /** Sends the declarations of this shard to their coordinators, and to all shards that may still have earlier ones. */
+  announceQueues(): void {
+    const { node: self, nodes } = this.#options;
+    for (const node of this.#channels.peers) this.#incomplete.add(node);
+    for (const [name] of this.#queues.own!.queues)
+      this.#incomplete.add(coordinatorOf(poolOfQueue(name), nodes));
+    this.#incomplete.delete(self);
+  }
+
   acquire(request: PermitRequest): void {
-    const { total, priority } = request.limits;
-    const coordinator = coordinatorOf(total?.pool ?? request.semaphore, this.#options.nodes);
+    const { total, priority, queue } = request.limits;
+    const pool = queue === undefined ? (total?.pool ?? request.semaphore) : poolOfQueue(queue);
+    const coordinator = coordinatorOf(pool, this.#options.nodes);
     const state = request.state === 'sent' ? 'started' : 'waiting';
     const ticket: Ticket = { number: ++this.#lastTicket, request, coordinator, state };
     this.#byNumber.set(ticket.number, ticket);
     this.#byRequest.set(request, ticket);
-    const isNew = (total ?? priority) !== undefined;
+    const isNew = queue === undefined && (total ?? priority) !== undefined;
     if (isNew && (this.#withheld.size > 0 || !this.#options.supports('fairQueues')))
       this.#withheld.add(ticket);
-    else this.#announce(ticket, request.isResumed);
+    else this.#announce(ticket);
   }
 
   noteStarted(request: PermitRequest): void {
     const ticket = this.#byRequest.get(request)!;
-    if (ticket.state !== 'granted' || !hasRate(request.limits)) return;
+    if (ticket.state !== 'granted') return;
     ticket.state = 'started';
     this.#send(ticket.coordinator, { kind: 'started', ticket: ticket.number });
   }
@@ -94,15 +118,16 @@ export class FifoClient implements PermitClient {
   advance(granted: (request: PermitRequest) => void): void {
     const { node: self, origin, transaction } = this.#options;
     const isComplete = this.#announceWithheld() && this.hasAllWaiters;
-    for (const node of isComplete ? this.#incomplete : []) this.#channels.push(node, { kind: 'complete' });
+    for (const node of isComplete ? this.#incomplete : [])
+      this.#channels.push(node, { kind: 'complete', declared: this.#declaredFor(node) });
     if (isComplete) this.#incomplete.clear();
     do {
       if (isComplete)
-        this.#coordinator.grant((ticket) => {
-          const { node, number } = ticket;
-          const send = (): void => this.#send(node, { kind: 'granted', ticket: number });
+        this.#coordinator.grant(({ node, number }, isCounted) => {
+          const send = (): void =>
+            this.#send(node, { kind: 'granted', ticket: number, ...(isCounted && { hasRate: true }) });
           // Like a message to another shard, the permit must wait until the rate has counted it on disk.
-          if (node === self && origin === 0 && hasRate(ticket)) transaction.afterDurable(send);
+          if (node === self && origin === 0 && isCounted) transaction.afterDurable(send);
           else send();
         });
       for (const ticket of this.#granted) {
@@ -114,12 +139,18 @@ export class FifoClient implements PermitClient {
     this.#channels.flush(!this.hasAllWaiters);
   }
 
+  #declaredFor(node: string): RankedQueues | undefined {
+    const { own } = this.#queues;
+    const isThere = (name: string): boolean => coordinatorOf(poolOfQueue(name), this.#options.nodes) === node;
+    return own && { rank: own.rank, queues: own.queues.filter(([name]) => isThere(name)) };
+  }
+
   /** Returns false while it is unknown which releases are running. */
   #announceWithheld(): boolean {
     if (this.#withheld.size === 0) return true;
     const isSupported = this.#options.supports('fairQueues');
     if (isSupported) {
-      for (const ticket of this.#withheld) this.#announce(ticket, true);
+      for (const ticket of this.#withheld) this.#announce(ticket);
       this.#withheld.clear();
       return true;
     }
@@ -131,15 +162,16 @@ export class FifoClient implements PermitClient {
     return true;
   }
 
-  #announce({ number, request, coordinator, state }: Ticket, isLate: boolean): void {
-    const { semaphore: pool, limits, sinceMs } = request;
+  #announce({ number, request, coordinator, state }: Ticket): void {
+    const { semaphore: pool, limits, sinceMs, process } = request;
     this.#send(coordinator, {
       kind: 'opened',
       ticket: number,
       pool,
       state,
       ...limits,
-      ...(isLate && { sinceMs }),
+      sinceMs,
+      ...(process !== undefined && { process }),
     });
   }
 
@@ -152,7 +184,8 @@ export class FifoClient implements PermitClient {
     if (note.kind === 'granted') {
       const ticket = this.#byNumber.get(note.ticket);
       if (ticket === undefined) return;
-      ticket.state = 'granted';
+      ticket.request.hasRate = note.hasRate ?? hasRate(ticket.request.limits);
+      ticket.state = ticket.request.hasRate ? 'granted' : 'started';
       this.#granted.add(ticket);
       return;
     }
@@ -163,7 +196,7 @@ export class FifoClient implements PermitClient {
   #connected(node: string): void {
     this.#coordinator.forget(node);
     for (const ticket of this.#byNumber.values())
-      if (ticket.coordinator === node && !this.#withheld.has(ticket)) this.#announce(ticket, true);
+      if (ticket.coordinator === node && !this.#withheld.has(ticket)) this.#announce(ticket);
     this.#incomplete.add(node);
   }
 }

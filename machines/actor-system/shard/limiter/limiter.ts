@@ -5,15 +5,26 @@ import type { Writes } from '../../data/records.ts';
 import { type ActorKey, uniqueName } from '../../messages/addresses.ts';
 import type { PermitDemand, PermitGrant } from '../../messages/client-messages.ts';
 import { type Claim, childOfTicket, NO_ENTRY } from '../../messages/executor-messages.ts';
+import type { PackedDescription } from '../../messages/inquiries.ts';
+import { labelOfSemaphore } from '../../messages/legacy/semaphore-names.ts';
+import type { QueueList, RankedQueues } from '../../messages/queues.ts';
 import type { Demand, QuotaNotes } from '../../messages/quota-messages.ts';
 import type { Executors } from '../executors/executors.ts';
 import type { RankOf } from '../executors/ranks.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
+import { Census } from './census.ts';
 import { CountingClient } from './counting-client.ts';
 import { FifoClient } from './fifo-client.ts';
-import { ARRIVAL_MS, arrivalAfter, type PermitRequest, type ProtocolOptions } from './protocol.ts';
+import type { PermitClient, PermitRequest, ProtocolOptions } from './protocol.ts';
+import { QueueRecords, type QueueRecordsOptions } from './queue-records.ts';
 import { RateRecords } from './rate-records.ts';
-import { encodeWaiter, type StoredWaiter, StoredWaiters, termsOf } from './stored-waiters.ts';
+import {
+  encodeWaiter,
+  type StoredRequest,
+  type StoredWaiter,
+  StoredWaiters,
+  termsOf,
+} from './stored-waiters.ts';
 
 /** What is stored with the due time of a waiting actor must not grow with the number of its claims. */
 const STORED_CLAIMS_MAX = 4;
@@ -29,7 +40,10 @@ interface Claimant {
 }
 
 /** The permit of a remote attempt, as it is stored. */
-export type HeldPermit = Pick<PermitRequest, 'semaphore' | 'limits' | 'sinceMs'>;
+export type HeldPermit = Pick<
+  PermitRequest,
+  'semaphore' | 'limits' | 'sinceMs' | 'label' | 'process' | 'grantedMs'
+>;
 
 /** How the limiter reaches the actors that are not loaded. */
 export interface EvictedActors {
@@ -40,13 +54,13 @@ export interface EvictedActors {
   isInMemory(key: ActorKey): boolean;
 }
 
-interface LimiterOptions extends Omit<ProtocolOptions, 'persist'> {
+interface LimiterOptions extends Omit<ProtocolOptions, 'persist'>, QueueRecordsOptions {
   readonly executors: Executors;
   readonly rankOf: RankOf;
 }
 
 /**
- * Enforces `concurrencyMax`, `rate`, `total` and `priority` of `withRetry`. Each logic and key has one semaphore for the whole system,
+ * Enforces declared queues and inline limits. Each of their keys has one semaphore for the whole system,
  * and an attempt runs only while it holds one of its permits. Messages and records call a semaphore a pool or a quota.
  *
  * Executors report the attempts that need a permit as claims. This class turns each claim into a request to the
@@ -65,6 +79,8 @@ interface LimiterOptions extends Omit<ProtocolOptions, 'persist'> {
  * runs. A protocol stores its epoch on first use, so a system without limits stores nothing.
  */
 export class Limiter {
+  readonly queues: QueueRecords;
+  readonly census: Census;
   readonly #options: LimiterOptions;
   readonly #counting: CountingClient;
   readonly #fifo: FifoClient;
@@ -73,10 +89,11 @@ export class Limiter {
   readonly #writes: JournalWrite[] = [];
   readonly #claimants = new Map<string, Claimant>();
   /** The permits of remote attempts, by actor and ticket. */
-  readonly #adopted = new Map<string, Map<string, HeldPermit>>();
-  #holdChanges = 0;
-  #hasStoredWaiters = false;
-  #arrivalMs = 0;
+  readonly #adopted = new Map<string, Map<string, PermitRequest>>();
+  #routeChanges = 0;
+  #needsStoredWaiters = false;
+  /** The declarations against which the waiters have been checked. */
+  #checked: RankedQueues | undefined;
 
   constructor(options: LimiterOptions) {
     this.#options = options;
@@ -84,10 +101,17 @@ export class Limiter {
       this.#writes.push(write);
       options.transaction.require();
     };
-    const shared: ProtocolOptions = { ...options, persist };
+    const shared = { ...options, persist };
     this.#rates = new RateRecords(shared);
     this.#counting = new CountingClient(shared);
-    this.#fifo = new FifoClient(shared, this.#rates);
+    this.queues = new QueueRecords(shared);
+    this.#fifo = new FifoClient(shared, this.#rates, this.queues);
+    this.census = new Census({
+      ...options,
+      queues: this.queues,
+      requests: () => this.#requests(),
+      permitsOf: (queue) => this.#fifo.permitsOf(queue),
+    });
     this.#stored = new StoredWaiters(shared);
     this.#fifo.hasAllWaiters = options.origin !== 0;
   }
@@ -95,6 +119,20 @@ export class Limiter {
   receive(node: string, message: PermitDemand | PermitGrant | QuotaNotes): void {
     if (message.type === 'quotaNotes') this.#fifo.receive(node, message);
     else this.#counting.receive(node, message);
+  }
+
+  /** Notes the queues that an executor of this shard has described. */
+  declare(queues: QueueList): void {
+    this.#needsStoredWaiters ||= queues.length > 0;
+    this.queues.noteOwn(queues);
+    this.#fifo.announceQueues();
+  }
+
+  /** Returns whether the {@link census} is complete. If not, a turn follows in which to ask again. */
+  isCounted(): boolean {
+    const { hasAllWaiters } = this.#fifo;
+    this.#needsStoredWaiters = true;
+    return this.queues.isReady() && hasAllWaiters;
   }
 
   collect(writes: Writes): void {
@@ -112,17 +150,16 @@ export class Limiter {
     return this.#claimants.size;
   }
 
-  /** The number of attempts that are waiting for a permit. */
-  get waitingCount(): number {
-    let count = 0;
-    for (const { requests } of this.#claimants.values()) count += requests.filter(isWaiting).length;
-    return count;
-  }
-
-  /** Returns the tickets of an actor's attempts that are waiting for a permit, or undefined if it has no claims. */
-  waitingTicketsOf(key: ActorKey): string[] | undefined {
-    const claimant = this.#claimants.get(uniqueName(key));
-    return claimant?.requests.filter(isWaiting).map(({ ticket }) => ticket);
+  /** Returns the tickets of an actor's attempts that are waiting for a permit, and of those that have had one. */
+  ticketsOf(key: ActorKey): Pick<PackedDescription, 'waiting' | 'running'> {
+    const name = uniqueName(key);
+    const requests = [
+      ...(this.#claimants.get(name)?.requests ?? []),
+      ...(this.#adopted.get(name)?.values() ?? []),
+    ];
+    const ticketsIf = (waits: boolean): string[] =>
+      requests.filter((request) => isWaiting(request) === waits).map(({ ticket }) => ticket);
+    return requests.length === 0 ? {} : { waiting: ticketsIf(true), running: ticketsIf(false) };
   }
 
   /** Returns the tickets of an actor's attempts that are known never to have started. */
@@ -135,7 +172,7 @@ export class Limiter {
 
   /** Returns whether the limiter is going to find an overdue actor with a `StoredWaiter`. If not, it must be loaded. */
   takesStoredWaiter(due: DuePosition): boolean {
-    this.#hasStoredWaiters = true;
+    this.#needsStoredWaiters = true;
     return !this.#fifo.hasAllWaiters && !this.#stored.hasPassed(due);
   }
 
@@ -145,7 +182,9 @@ export class Limiter {
 
   permitOf({ name }: ManagedActor, ticket: string): HeldPermit | undefined {
     const request = this.#claimants.get(name)?.requests.find((other) => other.ticket === ticket);
-    return request && { semaphore: request.semaphore, limits: request.limits, sinceMs: request.sinceMs };
+    if (request === undefined) return undefined;
+    const { semaphore, limits, sinceMs, label, process, grantedMs } = request;
+    return { semaphore, limits, sinceMs, label, process, grantedMs };
   }
 
   /** Holds the permit of an attempt that an earlier run has started. Call it before the first {@link grant}. */
@@ -156,15 +195,16 @@ export class Limiter {
       key,
       ticket,
       client,
-      isResumed: true,
+      label: permit.label ?? labelOfSemaphore(permit.semaphore),
+      hasRate: false,
       isRepeat: true,
       state: 'sent',
     };
-    const permits = (this.#adopted.get(name) ?? new Map()).set(ticket, permit);
+    const permits = (this.#adopted.get(name) ?? new Map()).set(ticket, request);
     this.#adopted.set(name, permits);
     client.acquire(request);
     return () => {
-      release(request);
+      this.#release(request);
       permits.delete(ticket);
       if (permits.size === 0) this.#adopted.delete(name);
     };
@@ -176,31 +216,27 @@ export class Limiter {
     claims: readonly Claim[] | undefined,
     dueMs: number | undefined,
   ): number | undefined {
-    this.#followHolds();
+    this.#followRoutes();
     const { requests: earlier = [], isStored } = this.#claimants.get(actor.name) ?? {};
     const added = new Map(claims?.map((claim) => [claim.ticket, claim]));
     const isCurrent = (request: PermitRequest): boolean => {
       const claim = added.get(request.ticket);
-      return claim !== undefined && (!isStored || termsOf([request]) === termsOf([requestedBy(claim)]));
+      if (claim === undefined) return false;
+      if (!isStored) return true;
+      request.label = claim.label;
+      return termsOf([request]) === termsOf([requestedBy(claim)]);
     };
-    const requests = this.#retain(
-      actor,
-      (request) => isCurrent(request) && added.delete(request.ticket),
-      true,
-    );
+    const requests = this.#retain(actor, (request) => isCurrent(request) && added.delete(request.ticket));
     if (claims === undefined) {
       actor.lane = undefined;
       return dueMs;
     }
-    // The attempts with which an actor is loaded have been waiting since it became due.
-    const loadedMs = actor.state === 'loading' ? actor.record!.dueMs || undefined : undefined;
     for (const claim of added.values()) {
-      const storedMs = isStored ? earlier.find(({ ticket }) => ticket === claim.ticket)?.sinceMs : undefined;
-      const adoptedMs = this.#adopted.get(actor.name)?.get(claim.ticket)?.sinceMs;
-      const sinceMs = adoptedMs ?? storedMs ?? (loadedMs && loadedMs + requests.length * ARRIVAL_MS);
+      // Release 0.2.0 has stored the exact place only with the due time.
+      const { sinceMs } = (isStored && earlier.find(({ ticket }) => ticket === claim.ticket)) || claim;
       const client = claim.quota === undefined ? this.#counting : this.#fifo;
       requests.push(
-        this.#acquire({ ...requestedBy(claim), key: actor.key, client }, sinceMs, claim.isRepeat === true),
+        this.#acquire(actor.key, { ...requestedBy(claim), sinceMs }, client, claim.isRepeat === true),
       );
     }
     this.#claimants.set(actor.name, { requests, timerMs: dueMs });
@@ -220,7 +256,7 @@ export class Limiter {
     const { requests = [] } = this.#claimants.get(name) ?? {};
     if (requests.length < 2) return;
     const request = requests.find(({ state, ticket }) => state === 'sent' && childOfTicket(ticket) === child);
-    if (request !== undefined) this.#options.transaction.afterDurable(() => release(request));
+    if (request !== undefined) this.#options.transaction.afterDurable(() => this.#release(request));
   }
 
   /** Releases the permits that an actor cannot use in the lifecycle state that it has entered. */
@@ -251,35 +287,64 @@ export class Limiter {
   /** Grants the free permits. */
   grant(actors: EvictedActors): void {
     const fifo = this.#fifo;
-    this.#followHolds();
-    if (!fifo.hasAllWaiters && (fifo.isInUse || this.#hasStoredWaiters))
+    this.#followRoutes();
+    if (!fifo.hasAllWaiters && (fifo.isInUse || this.#needsStoredWaiters)) {
       fifo.hasAllWaiters = this.#stored.scan((key, waiter) => this.#restore(key, waiter, actors));
+      // An inquiry may be waiting for the census.
+      if (fifo.hasAllWaiters) this.#options.clock.requestTurn();
+    }
     const granted = (request: PermitRequest): void => {
       request.state = 'granted';
+      request.grantedMs = this.#options.clock.timeMs();
       const actor = actors.load(request.key);
       if (actor?.state === 'running') this.#send(actor, request);
     };
     this.#counting.advance(granted);
     fifo.advance(granted);
-    if (fifo.hasAllWaiters) this.#stored.beginChecks();
-    if (this.#stored.toLoad.length === 0) return;
-    for (const [key, lane] of this.#stored.toLoad.splice(0)) actors.wake(key, lane);
+    if (fifo.hasAllWaiters) this.#checkStored(actors);
+  }
+
+  *#requests(): IterableIterator<PermitRequest> {
+    for (const { requests } of this.#claimants.values()) yield* requests;
+    for (const requests of this.#adopted.values()) yield* requests.values();
+  }
+
+  /** Loads the waiters whose inline limits may have changed, and those of removed queues, which strands them. */
+  #checkStored(actors: EvictedActors): void {
+    const [{ own }, { toLoad }] = [this.queues, this.#stored];
+    if (own !== this.#checked) {
+      const names = new Set(own!.queues.map(([name]) => name));
+      for (const { key, limits } of this.#requests())
+        if (limits.queue !== undefined && !names.has(limits.queue)) toLoad.push([key, limits.queue]);
+    }
+    this.#checked = own;
+    this.#stored.beginChecks();
+    if (toLoad.length === 0) return;
+    for (const [key, lane] of toLoad.splice(0)) if (this.hasClaims(key)) actors.wake(key, lane);
     this.#options.clock.requestTurn();
   }
 
-  /** Takes the waiters of held executors out of their queues, so that other processes get the permits, and returns the others. */
-  #followHolds(): void {
+  /** Queues the waiters again whose executor has changed. */
+  #followRoutes(): void {
     const { executors } = this.#options;
-    if (this.#holdChanges === executors.holdChanges) return;
-    this.#holdChanges = executors.holdChanges;
-    for (const request of [...this.#claimants.values()].flatMap(({ requests }) => requests)) {
-      const isWithdrawn = executors.isHeld(request.key);
-      if (request.isWithdrawn === isWithdrawn || !(isWaiting(request) || request.state === 'granted'))
-        continue;
-      release(request);
-      Object.assign(request, { state: 'waiting', isResumed: true, isWithdrawn });
-      if (!isWithdrawn) request.client.acquire(request);
+    if (this.#routeChanges === executors.routeChanges) return;
+    this.#routeChanges = executors.routeChanges;
+    for (const request of this.#requests()) {
+      if (!isWaiting(request) && request.state !== 'granted') continue;
+      const route = this.#routeOf(request.key, request.limits);
+      if (request.isWithdrawn === route.isWithdrawn && request.process === route.process) continue;
+      this.#release(request);
+      Object.assign(request, { state: 'waiting', grantedMs: undefined }, route);
+      if (!request.isWithdrawn) request.client.acquire(request);
     }
+  }
+
+  /** The waiters of a held executor leave their queues, so that other processes get the permits. */
+  #routeOf(key: ActorKey, { queue }: Demand): Required<Pick<PermitRequest, 'process' | 'isWithdrawn'>> {
+    const { executors } = this.#options;
+    if (queue === undefined) return { process: undefined, isWithdrawn: executors.isHeld(key) };
+    const process = executors.partitionOf(key).link?.process;
+    return { process, isWithdrawn: process === undefined || executors.isHeld(key) };
   }
 
   #restore(key: ActorKey, { requests: stored, timerMs }: StoredWaiter, actors: EvictedActors): void {
@@ -287,38 +352,29 @@ export class Limiter {
     // An actor with a remote attempt is loaded anyway.
     if (actors.isInMemory(key) || this.hasClaims(key) || this.#adopted.has(name)) return;
     // An attempt may have had its permit when the earlier run ended.
-    const requests = stored.map(({ sinceMs, ...request }) =>
-      this.#acquire({ ...request, key, client: this.#fifo }, sinceMs, true),
-    );
+    const requests = stored.map((request) => this.#acquire(key, request, this.#fifo, true));
     this.#claimants.set(name, { requests, timerMs, isStored: true });
     this.park({ key, name }, actors.wake);
-    this.#stored.check(key, termsOf(requests));
+    this.#stored.check(key, requests);
   }
 
-  #acquire(
-    {
-      key,
-      ticket,
-      semaphore,
-      limits,
-      client,
-    }: Pick<PermitRequest, 'key' | 'ticket' | 'semaphore' | 'limits' | 'client'>,
-    earlierMs: number | undefined,
-    isRepeat: boolean,
-  ): PermitRequest {
-    this.#arrivalMs = arrivalAfter(this.#arrivalMs, this.#options.clock);
-    const [sinceMs, isResumed] = [earlierMs ?? this.#arrivalMs, earlierMs !== undefined];
+  #acquire(key: ActorKey, stored: StoredRequest, client: PermitClient, isRepeat: boolean): PermitRequest {
+    const { ticket, semaphore, limits, sinceMs, label } = stored;
+    const { process, isWithdrawn } = this.#routeOf(key, limits);
     const request: PermitRequest = {
       key,
       ticket,
       semaphore,
       limits,
-      client,
       sinceMs,
-      isResumed,
+      label,
+      client,
+      process,
+      isWithdrawn,
       isRepeat,
       state: 'waiting',
-      isWithdrawn: this.#options.executors.isHeld(key),
+      grantedMs: undefined,
+      hasRate: false,
     };
     if (!request.isWithdrawn) client.acquire(request);
     return request;
@@ -338,53 +394,47 @@ export class Limiter {
   #send(actor: ManagedActor, request: PermitRequest): void {
     const { key, activation } = actor;
     request.state = 'sent';
+    this.census.observe('queueWait', request, request.sinceMs);
     this.#options.executors.assign(key, {
       kind: 'permit',
       activation: activation!,
       sequence: NO_ENTRY,
       ticket: request.ticket,
+      hasRate: request.hasRate,
       rank: this.#options.rankOf(actor),
     });
   }
 
   /** Releases the requests of an actor that `keeps` rejects, and returns the others. */
-  #retain(
-    { name }: ManagedActor,
-    keeps: (request: PermitRequest) => boolean,
-    isLoaded = false,
-  ): PermitRequest[] {
+  #retain({ key, name }: ManagedActor, keeps: (request: PermitRequest) => boolean): PermitRequest[] {
     const claimant = this.#claimants.get(name);
     if (claimant === undefined) return [];
     claimant.cancelAlarm?.();
     const requests: PermitRequest[] = [];
     for (const request of claimant.requests) {
       if (keeps(request)) requests.push(request);
-      else release(request);
+      else this.#release(request);
     }
-    const isSame = requests.length === claimant.requests.length;
-    if (claimant.isStored && (isLoaded || !isSame))
-      this.#stored.noteChecked(termsOf(claimant.requests), isSame);
+    if (claimant.isStored && requests.length < claimant.requests.length)
+      this.#stored.noteChanged(key, claimant.requests);
     if (requests.length === 0) this.#claimants.delete(name);
     else this.#claimants.set(name, { ...claimant, requests });
     return requests;
   }
-}
 
-function release(request: PermitRequest): void {
-  if (request.state !== 'released' && !request.isWithdrawn) request.client.release(request);
-  request.state = 'released';
+  #release(request: PermitRequest): void {
+    const { state, grantedMs, isWithdrawn } = request;
+    if (state === 'sent' && grantedMs !== undefined) this.census.observe('queueRun', request, grantedMs);
+    if (state !== 'released' && !isWithdrawn) request.client.release(request);
+    request.state = 'released';
+  }
 }
 
 function isWaiting({ state }: PermitRequest): boolean {
   return state === 'waiting';
 }
 
-function requestedBy({
-  ticket,
-  pool,
-  limit,
-  quota,
-}: Claim): Pick<PermitRequest, 'ticket' | 'semaphore' | 'limits'> {
+function requestedBy({ ticket, pool, limit, quota, sinceMs, label }: Claim): StoredRequest {
   const limits: Demand = { concurrencyMax: limit, ...quota };
-  return { ticket, semaphore: pool, limits };
+  return { ticket, semaphore: pool, limits, sinceMs, label };
 }

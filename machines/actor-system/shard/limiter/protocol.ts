@@ -1,6 +1,8 @@
 import type { JournalView, JournalWrite } from '../../../../actors/storage/journal.ts';
+import type { Arrivals } from '../../../shared/arrivals.ts';
 import type { ActorKey } from '../../messages/addresses.ts';
 import { placeActor } from '../../messages/placement.ts';
+import type { JobLabel } from '../../messages/queues.ts';
 import type { Demand } from '../../messages/quota-messages.ts';
 import type { ShardBackend } from '../backend.ts';
 import type { ShardClock } from '../clock.ts';
@@ -24,6 +26,7 @@ export interface ProtocolOptions {
   readonly transaction: Transaction;
   readonly clock: ShardClock;
   readonly pace: Pace;
+  readonly arrivals: Arrivals;
   /** Adds a write to the next commit, which the messages of this turn wait for. */
   readonly persist: (write: JournalWrite) => void;
 }
@@ -35,9 +38,14 @@ export interface PermitRequest {
   readonly ticket: string;
   readonly semaphore: string;
   readonly limits: Demand;
-  /** When the attempt began to wait, and whether that was before this request was made. */
+  /** See `SavedPlace`. */
   readonly sinceMs: number;
-  isResumed: boolean;
+  label: JobLabel;
+  /** Where an attempt of a declared queue runs. */
+  process: string | undefined;
+  /** When the permit has arrived, and whether a rate must learn of its use. */
+  grantedMs: number | undefined;
+  hasRate: boolean;
   /** Set while the request waits outside of its queue, because its actor is about to move. */
   isWithdrawn?: boolean;
   /** See `Claim`. */
@@ -56,14 +64,6 @@ export interface PermitClient {
   release(request: PermitRequest): void;
   /** Processes the messages and changes of this turn, and calls `granted` for each request that gets a permit. */
   advance(granted: (request: PermitRequest) => void): void;
-}
-
-/** The distance between arrivals within one millisecond. A time since the epoch has room for it. */
-export const ARRIVAL_MS = 0.001;
-
-/** Returns the current time, or a slightly later one, so that no two arrivals are equal. */
-export function arrivalAfter(lastMs: number, clock: ShardClock): number {
-  return Math.max(lastMs + ARRIVAL_MS, Math.floor(clock.timeMs()));
 }
 
 /** Returns the shard that grants the permits of a semaphore. */

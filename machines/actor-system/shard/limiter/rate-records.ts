@@ -2,7 +2,8 @@ import type { Cancel } from '../../../../actors/core/world.ts';
 import type { JournalKey, JournalView, JournalWrite } from '../../../../actors/storage/journal.ts';
 import { RateWindow, type Starts } from '../../api/retry/rate-window.ts';
 import { put, readValue, remove, TABLES, type Writes } from '../../data/records.ts';
-import { PLAIN, tupleOf } from '../../messages/format.ts';
+import { listOf, PLAIN, tupleOf } from '../../messages/format.ts';
+import { parseSemaphore } from '../../messages/legacy/semaphore-names.ts';
 import { type ProtocolOptions, throttle } from './protocol.ts';
 
 /** Idle windows are evicted at this interval, so a busy key does not read its record for each attempt. */
@@ -18,13 +19,26 @@ interface RateRecord {
   readonly pending: number;
   /** The time of the record's entry in the `rateDue` table. */
   readonly dueMs: number;
+  /** The semaphore that determines the coordinator. Release 0.2.0 stored neither this nor the other periods. */
+  readonly pool?: string | undefined;
+  readonly others?: readonly Period[];
 }
 
-const RATE_RECORD = tupleOf<RateRecord>({ perMs: PLAIN, starts: PLAIN, pending: PLAIN, dueMs: PLAIN });
+type Period = Pick<RateRecord, 'perMs' | 'starts'>;
+
+const RATE_RECORD = tupleOf<RateRecord>({
+  perMs: PLAIN,
+  starts: PLAIN,
+  pending: PLAIN,
+  dueMs: PLAIN,
+  pool: PLAIN,
+  others: listOf(tupleOf<Period>({ perMs: PLAIN, starts: PLAIN })),
+});
 
 /** A sliding window in memory, with the other fields of its record. */
 export interface StoredWindow extends RateWindow {
   readonly name: string;
+  pool: RateRecord['pool'];
   pending: number;
   /** Undefined while the window has no record. */
   stored: Pick<RateRecord, 'perMs' | 'dueMs'> | undefined;
@@ -35,6 +49,25 @@ export interface StoredWindow extends RateWindow {
 export function firstRateDueMs(journal: JournalView): number | undefined {
   const [first] = journal.range([TABLES.rateDue]);
   return first && Number(first[0][1]);
+}
+
+export interface RestoredRate {
+  /** Undefined if release 0.2.0 has stored the window under a hash. */
+  readonly pool: string | undefined;
+  readonly writes: readonly JournalWrite[];
+}
+
+/** Converts a record of a backup to the writes for its coordinator. */
+export function restoredRate(key: JournalKey, value: Uint8Array): RestoredRate {
+  const name = String(key[2]);
+  const { dueMs, pool = parseSemaphore(name)?.pool } = readValue(value, RATE_RECORD)!;
+  return {
+    pool,
+    writes: [
+      { key, value },
+      { key: dueKey(dueMs, name), value: NOTHING },
+    ],
+  };
 }
 
 /** Stores the sliding windows of rates, caches those that are in use, and deletes them when they expire. */
@@ -69,9 +102,10 @@ export class RateRecords {
   }
 
   /** Returns the window of a semaphore, or undefined if its record must be loaded first. */
-  open(name: string, perMs: number): StoredWindow | undefined {
+  open(name: string, perMs: number, pool?: string): StoredWindow | undefined {
     const known = this.#windows.get(name);
     if (known !== undefined) {
+      known.pool ??= pool;
       known.cancelAlarm?.();
       this.#idle.delete(known);
       this.#leaving?.delete(known);
@@ -79,7 +113,8 @@ export class RateRecords {
     }
     if (!this.#options.reads.isReady(() => this.#journal.get(recordKey(name)))) return undefined;
     const stored = readValue(this.#journal.get(recordKey(name)), RATE_RECORD);
-    const parts = { name, pending: stored?.pending ?? 0, stored };
+    const others = stored?.others?.map((other) => new RateWindow(other.perMs, other.starts)) ?? [];
+    const parts = { name, pool: pool ?? stored?.pool, others, pending: stored?.pending ?? 0, stored };
     const window: StoredWindow = Object.assign(new RateWindow(stored?.perMs ?? perMs, stored?.starts), parts);
     window.add(this.#pendingMs, window.pending);
     if (window.pending > 0) this.#noteChanged(window);
@@ -125,7 +160,7 @@ export class RateRecords {
   #write(window: StoredWindow, writes: JournalWrite[]): void {
     const nowMs = this.#nowMs;
     window.expire(nowMs);
-    const { name, perMs, starts, pending, stored } = window;
+    const { name, perMs, starts, pending, stored, pool, others } = window;
     const endMs = pending > 0 ? nowMs + perMs : window.endMs;
     // An entry that is not due yet stays, so that most changes write only one record.
     const isKept = stored !== undefined && stored.dueMs > nowMs && stored.perMs === perMs;
@@ -137,7 +172,7 @@ export class RateRecords {
       return;
     }
     if (stored?.dueMs !== dueMs) writes.push({ key: dueKey(dueMs, name), value: NOTHING });
-    writes.push(put(recordKey(name), { perMs, starts, pending, dueMs }, RATE_RECORD));
+    writes.push(put(recordKey(name), { perMs, starts, pending, dueMs, pool, others }, RATE_RECORD));
   }
 
   /** Removes the idle windows from memory once their records can be read. Calls `done` then. */

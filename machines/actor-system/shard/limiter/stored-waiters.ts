@@ -1,13 +1,16 @@
 import { encodeKey } from '../../../../actors/encoding/key-bytes.ts';
+import { Queue } from '../../../shared/queue.ts';
 import { type DuePosition, dueKey } from '../../data/actor-record.ts';
 import type { ActorKey } from '../../messages/addresses.ts';
+import { labelOfSemaphore } from '../../messages/legacy/semaphore-names.ts';
+import type { JobLabel } from '../../messages/queues.ts';
 import type { Demand, Limits } from '../../messages/quota-messages.ts';
 import type { PermitRequest, ProtocolOptions } from './protocol.ts';
 
 /** All shards together load this many waiters for their terms in each period, so that the checks delay no permit. */
 const CHECKS = { count: 256, perMs: 1000 };
 
-type StoredRequest = Pick<PermitRequest, 'ticket' | 'semaphore' | 'limits' | 'sinceMs'>;
+export type StoredRequest = Pick<PermitRequest, 'ticket' | 'semaphore' | 'limits' | 'sinceMs' | 'label'>;
 
 /** What is stored with the due time of a waiting actor, so that a restarted shard can queue it without loading it. */
 export interface StoredWaiter {
@@ -19,7 +22,13 @@ export interface StoredWaiter {
 /** Earlier releases read any string as the name of a lane, and no such name starts with a brace. */
 export function encodeWaiter({ requests, timerMs }: StoredWaiter): string {
   return JSON.stringify({
-    requests: requests.map(({ ticket, semaphore, limits, sinceMs }) => [ticket, semaphore, limits, sinceMs]),
+    requests: requests.map(({ ticket, semaphore, limits, sinceMs, label }) => [
+      ticket,
+      semaphore,
+      limits,
+      sinceMs,
+      label,
+    ]),
     timerMs,
   });
 }
@@ -30,11 +39,18 @@ export function isWaiter(lane: string | undefined): lane is string {
 
 function decodeWaiter(lane: string): StoredWaiter {
   const { requests, timerMs } = JSON.parse(lane);
-  const decode = ([ticket, semaphore, limits, sinceMs]: [string, string, Demand, number]): StoredRequest => ({
+  const decode = ([ticket, semaphore, limits, sinceMs, label = labelOfSemaphore(semaphore)]: [
+    string,
+    string,
+    Demand,
+    number,
+    JobLabel?,
+  ]): StoredRequest => ({
     ticket,
     semaphore,
     limits: limits.total ? { ...unbounded(limits), total: unbounded(limits.total) } : unbounded(limits),
     sinceMs,
+    label,
   });
   return { requests: requests.map(decode), timerMs: timerMs ?? undefined };
 }
@@ -50,17 +66,15 @@ export function termsOf(requests: readonly Pick<StoredRequest, 'semaphore' | 'li
 }
 
 /**
- * Finds the waiters of a shard's earlier runs. A deploy may have changed their limits, which only their code knows. So of
- * all waiters with the same terms, one is loaded, and the others only if its terms have changed.
+ * Finds the waiters of a shard's earlier runs. A deploy may have changed their inline limits, which only their code knows, so
+ * each of those waiters is loaded once. That happens slowly, unless the terms of a similar waiter have turned out to differ.
  */
 export class StoredWaiters {
   /** The actors to load, each with the name of its lane. */
   readonly toLoad: (readonly [ActorKey, string])[] = [];
   readonly #options: ProtocolOptions;
-  /** By their terms, the waiters that depend on the load of another. */
-  readonly #unchecked = new Map<string, ActorKey[]>();
-  /** The waiters that stand for the others with their terms, and that have yet to be loaded. */
-  readonly #samples = new Map<string, ActorKey>();
+  /** The waiters that have yet to be loaded, by their machine and terms. The groups take turns. */
+  readonly #unchecked = new Map<string, Queue<ActorKey>>();
   #isResting = false;
   #from: DuePosition = { dueMs: 0 };
 
@@ -85,21 +99,23 @@ export class StoredWaiters {
     return true;
   }
 
-  check(key: ActorKey, terms: string): void {
-    if (this.#unchecked.get(terms)?.push(key)) return;
-    this.#unchecked.set(terms, []);
-    this.#samples.set(terms, key);
+  check(key: ActorKey, requests: readonly StoredRequest[]): void {
+    if (requests.every(({ limits }) => limits.queue !== undefined)) return;
+    const group = groupOf(key, requests);
+    if (!this.#unchecked.has(group)) this.#unchecked.set(group, new Queue());
+    this.#unchecked.get(group)!.push(key);
   }
 
-  /** Adds the next samples to {@link toLoad}, unless it is too early. */
+  /** Adds the next waiters to {@link toLoad}, unless it is too early. */
   beginChecks(): void {
-    if (this.#isResting || this.#samples.size === 0) return;
+    if (this.#isResting || this.#unchecked.size === 0) return;
     const { clock, nodes } = this.#options;
     let left = Math.ceil(CHECKS.count / nodes.length);
-    for (const [terms, key] of this.#samples) {
+    for (const [group, keys] of this.#unchecked) {
       if (left-- === 0) break;
-      this.#samples.delete(terms);
-      this.toLoad.push([key, terms]);
+      this.toLoad.push([keys.shift()!, group]);
+      this.#unchecked.delete(group);
+      if (keys.length > 0) this.#unchecked.set(group, keys);
     }
     this.#isResting = true;
     clock.after(CHECKS.perMs, () => {
@@ -107,10 +123,14 @@ export class StoredWaiters {
     });
   }
 
-  /** Notes whether the code of a waiter still has its stored terms. Pass false if that is unknown. */
-  noteChecked(terms: string, isSame: boolean): void {
-    if (!isSame) for (const key of this.#unchecked.get(terms) ?? []) this.toLoad.push([key, terms]);
-    if (isSame) this.#samples.delete(terms);
-    this.#unchecked.delete(terms);
+  /** Notes that the code of a waiter no longer makes its stored requests. */
+  noteChanged(key: ActorKey, requests: readonly StoredRequest[]): void {
+    const group = groupOf(key, requests);
+    for (const other of this.#unchecked.get(group) ?? []) this.toLoad.push([other, group]);
+    this.#unchecked.delete(group);
   }
+}
+
+function groupOf([machine]: ActorKey, requests: readonly StoredRequest[]): string {
+  return `${machine} ${termsOf(requests)}`;
 }

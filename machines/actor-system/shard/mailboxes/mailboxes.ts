@@ -60,9 +60,9 @@ export class Mailboxes {
   }
 
   /** Stores an entry for an actor that is not in memory, and leaves it to `WakeUps` to load that actor. */
-  postpone(operation: Operation, { incarnation, afterTimersMs }: Partial<StoredEntry>): void {
+  postpone(operation: Operation, details: Partial<StoredEntry>): void {
     const { entries } = this.#options;
-    entries.postpone(entries.create(operation, undefined, undefined, incarnation, afterTimersMs));
+    entries.postpone(entries.create(operation, undefined, details));
     this.confirm();
   }
 
@@ -164,14 +164,10 @@ export class Mailboxes {
     return true;
   }
 
-  #create(
-    actor: ManagedActor,
-    operation: Operation,
-    { caller, incarnation, afterTimersMs }: Partial<StoredEntry> = {},
-  ): Entry {
-    const entry = this.#options.entries.create(operation, actor.record, caller, incarnation, afterTimersMs);
+  #create(actor: ManagedActor, operation: Operation, details: Partial<StoredEntry> = {}): Entry {
+    const entry = this.#options.entries.create(operation, actor.record, details);
     actor.push(entry);
-    if (caller !== undefined) this.#options.replies.expect(caller);
+    if (entry.caller !== undefined) this.#options.replies.expect(entry.caller);
     return entry;
   }
 }

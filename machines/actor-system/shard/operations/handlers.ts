@@ -9,6 +9,7 @@ import { pause, resume } from './pause.ts';
 import { read } from './read.ts';
 import { retry } from './retry.ts';
 import { start } from './start.ts';
+import { steer } from './steer.ts';
 import { stop } from './stop.ts';
 import { subscribe, unsubscribe } from './subscribe.ts';
 import { unknown } from './unknown.ts';
@@ -37,5 +38,6 @@ export const HANDLERS: { readonly [Some in Kind]: Handler<Some> } = {
   cancel,
   stop,
   erase,
+  steer,
   unknown,
 };

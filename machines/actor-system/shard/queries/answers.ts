@@ -17,6 +17,7 @@ import type {
 import type { GroupCount, Summary, SummaryFilter } from '../../messages/summary.ts';
 import type { HistorySettings } from '../../settings.ts';
 import type { ShardBackend } from '../backend.ts';
+import type { Census } from '../limiter/census.ts';
 import type { Limiter } from '../limiter/limiter.ts';
 import type { Notices } from '../responses/notices.ts';
 import type { ActorIndex } from '../state/actor-index.ts';
@@ -47,6 +48,10 @@ export class Answers implements Inquiries {
     this.#options = options;
   }
 
+  get census(): Census {
+    return this.#options.limiter.census;
+  }
+
   list(filter: SummaryFilter, from: ListCursor | undefined, countMax: number): ActorPage {
     return this.#options.lists.page(filter, from, countMax);
   }
@@ -68,7 +73,7 @@ export class Answers implements Inquiries {
       summary: actor === undefined ? records?.summary(key) : actor.summary,
       isStranded: this.#options.lists.isStranded(key),
       mailboxDepth: directory.mailboxDepthOf(key),
-      waiting: this.#options.limiter.waitingTicketsOf(key),
+      ...this.#options.limiter.ticketsOf(key),
       nowMs: timeMs(),
     });
   }
@@ -91,7 +96,8 @@ export class Answers implements Inquiries {
   }
 }
 
-interface DescriptionParts extends Pick<PackedDescription, 'isStranded' | 'mailboxDepth' | 'waiting'> {
+interface DescriptionParts
+  extends Pick<PackedDescription, 'isStranded' | 'mailboxDepth' | 'waiting' | 'running'> {
   /** Undefined if the actor has not been indexed yet. */
   readonly summary: Summary | undefined;
   readonly nowMs: number;
@@ -99,7 +105,7 @@ interface DescriptionParts extends Pick<PackedDescription, 'isStranded' | 'mailb
 
 export function describeRecord(
   record: ActorRecord,
-  { nowMs, summary = summaryOfStored(record, nowMs), isStranded, mailboxDepth, waiting }: DescriptionParts,
+  { nowMs, summary = summaryOfStored(record, nowMs), isStranded, mailboxDepth, ...tickets }: DescriptionParts,
 ): PackedDescription {
   const { snapshot, error, failedOperation, restartMs } = record;
   const failed = failedOperation && withStepEvent(failedOperation, snapshot);
@@ -121,7 +127,7 @@ export function describeRecord(
     isStranded,
     restartAt: error === undefined && restartMs > nowMs ? restartMs : undefined,
     mailboxDepth,
-    ...(waiting && { waiting }),
+    ...tickets,
     ...(waits.length > 0 && { waits }),
     ...(record.caller && { caller: record.caller }),
   };

@@ -11,13 +11,15 @@ import type {
   InquiryResult,
   Measured,
 } from '../../messages/inquiries.ts';
-import { INQUIRY, resultFormat, resultOfInquiry } from '../../messages/inquiries.ts';
+import { INQUIRY, isAboutQueues, resultFormat, resultOfInquiry } from '../../messages/inquiries.ts';
 import { inquiryFor, listedFrom } from '../../messages/legacy/key-lists.ts';
 import { MEASUREMENT } from '../../messages/measurements.ts';
 import type { Activations } from '../activations/activations.ts';
+import type { ShardBackend } from '../backend.ts';
 import type { ShardClock } from '../clock.ts';
 import type { Durability } from '../durability.ts';
 import type { Runner } from '../lifecycle/runner.ts';
+import type { Limiter } from '../limiter/limiter.ts';
 import type { Directory } from '../state/directory.ts';
 import type { IndexRepair } from '../state/legacy/index-repair.ts';
 import type { MailboxEntries } from '../state/mailbox-entries.ts';
@@ -29,11 +31,16 @@ import type { Meter } from './meter.ts';
 
 /** How long an inquiry waits for earlier operations. An operator needs a response most when actors are stuck. */
 const CATCH_UP_MS = 1000;
+/** The same for a queue, which is usually inspected because it has a backlog. */
+const QUEUE_CATCH_UP_MS = 250;
 
 interface InquiryServerOptions {
+  readonly inbox: ShardBackend['inbox'];
+  readonly fitsKey: ShardBackend['fitsKey'];
   readonly activations: Activations;
   readonly answers: Answers;
   readonly meter: Meter;
+  readonly limiter: Limiter;
   readonly directory: Directory;
   readonly entries: MailboxEntries;
   readonly runner: Runner;
@@ -48,7 +55,9 @@ interface Waiting {
   readonly inquiry: Inquiry;
   readonly respond: (result: InquiryResult | undefined) => void;
   /** The sequence number of the last operation that was accepted before the inquiry. */
-  readonly after: number;
+  after: number;
+  /** Set until the shard has accepted the rows that the inbox had at that time. */
+  isInboxRead: (() => boolean) | undefined;
   readonly cancelTimeout: Cancel;
   /** The actors that may still have such operations. Undefined until all unloaded mailboxes are loaded. */
   busy?: ManagedActor[];
@@ -65,8 +74,24 @@ export class InquiryServer {
 
   inquire({ id, inquiry: encoded, from }: Received<Inquire>): void {
     const inquiry = INQUIRY.decode(encoded);
-    if (inquiry.kind === 'measure') this.#measure(from, id);
-    else this.#wait(inquiry, (result) => this.#send(from, id, inquiry, result));
+    if (inquiry.kind === 'measure') {
+      this.#measure(from, id);
+      return;
+    }
+    const { inbox, reads, directory, fitsKey } = this.#options;
+    const wait = (): void => this.#wait(inquiry, (result) => this.#send(from, id, inquiry, result));
+    if (inbox === undefined || !('actor' in inquiry) || !fitsKey(inquiry.actor)) {
+      wait();
+      return;
+    }
+    // The start of the actor may still be in the inbox.
+    const [{ actor }, isInboxRead] = [inquiry, inbox.mark()];
+    reads.when(
+      inquiry,
+      () => directory.has(actor),
+      wait,
+      () => directory.has(actor) || isInboxRead(),
+    );
   }
 
   listKeys(request: Received<List>): void {
@@ -88,13 +113,16 @@ export class InquiryServer {
   }
 
   #wait(inquiry: Inquiry, respond: Waiting['respond']): void {
-    const { entries, clock } = this.#options;
-    const cancelTimeout = clock.after(CATCH_UP_MS, () => this.#finish(waiting));
+    const { entries, clock, inbox } = this.#options;
+    const cancelTimeout = clock.after(isAboutQueues(inquiry) ? QUEUE_CATCH_UP_MS : CATCH_UP_MS, () =>
+      this.#finish(waiting),
+    );
     const waiting: Waiting = {
       inquiry,
       respond,
       cancelTimeout,
       after: isContinued(inquiry) ? 0 : entries.last,
+      isInboxRead: isContinued(inquiry) || 'actor' in inquiry ? undefined : inbox?.mark(),
     };
     this.#waiting.add(waiting);
     if (inquiry.kind === 'describe' || inquiry.kind === 'history') this.#hurry(inquiry.actor);
@@ -115,7 +143,11 @@ export class InquiryServer {
   }
 
   #hasCaughtUp(waiting: Waiting): boolean {
-    const { directory, runner } = this.#options;
+    const { directory, runner, entries } = this.#options;
+    if (waiting.isInboxRead !== undefined) {
+      if (!waiting.isInboxRead()) return false;
+      Object.assign(waiting, { isInboxRead: undefined, after: entries.last });
+    }
     const { inquiry, after } = waiting;
     if (this.#lacksIndex(inquiry)) return false;
     if (after === 0) return true;
@@ -132,7 +164,9 @@ export class InquiryServer {
     return busy.length === 0;
   }
 
-  #lacksIndex({ kind }: Inquiry): boolean {
+  #lacksIndex(inquiry: Inquiry): boolean {
+    const { kind } = inquiry;
+    if (isAboutQueues(inquiry)) return !this.#options.limiter.isCounted();
     return (kind === 'list' || kind === 'groups') && !this.#options.repair.isBuilt;
   }
 
@@ -146,6 +180,7 @@ export class InquiryServer {
     const run = (): void => reads.when(waiting, answer, () => respond(answer()));
     // These two read the journal, which must first have all changes so far.
     if (kind === 'list' || kind === 'history') durability.afterStored(run);
+    else if (isAboutQueues(inquiry)) respond(answer());
     else run();
   }
 

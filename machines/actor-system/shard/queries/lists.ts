@@ -5,7 +5,6 @@ import { isSearch, type SummaryFilter } from '../../messages/summary.ts';
 import type { ShardBackend } from '../backend.ts';
 import type { Deploys } from '../deploys/deploys.ts';
 import type { Reindex } from '../deploys/reindex.ts';
-import type { Executors } from '../executors/executors.ts';
 import type { ActorIndex } from '../state/actor-index.ts';
 import type { Directory } from '../state/directory.ts';
 import { readPage } from '../state/index-scans.ts';
@@ -19,7 +18,6 @@ interface ListsOptions {
   readonly records: ActorRecords;
   readonly deploys: Deploys;
   readonly reindex: Reindex;
-  readonly executors: Executors;
   readonly journal: JournalView;
   /** Takes the place of the journal in an in-memory shard. */
   readonly memory: MemoryLists | undefined;
@@ -69,10 +67,9 @@ export class Lists {
   }
 
   #searchState({ machine, terms, isStranded }: SummaryFilter, isFirstPage: boolean): SearchState {
-    const { deploys, reindex, executors, journal, memory } = this.#options;
+    const { deploys, reindex, journal, memory } = this.#options;
     const { deployed } = deploys;
-    // Only a search makes an in-memory shard ask for the machines.
-    if (deployed === undefined && memory !== undefined) deploys.introduce([...executors.links][0]!);
+    deploys.request();
     if (deployed === undefined || (isStranded && !deploys.hasFoundStranded())) return { kind: 'reloading' };
     if (terms === undefined) return { kind: 'ready' };
     if (deployed.get(machine!)?.attributes === undefined) return { kind: 'noFunction' };

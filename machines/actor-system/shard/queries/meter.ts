@@ -1,4 +1,6 @@
 import type { Measurement } from '../../messages/measurements.ts';
+import type { GroupCount } from '../../messages/summary.ts';
+import type { Deploys } from '../deploys/deploys.ts';
 import type { Balancer } from '../executors/balancer.ts';
 import type { Monitor } from '../lifecycle/monitor.ts';
 import type { Limiter } from '../limiter/limiter.ts';
@@ -6,6 +8,7 @@ import type { Probation } from '../probation/probation.ts';
 import type { Notices } from '../responses/notices.ts';
 import type { Directory } from '../state/directory.ts';
 import type { MailboxEntries } from '../state/mailbox-entries.ts';
+import type { StrandedActors } from '../supervision/stranded-actors.ts';
 
 interface MeterOptions {
   readonly directory: Directory;
@@ -13,6 +16,8 @@ interface MeterOptions {
   readonly monitor: Monitor;
   readonly notices: Notices;
   readonly limiter: Limiter;
+  readonly stranded: StrandedActors;
+  readonly deploys: Deploys;
   readonly balancer: Balancer | undefined;
   readonly probation: Probation | undefined;
   readonly run: number;
@@ -38,14 +43,30 @@ export class Meter {
       mailboxDepthMax = Math.max(mailboxDepthMax, sequences.length);
     return {
       epoch: this.#epoch,
-      totals: [...monitor.totals.all, ...notices.totals.all],
+      atMs: timeMs(),
+      totals: [...monitor.totals.all, ...notices.totals.all, ...limiter.census.totals.all],
       inMemory: directory.size,
       mailboxDepth: entries.size,
       mailboxDepthMax,
-      attemptsWaiting: limiter.waitingCount,
+      attemptsWaiting: limiter.census.waitingCount,
+      queues: limiter.isCounted() ? limiter.census.reports() : undefined,
+      stranded: this.#stranded(groups ?? []),
       ...(probation?.isActive && { isOnProbation: true }),
       groups,
       partitions: balancer?.status.map(({ node, partitions }) => ({ node, count: partitions })),
     };
+  }
+
+  /** All actors of a missing machine count, although most have never been marked. */
+  #stranded(groups: readonly GroupCount[]): NonNullable<Measurement['stranded']> {
+    const { stranded, deploys } = this.#options;
+    const missing = groups.filter(({ machine }) => deploys.deployed?.has(machine) === false);
+    return [
+      ...Array.from(
+        deploys.deployed?.keys() ?? [],
+        (machine) => [machine, stranded.countOf(machine)] as const,
+      ),
+      ...missing.map(({ machine, count }) => [machine, count] as const),
+    ];
   }
 }

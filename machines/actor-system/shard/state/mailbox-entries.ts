@@ -1,9 +1,9 @@
 import type { WorkerEnd } from '../../../../actors/core/worker.ts';
 import type { JournalView } from '../../../../actors/storage/journal.ts';
+import type { Arrivals } from '../../../shared/arrivals.ts';
 import type { ActorRecord } from '../../data/actor-record.ts';
 import { remove, TABLES, type Writes } from '../../data/records.ts';
 import { entryWrite, readEntry, type StoredEntry } from '../../data/stored-entry.ts';
-import type { Caller } from '../../messages/addresses.ts';
 import type { Operation } from '../../messages/operations.ts';
 import type { Subscription } from '../responses/streams.ts';
 import type { ShardJournal } from '../storage/reads.ts';
@@ -32,6 +32,7 @@ export interface ShardRun {
   /** Unique across all runs of all shards. The incarnations of the actors that the run starts begin with it. */
   readonly nonce: string;
   readonly startMs: number;
+  readonly arrivals?: Arrivals;
 }
 
 /** No actor starts this many children per millisecond, so the numbers of a run stay below the floor of the next. */
@@ -130,9 +131,12 @@ export class MailboxEntries {
   create(
     operation: Operation,
     record: Pick<ActorRecord, 'incarnation'> | undefined,
-    caller?: Caller,
-    incarnation?: string,
-    afterTimersMs?: number,
+    {
+      caller,
+      incarnation,
+      afterTimersMs,
+      acceptedMs = this.#run.arrivals?.nextMs(),
+    }: Partial<StoredEntry> = {},
   ): Entry {
     const run = this.#run;
     // No other run has seen an incarnation that began in this one.
@@ -146,6 +150,7 @@ export class MailboxEntries {
       incarnation,
       afterTimersMs,
       childFloor,
+      acceptedMs,
       isStored: false,
       wasSent: false,
     };

@@ -4,7 +4,7 @@ import { ManyUnreadableError } from '../../api/errors.ts';
 import { describeThrown } from '../../api/thrown.ts';
 import { DataCodec } from '../../data/codec/data-codec.ts';
 import { put, remove, TABLES, type Writes } from '../../data/records.ts';
-import { type ActorKey, machineOf } from '../../messages/addresses.ts';
+import { type ActorKey, idOf, machineOf } from '../../messages/addresses.ts';
 import type { ShardClock } from '../clock.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
 import type { ActorRecords } from '../storage/actor-records.ts';
@@ -39,12 +39,17 @@ interface StrandedActorsOptions {
 export class StrandedActors {
   readonly #options: StrandedActorsOptions;
   readonly #tallies = new Map<string, Tally>();
-  readonly #markedMachines = new Set<string>();
+  /** The ids that this run has marked, by machine. */
+  readonly #marked = new Map<string, Set<string>>();
   readonly #codec = new DataCodec(undefined, { isLenient: true });
   #writes: JournalWrite[] = [];
 
   constructor(options: StrandedActorsOptions) {
     this.#options = options;
+  }
+
+  countOf(machine: string): number {
+    return this.#marked.get(machine)?.size ?? 0;
   }
 
   /** Handles an actor that has just turned out to be unreadable. */
@@ -66,7 +71,8 @@ export class StrandedActors {
 
   /** Marks an actor without a warning. This suits a failed actor, which processes no events in any case. */
   mark(key: ActorKey): void {
-    this.#markedMachines.add(machineOf(key));
+    const [machine, id] = key;
+    this.#marked.set(machine, (this.#marked.get(machine) ?? new Set()).add(id));
     this.#write(put([TABLES.stranded, ...key], this.#options.nonce));
   }
 
@@ -77,12 +83,13 @@ export class StrandedActors {
 
   /** Removes the mark of an actor that has been loaded or no longer exists. */
   remove(key: ActorKey): void {
+    this.#marked.get(machineOf(key))?.delete(idOf(key));
     this.#write(remove([TABLES.stranded, ...key]));
   }
 
   /** Keeps a later actor with the same id from inheriting a mark. Marks of earlier runs are checked at the start. */
   noteRemoved(key: ActorKey): void {
-    if (this.#markedMachines.has(machineOf(key))) this.remove(key);
+    if (this.#marked.has(machineOf(key))) this.remove(key);
   }
 
   collect(writes: Writes): void {

@@ -1,4 +1,4 @@
-import { type ActorKey, keyOf, namesOf } from '../../messages/addresses.ts';
+import { type ActorKey, keyOf, machineOf, namesOf } from '../../messages/addresses.ts';
 import type { ActorStatus } from '../../messages/summary.ts';
 import type { RetentionSettings } from '../../settings.ts';
 import type { Intake } from '../delivery/intake.ts';
@@ -20,10 +20,21 @@ interface RetentionOptions extends SweeperOptions {
 }
 
 /** Starts removing finished and failed actors, as far as the settings ask for it. */
-export function startRetention(options: RetentionOptions, { doneMs, failedMs }: RetentionSettings): void {
-  const [done, failed] = [startSweeper(options, 'done', doneMs), startSweeper(options, 'error', failedMs)];
+export function startRetention(options: RetentionOptions, settings: RetentionSettings): void {
+  const own = new Map(Object.entries(settings.machines ?? {}));
+  const start = (status: ActorStatus, field: 'doneMs' | 'failedMs'): ((ended: Ended) => void) => {
+    const keptMsOf = (machine: string): number => own.get(machine)?.[field] ?? settings[field];
+    const sweepers = new Map<number, Sweeper<Ended> | undefined>();
+    for (const keptMs of new Set([settings[field], ...Array.from(own.keys(), keptMsOf)]))
+      sweepers.set(
+        keptMs,
+        startSweeper(options, status, keptMs, (machine) => keptMsOf(machine) === keptMs),
+      );
+    return (ended) => sweepers.get(keptMsOf(machineOf(ended.key)))?.note(ended);
+  };
+  const [done, failed] = [start('done', 'doneMs'), start('error', 'failedMs')];
   options.index.onEnded = (key, { status, enteredAt }) =>
-    (status === 'done' ? done : failed)?.note({ key, sinceMs: enteredAt });
+    (status === 'done' ? done : failed)({ key, sinceMs: enteredAt });
 }
 
 /** Stops the actors that have had a status for a certain time, which deletes their data. */
@@ -31,6 +42,7 @@ function startSweeper(
   options: RetentionOptions,
   status: ActorStatus,
   keptMs: number,
+  isSwept: (machine: string) => boolean,
 ): Sweeper<Ended> | undefined {
   if (keptMs === Number.POSITIVE_INFINITY) return undefined;
   const { directory, index, runner, intake, reads } = options;
@@ -38,7 +50,8 @@ function startSweeper(
     keptMs,
     *stored(enteredAt) {
       const from = { kind: 'time', enteredAt, indexedId: '' } as const;
-      for (const { actor } of byTime(reads.journal, index.groups({ status }), undefined, from))
+      const groups = index.groups({ status }).filter(({ machine }) => isSwept(machine));
+      for (const { actor } of byTime(reads.journal, groups, undefined, from))
         yield { key: keyOf(actor), sinceMs: actor.enteredAt };
     },
     probe: ({ key }) => directory.probe(key),

@@ -6,6 +6,7 @@ import { fitsJournal } from '../../../../machines/actor-system/data/records.ts';
 import type { ActorTable, Handover, ShardBackend } from '../../../../machines/actor-system/shard/backend.ts';
 import type { TrialLocks } from '../../../../machines/actor-system/shard/probation/trial-locks.ts';
 import type { ShardSettings } from '../../../../machines/actor-system/shard/settings.ts';
+import type { Arrivals } from '../../../../machines/shared/arrivals.ts';
 import type { View } from './database.ts';
 import { type ConvertRows, ShardInbox } from './exchange/inbox.ts';
 import type { ShardJournal } from './journal/shard-journal.ts';
@@ -22,6 +23,8 @@ export interface ShardRunOptions
   readonly supports: ShardBackend['supports'];
   readonly leavesToSuccessor: (machine: string) => boolean;
   readonly countShardsHere: () => number;
+  readonly arrivals: Arrivals;
+  readonly process: NonNullable<ShardBackend['process']>;
   readonly handover: Pick<Handover, 'leaseMs' | 'rewoundRun' | 'mayDetach'>;
 }
 
@@ -54,6 +57,8 @@ export class ShardRun {
     supports,
     leavesToSuccessor,
     countShardsHere,
+    arrivals,
+    process,
     handover,
     ...options
   }: ShardRunOptions) {
@@ -84,6 +89,8 @@ export class ShardRun {
         actorTable: this.#actorTable,
         leavesToSuccessor,
         countShardsHere,
+        arrivals,
+        process,
       });
     this.node = new HostedNode({ ...options, name: String(this.shard), program, workers: channel.workers });
   }

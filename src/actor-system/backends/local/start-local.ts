@@ -1,8 +1,10 @@
+import { timeMs } from '../../../../actors/platform/real-time.ts';
 import { readClusterFile } from '../../../../actors/storage/folder/cluster-file.ts';
 import { actorSystemProgram } from '../../../../machines/actor-system/backends/local.ts';
 import { executorOf } from '../../../../machines/actor-system/backends/shard-program.ts';
 import { actorSettings } from '../../../../machines/actor-system/settings.ts';
 import { trialMemory } from '../../../../machines/actor-system/shard/probation/trial-locks.ts';
+import { Arrivals, arrivalMemory } from '../../../../machines/shared/arrivals.ts';
 import { defaultThreadCount, startOnThreads } from '../../../cluster/start-on-threads.ts';
 import { ActorSystem } from '../../system/actor-system.ts';
 import type { BackendOptions } from '../backend-options.ts';
@@ -16,6 +18,7 @@ export async function startLocal<Module>({
 }: BackendOptions): Promise<ActorSystem<Module>> {
   const { threads = defaultThreads(host.dataDir), ...given } = shards;
   const settings = { ...given, ...actorSettings(given), isDurable: host.dataDir !== undefined };
+  const memory = arrivalMemory();
   let opened: ActorSystem<Module> | undefined;
   await startOnThreads(
     {
@@ -23,6 +26,7 @@ export async function startLocal<Module>({
       nodes: Array.from({ length: threads }, (_, number) => String(number)),
       program: actorSystemProgram({
         ...settings,
+        arrivalMemory: memory,
         ...(settings.isDurable && { trialMemory: trialMemory(threads) }),
       }),
       preloadedWorker: executorOf(settings.machines, settings).module,
@@ -34,7 +38,7 @@ export async function startLocal<Module>({
     },
     (...args) => new LocalBackend(...args),
     async (backend) => {
-      opened = await ActorSystem.open(backend, system);
+      opened = await ActorSystem.open(backend, { ...system, arrivals: new Arrivals(timeMs, memory) });
     },
   );
   return opened!;

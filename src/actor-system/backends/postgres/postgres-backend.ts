@@ -1,13 +1,18 @@
 import type { Host } from '../../../../actors/core/host.ts';
+import { keyOf } from '../../../../machines/actor-system/messages/addresses.ts';
 import type { Counted } from '../../../../machines/actor-system/messages/client-messages.ts';
-import { SYSTEM_NAME } from '../../../../machines/actor-system/messages/client-messages.ts';
+import { type ReadInbox, SYSTEM_NAME } from '../../../../machines/actor-system/messages/client-messages.ts';
+import type { Operation } from '../../../../machines/actor-system/messages/operations.ts';
+import { placeActor } from '../../../../machines/actor-system/messages/placement.ts';
 import { NodeGroup, type NodeGroupOptions } from '../../../cluster/node-group.ts';
+import type { CallLimits } from '../../client/call-limits.ts';
 import { Actors } from '../../references/actors.ts';
 import type { Backend, ClientOptions } from '../../system/backend.ts';
 import type { ActorSystemStatus } from '../../system/base-actor-system.ts';
 import type { Validator } from '../fleet/exchange/inbox-rows.ts';
 import { MEMBER, type MemberSummary } from '../fleet/link-messages.ts';
 import { MemberLink, type MemberLinkOptions } from './member-link.ts';
+import type { InboxConnection } from './sql/inbox-connection.ts';
 import type { InboxWriter } from './sql/transactions.ts';
 
 /** A process that has a lease. */
@@ -48,6 +53,8 @@ export interface PostgresBackendOptions extends MemberLinkOptions, Pick<Backend<
   readonly onClient?: (client: Validator) => void;
   readonly runsActors: boolean;
   readonly writeInTransaction: InboxWriter;
+  /** Without it, as in a simulation, `enqueue` calls the shards. */
+  readonly inbox?: InboxConnection;
 }
 
 /** Runs one member on the only node of a host. The journals of all shards are in a database that the members share. */
@@ -69,16 +76,22 @@ export class PostgresBackend extends NodeGroup implements Backend<PostgresActorS
     this.#options = options;
     this.#link = link;
     this.backUp = (file, wait) => this.calls.run('the backup', () => options.backUp(file, wait));
+    const measures = (shard: string | number): boolean =>
+      !options.runsActors || link.state?.shards[Number(shard)]?.owner === options.id;
     NodeGroup.monitoringOf(this).sharing = {
       problem: () => link.problem?.message,
-      measures: (shard) => !options.runsActors || link.state?.shards[Number(shard)]?.owner === options.id,
+      measures,
+      async inboxDepth() {
+        const counts = [...((await options.inbox?.count()) ?? [])];
+        return counts.reduce((sum, [shard, count]) => sum + (measures(shard) ? count : 0), 0);
+      },
     };
   }
 
   async open<Module>(options: ClientOptions): Promise<Actors<Module>> {
     const { host, calls } = this;
     const { gateway, joined, sequenceOf } = this.#link;
-    const { writeInTransaction } = this.#options;
+    const { writeInTransaction, inbox } = this.#options;
     await host.open();
     const actors = new Actors<Module>({
       ...options,
@@ -88,9 +101,10 @@ export class PostgresBackend extends NodeGroup implements Backend<PostgresActorS
       calls,
       mayRewind: true,
       sequenceOf,
-      writeInTransaction: async (transaction, operation) => {
+      ...(inbox && { writeToInbox: (operations, limits) => this.#writeToInbox(operations, limits) }),
+      writeInTransaction: async (transaction, operations) => {
         calls.assertOpen('writing in a transaction');
-        await writeInTransaction(transaction, operation, this.#link.keyName);
+        await writeInTransaction(transaction, operations, this.#link.keyName);
       },
     });
     this.#client = actors;
@@ -138,6 +152,13 @@ export class PostgresBackend extends NodeGroup implements Backend<PostgresActorS
     this.#client?.close();
     this.#link.gateway.close();
     return super.close();
+  }
+
+  async #writeToInbox(operations: readonly Operation[], limits: CallLimits): Promise<void> {
+    const { gateway, keyName } = this.#link;
+    await this.#options.inbox!.write(operations, keyName, limits);
+    for (const shard of new Set(operations.map((operation) => placeActor(keyOf(operation), gateway.nodes))))
+      gateway.send(SYSTEM_NAME, shard, { type: 'readInbox' } satisfies ReadInbox);
   }
 }
 

@@ -7,7 +7,7 @@ import type { Release } from '../fleet/database.ts';
 import { releaseIdOf } from '../fleet/leases/plan.ts';
 
 /**
- * Identifies code by the definitions of its machines and the text of their functions, but not of what those import.
+ * Identifies code by the definitions of its machines and queues, and the text of their functions, but not of what those import.
  * Of the schemas, only their presence counts, because Standard Schema cannot describe their rules.
  */
 export function releaseOf({
@@ -15,7 +15,8 @@ export function releaseOf({
   provide,
   attributes = [],
   schemas,
-}: Pick<MachinesModule, 'machines' | 'provide' | 'attributes'> &
+  queues = [],
+}: Pick<MachinesModule, 'machines' | 'provide' | 'attributes' | 'queues'> &
   Partial<Pick<MachinesModule, 'schemas'>>): Release {
   const names = Object.keys(machines).sort();
   const parts = names.map((name) => {
@@ -25,6 +26,8 @@ export function releaseOf({
     const checked = input || events ? [input !== undefined, events && Object.keys(events).sort()] : [];
     return [name, fingerprintOf(machine), signatureOf(machine.implementations), states, ...checked];
   });
-  const hash = createHash('sha256').update(JSON.stringify([parts, signatureOf(provide), ...attributes]));
+  const hash = createHash('sha256').update(
+    JSON.stringify([parts, signatureOf(provide), ...attributes, ...queues]),
+  );
   return { id: releaseIdOf(hash.digest('hex').slice(0, 12)), machines: names };
 }

@@ -9,11 +9,13 @@ import { ActorSystem } from '../../system/actor-system.ts';
 import type { ActorBackup, BackUpOptions } from '../../system/back-up.ts';
 import type { BackendOptions } from '../backend-options.ts';
 import type { Validator } from '../fleet/exchange/inbox-rows.ts';
+import { clientIdOf } from '../fleet/leases/plan.ts';
 import type { MemberActors } from './member/member-program.ts';
 import { type PostgresSettings, postgresSettings, withVisibleKey } from './options.ts';
 import { type PostgresActorSystemStatus, PostgresBackend } from './postgres-backend.ts';
 import { releaseOf } from './release.ts';
 import { serveSchemas } from './schema-bridge.ts';
+import { InboxConnection } from './sql/inbox-connection.ts';
 import { openSchema } from './sql/open-schema.ts';
 import { servePassword } from './sql/password-bridge.ts';
 import { inboxWriter } from './sql/transactions.ts';
@@ -58,7 +60,8 @@ async function openMember<Module>(
   const { schema, leaseMs, encryption, client } = settings;
   const runsActors = actors !== undefined;
   const shards = await openSchema(settings, runsActors);
-  const id = freshId();
+  const id = runsActors ? freshId() : clientIdOf(freshId());
+  const inbox = new InboxConnection(settings);
   const bridge =
     typeof client.password === 'function' ? servePassword(client.password as () => string) : undefined;
   const connection = {
@@ -91,6 +94,7 @@ async function openMember<Module>(
     shards,
     runsActors,
     backUp,
+    inbox,
     writeInTransaction: inboxWriter(schema, encryption),
     onClient(client: Validator): void {
       validator = client;
@@ -122,7 +126,9 @@ async function openMember<Module>(
       (threads, group, afterClose) =>
         new PostgresBackend(backend, threads, group, () => {
           closing.abort();
-          return afterClose().finally(closeBridges);
+          return afterClose()
+            .finally(closeBridges)
+            .finally(() => inbox.close());
         }),
       async (started) => {
         opened = await ActorSystem.open(started, system);

@@ -3,13 +3,17 @@ import * as https from 'node:https';
 import { text } from 'node:stream/consumers';
 import { isSynodError, NotReachedError, SynodError } from '../../../../actors/support/errors.ts';
 import type { ActorFilter, ActorSummary, DeadLetterFilter } from '../../../actor-system/operating/types.ts';
+import type { JobFilter, QueuedJob } from '../../../actor-system/queues/types.ts';
 import type {
   ActorName,
   GroupedCounts,
   JsonDeadLetter,
   JsonDescription,
   JsonHistoryEntry,
+  JsonQueue,
   Operator,
+  QueueAction,
+  QueueName,
   SendRequest,
   SendResult,
   ValueLimit,
@@ -77,6 +81,18 @@ export class HttpOperator implements Operator, Disposable {
 
   async erase(request: ActorName): Promise<void> {
     await this.#json('erase', request);
+  }
+
+  queues(request: Partial<QueueName>, signal?: AbortSignal): AsyncIterable<JsonQueue> {
+    return this.#lines(`queues?${queryOf(request)}`, signal);
+  }
+
+  jobs(request: QueueName & JobFilter, signal?: AbortSignal): AsyncIterable<QueuedJob> {
+    return this.#lines(`jobs?${queryOf(request)}`, signal);
+  }
+
+  async steer(action: QueueAction, request: QueueName): Promise<void> {
+    await this.#json(`${action}-queue`, request);
   }
 
   [Symbol.dispose](): void {

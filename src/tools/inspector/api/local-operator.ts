@@ -1,4 +1,4 @@
-import { isSynodError } from '../../../../actors/support/errors.ts';
+import { BadOptionError, isSynodError } from '../../../../actors/support/errors.ts';
 import {
   anything,
   checkOption,
@@ -14,6 +14,7 @@ import { ACTOR_ID } from '../../../../machines/actor-system/api/addressing.ts';
 import type { StepsContext } from '../../../../machines/actor-system/api/steps/types.ts';
 import type { ActorKey } from '../../../../machines/actor-system/messages/addresses.ts';
 import type { Operation } from '../../../../machines/actor-system/messages/operations.ts';
+import type { QueueLimits } from '../../../../machines/actor-system/messages/queues.ts';
 import {
   actorStatusOf,
   type GroupCount,
@@ -34,6 +35,8 @@ import type {
   InvocationDescription,
   RecordedEvent,
 } from '../../../actor-system/operating/types.ts';
+import type { QueueOperations } from '../../../actor-system/queues/queue-reference.ts';
+import type { JobFilter, QueuedJob } from '../../../actor-system/queues/types.ts';
 import { eventCheck } from '../../../web/requests.ts';
 import { ReadOnlyError } from './errors.ts';
 import { fromJson, type Json, type JsonObject, toJson } from './json-values.ts';
@@ -44,8 +47,11 @@ import type {
   JsonDescription,
   JsonEvent,
   JsonHistoryEntry,
+  JsonQueue,
   JsonState,
   Operator,
+  QueueAction,
+  QueueName,
   SendRequest,
   SendResult,
   ValueLimit,
@@ -57,11 +63,13 @@ const READ = required(optionsOf({ ...NAME, valueBytesMax: VALUE_BYTES }));
 const SEND = required(optionsOf({ ...NAME, event: anything, idempotencyKey: IDEMPOTENCY_KEY_RULE }));
 const RETRY = required(optionsOf({ ...NAME, skip: flag }));
 const ACTOR = required(optionsOf(NAME));
+const QUEUE = required(optionsOf({ queue: text }));
+const SET_QUEUE = required(optionsOf({ queue: text, limits: required(anything) }));
 const ACTOR_CODES: readonly string[] = ['SYNOD_ACTOR_FAILED', 'SYNOD_ACTOR_UNREADABLE'];
 const checkEvent = eventCheck('xstate.');
 
 /** The actors of a running system, or of a data folder, which has no client. */
-export interface OperatedActors {
+export interface OperatedActors extends Partial<QueueOperations> {
   readonly reader: ActorReader;
   readonly client?: ActorClient;
 }
@@ -205,6 +213,34 @@ export class LocalOperator implements Operator {
 
   erase(request: ActorName): Promise<void> {
     return this.#change('erase', request);
+  }
+
+  async *queues(request: Partial<QueueName>, signal?: AbortSignal): AsyncGenerator<JsonQueue> {
+    checkOptions(QUEUE, request);
+    const [{ queue }, wait] = [request, waitOf(signal)];
+    const found =
+      queue === undefined
+        ? await this.#queues.queues(wait)
+        : [await this.#queues.queue(queue).describe(wait)];
+    for (const one of found) yield { ...one, overrides: one.overrides && toJson(one.overrides) };
+  }
+
+  jobs({ queue, ...filter }: QueueName & JobFilter, signal?: AbortSignal): AsyncIterable<QueuedJob> {
+    return this.#queues.queue(queue).list(filter, waitOf(signal));
+  }
+
+  async steer(action: QueueAction, request: QueueName & { readonly limits?: Json }): Promise<void> {
+    checkOptions(action === 'set' ? SET_QUEUE : QUEUE, request);
+    const queue = this.#queues.queue(request.queue);
+    await (action === 'set'
+      ? queue.set(fromJson(request.limits!, 'limits') as QueueLimits)
+      : queue[action]());
+  }
+
+  get #queues(): QueueOperations {
+    if (this.#actors.queue !== undefined) return this.#actors as QueueOperations;
+    const message = '--data: queues need a running system. Start it, and use --url or --connect';
+    throw new BadOptionError('data', undefined, '', message);
   }
 
   async #change(kind: 'pause' | 'resume' | 'erase', request: ActorName): Promise<void> {

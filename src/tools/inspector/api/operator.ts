@@ -1,4 +1,5 @@
 import type { StateValue } from 'xstate';
+import type { SteerOperation } from '../../../../machines/actor-system/messages/operations/steer.ts';
 import type { ActorStatus } from '../../../../machines/actor-system/messages/summary.ts';
 import type {
   ActorCounts,
@@ -12,6 +13,7 @@ import type {
   StepDescription,
   TimerDescription,
 } from '../../../actor-system/operating/types.ts';
+import type { JobFilter, QueueDescription, QueuedJob } from '../../../actor-system/queues/types.ts';
 import type { Json, JsonObject } from './json-values.ts';
 
 export interface ActorName {
@@ -56,6 +58,14 @@ export type JsonDescription = With<
   } & JsonState
 >;
 
+export interface QueueName {
+  readonly queue: string;
+}
+
+export type QueueAction = SteerOperation['action'];
+/** An override can be `Infinity`. */
+export type JsonQueue = With<QueueDescription, { overrides?: Json | undefined }>;
+
 export interface SendRequest extends ActorName {
   readonly event: Json;
   readonly idempotencyKey?: string | undefined;
@@ -89,4 +99,8 @@ export interface Operator {
   stop(request: ActorName): Promise<void>;
   /** Accepts any machine and id, because dead letters and idempotency keys outlive both. */
   erase(request: ActorName): Promise<void>;
+  queues(request: Partial<QueueName>, signal?: AbortSignal): AsyncIterable<JsonQueue>;
+  jobs(request: QueueName & JobFilter, signal?: AbortSignal): AsyncIterable<QueuedJob>;
+  /** Only `set` has `limits`. */
+  steer(action: QueueAction, request: QueueName & { readonly limits?: Json }): Promise<void>;
 }

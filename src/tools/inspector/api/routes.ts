@@ -51,6 +51,12 @@ export class ApiRoutes {
       ['resume-all', ['POST', (request, signal) => changeAll(actors, 'resume', request, signal)]],
       ['stop', ['POST', operator.stop.bind(operator)]],
       ['erase', ['POST', operator.erase.bind(operator)]],
+      ['queues', ['GET', operator.queues.bind(operator)]],
+      ['jobs', ['GET', operator.jobs.bind(operator)]],
+      ['pause-queue', ['POST', (request) => operator.steer('pause', request)]],
+      ['resume-queue', ['POST', (request) => operator.steer('resume', request)]],
+      ['set-queue', ['POST', (request) => operator.steer('set', request)]],
+      ['reset-queue', ['POST', (request) => operator.steer('reset', request)]],
     ]);
   }
 

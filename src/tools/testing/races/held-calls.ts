@@ -19,6 +19,7 @@ const WAITS: ReadonlyMap<string, number> = new Map(
     describe: 0,
     history: 0,
     count: 1,
+    queues: 0,
     list: 1,
     deadLetters: 1,
   }),

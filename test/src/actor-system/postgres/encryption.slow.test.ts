@@ -178,7 +178,7 @@ describe('encryption on PostgreSQL', () => {
   it('names the actor in the dead letter of a plain operation from an earlier release', async () => {
     const system = await deployment.open({ ...using(FIRST), onDeadLetter() {} });
     await using transaction = await server().connect();
-    await inboxWriter(deployment.schema)(transaction, { kind: 'stop', machine: 'ledger', id: 'a' });
+    await inboxWriter(deployment.schema)(transaction, [{ kind: 'stop', machine: 'ledger', id: 'a' }]);
     await until(async () => (await sql('SELECT FROM synod.inbox')).length === 0);
     const letters: string[] = [];
     for await (const { machine, id } of system.deadLetters()) letters.push(`${machine}/${id}`);

@@ -47,8 +47,8 @@ export function codeOf(
   const { priority } = policy;
   const { steps = {} } = definition;
   const run = Object.hasOwn(steps, name) ? steps[name]! : request.attempts!.run;
-  const limitName =
-    policy.limitName ?? (isLimited(policy) ? `${parts.host.nameOf(parts.scope.self)}.${name}` : '');
+  const isInline = policy.queue === undefined && isLimited(policy);
+  const limitName = policy.limitName ?? (isInline ? `${parts.host.nameOf(parts.scope.self)}.${name}` : '');
   const earlierKey = parts.log.get(key)!.idempotencyKey;
   return {
     name,

@@ -95,7 +95,11 @@ export class ShardInbox implements Inbox {
     const nowMs = this.#timeMs();
     this.#convert(rows, (operations) =>
       this.#accept!(
-        operations.map((stored, index) => ({ ...stored, writtenMs: writtenMsOf(rows[index]!, read, nowMs) })),
+        operations.map((stored, index) => ({
+          ...stored,
+          writtenMs: writtenMsOf(rows[index]!, read, nowMs),
+          acceptedMs: rows[index]!.writtenMs ?? undefined,
+        })),
         deleted,
       ),
     );

@@ -1,5 +1,9 @@
 import { compareKeys } from '../../../../../actors/storage/cache/key-order.ts';
-import { FEATURE_LEVEL, OPEN_LEVEL } from '../../../../../machines/actor-system/messages/features.ts';
+import {
+  FEATURE_LEVEL,
+  FEATURES,
+  OPEN_LEVEL,
+} from '../../../../../machines/actor-system/messages/features.ts';
 import type { MemberRow, View } from '../database.ts';
 
 /** Returns the id of a release from a name for its code, without dots. Up to data format 7, the id was only that name. */
@@ -7,15 +11,20 @@ export function releaseIdOf(code: string): string {
   return `${code}.${FEATURE_LEVEL}`;
 }
 
+/** Returns the id of a member that runs no actors. It has no release with which to announce its level. */
+export const clientIdOf: (unique: string) => string = releaseIdOf;
+
 /** Returns the highest feature level that all members have. */
 export function commonLevelOf({ members }: View): number {
   return Math.min(FEATURE_LEVEL, ...members.map(levelOf));
 }
 
-export function levelOf({ release, lacksVersion }: MemberRow): number {
+export function levelOf({ id, release, lacksVersion }: MemberRow): number {
   if (release !== null) return Number(release.split('.')[1] ?? 0);
   // An old client would take a cancelled function for a successful one, and could not connect again.
-  return lacksVersion ? OPEN_LEVEL : FEATURE_LEVEL;
+  if (lacksVersion !== false) return lacksVersion ? OPEN_LEVEL : FEATURE_LEVEL;
+  // A client of 0.2.0 announces no level, and takes no part in moves.
+  return Number(id.split('.')[1] ?? FEATURES.remoteAttempts);
 }
 
 /** Returns the members that shards may move to: those that stay, and that run the latest release among such members. */

@@ -11,6 +11,7 @@ import { FEATURES } from '../../../../../machines/actor-system/messages/features
 import { CALLERS_WAIT_MS_MAX } from '../../../../../machines/actor-system/shard/executors/drain.ts';
 import { TrialLocks, trialMemory } from '../../../../../machines/actor-system/shard/probation/trial-locks.ts';
 import type { ShardSettings } from '../../../../../machines/actor-system/shard/settings.ts';
+import { Arrivals } from '../../../../../machines/shared/arrivals.ts';
 import { sizeMark } from '../../../../../machines/shared/limits.ts';
 import type { Database, Fence, Release, View } from '../../fleet/database.ts';
 import { Exchange, type Item } from '../../fleet/exchange/exchange.ts';
@@ -61,6 +62,7 @@ export interface MemberOptions {
 export class Member implements LeaseHolder {
   readonly #options: MemberOptions;
   readonly #time: SharedTime;
+  readonly #arrivals = new Arrivals(() => this.#time.referenceMs);
   readonly #databaseClock: DatabaseClock;
   readonly #fitness: Fitness;
   readonly #trialMemory: SharedArrayBuffer;
@@ -201,7 +203,7 @@ export class Member implements LeaseHolder {
   }
 
   start(fence: Fence, run: number, mayFollowDeath: boolean): void {
-    const { node, shards, services, actors } = this.#options;
+    const { id, node, shards, services, actors } = this.#options;
     const { shard } = fence;
     const runs = this.#runs;
     const started: ShardRun = new ShardRun({
@@ -233,6 +235,8 @@ export class Member implements LeaseHolder {
       supports: (feature) => this.#commonLevel >= FEATURES[feature],
       leavesToSuccessor: (machine) => this.#leavesToSuccessor(started, machine),
       countShardsHere: () => runs.size,
+      arrivals: this.#arrivals,
+      process: { id, rank: () => this.#view.members.find((member) => member.id === id)?.rank ?? 0 },
       handover: {
         leaseMs: this.#options.leaseMs,
         rewoundRun: this.#viewBeforeRewind?.shards[shard]?.run ?? 0,

@@ -4,7 +4,11 @@ import { SynodError } from '../../../../../actors/support/errors.ts';
 import { CANCEL_DATA } from '../../../../../machines/actor-system/data/event-type.ts';
 import { keyOf } from '../../../../../machines/actor-system/messages/addresses.ts';
 import { FEATURES } from '../../../../../machines/actor-system/messages/features.ts';
-import { type Kind, OPERATION } from '../../../../../machines/actor-system/messages/operations.ts';
+import {
+  type Kind,
+  OPERATION,
+  type Operation,
+} from '../../../../../machines/actor-system/messages/operations.ts';
 import { placeAmong } from '../../../../../machines/actor-system/messages/placement.ts';
 import type { EncryptionOptions } from '../../../../support/keyring.ts';
 import { poolError, transactionError } from '../../../client/call-limits.ts';
@@ -12,17 +16,19 @@ import { type Orm, type OrmTransaction, ormOf } from '../../../client/orms.ts';
 import type { ApplicationTransaction, SqlTransaction, WriteInTransaction } from '../../../client/types.ts';
 import { SchemaCipher } from '../encryption/schema-cipher.ts';
 import { PostgresError } from '../errors.ts';
+import type { PostgresSettings } from '../options.ts';
+import type { Connection } from './connection.ts';
 import { explain, hasRemedy, sqlStateOf } from './explain.ts';
 import { levelSql, quoted } from './schema.ts';
 
 const NOT_NULL_VIOLATION = '23502';
 const INVALID_TEXT_REPRESENTATION = '22P02';
 
-/** A statement with `$n` parameters, whose values are strings and numbers. */
+/** A statement with `$n` parameters. */
 interface Statement {
   /** Returns the text. It must evaluate the expression `offset`, which is zero or raises an error. */
   textOf(offset: string): string;
-  readonly values: (string | number)[];
+  readonly values: string[];
 }
 
 const SET_MARK = `SELECT set_config('synod.mark', $1, $2 = 'transaction')`;
@@ -82,29 +88,59 @@ export type InboxWriter = (
   ...args: [...Parameters<WriteInTransaction>, keyName?: string | undefined]
 ) => Promise<void>;
 
-/** Returns the function that adds an operation to the inbox of its shard, through a client of the application. */
-export function inboxWriter(schema: string, encryption?: EncryptionOptions): InboxWriter {
-  const cipher = new SchemaCipher(encryption);
-  return async (transaction, operation, keyName) => {
-    cipher.keyring.current = keyName || cipher.keyring.current;
-    // The key may have been retired while this process was stalled. A retirement waits for the inserts that have passed.
-    const guard =
-      keyName === undefined ? '' : `FROM ${quoted(schema)}.assert_active('${cipher.keyring.current ?? ''}')`;
-    const later = LATER_KINDS[operation.kind];
-    const [kind, condition] = later ? [later.kind, later.conditionIn(quoted(schema))] : ['NULL', 'true'];
-    // A restore may have changed the number of shards since this process has started. If the condition fails, the row
-    // gets no shard, which is an error.
-    const textOf = (offset: string): string => `INSERT INTO ${quoted(schema)}.inbox (shard, operation, kind)
-      SELECT ${offset} + $1::bigint % (SELECT shards FROM ${quoted(schema)}.settings WHERE ${condition}), decode($2, 'base64'), ${kind} ${guard}`;
-    // Every client can pass a number and a string.
+/** Returns the statement that adds operations of one kind to the inboxes of their shards, in their order. */
+function statementOf(
+  schema: string,
+  cipher: SchemaCipher,
+  operations: readonly Operation[],
+  keyName: string | undefined,
+): Statement {
+  const s = quoted(schema);
+  cipher.keyring.current = keyName || cipher.keyring.current;
+  // The key may have been retired while this process was stalled. A retirement waits for the inserts that have passed.
+  const guard = keyName === undefined ? '' : `${s}.assert_active('${cipher.keyring.current ?? ''}'),`;
+  const later = LATER_KINDS[operations[0]!.kind];
+  const [kind, condition] = later ? [later.kind, later.conditionIn(s)] : ['NULL', 'true'];
+  // A restore may have changed the number of shards since this process has started. If the condition fails, the rows
+  // get no shard, which is an error.
+  const textOf = (offset: string): string => `INSERT INTO ${s}.inbox (shard, operation, kind)
+    SELECT ${offset} + hash::bigint % (SELECT shards FROM ${s}.settings WHERE ${condition}), decode(packed, 'base64'), ${kind}
+    FROM ${guard} unnest(string_to_array($1, ','), string_to_array($2, ',')) WITH ORDINALITY given (hash, packed, number)
+    ORDER BY number`;
+  const packed = operations.map((operation) => {
     const written =
       operation.kind === 'cancel'
         ? ({ ...operation, kind: 'post', data: CANCEL_DATA, path: [] } as const)
         : operation;
-    const packed = Buffer.from(cipher.encryptOperation(pack(OPERATION.encode(written)))).toString('base64');
-    const values = [placeAmong(keyOf(operation), 2 ** 32), packed];
+    return Buffer.from(cipher.encryptOperation(pack(OPERATION.encode(written)))).toString('base64');
+  });
+  // Every client can pass a string.
+  return {
+    textOf,
+    values: [operations.map((operation) => placeAmong(keyOf(operation), 2 ** 32)).join(), packed.join()],
+  };
+}
+
+/** Returns the function that writes operations through a connection of Synod, as durably as a shard commits. */
+export function ownInboxWriter(
+  connection: Connection,
+  { schema, encryption }: PostgresSettings,
+): (operations: readonly Operation[], keyName: string | undefined) => Promise<void> {
+  const cipher = new SchemaCipher(encryption);
+  return async (operations, keyName) => {
+    const { textOf, values } = statementOf(schema, cipher, operations, keyName);
+    await connection.query(textOf(`(SELECT 0 FROM ${quoted(schema)}.configure(true))`), values);
+  };
+}
+
+/** Returns the function that writes operations through a client of the application. */
+export function inboxWriter(schema: string, encryption?: EncryptionOptions): InboxWriter {
+  const cipher = new SchemaCipher(encryption);
+  return async (transaction, operations, keyName) => {
+    const later = LATER_KINDS[operations[0]!.kind];
+    const statement = statementOf(schema, cipher, operations, keyName);
     try {
-      await insert(transaction, { textOf, values });
+      await insert(transaction, statement);
     } catch (error) {
       const cause = serverErrorOf(error);
       if (later !== undefined && sqlStateOf(cause) === NOT_NULL_VIOLATION) throw later.errorIn(schema);

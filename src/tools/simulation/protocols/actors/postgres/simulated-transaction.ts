@@ -45,9 +45,10 @@ export class SimulatedTransaction implements SqlTransaction {
   }
 }
 
-export const writeInTransaction: WriteInTransaction = async (transaction, operation) => {
-  await (transaction as SqlTransaction).query('INSERT', [
-    keyOf(operation),
-    pack(OPERATION.encode(operation)),
-  ]);
+export const writeInTransaction: WriteInTransaction = async (transaction, operations) => {
+  for (const operation of operations)
+    await (transaction as SqlTransaction).query('INSERT', [
+      keyOf(operation),
+      pack(OPERATION.encode(operation)),
+    ]);
 };

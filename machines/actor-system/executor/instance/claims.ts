@@ -1,0 +1,62 @@
+import { createHash } from 'node:crypto';
+import type { PermitRequest } from '../../api/retry/attempt-host.ts';
+import type { SavedPlace } from '../../data/saved-machine.ts';
+import type { Claim } from '../../messages/executor-messages.ts';
+import { poolOfQueue } from '../../messages/queues.ts';
+
+/** The name of a quota is part of journal keys, so a longer one is replaced by its hash. */
+const NAME_LENGTH_MAX = 128;
+
+/** Returns the place of an attempt. A stored one stays as it is, unless the code now names another queue. */
+export function placeOf({ queue, key, priority }: PermitRequest, earlier: SavedPlace): SavedPlace {
+  if (earlier.queue === queue) return earlier;
+  const { ticket, sinceMs } = earlier;
+  return queue === undefined
+    ? { ticket, sinceMs }
+    : { ticket, sinceMs, queue, key: shortened(key), priority };
+}
+
+/** @param locate Returns the name of inline limits that have no `limitName`. */
+export function claimOf(request: PermitRequest, place: SavedPlace, locate: () => string): Claim {
+  const { step, limitName, concurrencyMax: limit, rate, isRepeat } = request;
+  const { ticket, sinceMs, queue } = place;
+  const { key, priority } = queue === undefined ? request : place;
+  const name = queue ?? limitName ?? locate();
+  const label = { name, step, key: shortened(key) };
+  const claimFor = (pool: string, quota?: Claim['quota']): Claim => ({
+    ticket,
+    pool,
+    limit,
+    quota,
+    isRepeat,
+    sinceMs,
+    label,
+  });
+  const ordered = priority !== undefined && { priority };
+  if (queue !== undefined) return claimFor(quotaNameOf(poolOfQueue(queue), key), { queue, ...ordered });
+  const pool = limitName === undefined ? name : `#${limitName}`;
+  // A key belongs to one total, so its name differs from that of the same key without a total.
+  if (request.total !== undefined)
+    return claimFor(quotaNameOf(pool, 'total', key), {
+      rate,
+      ...ordered,
+      total: { ...request.total, pool: quotaNameOf(pool) },
+    });
+  if ((key ?? rate ?? limitName ?? priority) === undefined) return claimFor(pool);
+  return claimFor(quotaNameOf(pool, key), { rate, ...ordered });
+}
+
+function quotaNameOf(...parts: (string | undefined)[]): string {
+  const name = JSON.stringify(parts);
+  return name.length <= NAME_LENGTH_MAX ? name : hashOf(name);
+}
+
+/** Each waiter keeps its key in memory. */
+function shortened(key: string | undefined): string | undefined {
+  if (key === undefined || key.length <= NAME_LENGTH_MAX) return key;
+  return `${key.slice(0, NAME_LENGTH_MAX / 2)}…${hashOf(key)}`;
+}
+
+function hashOf(text: string): string {
+  return createHash('sha256').update(text).digest('base64url');
+}

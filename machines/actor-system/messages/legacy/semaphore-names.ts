@@ -1,0 +1,24 @@
+/*
+ * Needed by `33d0a70e` and earlier releases, whose waiters and rate windows have only the name of their semaphore.
+ */
+import type { JobLabel } from '../queues.ts';
+
+/** Returns the limit and the key of a semaphore, and the semaphore that determines its coordinator. Undefined for a hash. */
+export function parseSemaphore(
+  semaphore: string,
+): { readonly name: string; readonly key: string | undefined; readonly pool: string } | undefined {
+  if (!semaphore.startsWith('[')) return undefined;
+  const [limit, ...rest] = JSON.parse(semaphore) as [string, ...(string | null)[]];
+  const hasTotal = rest.length === 2;
+  return {
+    name: limit.replace(/^#/, ''),
+    key: rest.at(-1) ?? undefined,
+    pool: hasTotal ? JSON.stringify([limit]) : semaphore,
+  };
+}
+
+/** The step stays unknown until the actor has been loaded. */
+export function labelOfSemaphore(semaphore: string): JobLabel {
+  const { name = semaphore, key } = parseSemaphore(semaphore) ?? {};
+  return { name, step: '', key };
+}

@@ -1,0 +1,133 @@
+import type { Cancel } from '../../../../actors/core/world.ts';
+import { idOf, machineOf } from '../../messages/addresses.ts';
+import type { JobsInquiry } from '../../messages/inquiries.ts';
+import { Totals } from '../../messages/measurements.ts';
+import {
+  compareJobs,
+  type JobCursor,
+  type ListedJob,
+  poolOfQueue,
+  type QueueReport,
+} from '../../messages/queues.ts';
+import { coordinatorOf, type PermitRequest, type ProtocolOptions } from './protocol.ts';
+import type { QueueRecords } from './queue-records.ts';
+
+/** A listing that reads no further page for this long has to sort the jobs again. */
+const LISTING_MS = 10_000;
+/** A `limitName` can come from data. Further ones share a label, which bounds the number of series. */
+const INLINE_LABELS_MAX = 100;
+
+interface CensusOptions extends Pick<ProtocolOptions, 'node' | 'nodes' | 'clock'> {
+  readonly queues: QueueRecords;
+  requests(): Iterable<PermitRequest>;
+  permitsOf(queue: string): number;
+}
+
+interface Listing {
+  readonly jobs: readonly (JobCursor & { readonly request: PermitRequest })[];
+  cancelExpiry?: Cancel;
+}
+
+/** Counts, lists and times the attempts of a shard's actors that wait for a permit or hold one. */
+export class Census {
+  readonly totals: Totals = new Totals();
+  readonly #options: CensusOptions;
+  readonly #inlineLabels = new Set<string>();
+  /** The sorted jobs of each queue that is being listed. Sorting them for each page would take quadratic time. */
+  readonly #listings = new Map<string, Listing>();
+
+  constructor(options: CensusOptions) {
+    this.#options = options;
+  }
+
+  get waitingCount(): number {
+    let count = 0;
+    for (const { state } of this.#options.requests()) if (state === 'waiting') count += 1;
+    return count;
+  }
+
+  /** Records how long an attempt has waited or run. */
+  observe(
+    histogram: 'queueWait' | 'queueRun',
+    { label: { name }, limits }: PermitRequest,
+    sinceMs: number,
+  ): void {
+    const labels = this.#inlineLabels;
+    const isInline = limits.queue === undefined;
+    if (isInline && labels.size < INLINE_LABELS_MAX) labels.add(name);
+    const label = isInline && !labels.has(name) ? '(other)' : name;
+    this.totals.observe(histogram, label, Math.max(0, this.#options.clock.timeMs() - sinceMs));
+  }
+
+  reports(): QueueReport[] {
+    const { queues, node, nodes, requests, permitsOf } = this.#options;
+    const reports = new Map<string, QueueReport>();
+    for (const name of queues.names) {
+      const isHere = coordinatorOf(poolOfQueue(name), nodes) === node;
+      const coordinated = isHere && { steering: queues.steeringOf(name), permits: permitsOf(name) };
+      reports.set(name, {
+        name,
+        waiting: 0,
+        running: 0,
+        declared: queues.declarationOf(name),
+        ...coordinated,
+      });
+    }
+    for (const { label, state, sinceMs, limits } of requests()) {
+      if (state === 'released') continue;
+      const report = reports.get(label.name) ?? { name: label.name, waiting: 0, running: 0 };
+      reports.set(label.name, report);
+      if (limits.queue === undefined) report.inline ??= limits;
+      report[state === 'waiting' ? 'waiting' : 'running'] += 1;
+      if (state === 'waiting') report.oldestMs = Math.min(report.oldestMs ?? sinceMs, sinceMs);
+    }
+    return [...reports.values()];
+  }
+
+  jobs({ name, phase, from, countMax }: JobsInquiry): ListedJob[] {
+    const earlier = this.#listings.get(name);
+    earlier?.cancelExpiry?.();
+    this.#listings.delete(name);
+    const listing = (from && earlier) ?? this.#sort(name);
+    const { jobs } = listing;
+    const page: ListedJob[] = [];
+    for (let index = indexAfter(jobs, from); index < jobs.length && page.length < countMax; index++) {
+      const { request, ...cursor } = jobs[index]!;
+      const { state, label, grantedMs } = request;
+      if (state === 'released' || phase === (state === 'waiting' ? 'running' : 'waiting')) continue;
+      page.push({ ...cursor, step: label.step, key: label.key, grantedMs });
+    }
+    if (page.length < countMax) return page;
+    listing.cancelExpiry = this.#options.clock.after(LISTING_MS, () => this.#listings.delete(name));
+    this.#listings.set(name, listing);
+    return page;
+  }
+
+  #sort(name: string): Listing {
+    const jobs = [];
+    for (const request of this.#options.requests()) {
+      const { label, limits, sinceMs, key, ticket } = request;
+      if (label.name === name)
+        jobs.push({
+          priority: limits.priority ?? 0,
+          sinceMs,
+          machine: machineOf(key),
+          id: idOf(key),
+          ticket,
+          request,
+        });
+    }
+    return { jobs: jobs.sort(compareJobs) };
+  }
+}
+
+function indexAfter(jobs: readonly JobCursor[], cursor: JobCursor | undefined): number {
+  if (cursor === undefined) return 0;
+  let [low, high] = [0, jobs.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (compareJobs(jobs[middle]!, cursor) <= 0) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}

@@ -1,0 +1,84 @@
+import { setMaxListeners } from 'node:events';
+import type { AnyStateMachine } from 'xstate';
+import { freshId } from '../../../actors/platform/real-time.ts';
+import { BadOptionError } from '../../../actors/support/errors.ts';
+import { anything, checkOption, optionsOf, required } from '../../../actors/support/options.ts';
+import { ACTOR_ID } from '../../../machines/actor-system/api/addressing.ts';
+import { fitsJournal } from '../../../machines/actor-system/data/records.ts';
+import { activeTrace } from '../../../machines/actor-system/executor/monitoring/tracing/open-telemetry.ts';
+import type { StartOperation } from '../../../machines/actor-system/messages/operations/start.ts';
+import { bytesOf, type Operation, withTrace } from '../../../machines/actor-system/messages/operations.ts';
+import type { Arrivals } from '../../../machines/shared/arrivals.ts';
+import type { ActorClient } from '../client/actor-client.ts';
+import { type CallLimits, limitsOf, TRANSACTION_RULE, WAIT_RULES } from '../client/call-limits.ts';
+import { rejectionError } from '../client/outcomes.ts';
+import { forEachActor } from '../operating/for-each-actor.ts';
+import type { EnqueueOptions, Job } from './types.ts';
+
+/** What one call may hold. On PostgreSQL, it becomes one statement. */
+export const BATCH = { countMax: 100_000, bytesMax: 64 * 1024 * 1024 };
+
+const JOB = required(
+  optionsOf<Job<AnyStateMachine>>({ id: { ...ACTOR_ID, isRequired: false }, input: anything }),
+);
+const JOBS = required({
+  expected: 'an array of objects with `input` and an optional `id`',
+  accepts: Array.isArray,
+});
+const OPTIONS = optionsOf<EnqueueOptions>({ ...WAIT_RULES, transaction: TRANSACTION_RULE });
+
+/** What a backend contributes to `enqueue`. */
+export interface EnqueueSettings {
+  /** A test system replaces the random ids. */
+  readonly makeId?: () => string;
+  /** Set if the shards run in this process, and take their times from the same source. */
+  readonly arrivals?: Arrivals;
+  /** Set if the backend can store operations while no shard is running. */
+  readonly writeToInbox?: (operations: readonly Operation[], limits: CallLimits) => Promise<void>;
+}
+
+/** Starts an actor for each job, and returns their ids. If any job is invalid, none is started. */
+export async function enqueue(
+  client: ActorClient,
+  { makeId = freshId, arrivals, writeToInbox }: EnqueueSettings,
+  machine: string,
+  jobs: readonly Job<AnyStateMachine>[],
+  options: EnqueueOptions | undefined,
+): Promise<string[]> {
+  const limits = limitsOf(options, OPTIONS);
+  checkOption(JOBS, jobs, 'jobs');
+  if (jobs.length > BATCH.countMax) throw tooLarge();
+  let bytes = 0;
+  const starts = Array.from(jobs, (job, index): StartOperation => {
+    checkOption(JOB, job, `jobs[${index}]`);
+    const { id = makeId(), input } = job;
+    const start = { kind: 'start', machine, id, data: client.pack([machine, id], 'input', input) } as const;
+    if (!fitsJournal([machine, id], false)) throw rejectionError(start, 'tooLong', undefined);
+    bytes += bytesOf(start);
+    if (bytes > BATCH.bytesMax) throw tooLarge();
+    return withTrace(arrivals ? { ...start, acceptedMs: arrivals.nextMs() } : start, activeTrace());
+  });
+  if (starts.length === 0) return [];
+  if (options?.transaction !== undefined) await client.writeIn(options.transaction, starts, limits.signal);
+  else if (writeToInbox !== undefined) await writeToInbox(starts, limits);
+  else await submitAll(client, starts, limits);
+  return starts.map(({ id }) => id);
+}
+
+function submitAll(
+  client: ActorClient,
+  starts: readonly StartOperation[],
+  limits: CallLimits,
+): Promise<void> {
+  // Each call in flight listens to the signal.
+  const signal = limits.signal && AbortSignal.any([limits.signal]);
+  if (signal !== undefined) setMaxListeners(0, signal);
+  return forEachActor(starts, async (start) => {
+    client.accepted(start, await client.submit(start, { ...limits, signal }));
+  });
+}
+
+function tooLarge(): BadOptionError {
+  const message = `jobs: expected at most ${BATCH.countMax} jobs and ${BATCH.bytesMax / 2 ** 20} MiB. None was started, so divide them among several calls`;
+  return new BadOptionError('jobs', undefined, '', message);
+}

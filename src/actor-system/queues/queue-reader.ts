@@ -1,0 +1,128 @@
+import { BadOptionError, SynodError } from '../../../actors/support/errors.ts';
+import { checkOptions, oneOf, optionsOf, whole } from '../../../actors/support/options.ts';
+import type { JobsInquiry } from '../../../machines/actor-system/messages/inquiries.ts';
+import {
+  compareJobs,
+  JOB_PHASES,
+  type JobPhase,
+  type ListedJob,
+  type QueueLimits,
+  type QueueReport,
+  withOverrides,
+} from '../../../machines/actor-system/messages/queues.ts';
+import { type CallLimits, limitsOf } from '../client/call-limits.ts';
+import type { WaitOptions } from '../client/types.ts';
+import type { InquiredShard } from '../operating/actor-reader.ts';
+import type { JobFilter, QueueDescription, QueuedJob } from './types.ts';
+
+/** The numbers of jobs that all shards together return at first, and then at a time. */
+const PAGE = { first: 1000, later: 4000, ofShardMin: 32 };
+const JOB_FILTER = optionsOf<JobFilter>({ phase: oneOf(JOB_PHASES), limit: whole(0) });
+
+/** Combines what the shards know about queues. Each has the jobs of its own actors. */
+export class QueueReader {
+  readonly #shards: readonly InquiredShard[];
+
+  constructor(shards: readonly InquiredShard[]) {
+    this.#shards = shards;
+  }
+
+  async describeAll(options?: WaitOptions): Promise<QueueDescription[]> {
+    const limits = limitsOf(options);
+    const results = await Promise.all(this.#shards.map((shard) => shard.inquire(limits, { kind: 'queues' })));
+    return describeQueues(results.flatMap(listIn));
+  }
+
+  async describe(name: string, options?: WaitOptions): Promise<QueueDescription> {
+    const all = await this.describeAll(options);
+    const found = all.find((queue) => queue.name === name);
+    if (found !== undefined) return found;
+    const names = all.filter(({ isInline }) => !isInline).map((queue) => `'${queue.name}'`);
+    throw new BadOptionError(
+      'queue',
+      name,
+      `a name in the export \`queues\` of the running code (${names.join(', ') || 'it has none'}), or of an inline limit that has jobs`,
+    );
+  }
+
+  /** Merges the sorted listings of the shards. */
+  async *list(name: string, filter?: JobFilter, options?: WaitOptions): AsyncGenerator<QueuedJob> {
+    checkOptions(JOB_FILTER, filter);
+    const { phase, limit = Number.POSITIVE_INFINITY } = filter ?? {};
+    const limits = limitsOf(options);
+    const listings = this.#shards.map((shard) => this.#jobsOf(shard, { name, phase }, limits));
+    const heads = await Promise.all(listings.map(async (listing) => (await listing.next()).value));
+    // A misspelled name must not look like an empty queue.
+    if (heads.every((head) => head === undefined)) await this.describe(name, options);
+    for (let count = 0; count < limit; count++) {
+      const job = heads.reduce((best, head) =>
+        !best || (head && compareJobs(head, best) < 0) ? head : best,
+      );
+      if (job === undefined) return;
+      const { machine, id, step, key, priority, sinceMs, grantedMs = sinceMs } = job;
+      yield { machine, id, step, key, priority, since: Math.floor(grantedMs) };
+      const shard = heads.indexOf(job);
+      heads[shard] = (await listings[shard]!.next()).value;
+    }
+  }
+
+  async *#jobsOf(
+    shard: InquiredShard,
+    wanted: Pick<JobsInquiry, 'name' | 'phase'>,
+    limits: CallLimits,
+  ): AsyncGenerator<ListedJob, undefined> {
+    for (let from: ListedJob | undefined; ; ) {
+      const countMax = Math.max(
+        PAGE.ofShardMin,
+        Math.ceil((from ? PAGE.later : PAGE.first) / this.#shards.length),
+      );
+      const page = listIn(await shard.inquire(limits, { kind: 'jobs', ...wanted, from, countMax }));
+      yield* page;
+      if (page.length < countMax) return undefined;
+      from = page.at(-1);
+    }
+  }
+}
+
+function listIn<Item>({ list }: { readonly list?: readonly Item[] }): readonly Item[] {
+  if (list !== undefined) return list;
+  throw new SynodError(
+    'SYNOD_UNSUPPORTED',
+    'queues cannot be read, because a process with an earlier release of Synod runs some of the actors. Upgrade all processes, and repeat the call',
+  );
+}
+
+/** Adds up the reports of some shards. The result is sorted by name. */
+export function describeQueues(reports: readonly QueueReport[]): QueueDescription[] {
+  const byName = new Map<string, QueueReport[]>();
+  for (const report of reports) if (!byName.get(report.name)?.push(report)) byName.set(report.name, [report]);
+  return [...byName.keys()].sort().map((name) => describeQueue(name, byName.get(name)!));
+}
+
+function describeQueue(name: string, reports: readonly QueueReport[]): QueueDescription {
+  const sumOf = (field: JobPhase | 'permits'): number =>
+    reports.reduce((sum, report) => sum + (report[field] ?? 0), 0);
+  const { isPaused = false, overrides = {} } = reports.find(({ steering }) => steering)?.steering ?? {};
+  const [declared] = reports.flatMap((report) => report.declared ?? []).sort((a, b) => b.rank - a.rank);
+  const inline = declared ? undefined : reports.find((report) => report.inline)?.inline;
+  const times = reports.flatMap(({ oldestMs }) => oldestMs ?? []);
+  return {
+    name,
+    waiting: sumOf('waiting'),
+    // An operator who waits for a paused queue to become idle must also see the permits in transit.
+    running: Math.max(sumOf('running'), isPaused ? sumOf('permits') : 0),
+    oldestWaitingSince: times.length === 0 ? undefined : Math.floor(Math.min(...times)),
+    isPaused: isPaused && !inline,
+    limits: withoutUnlimited(inline ?? withOverrides(declared?.limits ?? {}, overrides)),
+    ...(inline ? { isInline: true } : Object.keys(overrides).length > 0 && { overrides }),
+  };
+}
+
+function withoutUnlimited(limits: QueueLimits): QueueLimits {
+  const finite = ({ concurrencyMax, rate }: QueueLimits = {}): QueueLimits =>
+    Number.isFinite(concurrencyMax) ? { concurrencyMax, rate } : { rate };
+  return withOverrides(
+    {},
+    { ...finite(limits), total: finite(limits.total), perProcess: finite(limits.perProcess) },
+  );
+}

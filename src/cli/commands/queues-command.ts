@@ -1,0 +1,108 @@
+import { Command, Option } from 'commander';
+import { JOB_PHASES } from '../../../machines/actor-system/messages/queues.ts';
+import type { JobFilter } from '../../actor-system/queues/types.ts';
+import { EXIT_OK, UsageError } from '../../support/exit-status.ts';
+import { limitTexts } from '../../tools/inspector/api/limits-text.ts';
+import type { QueueAction, QueueName } from '../../tools/inspector/api/operator.ts';
+import type { Json } from '../../web/json.ts';
+import { printItems } from '../actors/read-commands.ts';
+import { addSubcommand, type Work } from '../actors/subcommand.ts';
+import { note, print, printJson, type Terminal } from '../actors/terminal.ts';
+import { ageText, clockText, nameText } from '../actors/wording.ts';
+import { integer } from '../option-values.ts';
+import { USAGE_OUTPUT } from '../output/usage-errors.ts';
+
+const CHANGES = {
+  pause: ['Grant no further permit. Running jobs continue, and waiting ones keep their places.', 'is paused'],
+  resume: ['End a pause.', 'is resumed'],
+  set: [
+    'Override limits until they are reset, as in \'{"total":{"concurrencyMax":40}}\'.',
+    'has the new limits',
+  ],
+  reset: ['Return to the limits of the code.', 'has the limits of the code'],
+} as const;
+
+/** `synod queues`: commands for the queues of a running system. */
+export function queuesCommand(
+  setExitStatus: (status: number) => void,
+  terminal: Terminal = process,
+): Command {
+  const parent = new Command('queues')
+    .description('Show, pause and resume queues, or change their limits.')
+    .configureOutput(USAGE_OUTPUT)
+    .exitOverride();
+  const group = { parent, terminal, setExitStatus };
+  addSubcommand(
+    group,
+    new Command('list')
+      .description('List the queues with their numbers of jobs and their limits.')
+      .arguments('[queue]'),
+    (_, [queue]) => list(queue === undefined ? {} : { queue }),
+  );
+  addSubcommand<JobFilter>(
+    group,
+    new Command('jobs')
+      .description('List the jobs of a queue, by priority and arrival.')
+      .arguments('<queue>')
+      .addOption(new Option('--phase <phase>', 'only jobs in this phase').choices(JOB_PHASES))
+      .option('--limit <count>', 'at most this many jobs', integer('--limit', 0)),
+    ({ phase, limit }, [queue = '']) => jobs({ queue, phase, limit }),
+  );
+  for (const action of Object.keys(CHANGES) as QueueAction[])
+    addSubcommand(
+      group,
+      new Command(action)
+        .description(CHANGES[action][0])
+        .arguments(action === 'set' ? '<queue> <limits>' : '<queue>'),
+      (_, [queue = '', limits]) =>
+        change(action, { queue, ...(limits !== undefined && { limits: limitsIn(limits) }) }),
+    );
+  return parent;
+}
+
+function list(request: Partial<QueueName>): Work {
+  return async (run) => {
+    const heading = ['QUEUE', 'STATUS', 'WAITING', 'RUNNING', 'OLDEST', 'LIMITS'];
+    const printed = await printItems(run, heading, run.operator.queues(request, run.signal), (queue) => [
+      nameText(queue.name),
+      queue.isInline ? 'inline' : queue.isPaused ? 'paused' : 'active',
+      String(queue.waiting),
+      String(queue.running),
+      ageText(queue.oldestWaitingSince),
+      limitTexts(queue).join(', ') || 'none',
+    ]);
+    if (printed === 0) note(run.terminal, 'No queue is declared, and no inline limit has jobs.');
+    return EXIT_OK;
+  };
+}
+
+function jobs(request: QueueName & JobFilter): Work {
+  return async (run) => {
+    const heading = ['MACHINE', 'ID', 'STEP', 'KEY', 'PRIORITY', 'SINCE', 'AGE'];
+    const printed = await printItems(run, heading, run.operator.jobs(request, run.signal), (job) => [
+      ...[job.machine, job.id, job.step, job.key ?? '-'].map(nameText),
+      String(job.priority),
+      clockText(job.since),
+      ageText(job.since),
+    ]);
+    if (printed === 0) note(run.terminal, 'No job matches.');
+    return EXIT_OK;
+  };
+}
+
+function change(action: QueueAction, request: QueueName): Work {
+  return async ({ operator, terminal, isJson }) => {
+    await operator.steer(action, request);
+    if (isJson) await printJson(terminal, { queue: request.queue, action });
+    else await print(terminal, [`The queue ${nameText(request.queue)} ${CHANGES[action][1]}.`]);
+    return EXIT_OK;
+  };
+}
+
+function limitsIn(text: string): Json {
+  try {
+    return JSON.parse(text);
+  } catch {
+    throw new UsageError('the limits must be JSON, such as \'{"total":{"concurrencyMax":40}}\'');
+  }
+}
