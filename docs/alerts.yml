@@ -142,11 +142,11 @@ groups:
 
       - alert: SynodQueueLeftPaused
         expr: sum by (job, queue) (synod_queue_waiting) > 0 and max by (job, queue) (synod_queue_paused) == 1
-        for: 1h
+        for: 30m
         labels:
           severity: warning
         annotations:
-          summary: Jobs have been waiting in a paused queue for an hour. Resume it.
+          summary: Jobs have been waiting in a paused queue for 30 minutes. Resume it.
 
       - alert: SynodInboxNotDraining
         expr: min_over_time(synod_actor_inbox_depth[5m]) > 1000 or (synod_actor_inbox_depth > 0 and synod_actor_system_up == 0)

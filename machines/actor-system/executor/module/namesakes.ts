@@ -34,7 +34,7 @@ export class Namesakes {
     if (this.#seen.size >= SEEN_MAX) this.#seen.clear();
     const isBare = key === undefined && !isLimited(request);
     const aspects = [
-      [[name], isBare ? 'no numbers' : `numbers with ${total ? `a total of ${textOf(total)}` : 'no total'}`],
+      [[name], total ? `the total ${textOf(total)}` : isBare ? 'no numbers' : 'numbers without a total'],
       [[name, key], textOf(request)],
     ] as const;
     for (const [parts, text] of aspects) {
@@ -54,5 +54,9 @@ export class Namesakes {
 }
 
 function textOf({ concurrencyMax, rate }: Limits): string {
-  return `concurrencyMax ${concurrencyMax}${rate ? ` and ${rate.count} starts in ${rate.perMs} ms` : ''}`;
+  const parts = [
+    Number.isFinite(concurrencyMax) && `concurrencyMax: ${concurrencyMax}`,
+    rate && `rate: { count: ${rate.count}, perMs: ${rate.perMs} }`,
+  ];
+  return parts.some(Boolean) ? `{ ${parts.filter(Boolean).join(', ')} }` : 'no numbers';
 }

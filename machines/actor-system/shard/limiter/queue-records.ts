@@ -84,7 +84,7 @@ export class QueueRecords {
 
   /** Returns the limits in force. A queue that is paused or unknown has no permits. */
   limitsOf(name: string): QuotaLimits {
-    const declared = this.isReady() ? this.declarationOf(name) : undefined;
+    const declared = this.own && this.declarationOf(name);
     const { isPaused, overrides } = this.steeringOf(name);
     const limits = withOverrides(declared?.limits ?? {}, overrides);
     const total = { ...limitsOf(limits.total), perProcessMax: limits.perProcess?.concurrencyMax };

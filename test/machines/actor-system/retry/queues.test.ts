@@ -34,7 +34,7 @@ async function queueOf(ids: string, limits: () => StepOptions, fails?: string) {
     await system.advance(days * DAY_MS);
     return starts.slice(1).join(' ');
   };
-  return { system, served, loads: () => loads, [Symbol.asyncDispose]: () => system.close() };
+  return { job, system, served, loads: () => loads, [Symbol.asyncDispose]: () => system.close() };
 }
 
 const DAILY = { count: 1, perMs: DAY_MS };
@@ -51,13 +51,13 @@ describe('a queue with `total` and `priority`', () => {
     expect(await queue.served(7)).to.equal('a1! b1 c1 a2!');
   });
 
-  it('keeps its order across a restart, and loads one waiter of each kind', async () => {
+  it('keeps its order across a restart, and loads each waiter once in the background', async () => {
     const ids = ['a9', 'a8', 'a7', 'a6', 'a5', 'a4', 'a3', 'a2', 'a1', 'a0'].flatMap((id) => [`${id}x`, id]);
     await using queue = await queueOf(`${ids.join(' ')} b!`, () => ({ total: { rate: DAILY } }));
     const before = queue.loads();
     await queue.system.crash();
     expect(await queue.served(0.5)).to.equal('');
-    expect(queue.loads() - before).to.be.at.most(4);
+    expect(queue.loads() - before).to.equal(ids.length + 1);
     expect(await queue.served(22)).to.equal(`b! ${ids.join(' ')}`);
   });
 
@@ -67,7 +67,7 @@ describe('a queue with `total` and `priority`', () => {
       total: { rate: { count, perMs: DAY_MS } },
     }));
     count = 100;
-    await queue.system.crash();
+    await queue.system.deploy({ machines: { job: queue.job } });
     expect((await queue.served(0.1)).split(' ')).to.have.length(8);
   });
 

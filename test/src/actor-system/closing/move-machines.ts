@@ -8,6 +8,11 @@ const [RELEASE, NODE] = [Number(query.get('release') ?? 1), query.get('node')!];
 
 export const strictDeploys = true;
 
+/** Each of the three shards coordinates one of them. */
+export const queues = Object.fromEntries(
+  [...'abcd'].map((name) => [name, { perProcess: { concurrencyMax: RELEASE === 4 ? 2 : 1 } }]),
+);
+
 async function run({ input, self, step, actorOf, signal }: Steps<Work>): Promise<number> {
   const code = (name: string, work: Work) => (context: StepContext) =>
     Fleet.current.attempt(`${self.id} ${name}`, NODE, work, context, (event) =>

@@ -68,6 +68,36 @@ function watchChanges(fleet: Fleet): number[] {
 describe('running steps on simulated PostgreSQL', () => {
   useMachines({ worker, manager, waiter, inbox });
 
+  it('count against the process that runs them, so that the next owner of their shard adds capacity', () =>
+    Fleet.run(async (fleet) => {
+      for (const id of 'abcdef') await fleet.start(id, { ms: 20_000, options: { queue: 'a' } });
+      await fleet.replace();
+      await fleet.wait(LEASE_MS);
+      expect(fleet.starts.map(({ node }) => node)).to.deep.equal(['0', '1']);
+      expect(await fleet.system.queue('a').describe()).to.include({ running: 2, waiting: 4 });
+      expect((await fleet.system.get('worker', 'a').describe()).steps![0]!.phase).to.equal('running');
+    }));
+
+  it('obey the numbers of the latest code in every process, and those of the earlier code once that has left', () =>
+    Fleet.run(async (fleet) => {
+      const counts = () => ['0', '1'].map((own) => fleet.starts.filter(({ node }) => node === own).length);
+      const jobs = Array.from({ length: 60 }, (_, id) => ({
+        id: `${id}`,
+        input: { ms: 60_000, options: { queue: 'abcd'[Math.floor(id / 15)] } },
+      }));
+      await fleet.system.enqueue('worker', jobs);
+      await fleet.wait(LEASE_MS);
+      expect(counts()).to.deep.equal([4, 0]);
+      fleet.release = 4;
+      await fleet.join('1');
+      await fleet.wait(LEASE_MS);
+      expect(counts()).to.deep.equal([8, 8]);
+      await fleet.close('1', 0);
+      await fleet.wait(LEASE_MS);
+      for (const { limits } of await fleet.system.queues())
+        expect(limits.perProcess!.concurrencyMax).to.equal(1);
+    }));
+
   it('start once and keep their limit while their shards move away, move again and return', async () => {
     for (const seed of seeds(10, 200))
       await Fleet.run(async (fleet) => {

@@ -1,13 +1,13 @@
 import { expect } from 'chai';
 import fc from '../../../fast-check.ts';
 import { seeds } from '../../../seeds.ts';
-import { deaf, forwarding, job, sink } from './machines.ts';
+import { deaf, filler, forwarding, job, sink } from './machines.ts';
 import { violationsOf } from './operator.ts';
 import { scenarios } from './scenarios.ts';
 import { useMachines } from './worlds.ts';
 
 describe('trees of functions under random failures, retries, pauses, cancellations, deploys and restores', () => {
-  useMachines({ job, forwarding, deaf, sink });
+  useMachines({ filler, job, forwarding, deaf, sink });
 
   for (const [mode, storage, count] of [
     ['durable', 'a folder', 150],

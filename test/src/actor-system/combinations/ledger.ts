@@ -1,9 +1,17 @@
 import type { Clock } from '../../../../actors/core/world.ts';
+import { pause } from '../../../../actors/core/world.ts';
 import type { StepContext } from '../../../../machines/actor-system/index.ts';
 import type { Machine } from './scenarios.ts';
 
 /** The message of every injected error. */
 export const FAULT = 'an injected fault';
+
+export const QUEUE = { concurrencyMax: 1, total: { concurrencyMax: 3 }, perProcess: { concurrencyMax: 2 } };
+
+interface Permit {
+  readonly key: number;
+  readonly node: string;
+}
 
 /** One call of a function. Its name is unique in the scenario, and is also the id of its callee. */
 export interface Call {
@@ -24,6 +32,8 @@ export interface Facts {
   /** The runs that have seen their cancellation, or were deleted before they returned. */
   readonly abandoned: Set<string>;
   readonly states: Map<string, number>;
+  /** While the queue is paused, how many of its jobs may still start. */
+  startsLeft: number;
 }
 
 /** Records what the functions do, outside of the system, and checks it against the manual. */
@@ -38,6 +48,10 @@ export class Ledger {
   readonly reacted = new Set<string>();
   /** The nodes that are stalled or cut off. */
   readonly isolated = new Set<string>();
+  /** The running jobs of the queue. */
+  readonly permits = new Set<Permit>();
+  /** Whether the nodes are threads. */
+  isOneProcess = false;
   isBroken = true;
   /** Whether anything but an orderly move may have interrupted an attempt. */
   mayRepeat = false;
@@ -48,6 +62,7 @@ export class Ledger {
     cancelled: new Set(),
     abandoned: new Set(),
     states: new Map(),
+    startsLeft: Number.POSITIVE_INFINITY,
   };
   /** Whether each call was first made after the acknowledgement of a cancellation. */
   readonly #isLate = new Map<string, boolean>();
@@ -64,6 +79,7 @@ export class Ledger {
 
   restore(facts: Facts): void {
     this.facts = structuredClone(facts);
+    this.permits.clear();
     for (const name of this.#isLate.keys()) this.#isLate.set(name, false);
   }
 
@@ -93,6 +109,28 @@ export class Ledger {
     this.check(!settled.has(name), 'no result or handled failure is repeated', name);
     this.check(!this.#isCancelled(call), 'a cancelled run starts no step', name);
     keys.set(name, key);
+  }
+
+  /** Runs a job of the queue. */
+  async holdPermit(permit: Permit, ms: number, signal: AbortSignal): Promise<void> {
+    if (!this.isolated.has(permit.node)) {
+      const all = [...this.permits.add(permit)];
+      for (const [scope, { concurrencyMax }, { length }] of [
+        ['key', QUEUE, all.filter(({ key }) => key === permit.key)],
+        ['total', QUEUE.total, all],
+        ['process', QUEUE.perProcess, all.filter(({ node }) => this.isOneProcess || node === permit.node)],
+      ] as const)
+        this.check(length <= concurrencyMax, 'a queue keeps its limits', scope);
+      this.check(this.facts.startsLeft-- > 0, 'a paused queue grants no permit', permit.key);
+    }
+    signal.addEventListener('abort', () => this.permits.delete(permit));
+    await pause(this.clock, ms);
+    this.permits.delete(permit);
+  }
+
+  /** The code of a simulated node does not notice its own death. */
+  noteLost(node: string): void {
+    for (const permit of this.permits) if (permit.node === node) this.permits.delete(permit);
   }
 
   noteOutcome(name: string, outcome: unknown): void {

@@ -2,7 +2,7 @@
 import { createMachine, forwardTo } from 'xstate';
 import { pause } from '../../../../actors/core/world.ts';
 import { fromSteps, reply, type StepContext, type Steps } from '../../../../machines/actor-system/index.ts';
-import { type Call, FAULT, Ledger } from './ledger.ts';
+import { type Call, FAULT, Ledger, QUEUE } from './ledger.ts';
 import type { Part, Plan, StepPart } from './scenarios.ts';
 
 const query = new URL(import.meta.url).searchParams;
@@ -67,7 +67,9 @@ class Interpreter {
     const options = RELEASE >= (part.protectedFrom ?? Number.POSITIVE_INFINITY) ? { cancellable: false } : {};
     switch (part.kind) {
       case 'step': {
-        const limit = part.isLimited && { limitName: 'shared', concurrencyMax: 1 };
+        const limit = part.isLimited
+          ? { limitName: 'shared', concurrencyMax: 1 }
+          : part.key !== undefined && { queue: 'work', key: part.key };
         const retries = { attemptsMax: part.attemptsMax, backOffMs: part.isLimited ? () => 60 : 60 };
         const code = (context: StepContext) => this.#attempt(part, call, context);
         // A skip resolves the step with undefined, and may still be rolled back.
@@ -112,10 +114,16 @@ class Interpreter {
     return step(name, (context) => this.#ledger.noteAttempt(needed, context, NODE), { added });
   }
 
-  async #attempt({ ms, fault }: StepPart, call: Call, context: StepContext): Promise<unknown> {
+  async #attempt(
+    { ms, fault, key, isLimited }: StepPart,
+    call: Call,
+    context: StepContext,
+  ): Promise<unknown> {
     const { clock, facts, isBroken } = this.#ledger;
     this.#ledger.noteAttempt(call, context, NODE);
-    await pause(clock, ms);
+    await (key === undefined || isLimited
+      ? pause(clock, ms)
+      : this.#ledger.holdPermit({ key, node: NODE }, ms, context.signal));
     if (isBroken && fault === 'throws') throw new Error(FAULT);
     facts.returned.add(call.name);
     return isBroken && fault === 'unstorable' ? UNSTORABLE : true;
@@ -123,6 +131,17 @@ class Interpreter {
 }
 
 export const strictDeploys = true;
+
+export const queues = { work: QUEUE };
+
+/** Fills the queue. Its id ends with its key. */
+export const filler = fromSteps(({ self, step }: Steps) => {
+  const key = Number(self.id.at(-1));
+  return step('work', ({ signal }) => Ledger.current.holdPermit({ key, node: NODE }, 150, signal), {
+    queue: 'work',
+    key,
+  });
+});
 
 export const job = fromSteps(
   Object.assign((steps: Steps<Plan>) => new Interpreter(steps).run(), {

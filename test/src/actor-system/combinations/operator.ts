@@ -51,6 +51,7 @@ class Operator {
   /** The runs for whose output a caller is waiting. */
   readonly #awaited = new Set<string>();
   #release = 1;
+  #fillers = 0;
   #recoveredMs = 0;
   #backup: { readonly data: Backup; readonly facts: Facts } | undefined;
 
@@ -73,6 +74,7 @@ class Operator {
     this.#scenario = scenario;
     this.#ledger = new Ledger(this.world.host.clock);
     this.#ledger.mayRepeat = restartsMax > 0;
+    this.#ledger.isOneProcess = mode === 'durable';
     Ledger.current = this.#ledger;
   }
 
@@ -91,10 +93,20 @@ class Operator {
     }
     await this.#settle();
     await this.#repair();
+    if (this.#fillers > 0) await this.#checkFillers();
     if (this.#awaited.size === 0) return;
     await pause(clock, RECOVERY_MS);
     for (const { id, status } of await this.#describeAll()) if (status === 'active') this.#awaited.delete(id);
     for (const id of this.#awaited) this.#ledger.check(false, 'a wait for an output ends with its run', id);
+  }
+
+  async #checkFillers(): Promise<void> {
+    const { clock } = this.#ledger;
+    const countLeft = async () =>
+      (await this.#system.count({ machine: 'filler', status: 'active' }, WAIT)).total;
+    for (let polls = this.#fillers; polls > 0 && (await countLeft()) > 0; polls--)
+      await pause(clock, POLL_MS);
+    this.#ledger.check((await countLeft()) === 0, 'no permit leaks', 'a filler still waits');
   }
 
   get #system(): ActorSystem {
@@ -124,6 +136,7 @@ class Operator {
   async #act(action: Action, id: string, node: string): Promise<unknown> {
     const [world, ledger, actor] = [this.world, this.#ledger, this.#actor(id)];
     const { cancelled, abandoned } = ledger.facts;
+    const queue = this.#system.queue('work');
     if (FAULTS.includes(action)) ledger.mayRepeat = true;
     switch (action) {
       case 'cancel':
@@ -161,7 +174,21 @@ class Operator {
       case 'crash':
         return this.#restart([node]);
       case 'crash an executor':
+        ledger.noteLost(node);
         return world.crashExecutor(node, 0);
+      case 'enqueue':
+        return this.#system.enqueue(
+          'filler',
+          [0, 0, 1, 2, 3, 4].map((key) => ({ id: `${this.#fillers++}-${key}` })),
+          WAIT,
+        );
+      case 'pause the queue':
+        await queue.pause(WAIT);
+        ledger.facts.startsLeft = (await queue.describe(WAIT)).running;
+        return undefined;
+      case 'resume the queue':
+        ledger.facts.startsLeft = Number.POSITIVE_INFINITY;
+        return queue.resume(WAIT);
       case 'move':
         return this.#move(node);
       case 'move back':
@@ -214,6 +241,7 @@ class Operator {
     else world.network.cutUntilMs.set(node, clock.now() + ms);
     // The manual lets the code of such a process overlap with its repetition, and so with a later cancellation.
     this.#ledger.isolated.add(node);
+    this.#ledger.noteLost(node);
     await pause(clock, ms + HANDOVER_MS);
     this.#ledger.isolated.delete(node);
     this.#recoveredMs = clock.now() + RECOVERY_MS;
@@ -250,6 +278,7 @@ class Operator {
     this.#ledger.mayRepeat = true;
     for (const node of nodes) this.#moves.delete(node);
     await Promise.all(nodes.map((node) => this.world.group.crash(Number(node))));
+    for (const node of nodes) this.#ledger.noteLost(node);
     this.#release = release;
     await Promise.all(nodes.map((node) => this.world.restart(node)));
     this.#recoveredMs = this.#ledger.clock.now() + RECOVERY_MS;
@@ -307,6 +336,7 @@ class Operator {
     const ledger = this.#ledger;
     ledger.isBroken = false;
     await this.#restart(NODES, 3);
+    await this.#attempt('resume the queue', 'r0');
     await this.#system.resume({}, WAIT);
     await this.#finish();
     const refusals = new Map<string, Error | undefined>();
@@ -377,7 +407,10 @@ function pendingStepsOf({ invocations, steps = invocations[0]?.steps ?? [] }: Ac
 
 function isBusy(run: ActorDescription): boolean {
   const { mailboxDepth, timers, restartAt } = run;
-  const hasWork = pendingStepsOf(run).some(({ kind }) => kind === 'step' || kind === 'request');
+  const isPaused = Number.isFinite(Ledger.current.facts.startsLeft);
+  const hasWork = pendingStepsOf(run).some(
+    ({ kind, phase }) => (kind === 'step' && !(isPaused && phase === 'waiting')) || kind === 'request',
+  );
   // The stored steps behind an inserted `receive` wait for it.
   const isBehind =
     JSON.stringify(run).includes('insertedAtOrder') &&

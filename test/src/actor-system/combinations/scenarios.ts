@@ -18,6 +18,8 @@ export interface StepPart {
   readonly fault: 'none' | 'throws' | 'unstorable';
   readonly attemptsMax: number;
   readonly isLimited: boolean;
+  /** Its key in the declared queue. An inline limit takes precedence. */
+  readonly key: number | undefined;
   /** Whether another step follows its failure. */
   readonly hasFallback: boolean;
 }
@@ -74,6 +76,13 @@ const SEQUENCES = [
   ['cancel', 'deploy'],
   ['settle', 'repair', 'retry'],
   ['back up', 'go', 'restore'],
+  ['pause the queue'],
+  ['resume the queue'],
+  ['enqueue'],
+  ['enqueue', 'move'],
+  ['enqueue', 'roll out'],
+  ['enqueue', 'pause the queue', 'crash'],
+  ['pause the queue', 'back up', 'resume the queue', 'restore', 'enqueue'],
 ] as const;
 
 export type Action = (typeof SEQUENCES)[number][number];
@@ -90,6 +99,7 @@ function partsOf(depth: number, maxLength: number): fc.Arbitrary<Part[]> {
     fault: kind('none', 'none', 'none', 'throws', 'throws', 'unstorable'),
     attemptsMax: kind(1, 2),
     isLimited: rarely,
+    key: kind(undefined, undefined, undefined, 0, 1),
     hasFallback: rarely,
     protectedFrom,
   });

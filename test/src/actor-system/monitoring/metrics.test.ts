@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import { Gauge, Registry } from 'prom-client';
+import { placeAmong } from '../../../../machines/actor-system/messages/placement.ts';
 import { Scraper } from '../../../../src/actor-system/monitoring/scraper.ts';
 import { createTestSystem, type TestSystem } from '../../../../src/tools/testing/index.ts';
 import { rejectionOf } from '../../../errors.ts';
@@ -69,14 +70,17 @@ describeEachSystem('metrics', (open) => {
 });
 
 describe('registerMetrics', () => {
-  it('keeps the counters and omits the gauges while a thread is down', async () => {
+  it('keeps the last values of a thread that is down, and omits the gauges once all are down', async () => {
     await using system = await createTestSystem({ machines, threads: 2 });
     const registry = new Registry();
     system.registerMetrics(registry);
     await system.start('stock', { id: 's' });
     await system.advance(10);
-    await scrape(system, registry);
-    await system.crash(0);
+    const gauges = (await scrape(system, registry)).filter((line) => line.startsWith('synod_actors{'));
+    const owner = placeAmong(['stock', 's'], 2);
+    await system.crash(owner);
+    expect(await scrape(system, registry)).to.include.members(['synod_actor_system_up 0', gauges[0]]);
+    await system.crash(1 - owner);
     const lines = await scrape(system, registry);
     expect(lines).to.include.members([
       'synod_actor_system_up 0',

@@ -21,6 +21,8 @@ const commands = {
   },
   close: () => system.close(),
   start: async (machine: string, id: string) => void (await system.start(machine, { id, ...PATIENT })),
+  enqueue: async (machine: string, id: string) => void (await system.enqueue(machine, [{ id }], PATIENT)),
+  queue: (method: 'pause' | 'describe') => system.queue('work')[method](PATIENT),
   send: (machine: string, id: string, event: object) => system.get(machine, id).send(event as never, PATIENT),
   cancel: (machine: string, id: string) => system.get(machine, id).cancel(PATIENT),
   retry: (machine: string, id: string) => system.get(machine, id).retry(PATIENT),

@@ -1,8 +1,8 @@
 // Runs under this release and the previous one, so it imports only packages.
 import { appendFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
-import { fromSteps, type StepContext, type Steps } from 'synod/actor';
-import { assign, createMachine } from 'xstate';
+import { fromSteps, type StepContext, type Steps, withRetry } from 'synod/actor';
+import { assign, createMachine, fromPromise } from 'xstate';
 
 const HOUR_MS = 3_600_000;
 
@@ -71,6 +71,22 @@ export const calling = fromSteps(({ call }: Steps) => call('approval', 'queued')
 export const queued = fromSteps(({ step }: Steps) =>
   step('work', () => 'served', { total: { concurrencyMax: 1 } }),
 );
+
+export const queues = { work: {} };
+
+export const declared = fromSteps(({ step }: Steps) => step('work', () => 'served', { queue: 'work' }));
+
+const serve = fromPromise(async () => {});
+export const declaring = createMachine({
+  initial: 'waiting',
+  states: {
+    waiting: {
+      invoke: { src: process.env.HAS_QUEUES ? withRetry(serve, { queue: 'work' }) : serve, onDone: 'served' },
+    },
+    served: { type: 'final' },
+  },
+  output: () => 'served',
+});
 
 /** Returns code that records its key in the file `KEYS`, and has a fault in a process with `BROKEN`. */
 function recorded(name: string, fault?: () => unknown) {

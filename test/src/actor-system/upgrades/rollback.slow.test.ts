@@ -245,6 +245,31 @@ describe(`this release beside ${PREVIOUS} and ${WITHOUT_FEATURES}`, () => {
       expect(await (await open(CURRENT, restored)).call('output', 'patching', `${id}`)).to.equal('patched');
     });
 
+    it('enqueues beside the previous release, holds declared queues back until it has exited, and then keeps it out', async () => {
+      const options = newSchema();
+      const oldClient = spawn(previous());
+      const old = await open(previous(), options);
+      const [current] = await Promise.all([
+        open(CURRENT, options, { HAS_QUEUES: '1' }),
+        oldClient.call('connect', options),
+      ]);
+      for (const id of 'abcd') await current.call('enqueue', 'queued', id);
+      for (const id of 'abcd') expect(await current.call('output', 'queued', id)).to.equal('served');
+      for (const method of ['pause', 'describe'] as const)
+        expect(await codeOf(current.call('queue', method))).to.equal('SYNOD_UNSUPPORTED');
+      expect(old.warnings).to.deep.equal([]);
+      await old.close();
+      for (const machine of ['declared', 'declaring']) {
+        await current.call('start', machine, 'a');
+        await until(async () => Object(await current.call('describe', machine, 'a')).isStranded);
+      }
+      await until(() => current.warnings.includes(PENDING));
+      await oldClient.close();
+      for (const machine of ['declared', 'declaring'])
+        expect(await current.call('output', machine, 'a')).to.equal('served');
+      expect((await rejectionOf(open(previous(), options))).message).to.include('has version 14');
+    });
+
     it('rejects a cancellation, and holds calls and queues back, until the old processes have exited', async () => {
       const options = newSchema();
       const patient = { postgres: { ...options.postgres, leaseMs: 60_000 } };

@@ -21,6 +21,7 @@ export function openShop(
 }
 
 export interface User {
+  readonly command?: typeof actorsCommand;
   /** Answers the request for confirmation. Without it, standard input is not a terminal. */
   readonly answer?: () => Promise<string>;
   readonly onOutput?: () => void;
@@ -32,7 +33,7 @@ export interface User {
 /** Runs `synod actors` in this process. */
 export async function runActors(
   args: readonly string[],
-  { answer, onOutput, isPipeClosed, env = {} }: User = {},
+  { answer, onOutput, isPipeClosed, env = {}, command = actorsCommand }: User = {},
 ): Promise<Ended> {
   const ended = { status: 0, stdout: '', stderr: '' };
   const stdin = Object.assign(new PassThrough(), { isTTY: answer !== undefined });
@@ -49,7 +50,7 @@ export async function runActors(
   const setStatus = (status: number) => {
     ended.status = status;
   };
-  await actorsCommand(setStatus, { stdin, stdout: output('stdout'), stderr: output('stderr'), env })
+  await command(setStatus, { stdin, stdout: output('stdout'), stderr: output('stderr'), env })
     .parseAsync(args, { from: 'user' })
     .catch((error: unknown) => {
       if (!(error instanceof CommanderError)) throw error;

@@ -53,6 +53,17 @@ const CASES: readonly (readonly [alerts: readonly string[], series: Readonly<Rec
   [['SynodActorsFailed'], { 'synod_actors{status="error"}': '500x40' }],
   [['SynodActorSystemDown'], { 'synod_actor_system_up{}': '0x40' }],
   [['SynodMailboxesGrowing'], { 'synod_actor_mailbox_depth{}': '0+100x40' }],
+  [['SynodActorsStranded'], { 'synod_actors_stranded{machine="order"}': '7x40' }],
+  [['SynodQueueBehind'], { 'synod_queue_oldest_wait_seconds{queue="mail"}': '0+60x40' }],
+  [
+    ['SynodQueueLeftPaused'],
+    {
+      'synod_queue_oldest_wait_seconds{queue="mail"}': '0+60x40',
+      'synod_queue_waiting{queue="mail"}': '1x40',
+      'synod_queue_paused{queue="mail"}': '1x40',
+    },
+  ],
+  [['SynodInboxNotDraining'], { 'synod_actor_inbox_depth{}': '0+100x40' }],
   [['SynodFramesLost'], { 'synod_frames_lost_total{}': '0+1x40' }],
   [
     ['SynodCertificateExpiresSoon'],

@@ -1,4 +1,5 @@
 import type { Quota } from '../../../../machines/actor-system/api/retry/quota.ts';
+import type { QueueRecords } from '../../../../machines/actor-system/shard/limiter/queue-records.ts';
 import type { StoredWaiters } from '../../../../machines/actor-system/shard/limiter/stored-waiters.ts';
 import { experiment } from '../../../../src/tools/simulation/experiment.ts';
 import { actors } from '../../../../src/tools/simulation/protocols/actors/actors.ts';
@@ -17,17 +18,34 @@ describe('the simulation of queues', () => {
     it(`violates no invariant with seed ${seed}`, () => run(seed));
 
   it('finds the planted bug: a queue ignores the time of arrival', async () => {
-    const quota = await prototypeOf<Quota<never>>('api/retry/quota', 'Quota');
+    const quota = await prototypeOf<Quota<{ sinceMs: number }>>('api/retry/quota', 'Quota');
     const { enqueue } = quota;
     const plant = () =>
       patch(quota, {
-        enqueue(this: Quota<never>, ticket, position = 0) {
-          enqueue.call(this, ticket, -position);
+        enqueue(this: Quota<{ sinceMs: number }>, ticket) {
+          enqueue.call(this, Object.assign(ticket, { sinceMs: -ticket.sinceMs }));
         },
       });
     const invariant = 'Jobs start by priority, and each key keeps its order';
     await firstViolation({ suite: 'queues', what: 'a reversed queue', invariant, plant }, run);
   });
+
+  for (const [what, invariant, total] of [
+    ['an ignored pause', 'A paused queue starts no job', { concurrencyMax: 1 }],
+    ['unlimited processes', 'Limits hold for each process', { perProcessMax: undefined }],
+  ] as const)
+    it(`finds the planted bug: ${what}`, async () => {
+      const records = await prototypeOf<QueueRecords>('shard/limiter/queue-records', 'QueueRecords');
+      const { limitsOf } = records;
+      const plant = () =>
+        patch(records, {
+          limitsOf(this: QueueRecords, name) {
+            const limits = limitsOf.call(this, name);
+            return { ...limits, total: { ...limits.total!, ...total } };
+          },
+        });
+      await firstViolation({ suite: 'queues', what, invariant, plant }, run);
+    });
 
   it('finds the planted bug: a restarted shard overlooks its waiters', async () => {
     const waiters = await prototypeOf<StoredWaiters>('shard/limiter/stored-waiters', 'StoredWaiters');

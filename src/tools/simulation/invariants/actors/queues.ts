@@ -1,4 +1,4 @@
-import { type Job, type Jobs, LIMITS } from '../../protocols/actors/queues/jobs.ts';
+import { DECLARED, type Job, type Jobs, LIMITS } from '../../protocols/actors/queues/jobs.ts';
 import type { ActorInvariant } from './invariant.ts';
 
 /** Wall clocks have a resolution of one millisecond. */
@@ -11,31 +11,60 @@ const jobsFinish: ActorInvariant<Jobs> = {
   },
 };
 
+type Run = Job['runs'][number];
+
 /** A job that has run twice has lost a permit in a crash, which its first run does not notice. */
+function singleRunsOf(jobs: readonly Job[]): Run[] {
+  return jobs.flatMap(({ runs }) => (runs.length === 1 ? runs : []));
+}
+
+function* excessesOf(who: string, runs: readonly Run[], concurrencyMax: number): Iterable<string> {
+  for (const { startMs: atMs } of runs)
+    if (runs.filter(({ startMs, endMs }) => startMs <= atMs && atMs < endMs).length > concurrencyMax)
+      yield `${who} had more than ${concurrencyMax} running jobs at ${atMs} ms`;
+}
+
 const limitsHold: ActorInvariant<Jobs> = {
   name: 'Limits hold for each key and in all',
   *violations({ jobs }) {
-    const limited = jobs.filter(({ queue }) => queue === 'limited');
-    for (const tenant of [undefined, ...new Set(limited.map(({ tenant }) => tenant))]) {
-      const { concurrencyMax, rate } = tenant === undefined ? LIMITS.limited.total : LIMITS.limited;
-      const own = limited.filter((job) => (tenant ?? job.tenant) === job.tenant);
-      const who = tenant === undefined ? 'all tenants' : `tenant ${tenant}`;
-      const single = own.flatMap(({ runs }) => (runs.length === 1 ? runs : []));
-      for (const { startMs: atMs } of single)
-        if (single.filter(({ startMs, endMs }) => startMs <= atMs && atMs < endMs).length > concurrencyMax)
-          yield `${who} had more than ${concurrencyMax} running jobs at ${atMs} ms`;
-      const starts = own.flatMap(({ runs }) => runs.map(({ startMs }) => startMs)).sort((a, b) => a - b);
-      for (const [index, lastMs] of starts.slice(rate.count).entries())
-        if (lastMs - starts[index]! + RESOLUTION_MS < rate.perMs)
-          yield `${who} started ${rate.count + 1} jobs from ${starts[index]} ms to ${lastMs} ms`;
+    for (const queue of ['limited', 'spread'])
+      for (const tenant of [undefined, ...new Set(jobs.map(({ tenant }) => tenant))]) {
+        const { concurrencyMax, rate } = tenant === undefined ? LIMITS.limited.total : LIMITS.limited;
+        const own = jobs.filter((job) => job.queue === queue && (tenant ?? job.tenant) === job.tenant);
+        const who = `${tenant === undefined ? 'all tenants' : `tenant ${tenant}`} of the queue '${queue}'`;
+        yield* excessesOf(who, singleRunsOf(own), concurrencyMax);
+        const starts = own.flatMap(({ runs }) => runs.map(({ startMs }) => startMs)).sort((a, b) => a - b);
+        for (const [index, lastMs] of starts.slice(rate.count).entries())
+          if (lastMs - starts[index]! + RESOLUTION_MS < rate.perMs)
+            yield `${who} started ${rate.count + 1} jobs from ${starts[index]} ms to ${lastMs} ms`;
+      }
+  },
+};
+
+const processesAreLimited: ActorInvariant<Jobs> = {
+  name: 'Limits hold for each process',
+  *violations({ jobs }) {
+    const runs = singleRunsOf(jobs.filter(({ queue }) => queue === 'spread'));
+    for (const process of new Set(runs.map((run) => run.process))) {
+      const own = runs.filter((run) => run.process === process);
+      yield* excessesOf(`process '${process}'`, own, DECLARED.spread.perProcess.concurrencyMax);
     }
+  },
+};
+
+const pausesHold: ActorInvariant<Jobs> = {
+  name: 'A paused queue starts no job',
+  *violations({ jobs, resumedMs }) {
+    for (const { id, queue, runs } of jobs)
+      if (queue === 'paused' && runs.some(({ startMs }) => startMs < resumedMs))
+        yield `${id} has run during the pause`;
   },
 };
 
 /** Yields each job that was served, with each that was still waiting then. */
 function* pairsOf({ served }: Jobs): Iterable<readonly [first: Job, later: Job]> {
   for (const [index, first] of served.entries())
-    for (const later of served.slice(index + 1)) yield [first, later];
+    for (const later of served.slice(index + 1)) if (later.queue === first.queue) yield [first, later];
 }
 
 const prioritiesComeFirst: ActorInvariant<Jobs> = {
@@ -53,10 +82,10 @@ const prioritiesComeFirst: ActorInvariant<Jobs> = {
 const keysTakeTurns: ActorInvariant<Jobs> = {
   name: 'Keys take turns',
   *violations({ served }) {
-    for (const [index, { tenant, priority }] of served.entries()) {
+    for (const [index, { queue, tenant, priority }] of served.entries()) {
       const later = served
         .slice(index + 1)
-        .filter((job) => job.priority === priority)
+        .filter((job) => job.queue === queue && job.priority === priority)
         .map((job) => job.tenant);
       const next = later.indexOf(tenant);
       const skipped = next < 0 ? undefined : later.find((other) => later.indexOf(other) > next);
@@ -65,9 +94,11 @@ const keysTakeTurns: ActorInvariant<Jobs> = {
   },
 };
 
-/** The guarantees of `total` and `priority`. */
+/** The guarantees of queues and inline limits. */
 export const QUEUE_INVARIANTS: readonly ActorInvariant<Jobs>[] = [
   limitsHold,
+  processesAreLimited,
+  pausesHold,
   prioritiesComeFirst,
   keysTakeTurns,
   jobsFinish,

@@ -3,6 +3,7 @@ import type { WorkerContext } from '../../../../../../actors/core/worker.ts';
 import type { Cancel, Clock } from '../../../../../../actors/core/world.ts';
 import type { SimulatedHostOptions } from '../../../../../../actors/hosts/simulated/index.ts';
 
+type LoadWorker = NonNullable<SimulatedHostOptions['loadWorker']>;
 type WallClock = Pick<WorkerContext, 'timeMs' | 'alarm'>;
 
 /** Makes nodes behave like processes: each has a wall clock of its own, and its actors know where they run. */
@@ -13,15 +14,21 @@ export class Processes {
   /** The functions that set the pending alarms again. */
   readonly #alarms = new Set<() => void>();
 
-  readonly loadWorker: NonNullable<SimulatedHostOptions['loadWorker']> = (reference, context, node) =>
-    loadWorker(reference, {
-      ...context,
-      ...this.wallClockOf(node, context),
-      runAs: (owner, step, run) => {
-        this.current = { node, clock: context.clock };
-        return context.runAs(owner, step, run);
-      },
-    });
+  around(load: LoadWorker = (reference, context) => loadWorker(reference, context)): LoadWorker {
+    return (reference, context, node) =>
+      load(
+        reference,
+        {
+          ...context,
+          ...this.wallClockOf(node, context),
+          runAs: (owner, step, run) => {
+            this.current = { node, clock: context.clock };
+            return context.runAs(owner, step, run);
+          },
+        },
+        node,
+      );
+  }
 
   setClock(node: string, aheadMs: number): void {
     this.#aheadMs.set(node, aheadMs);

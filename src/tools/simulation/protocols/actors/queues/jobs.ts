@@ -8,23 +8,31 @@ export const LIMITS = {
   },
 } as const;
 
+/** The same two as declared queues. A pause holds the first one up, instead of a job. */
+export const DECLARED = {
+  paused: LIMITS.ordered,
+  spread: { ...LIMITS.limited, perProcess: { concurrencyMax: 1 } },
+} as const;
+
 export interface JobInput {
   readonly run: string;
   readonly id: string;
-  readonly queue: keyof typeof LIMITS;
+  readonly queue: keyof typeof LIMITS | keyof typeof DECLARED;
   readonly tenant: string;
   readonly priority: number;
 }
 
 export interface Job extends JobInput {
   /** After a crash, the step may run again. `endMs` is `Infinity` until a run has ended. */
-  readonly runs: { readonly startMs: number; endMs: number }[];
+  readonly runs: { readonly process: string; readonly startMs: number; endMs: number }[];
 }
 
 /** What the invariants of queues are checked against. */
 export interface Jobs {
+  /** When the `paused` queue was resumed. */
+  readonly resumedMs: number;
   /** In the order in which they were enqueued. */
   readonly jobs: readonly Job[];
-  /** The jobs of the `ordered` queue that were waiting when its first job ended, in the order of their starts. */
+  /** The jobs that have waited through the faults, in the order of their starts. */
   readonly served: readonly Job[];
 }

@@ -6,9 +6,15 @@ import { type JobInput, LIMITS } from './jobs.ts';
 
 export * from '../simulated-machines.ts';
 
+export { DECLARED as queues } from './jobs.ts';
+
 export const QUEUE_MACHINES_URL: string = import.meta.url;
 
 export const queuedJob: StepsLogic<JobInput, EventObject, void> = fromSteps(
   ({ input: { run, id, queue, tenant, priority }, step }: Steps<JobInput, EventObject>) =>
-    step(queue, () => environmentsOf(run).work(id), { ...LIMITS[queue], key: tenant, priority }),
+    step(queue, () => environmentsOf(run).work(id), {
+      ...(queue === 'ordered' || queue === 'limited' ? LIMITS[queue] : { queue }),
+      key: tenant,
+      priority,
+    }),
 );

@@ -7,7 +7,7 @@ import { NO_TIMEOUT, OptionalWorkload } from '../optional-workload.ts';
 import type { Job } from './jobs.ts';
 import type { queuedJob } from './queue-machines.ts';
 
-type QueueClient = Pick<Actors<{ readonly queuedJob: typeof queuedJob }>, 'start' | 'get'>;
+type QueueClient = Pick<Actors<{ readonly queuedJob: typeof queuedJob }>, 'start' | 'queue'>;
 
 const JOBS = { ordered: 12, limited: 24 };
 const TENANTS = ['a', 'a', 'b', 'c'];
@@ -16,12 +16,14 @@ const WORK_MS_MAX = 120;
 const ARRIVAL_MS = 150;
 const SETTLE_MS = 2000;
 
-/** Fills one queue before the faults, and serves it after them. A second queue is served during the faults. */
+/** Fills two queues before the faults, and serves them afterwards. Two others are served during the faults. */
 export class QueueWorkload extends OptionalWorkload<QueueClient> {
   readonly #jobs = new Map<string, Job>();
   readonly #served: Job[] = [];
   /** Ends the jobs that block the `ordered` queue. Undefined once it is being served. */
   #blocked: (() => void)[] | undefined = [];
+
+  #resumedMs = Number.POSITIVE_INFINITY;
 
   get counts(): Readonly<Record<string, number>> {
     return { queuedJobs: this.#jobs.size, servedInOrder: this.#served.length };
@@ -30,10 +32,11 @@ export class QueueWorkload extends OptionalWorkload<QueueClient> {
   /** The code of a job's step. */
   async work(id: string): Promise<void> {
     const job = this.#jobs.get(id)!;
-    const run = { startMs: this.clock.now(), endMs: Number.POSITIVE_INFINITY };
+    const process = this.world.settings.mode === 'durable' ? '' : this.world.processes.current!.node;
+    const run = { process, startMs: this.clock.now(), endMs: Number.POSITIVE_INFINITY };
     const blocked = job.queue === 'ordered' ? this.#blocked : undefined;
     job.runs.push(run);
-    if (job.queue === 'ordered' && blocked === undefined) this.#served.push(job);
+    if (job.queue === 'paused' || (job.queue === 'ordered' && blocked === undefined)) this.#served.push(job);
     await (blocked === undefined
       ? pause(this.clock, this.random.integer(0, WORK_MS_MAX))
       : new Promise<void>((end) => blocked.push(end)));
@@ -41,6 +44,8 @@ export class QueueWorkload extends OptionalWorkload<QueueClient> {
   }
 
   async start(): Promise<void> {
+    await this.client.queue('paused').pause(NO_TIMEOUT);
+    for (let count = 0; count < JOBS.ordered; count++) await this.#enqueue('paused');
     for (let count = 0; count < JOBS.ordered; count++) {
       await this.#enqueue('ordered');
       await pause(this.clock, ARRIVAL_MS);
@@ -49,7 +54,7 @@ export class QueueWorkload extends OptionalWorkload<QueueClient> {
 
   async run(): Promise<void> {
     for (let count = 0; count < JOBS.limited && !this.isStopped; count++) {
-      await this.#enqueue('limited');
+      await Promise.all([this.#enqueue('limited'), this.#enqueue('spread')]);
       await pause(this.clock, pick(this.random, [0, 0, 0, 500]));
     }
   }
@@ -60,8 +65,10 @@ export class QueueWorkload extends OptionalWorkload<QueueClient> {
     const blocked = this.#blocked ?? [];
     this.#blocked = undefined;
     for (const end of blocked) end();
+    this.#resumedMs = Math.min(this.#resumedMs, this.clock.now());
+    await this.client.queue('paused').resume(NO_TIMEOUT);
     // Reading a job loads it, which would hide a waiter that a restart has lost.
-    const observed = { jobs: [...this.#jobs.values()], served: this.#served };
+    const observed = { jobs: [...this.#jobs.values()], served: this.#served, resumedMs: this.#resumedMs };
     await this.eventually(patienceMs, async () => assertInvariants(QUEUE_INVARIANTS, observed));
   }
 

@@ -131,7 +131,7 @@ export abstract class ActorWorld extends WatchedWorld {
   readonly history: History;
   readonly settings: ActorExperimentSettings;
   readonly links = new Map<string, SenderLink>();
-  /** Used only with `fleet`. */
+  /** Used only with `fleet` and `queues`. */
   readonly processes: Processes = new Processes();
   /** Crashes and restarts the nodes. */
   abstract readonly group: NodeGroup;
@@ -170,6 +170,8 @@ export abstract class ActorWorld extends WatchedWorld {
     const all = leases === undefined ? instruments : [...instruments, leases.instrument];
     const program = instrumentedProgram(programOf, all, { isComplete: true });
     const { lagMs } = settings;
+    const loadWorker =
+      leases?.loadWorker ?? (lagMs > 0 ? laggingExecutors(lagMs, derivedRandom(seed, 'lag')) : undefined);
     this.leases = leases;
     this.#seed = seed;
     this.#isReplicated = isReplicated(settings.mode);
@@ -180,9 +182,9 @@ export abstract class ActorWorld extends WatchedWorld {
       nodes,
       program: program.reference,
       damaged: 'refuse',
-      ...(lagMs > 0 && { loadWorker: laggingExecutors(lagMs, derivedRandom(seed, 'lag')) }),
-      ...(leases && { loadWorker: leases.loadWorker }),
-      ...(settings.fleet && { loadWorker: this.processes.loadWorker }),
+      ...(loadWorker && { loadWorker }),
+      ...(settings.queues && { loadWorker: this.processes.around(loadWorker) }),
+      ...(settings.fleet && { loadWorker: this.processes.around() }),
       onLife: (event, error) => this.#onLifecycleEvent(event, error),
     });
     this.history = new History(this.host.clock, settings);

@@ -1,0 +1,14 @@
+import { fromSteps, type Steps } from 'synod/actor';
+
+const DAILY = { rate: { count: 1, perMs: 86_400_000 }, total: { concurrencyMax: 5 } };
+
+export const queues = { mail: { total: { concurrencyMax: 1 } }, daily: DAILY };
+
+export const mail = fromSteps(({ step }: Steps) => step('send', () => 'sent', { queue: 'mail' }));
+
+export const digest = fromSteps(({ input: key, step }: Steps<string>) =>
+  Promise.all([
+    step('declared', () => {}, { queue: 'daily', key }),
+    step('inline', () => {}, { ...DAILY, key }),
+  ]),
+);

@@ -1,0 +1,89 @@
+import { expect } from 'chai';
+import { Registry } from 'prom-client';
+import { type ActorSystem, createActorSystem, restoreBackup } from 'synod';
+import { openInspector } from 'synod/inspector';
+import { queuesCommand } from '../../../../src/cli/commands/queues-command.ts';
+import { collect } from '../../../../src/tools/simulation/protocols/actors/worlds/collect.ts';
+import { moduleBeside } from '../../../files.ts';
+import { usePostgres } from '../../../postgres-server.ts';
+import { PATIENT } from '../../../timeouts.ts';
+import { until } from '../../../until.ts';
+import { jsonLines, runActors } from '../../cli/actors/shop.ts';
+import { temporaryPaths } from '../harness.ts';
+import { Deployment } from '../postgres/deployment.ts';
+
+const machines = moduleBeside('./machines', import.meta.url);
+const untilWaiting = (system: ActorSystem, queue: string, count: number) =>
+  until(async () => (await system.queues(PATIENT)).find(({ name }) => name === queue)?.waiting === count);
+
+describe('queues with real threads', () => {
+  const server = usePostgres();
+  const newPath = temporaryPaths();
+
+  it('accept jobs on PostgreSQL without a worker, and keep their order, steering and windows in a restore', async () => {
+    await using deployment = new Deployment(server());
+    const first = await deployment.open({ machines });
+    const web = (await deployment.connect({ machines })) as unknown as ActorSystem;
+    await web.queue('mail').pause(PATIENT);
+    await first.close();
+
+    const jobs = (
+      await Promise.all([20, 1, 1].map((count) => web.enqueue('mail', Array(count).fill({}), PATIENT)))
+    ).flat();
+    const transaction = await server().connect();
+    for (const end of ['ROLLBACK', 'COMMIT']) {
+      await transaction.query('BEGIN');
+      await web.enqueue('mail', [{ id: end }, { id: jobs[0]!.id }], { transaction });
+      await transaction.query(end);
+    }
+    await transaction.end();
+    const registry = new Registry();
+    web.registerMetrics(registry);
+    await until(async () => (await registry.metrics()).includes('synod_actor_inbox_depth 24\n'));
+
+    await deployment.open({ machines });
+    const digests = [1, 2, 3, 200, 201, 202].map((length) => ({ input: 'k'.repeat(length) }));
+    for (const digest of await web.enqueue('digest', digests, PATIENT))
+      await digest.describe(PATIENT).then(() => digest.output(PATIENT));
+    const [file, dataDir] = [newPath(), newPath()];
+    await web.backUp(file, PATIENT);
+    await restoreBackup({ file, dataDir, threads: 2 });
+    await using restored = (await createActorSystem<never>({ machines, dataDir })) as unknown as ActorSystem;
+    await untilWaiting(restored, 'mail', 23);
+    expect((await collect(restored.queue('mail').list())).map(({ id }) => id)).to.deep.equal([
+      ...jobs.map(({ id }) => id),
+      'COMMIT',
+    ]);
+    const again = await restored.enqueue('digest', [...digests, { input: 'new' }]);
+    await again.at(-1)!.output(PATIENT);
+    await restored.queue('mail').resume();
+    await restored.get('mail', 'COMMIT').output(PATIENT);
+    for (const queue of ['daily', 'digest.inline']) await untilWaiting(restored, queue, digests.length);
+  });
+
+  it('are shown and steered by the command line through the HTTP API, also in memory', async () => {
+    await using system = await createActorSystem<typeof import('./machines.ts')>({ machines, threads: 1 });
+    await using inspector = await openInspector(system);
+    const run = (...args: string[]) =>
+      runActors([...args, '--url', inspector.url], { command: queuesCommand });
+    expect((await run('pause', 'mail')).stdout).to.equal('The queue mail is paused.\n');
+    const [job] = await system.enqueue('mail', [{ id: 'a' }, { id: 'b' }]);
+    await run('set', 'mail', '{"perProcess":{"concurrencyMax":3}}');
+    expect((await run('list')).stdout).to.match(/^mail +paused +2 +0 .* 1 in total, 3 per process \(set\)$/m);
+    expect((await run('jobs', 'mail', '--phase', 'waiting', '--limit', '1')).stdout).to.match(
+      /AGE\nmail +a +send .*\n$/,
+    );
+    for (const args of [
+      ['pause', 'male'],
+      ['set', 'mail', '3'],
+      ['set', 'mail', '{'],
+    ])
+      expect((await run(...args)).status).to.equal(2);
+    await run('reset', 'mail');
+    await run('resume', 'mail');
+    expect(await job!.output(PATIENT)).to.equal('sent');
+    expect(jsonLines((await run('list', 'mail', '--json')).stdout)[0].limits).to.deep.equal({
+      total: { concurrencyMax: 1 },
+    });
+  });
+});
