@@ -26,6 +26,8 @@ export interface Job {
   readonly env?: NodeJS.ProcessEnv;
   /** Whether to use the processor mostly when other files leave it idle. */
   readonly isBackground?: boolean;
+  /** The path of another Node.js. */
+  readonly program?: string | undefined;
 }
 
 export interface FileResult {
@@ -49,10 +51,16 @@ export function stopOnSignals(): void {
     });
 }
 
-export async function runFile({ file, flags = [], env: variables, isBackground }: Job): Promise<FileResult> {
+export async function runFile({
+  file,
+  flags = [],
+  env: variables,
+  isBackground,
+  program = process.execPath,
+}: Job): Promise<FileResult> {
   const env = { ...process.env, ...variables };
   const engine = [...COMPILER_FLAGS, ...(isBackground ? BACKGROUND_FLAGS : [])];
-  const child = spawn(process.execPath, [...engine, ...MOCHA, ...flags, compiledOf(file)], {
+  const child = spawn(program, [...engine, ...MOCHA, ...flags, compiledOf(file)], {
     cwd: ROOT,
     env,
     stdio: ['ignore', 'pipe', 'pipe'],

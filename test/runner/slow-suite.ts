@@ -8,7 +8,7 @@ import { temporaryFolder } from '../../src/support/temporary-folder.ts';
 import { hideExtraCertificates } from '../extra-certificates.ts';
 import { packPackage } from '../packed-package.ts';
 import { conclude, type FileResult, type Job, runJobs, stopOnSignals } from './file-runner.ts';
-import { filesOf, LANES, type Lane, needsPackage } from './lanes.ts';
+import { dependsOnRuntime, filesOf, LANES, type Lane, needsPackage } from './lanes.ts';
 import { printTimes, recordTimes } from './slowest-files.ts';
 
 const given = process.argv.slice(2);
@@ -17,7 +17,11 @@ const flags = firstFlag < 0 ? [] : given.splice(firstFlag);
 const selectors = given.filter((argument) => argument !== 'quick');
 
 const all = LANES.filter((lane) => lane !== 'quick').flatMap((lane) =>
-  filesOf(lane).map((file) => ({ file, lane, flags, isBackground: lane === 'simulations' })),
+  filesOf(lane).map((file) => {
+    const isBackground = lane === 'simulations';
+    const program = isBackground && !dependsOnRuntime(file) ? process.env.SYNOD_SIMULATION_NODE : undefined;
+    return { file, lane, flags, isBackground, program };
+  }),
 );
 function select(selector: string): Job[] {
   const isLane = LANES.includes(selector as Lane);

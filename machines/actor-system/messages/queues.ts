@@ -91,6 +91,10 @@ export function poolOfQueue(name: string): string {
   return `@${name}`;
 }
 
+export function isQueuePool(pool: string | undefined): pool is string {
+  return pool?.startsWith('@') === true;
+}
+
 export function queueOfPool(pool: string): string {
   return pool.slice(1);
 }

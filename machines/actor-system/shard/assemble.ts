@@ -572,6 +572,7 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
   ];
   return {
     clock,
+    arrivals,
     transaction,
     entries,
     mailboxes,

@@ -430,12 +430,12 @@ export class Shard {
   }
 
   #handleSent({ kind, operation, reason = 'rejected' }: SentReport): void {
-    const { mailboxes, watchers, notices } = this.#parts;
+    const { mailboxes, watchers, notices, arrivals } = this.#parts;
     const { node, nodes } = this.#options;
     if (kind === 'sent') {
       // The operation may follow an input that the same code has produced.
       mailboxes.confirm();
-      watchers.send(operation);
+      watchers.send(operation.kind === 'start' ? { ...operation, acceptedMs: arrivals.nextMs() } : operation);
     } else if (operation.kind !== 'post' || placeActor(keyOf(operation), nodes) === node) {
       notices.deadLetter(operation, reason);
     } else {

@@ -41,7 +41,7 @@ export class QueueReader {
     throw new BadOptionError(
       'queue',
       name,
-      `a name in the export \`queues\` of the running code (${names.join(', ') || 'it has none'}), or of an inline limit that has jobs`,
+      `the name of a valid entry in the export \`queues\` of the running code (${names.join(', ') || 'it has none'}), or of an inline limit that has jobs`,
     );
   }
 
@@ -59,8 +59,17 @@ export class QueueReader {
         !best || (head && compareJobs(head, best) < 0) ? head : best,
       );
       if (job === undefined) return;
-      const { machine, id, step, key, priority, sinceMs, grantedMs = sinceMs } = job;
-      yield { machine, id, step, key, priority, since: Math.floor(grantedMs) };
+      const { machine, id, step, key, priority, sinceMs, grantedMs } = job;
+      const own: JobPhase = grantedMs === undefined ? 'waiting' : 'running';
+      yield {
+        machine,
+        id,
+        step,
+        key,
+        priority,
+        since: Math.floor(grantedMs ?? sinceMs),
+        ...(phase === undefined && { phase: own }),
+      };
       const shard = heads.indexOf(job);
       heads[shard] = (await listings[shard]!.next()).value;
     }
@@ -93,7 +102,7 @@ function listIn<Item>({ list }: { readonly list?: readonly Item[] }): readonly I
 }
 
 /** Adds up the reports of some shards. The result is sorted by name. */
-export function describeQueues(reports: readonly QueueReport[]): QueueDescription[] {
+function describeQueues(reports: readonly QueueReport[]): QueueDescription[] {
   const byName = new Map<string, QueueReport[]>();
   for (const report of reports) if (!byName.get(report.name)?.push(report)) byName.set(report.name, [report]);
   return [...byName.keys()].sort().map((name) => describeQueue(name, byName.get(name)!));

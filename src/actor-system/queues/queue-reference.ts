@@ -79,7 +79,10 @@ export class QueueReference {
    */
   async set(limits: QueueLimits, options?: WaitOptions): Promise<void> {
     checkOption(QUEUE_LIMITS, limits, 'limits');
-    await this.#steer({ action: 'set', limits: withOverrides({}, limits) }, options);
+    const overrides = withOverrides({}, limits);
+    if (Object.keys(overrides).length === 0)
+      throw new BadOptionError('limits', limits, 'at least one limit. To remove the overrides, call reset');
+    await this.#steer({ action: 'set', limits: overrides }, options);
   }
 
   /**

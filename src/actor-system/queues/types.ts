@@ -31,6 +31,8 @@ export interface QueuedJob {
   readonly priority: number;
   /** When the job began to wait, or to run, in milliseconds since the Unix epoch. */
   readonly since: number;
+  /** Set unless the filter has named a phase. */
+  readonly phase?: JobPhase;
 }
 
 /** Selects the jobs of `queue.list()`. */

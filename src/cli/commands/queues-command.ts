@@ -78,9 +78,9 @@ function list(request: Partial<QueueName>): Work {
 
 function jobs(request: QueueName & JobFilter): Work {
   return async (run) => {
-    const heading = ['MACHINE', 'ID', 'STEP', 'KEY', 'PRIORITY', 'SINCE', 'AGE'];
+    const heading = ['MACHINE', 'ID', 'STEP', 'PHASE', 'KEY', 'PRIORITY', 'SINCE', 'AGE'];
     const printed = await printItems(run, heading, run.operator.jobs(request, run.signal), (job) => [
-      ...[job.machine, job.id, job.step, job.key ?? '-'].map(nameText),
+      ...[job.machine, job.id, job.step, job.phase ?? request.phase!, job.key ?? '-'].map(nameText),
       String(job.priority),
       clockText(job.since),
       ageText(job.since),
@@ -101,7 +101,7 @@ function change(action: QueueAction, request: QueueName): Work {
 
 function limitsIn(text: string): Json {
   try {
-    return JSON.parse(text);
+    return JSON.parse(text.replaceAll(/:\s*Infinity\b/g, ':{"$number":"Infinity"}'));
   } catch {
     throw new UsageError('the limits must be JSON, such as \'{"total":{"concurrencyMax":40}}\'');
   }

@@ -73,7 +73,6 @@ export class Progress {
     const { calls } = execution;
     if (execution.answers.length + this.#log.answers.indexes.size > 0) this.#host.useFeature('patched');
     if (calls.some(({ step }) => step.kind === 'call')) this.#host.useFeature('call');
-    if (calls.some(({ request }) => request.attempts?.policy.queue)) this.#host.useFeature('queues');
     if (execution.isBehind && execution.newCalls.some(isAdded)) this.#host.useFeature('added');
     execution.calls = held === undefined ? [] : calls.filter((call) => held.has(call));
     for (const call of calls) if (!held?.has(call)) this.#register(call);

@@ -9,7 +9,7 @@ export interface StartOperation extends Addressed {
   /** Set for a `call`. See `ownerOf`. */
   readonly owner?: string | undefined;
   readonly caller?: ActorKey | undefined;
-  /** Keeps the order of a batch that is spread over several shards. See `Arrivals`. */
+  /** Keeps the order of a batch or a fan-out that is spread over several shards. See `Arrivals`. */
   readonly acceptedMs?: number | undefined;
 }
 

@@ -235,7 +235,7 @@ export class Intake {
     if (directory.isBeingStopped(key)) return false;
     // Rows of the inbox are stored work, whereas a caller may be waiting for an actor that sends.
     if (source !== 'inbox' && !loads.isOverfull && this.#crowdedLoads++ < CROWDED_LOADS_MAX) return false;
-    const [exists, acceptedMs] = [directory.has(key), this.#acceptedMs];
+    const [exists, acceptedMs] = [directory.has(key), this.#acceptedMsOf(operation)];
     if (kind !== 'start' && exists)
       mailboxes.postpone(operation, {
         acceptedMs,
@@ -266,10 +266,14 @@ export class Intake {
       caller,
       incarnation,
       afterTimersMs,
-      acceptedMs: this.#acceptedMs ?? (operation.kind === 'start' ? operation.acceptedMs : undefined),
+      acceptedMs: this.#acceptedMsOf(operation),
     });
     this.#options.runner.advance(actor);
     return caller === undefined ? null : 'pending';
+  }
+
+  #acceptedMsOf(operation: Operation): number | undefined {
+    return this.#acceptedMs ?? (operation.kind === 'start' ? operation.acceptedMs : undefined);
   }
 
   /** Returns the time before which a due timer precedes an operation. No timer may overtake an unread inbox row. */

@@ -7,7 +7,8 @@ import type { Transaction } from '../storage/transaction.ts';
 
 /**
  * Takes the place of a node in the `forward` table. A restore stores the operations that were in transit under
- * this name, in the journal of their receiver. The key of an operation from an inbox ends with the time of its writing.
+ * this name, in the journal of their receiver. The key of an operation from an inbox ends with the time of its writing,
+ * in whole milliseconds and then microseconds.
  */
 export const RESTORED = 'restored';
 
@@ -31,6 +32,7 @@ export function restoredOperationsIn(journal: JournalView): StoredOperation[] {
     key,
     operation: readValue(bytes, OPERATION)!,
     writtenMs: key[3] as number | undefined,
+    acceptedMs: key[4] === undefined ? undefined : Number(key[3]) + Number(key[4]) / 1000,
   }));
 }
 

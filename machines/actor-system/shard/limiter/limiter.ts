@@ -102,9 +102,9 @@ export class Limiter {
       options.transaction.require();
     };
     const shared = { ...options, persist };
-    this.#rates = new RateRecords(shared);
-    this.#counting = new CountingClient(shared);
     this.queues = new QueueRecords(shared);
+    this.#rates = new RateRecords(shared, this.queues);
+    this.#counting = new CountingClient(shared);
     this.#fifo = new FifoClient(shared, this.#rates, this.queues);
     this.census = new Census({
       ...options,

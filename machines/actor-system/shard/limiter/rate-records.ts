@@ -4,7 +4,9 @@ import { RateWindow, type Starts } from '../../api/retry/rate-window.ts';
 import { put, readValue, remove, TABLES, type Writes } from '../../data/records.ts';
 import { listOf, PLAIN, tupleOf } from '../../messages/format.ts';
 import { parseSemaphore } from '../../messages/legacy/semaphore-names.ts';
+import { isQueuePool, queueOfPool } from '../../messages/queues.ts';
 import { type ProtocolOptions, throttle } from './protocol.ts';
+import type { QueueRecords } from './queue-records.ts';
 
 /** Idle windows are evicted at this interval, so a busy key does not read its record for each attempt. */
 const EVICTION_MS = 1000;
@@ -74,6 +76,7 @@ export function restoredRate(key: JournalKey, value: Uint8Array): RestoredRate {
 export class RateRecords {
   readonly #options: ProtocolOptions;
   readonly #journal: JournalView;
+  readonly #queues: QueueRecords;
   readonly #windows = new Map<string, StoredWindow>();
   readonly #changed = new Set<StoredWindow>();
   /** The windows that are not in use, and those of them that leave memory once the current commit is durable. */
@@ -87,7 +90,8 @@ export class RateRecords {
   /** The latest time at which a permit that an earlier run has stored as pending can have been used. */
   #pendingMs = 0;
 
-  constructor(options: ProtocolOptions) {
+  constructor(options: ProtocolOptions, queues: QueueRecords) {
+    this.#queues = queues;
     const { journal } = options.reads;
     this.#options = options;
     this.#journal = journal.settled ?? journal;
@@ -136,7 +140,11 @@ export class RateRecords {
     const { origin, clock } = this.#options;
     if (origin !== 0) {
       // An in-memory shard has no record to read again, so it keeps the window until it expires.
-      window.cancelAlarm = clock.alarm(window.endMs ?? 0, () => this.#windows.delete(window.name));
+      window.cancelAlarm = clock.alarm(window.endMs ?? 0, () => {
+        this.#followQueue(window);
+        if ((window.endMs ?? 0) > clock.timeMs()) this.close(window);
+        else this.#windows.delete(window.name);
+      });
       return;
     }
     this.#idle.add(window);
@@ -150,6 +158,14 @@ export class RateRecords {
 
   get #nowMs(): number {
     return Math.floor(this.#options.clock.timeMs());
+  }
+
+  /** Keeps the starts of an idle window if the period of its queue has become longer. */
+  #followQueue(window: StoredWindow): void {
+    const { name, pool } = window;
+    if (!isQueuePool(pool)) return;
+    const limits = this.#queues.limitsOf(queueOfPool(pool));
+    window.use((name === pool ? limits.total! : limits).rate?.perMs ?? window.perMs);
   }
 
   #noteChanged(window: StoredWindow): void {
@@ -214,11 +230,12 @@ export class RateRecords {
     const probe = (): void => {
       for (const name of this.#findDue(nowMs).names) this.#journal.get(recordKey(name));
     };
-    this.#options.reads.when(this, probe, () => {
+    const sweep = (): void => {
       const { names, nextMs } = this.#findDue(nowMs);
       this.#fromMs = nextMs;
       for (const name of names) {
         const window = this.open(name, 0)!;
+        this.#followQueue(window);
         this.#noteChanged(window);
         this.#idle.add(window);
       }
@@ -226,7 +243,8 @@ export class RateRecords {
         this.#alarmMs = Number.POSITIVE_INFINITY;
         this.#setAlarm(this.#fromMs);
       });
-    });
+    };
+    this.#options.reads.when(this, probe, sweep, () => this.#queues.isReady());
   }
 
   #setAlarm(dueMs: number): void {

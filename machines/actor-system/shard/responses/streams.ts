@@ -245,6 +245,7 @@ export class Streams {
   #drop(stream: Stream): void {
     for (const subscription of stream.subscriptions.values()) this.#remove(subscription);
     stream.updates.takeAll();
+    this.#quiet.delete(stream);
     stream.isLost = true;
   }
 

@@ -239,7 +239,7 @@ export class LocalOperator implements Operator {
 
   get #queues(): QueueOperations {
     if (this.#actors.queue !== undefined) return this.#actors as QueueOperations;
-    const message = '--data: queues need a running system. Start it, and use --url or --connect';
+    const message = '--data: queues need a running system. Start it, and use --url, --postgres or --connect';
     throw new BadOptionError('data', undefined, '', message);
   }
 

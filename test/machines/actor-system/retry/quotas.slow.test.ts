@@ -175,6 +175,8 @@ describe('limits per key and rates in an actor system', () => {
     await world.system.deploy(codeWith({ key, rate: { count: 2, perMs: HOUR_MS } }, world.starts));
     await world.system.advance(DAY_MS);
     expect(world.timesOf('a').map((ms) => Math.floor(ms / HOUR_MS))).to.deep.equal([0, 0, 1]);
+    // The last start also counts for the earlier period, which a namesake might still use.
+    await world.system.advance(2 * HOUR_MS);
     expect(world.records()).to.equal(0);
   });
 
@@ -202,7 +204,7 @@ describe('limits per key and rates in an actor system', () => {
     expect(starts.map(({ tenant }) => tenant)).to.deep.equal(['a', 'b']);
   });
 
-  it('load only one waiting actor of each key when the system restarts', async () => {
+  it('load the waiting actors of all keys in turn when the system restarts', async () => {
     const loaded: string[] = [];
     const noteLoad = ({ input: { tenant } }: { input: Job }) => {
       loaded.push(tenant);
@@ -214,7 +216,7 @@ describe('limits per key and rates in an actor system', () => {
     await world.start('b', 2, 'hang');
     loaded.length = 0;
     await world.system.crash();
-    expect(loaded.join('')).to.equal('ab');
+    expect(loaded.join('')).to.equal(`abab${'a'.repeat(18)}`);
   });
 
   it('evict the actors in a long queue before they are idle, and check 256 keys a second after a restart', async () => {

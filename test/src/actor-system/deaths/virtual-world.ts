@@ -34,7 +34,7 @@ export async function open(mode: Mode) {
     nodes,
     seed: 1,
     program: program.reference,
-    loadWorker: processes.loadWorker,
+    loadWorker: processes.around(),
   });
   const run = driverOf(host, 1_800_000);
   const group = mode === 'durable' ? new LocalBackend(host) : new Cluster('raft', host, {});

@@ -41,7 +41,15 @@ async function open(work: unknown, options: object = {}) {
     fromPromise(async () => seen.starts.push('chart')),
     { queue: 'work' },
   );
-  const machines = { job, chart: createMachine({ invoke: { id: 'call', src } }), strictDeploys: true };
+  const caller = fromSteps(({ self, call }: Steps) =>
+    Promise.all([...self.id].map((id) => call('job', 'job', { id }))),
+  );
+  const machines = {
+    job,
+    caller,
+    chart: createMachine({ invoke: { id: 'call', src } }),
+    strictDeploys: true,
+  };
   const system = await createTestSystem({
     machines: { ...machines, queues: { work } },
     threads: 3,
@@ -100,7 +108,9 @@ describe('a declared queue', () => {
     await world.deploy({ work: { rate: { ...HOURLY, count: 2 } } });
     expect(await world.served()).to.equal('b');
     const jobs = [...'cde'].map((id) => ({ machine: 'job', id, step: 'run', key: 'x', priority: 2, since }));
-    expect(await collect(world.queue.list())).to.deep.equal(jobs);
+    expect(await collect(world.queue.list())).to.deep.equal(
+      jobs.map((job) => ({ ...job, phase: 'waiting' })),
+    );
     expect(await world.system.queues()).to.deep.equal([
       {
         name: 'work',
@@ -144,6 +154,26 @@ describe('a declared queue', () => {
     await world.served();
     await Promise.all([world.queue.set({ rate: HOURLY }), world.queue.resume()]);
     expect([await world.served(), await world.served(HOUR_MS)]).to.deep.equal(['a', 'b']);
+  });
+
+  it('keeps the starts of an idle window when its period becomes longer', async () => {
+    for (const limitsOf of [(rate: object) => ({ rate }), (rate: object) => ({ total: { rate } })]) {
+      await using world = await open(limitsOf({ count: 1, perMs: 60_000 }));
+      await world.add('a');
+      await world.deploy({ work: limitsOf(HOURLY) });
+      await world.served(120_000);
+      await world.add('b');
+      expect([await world.served(), await world.served(HOUR_MS)]).to.deep.equal(['', 'b']);
+    }
+  });
+
+  it('serves the callees of a fan-out in the order of the calls', async () => {
+    await using world = await open(SINGLE);
+    await world.queue.pause();
+    await world.system.start('caller', { id: 'fedcba' });
+    await world.served();
+    await world.queue.resume();
+    expect(await world.served()).to.equal('f e d c b a');
   });
 
   it('strands its jobs when it is removed, and serves them in order when it returns', async () => {

@@ -41,18 +41,21 @@ describe('queues with real threads', () => {
     web.registerMetrics(registry);
     await until(async () => (await registry.metrics()).includes('synod_actor_inbox_depth 24\n'));
 
-    await deployment.open({ machines });
+    const second = await deployment.open({ machines });
     const digests = [1, 2, 3, 200, 201, 202].map((length) => ({ input: 'k'.repeat(length) }));
     for (const digest of await web.enqueue('digest', digests, PATIENT))
       await digest.describe(PATIENT).then(() => digest.output(PATIENT));
+    await second.close();
+    const inInbox = await web.enqueue('mail', Array(10).fill({}), PATIENT);
     const [file, dataDir] = [newPath(), newPath()];
     await web.backUp(file, PATIENT);
     await restoreBackup({ file, dataDir, threads: 2 });
     await using restored = (await createActorSystem<never>({ machines, dataDir })) as unknown as ActorSystem;
-    await untilWaiting(restored, 'mail', 23);
+    await untilWaiting(restored, 'mail', 33);
     expect((await collect(restored.queue('mail').list())).map(({ id }) => id)).to.deep.equal([
       ...jobs.map(({ id }) => id),
       'COMMIT',
+      ...inInbox.map(({ id }) => id),
     ]);
     const again = await restored.enqueue('digest', [...digests, { input: 'new' }]);
     await again.at(-1)!.output(PATIENT);

@@ -264,6 +264,10 @@ describe(`this release beside ${PREVIOUS} and ${WITHOUT_FEATURES}`, () => {
         await until(async () => Object(await current.call('describe', machine, 'a')).isStranded);
       }
       await until(() => current.warnings.includes(PENDING));
+      // The stored step has the job's place.
+      expect(await current.call('describe', 'declared', 'a')).to.nested.include({
+        'steps[0].phase': 'waiting',
+      });
       await oldClient.close();
       for (const machine of ['declared', 'declaring'])
         expect(await current.call('output', machine, 'a')).to.equal('served');

@@ -80,7 +80,9 @@ async function* journalOf(
 
 /** Returns the end of a row's key, if it has a time. A direct `INSERT` can give it any. */
 function timeOf({ writtenMs }: InboxRow): number[] {
-  return writtenMs ? [Math.floor(Math.min(Math.max(writtenMs, 0), Number.MAX_SAFE_INTEGER))] : [];
+  if (!writtenMs) return [];
+  const ms = Math.min(Math.max(writtenMs, 0), Number.MAX_SAFE_INTEGER);
+  return [Math.floor(ms), Math.round((ms % 1) * 1000)];
 }
 
 /** A thread's run is 0. With any other, the restored system would compare its whole index with its actors. */
