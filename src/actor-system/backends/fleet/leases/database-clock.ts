@@ -2,6 +2,8 @@ import type { Clock } from '../../../../../actors/core/world.ts';
 import { type SharedTime, SKEW_MS_MAX } from '../../../../../actors/hosts/hosted/shared-time.ts';
 
 const INTERVAL_MS = 60_000;
+/** The first readings are slow, and thus imprecise, so each of this many renewals narrows the reference further. */
+const EARLY_READINGS = 8;
 /** A larger change of the skew is a jump, and a slower reading of a wrong clock is repeated. */
 const PRECISION_MS = 100;
 
@@ -11,6 +13,7 @@ export class DatabaseClock {
   readonly #clock: Clock;
   readonly #warn: (aheadMs: number) => void;
   #dueMs = Number.NEGATIVE_INFINITY;
+  #readings = 0;
   #skewMs = 0;
   #hasWarned = false;
 
@@ -36,7 +39,8 @@ export class DatabaseClock {
     this.#time.confine(timeMs, timeMs + (nowMs - sentMs));
     this.#skewMs = this.#time.skewMs;
     const isWrong = Math.abs(this.#skewMs) > SKEW_MS_MAX;
-    this.#dueMs = isWrong && nowMs - sentMs > PRECISION_MS ? nowMs : nowMs + INTERVAL_MS;
+    const isImprecise = ++this.#readings < EARLY_READINGS || (isWrong && nowMs - sentMs > PRECISION_MS);
+    this.#dueMs = isImprecise ? nowMs : nowMs + INTERVAL_MS;
     if (isWrong && !this.#hasWarned) this.#warn(this.#skewMs);
     this.#hasWarned = isWrong;
   }

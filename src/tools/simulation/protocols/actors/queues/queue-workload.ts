@@ -45,7 +45,11 @@ export class QueueWorkload extends OptionalWorkload<QueueClient> {
 
   async start(): Promise<void> {
     await this.client.queue('paused').pause(NO_TIMEOUT);
-    for (let count = 0; count < JOBS.ordered; count++) await this.#enqueue('paused');
+    for (let count = 0; count < JOBS.ordered; count++) {
+      await this.#enqueue('paused');
+      // The clocks of the members order the starts, and agree only to within a renewal.
+      if (this.world.settings.mode === 'postgres') await pause(this.clock, ARRIVAL_MS);
+    }
     for (let count = 0; count < JOBS.ordered; count++) {
       await this.#enqueue('ordered');
       await pause(this.clock, ARRIVAL_MS);
