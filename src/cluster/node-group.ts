@@ -154,6 +154,11 @@ export abstract class NodeGroup implements AsyncDisposable {
   }
 
   /** Not for direct use. */
+  static runsHere(group: NodeGroup, node: number): boolean {
+    return group.isOwn(String(node));
+  }
+
+  /** Not for direct use. */
   static monitoringOf(group: NodeGroup): Monitoring {
     return group.#monitoring;
   }

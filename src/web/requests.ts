@@ -8,6 +8,7 @@ import { roundingProblemIn } from '../support/json-text.ts';
 import type { Failure } from './protocol.ts';
 
 export const BODY_BYTES_MAX = 1024 * 1024;
+export const STALL_MS = 30_000;
 
 /** Prevents caching and content sniffing. */
 export const PRIVATE_HEADERS = { 'cache-control': 'no-store', 'x-content-type-options': 'nosniff' } as const;
@@ -57,7 +58,7 @@ export class BadRequestError extends SynodError {
 }
 
 /** @throws BadRequestError unless a body of this size is allowed. */
-export function checkBodySize(bytes: number, bytesMax: number): void {
+function checkBodySize(bytes: number, bytesMax: number): void {
   if (bytes > bytesMax) throw new BadRequestError(413, `the request body must be at most ${bytesMax} bytes`);
 }
 
@@ -82,6 +83,35 @@ export async function bodyOf(body: AsyncIterable<Uint8Array>, bytesMax = BODY_BY
   const problem = roundingProblemIn(text, true);
   if (problem !== undefined) throw new BadRequestError(400, problem);
   return value;
+}
+
+/** Like {@link bodyOf}, for a request whose body must arrive within `stallMs`. */
+export async function requestBodyOf(
+  request: Request,
+  bodyBytesMax: number,
+  stallMs: number,
+): Promise<unknown> {
+  checkBodySize(Number(request.headers.get('content-length')), bodyBytesMax);
+  const reader = request.body?.getReader();
+  if (reader === undefined) throw new BadRequestError(400, 'the request needs a body');
+  // Cancelling the body would make some servers close the connection before they have sent the refusal.
+  const chunks = {
+    [Symbol.asyncIterator]: () => ({
+      next: () =>
+        reader.read().catch(() => {
+          throw new BadRequestError(400, 'the request body is incomplete');
+        }) as Promise<IteratorResult<Uint8Array>>,
+    }),
+  };
+  let timer: NodeJS.Timeout | undefined;
+  const stalled = new Promise((_, reject) => {
+    const message = `the request body must arrive within ${stallMs} ms`;
+    timer = setTimeout(() => reject(new BadRequestError(408, message)), stallMs);
+  });
+  return Promise.race([bodyOf(chunks, bodyBytesMax), stalled]).finally(() => {
+    clearTimeout(timer);
+    reader.releaseLock();
+  });
 }
 
 /** Returns the key in an `Idempotency-Key` header, which servers decode as Latin-1. */

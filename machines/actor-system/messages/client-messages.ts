@@ -8,7 +8,7 @@ import { type Encoded, type Format, formatOf, listOf, PLAIN, tupleOf, variantsOf
 import type { Inquire, Inquired } from './inquiries.ts';
 import type { Operation } from './operations.ts';
 import type { QuotaNotes } from './quota-messages.ts';
-import type { AttemptStatus } from './remote-attempts.ts';
+import type { AttemptStatus, ClosingAttempt } from './remote-attempts.ts';
 
 // Messages between clients and shards, and between shards. Any of them may be lost, duplicated or reordered.
 
@@ -289,7 +289,7 @@ export type Listed = {
   readonly isLast: boolean;
 };
 
-export type Count = { readonly type: 'count'; readonly id: number };
+export type Count = { readonly type: 'count'; readonly id: number; readonly withAttempts?: true };
 export type Counted = {
   readonly type: 'counted';
   readonly id: number;
@@ -299,6 +299,9 @@ export type Counted = {
   readonly deadLetters: number;
   /** Set if the actors are divided into partitions. */
   readonly executors?: readonly ExecutorStatus[] | undefined;
+  /** Set if the request has asked for them. A shard of 0.2.0 omits them. */
+  readonly attempts?: readonly ClosingAttempt[];
+  readonly isClosing?: boolean;
 };
 
 /** An executor thread of a replicated system that has partitions. */

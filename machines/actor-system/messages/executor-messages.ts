@@ -9,7 +9,7 @@ import type { InputOperation } from './operations/input.ts';
 import type { MachineOperation, Operation } from './operations.ts';
 import type { JobLabel, QueueList } from './queues.ts';
 import type { Demand } from './quota-messages.ts';
-import type { HolderStatus, Verdict } from './remote-attempts.ts';
+import type { ClosingAttempt, HolderStatus, Verdict } from './remote-attempts.ts';
 import type { StateText } from './summary.ts';
 import type { Term } from './terms.ts';
 import type { TraceContext } from './trace-context.ts';
@@ -178,6 +178,8 @@ export interface MachineHistory {
 export type HandoverTask =
   /** No further attempt starts, unless it receives a permit. */
   | { readonly kind: 'hold' }
+  /** The executor responds with `attempts`. */
+  | { readonly kind: 'listAttempts' }
   /** The executor responds with `settled` once each actor that has running promises now has had none. */
   | { readonly kind: 'settle'; readonly detaches: boolean }
   /**
@@ -437,6 +439,7 @@ export type Report =
   /** What the executor has counted since its last frame. */
   | { readonly kind: 'totals'; readonly totals: readonly Total[] }
   | { readonly kind: 'released'; readonly partitions: readonly number[] }
+  | { readonly kind: 'attempts'; readonly attempts: readonly ClosingAttempt[] }
   | { readonly kind: 'settled' }
   | { readonly kind: 'drained' };
 

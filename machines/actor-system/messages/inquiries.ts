@@ -77,8 +77,8 @@ export interface PackedDescription {
   readonly mailboxDepth: number;
   /** The tickets of the attempts that are waiting for a permit. */
   readonly waiting?: readonly string[] | undefined;
-  /** The tickets of those that hold one. */
-  readonly running?: readonly string[] | undefined;
+  /** The tickets of those that hold one, and since when. */
+  readonly running?: readonly (readonly [ticket: string, grantedMs: number | undefined])[] | undefined;
   /** Whether each waiting invocation waits for an output, by its address. A shard of an earlier release omits it. */
   readonly waits?: readonly (readonly [address: string, isForOutput: boolean])[];
   readonly caller?: ActorKey;
@@ -98,7 +98,8 @@ export type Inquiry =
       readonly countMax: number;
     }
   | { readonly kind: 'groups'; readonly filter: SummaryFilter }
-  | { readonly kind: 'describe'; readonly actor: ActorKey }
+  /** With `isBrief`, the shard may omit the snapshot. */
+  | { readonly kind: 'describe'; readonly actor: ActorKey; readonly isBrief?: true | undefined }
   | { readonly kind: 'history'; readonly actor: ActorKey; readonly from: Revision | undefined }
   | { readonly kind: 'deadLetters'; readonly from: number | undefined }
   | { readonly kind: 'queues' }
@@ -137,7 +138,7 @@ export type InquiryResult<Kind extends InquiryKind = InquiryKind> = InquiryResul
 export interface Inquiries {
   list(filter: SummaryFilter, from: ListCursor | undefined, countMax: number): InquiryResult<'list'>;
   groups(filter: SummaryFilter): InquiryResult<'groups'>;
-  describe(actor: ActorKey): InquiryResult<'describe'>;
+  describe(actor: ActorKey, isBrief?: boolean): InquiryResult<'describe'>;
   history(actor: ActorKey, from: Revision | undefined): InquiryResult<'history'>;
   deadLetters(from: number | undefined): InquiryResult<'deadLetters'>;
   /** Undefined for a data folder. */
@@ -151,7 +152,7 @@ export function resultOfInquiry(inquiry: Inquiry, inquiries: Inquiries): Inquiry
     case 'groups':
       return inquiries.groups(inquiry.filter);
     case 'describe':
-      return inquiries.describe(inquiry.actor);
+      return inquiries.describe(inquiry.actor, inquiry.isBrief);
     case 'history':
       return inquiries.history(inquiry.actor, inquiry.from);
     case 'queues':
@@ -198,7 +199,7 @@ const LISTED_ACTOR = tupleWithStatusOf<ListedActor>({
 const VARIANTS = variantsOf<Inquiry | Measure>({
   list: { filter: mapOf(), from: LIST_CURSOR, countMax: PLAIN },
   groups: { filter: mapOf() },
-  describe: { actor: PLAIN },
+  describe: { actor: PLAIN, isBrief: PLAIN },
   history: { actor: PLAIN, from: REVISION },
   deadLetters: { from: PLAIN },
   queues: {},

@@ -3,6 +3,8 @@
  * The holder keeps sending its status, with new outputs once a verdict of the shard has acknowledged the last. These messages
  * pass between releases, so only ever append fields.
  */
+
+import type { ActorKey } from './addresses.ts';
 import { type EmitBatch, PACKED_EMIT } from './emitted-events.ts';
 import { type Encoded, type Format, listOf, mapOf, PLAIN, tupleOf } from './format.ts';
 import type { ChildOperation } from './operations/input.ts';
@@ -66,3 +68,6 @@ export function holderOf(run: number, thread: number): string {
 export function runOfHolder(holder: string): number {
   return Number.parseInt(holder, 10);
 }
+
+/** An attempt for which a closing process is waiting. `holder` names that process, unless the shard has only one. */
+export type ClosingAttempt = readonly [actor: ActorKey, path: readonly string[], holder?: string];

@@ -36,6 +36,7 @@ import { Probation } from './probation/probation.ts';
 import { Suspects } from './probation/suspects.ts';
 import { Answers } from './queries/answers.ts';
 import { BackupServer } from './queries/backup-server.ts';
+import { ClosingAttempts } from './queries/closing-attempts.ts';
 import { EventPages } from './queries/event-pages.ts';
 import { EventServer } from './queries/event-server.ts';
 import { InquiryServer } from './queries/inquiry-server.ts';
@@ -583,6 +584,7 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
     executors,
     limiter,
     remote,
+    closingAttempts: new ClosingAttempts({ executors, remote, clock }),
     monitor,
     watchers,
     probation,

@@ -7,7 +7,7 @@ import type { Cancel } from '../../../actors/core/world.ts';
 import type { JournalWrite } from '../../../actors/storage/journal.ts';
 import { SynodError } from '../../../actors/support/errors.ts';
 import { type ActorKey, keyOf } from '../messages/addresses.ts';
-import type { Counted, ToShard } from '../messages/client-messages.ts';
+import type { Count, Counted, ToShard } from '../messages/client-messages.ts';
 import { unpackReports } from '../messages/executor-frames.ts';
 import type { Report, SentReport } from '../messages/executor-messages.ts';
 import { OPERATION, type Operation } from '../messages/operations.ts';
@@ -253,8 +253,7 @@ export class Shard {
   };
 
   #handleMessage(message: Received<ToShard>): void {
-    const { transaction, directory, notices, limiter, senders, outbox, inquiries, backups, balancer } =
-      this.#parts;
+    const { limiter, senders, outbox, inquiries, backups } = this.#parts;
     switch (message.type) {
       case 'submit':
         senders.submit(message);
@@ -297,19 +296,26 @@ export class Shard {
       case 'backupRequest':
         backups.handle(message);
         return;
-      case 'count': {
-        const counts = { inMemory: directory.size, deadLetters: notices.deadLetters };
-        transaction.send<Counted>(message.from, {
-          type: 'counted',
-          id: message.id,
-          ...counts,
-          executors: balancer?.status,
-        });
+      case 'count':
+        this.#count(message);
         return;
-      }
       default:
         message satisfies never;
     }
+  }
+
+  #count({ from, id, withAttempts }: Received<Count>): void {
+    const { transaction, directory, notices, balancer, executors, closingAttempts } = this.#parts;
+    const counts = {
+      inMemory: directory.size,
+      deadLetters: notices.deadLetters,
+      executors: balancer?.status,
+    };
+    const respond = (closing?: Pick<Counted, 'attempts' | 'isClosing'>): void =>
+      transaction.send<Counted>(from, { type: 'counted', id, ...counts, ...closing });
+    if (withAttempts)
+      closingAttempts.list((attempts) => respond({ attempts, isClosing: executors.closing !== undefined }));
+    else respond();
   }
 
   #route(): void {
@@ -417,6 +423,9 @@ export class Shard {
         return;
       case 'released':
         balancer!.noteReleased(report.partitions);
+        return;
+      case 'attempts':
+        this.#parts.closingAttempts.noteListed(link, report.attempts);
         return;
       case 'settled':
         this.#noteSettled(link);

@@ -20,6 +20,7 @@ import { withStatus } from '../../../machines/actor-system/messages/legacy/pause
 import { placeActor } from '../../../machines/actor-system/messages/placement.ts';
 import {
   type GroupCount,
+  hasStatus,
   isSearch,
   type SummaryFilter,
 } from '../../../machines/actor-system/messages/summary.ts';
@@ -31,6 +32,7 @@ import type { WaitOptions } from '../client/types.ts';
 import { countsOf } from './counts.ts';
 import { deadLetterOf, descriptionOf, historyEntryOf, summaryOf } from './decoding.ts';
 import { checkFilter, DEAD_LETTER_FILTER, declaresStates, summaryFilterOf } from './filters.ts';
+import { latestActors, type TimeReader } from './latest-actors.ts';
 import { firstPagesOf, hasOtherCode, SearchCheck, withoutRepeats } from './searches.ts';
 import type {
   ActorCounts,
@@ -63,6 +65,9 @@ export interface ActorReaderOptions {
   readonly clock?: Clock;
 }
 
+/** The actors to which a change applies. */
+export type ActorSelection = Pick<ActorReader, 'list' | 'find'>;
+
 /** Finds and explains actors across all shards. See `ActorOperations` for the behaviour of each method. */
 export class ActorReader {
   readonly #options: ActorReaderOptions;
@@ -83,6 +88,23 @@ export class ActorReader {
         if (yielded !== undefined && yielded.size === filter?.limit) return;
         if (yielded === undefined || addNew(yielded, actor.id)) yield summaryOf(actor);
       }
+  }
+
+  /** Like {@link list}, but latest first, and only for conditions on the machine, the state, the status and the time. */
+  async *latest(filter: ActorFilter, expected: number, options?: WaitOptions): AsyncGenerator<ActorSummary> {
+    const limits = limitsOf(options);
+    const wanted = await this.#resolve(filter, limits);
+    const readers = this.#options.shards.map(
+      (shard): TimeReader =>
+        (from, enteredBefore, countMax) =>
+          shard.inquire(limits, { kind: 'list', filter: { ...wanted, enteredBefore }, from, countMax }),
+    );
+    for await (const actor of latestActors(
+      readers,
+      wanted.enteredBefore ?? Number.MAX_SAFE_INTEGER,
+      expected,
+    ))
+      if (hasStatus(actor.status, wanted)) yield summaryOf(actor);
   }
 
   async count(filter?: ActorFilter, options?: WaitOptions): Promise<ActorCounts> {
@@ -106,14 +128,27 @@ export class ActorReader {
     return [...groups.values()];
   }
 
-  async describe(key: ActorKey, options?: WaitOptions): Promise<ActorDescription> {
+  /** @param isForTimeline Adds the properties of `TimelineStep`. */
+  async describe(key: ActorKey, options?: WaitOptions, isForTimeline = false): Promise<ActorDescription> {
     const packed = await this.find(key, options);
     if (packed === null) throw new NoSuchActorError(describeActor(key));
-    return descriptionOf(this.#options.data, key, packed);
+    return descriptionOf(this.#options.data, key, packed, isForTimeline);
   }
 
-  find(key: ActorKey, options?: WaitOptions): Promise<PackedDescription | null> {
-    return placeActor(key, this.#options.shards).inquire(limitsOf(options), { kind: 'describe', actor: key });
+  find(key: ActorKey, options?: WaitOptions, isBrief?: true): Promise<PackedDescription | null> {
+    return placeActor(key, this.#options.shards).inquire(limitsOf(options), {
+      kind: 'describe',
+      actor: key,
+      isBrief,
+    });
+  }
+
+  /** Resolves with undefined unless the actor has failed permanently. */
+  async failureOf(key: ActorKey, options?: WaitOptions): Promise<{ readonly error: unknown } | undefined> {
+    const found = await this.find(key, options, true);
+    return found?.summary.status === 'error'
+      ? { error: this.#options.data.unpack(found.error, true) }
+      : undefined;
   }
 
   async *history(key: ActorKey, options?: WaitOptions): AsyncGenerator<HistoryEntry> {

@@ -27,7 +27,7 @@ import type {
   HistoryEntry,
   InvocationDescription,
   RecordedEvent,
-  StepDescription,
+  TimelineStep,
   TimerDescription,
 } from './types.ts';
 
@@ -67,13 +67,17 @@ export function deadLetterOf(data: UserData, { operation, reason, atMs: at }: De
   return { at, machine, id, event: data.eventOf(operation, true) as RecordedEvent, reason };
 }
 
-export function descriptionOf(data: UserData, key: ActorKey, packed: PackedDescription): ActorDescription {
+export function descriptionOf(
+  data: UserData,
+  key: ActorKey,
+  packed: PackedDescription,
+  isForTimeline = false,
+): ActorDescription {
   const { summary, snapshot, error, failedStep, isStranded, restartAt, mailboxDepth } = packed;
   const stored = snapshot && fromStored(data.unpack(snapshot, true));
   const saved = stored?.snapshot as SavedMachine | undefined;
   const isDone = summary.status === 'done';
-  const waits: Waits = new Map(packed.waits);
-  const isWaiting = waitersOf(stored, packed);
+  const facts = { waits: new Map(packed.waits), permits: permitsOf(stored, packed), isForTimeline };
   const delays = saved && stored!.timers.length > 0 ? namedDelaysOf(saved) : undefined;
   const callees = saved === undefined ? [] : calleesOf(saved).map(namesOf);
   return {
@@ -92,8 +96,8 @@ export function descriptionOf(data: UserData, key: ActorKey, packed: PackedDescr
         ...delays?.get(JSON.stringify([source, event.type])),
         ...(source.length > 0 && { child: source }),
       })),
-    invocations: isDone || saved === undefined ? [] : [...invocationsOf(stored!, isWaiting, waits)],
-    ...(saved?.isFunction && functionOf(saved, stored!.version, waits, isWaiting)),
+    invocations: isDone || saved === undefined ? [] : [...invocationsOf(stored!, facts)],
+    ...(saved?.isFunction && functionOf(saved, stored!.version, facts)),
     ...(packed.caller && { caller: namesOf(packed.caller) }),
     ...(callees.length > 0 && { callees }),
     mailboxDepth,
@@ -112,24 +116,32 @@ function calleesOf(root: SavedMachine): ActorKey[] {
 /** Whether each waiting invocation waits for an output, by its address. */
 type Waits = ReadonlyMap<string, boolean>;
 
-/** Returns whether the child with this snapshot needs a permit, and has none. */
-type IsWaiting = (snapshot: object) => boolean;
+/** What a snapshot does not say about its running children. */
+interface ChildFacts {
+  readonly waits: Waits;
+  /** By the snapshot of a child that needs a permit: `waiting`, or the time at which it has received one. */
+  readonly permits: ReadonlyMap<object, 'waiting' | number | undefined>;
+  readonly isForTimeline: boolean;
+}
 
 /** The shard has no request for the place of a paused or stranded actor, and a snapshot of 0.2.0 has no places. */
-function waitersOf(
+function permitsOf(
   stored: SavedInstance | undefined,
   { waiting = [], running = [] }: PackedDescription,
-): IsWaiting {
-  const tickets = new Set([...waiting, ...(stored?.places ?? []).map(({ ticket }) => ticket)]);
-  for (const ticket of running) tickets.delete(ticket);
-  if (stored === undefined || tickets.size === 0) return () => false;
+): ChildFacts['permits'] {
+  const placed = [...waiting, ...(stored?.places ?? []).map(({ ticket }) => ticket)];
+  const byTicket = new Map<string, 'waiting' | number | undefined>([
+    ...placed.map((ticket) => [ticket, 'waiting'] as const),
+    ...running,
+  ]);
+  if (stored === undefined || byTicket.size === 0) return new Map();
   const numbers = new Map(stored.children?.map(([path, number]) => [JSON.stringify(path), number]));
-  const waiters = new Set<object>();
-  for (const { child, path } of runningChildrenOf(stored.snapshot as SavedMachine)) {
-    const { attempt = 1 } = (child.snapshot as Partial<Attempts>).retry ?? {};
-    if (tickets.has(ticketOf(numbers.get(JSON.stringify(path)) ?? 0, attempt))) waiters.add(child.snapshot);
-  }
-  return (snapshot) => waiters.has(snapshot);
+  return new Map(
+    Array.from(runningChildrenOf(stored.snapshot as SavedMachine), ({ child, path }) => {
+      const { attempt = 1 } = (child.snapshot as Partial<Attempts>).retry ?? {};
+      return [child.snapshot, byTicket.get(ticketOf(numbers.get(JSON.stringify(path)) ?? 0, attempt))];
+    }),
+  );
 }
 
 function waitsForOf(snapshot: object, waits: Waits): { waitsFor: AwaitedActor } | undefined {
@@ -143,17 +155,15 @@ function waitsForOf(snapshot: object, waits: Waits): { waitsFor: AwaitedActor } 
 function functionOf(
   saved: SavedMachine,
   version: string | undefined,
-  waits: Waits,
-  isWaiting: IsWaiting,
+  facts: ChildFacts,
 ): Pick<ActorDescription, 'steps' | 'version'> {
-  return { steps: stepsOf(saved, waits, isWaiting), ...(version !== undefined && { version }) };
+  return { steps: stepsOf(saved, facts), ...(version !== undefined && { version }) };
 }
 
 function stepsOf(
   { context, children = {} }: SavedMachine,
-  waits: Waits,
-  isWaiting: IsWaiting,
-): StepDescription[] {
+  { waits, permits, isForTimeline }: ChildFacts,
+): TimelineStep[] {
   return (context as StepsContext).steps.map(
     ({
       child,
@@ -169,12 +179,19 @@ function stepsOf(
     }) => {
       const step = isDetached && !isAhead ? { ...rest, isDetached } : rest;
       const snapshot = child === undefined ? {} : (children[child]?.snapshot ?? {});
-      if (step.kind !== 'step') return { ...step, ...waitsForOf(snapshot, waits) };
+      if (step.kind !== 'step')
+        return {
+          ...step,
+          ...waitsForOf(snapshot, waits),
+          ...(isForTimeline && callee && { callee: namesOf(callee) }),
+        };
+      const permit = permits.get(snapshot);
       const { retry, interruptions } = snapshot as Partial<Attempts>;
-      const phase = retry?.isBackingOff ? 'backingOff' : isWaiting(snapshot) ? 'waiting' : 'running';
+      const phase = retry?.isBackingOff ? 'backingOff' : permit === 'waiting' ? 'waiting' : 'running';
       return {
         attempts: retry?.attempt ?? 1,
         ...(step.status === 'running' && { phase }),
+        ...(isForTimeline && typeof permit === 'number' && { permittedAt: Math.floor(permit) }),
         ...(interruptions && { interruptions }),
         ...(retry?.lastError && { lastError: retry.lastError }),
         ...step,
@@ -205,11 +222,7 @@ function namedDelaysOf(root: SavedMachine): Map<string, NamedDelay> {
   return found;
 }
 
-function* invocationsOf(
-  stored: SavedInstance,
-  isWaiting: IsWaiting,
-  waits: Waits,
-): Iterable<InvocationDescription> {
+function* invocationsOf(stored: SavedInstance, facts: ChildFacts): Iterable<InvocationDescription> {
   for (const { key, child, path } of runningChildrenOf(stored.snapshot as SavedMachine)) {
     const { src, snapshot } = child;
     const {
@@ -223,11 +236,11 @@ function* invocationsOf(
       src: typeof src === 'string' ? src : undefined,
       attempt,
       isBackingOff,
-      ...(isWaiting(snapshot) && { isWaitingForPermit: true }),
-      ...waitsForOf(snapshot, waits),
+      ...(facts.permits.get(snapshot) === 'waiting' && { isWaitingForPermit: true }),
+      ...waitsForOf(snapshot, facts.waits),
       lastError,
       ...(snapshot.value !== undefined && { value: snapshot.value as StateValue, context: snapshot.context }),
-      ...(snapshot.isFunction && functionOf(snapshot, snapshot.version, waits, isWaiting)),
+      ...(snapshot.isFunction && functionOf(snapshot, snapshot.version, facts)),
     };
   }
 }

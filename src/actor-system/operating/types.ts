@@ -182,6 +182,13 @@ export interface StepDescription
   readonly waitsFor?: AwaitedActor;
 }
 
+/** A step as the HTTP API describes it. */
+export interface TimelineStep extends StepDescription {
+  readonly callee?: Pick<AwaitedActor, 'machine' | 'id'>;
+  /** When the running attempt has received its permit, if it has needed one. */
+  readonly permittedAt?: number;
+}
+
 /** The result of `describe`. */
 export interface ActorDescription extends ActorSummary {
   readonly context: unknown;

@@ -123,7 +123,12 @@ function describeQueue(name: string, reports: readonly QueueReport[]): QueueDesc
     oldestWaitingSince: times.length === 0 ? undefined : Math.floor(Math.min(...times)),
     isPaused: isPaused && !inline,
     limits: withoutUnlimited(inline ?? withOverrides(declared?.limits ?? {}, overrides)),
-    ...(inline ? { isInline: true } : Object.keys(overrides).length > 0 && { overrides }),
+    ...(inline
+      ? { isInline: true }
+      : Object.keys(overrides).length > 0 && {
+          overrides,
+          declared: withoutUnlimited(declared?.limits ?? {}),
+        }),
   };
 }
 

@@ -16,6 +16,8 @@ export interface QueueDescription {
   readonly limits: QueueLimits;
   /** The part of the limits that `set` has overridden, if any. */
   readonly overrides?: QueueLimits;
+  /** The limits in the code. Set together with `overrides`. */
+  readonly declared?: QueueLimits;
   /** Set if the attempts bring their own limits, which cannot be steered. */
   readonly isInline?: true;
 }

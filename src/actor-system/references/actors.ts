@@ -189,8 +189,8 @@ export class Actors<Module = Record<string, AnyStateMachine>> {
   }
 
   /** Resolves with the counters of each shard, which are undefined if it does not respond in time. */
-  counters(timeoutMs: number): Promise<(Counted | undefined)[]> {
-    const request = (id: number): Count => ({ type: 'count', id });
+  counters(timeoutMs: number, extras?: Pick<Count, 'withAttempts'>): Promise<(Counted | undefined)[]> {
+    const request = (id: number): Count => ({ type: 'count', id, ...extras });
     return Promise.all(
       this.#options.nodes.map((node) => this.#requests.ask(node, request, 'counted', timeoutMs)),
     );

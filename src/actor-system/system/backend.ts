@@ -4,6 +4,7 @@ import type { ActorClientOptions } from '../client/actor-client.ts';
 import type { EnqueueSettings } from '../queues/enqueue.ts';
 import type { Actors } from '../references/actors.ts';
 import type { ActorBackup, BackUpOptions } from './back-up.ts';
+import type { Processes } from './processes.ts';
 
 /** The options of a client that do not depend on where the shards run. */
 export type ClientOptions = Omit<ActorClientOptions, 'gateway' | 'name' | 'nodes'> & EnqueueSettings;
@@ -19,6 +20,7 @@ export interface Backend<Status> {
   open<Module>(options: ClientOptions): Promise<Actors<Module>>;
   /** @param count Resolves with the counters of each shard, which are undefined if it does not respond in time. */
   status(count: () => Promise<readonly (Counted | undefined)[]>): Promise<Omit<Status, 'version'>>;
+  processes(counters: readonly (Counted | undefined)[]): Promise<Processes>;
   /**
    * Writes a consistent copy of all journals. `backUpShards` does so if each shard can read a snapshot of its journal
    * synchronously. Any other backend takes its own snapshot, and passes the pages to `writeBackup`.

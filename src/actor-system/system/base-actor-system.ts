@@ -31,8 +31,11 @@ import type { Actors, Reference } from '../references/actors.ts';
 import type { ActorBackup, BackUpOptions, Backups } from './back-up.ts';
 import type { Backend, ClientOptions } from './backend.ts';
 import { type CloseOptions, Closing } from './closing.ts';
+import type { Processes } from './processes.ts';
 
 const STATUS_MS = 1000;
+/** Longer, because a closing shard first asks its executors. */
+const PROCESSES_MS = 2000;
 
 /** Callbacks through which an actor system notifies the application. */
 export interface ActorSystemEvents extends NodeGroupOptions {
@@ -105,6 +108,13 @@ export abstract class BaseActorSystem<Module, Status>
   /** Not for direct use. Lets tools address actors whose machine this process does not have. */
   static actorsOf<Module>(system: BaseActorSystem<Module, unknown>): Actors<Module> {
     return system.#actors;
+  }
+
+  /** Not for direct use. */
+  static processesOf<Module>(system: BaseActorSystem<Module, unknown>): Promise<Processes> {
+    return system.#actors
+      .counters(PROCESSES_MS, { withAttempts: true })
+      .then((counters) => system.#backend.processes(counters));
   }
 
   /** Not for direct use. */

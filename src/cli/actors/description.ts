@@ -1,12 +1,14 @@
-import type { AwaitedActor } from '../../actor-system/operating/types.ts';
+import { labelOf } from '../../../machines/actor-system/api/steps/definition.ts';
+import type { AwaitedActor, InvocationDescription } from '../../actor-system/operating/types.ts';
 import type { Json } from '../../tools/inspector/api/json-values.ts';
 import type { JsonDescription, JsonStep } from '../../tools/inspector/api/operator.ts';
-import { stepText, waitText } from '../../tools/inspector/api/step-text.ts';
+import { stepText, waitText, withoutInternals } from '../../tools/inspector/api/step-text.ts';
 import { aligned } from './table.ts';
 import { actorText, errorLines, eventText, nameText, stateText, statusText, timeText } from './wording.ts';
 
 /** Formats the result of `synod actors show`. */
-export function descriptionLines(actor: JsonDescription, lastError?: Json): string[] {
+export function descriptionLines(described: JsonDescription, lastError?: Json): string[] {
+  const actor = withoutInternals(described);
   const { failedEvent, restartAt, error } = actor;
   const status = statusText(actor);
   const facts = [
@@ -14,6 +16,7 @@ export function descriptionLines(actor: JsonDescription, lastError?: Json): stri
     ['Status', actor.isStranded ? `${status}, stranded: its snapshot does not fit the code` : status],
     ['State', stateText(actor.value)],
     ...(actor.version === undefined ? [] : [['Version', nameText(actor.version)]]),
+    ...(actor.caller === undefined ? [] : [['Caller', actorText(actor.caller)]]),
     ['Entered', timeText(actor.enteredAt)],
     ['Mailbox', String(actor.mailboxDepth)],
     ...(failedEvent === undefined ? [] : [['Failed event', eventText(failedEvent)]]),
@@ -45,7 +48,7 @@ export function descriptionLines(actor: JsonDescription, lastError?: Json): stri
     ...section('Last error', lastError === undefined ? [] : errorLines(lastError)),
     ...section(`Timers${suspended}`, aligned(timers)),
     ...section(`Invocations${suspended}`, aligned(invocations)),
-    ...actor.invocations.flatMap(({ path, lastError }) =>
+    ...[...actor.invocations, ...retriedSteps(actor)].flatMap(({ path, lastError }) =>
       section(
         `Last error of ${path.map(nameText).join('/')}`,
         lastError?.stack ? errorLines({ $error: { name: 'Error', ...lastError } }) : [],
@@ -60,18 +63,26 @@ export function descriptionLines(actor: JsonDescription, lastError?: Json): stri
   ];
 }
 
+function retriedSteps(actor: JsonDescription): Pick<InvocationDescription, 'path' | 'lastError'>[] {
+  return [{ ...actor, path: [] }, ...actor.invocations].flatMap(({ path, steps = [] }) =>
+    steps
+      .filter(({ status }) => status === 'running')
+      .map((step) => ({ path: [...path, labelOf(step)], lastError: step.lastError })),
+  );
+}
+
 function stepLines(steps: readonly JsonStep[] = []): string[] {
   return aligned(
     steps.map((step) => {
       const { name, status, problem } = stepText(step);
-      const { startedAt, endedAt, dueAt, waitsFor } = step;
+      const { startedAt, endedAt, dueAt, waitsFor, callee } = step;
       const due = dueAt === undefined ? '' : `due ${timeText(dueAt)}`;
       return [
         timeText(startedAt),
         name,
         status,
         endedAt === undefined ? (awaitedText(waitsFor) ?? due) : `${endedAt - startedAt} ms`,
-        problem,
+        [endedAt !== undefined && callee && actorText(callee), problem].filter(Boolean).join(', '),
       ];
     }),
   );

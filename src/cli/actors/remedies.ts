@@ -1,4 +1,4 @@
-import type { ApiError } from '../../tools/inspector/api/routes.ts';
+import type { ApiError } from '../../tools/inspector/api/errors.ts';
 
 /** By error code, the advice for programs at the end of a message, and its equivalent on the command line. */
 const REMEDIES: Readonly<Record<string, readonly (readonly [RegExp, string])[]>> = {

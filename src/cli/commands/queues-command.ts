@@ -2,7 +2,7 @@ import { Command, Option } from 'commander';
 import { JOB_PHASES } from '../../../machines/actor-system/messages/queues.ts';
 import type { JobFilter } from '../../actor-system/queues/types.ts';
 import { EXIT_OK, UsageError } from '../../support/exit-status.ts';
-import { limitTexts } from '../../tools/inspector/api/limits-text.ts';
+import { limitsOfQueue } from '../../tools/inspector/api/limits-text.ts';
 import type { QueueAction, QueueName } from '../../tools/inspector/api/operator.ts';
 import type { Json } from '../../web/json.ts';
 import { printItems } from '../actors/read-commands.ts';
@@ -69,7 +69,9 @@ function list(request: Partial<QueueName>): Work {
       String(queue.waiting),
       String(queue.running),
       ageText(queue.oldestWaitingSince),
-      limitTexts(queue).join(', ') || 'none',
+      limitsOfQueue(queue)
+        .map(({ text, isSet }) => (isSet ? `${text} (set)` : text))
+        .join(', ') || 'none',
     ]);
     if (printed === 0) note(run.terminal, 'No queue is declared, and no inline limit has jobs.');
     return EXIT_OK;

@@ -1,4 +1,5 @@
 import type { ServerResponse } from 'node:http';
+import { pipeline } from 'node:stream/promises';
 import { escaped, revealed } from '../../support/text.ts';
 import { PRIVATE_HEADERS } from '../../web/requests.ts';
 
@@ -9,6 +10,8 @@ export const HEADERS = {
   'content-security-policy':
     "default-src 'none'; script-src 'self'; style-src 'self' 'unsafe-inline'; connect-src 'self'; img-src 'self' data:; " +
     "base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
+  'cross-origin-resource-policy': 'same-origin',
+  'x-frame-options': 'DENY',
   'referrer-policy': 'no-referrer',
   ...PRIVATE_HEADERS,
 } as const;
@@ -20,9 +23,28 @@ export function jsonLine(value: unknown, replacer?: Replacer): string {
   return `${revealed(JSON.stringify(value, replacer), escaped)}\n`;
 }
 
-export function sendJson(response: ServerResponse, value: unknown, status = 200, replacer?: Replacer): void {
-  const body = jsonLine(value, replacer);
-  response.writeHead(status, { ...HEADERS, 'content-type': 'application/json' }).end(body);
+/** A response, for a server of `node:http` or for a handler that returns a `Response`. */
+export interface HttpReply {
+  readonly status: number;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly body: string | AsyncGenerator<string>;
+}
+
+export function jsonReply(value: unknown, replacer?: Replacer): HttpReply {
+  return {
+    status: 200,
+    headers: { ...HEADERS, 'content-type': 'application/json' },
+    body: jsonLine(value, replacer),
+  };
+}
+
+export async function sendReply(
+  response: ServerResponse,
+  { status, headers, body }: HttpReply,
+): Promise<void> {
+  response.writeHead(status, headers);
+  if (typeof body === 'string') response.end(body);
+  else await pipeline(body, response);
 }
 
 /** Returns a signal that is aborted when the response ends or the client disconnects. */

@@ -1,6 +1,5 @@
 /** The inspector: a web page that animates the statecharts of a running system and lets you inject faults. */
 
-import { types } from 'node:util';
 import type { AnyStateMachine } from 'xstate';
 import type { Actors } from '../../actor-system/references/actors.ts';
 import { BaseActorSystem } from '../../actor-system/system/base-actor-system.ts';
@@ -11,12 +10,14 @@ import { ProgramCluster } from '../../cluster/programs/program-cluster.ts';
 import { TransactionCluster } from '../../cluster/transactions/transaction-cluster.ts';
 import { BadOptionError } from '../../errors.ts';
 import { actorPrompt, pagePrompt } from '../shell/page-prompt.ts';
-import { ApiRoutes } from './api/routes.ts';
+import { apiRoutesOf } from './api/routes.ts';
 import { liveClusterSession } from './live-cluster-session.ts';
 import { LiveSession } from './live-session.ts';
 import { viewOf } from './protocol-views.ts';
 import { type InspectorOptions, InspectorServer } from './server.ts';
 
+export type { ApiAction } from './api/routes.ts';
+export { type ConsoleCall, type ConsoleHandlerOptions, createConsoleHandler } from './console-handler.ts';
 export type { InspectorOptions, InspectorServer } from './server.ts';
 export { type InspectionObserver, toStately } from './to-stately.ts';
 
@@ -45,11 +46,8 @@ export async function openInspector(
 ): Promise<InspectorServer> {
   if (!(system instanceof BaseActorSystem))
     return InspectorServer.open(await clusterSession(system), options);
-  // Test systems are proxies. Their virtual time stands still between calls, so a page would wait forever.
-  if (types.isProxy(system))
-    throw new BadOptionError('system', undefined, '', `system: expected ${EXPECTED}; received a test system`);
-  const actors = BaseActorSystem.actorsOf(system);
-  return InspectorServer.open(await actorSession(system, actors), options, new ApiRoutes(actors));
+  const routes = apiRoutesOf(system);
+  return InspectorServer.open(await actorSession(system, BaseActorSystem.actorsOf(system)), options, routes);
 }
 
 async function actorSession(

@@ -25,6 +25,8 @@ export interface Features {
   /** Whether the system has actors, and therefore the HTTP API and the console. */
   readonly hasConsole: boolean;
   readonly isReadOnly: boolean;
+  /** Set if the application serves the page, which then has only the console. */
+  readonly isMounted?: true;
 }
 
 /** Describes the inspected system. This is the first message that a page receives. */

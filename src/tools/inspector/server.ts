@@ -1,5 +1,4 @@
 import { once } from 'node:events';
-import { readFile } from 'node:fs/promises';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { ACTOR_SELECTION_RULES } from '../../../actors/core/inspection/views.ts';
@@ -17,11 +16,12 @@ import {
 import { isError } from '../../../actors/support/realms.ts';
 import { BadRequestError, bodyOf } from '../../web/requests.ts';
 import { Access } from './access.ts';
-import { ReadOnlyError } from './api/errors.ts';
-import { type ApiRoutes, sendApiError } from './api/routes.ts';
-import { HEADERS, sendJson, signalOf } from './http.ts';
+import { ReadOnlyError, readOnlyInspector } from './api/errors.ts';
+import { type ApiRoutes, apiErrorReply } from './api/routes.ts';
+import { HEADERS, jsonReply, sendReply, signalOf } from './http.ts';
 import type { Features, LookRequest } from './messages.ts';
 import { checkOrder } from './orders.ts';
+import { pageFile } from './page-files.ts';
 import { PageStream } from './page-stream.ts';
 import type { Session } from './session.ts';
 
@@ -58,13 +58,6 @@ const OPTIONS = optionsOf<InspectorOptions>({
 /** Matches the URL of an API request, with or without a token. */
 const API_URL = /^(\/[^/?]*)?\/api\//;
 
-const FILES: Readonly<Record<string, readonly [name: string, type: string]>> = {
-  '': ['index.html', 'text/html; charset=utf-8'],
-  'page.js': ['page.js', 'text/javascript; charset=utf-8'],
-  'elk.js': ['elk.js', 'text/javascript; charset=utf-8'],
-  'page.css': ['page.css', 'text/css; charset=utf-8'],
-};
-
 /** The HTTP server of the inspector for one system. Access requires the secret token in its {@link url}. */
 export class InspectorServer implements AsyncDisposable {
   readonly #session: Session;
@@ -82,7 +75,9 @@ export class InspectorServer implements AsyncDisposable {
     this.#session = session;
     this.#server = createServer((request, response) => {
       this.#handle(request, response).catch((error: unknown) =>
-        API_URL.test(request.url ?? '') ? sendApiError(response, error) : this.#fail(response, error),
+        API_URL.test(request.url ?? '') && !response.headersSent
+          ? sendReply(response, apiErrorReply(error))
+          : this.#fail(response, error),
       );
     });
   }
@@ -136,35 +131,36 @@ export class InspectorServer implements AsyncDisposable {
           404,
           'this inspector has no HTTP API. Pass an actor system to openInspector',
         );
-      return this.#api.handle(path.slice('api/'.length), request, response, () => this.#assertWritable());
+      const reply = await this.#api.handle({
+        target: path.slice('api/'.length),
+        method: request.method,
+        keys: request.headersDistinct['idempotency-key'],
+        body: () => bodyOf(request),
+        signal: signalOf(response),
+        isReadOnly: this.#isReadOnly,
+      });
+      return sendReply(response, reply);
     }
     const { method } = request;
     if (method === 'GET' && path === 'events') return this.#stream(response);
     if (method === 'GET' && path === 'features') {
       const features: Features = { hasConsole: this.#api !== undefined, isReadOnly: this.#isReadOnly };
-      return sendJson(response, features);
+      return sendReply(response, jsonReply(features));
     }
     if (method === 'POST' && path === 'order') {
-      this.#assertWritable();
+      if (this.#isReadOnly) throw readOnlyInspector();
       const order = await bodyOf(request);
       checkOrder(order);
-      return sendJson(response, { hint: await this.#session.order(order) });
+      return sendReply(response, jsonReply({ hint: await this.#session.order(order) }));
     }
     if (method === 'POST' && path === 'look') {
       const signal = signalOf(response);
       const answer = await this.#session.look(await lookOf(request), signal);
-      return sendJson(response, answer ?? {}, 200, bigIntAsText);
+      return sendReply(response, jsonReply(answer ?? {}, bigIntAsText));
     }
-    const file = FILES[path];
-    if (method !== 'GET' || file === undefined)
-      return sendError(response, 404, 'the inspector has no such page');
-    const [name, type] = file;
-    const content = await readFile(new URL(name, PAGE));
-    response.writeHead(200, { ...HEADERS, 'content-type': type }).end(content);
-  }
-
-  #assertWritable(): void {
-    if (this.#isReadOnly) throw new ReadOnlyError('this inspector', 'Open one without the readOnly option');
+    const file = method === 'GET' ? await pageFile(path) : undefined;
+    if (file === undefined) return sendError(response, 404, 'the inspector has no such page');
+    return sendReply(response, file);
   }
 
   async #stream(response: ServerResponse): Promise<void> {
@@ -204,12 +200,6 @@ async function lookOf(request: IncomingMessage): Promise<LookRequest> {
 function bigIntAsText(_key: string, value: unknown): unknown {
   return typeof value === 'bigint' ? `${value}n` : value;
 }
-
-/** The folder of the page's files, which `npm run build` creates. */
-const PAGE = new URL(
-  import.meta.url.endsWith('.ts') ? '../../../dist/inspector/' : '../../../inspector/',
-  import.meta.url,
-);
 
 function sendError(response: ServerResponse, status: number, message: string): void {
   response.writeHead(status, { ...HEADERS, 'content-type': 'text/plain; charset=utf-8' }).end(`${message}\n`);

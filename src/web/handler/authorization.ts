@@ -43,16 +43,11 @@ export async function authorize(request: Request, call: Call, settings: Settings
   const { machine, id } = call.actor;
   const action = call.route === 'snapshots' ? 'snapshot' : call.route;
   const event = 'event' in call ? call.event : undefined;
-  let timer: NodeJS.Timeout | undefined;
   let decision: unknown;
   try {
-    decision = await Promise.race([
+    decision = await decisionOf(() =>
       settings.authorize({ request, action, machine, id, event } as ActorCall),
-      new Promise((_, reject) => {
-        const expire = (): void => reject(new Error(`authorize has not returned within ${AUTHORIZE_MS} ms`));
-        timer = setTimeout(expire, AUTHORIZE_MS).unref();
-      }),
-    ]);
+    );
   } catch (error) {
     if (isSynodError(error) && (PASSED_CODES.includes(error.code) || isAbout(error, call.actor))) throw error;
     // A missing actor other than the requested one is usually the user's session.
@@ -60,8 +55,6 @@ export async function authorize(request: Request, call: Call, settings: Settings
       isSynodError(error) && ['SYNOD_NO_SUCH_ACTOR', 'SYNOD_ACTOR_ENDED'].includes(error.code);
     if (!isMissing && !isResponse(error)) throw new Refusal('SYNOD_AUTHORIZE_FAILED', { cause: error });
     decision = error;
-  } finally {
-    clearTimeout(timer);
   }
   if (decision === true) return {};
   if (ALLOWED in Object(decision)) return Object(decision)[ALLOWED];
@@ -70,7 +63,19 @@ export async function authorize(request: Request, call: Call, settings: Settings
     : new BadRequestError(403, refusalWith(403).message);
 }
 
+/** Resolves with the result of `authorize`, or rejects if that takes too long. */
+export async function decisionOf(decide: () => unknown): Promise<unknown> {
+  let timer: NodeJS.Timeout | undefined;
+  return Promise.race([
+    decide(),
+    new Promise((_, reject) => {
+      const expire = (): void => reject(new Error(`authorize has not returned within ${AUTHORIZE_MS} ms`));
+      timer = setTimeout(expire, AUTHORIZE_MS).unref();
+    }),
+  ]).finally(() => clearTimeout(timer));
+}
+
 /** Unlike `instanceof`, this works where an adapter has replaced the global class. */
-function isResponse(value: unknown): value is Response {
+export function isResponse(value: unknown): value is Response {
   return Object.prototype.toString.call(value) === '[object Response]';
 }

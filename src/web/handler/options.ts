@@ -10,6 +10,7 @@ import {
   milliseconds,
   object,
   optionsOf,
+  type Rule,
   required,
   whole,
   withDefaults,
@@ -17,7 +18,7 @@ import {
 import type { MachineName, MachineOf } from '../../actor-system/client/types.ts';
 import type { BaseActorSystem } from '../../actor-system/system/base-actor-system.ts';
 import type { Serving } from '../protocol.ts';
-import { BODY_BYTES_MAX } from '../requests.ts';
+import { BODY_BYTES_MAX, STALL_MS } from '../requests.ts';
 
 /** Any actor system, including one from `connectActorSystem`. */
 export type ServedSystem<Module = Record<string, AnyStateMachine>> = BaseActorSystem<Module, unknown>;
@@ -123,21 +124,26 @@ const DEFAULTS: Omit<Settings, 'authorize'> = {
   bodyBytesMax: BODY_BYTES_MAX,
   streamsMax: 10_000,
   streamMs: 300_000,
-  stallMs: 30_000,
+  stallMs: STALL_MS,
 };
 
 const TIMER_MS = milliseconds(1, 2 ** 31 - 1);
 
+/** The handler of the console has these options too. */
+export const MOUNT_RULES: Record<'basePath' | 'authorize', Rule> = {
+  basePath: {
+    expected: "a path that starts with '/', such as '/api/actors'",
+    accepts: (path) => typeof path === 'string' && /^\/(?!\/)[^?#*]*$/.test(path),
+  },
+  authorize: required({
+    ...callback,
+    expected: 'a function that returns true for each call that it allows',
+  }),
+};
+
 const OPTIONS = required(
   optionsOf<HandlerOptions>({
-    basePath: {
-      expected: "a path that starts with '/', such as '/api/actors'",
-      accepts: (path) => typeof path === 'string' && /^\/(?!\/)[^?#*]*$/.test(path),
-    },
-    authorize: required({
-      ...callback,
-      expected: 'a function that returns true for each call that it allows',
-    }),
+    ...MOUNT_RULES,
     multiplex: flag,
     cancellable: listOf('the names of machines', (name) => typeof name === 'string'),
     view: object,
@@ -164,5 +170,10 @@ export function settingsOf(system: ServedSystem, options: HandlerOptions): Setti
     system.get(machine, 'any');
   }
   for (const machine of settings.cancellable) system.get(machine, 'any');
-  return { ...settings, basePath: new URL(settings.basePath, 'http://host').pathname.replace(/\/*$/, '/') };
+  return { ...settings, basePath: normalizedBasePath(settings.basePath) };
+}
+
+/** Returns the path as it appears in URLs, with one slash at its end. */
+export function normalizedBasePath(path: string): string {
+  return new URL(path, 'http://host').pathname.replace(/\/*$/, '/');
 }

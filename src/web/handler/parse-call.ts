@@ -7,7 +7,7 @@ import { IDEMPOTENCY_KEY_RULE } from '../../actor-system/client/call-limits.ts';
 import type { ActorReference } from '../../actor-system/references/actor-reference.ts';
 import { jsonReader, matching, TAGS } from '../json.ts';
 import { SUBSCRIPTIONS_MAX, type SubscriptionRequest } from '../protocol.ts';
-import { BadRequestError, bodyOf, checkBodySize, eventCheck, keyInHeader } from '../requests.ts';
+import { BadRequestError, eventCheck, keyInHeader, requestBodyOf } from '../requests.ts';
 import type { ServedSystem, Settings } from './options.ts';
 import type { ActorRoute } from './routes.ts';
 
@@ -128,25 +128,5 @@ async function jsonOf(request: Request, bodyBytesMax: number, stallMs: number): 
   // A form cannot have this type, and a page of another origin must ask before it uses it.
   if (!/^application\/json\s*(;|$)/i.test(request.headers.get('content-type') ?? ''))
     throw new BadRequestError(415, 'the Content-Type must be application/json');
-  checkBodySize(Number(request.headers.get('content-length')), bodyBytesMax);
-  const reader = request.body?.getReader();
-  if (reader === undefined) throw new BadRequestError(400, 'the request needs a body');
-  // Cancelling the body would make some servers close the connection before they have sent the refusal.
-  const chunks = {
-    [Symbol.asyncIterator]: () => ({
-      next: () =>
-        reader.read().catch(() => {
-          throw new BadRequestError(400, 'the request body is incomplete');
-        }) as Promise<IteratorResult<Uint8Array>>,
-    }),
-  };
-  let timer: NodeJS.Timeout | undefined;
-  const stalled = new Promise((_, reject) => {
-    const message = `the request body must arrive within ${stallMs} ms`;
-    timer = setTimeout(() => reject(new BadRequestError(408, message)), stallMs);
-  });
-  return Promise.race([bodyOf(chunks, bodyBytesMax), stalled]).finally(() => {
-    clearTimeout(timer);
-    reader.releaseLock();
-  });
+  return requestBodyOf(request, bodyBytesMax, stallMs);
 }

@@ -58,6 +58,11 @@ export class ExecutorDrain {
   run(task: HandoverTask): void {
     if (task.kind === 'hold') {
       this.#exempt = new Set();
+    } else if (task.kind === 'listAttempts') {
+      const attempts = [...this.#host.activations.values()].flatMap(({ key, instance }) =>
+        (instance?.runningAttempts ?? []).map((child) => [key, instance!.pathOf(child)] as const),
+      );
+      this.#host.report({ kind: 'attempts', attempts });
     } else if (task.kind === 'verdict') {
       if (this.detached.apply(task, task.isReceipt) > 0) this.hasCleanups = true;
     } else if (task.kind === 'abandon') {

@@ -1,4 +1,4 @@
-import { type Address, type Received, roleOf } from '../../../../actors/core/address.ts';
+import { type Address, nodeOf, type Received, roleOf } from '../../../../actors/core/address.ts';
 import type { Cancel } from '../../../../actors/core/world.ts';
 import type { JournalWrite } from '../../../../actors/storage/journal.ts';
 import { isLastResult } from '../../api/retry/attempt.ts';
@@ -15,6 +15,7 @@ import {
   type AttemptOutput,
   type AttemptStatus,
   type AttemptVerdict,
+  type ClosingAttempt,
   holderOf,
   runOfHolder,
   type SentEvent,
@@ -111,6 +112,13 @@ export class RemoteAttempts {
   /** The actors that have remote attempts. Only a load shows whether their code still wants those. */
   get actors(): ActorKey[] {
     return Array.from(this.#byActor.values(), ([first]) => first!.key);
+  }
+
+  /** The attempts whose holders have reported to this run. */
+  get running(): ClosingAttempt[] {
+    return [...this.#holders.values()].flatMap(({ address, attempts }) =>
+      address ? Array.from(attempts.values(), ({ key, path }) => [key, path, nodeOf(address)] as const) : [],
+    );
   }
 
   /** Records an attempt of this run for the next one. */

@@ -157,9 +157,13 @@ export class Limiter {
       ...(this.#claimants.get(name)?.requests ?? []),
       ...(this.#adopted.get(name)?.values() ?? []),
     ];
-    const ticketsIf = (waits: boolean): string[] =>
-      requests.filter((request) => isWaiting(request) === waits).map(({ ticket }) => ticket);
-    return requests.length === 0 ? {} : { waiting: ticketsIf(true), running: ticketsIf(false) };
+    if (requests.length === 0) return {};
+    return {
+      waiting: requests.filter(isWaiting).map(({ ticket }) => ticket),
+      running: requests
+        .filter((request) => !isWaiting(request))
+        .map(({ ticket, grantedMs }) => [ticket, grantedMs]),
+    };
   }
 
   /** Returns the tickets of an actor's attempts that are known never to have started. */

@@ -63,19 +63,23 @@ export class Answers implements Inquiries {
       .map(({ machine, status, state, count }) => ({ machine, status, state, count }));
   }
 
-  describe(key: ActorKey): InquiryResult<'describe'> {
+  describe(key: ActorKey, isBrief = false): InquiryResult<'describe'> {
     const { directory, records, fitsKey, timeMs } = this.#options;
     const actor = directory.inMemory(key);
     const isStored = actor === undefined && fitsKey(key);
     const record = isStored ? records?.actor(key)?.record : actor?.record;
     if (record === undefined) return null;
-    return describeRecord(record, {
-      summary: actor === undefined ? records?.summary(key) : actor.summary,
-      isStranded: this.#options.lists.isStranded(key),
-      mailboxDepth: directory.mailboxDepthOf(key),
-      ...this.#options.limiter.ticketsOf(key),
-      nowMs: timeMs(),
-    });
+    const summary = actor === undefined ? records?.summary(key) : actor.summary;
+    return describeRecord(
+      isBrief && summary ? { ...record, snapshot: undefined, failedOperation: undefined } : record,
+      {
+        summary,
+        isStranded: this.#options.lists.isStranded(key),
+        mailboxDepth: directory.mailboxDepthOf(key),
+        ...this.#options.limiter.ticketsOf(key),
+        nowMs: timeMs(),
+      },
+    );
   }
 
   history(key: ActorKey, from: Revision | undefined): HistoryPage | null {

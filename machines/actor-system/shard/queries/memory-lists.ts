@@ -1,6 +1,6 @@
 import { type ActorKey, idOf, keyOf } from '../../messages/addresses.ts';
-import type { ActorPage, ListCursor } from '../../messages/inquiries.ts';
-import { hasTerms, type SummaryFilter } from '../../messages/summary.ts';
+import type { ActorPage, ListCursor, TimeCursor } from '../../messages/inquiries.ts';
+import { groupMatcher, hasTerms, matchesActor, type SummaryFilter } from '../../messages/summary.ts';
 import { unindexedTermOf } from '../../messages/terms.ts';
 import type { Directory } from '../state/directory.ts';
 import { pageOf, type Scanned, scannedById } from '../state/index-scans.ts';
@@ -23,6 +23,7 @@ export class MemoryLists {
     countMax: number,
     isStranded: IsStranded,
   ): ActorPage {
+    if (from?.kind === 'time') return pageOf(this.#byTime(filter, from), filter, countMax);
     return pageOf(
       this.#scan(filter, from?.kind === 'id' ? keyOf(from) : undefined, isStranded),
       filter,
@@ -34,6 +35,25 @@ export class MemoryLists {
     const term = unindexedTermOf(machine);
     for (const { key, summary } of this.#directory.all) if (summary?.terms?.includes(term)) return idOf(key);
     return undefined;
+  }
+
+  /** Only a listing of the latest actors has this order, and it is never a search. */
+  *#byTime(filter: SummaryFilter, from: TimeCursor): IterableIterator<Scanned> {
+    const matches = groupMatcher(filter);
+    const found: Scanned<TimeCursor>[] = [];
+    for (const { key, summary } of this.#directory.all) {
+      if (summary === undefined || summary.enteredAt < from.enteredAt) continue;
+      const [[machine, id], { status, state, enteredAt }] = [key, summary];
+      if (matchesActor(filter, id, enteredAt) && matches(machine, status, state))
+        found.push({
+          actor: { machine, id, status, state, enteredAt },
+          cursor: { kind: 'time', enteredAt, indexedId: id },
+        });
+    }
+    const order = (a: TimeCursor, b: TimeCursor): number =>
+      a.enteredAt - b.enteredAt || compare(['', a.indexedId], ['', b.indexedId]);
+    for (const one of found.sort((a, b) => order(a.cursor, b.cursor)))
+      if (order(one.cursor, from) >= 0) yield one;
   }
 
   *#scan(

@@ -3,6 +3,9 @@
 /** The role of a member on its node. */
 export const MEMBER = 'member';
 
+/** Precedes the id of a member in the node part of its holders' addresses. */
+export const HOLDERS = 'holders:';
+
 export type ToShardFrame = { readonly type: 'toShard'; readonly shard: number; readonly frame: Uint8Array };
 
 export type FromShardFrame = {

@@ -9,6 +9,7 @@ import { Actors } from '../../references/actors.ts';
 import { type ActorBackup, type BackUpOptions, backUpShards } from '../../system/back-up.ts';
 import type { Backend, ClientOptions } from '../../system/backend.ts';
 import type { ActorSystemStatus } from '../../system/base-actor-system.ts';
+import { type Processes, thisProcess, workOf } from '../../system/processes.ts';
 
 /** Runs one shard on each node of a host. The host keeps the journals in memory or in a data folder. */
 export class LocalBackend extends NodeGroup implements Backend<ActorSystemStatus> {
@@ -41,6 +42,13 @@ export class LocalBackend extends NodeGroup implements Backend<ActorSystemStatus
       });
       return { threads };
     });
+  }
+
+  async processes(counters: readonly (Counted | undefined)[]): Promise<Processes> {
+    this.calls.assertOpen('the status request');
+    const state = counters.some((counted) => counted?.isClosing) ? 'leaving' : 'running';
+    const work = workOf(counters, [...counters.keys()]);
+    return { shards: counters.length, processes: [{ id: 'local', ...thisProcess(), state, ...work }] };
   }
 
   backUp(file: string, options: BackUpOptions | undefined): Promise<ActorBackup> {

@@ -9,8 +9,9 @@ import type { CallLimits } from '../../client/call-limits.ts';
 import { Actors } from '../../references/actors.ts';
 import type { Backend, ClientOptions } from '../../system/backend.ts';
 import type { ActorSystemStatus } from '../../system/base-actor-system.ts';
+import { type Processes, thisProcess, workOf } from '../../system/processes.ts';
 import type { Validator } from '../fleet/exchange/inbox-rows.ts';
-import { MEMBER, type MemberSummary } from '../fleet/link-messages.ts';
+import { HOLDERS, MEMBER, type MemberSummary } from '../fleet/link-messages.ts';
 import { MemberLink, type MemberLinkOptions } from './member-link.ts';
 import type { InboxConnection } from './sql/inbox-connection.ts';
 import type { InboxWriter } from './sql/transactions.ts';
@@ -146,6 +147,23 @@ export class PostgresBackend extends NodeGroup implements Backend<PostgresActorS
         problem: link.problem?.message,
       };
     });
+  }
+
+  async processes(counters: readonly (Counted | undefined)[]): Promise<Processes> {
+    const { shards, processes, problem } = await this.status(async () => counters);
+    // The health of the processes matters most while the database cannot be read.
+    const details = problem === undefined ? await this.#options.inbox?.processes().catch(() => []) : [];
+    const link = this.#link;
+    return {
+      shards,
+      processes: processes.map(({ id, isSelf, release, state }) => ({
+        ...details?.find((row) => row.id === id),
+        ...{ id, isSelf, release, state },
+        ...(isSelf && thisProcess()),
+        problem: isSelf ? problem : link.state?.members.find((member) => member.id === id)?.problem?.message,
+        ...workOf(counters, link.shardsOf(id).map(Number), id, `${HOLDERS}${id}`),
+      })),
+    };
   }
 
   override close(): Promise<void> {

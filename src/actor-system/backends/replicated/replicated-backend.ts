@@ -4,6 +4,7 @@ import type { Counted, ExecutorStatus } from '../../../../machines/actor-system/
 import type { Client } from '../../../client/client.ts';
 import type { Cluster } from '../../../cluster/cluster.ts';
 import type { ClusterStatus } from '../../../cluster/cluster-status.ts';
+import { NodeGroup } from '../../../cluster/node-group.ts';
 import { limitsOf } from '../../client/call-limits.ts';
 import type { Actors } from '../../references/actors.ts';
 import type { ActorBackup, BackUpOptions } from '../../system/back-up.ts';
@@ -13,6 +14,7 @@ import {
   BaseActorSystem,
   type SystemOptions,
 } from '../../system/base-actor-system.ts';
+import { type ProcessDescription, type Processes, thisProcess, workOf } from '../../system/processes.ts';
 import { connectActors } from './connect-actors.ts';
 
 /** The cluster status, plus the actor counters of the current leader. */
@@ -94,6 +96,18 @@ export class ReplicatedBackend implements Backend<ReplicatedActorSystemStatus> {
     const [status, [counted]] = await Promise.all([this.group.status(), count()]);
     const { inMemory, deadLetters, executors } = counted ?? {};
     return { ...status, inMemory, deadLetters, ...(executors && { executors }) };
+  }
+
+  async processes(counters: readonly (Counted | undefined)[]): Promise<Processes> {
+    const { nodes } = await this.group.status();
+    const processes = nodes.map(({ node, up, leads, ready }): ProcessDescription => {
+      const work = workOf(counters, leads ? [0] : [], String(node));
+      const isLeaving = work.attemptCount > 0 || (leads && counters[0]?.isClosing);
+      const state = !up ? 'down' : isLeaving ? 'leaving' : ready ? 'running' : 'catchingUp';
+      const isSelf = NodeGroup.runsHere(this.group, node);
+      return { id: String(node), node, isSelf, ...(isSelf && thisProcess()), state, ...work };
+    });
+    return { shards: 1, processes };
   }
 
   /** One position of the log is consistent by itself, and any replica can supply it without the shard. */

@@ -18,7 +18,7 @@ import type {
   SendResult,
   ValueLimit,
 } from './operator.ts';
-import { queryOf } from './query.ts';
+import { queryOf } from './query-text.ts';
 
 /** Operates actors through the HTTP API of an inspector. Its errors never contain the token. */
 export class HttpOperator implements Operator, Disposable {

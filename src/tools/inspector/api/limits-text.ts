@@ -1,25 +1,42 @@
 import type { QueueLimits } from '../../../../machines/actor-system/messages/queues.ts';
 import type { JsonQueue } from './operator.ts';
 
+export const LIMIT_SCOPES = [
+  { field: undefined, text: 'per key' },
+  { field: 'total', text: 'in total' },
+  { field: 'perProcess', text: 'per process' },
+] as const;
+
+interface LimitText {
+  readonly text: string;
+  /** Whether `set` has overridden the limit, if only with the same value. */
+  readonly isSet: boolean;
+  /** What the code declares instead, if that differs. */
+  readonly inCode: string | undefined;
+}
+
+export function limitsInScope(limits: QueueLimits, field: 'total' | 'perProcess' | undefined): QueueLimits {
+  return (field ? limits[field] : limits) ?? {};
+}
+
 /** Returns what the console and the command line say about each limit of a queue. */
-export function limitTexts({ limits, overrides = {} }: JsonQueue): string[] {
-  const changed = overrides as QueueLimits;
-  const textsOf = (
-    scope: string,
-    { concurrencyMax, rate }: QueueLimits = {},
-    set: QueueLimits = {},
-  ): string[] => {
-    const mark = (override: unknown): string => (override === undefined ? '' : ' (set)');
-    return [
-      ...((concurrencyMax ?? set.concurrencyMax)
-        ? [`${concurrencyMax ?? 'unlimited'} ${scope}${mark(set.concurrencyMax)}`]
-        : []),
-      ...(rate ? [`${rate.count} in ${rate.perMs} ms ${scope}${mark(set.rate)}`] : []),
-    ];
-  };
-  return [
-    ...textsOf('per key', limits, changed),
-    ...textsOf('in total', limits.total, changed.total),
-    ...textsOf('per process', limits.perProcess, changed.perProcess),
-  ];
+export function limitsOfQueue({ limits, overrides = {}, declared = limits }: JsonQueue): LimitText[] {
+  return LIMIT_SCOPES.flatMap(({ field, text }) =>
+    (['concurrencyMax', 'rate'] as const).flatMap((name) => {
+      const [current, set, inCode] = [limits, overrides as QueueLimits, declared].map(
+        (all) => limitsInScope(all, field)[name],
+      );
+      if ((current ?? set) === undefined) return [];
+      const [value, original] = [valueText(current), valueText(inCode)];
+      return {
+        text: `${value} ${text}`,
+        isSet: set !== undefined,
+        inCode: value === original ? undefined : original,
+      };
+    }),
+  );
+}
+
+function valueText(limit: QueueLimits['concurrencyMax' | 'rate']): string {
+  return typeof limit === 'object' ? `${limit.count} in ${limit.perMs} ms` : `${limit ?? 'unlimited'}`;
 }

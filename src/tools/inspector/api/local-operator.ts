@@ -110,14 +110,14 @@ export class LocalOperator implements Operator {
 
   async show(request: ActorName & ValueLimit, signal?: AbortSignal): Promise<JsonDescription> {
     const key = keyOf(READ, request);
-    const actor = await this.#actors.reader.describe(key, waitOf(signal)).catch(this.#explain(key));
+    const actor = await this.#actors.reader.describe(key, waitOf(signal), true).catch(this.#explain(key));
     const { valueBytesMax } = request;
     const json = (value: unknown) => (value === undefined ? undefined : toJson(value, valueBytesMax));
     const stateOf = ({ context, steps }: Pick<InvocationDescription, 'context' | 'steps'>): JsonState => {
       if (steps === undefined) return { context: json(context) };
-      const { input, events } = context as StepsContext;
+      const { input, events, state } = context as StepsContext;
       return {
-        context: json({ input, events }),
+        context: json({ input, events, ...(state !== undefined && { state }) }),
         steps: steps.map((step) => ({ ...step, output: json(step.output), error: json(step.error) })),
       };
     };

@@ -10,7 +10,7 @@ import type {
   DeadLetterFilter,
   HistoryEntry,
   InvocationDescription,
-  StepDescription,
+  TimelineStep,
   TimerDescription,
 } from '../../../actor-system/operating/types.ts';
 import type { JobFilter, QueueDescription, QueuedJob } from '../../../actor-system/queues/types.ts';
@@ -44,7 +44,7 @@ type With<Base, Changed> = Omit<Base, keyof Changed> & Readonly<Changed>;
 
 export type JsonHistoryEntry = With<HistoryEntry, { event: JsonEvent; error?: Json }>;
 export type JsonDeadLetter = With<DeadLetter, { event: JsonEvent }>;
-export type JsonStep = With<StepDescription, { output?: Json | undefined; error?: Json | undefined }>;
+export type JsonStep = With<TimelineStep, { output?: Json | undefined; error?: Json | undefined }>;
 /** The context of a durable function does not repeat its `steps`. */
 export type JsonState = { context: Json | undefined; steps?: readonly JsonStep[] };
 export type JsonDescription = With<

@@ -1,18 +1,7 @@
-/* Converts between the arguments of a read and a query string. Ids are never part of a path, where `..` is special. */
+/* Parses the arguments of a read from a query string. Ids are never part of a path, where `..` is special. */
 import { BadOptionError } from '../../../errors.ts';
 import { roundingProblemIn } from '../../../support/json-text.ts';
-
-const NUMBERS: readonly string[] = ['limit', 'enteredBefore', 'valueBytesMax'];
-
-export function queryOf(request: object): string {
-  const query = new URLSearchParams();
-  for (const [name, value] of Object.entries(request)) {
-    if (value === undefined) continue;
-    if (name === 'matches' || name === 'attributes') query.set(name, JSON.stringify(value));
-    else query.set(name, String(NUMBERS.includes(name) ? Number(value) : value));
-  }
-  return query.toString();
-}
+import { NUMBERS } from './query-text.ts';
 
 /** Leaves values that it cannot convert as strings, so that validation rejects them by name. */
 export function argumentsOf(query: string): object {

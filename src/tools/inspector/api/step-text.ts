@@ -1,9 +1,70 @@
-import { labelOf } from '../../../../machines/actor-system/api/steps/definition.ts';
+import { DUE, labelOf } from '../../../../machines/actor-system/api/steps/definition.ts';
 import type { AwaitedActor } from '../../../actor-system/operating/types.ts';
+import { ATTEMPT_ENDED, timerText } from '../drawing/timer-text.ts';
 import type { JsonObject } from './json-values.ts';
-import type { JsonStep } from './operator.ts';
+import type { JsonDescription, JsonState, JsonStep } from './operator.ts';
 
 const PHASES = { waiting: 'waiting for a permit', running: 'running', backingOff: 'backing off' };
+
+/** Events that no user's code sends or handles. */
+const INTERNAL_EVENTS: ReadonlyMap<string, string> = new Map([
+  [DUE, 'timer'],
+  [ATTEMPT_ENDED, 'attempt ended'],
+  ['synod.retry.lost', 'attempt interrupted'],
+  ['synod.response', 'response'],
+]);
+/** The author of a statechart knows these by their types. */
+const FUNCTION_EVENTS: ReadonlyMap<string, string> = new Map([
+  ['xstate.init', 'start'],
+  ['synod.cancel', 'cancellation'],
+  ['synod.error', 'failure'],
+  ['synod.skip', 'skip'],
+]);
+
+/** Puts an event of the runtime in words. Returns undefined for any other. */
+export function internalEventText(
+  type: string,
+  isForFunction: boolean,
+  hasFailed = false,
+): string | undefined {
+  // A function fails by way of a timer.
+  if (type === DUE && hasFailed) return 'failure';
+  const text = INTERNAL_EVENTS.get(type) ?? timerText(type);
+  if (text !== undefined || !isForFunction || !/^(synod|xstate)\./.test(type)) return text;
+  const [, child] = /^xstate\.(?:done|error)\.actor\.(.*)/s.exec(type) ?? [];
+  return child ? `${child} ended` : (FUNCTION_EVENTS.get(type) ?? type.split('.').slice(1).join(' '));
+}
+
+/** Removes the timers and invocations that implement steps. A step that is backing off gets the time of its timer. */
+export function withoutInternals(actor: JsonDescription): JsonDescription {
+  const { timers, invocations, failedEvent } = actor;
+  const functions = new Set(
+    [{ ...actor, path: [] }, ...invocations].flatMap(({ path, steps }) =>
+      steps ? JSON.stringify(path) : [],
+    ),
+  );
+  const isStep = (path: readonly string[] = []): boolean => functions.has(JSON.stringify(path.slice(0, -1)));
+  const dueTimes = new Map(timers.map(({ child, dueAt }) => [JSON.stringify(child), dueAt]));
+  const stepsOf = ({ steps }: JsonState, path: readonly string[]): Pick<JsonState, 'steps'> | undefined =>
+    steps && {
+      steps: steps.map((step) => {
+        const dueAt = step.phase === 'backingOff' && dueTimes.get(JSON.stringify([...path, labelOf(step)]));
+        return dueAt ? { ...step, dueAt } : step;
+      }),
+    };
+  const failure =
+    failedEvent && (actor.steps || failedEvent.type === DUE) && internalEventText(failedEvent.type, true);
+  return {
+    ...actor,
+    ...stepsOf(actor, []),
+    // A function that fails after a step has an event with that step's name.
+    ...(failure && { failedEvent: undefined }),
+    timers: timers.filter(({ event, child }) => event.type !== DUE && !isStep(child)),
+    invocations: invocations
+      .filter(({ path }) => !isStep(path))
+      .map((child) => ({ ...child, ...stepsOf(child, child.path) })),
+  };
+}
 
 /** Returns what the console and the command line say about a step of a durable function, apart from its times. */
 export function stepText(step: JsonStep): { name: string; status: string; problem: string } {
@@ -12,7 +73,7 @@ export function stepText(step: JsonStep): { name: string; status: string; proble
   const progress = status === 'running' ? `attempt ${attempts}` : `${attempts} attempts`;
   return {
     name: `${kind} ${labelOf(step)}`,
-    status: `${phase ? PHASES[phase] : status}${outcome && kind !== 'sleep' && kind !== 'receive' ? ` (${outcome})` : ''}${attempts > 1 ? `, ${progress}` : ''}${isDetached ? ', not in the code' : ''}`,
+    status: `${phase ? PHASES[phase] : status !== 'running' ? status : kind === 'sleep' ? 'sleeping' : 'waiting'}${outcome && kind !== 'sleep' && kind !== 'receive' ? ` (${outcome})` : ''}${attempts > 1 ? `, ${progress}` : ''}${isDetached ? ', not in the code' : ''}`,
     problem: status === 'error' ? `error: ${message}` : lastError ? `last error: ${lastError.message}` : '',
   };
 }

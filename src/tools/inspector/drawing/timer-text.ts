@@ -10,8 +10,9 @@ const DELAY_UNITS = [
 
 /** XState builds the type from the key in `after` and the id of the state. */
 const AFTER = /^xstate\.after\.(\d+(?:\.\d+)?|[^.]+)\.(.+)$/s;
-/** The timer of `withRetry`, whose module the page cannot load. */
-const BACK_OFF_ENDED = 'synod.retry.due';
+/** The events of `withRetry`, whose module the page cannot load. */
+export const BACK_OFF_ENDED = 'synod.retry.due';
+export const ATTEMPT_ENDED = 'synod.retry.ended';
 /** The id that XState gives a machine without one. */
 export const UNNAMED_MACHINE = '(machine)';
 
@@ -19,6 +20,17 @@ export const UNNAMED_MACHINE = '(machine)';
 export function durationText(ms: number): string {
   const [unit, size] = DELAY_UNITS.find(([, size]) => ms > 0 && ms % size === 0) ?? ['ms', 1];
   return `${ms / size} ${unit}`;
+}
+
+/** Formats a measured duration with at most two units, such as `1.2 s` or `3 h 5 min`. */
+export function spanText(ms: number): string {
+  if (ms < 1000) return `${Math.round(ms)} ms`;
+  if (ms < 59_950) return `${Number((ms / 1000).toFixed(1))} s`;
+  const index = DELAY_UNITS.findIndex(([, size]) => Math.max(ms, 60_000) >= size);
+  const [[unit, size], [smaller, smallerSize]] = [DELAY_UNITS[index]!, DELAY_UNITS[index + 1]!];
+  const rounded = Math.round(ms / smallerSize) * smallerSize;
+  const rest = (rounded % size) / smallerSize;
+  return rest === 0 ? durationText(rounded) : `${Math.floor(rounded / size)} ${unit} ${rest} ${smaller}`;
 }
 
 /**

@@ -1,5 +1,7 @@
 import './page.css';
 import './console/console.css';
+import './console/tables.css';
+import './console/runs/steps.css';
 import { render } from 'preact';
 import { useLayoutEffect } from 'preact/hooks';
 import { ChartView } from './chart/chart-view.tsx';
@@ -15,7 +17,8 @@ import { Strip } from './timeline/strip.tsx';
 import { TimeBar } from './timeline/time-bar.tsx';
 
 function Page() {
-  return features.value.hasConsole && route.value.view !== 'timeline' ? <Console /> : <TimelineView />;
+  const { hasConsole, isMounted } = features.value;
+  return isMounted || (hasConsole && route.value.view !== 'timeline') ? <Console /> : <TimelineView />;
 }
 
 function TimelineView() {

@@ -11,11 +11,13 @@ const NAMES = [
   'attributes',
   'paused',
   'stranded',
+  'error',
+  'queue',
 ] as const;
 
 /**
- * `view` is `timeline`, `dead-letters`, or absent for the actors. `id` selects one actor. `state`, which is a
- * path of keys as JSON, `status`, `prefix`, `attributes`, `paused` and `stranded` filter the list.
+ * `view` is `timeline`, `queues`, `processes`, `dead-letters`, or absent for the actors. `id` selects one actor, and `queue` one
+ * queue. The others filter the list: `state` is a path of keys as JSON, and `error` is the message of a group of failures.
  */
 export type Route = { readonly [Name in (typeof NAMES)[number]]?: string | undefined };
 

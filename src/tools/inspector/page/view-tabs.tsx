@@ -1,18 +1,23 @@
 import { features } from './features.ts';
 import { linkTo, route } from './route.ts';
 
-/** Switches between the console and the timeline of an actor system. */
+const VIEWS = { queues: 'Queues', processes: 'Processes', timeline: 'Timeline' };
+
+/** Switches between the pages of an actor system. */
 export function ViewTabs() {
-  if (!features.value.hasConsole) return null;
-  const isTimeline = route.value.view === 'timeline';
+  const { hasConsole, isMounted } = features.value;
+  if (!hasConsole) return null;
+  const views = Object.entries(VIEWS).filter(([view]) => !(isMounted && view === 'timeline'));
   return (
     <nav class="segments" aria-label="View">
-      <a href={linkTo({ view: undefined })} aria-current={!isTimeline}>
-        Console
+      <a href={linkTo({ view: undefined })} aria-current={views.every(([view]) => view !== route.value.view)}>
+        Machines
       </a>
-      <a href={linkTo({ view: 'timeline' })} aria-current={isTimeline}>
-        Timeline
-      </a>
+      {views.map(([view, title]) => (
+        <a key={view} href={linkTo({ view })} aria-current={view === route.value.view}>
+          {title}
+        </a>
+      ))}
     </nav>
   );
 }

@@ -1,6 +1,6 @@
 import { accessSync, constants } from 'node:fs';
 import { delimiter, join } from 'node:path';
-import { type Browser, chromium, type LaunchOptions, type Page } from 'playwright-core';
+import { type Browser, chromium, type LaunchOptions, type Locator, type Page } from 'playwright-core';
 import { needs } from '../../../requirements.ts';
 import { WAIT_MS_MAX } from '../../../timeouts.ts';
 
@@ -59,3 +59,48 @@ export async function openPage(
   await page.locator('h1').waitFor();
   return { page, faults };
 }
+
+export function shows(scope: Page | Locator, text: string | RegExp): Promise<void> {
+  return scope.getByText(text).first().waitFor();
+}
+
+export function button(scope: Page | Locator, name: string | RegExp): Locator {
+  return scope.getByRole('button', { name, exact: true });
+}
+
+export function region(page: Page, name: string): Locator {
+  return page.getByRole('region', { name, exact: true });
+}
+
+export const VIEWPORTS = [
+  { width: 1280, height: 720 },
+  { width: 1920, height: 1080 },
+];
+
+/**
+ * A browser script that lists the words that break across lines, and the elements that overflow. A word may break
+ * only if it is data that is wider than its box. Only aligned text and the lists in the header may scroll sideways, and
+ * only text with a tooltip may be clipped.
+ */
+export const FLAWS = `(() => {
+  const flaws = [];
+  const texts = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT);
+  const range = document.createRange();
+  while (texts.nextNode()) {
+    const { data, parentElement } = texts.currentNode;
+    if (parentElement.closest('.stack')) continue;
+    const isTable = data.includes('│') || data.includes('├');
+    for (const { 0: word, index } of data.matchAll(isTable ? /.+/g : /[\\p{L}\\d]{2,24}/gu)) {
+      range.setStart(texts.currentNode, index);
+      range.setEnd(texts.currentNode, index + word.length);
+      const lines = new Set([...range.getClientRects()].map(({ top }) => Math.round(top / 4)));
+      if (lines.size > 1) flaws.push('broken: ' + word + ' in ' + parentElement.outerHTML.slice(0, 60));
+    }
+  }
+  for (const element of document.querySelectorAll('html, body, body *:not(svg *, .aligned, .node *, .machines, .clipped[title], .entry > b, .track > span)')) {
+    if (element.clientWidth > 0 && element.scrollWidth > element.clientWidth + 1)
+      flaws.push('overflows: ' + element.outerHTML.slice(0, 80));
+  }
+  if (document.documentElement.scrollHeight > innerHeight) flaws.push('the page scrolls');
+  return flaws;
+})()`;

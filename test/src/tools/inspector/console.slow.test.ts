@@ -1,13 +1,13 @@
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
-import type { Browser, Locator, Page } from 'playwright-core';
+import type { Browser, Page } from 'playwright-core';
 import { createActorSystem } from '../../../../src/actor-system/create-actor-system.ts';
 import type { ActorSystem } from '../../../../src/actor-system/system/actor-system.ts';
 import { type TemporaryFolder, temporaryFolder } from '../../../../src/support/temporary-folder.ts';
 import { type InspectorServer, openInspector } from '../../../../src/tools/inspector/index.ts';
 import { moduleBeside, ROOT } from '../../../files.ts';
 import { all } from '../../actor-system/operating/systems.ts';
-import { openPage, startBrowser } from './browser.ts';
+import { button, openPage, region, shows, startBrowser } from './browser.ts';
 import { MARKUP } from './console-machines.ts';
 
 /** The events that each group of subscriptions has processed, and the size of the group. */
@@ -51,18 +51,6 @@ async function fill(dataDir: string): Promise<void> {
     create('note', `${MARKUP}/#&é`, [MARKUP], { [MARKUP]: MARKUP }),
     create('note', 'large', [], { loop, rows, last: 'the end' }),
   ]);
-}
-
-function shows(scope: Page | Locator, text: string | RegExp): Promise<void> {
-  return scope.getByText(text).first().waitFor();
-}
-
-function button(scope: Page | Locator, name: string | RegExp): Locator {
-  return scope.getByRole('button', { name, exact: true });
-}
-
-function region(page: Page, name: string): Locator {
-  return page.getByRole('region', { name, exact: true });
 }
 
 /** Waits until the list has this many actors, and returns their ids. */
@@ -413,7 +401,7 @@ describe('the actor console, on a restarted system', () => {
     await page.locator('.node span').waitFor();
     expect(await page.locator('.node span').allTextContents()).to.deep.equal(['up']);
     const closed = page.waitForEvent('requestfailed', async (request) => request === (await events));
-    await page.getByRole('link', { name: 'Console' }).click();
+    await page.getByRole('link', { name: 'Machines' }).click();
     await closed;
   });
 

@@ -10,41 +10,12 @@ import { pagePrompt } from '../../../../src/tools/shell/page-prompt.ts';
 import { exploreSmallWorld, traceSmallWorld } from '../../../../src/tools/simulation/small-worlds/explore.ts';
 import { moduleBeside } from '../../../files.ts';
 import { protocol as lazyRegister } from '../simulation/own-protocol/lazy-register.ts';
-import { openPage, startBrowser } from './browser.ts';
-
-/**
- * A browser script that lists the words that break across lines, and the elements that overflow. A word may break
- * only if it is data that is wider than its box. Only aligned text and the list of nodes may scroll sideways.
- */
-const FLAWS = `(() => {
-  const flaws = [];
-  const texts = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT);
-  const range = document.createRange();
-  while (texts.nextNode()) {
-    const { data, parentElement } = texts.currentNode;
-    const isTable = data.includes('│') || data.includes('├');
-    for (const { 0: word, index } of data.matchAll(isTable ? /.+/g : /[\\p{L}\\d]{2,24}/gu)) {
-      range.setStart(texts.currentNode, index);
-      range.setEnd(texts.currentNode, index + word.length);
-      const lines = new Set([...range.getClientRects()].map(({ top }) => Math.round(top / 4)));
-      if (lines.size > 1) flaws.push('broken: ' + word + ' in ' + parentElement.outerHTML.slice(0, 60));
-    }
-  }
-  for (const element of document.querySelectorAll('html, body, body *:not(svg *, .aligned, .node *)')) {
-    if (element.clientWidth > 0 && element.scrollWidth > element.clientWidth + 1)
-      flaws.push('overflows: ' + element.outerHTML.slice(0, 80));
-  }
-  if (document.documentElement.scrollHeight > innerHeight) flaws.push('the page scrolls');
-  return flaws;
-})()`;
+import { FLAWS, openPage, startBrowser, VIEWPORTS } from './browser.ts';
 
 /** Shows each panel at each width, and saves screenshots in the folder `SYNOD_SCREENSHOTS` if that is set. */
 async function flawsOn(page: Page, name: string): Promise<string[]> {
   const flaws: string[] = [];
-  for (const viewport of [
-    { width: 1280, height: 720 },
-    { width: 1920, height: 1080 },
-  ]) {
+  for (const viewport of VIEWPORTS) {
     await page.setViewportSize(viewport);
     for (const tab of await page.locator('aside .tabs button').all()) {
       await tab.click();

@@ -10,11 +10,9 @@ import {
 } from '../../../../../machines/actor-system/messages/remote-attempts.ts';
 import type { View } from '../database.ts';
 import { levelOf } from '../leases/plan.ts';
+import { HOLDERS } from '../link-messages.ts';
 import type { ShardRun } from '../shard-run.ts';
 import { AttemptRelay, postTask } from './attempt-relay.ts';
-
-/** Precedes the id of a member in the node part of its holders' addresses. */
-export const HOLDERS = 'holders:';
 
 /** Calls share the exchange, so only small statuses are sent while this much is in transit. */
 const TRANSIT_BYTES = { max: 1024 * 1024, small: 16 * 1024 };

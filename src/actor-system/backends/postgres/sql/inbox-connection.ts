@@ -2,6 +2,7 @@ import { realClock } from '../../../../../actors/platform/real-time.ts';
 import { bytesOf, type Operation } from '../../../../../machines/actor-system/messages/operations.ts';
 import { GivenUpError, TimeoutError } from '../../../../errors.ts';
 import type { CallLimits } from '../../../client/call-limits.ts';
+import type { ProcessDescription } from '../../../system/processes.ts';
 import type { PostgresSettings } from '../options.ts';
 import type { Connection } from './connection.ts';
 import { connectionFor } from './open-schema.ts';
@@ -19,7 +20,7 @@ interface Write {
   settle(error?: unknown): void;
 }
 
-/** Writes to the inbox and counts its rows, whether or not any process runs the shards. It connects on first use. */
+/** A client's own statements, mainly for the inbox. They work whether or not any process runs the shards. It connects on first use. */
 export class InboxConnection {
   readonly #connection: Connection;
   readonly #schema: string;
@@ -71,6 +72,24 @@ export class InboxConnection {
       return new Map(rows.map(({ shard, count }) => [shard, count]));
     });
     return this.#counting;
+  }
+
+  /** Resolves with what the processes have stored about themselves. Earlier releases have stored less. */
+  async processes(): Promise<Pick<ProcessDescription, 'id' | 'host' | 'pid' | 'version'>[]> {
+    const rows = await this.#whenIdle(() =>
+      this.#connection.query<{
+        id: string;
+        host: string | null;
+        pid: number | null;
+        version?: string | null;
+      }>(`SELECT * FROM ${this.#schema}.processes`),
+    );
+    return rows.map(({ id, host, pid, version }) => ({
+      id,
+      host: host ?? undefined,
+      pid: pid ?? undefined,
+      version: version ?? undefined,
+    }));
   }
 
   close(): Promise<void> {

@@ -3,7 +3,7 @@ import type { Json, JsonObject } from '../../api/json-values.ts';
 import type { JsonDescription } from '../../api/operator.ts';
 import { delayNameOf, timerText } from '../../drawing/timer-text.ts';
 import { foldFrames } from './folding.ts';
-import { Awaited, Paged, Time } from './parts.tsx';
+import { ActorLink, Awaited, Fact, Paged, Time } from './parts.tsx';
 import { stateText } from './states.ts';
 import { EventTree, ValueTree } from './value-tree.tsx';
 
@@ -19,28 +19,14 @@ export function ActorDetails({ actor }: { readonly actor: JsonDescription }) {
     <>
       <section>
         <dl class="facts">
-          <dt>State</dt>
-          <dd>{stateText(value)}</dd>
-          {actor.version === undefined ? null : (
-            <>
-              <dt>Version</dt>
-              <dd>{actor.version}</dd>
-            </>
-          )}
-          <dt>Since</dt>
-          <dd>
+          <Fact name={actor.steps && actor.status !== 'done' ? 'Step' : 'State'}>{stateText(value)}</Fact>
+          <Fact name="Version">{actor.version}</Fact>
+          <Fact name="Since">
             <Time at={enteredAt} />
-          </dd>
-          <dt>Mailbox</dt>
-          <dd>{mailboxDepth.toLocaleString()} pending</dd>
-          {restartAt === undefined ? null : (
-            <>
-              <dt>Restarts</dt>
-              <dd>
-                <Time at={restartAt} />
-              </dd>
-            </>
-          )}
+          </Fact>
+          <Fact name="Mailbox">{mailboxDepth.toLocaleString()} pending</Fact>
+          <Fact name="Restarts">{restartAt !== undefined && <Time at={restartAt} />}</Fact>
+          <Fact name="Caller">{actor.caller && <ActorLink {...actor.caller} />}</Fact>
         </dl>
         {isStranded ? <p class="notice">The stored snapshot does not fit the current code.</p> : null}
       </section>
@@ -48,6 +34,17 @@ export function ActorDetails({ actor }: { readonly actor: JsonDescription }) {
       <Part title="Failed event">{failedEvent && <EventTree event={failedEvent} />}</Part>
       <Part title="Context">{context !== undefined && <ValueTree json={context} />}</Part>
       <Part title="Output">{output !== undefined && <ValueTree json={output} />}</Part>
+      <Part title="Callees">
+        {actor.callees && (
+          <Paged items={actor.callees} step={20}>
+            {(callee, index) => (
+              <div key={index} class="item">
+                <ActorLink {...callee} />
+              </div>
+            )}
+          </Paged>
+        )}
+      </Part>
       <Part title="Timers">
         {actor.timers.length > 0 && (
           <>
@@ -133,7 +130,7 @@ function Invocation({
 }
 
 /** Shows an error with its stack and its other properties, or any other thrown value as a tree. */
-function Thrown({ json }: { readonly json: Json }) {
+export function Thrown({ json }: { readonly json: Json }) {
   const { name, message, stack, ...others } = ((json as JsonObject | null)?.$error ?? {}) as JsonObject;
   if (typeof message !== 'string' || typeof (stack ?? '') !== 'string') return <ValueTree json={json} />;
   const title = `${name}: ${message}`;

@@ -1,47 +1,32 @@
+import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import type { ActorSummary } from '../../../../actor-system/operating/types.ts';
-import { attributesIn, CONDITION_SYNTAX, quotingHint } from '../../api/attribute-text.ts';
-import type { ActorGroup } from '../../api/operator.ts';
+import { CONDITION_SYNTAX, quotingHint } from '../../api/attribute-text.ts';
 import { changeRoute, linkTo, route } from '../route.ts';
 import { usePolledLines } from './api.ts';
+import { BulkActions } from './bulk-actions.tsx';
 import { Failure, More, Status, Time } from './parts.tsx';
-import { leavesOf, matchesOf, parsePath, stateText } from './states.ts';
+import { RunTable } from './runs/run-table.tsx';
+import type { ListSelection, RowsProps } from './selection.ts';
+import { parsePath, stateText } from './states.ts';
 
 const PAGE_ACTORS = 50;
 const ACTORS_MAX = 500;
 const STATUS_FILTERS = [undefined, 'active', 'done', 'error'] as const;
-/** Spaces separate conditions, except within quotes. */
-const CONDITION = /(?:"(?:\\.|[^"\\])*"|\S)+/g;
+
+interface ActorListProps {
+  readonly selection: ListSelection;
+  readonly isFunction: boolean;
+  /** Appears between the filters and the actors. */
+  readonly children: ComponentChildren;
+}
 
 /** Lists the actors that match the filters in the URL. */
-export function ActorList({
-  machine,
-  groups,
-}: {
-  readonly machine: string;
-  readonly groups: readonly ActorGroup[];
-}) {
-  const { state, status, prefix, attributes: conditions, paused, stranded } = route.value;
-  const attributes = conditions === undefined ? undefined : attributesIn(conditions.match(CONDITION) ?? []);
-  // The counts of the groups ignore these conditions.
-  const hasCounts = (prefix ?? conditions ?? stranded) === undefined;
+export function ActorList({ selection, isFunction, children }: ActorListProps) {
+  const { state, status, prefix, attributes: conditions, paused, stranded, error } = route.value;
+  const { filter, group, isSearch, countOf } = selection;
   const path = parsePath(state);
-  const inState = groups.filter(
-    ({ value }) =>
-      path.length === 0 || leavesOf(value).some((leaf) => path.every((key, index) => leaf[index] === key)),
-  );
-  const counted = paused === undefined ? inState : inState.filter((group) => group.isPaused);
-  const countOf = (wanted: string | undefined) =>
-    counted.reduce((sum, group) => sum + ((wanted ?? group.status) === group.status ? group.count : 0), 0);
-  const filter = {
-    machine,
-    matches: matchesOf(path),
-    status,
-    isPaused: paused && 'true',
-    idPrefix: prefix,
-    attributes: attributes && JSON.stringify(attributes),
-    isStranded: stranded,
-  };
+  const Listing = isFunction ? RunTable : Rows;
   return (
     <>
       <div class="filters">
@@ -68,9 +53,9 @@ export function ActorList({
               type="button"
               class={one === 'error' && countOf(one) > 0 ? 'failing' : ''}
               aria-pressed={one === status}
-              onClick={() => changeRoute({ status: one })}
+              onClick={() => changeRoute({ status: one, error: undefined })}
             >
-              {one ?? 'all'} {hasCounts ? <b>{countOf(one).toLocaleString()}</b> : null}
+              {one ?? 'all'} {isSearch ? null : <b>{countOf(one).toLocaleString()}</b>}
             </button>
           ))}
         </fieldset>
@@ -101,28 +86,33 @@ export function ActorList({
             </button>
           )}
         </div>
+        <BulkActions selection={selection} noun={isFunction ? 'run' : 'actor'} />
       </div>
-      {conditions !== undefined && attributes === undefined ? (
+      {children}
+      {filter === undefined ? (
         <section class="rows" aria-label="Actors">
           <p class="hint">Write {CONDITION_SYNTAX}.</p>
         </section>
       ) : (
-        <Rows key={JSON.stringify(filter)} filter={filter} hint={quotingHint(attributes)} />
+        <Listing
+          key={JSON.stringify([filter, error])}
+          filter={filter}
+          group={group}
+          hint={quotingHint(filter.attributes)}
+        />
       )}
     </>
   );
 }
 
-interface RowsProps {
-  readonly filter: Readonly<Record<string, string | undefined>>;
-  /** Explains an empty result. */
-  readonly hint: string | undefined;
-}
-
-function Rows({ filter, hint }: RowsProps) {
+function Rows({ filter, group, hint }: RowsProps) {
   const [count, setCount] = useState(PAGE_ACTORS);
   // Reading one further actor shows whether there are more, without counting them.
-  const { data: actors, failure } = usePolledLines<ActorSummary>('list', { ...filter, limit: count + 1 });
+  const { data, failure } = usePolledLines<ActorSummary>(
+    'list',
+    group ? undefined : { ...filter, limit: count + 1 },
+  );
+  const actors = group?.actors ?? data;
   const hasMore = actors !== undefined && actors.length > count;
   return (
     <section class="rows" aria-label="Actors">

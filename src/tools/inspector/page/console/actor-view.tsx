@@ -1,21 +1,24 @@
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import type { MachineCharts } from '../../api/machine-charts.ts';
-import type { ActorName, JsonDescription } from '../../api/operator.ts';
+import type { ActorName, JsonDescription, JsonHistoryEntry } from '../../api/operator.ts';
+import { withoutInternals } from '../../api/step-text.ts';
 import { StateChart } from '../chart/state-chart.tsx';
 import { features } from '../features.ts';
 import { linkTo } from '../route.ts';
 import { ActorDetails } from './actor-details.tsx';
-import { usePolled } from './api.ts';
+import { usePolled, usePolledLines } from './api.ts';
 import { childCharts, machineChart } from './charts.ts';
 import { Repairs, SendForm } from './controls.tsx';
 import { History, type Moment } from './history.tsx';
 import { Failure, Paged, Status } from './parts.tsx';
+import { Steps } from './runs/steps.tsx';
 import { activeIds, stateText } from './states.ts';
-import { Steps } from './steps.tsx';
 import { LoadMore } from './value-tree.tsx';
 
 /** The size limit of each value, at first and after each request for more. */
 const VALUE_BYTES = [32 * 1024, 2 * 1024 * 1024, 16 * 1024 * 1024] as const;
+
+const EVENT_BYTES_MAX = 2000;
 
 /** Shows one actor, whether or not it is in memory. */
 export function ActorView({ machine, id, charts }: ActorName & { readonly charts: MachineCharts }) {
@@ -25,12 +28,17 @@ export function ActorView({ machine, id, charts }: ActorName & { readonly charts
     id,
     valueBytesMax: VALUE_BYTES[level],
   });
-  const actor = failure?.code === 'SYNOD_NO_SUCH_ACTOR' ? undefined : data;
+  const shown = useMemo(() => data && withoutInternals(data), [data]);
+  const actor = failure?.code === 'SYNOD_NO_SUCH_ACTOR' ? undefined : shown;
+  const history = usePolledLines<JsonHistoryEntry>(
+    'history',
+    actor && { machine, id, valueBytesMax: EVENT_BYTES_MAX },
+  );
   const [moment, setMoment] = useState<Moment | undefined>(undefined);
   const back = useRef<HTMLAnchorElement>(null);
   // The link that had the focus is gone.
   useEffect(() => back.current?.focus({ preventScroll: true }), []);
-  const chart = machineChart(charts, machine)?.chart;
+  const { chart, isFunction = actor?.steps !== undefined } = machineChart(charts, machine) ?? {};
   const entry = moment?.entries[moment.index];
   const value = entry === undefined ? actor?.value : entry.value;
   const active = useMemo(() => activeIds(chart, value), [chart, value]);
@@ -43,7 +51,7 @@ export function ActorView({ machine, id, charts }: ActorName & { readonly charts
   }, [moment, active]);
   const canChange = actor !== undefined && !features.value.isReadOnly;
   return (
-    <>
+    <LoadMore.Provider value={level < VALUE_BYTES.length - 1 ? () => setLevel(level + 1) : undefined}>
       <main>
         <div class="actor-bar">
           <a ref={back} href={linkTo({ id: undefined })}>
@@ -54,7 +62,7 @@ export function ActorView({ machine, id, charts }: ActorName & { readonly charts
           {canChange ? (
             <Repairs
               repairs={['Retry', 'Skip', 'Pause', 'Resume', 'Cancel actor']}
-              actor={actor}
+              actor={data!}
               valueBytesMax={VALUE_BYTES[level]}
             />
           ) : null}
@@ -70,8 +78,8 @@ export function ActorView({ machine, id, charts }: ActorName & { readonly charts
         {actor && (
           <div class="actor-body">
             <div class="canvas" data-testid="actor-chart">
-              {actor.steps ? (
-                <Steps steps={actor.steps} />
+              {isFunction ? (
+                <Steps actor={actor} steps={actor.steps ?? []} path={[]} history={history.data} />
               ) : chart === undefined ? (
                 <p class="hint blank">The machines module does not export {machine}.</p>
               ) : (
@@ -79,24 +87,32 @@ export function ActorView({ machine, id, charts }: ActorName & { readonly charts
               )}
             </div>
             <div class="beside-chart">
-              <History machine={machine} id={id} moment={moment} onSelect={setMoment} />
-              <Children actor={actor} charts={charts} />
+              <LoadMore.Provider value={undefined}>
+                <History history={history} isOfFunction={isFunction} moment={moment} onSelect={setMoment} />
+              </LoadMore.Provider>
+              <Children actor={actor} charts={charts} history={history.data} />
             </div>
           </div>
         )}
       </main>
       <aside class="details">
-        <LoadMore.Provider value={level < VALUE_BYTES.length - 1 ? () => setLevel(level + 1) : undefined}>
-          {actor && <ActorDetails actor={actor} />}
-        </LoadMore.Provider>
+        {actor && <ActorDetails actor={actor} />}
         {canChange && actor.status === 'active' ? <SendForm actor={actor} chart={chart} /> : null}
       </aside>
-    </>
+    </LoadMore.Provider>
   );
 }
 
 /** Shows the current state of each child machine on its own chart. */
-function Children({ actor, charts }: { readonly actor: JsonDescription; readonly charts: MachineCharts }) {
+function Children({
+  actor,
+  charts,
+  history,
+}: {
+  readonly actor: JsonDescription;
+  readonly history: readonly JsonHistoryEntry[] | undefined;
+  readonly charts: MachineCharts;
+}) {
   const children = childCharts(charts, actor)
     .map((found, index) => ({ ...actor.invocations[index]!, chart: found?.chart }))
     .filter(({ value }) => value !== undefined);
@@ -112,7 +128,7 @@ function Children({ actor, charts }: { readonly actor: JsonDescription; readonly
             {(steps ?? chart) && (
               <div class="canvas">
                 {steps ? (
-                  <Steps steps={steps} />
+                  <Steps actor={actor} steps={steps} path={path} history={history} />
                 ) : (
                   <StateChart chart={chart!} active={activeIds(chart, value)} />
                 )}

@@ -1,7 +1,8 @@
 /* The console's client of the HTTP API. See docs/reference/http-api.md. */
 import { signal } from '@preact/signals';
 import { useEffect, useState } from 'preact/hooks';
-import { loadFeatures } from '../features.ts';
+import { queryOf } from '../../api/query-text.ts';
+import { loadFeatures, serverUrl } from '../features.ts';
 
 const INTERVAL_MS = 1000;
 /** After a slow response, polling pauses this many times as long, which limits the load on the system. */
@@ -10,8 +11,14 @@ const PAUSE_MS_MAX = 3000;
 /** The displayed data counts as stale while a poll has been pending for longer than this. */
 const OVERDUE_MS = 3000;
 const TIMEOUT_MS = 30_000;
+const REFUSED = {
+  code: 'SYNOD_UNAUTHORIZED',
+  message: 'Access was refused. Reload the page to sign in again.',
+};
 
 export const isConnectionLost = signal(false);
+/** The time of the last response, against which ages are measured. */
+export const serverTime = signal(Date.now());
 export const overduePolls = signal(0);
 /** Incremented to make all polls read again immediately. */
 const refreshes = signal(0);
@@ -33,27 +40,32 @@ export interface Polled<Data> {
   readonly failure?: ApiFailure | undefined;
 }
 
-type Arguments = Readonly<Record<string, string | number | undefined>>;
+interface Streaming<Line> {
+  readonly signal?: AbortSignal;
+  /** Receives the latest line whenever more have arrived. */
+  readonly onLine?: (line: Line) => void;
+}
 
 /** Arguments that change only how much is read. The previous response stays on display while they change. */
 const AMOUNTS: readonly string[] = ['limit', 'valueBytesMax'];
 
 /**
  * Reads a route repeatedly, with one request at a time, while the page is visible. The data is the response's
- * lines, and keeps its identity until the response changes.
+ * lines, and keeps its identity until the response changes. Without a query, nothing is read.
  */
 export function usePolledLines<Line>(
   name: string,
-  query: Arguments,
+  query: object | undefined,
   intervalMs = INTERVAL_MS,
 ): Polled<Line[]> {
-  const entries = entriesOf(query);
-  const url = urlOf(name, query);
-  const subject = JSON.stringify([name, entries.filter(([key]) => !AMOUNTS.includes(key!))]);
+  const entries = Object.entries(query ?? {});
+  const url = query && urlOf(name, query);
+  const subject = JSON.stringify([name, entries.filter(([key]) => !AMOUNTS.includes(key))]);
   const [last, setLast] = useState<Polled<Line[]> & { readonly subject?: string; readonly text?: string }>(
     {},
   );
   useEffect(() => {
+    if (url === undefined) return setLast({});
     const controller = new AbortController();
     const read = async () => {
       try {
@@ -75,7 +87,7 @@ export function usePolledLines<Line>(
 }
 
 /** Like {@link usePolledLines}, for a route that responds with one object. */
-export function usePolled<Data>(name: string, query: Arguments, intervalMs?: number): Polled<Data> {
+export function usePolled<Data>(name: string, query: object | undefined, intervalMs?: number): Polled<Data> {
   const { data, failure } = usePolledLines<Data>(name, query, intervalMs);
   return { data: data?.[0], failure };
 }
@@ -98,25 +110,27 @@ export function usePolledFeatures(): void {
 }
 
 /** Reads a route that responds with one object. */
-export async function readOnce<Data>(name: string, query: Arguments): Promise<Data> {
+export async function readOnce<Data>(name: string, query: object): Promise<Data> {
   return linesOf(await request(urlOf(name, query), {}))[0] as Data;
 }
 
 /** Requests a change, and then refreshes the page's data. */
-export async function post<Result>(name: string, body: object): Promise<Result> {
+export async function post<Result>(
+  name: string,
+  body: object,
+  streaming?: Streaming<Result>,
+): Promise<Result> {
   try {
-    return JSON.parse(await request(`api/${name}`, { method: 'POST', body: JSON.stringify(body) }));
+    // As plain text, the body passes the JSON parser of an application's server.
+    const text = await request(`api/${name}`, { ...streaming, method: 'POST', body: JSON.stringify(body) });
+    return linesOf(text).at(-1) as Result;
   } finally {
     refreshes.value += 1;
   }
 }
 
-function entriesOf(query: Arguments): string[][] {
-  return Object.entries(query).flatMap(([key, value]) => (value === undefined ? [] : [[key, `${value}`]]));
-}
-
-function urlOf(name: string, query: Arguments): string {
-  return `api/${name}?${new URLSearchParams(entriesOf(query))}`;
+function urlOf(name: string, query: object): string {
+  return `api/${name}?${queryOf(query)}`;
 }
 
 /** `read` returns whether it has succeeded. A failed read is repeated soon, whatever the interval. */
@@ -144,19 +158,31 @@ async function repeat(read: () => Promise<boolean>, intervalMs: number, signal: 
   }
 }
 
-async function request(url: string, init: RequestInit): Promise<string> {
-  const signal = AbortSignal.any([AbortSignal.timeout(TIMEOUT_MS), ...(init.signal ? [init.signal] : [])]);
+async function request<Line>(
+  url: string,
+  { onLine, ...init }: RequestInit & Streaming<Line>,
+): Promise<string> {
+  const signal = AbortSignal.any([
+    ...(onLine ? [] : [AbortSignal.timeout(TIMEOUT_MS)]),
+    ...(init.signal ? [init.signal] : []),
+  ]);
   let response: Response;
   let text: string;
   try {
-    response = await fetch(url, { ...init, signal });
-    text = await response.text();
-    // A proxy responds in another format if it cannot reach the inspector.
-    if (!response.headers.get('content-type')?.includes('json')) throw new Error(response.statusText);
+    response = await fetch(serverUrl(url), { ...init, signal, redirect: 'manual' });
+    text = await (onLine && response.ok ? followLines(response, onLine) : response.text());
+    const isJson = response.headers.get('content-type')?.includes('json');
+    // The application's login responds in another format, as does a proxy that cannot reach the inspector.
+    if (!isJson || (!response.ok && !text.startsWith('{"error":{"code":"SYNOD_')))
+      throw response.type === 'opaqueredirect' || [401, 403].includes(response.status)
+        ? new ApiFailure(REFUSED)
+        : new Error(response.statusText);
   } catch (cause) {
+    if (cause instanceof ApiFailure) throw cause;
     if (!init.signal?.aborted) isConnectionLost.value = true;
     throw new Error('The inspector did not respond. The request may still have taken effect.', { cause });
   }
+  noteServerTime(response);
   if (isConnectionLost.value) {
     isConnectionLost.value = false;
     // The system may have restarted with other machines.
@@ -164,6 +190,25 @@ async function request(url: string, init: RequestInit): Promise<string> {
   }
   if (!response.ok) throw new ApiFailure(JSON.parse(text).error);
   return text;
+}
+
+async function followLines<Line>({ body }: Response, onLine: (line: Line) => void): Promise<string> {
+  const reader = body!.pipeThrough(new TextDecoderStream()).getReader();
+  let [last, rest] = ['', ''];
+  for (let chunk = await reader.read(); !chunk.done; chunk = await reader.read()) {
+    const lines = (rest + chunk.value).split('\n');
+    rest = lines.pop()!;
+    last = lines.at(-1) ?? last;
+    if (lines.length > 0) onLine(linesOf(last)[0] as Line);
+  }
+  return last;
+}
+
+/** The header has only seconds, so the browser's clock is better unless it is wrong. */
+function noteServerTime({ headers }: Response): void {
+  const dateMs = Date.parse(headers.get('date') ?? '');
+  const nowMs = Math.abs(dateMs - Date.now()) > OVERDUE_MS ? dateMs : Date.now();
+  if (Math.abs(nowMs - serverTime.peek()) >= INTERVAL_MS / 2) serverTime.value = nowMs;
 }
 
 /** @throws ApiFailure if the stream ends with an error. */

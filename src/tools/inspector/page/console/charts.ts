@@ -11,9 +11,9 @@ export function hostedCharts({ machines, charts }: MachineCharts): MachineCharts
     names.find(([name, named]) => named === index && !name.startsWith('xstate.'))?.[0];
   return {
     machines,
-    charts: charts.map(({ chart, children }, index) => {
+    charts: charts.map(({ chart, ...others }, index) => {
       const key = chart.key === UNNAMED_MACHINE ? (nameOf(index) ?? chart.key) : chart.key;
-      return { chart: { ...chart, key, isHosted: true }, children };
+      return { chart: { ...chart, key, isHosted: true }, ...others };
     }),
   };
 }

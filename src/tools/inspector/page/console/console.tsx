@@ -9,6 +9,8 @@ import { ActorView } from './actor-view.tsx';
 import { isConnectionLost, overduePolls, usePolled, usePolledFeatures } from './api.ts';
 import { hostedCharts, machineChart } from './charts.ts';
 import { Overview } from './overview.tsx';
+import { ProcessList } from './system/processes.tsx';
+import { QueueList } from './system/queues.tsx';
 
 /** Charts change only when the system restarts. */
 const CHARTS_INTERVAL_MS = 30_000;
@@ -25,7 +27,7 @@ export function Console() {
     ...new Set([...Object.keys(charts?.machines ?? {}), ...(groups ?? []).map((group) => group.machine)]),
   ];
   const groupsOf = (name: string) => groups?.filter((group) => group.machine === name) ?? [];
-  const { machine, id } = route.value;
+  const { view, machine, id } = route.value;
   const first = charts && groups && (names.find((name) => groupsOf(name).length > 0) ?? names[0]);
   useEffect(() => {
     if (machine === undefined && first !== undefined) defaultToMachine(first);
@@ -52,8 +54,19 @@ export function Console() {
         {problem === undefined ? null : <em role="alert">{problem}</em>}
         <Theme />
       </header>
-      <div class={problem === undefined ? 'console' : 'console stale'}>
-        {charts === undefined || machine === undefined ? (
+      {/* The page of processes explains why the counts are missing. */}
+      <div
+        class={
+          problem === undefined || (view === 'processes' && !isConnectionLost.value)
+            ? 'console'
+            : 'console stale'
+        }
+      >
+        {view === 'queues' ? (
+          <QueueList />
+        ) : view === 'processes' ? (
+          <ProcessList />
+        ) : charts === undefined || machine === undefined ? (
           <p class="hint blank">Loading…</p>
         ) : id === undefined ? (
           <Overview
@@ -82,7 +95,10 @@ function MachineLink({
   const failed = groups?.reduce((sum, { status, count }) => sum + (status === 'error' ? count : 0), 0);
   const paused = groups?.reduce((sum, { isPaused, count }) => sum + (isPaused ? count : 0), 0);
   return (
-    <a href={`#${new URLSearchParams({ machine: name })}`} aria-current={name === route.value.machine}>
+    <a
+      href={`#${new URLSearchParams({ machine: name })}`}
+      aria-current={name === route.value.machine && !['queues', 'processes'].includes(route.value.view ?? '')}
+    >
       <b>{name}</b> <span>{total?.toLocaleString()}</span>{' '}
       {paused ? <span class="status status-paused">{paused.toLocaleString()} paused</span> : null}{' '}
       {failed ? <span class="status status-error">{failed.toLocaleString()} in error</span> : null}

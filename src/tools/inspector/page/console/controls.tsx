@@ -1,10 +1,11 @@
 /* The controls that change an actor. */
-import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { useState } from 'preact/hooks';
 import type { Chart } from '../../../../../actors/core/inspection/chart.ts';
 import type { ActorName, JsonDescription, SendResult } from '../../api/operator.ts';
-import { timerText } from '../../drawing/timer-text.ts';
+import { internalEventText } from '../../api/step-text.ts';
 import { changeRoute } from '../route.ts';
 import { post, readOnce } from './api.ts';
+import { Dialog, useChange } from './dialog.tsx';
 import { payloadOf } from './payload.ts';
 import { activeIds, eventTypesOf } from './states.ts';
 import { ValueTree } from './value-tree.tsx';
@@ -14,13 +15,14 @@ const REPAIRS = {
   Skip: 'The actor resumes from its last good state, and the failed event is dropped.',
   Pause: 'The actor stores its events, but processes none and fires no timer until it is resumed.',
   Resume: 'The actor processes its stored events and its overdue timers.',
-  'Cancel actor':
-    'A function aborts its steps, cancels its callees, and cleans up. A statechart receives synod.cancel.',
+  'Cancel actor': 'The actor receives the event synod.cancel.',
   Delete: 'The actor, its state and its history are deleted. This cannot be undone.',
   Erase: 'The actor, its state, history, dead letters and stored replies are erased. This cannot be undone.',
 } as const;
 type Repair = keyof typeof REPAIRS;
 
+const CANCEL_FUNCTION = 'The function aborts its steps, cancels its callees, and cleans up.';
+const WAITING = 'Waiting for the actor…';
 const FAILURE_CHANGED = 'The failure has changed since this dialog opened. Cancel, and review the actor.';
 
 interface RepairsProps {
@@ -28,25 +30,6 @@ interface RepairsProps {
   readonly actor: ActorName & Partial<JsonDescription>;
   /** The size limit with which `actor` was read. */
   readonly valueBytesMax: number | undefined;
-}
-
-/** Runs one change at a time, and keeps its outcome for display. */
-function useChange() {
-  const [{ isBusy, message, hasFailed }, setOutcome] = useState({
-    isBusy: false,
-    message: '',
-    hasFailed: false,
-  });
-  const run = async (change: () => Promise<string>) => {
-    if (isBusy) return;
-    setOutcome({ isBusy: true, message: 'Waiting for the actor…', hasFailed: false });
-    try {
-      setOutcome({ isBusy: false, message: await change(), hasFailed: false });
-    } catch (error) {
-      setOutcome({ isBusy: false, message: (error as Error).message, hasFailed: true });
-    }
-  };
-  return { run, outcome: <output class={hasFailed ? 'failing' : ''}>{message}</output> };
 }
 
 /** Shows a button for each of `repairs` that applies to the actor. */
@@ -100,16 +83,14 @@ function Confirmation({
   readonly repair: Repair;
   readonly onClose: () => void;
 }) {
-  const dialog = useRef<HTMLDialogElement>(null);
-  const { run, outcome } = useChange();
-  useLayoutEffect(() => dialog.current!.showModal(), []);
+  const { run, outcome } = useChange(WAITING);
   const { machine, id } = actor;
   // Another caller can resume the actor while the dialog is open, and it can then fail on another event.
   const [skipped] = useState(repair === 'Skip' ? actor.failedEvent : undefined);
-  const timer = skipped && timerText(skipped.type);
+  const timer = skipped && internalEventText(skipped.type, actor.steps !== undefined, true);
   const hasChanged = ({ failedEvent }: Partial<JsonDescription>) =>
     JSON.stringify(failedEvent) !== JSON.stringify(skipped);
-  const change = async () => {
+  const change = async (dialog: HTMLDialogElement) => {
     if (skipped && hasChanged(await readOnce<JsonDescription>('show', { machine, id, valueBytesMax })))
       throw new Error(FAILURE_CHANGED);
     if (repair === 'Delete') await post('stop', { machine, id });
@@ -118,31 +99,22 @@ function Confirmation({
       await post('retry', { machine, id, skip: repair === 'Skip' });
     else await post(repair.toLowerCase(), { machine, id });
     // The user may have closed the dialog and moved on to another actor.
-    if ((repair === 'Delete' || repair === 'Erase') && dialog.current?.open) changeRoute({ id: undefined });
-    dialog.current?.close();
+    if ((repair === 'Delete' || repair === 'Erase') && dialog.isConnected && dialog.open)
+      changeRoute({ id: undefined });
+    dialog.close();
     return '';
   };
   return (
-    <dialog ref={dialog} aria-labelledby="question" onClose={onClose}>
-      <h2 id="question">
-        {skipped ? `Skip the failed event ${timer ?? skipped.type} of` : repair} {machine} {id}?
-      </h2>
-      <p>{REPAIRS[repair]}</p>
+    <Dialog
+      question={`${skipped ? `Skip the failed event ${timer ?? skipped.type} of` : repair} ${machine} ${id}?`}
+      confirm={repair}
+      onConfirm={(dialog) => void run(() => change(dialog))}
+      onClose={onClose}
+    >
+      <p>{repair === 'Cancel actor' && actor.steps ? CANCEL_FUNCTION : REPAIRS[repair]}</p>
       {skipped && timer === undefined && <ValueTree json={skipped} />}
       {outcome}
-      <div class="repairs">
-        <button type="button" class="command" onClick={() => dialog.current!.close()}>
-          Cancel
-        </button>
-        <button
-          type="button"
-          class={`command primary ${repair.toLowerCase()}`}
-          onClick={() => void run(change)}
-        >
-          {repair}
-        </button>
-      </div>
-    </dialog>
+    </Dialog>
   );
 }
 
@@ -156,7 +128,7 @@ export function SendForm({
   const { machine, id, value } = actor;
   const [type, setType] = useState('');
   const [payload, setPayload] = useState('');
-  const { run, outcome } = useChange();
+  const { run, outcome } = useChange(WAITING);
   const types = chart === undefined ? [] : [...eventTypesOf(chart, activeIds(chart, value))];
   const send = (event: Event) => {
     event.preventDefault();

@@ -1,14 +1,14 @@
 import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
-import type { ActorName, JsonHistoryEntry } from '../../api/operator.ts';
-import { timerText } from '../../drawing/timer-text.ts';
-import { usePolledLines } from './api.ts';
+import { DUE } from '../../../../../machines/actor-system/api/steps/definition.ts';
+import type { JsonHistoryEntry } from '../../api/operator.ts';
+import { internalEventText } from '../../api/step-text.ts';
+import type { Polled } from './api.ts';
 import { foldHistory, messageOf } from './folding.ts';
 import { Failure, More, Time } from './parts.tsx';
 import { stateText } from './states.ts';
 import { ValueTree } from './value-tree.tsx';
 
 const PAGE_ROWS = 100;
-const EVENT_BYTES_MAX = 2000;
 const STEPS: Readonly<Record<string, number>> = { ArrowUp: 1, ArrowRight: 1, ArrowDown: -1, ArrowLeft: -1 };
 
 /** A selected entry. It keeps its own list, because new events push old entries out of the actor's history. */
@@ -19,18 +19,15 @@ export interface Moment {
   readonly unfolded: number | undefined;
 }
 
-interface HistoryProps extends ActorName {
+interface HistoryProps {
+  readonly history: Polled<JsonHistoryEntry[]>;
+  readonly isOfFunction: boolean;
   readonly moment: Moment | undefined;
   readonly onSelect: (moment: Moment | undefined) => void;
 }
 
 /** Lists the events that an actor has processed, latest first. */
-export function History({ machine, id, moment, onSelect }: HistoryProps) {
-  const { data, failure } = usePolledLines<JsonHistoryEntry>('history', {
-    machine,
-    id,
-    valueBytesMax: EVENT_BYTES_MAX,
-  });
+export function History({ history: { data, failure }, isOfFunction, moment, onSelect }: HistoryProps) {
   const entries = moment?.entries ?? data ?? [];
   const runs = useMemo(() => foldHistory(entries), [entries]);
   const unfolded = moment?.unfolded;
@@ -60,6 +57,7 @@ export function History({ machine, id, moment, onSelect }: HistoryProps) {
     const entry = entries[index]!;
     const isSelected = index === moment?.index;
     const { type, ...payload } = entry.event;
+    const words = internalEventText(type, isOfFunction, 'error' in entry);
     const tabIndex = first + offset === current ? 0 : -1;
     const isUnfolded = run.last === unfolded;
     return (
@@ -74,9 +72,9 @@ export function History({ machine, id, moment, onSelect }: HistoryProps) {
           onKeyDown={onKeyDown}
         >
           <Time at={entry.at} isExact />
-          <b title={type}>
-            {timerText(type) ?? type}
-            {entry.child && ` (child ${entry.child.join(' › ')})`}
+          <b title={words && (isOfFunction || type.startsWith('synod.')) ? words : type}>
+            {words ?? type}
+            {entry.child && ` (${isOfFunction ? '' : 'child '}${entry.child.join(' › ')})`}
           </b>
           <span>
             {entry.error === undefined ? `→ ${stateText(entry.value)}` : `threw: ${messageOf(entry.error)}`}
@@ -93,7 +91,7 @@ export function History({ machine, id, moment, onSelect }: HistoryProps) {
             {(run.last - run.first + 1).toLocaleString()} times
           </button>
         ) : null}
-        {isSelected && Object.keys(payload).length > 0 ? <ValueTree json={payload} /> : null}
+        {isSelected && type !== DUE && Object.keys(payload).length > 0 ? <ValueTree json={payload} /> : null}
       </li>
     );
   });

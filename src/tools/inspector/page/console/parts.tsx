@@ -2,8 +2,11 @@
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import type { ActorSummary, AwaitedActor } from '../../../../actor-system/operating/types.ts';
+import type { ActorName } from '../../api/operator.ts';
 import { waitText } from '../../api/step-text.ts';
+import { spanText } from '../../drawing/timer-text.ts';
 import type { ApiFailure } from './api.ts';
+import { serverTime } from './api.ts';
 
 const DAY_AND_TIME = {
   year: 'numeric',
@@ -34,16 +37,74 @@ export function Time({ at, isExact }: { readonly at: number | undefined; readonl
   );
 }
 
-/** Links to an awaited actor. The link drops the list's filters, which may not fit that actor's machine. */
+/** Shows how long ago a time was. */
+export function Age({ at }: { readonly at: number | undefined }) {
+  if (at === undefined) return <time>–</time>;
+  const seconds = Math.floor((serverTime.value - at) / 1000);
+  return (
+    <time dateTime={new Date(at).toJSON()} title={SECONDS.format(at)}>
+      {seconds < 1 ? '< 1 s' : spanText(1000 * seconds)}
+    </time>
+  );
+}
+
+/** The link drops the list's filters, which may not fit that actor's machine. */
+export function ActorLink({ machine, id }: ActorName) {
+  return (
+    <a class="actor-link" href={`#${new URLSearchParams({ machine, id })}`}>
+      {machine} <b>{id}</b>
+    </a>
+  );
+}
+
 export function Awaited({ actor }: { readonly actor: AwaitedActor }) {
-  const { machine, id } = actor;
   return (
     <>
-      {waitText(actor)}{' '}
-      <a href={`#${new URLSearchParams({ machine, id })}`}>
-        {machine} <b>{id}</b>
-      </a>
+      {waitText(actor)} <ActorLink {...actor} />
     </>
+  );
+}
+
+/** An entry of a description list, which is omitted if it has no content. */
+export function Fact({ name, children }: { readonly name: string; readonly children: ComponentChildren }) {
+  return children ? (
+    <>
+      <dt>{name}</dt>
+      <dd>{children}</dd>
+    </>
+  ) : null;
+}
+
+interface TableProps {
+  readonly class: string;
+  readonly columns: readonly string[];
+  readonly empty: string;
+  /** The rows, or undefined while they are loading. */
+  readonly children: ComponentChildren[] | undefined;
+}
+
+export function Table({ class: name, columns, empty, children }: TableProps) {
+  return (
+    <table class={name}>
+      <thead>
+        <tr>
+          {columns.map((column) => (
+            <th key={column}>{column}</th>
+          ))}
+        </tr>
+      </thead>
+      <tbody>
+        {children?.length ? (
+          children
+        ) : (
+          <tr>
+            <td class="hint" colSpan={columns.length}>
+              {children ? empty : 'Loading…'}
+            </td>
+          </tr>
+        )}
+      </tbody>
+    </table>
   );
 }
 

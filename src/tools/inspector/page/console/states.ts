@@ -57,9 +57,9 @@ export function parsePath(text = '[]'): KeyPath {
 }
 
 /** Returns the `matches` filter for a state. Unlike a dotted path, it is unambiguous for any key. */
-export function matchesOf(path: KeyPath): string | undefined {
+export function matchesOf(path: KeyPath): StateValue | undefined {
   if (path.length === 0) return undefined;
-  return JSON.stringify(path.reduceRight<object>((inner, key) => ({ [key]: inner }), {}));
+  return path.reduceRight<StateValue>((inner, key) => ({ [key]: inner }), {});
 }
 
 /** Returns the ids of the active states, including their ancestors. */

@@ -1,0 +1,161 @@
+import { useEffect, useState } from 'preact/hooks';
+import type { ActorFilter } from '../../../../actor-system/operating/types.ts';
+import type { BulkProgress, BulkRequest } from '../../api/bulk-changes.ts';
+import type { FailureGroup } from '../../api/latest.ts';
+import type { GroupedCounts } from '../../api/operator.ts';
+import { features } from '../features.ts';
+import { post, readOnce } from './api.ts';
+import { Dialog, useChange } from './dialog.tsx';
+import { Paged } from './parts.tsx';
+import type { ListSelection } from './selection.ts';
+
+const ACTIONS = {
+  retry: {
+    verb: 'Retry',
+    status: 'error',
+    adjective: 'failed',
+    effect: 'Each continues from where it has failed.',
+  },
+  cancel: {
+    verb: 'Cancel',
+    status: 'active',
+    adjective: 'active',
+    effect: 'Each aborts its work, cancels its callees, and cleans up. This cannot be undone.',
+  },
+} as const;
+
+interface Asked {
+  readonly kind: keyof typeof ACTIONS;
+  readonly filter: ActorFilter;
+  readonly group: FailureGroup | undefined;
+}
+
+/** Offers to retry or cancel all actors of a list. */
+export function BulkActions({
+  selection: { filter, group, countOf },
+  noun,
+}: {
+  readonly selection: ListSelection;
+  readonly noun: 'run' | 'actor';
+}) {
+  // The dialog keeps its selection while the list changes behind it.
+  const [asked, setAsked] = useState<Asked | undefined>(undefined);
+  if (features.value.isReadOnly || filter === undefined) return null;
+  return (
+    <div class="repairs">
+      {(['retry', 'cancel'] as const).map((kind) => {
+        const { verb, status } = ACTIONS[kind];
+        return (group ? 'error' : (filter.status ?? status)) === status && countOf(status) > 0 ? (
+          <button
+            key={kind}
+            type="button"
+            class="command"
+            onClick={() => setAsked({ kind, filter: { ...filter, status }, group })}
+          >
+            {verb} all
+          </button>
+        ) : null;
+      })}
+      {asked && <BulkDialog {...asked} noun={noun} onClose={() => setAsked(undefined)} />}
+    </div>
+  );
+}
+
+function BulkDialog({
+  kind,
+  filter,
+  group,
+  noun,
+  onClose,
+}: Asked & { readonly noun: string; readonly onClose: () => void }) {
+  const { verb, adjective, effect } = ACTIONS[kind];
+  const [count, setCount] = useState(group?.actors.length);
+  const [progress, setProgress] = useState<BulkProgress | undefined>(undefined);
+  const [stopper] = useState(() => new AbortController());
+  const { run, isBusy, outcome } = useChange('');
+  useEffect(() => {
+    if (group === undefined)
+      void run(async () => {
+        setCount((await readOnce<GroupedCounts>('count', filter)).total);
+        return '';
+      });
+    return () => stopper.abort();
+  }, []);
+  const change = async () => {
+    setProgress({});
+    // An actor that has failed again since may belong to another group.
+    const request: BulkRequest = group
+      ? {
+          filter: { ...filter, enteredBefore: group.actors[0]!.enteredAt + 1 },
+          ids: group.actors.map(({ id }) => id),
+        }
+      : { filter, countMax: count! };
+    await post(
+      `${kind}-all`,
+      { ...request, progress: true },
+      { signal: stopper.signal, onLine: setProgress },
+    );
+    return '';
+  };
+  return (
+    <Dialog
+      question={
+        count === undefined
+          ? 'Counting…'
+          : `${verb} ${count.toLocaleString()} ${adjective} ${noun}${count === 1 ? '' : 's'} of ${filter.machine}?`
+      }
+      confirm={count && !progress ? `${verb} all` : undefined}
+      dismiss={progress && isBusy ? 'Stop' : 'Close'}
+      onConfirm={() => void run(change)}
+      onClose={onClose}
+    >
+      {group && <p class="notice">{group.message}</p>}
+      <p>
+        {kind === 'cancel' && noun === 'actor'
+          ? 'Each receives the event synod.cancel, if its state handles that.'
+          : effect}
+      </p>
+      {progress && <Progress {...progress} kind={kind} count={count!} />}
+      {outcome}
+    </Dialog>
+  );
+}
+
+function Progress({
+  kind,
+  count,
+  retried = 0,
+  cancelled = 0,
+  failed = 0,
+  unhandled = 0,
+  failures = [],
+  isDone,
+}: BulkProgress & Pick<Asked, 'kind'> & { readonly count: number }) {
+  const handled = retried + cancelled + failed + unhandled;
+  const others = {
+    'failed again': failed,
+    'could not be cancelled': unhandled,
+    'no longer matched': isDone ? count - handled : 0,
+  };
+  return (
+    <>
+      <progress aria-label="Progress" max={count} value={isDone ? count : handled} />
+      <p role="status">
+        {isDone && 'Done. '}
+        {(retried + cancelled).toLocaleString()} of {count.toLocaleString()}{' '}
+        {kind === 'retry' ? 'retried' : 'cancelled'}
+        {Object.entries(others)
+          .map(([text, number]) => (number > 0 ? `, ${number.toLocaleString()} ${text}` : ''))
+          .join('')}
+        .
+      </p>
+      <Paged items={failures} step={3}>
+        {({ id, error }) => (
+          <p key={id} class="failing">
+            <b>{id}</b> {error.message}
+          </p>
+        )}
+      </Paged>
+    </>
+  );
+}

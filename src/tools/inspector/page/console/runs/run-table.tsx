@@ -1,0 +1,78 @@
+import { useState } from 'preact/hooks';
+import type { ActorRow, LatestActors } from '../../../api/latest.ts';
+import { linkTo } from '../../route.ts';
+import { usePolled } from '../api.ts';
+import { Age, Failure, Status, Table } from '../parts.tsx';
+import type { RowsProps } from '../selection.ts';
+import { stateText } from '../states.ts';
+
+const PAGE_RUNS = 50;
+
+/** Shows the runs that match a filter, or those of a group of failures, latest first. */
+export function RunTable({ filter, group, hint }: RowsProps) {
+  /** The last run of each earlier page. */
+  const [ends, setEnds] = useState<readonly ActorRow[]>([]);
+  const after = ends.at(-1);
+  // Reading one further run shows whether there is another page.
+  const query = { ...filter, enteredBefore: after?.enteredAt, afterId: after?.id, limit: PAGE_RUNS + 1 };
+  const { data, failure } = usePolled<LatestActors>('latest', group ? undefined : query);
+  const runs: readonly ActorRow[] | undefined = group?.actors.slice(ends.length * PAGE_RUNS) ?? data?.actors;
+  const hasOlder = runs !== undefined && runs.length > PAGE_RUNS;
+  return (
+    <>
+      <section key={ends.length} class="sheet" aria-label="Runs">
+        <Failure failure={failure} />
+        {data?.isPartial && (
+          <p class="notice">Too many runs match to sort them all, so some are missing. Narrow the search.</p>
+        )}
+        <Table
+          class="runs"
+          columns={['Id', 'Step', 'Status', 'Age', 'Error']}
+          empty={`No run matches.${hint ? ` ${hint}.` : ''}`}
+        >
+          {runs
+            ?.slice(0, PAGE_RUNS)
+            .map(({ id, value, status, isPaused, enteredAt, message = group?.message }) => (
+              <tr key={id}>
+                <td class="clipped" title={id}>
+                  <a href={linkTo({ id })}>{id}</a>
+                </td>
+                <td class="clipped" title={stateText(value)}>
+                  {stateText(value)}
+                </td>
+                <td>
+                  <Status status={status} isPaused={isPaused} />
+                </td>
+                <td>
+                  <Age at={enteredAt} />
+                </td>
+                <td class="clipped failing" title={message}>
+                  {message}
+                </td>
+              </tr>
+            ))}
+        </Table>
+      </section>
+      {/* A disabled button would lose the focus. */}
+      <nav class="toolbar pager" aria-label="Pages">
+        <button
+          type="button"
+          class="command"
+          aria-disabled={ends.length === 0}
+          onClick={() => setEnds(ends.slice(0, -1))}
+        >
+          Newer
+        </button>
+        Page {ends.length + 1}
+        <button
+          type="button"
+          class="command"
+          aria-disabled={!hasOlder}
+          onClick={() => hasOlder && setEnds([...ends, runs[PAGE_RUNS - 1]!])}
+        >
+          Older
+        </button>
+      </nav>
+    </>
+  );
+}
