@@ -299,8 +299,8 @@ export type Counted = {
   readonly deadLetters: number;
   /** Set if the actors are divided into partitions. */
   readonly executors?: readonly ExecutorStatus[] | undefined;
-  /** Set if the request has asked for them. A shard of 0.2.0 omits them. */
-  readonly attempts?: readonly ClosingAttempt[];
+  /** Set if the request has asked for them, and the shard knows them all. */
+  readonly attempts?: readonly ClosingAttempt[] | undefined;
   readonly isClosing?: boolean;
 };
 

@@ -143,12 +143,16 @@ export class ActorReader {
     });
   }
 
-  /** Resolves with undefined unless the actor has failed permanently. */
-  async failureOf(key: ActorKey, options?: WaitOptions): Promise<{ readonly error: unknown } | undefined> {
-    const found = await this.find(key, options, true);
-    return found?.summary.status === 'error'
-      ? { error: this.#options.data.unpack(found.error, true) }
-      : undefined;
+  /** Resolves with what is wrong with an actor, without transferring its snapshot. It has an `error` only if it has failed. */
+  async problemsOf(
+    key: ActorKey,
+    options?: WaitOptions,
+  ): Promise<Partial<Pick<ActorDescription, 'error' | 'isStranded'>>> {
+    const { summary, error, isStranded = false } = (await this.find(key, options, true)) ?? {};
+    return {
+      isStranded,
+      ...(summary?.status === 'error' && { error: this.#options.data.unpack(error, true) }),
+    };
   }
 
   async *history(key: ActorKey, options?: WaitOptions): AsyncGenerator<HistoryEntry> {

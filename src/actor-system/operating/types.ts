@@ -171,6 +171,8 @@ export interface StepDescription
       | 'error'
       | 'lastError'
       | 'isDetached'
+      | 'isSkipped'
+      | 'interruptions'
     > {
   /** The number of the current or last attempt, or of the next one during a back-off. Only for the kind `step`. */
   readonly attempts?: number;

@@ -111,10 +111,10 @@ export abstract class BaseActorSystem<Module, Status>
   }
 
   /** Not for direct use. */
-  static processesOf<Module>(system: BaseActorSystem<Module, unknown>): Promise<Processes> {
-    return system.#actors
-      .counters(PROCESSES_MS, { withAttempts: true })
-      .then((counters) => system.#backend.processes(counters));
+  static async processesOf<Module>(system: BaseActorSystem<Module, unknown>): Promise<Processes> {
+    const counters = await system.#actors.counters(PROCESSES_MS, { withAttempts: true });
+    const isPartial = counters.some((counted) => counted?.attempts === undefined);
+    return { ...(await system.#backend.processes(counters)), isPartial };
   }
 
   /** Not for direct use. */

@@ -28,6 +28,8 @@ export interface ProcessDescription {
 
 export interface Processes {
   readonly shards: number;
+  /** Whether a shard has not reported its attempts, so that some may be missing. */
+  readonly isPartial?: boolean;
   readonly processes: readonly ProcessDescription[];
 }
 

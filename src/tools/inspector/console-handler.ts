@@ -8,7 +8,7 @@ import { stopperOf } from '../../web/handler/event-streams.ts';
 import { RefusedWithResponse } from '../../web/handler/failures.ts';
 import { MOUNT_RULES, normalizedBasePath } from '../../web/handler/options.ts';
 import { isOwnOrigin } from '../../web/handler/origins.ts';
-import { BadRequestError, BODY_BYTES_MAX, requestBodyOf, STALL_MS } from '../../web/requests.ts';
+import { BadRequestError, requestBodyOf, STALL_MS } from '../../web/requests.ts';
 import { type ApiAction, apiErrorReply, apiRoutesOf } from './api/routes.ts';
 import { type HttpReply, jsonReply } from './http.ts';
 import type { Features } from './messages.ts';
@@ -97,7 +97,7 @@ export function createConsoleHandler(
     const { method, headers } = request;
     if (name !== undefined) {
       const key = headers.get('idempotency-key');
-      const body = (): Promise<unknown> => requestBodyOf(request, BODY_BYTES_MAX, STALL_MS);
+      const body = (bytesMax: number): Promise<unknown> => requestBodyOf(request, bytesMax, STALL_MS);
       return routes.handle({
         target: name + search,
         method,

@@ -135,7 +135,7 @@ export class InspectorServer implements AsyncDisposable {
         target: path.slice('api/'.length),
         method: request.method,
         keys: request.headersDistinct['idempotency-key'],
-        body: () => bodyOf(request),
+        body: (bytesMax) => bodyOf(request, bytesMax),
         signal: signalOf(response),
         isReadOnly: this.#isReadOnly,
       });

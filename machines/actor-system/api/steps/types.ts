@@ -345,6 +345,8 @@ export interface StoredStep extends StepName {
   readonly kept?: 'cancellable' | 'protected';
   /** Set if a cancellation has aborted the code or the callee of a `running` step with an `outcome`. */
   readonly isInterrupted?: true;
+  /** Set if the step is `done` only because an operator has skipped its failure. */
+  readonly isSkipped?: true;
   /** The number of attempts of a finished step, if there were several. */
   readonly attempts?: number;
   /** How often an attempt of the step was repeated because a crash, a close or a failure of its actor had interrupted it. */

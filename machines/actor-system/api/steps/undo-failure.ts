@@ -137,7 +137,7 @@ function undoFailures(
         children.disown(child);
         callees.keep(key, call);
       }
-      log.end(key, { status: 'done', endedAt: nowMs() });
+      log.end(key, { status: 'done', endedAt: nowMs(), isSkipped: true });
     } else if (status === 'error') {
       withdraw(key, parts);
     }

@@ -9,7 +9,7 @@ import type {
   PermitRequest,
   PromiseCreator,
 } from '../../api/retry/attempt-host.ts';
-import { attemptOf } from '../../api/retry/with-retry.ts';
+import type { Attempts } from '../../api/retry/progress.ts';
 import { resolveIn, type Scope } from '../../api/scope.ts';
 import type { StepsHost } from '../../api/steps/host.ts';
 import type { SavedPlace } from '../../data/saved-machine.ts';
@@ -224,7 +224,8 @@ export class InstanceAttempts implements AttemptHost {
   #isPending(ticket: string): boolean {
     const child = this.#family.childNumbered(childOfTicket(ticket));
     if (child === undefined || hasEnded(child) || isPendingPromise(child)) return false;
-    return ticket === ticketOf(childOfTicket(ticket), attemptOf(child));
+    const { attempt = 1 } = (child.getSnapshot() as Partial<Attempts>).retry ?? {};
+    return ticket === ticketOf(childOfTicket(ticket), attempt);
   }
 
   /** Returns false, and strands the actor, if it must wait for an upgrade. */

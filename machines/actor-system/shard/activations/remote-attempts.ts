@@ -114,10 +114,12 @@ export class RemoteAttempts {
     return Array.from(this.#byActor.values(), ([first]) => first!.key);
   }
 
-  /** The attempts whose holders have reported to this run. */
-  get running(): ClosingAttempt[] {
-    return [...this.#holders.values()].flatMap(({ address, attempts }) =>
-      address ? Array.from(attempts.values(), ({ key, path }) => [key, path, nodeOf(address)] as const) : [],
+  /** Undefined until each holder has reported its address to this run. */
+  get running(): ClosingAttempt[] | undefined {
+    const holders = [...this.#holders.values()].filter(({ attempts }) => attempts.size > 0);
+    if (holders.some(({ address }) => address === undefined)) return undefined;
+    return holders.flatMap(({ address, attempts }) =>
+      Array.from(attempts.values(), ({ key, path }) => [key, path, nodeOf(address!)] as const),
     );
   }
 

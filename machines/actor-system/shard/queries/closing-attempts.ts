@@ -27,16 +27,17 @@ export class ClosingAttempts {
     this.#options = options;
   }
 
-  /** Only its executor knows whether an attempt has started, or is held back. */
-  list(done: (attempts: ClosingAttempt[]) => void): void {
+  /** Only its executor knows whether an attempt has started, or is held back. The result is undefined if it is incomplete. */
+  list(done: (attempts: ClosingAttempt[] | undefined) => void): void {
     const { executors, remote, clock } = this.#options;
     const poll: Poll = {
       awaited: new Set([...executors.links].filter(({ isHeld }) => isHeld)),
-      found: [remote?.running ?? []],
+      found: [],
       finish: () => {
         cancel();
         this.#polls.delete(poll);
-        done(poll.found.flat());
+        const detached = remote === undefined ? [] : remote.running;
+        done(poll.awaited.size > 0 ? undefined : detached?.concat(poll.found.flat()));
       },
     };
     const cancel = clock.after(RESPONSE_MS, poll.finish);

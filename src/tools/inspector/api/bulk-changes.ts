@@ -8,9 +8,7 @@ import {
   listOf,
   optionsOf,
   required,
-  whole,
 } from '../../../../actors/support/options.ts';
-import { keyOf, uniqueName } from '../../../../machines/actor-system/messages/addresses.ts';
 import type { ActorSelection } from '../../../actor-system/operating/actor-reader.ts';
 import { changeAll } from '../../../actor-system/operating/pause.ts';
 import { retryActors } from '../../../actor-system/operating/retry.ts';
@@ -31,7 +29,6 @@ const PROGRESS_MS = 250;
 const RULES = {
   filter: anything,
   ids: listOf('ids', (id) => typeof id === 'string'),
-  countMax: whole(0),
   progress: flag,
 };
 const CHANGE_ALL = required(optionsOf(RULES));
@@ -41,9 +38,8 @@ export type BulkKind = 'retry' | 'cancel' | 'pause' | 'resume';
 
 export interface BulkRequest {
   readonly filter: ActorFilter;
-  readonly ids?: readonly string[] | undefined;
-  /** The number that an operator has confirmed. If more actors match by now, the latest are left alone. */
-  readonly countMax?: number;
+  /** The actors that an operator has confirmed. Others may have come to match since, and these may have ceased to. */
+  readonly ids?: readonly string[];
   readonly progress?: boolean;
   readonly skip?: boolean;
 }
@@ -65,7 +61,7 @@ export function changeInBulk(
   const { filter, skip = false } = request;
   const selection: ActorSelection = {
     find: reader.find.bind(reader),
-    list: (narrowed, wait) => selected(() => reader.list(narrowed, wait), request),
+    list: (narrowed, wait) => selected(reader.list(narrowed, wait), request),
   };
   const failures: NonNullable<BulkProgress['failures']>[number][] = [];
   let latest: BulkProgress = {};
@@ -85,24 +81,11 @@ export function changeInBulk(
 }
 
 async function* selected(
-  list: () => AsyncIterable<ActorSummary>,
-  { ids, countMax }: BulkRequest,
+  actors: AsyncGenerator<ActorSummary>,
+  { ids }: BulkRequest,
 ): AsyncGenerator<ActorSummary> {
   const wanted = ids && new Set(ids);
-  async function* matching(): AsyncGenerator<ActorSummary> {
-    for await (const actor of list()) if (wanted?.has(actor.id) !== false) yield actor;
-  }
-  if (countMax === undefined) return yield* matching();
-  const all: (readonly [number, string])[] = [];
-  for await (const actor of matching()) all.push([actor.enteredAt, uniqueName(keyOf(actor))]);
-  const earliest = new Set(
-    all
-      .sort(([a], [b]) => a - b)
-      .slice(0, countMax)
-      .map(([, name]) => name),
-  );
-  // The change can take minutes, in which a selected actor may cease to match.
-  for await (const actor of matching()) if (earliest.delete(uniqueName(keyOf(actor)))) yield actor;
+  for await (const actor of actors) if (wanted?.has(actor.id) !== false) yield actor;
 }
 
 /** The lines are repeated even without progress, so that no proxy takes the response for idle. */

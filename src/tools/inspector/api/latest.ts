@@ -22,6 +22,7 @@ export interface LatestRequest extends ActorFilter {
 export interface ActorRow extends ActorSummary {
   /** The message of the error, if the actor has failed. */
   readonly message?: string | undefined;
+  readonly isStranded?: true;
 }
 
 export interface LatestActors {
@@ -55,8 +56,13 @@ export async function latestOf(
   }
   const actors: ActorRow[] = found.sort(latestFirst).slice(0, limit);
   await forEachActor(actors.entries(), async ([index, actor]) => {
-    const failure = actor.status === 'error' && (await reader.failureOf(keyOf(actor), { signal }));
-    if (failure) actors[index] = { ...actor, message: messageOf(failure.error) };
+    if (actor.status === 'done') return;
+    const { isStranded, ...failure } = await reader.problemsOf(keyOf(actor), { signal });
+    actors[index] = {
+      ...actor,
+      ...(isStranded && { isStranded }),
+      ...('error' in failure && { message: reasonOf(failure.error) }),
+    };
   });
   return { actors, ...(found.length > SORTED_MAX && { isPartial: true }) };
 }
@@ -77,11 +83,24 @@ export async function* failuresOf(
   );
 }
 
-function messageOf(thrown: unknown): string {
-  const { message, name } = Object(thrown) as Partial<Error>;
-  const found = [thrown, message, name].find((one) => typeof one === 'string' && one !== '');
+/** The message about a failed callee has that callee's id, which would give each caller a group of its own. */
+function reasonOf(thrown: unknown): string {
+  const wrappers = new Set<unknown>();
+  let cause = thrown;
+  for (
+    ;
+    Object(cause).code === 'SYNOD_ACTOR_FAILED' && 'cause' in Object(cause) && !wrappers.has(cause);
+    cause = Object(cause).cause
+  )
+    wrappers.add(cause);
   return shortened(
-    String(found ?? (thrown && JSON.stringify(toJson(thrown, MESSAGE_LENGTH_MAX)))) || '""',
+    `${wrappers.size > 0 ? 'another actor has failed: ' : ''}${messageOf(cause)}`,
     MESSAGE_LENGTH_MAX,
   );
+}
+
+function messageOf(thrown: unknown): string {
+  const { message, name } = Object(thrown) as Partial<Error>;
+  const found = [thrown, message, name].find((one): one is string => typeof one === 'string' && one !== '');
+  return found ?? (thrown === undefined ? 'undefined' : JSON.stringify(toJson(thrown, MESSAGE_LENGTH_MAX)));
 }

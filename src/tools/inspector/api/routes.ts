@@ -5,7 +5,7 @@ import { checkOptions, optionsOf } from '../../../../actors/support/options.ts';
 import type { Actors } from '../../../actor-system/references/actors.ts';
 import { BaseActorSystem } from '../../../actor-system/system/base-actor-system.ts';
 import type { Processes } from '../../../actor-system/system/processes.ts';
-import { BadRequestError, keyInHeader, statusOf } from '../../../web/requests.ts';
+import { BadRequestError, BODY_BYTES_MAX, keyInHeader, statusOf } from '../../../web/requests.ts';
 import { HEADERS, type HttpReply, jsonLine, jsonReply } from '../http.ts';
 import { type BulkKind, changeInBulk } from './bulk-changes.ts';
 import { apiErrorOf, readOnlyInspector } from './errors.ts';
@@ -15,6 +15,8 @@ import { machineChartsOf } from './machine-charts.ts';
 import type { QueueAction } from './operator.ts';
 import { argumentsOf } from './query.ts';
 
+/** Has room for 100,000 of the longest ids. */
+const BULK_BYTES_MAX = 64 * 1024 * 1024;
 const NO_ARGUMENTS = optionsOf({});
 
 type ReadAction =
@@ -40,7 +42,7 @@ export interface ApiRequest {
   readonly method: string | undefined;
   /** The values of the `Idempotency-Key` headers. */
   readonly keys: readonly string[] | undefined;
-  readonly body: () => Promise<unknown>;
+  readonly body: (bytesMax: number) => Promise<unknown>;
   readonly signal: AbortSignal;
   readonly isReadOnly: boolean;
 }
@@ -123,7 +125,8 @@ export class ApiRoutes {
     // Ignoring a condition or `skip` would change actors in a way that the caller did not intend.
     if (isChange && query !== '')
       throw new BadRequestError(400, `api/${name} needs its arguments in a JSON body, not in the query`);
-    const input = isChange ? withKeyHeader(await body(), keys) : argumentsOf(query);
+    const bytesMax = name.endsWith('-all') ? BULK_BYTES_MAX : BODY_BYTES_MAX;
+    const input = isChange ? withKeyHeader(await body(bytesMax), keys) : argumentsOf(query);
     const result = this.#handlers[action](input as never, signal);
     return Symbol.asyncIterator in result ? linesReply(result) : jsonReply((await result) ?? {});
   }

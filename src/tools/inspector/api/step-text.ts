@@ -4,6 +4,9 @@ import { ATTEMPT_ENDED, timerText } from '../drawing/timer-text.ts';
 import type { JsonObject } from './json-values.ts';
 import type { JsonDescription, JsonState, JsonStep } from './operator.ts';
 
+/** `isSuspended` is set for an unfinished step of an actor that has failed or is stranded. */
+export type ShownStep = JsonStep & { readonly isSuspended?: boolean };
+
 const PHASES = { waiting: 'waiting for a permit', running: 'running', backingOff: 'backing off' };
 
 /** Events that no user's code sends or handles. */
@@ -47,7 +50,9 @@ export function withoutInternals(actor: JsonDescription): JsonDescription {
   const dueTimes = new Map(timers.map(({ child, dueAt }) => [JSON.stringify(child), dueAt]));
   const stepsOf = ({ steps }: JsonState, path: readonly string[]): Pick<JsonState, 'steps'> | undefined =>
     steps && {
-      steps: steps.map((step) => {
+      steps: steps.map((step): ShownStep => {
+        if (step.status === 'running' && (actor.status === 'error' || actor.isStranded))
+          return { ...step, isSuspended: true };
         const dueAt = step.phase === 'backingOff' && dueTimes.get(JSON.stringify([...path, labelOf(step)]));
         return dueAt ? { ...step, dueAt } : step;
       }),
@@ -59,6 +64,8 @@ export function withoutInternals(actor: JsonDescription): JsonDescription {
     ...stepsOf(actor, []),
     // A function that fails after a step has an event with that step's name.
     ...(failure && { failedEvent: undefined }),
+    // An actor whose start has failed has no snapshot to show whether it is a function.
+    ...(failedEvent?.type === 'xstate.init' && { failedEvent: { ...failedEvent, type: '(start)' } }),
     timers: timers.filter(({ event, child }) => event.type !== DUE && !isStep(child)),
     invocations: invocations
       .filter(({ path }) => !isStep(path))
@@ -67,15 +74,21 @@ export function withoutInternals(actor: JsonDescription): JsonDescription {
 }
 
 /** Returns what the console and the command line say about a step of a durable function, apart from its times. */
-export function stepText(step: JsonStep): { name: string; status: string; problem: string } {
-  const { kind, status, phase, outcome, attempts = 1, error, lastError, isDetached } = step;
+export function stepText(step: ShownStep): { name: string; status: string; problem: string } {
+  const { kind, status, outcome, attempts = 1, error, lastError, isDetached } = step;
   const { message = JSON.stringify(error) } = ((error as JsonObject | undefined)?.$error ?? {}) as JsonObject;
   const progress = status === 'running' ? `attempt ${attempts}` : `${attempts} attempts`;
   return {
     name: `${kind} ${labelOf(step)}`,
-    status: `${phase ? PHASES[phase] : status !== 'running' ? status : kind === 'sleep' ? 'sleeping' : 'waiting'}${outcome && kind !== 'sleep' && kind !== 'receive' ? ` (${outcome})` : ''}${attempts > 1 ? `, ${progress}` : ''}${isDetached ? ', not in the code' : ''}`,
+    status: `${statusText(step)}${outcome && kind !== 'sleep' && kind !== 'receive' ? ` (${outcome})` : ''}${attempts > 1 ? `, ${progress}` : ''}${isDetached ? ', not in the code' : ''}`,
     problem: status === 'error' ? `error: ${message}` : lastError ? `last error: ${lastError.message}` : '',
   };
+}
+
+function statusText({ kind, status, phase, isSkipped, isSuspended }: ShownStep): string {
+  if (isSuspended) return 'suspended';
+  if (status !== 'running') return isSkipped ? 'skipped' : status;
+  return phase ? PHASES[phase] : kind === 'sleep' ? 'sleeping' : 'waiting';
 }
 
 /** Returns the words that precede the name of an awaited actor. */

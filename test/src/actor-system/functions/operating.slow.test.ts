@@ -50,7 +50,7 @@ describe('operating durable functions', () => {
     const { stdout } = await workplace.run(['actors', 'show', 'order', 'kept', '--url', inspector.url]);
     expect(stdout)
       .to.match(/step charge +done, 2 attempts +\d+ ms +last error: the bank is busy/)
-      .and.match(/receive confirmation +running +due 20/);
+      .and.match(/receive confirmation +waiting +due 20/);
 
     await using browser = await startBrowser(this);
     const { page, faults } = await openPage(browser, inspector.url);
@@ -61,8 +61,9 @@ describe('operating durable functions', () => {
       await page.goto(`${inspector.url}#${new URLSearchParams(route)}`);
       await page.getByRole('heading', { name: route.id, exact: true }).waitFor();
       const steps = page.getByRole('region', { name: 'Steps' });
+      await steps.getByRole('button', { name: 'step charge' }).click();
       for (const text of ['receive confirmation', 'done, 2 attempts', 'the bank is busy'])
-        await steps.getByText(text).waitFor();
+        await steps.getByText(text).first().waitFor();
     }
     expect(faults).to.deep.equal([]);
   });

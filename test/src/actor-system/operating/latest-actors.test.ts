@@ -1,11 +1,11 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
 import type { TimeCursor } from '../../../../machines/actor-system/messages/inquiries.ts';
 import {
   latestActors,
   latestFirst,
   type TimeReader,
 } from '../../../../src/actor-system/operating/latest-actors.ts';
+import fc from '../../../fast-check.ts';
 import { all } from './systems.ts';
 
 /** @param bursts The start, the number of actors and their distance. */
@@ -58,7 +58,7 @@ describe('latestActors', () => {
           expect(found).to.deep.equal(expected.sort(latestFirst));
         },
       ),
-      { seed: 1, numRuns: 60 },
+      { numRuns: 60 },
     );
   });
 

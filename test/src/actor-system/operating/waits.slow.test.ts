@@ -27,7 +27,7 @@ async function expectWaitsShown(workplace: Workplace, source: readonly string[])
   const show = async (...words: string[]) =>
     (await workplace.run(['actors', 'show', ...words, ...source])).stdout;
   expect(await show('peer', 'a')).to.match(/call +join +waiting for the output of peer "c #&\/é"/);
-  expect(await show('flow', 'f')).to.match(/request quote +running +waiting for the reply of peer a/);
+  expect(await show('flow', 'f')).to.match(/request quote +waiting +waiting for the reply of peer a/);
   expect(JSON.parse(await show('peer', ODD_ID, '--json')).invocations[0].waitsFor).to.deep.equal({
     machine: 'peer',
     id: 'a',
@@ -55,6 +55,7 @@ describe('awaited actors', () => {
     await using inspector = await openInspector(system);
     const { page, faults } = await openPage(browser, inspector.url);
     await page.goto(`${inspector.url}#machine=flow&id=f`);
+    await page.getByRole('button', { name: 'request quote' }).click();
     for (const [name, result, id] of [
       ['Steps', 'reply', 'a'],
       ['Invocations', 'output', ODD_ID],

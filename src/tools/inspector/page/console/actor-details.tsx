@@ -28,7 +28,11 @@ export function ActorDetails({ actor }: { readonly actor: JsonDescription }) {
           <Fact name="Restarts">{restartAt !== undefined && <Time at={restartAt} />}</Fact>
           <Fact name="Caller">{actor.caller && <ActorLink {...actor.caller} />}</Fact>
         </dl>
-        {isStranded ? <p class="notice">The stored snapshot does not fit the current code.</p> : null}
+        {isStranded ? (
+          <p class="notice">
+            The stored snapshot does not fit the current code. The command “synod actors check” says why.
+          </p>
+        ) : null}
       </section>
       <Part title="Error">{error !== undefined && <Thrown json={error} />}</Part>
       <Part title="Failed event">{failedEvent && <EventTree event={failedEvent} />}</Part>

@@ -11,6 +11,10 @@ const PAUSE_MS_MAX = 3000;
 /** The displayed data counts as stale while a poll has been pending for longer than this. */
 const OVERDUE_MS = 3000;
 const TIMEOUT_MS = 30_000;
+const TOO_LARGE = {
+  code: 'SYNOD_BAD_REQUEST',
+  message: 'A proxy has rejected the request as too large. Narrow the filter, or raise its limit.',
+};
 const REFUSED = {
   code: 'SYNOD_UNAUTHORIZED',
   message: 'Access was refused. Reload the page to sign in again.',
@@ -41,7 +45,7 @@ export interface Polled<Data> {
 }
 
 interface Streaming<Line> {
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
   /** Receives the latest line whenever more have arrived. */
   readonly onLine?: (line: Line) => void;
 }
@@ -109,9 +113,9 @@ export function usePolledFeatures(): void {
   }, []);
 }
 
-/** Reads a route that responds with one object. */
-export async function readOnce<Data>(name: string, query: object): Promise<Data> {
-  return linesOf(await request(urlOf(name, query), {}))[0] as Data;
+/** Resolves with the lines of a route. Without a signal, the request has a timeout. */
+export async function readOnce<Line>(name: string, query: object, signal?: AbortSignal): Promise<Line[]> {
+  return linesOf(await request(urlOf(name, query), { signal }, signal === undefined)) as Line[];
 }
 
 /** Requests a change, and then refreshes the page's data. */
@@ -160,10 +164,11 @@ async function repeat(read: () => Promise<boolean>, intervalMs: number, signal: 
 
 async function request<Line>(
   url: string,
-  { onLine, ...init }: RequestInit & Streaming<Line>,
+  { onLine, ...init }: Omit<RequestInit, 'signal'> & Streaming<Line>,
+  hasTimeout = onLine === undefined,
 ): Promise<string> {
   const signal = AbortSignal.any([
-    ...(onLine ? [] : [AbortSignal.timeout(TIMEOUT_MS)]),
+    ...(hasTimeout ? [AbortSignal.timeout(TIMEOUT_MS)] : []),
     ...(init.signal ? [init.signal] : []),
   ]);
   let response: Response;
@@ -172,6 +177,7 @@ async function request<Line>(
     response = await fetch(serverUrl(url), { ...init, signal, redirect: 'manual' });
     text = await (onLine && response.ok ? followLines(response, onLine) : response.text());
     const isJson = response.headers.get('content-type')?.includes('json');
+    if (response.status === 413 && !isJson) throw new ApiFailure(TOO_LARGE);
     // The application's login responds in another format, as does a proxy that cannot reach the inspector.
     if (!isJson || (!response.ok && !text.startsWith('{"error":{"code":"SYNOD_')))
       throw response.type === 'opaqueredirect' || [401, 403].includes(response.status)

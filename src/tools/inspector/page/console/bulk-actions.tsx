@@ -1,26 +1,30 @@
 import { useEffect, useState } from 'preact/hooks';
-import type { ActorFilter } from '../../../../actor-system/operating/types.ts';
+import type { ActorFilter, ActorSummary } from '../../../../actor-system/operating/types.ts';
 import type { BulkProgress, BulkRequest } from '../../api/bulk-changes.ts';
 import type { FailureGroup } from '../../api/latest.ts';
-import type { GroupedCounts } from '../../api/operator.ts';
 import { features } from '../features.ts';
 import { post, readOnce } from './api.ts';
 import { Dialog, useChange } from './dialog.tsx';
 import { Paged } from './parts.tsx';
 import type { ListSelection } from './selection.ts';
 
+/** The page keeps the ids that the user confirms, so that no later actor is changed in their place. */
+const CONFIRMED_MAX = 100_000;
+
 const ACTIONS = {
   retry: {
     verb: 'Retry',
     status: 'error',
     adjective: 'failed',
-    effect: 'Each continues from where it has failed.',
+    effect:
+      'Each continues from where it has failed, and can fail again. Retry failed callees before their callers.',
   },
   cancel: {
     verb: 'Cancel',
     status: 'active',
     adjective: 'active',
-    effect: 'Each aborts its work, cancels its callees, and cleans up. This cannot be undone.',
+    effect:
+      'Each aborts its work, cancels its callees, and cleans up. This cannot be undone. Waiting jobs can start meanwhile, unless you pause their queue first.',
   },
 } as const;
 
@@ -28,11 +32,12 @@ interface Asked {
   readonly kind: keyof typeof ACTIONS;
   readonly filter: ActorFilter;
   readonly group: FailureGroup | undefined;
+  readonly isPartial: boolean;
 }
 
 /** Offers to retry or cancel all actors of a list. */
 export function BulkActions({
-  selection: { filter, group, countOf },
+  selection: { filter, group, hasUngrouped, countOf },
   noun,
 }: {
   readonly selection: ListSelection;
@@ -50,13 +55,20 @@ export function BulkActions({
             key={kind}
             type="button"
             class="command"
-            onClick={() => setAsked({ kind, filter: { ...filter, status }, group })}
+            onClick={() =>
+              setAsked({
+                kind,
+                filter: { ...filter, status },
+                group,
+                isPartial: group !== undefined && hasUngrouped,
+              })
+            }
           >
             {verb} all
           </button>
         ) : null;
       })}
-      {asked && <BulkDialog {...asked} noun={noun} onClose={() => setAsked(undefined)} />}
+      {asked && <BulkDialog {...asked} countOf={countOf} noun={noun} onClose={() => setAsked(undefined)} />}
     </div>
   );
 }
@@ -65,18 +77,21 @@ function BulkDialog({
   kind,
   filter,
   group,
+  isPartial,
+  countOf,
   noun,
   onClose,
-}: Asked & { readonly noun: string; readonly onClose: () => void }) {
+}: Asked & Pick<ListSelection, 'countOf'> & { readonly noun: string; readonly onClose: () => void }) {
   const { verb, adjective, effect } = ACTIONS[kind];
-  const [count, setCount] = useState(group?.actors.length);
+  const [actors, setActors] = useState(group?.actors);
+  const count = actors?.length;
   const [progress, setProgress] = useState<BulkProgress | undefined>(undefined);
   const [stopper] = useState(() => new AbortController());
   const { run, isBusy, outcome } = useChange('');
   useEffect(() => {
     if (group === undefined)
       void run(async () => {
-        setCount((await readOnce<GroupedCounts>('count', filter)).total);
+        setActors(await readOnce<ActorSummary>('list', { ...filter, limit: CONFIRMED_MAX }, stopper.signal));
         return '';
       });
     return () => stopper.abort();
@@ -84,17 +99,9 @@ function BulkDialog({
   const change = async () => {
     setProgress({});
     // An actor that has failed again since may belong to another group.
-    const request: BulkRequest = group
-      ? {
-          filter: { ...filter, enteredBefore: group.actors[0]!.enteredAt + 1 },
-          ids: group.actors.map(({ id }) => id),
-        }
-      : { filter, countMax: count! };
-    await post(
-      `${kind}-all`,
-      { ...request, progress: true },
-      { signal: stopper.signal, onLine: setProgress },
-    );
+    const narrowed = { ...filter, ...(group && { enteredBefore: group.actors[0]!.enteredAt + 1 }) };
+    const request: BulkRequest = { filter: narrowed, ids: actors!.map(({ id }) => id), progress: true };
+    await post(`${kind}-all`, request, { signal: stopper.signal, onLine: setProgress });
     return '';
   };
   return (
@@ -115,7 +122,10 @@ function BulkDialog({
           ? 'Each receives the event synod.cancel, if its state handles that.'
           : effect}
       </p>
+      {isPartial || count === CONFIRMED_MAX ? <p>More may match. Repeat the action for those.</p> : null}
       {progress && <Progress {...progress} kind={kind} count={count!} />}
+      {/* A retry of a function succeeds before its step has run again. */}
+      {progress?.isDone && kind === 'retry' && <p>In error now: {countOf('error').toLocaleString()}</p>}
       {outcome}
     </Dialog>
   );
@@ -134,8 +144,8 @@ function Progress({
   const handled = retried + cancelled + failed + unhandled;
   const others = {
     'failed again': failed,
-    'could not be cancelled': unhandled,
-    'no longer matched': isDone ? count - handled : 0,
+    'stranded or without a handler': unhandled,
+    'changed already': isDone ? count - handled : 0,
   };
   return (
     <>

@@ -66,8 +66,10 @@ export function Console() {
           <QueueList />
         ) : view === 'processes' ? (
           <ProcessList />
-        ) : charts === undefined || machine === undefined ? (
-          <p class="hint blank">Loading…</p>
+        ) : charts === undefined || machine === undefined || (id ?? groups) === undefined ? (
+          <p class="hint blank">
+            {problem === undefined ? 'Loading…' : 'The actors cannot be read. See Processes.'}
+          </p>
         ) : id === undefined ? (
           <Overview
             key={machine}

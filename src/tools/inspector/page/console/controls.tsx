@@ -91,7 +91,7 @@ function Confirmation({
   const hasChanged = ({ failedEvent }: Partial<JsonDescription>) =>
     JSON.stringify(failedEvent) !== JSON.stringify(skipped);
   const change = async (dialog: HTMLDialogElement) => {
-    if (skipped && hasChanged(await readOnce<JsonDescription>('show', { machine, id, valueBytesMax })))
+    if (skipped && hasChanged((await readOnce<JsonDescription>('show', { machine, id, valueBytesMax }))[0]!))
       throw new Error(FAILURE_CHANGED);
     if (repair === 'Delete') await post('stop', { machine, id });
     else if (repair === 'Cancel actor') await post('cancel', { machine, id });

@@ -1,15 +1,15 @@
 import { changeRoute } from '../route.ts';
 import { Failure, Paged } from './parts.tsx';
 import type { ListSelection } from './selection.ts';
+import { GROUPED_MAX } from './selection.ts';
 
 /** Lists the messages of the latest failures. Choosing one narrows the list and "Retry all" to its actors. */
 export function FailureGroups({
-  selection: { failures, group, countOf, isSearch },
+  selection: { failures, group, countOf, hasUngrouped },
 }: {
   readonly selection: ListSelection;
 }) {
   const groups = [...(group?.actors.length === 0 ? [group] : []), ...(failures.data ?? [])];
-  const grouped = groups.reduce((sum, { actors }) => sum + actors.length, 0);
   const total = countOf('error');
   return (
     <section class="failure-groups" aria-label="Failures">
@@ -17,10 +17,8 @@ export function FailureGroups({
       {groups.length === 0 && (total === 0 || failures.data) ? (
         <p class="hint">There are no failures.</p>
       ) : null}
-      {grouped > 0 && grouped < total && !isSearch ? (
-        <p class="hint">
-          The latest {grouped.toLocaleString()} of {total.toLocaleString()} failures
-        </p>
+      {hasUngrouped ? (
+        <p class="hint">Only the latest {GROUPED_MAX.toLocaleString()} failures are grouped.</p>
       ) : null}
       <Paged items={groups} step={20}>
         {({ message, actors }) => (

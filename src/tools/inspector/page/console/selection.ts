@@ -10,7 +10,8 @@ import { leavesOf, matchesOf, parsePath } from './states.ts';
 
 /** Spaces separate conditions, except within quotes. */
 const CONDITION = /(?:"(?:\\.|[^"\\])*"|\S)+/g;
-/** Each poll reads up to 1,000 records. */
+export const GROUPED_MAX = 1000;
+/** Each poll reads the records of those failures. */
 const FAILURES_INTERVAL_MS = 5000;
 
 export interface ListSelection {
@@ -19,6 +20,8 @@ export interface ListSelection {
   readonly failures: Polled<FailureGroup[]>;
   /** The chosen group. It is empty until it is loaded, and once its actors have been repaired. */
   readonly group: FailureGroup | undefined;
+  /** Whether there may be earlier failures than those in the groups. */
+  readonly hasUngrouped: boolean;
   /** Whether the filter has conditions that `countOf` ignores. */
   readonly isSearch: boolean;
   countOf(status: string | undefined): number;
@@ -56,11 +59,21 @@ export function useSelection(
     isStranded: stranded && true,
   };
   const filter = conditions !== undefined && attributes === undefined ? undefined : (all as ActorFilter);
-  const query = filter && countOf('error') > 0 ? { ...filter, status: undefined } : undefined;
+  const query =
+    filter && countOf('error') > 0 ? { ...filter, status: undefined, limit: GROUPED_MAX } : undefined;
   const failures = usePolledLines<FailureGroup>('failures', query, FAILURES_INTERVAL_MS);
   const group =
     error === undefined
       ? undefined
       : (failures.data?.find(({ message }) => message === error) ?? { message: error, actors: [] });
-  return { filter, failures, group, isSearch: (prefix ?? conditions ?? stranded) !== undefined, countOf };
+  const grouped = failures.data?.reduce((sum, { actors }) => sum + actors.length, 0);
+  const hasUngrouped = grouped === GROUPED_MAX && countOf('error') > GROUPED_MAX;
+  return {
+    filter,
+    failures,
+    group,
+    hasUngrouped,
+    isSearch: (prefix ?? conditions ?? stranded) !== undefined,
+    countOf,
+  };
 }

@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import { type ActorSystem, createActorSystem } from 'synod';
 import { type ConsoleHandlerOptions, createConsoleHandler } from 'synod/inspector';
 import { latestFirst } from '../../../../../src/actor-system/operating/latest-actors.ts';
+import { descriptionLines } from '../../../../../src/cli/actors/description.ts';
 import { moduleBeside } from '../../../../files.ts';
 import { PATIENT } from '../../../../timeouts.ts';
 import { until } from '../../../../until.ts';
@@ -97,15 +98,22 @@ describe('createConsoleHandler', () => {
         expect((await call(path, body)).status).to.equal(404);
   });
 
-  it('spares the actors that have started after a confirmation', async () => {
-    await system.enqueue('ticket', [{ id: 'y' }, { id: 'z' }], PATIENT);
-    const times = (await all(system.list({ machine: 'ticket' }))).map(({ enteredAt }) => enteredAt);
-    await until(() => Date.now() > Math.max(...times));
-    await system.start('ticket', { id: 'a' });
-    expect(
-      await clientOf(system).json('cancel-all', { filter: { machine: 'ticket' }, countMax: 2 }),
-    ).to.include({ cancelled: 2 });
-    expect((await system.get('ticket', 'a').describe()).status).to.equal('active');
+  it('groups callers by the error of their callees, and marks a skipped step', async () => {
+    const { json } = clientOf(system);
+    await system.enqueue('campaign', [{ id: 'a' }, { id: 'b' }], PATIENT);
+    await until(async () => (await system.count({ machine: 'campaign', status: 'error' })).total === 2);
+    const { message, actors } = await json('failures?machine=campaign');
+    expect([message, actors.length]).to.deep.equal(['another actor has failed: full', 2]);
+    const ids = ['a', ...Array(3000).fill('x'.repeat(500))];
+    expect(await json('retry-all', { filter: { machine: 'campaign' }, ids, skip: true })).to.include({
+      retried: 1,
+    });
+    const show = async (id: string) =>
+      descriptionLines(await json(`show?machine=campaign&id=${id}`)).join('\n');
+    expect(await show('a'))
+      .to.match(/call send +skipped/)
+      .and.match(/sleep rest +sleeping/);
+    expect(await show('b')).to.match(/sleep rest +suspended/);
   });
 
   for (const mode of ['memory', 'folder', 'raft'])

@@ -22,6 +22,10 @@ export const mail = fromSteps(
     ),
 );
 
+export const campaign = fromSteps(({ call, sleep }: Steps) =>
+  Promise.all([call('send', 'mail', { input: { error: 'full' } }), sleep('rest', MONTH_MS)]),
+);
+
 export const encode = fromSteps(({ input, step }: Steps<string>) =>
   step('encode', ({ signal }) => setTimeout(3_600_000, undefined, { signal }), {
     queue: 'video',

@@ -72,9 +72,15 @@ describe('the console in an Express application, with two workers on PostgreSQL'
   const untilCount = (filter: object, total: number) =>
     until(async () => (await web.count(filter, PATIENT)).total === total);
 
-  async function confirm(action: string, question: string, result: string): Promise<void> {
+  async function confirm(
+    action: string,
+    question: string,
+    result: string,
+    meanwhile?: () => Promise<unknown>,
+  ): Promise<void> {
     await press(button(page, action));
     const dialog = page.getByRole('dialog', { name: question });
+    await dialog.waitFor().then(meanwhile);
     await press(button(dialog, action));
     await shows(dialog, result);
     await expectLegible(action);
@@ -238,15 +244,20 @@ describe('the console in an Express application, with two workers on PostgreSQL'
     await expectLegible('timeline-empty');
   });
 
-  it('cancels all actors of a statechart, and counts those that do not handle it', async () => {
+  it('cancels only the confirmed actors of a statechart, and counts those that do not handle it', async () => {
     const [busy] = await web.enqueue('ticket', [{}, {}, {}], PATIENT);
-    await busy!.ask({ type: 'order' }, PATIENT);
+    await untilCount({ machine: 'ticket' }, 3);
     await go({ machine: 'ticket' });
     await confirm(
       'Cancel all',
       'Cancel 3 active actors of ticket?',
-      'Done. 2 of 3 cancelled, 1 could not be cancelled.',
+      'Done. 2 of 3 cancelled, 1 stranded or without a handler.',
+      async () => {
+        await (await web.start('ticket', { id: 'late', ...PATIENT })).getSnapshot(PATIENT);
+        await busy!.ask({ type: 'order' }, PATIENT);
+      },
     );
+    expect((await web.get('ticket', 'late').describe(PATIENT)).status).to.equal('active');
     await go({ machine: 'ticket', id: busy!.id });
     await button(region(page, 'Child machines'), /^sleep returns/).waitFor();
     await expectLegible('child');

@@ -38,6 +38,7 @@ describe('the timeline of a run', () => {
         .join(', ');
     expect(textFrom(0)).to.equal('error 10, backingOff 20, error 30, backingOff 40, waiting 45, running 50');
     expect(textFrom(2)).to.equal('attempts 30, backingOff 40, waiting 45, running 50');
+    expect(periodsOf({ ...step, attempts: 1, interruptions: 1 }, [], 50)[0]!.kind).to.equal('attempts');
     expect(textFrom(4)).to.equal('attempts 45, running 50');
   });
 

@@ -1,4 +1,5 @@
 import type { JsonHistoryEntry, JsonStep } from '../../../api/operator.ts';
+import type { ShownStep } from '../../../api/step-text.ts';
 import { ATTEMPT_ENDED, BACK_OFF_ENDED } from '../../../drawing/timer-text.ts';
 
 /* Divides the time of a step into the periods that its record and the history of its actor tell apart. */
@@ -11,8 +12,8 @@ export const PERIOD_NAMES = {
   awaiting: 'waiting for an event or an actor',
   done: 'done',
   error: 'failed',
-  stopped: 'cancelled or aborted',
-  attempts: 'attempts and back-offs',
+  stopped: 'cancelled, aborted or skipped',
+  attempts: 'attempts and waits',
 } as const;
 
 export interface Period {
@@ -27,7 +28,7 @@ export interface Period {
  * When a permit was granted is known only while its attempt runs, so an attempt that has ended includes its wait.
  * @param history The entries of the step's attempts. The earliest may have been dropped.
  */
-export function periodsOf(step: JsonStep, history: readonly JsonHistoryEntry[], nowMs: number): Period[] {
+export function periodsOf(step: ShownStep, history: readonly JsonHistoryEntry[], nowMs: number): Period[] {
   const { kind, status, phase, startedAt, endedAt, dueAt, permittedAt, attempts = 1 } = step;
   const end = Math.max(startedAt, endedAt ?? nowMs);
   const periods: Period[] = [];
@@ -51,18 +52,20 @@ export function periodsOf(step: JsonStep, history: readonly JsonHistoryEntry[], 
           : 'backingOff',
       at,
     );
-  if (expected > 0 && known.length === 0) add('attempts', permittedAt ?? end);
+  // The time of an interruption is not stored.
+  if ((expected > 0 && known.length === 0) || (step.interruptions && status === 'running'))
+    add('attempts', permittedAt ?? end);
   else if (permittedAt !== undefined) add('waiting', permittedAt);
   const last = lastKindOf(step);
   add(last, end);
-  if (status === 'running' && kind !== 'receive' && dueAt !== undefined && dueAt > end)
+  if (status === 'running' && !step.isSuspended && kind !== 'receive' && dueAt !== undefined && dueAt > end)
     periods.push({ kind: last, from: end, to: dueAt, isAhead: true });
   return periods;
 }
 
-function lastKindOf({ kind, status, phase }: JsonStep): Period['kind'] {
+function lastKindOf({ kind, status, phase, isSkipped }: JsonStep): Period['kind'] {
   if (status === 'error') return 'error';
-  if (status === 'cancelled' || status === 'aborted') return 'stopped';
+  if (status === 'cancelled' || status === 'aborted' || isSkipped) return 'stopped';
   if (kind === 'sleep') return 'sleeping';
   return ['receive', 'call', 'request', 'output'].includes(kind) ? 'awaiting' : (phase ?? 'done');
 }

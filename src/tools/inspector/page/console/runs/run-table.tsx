@@ -1,4 +1,5 @@
-import { useState } from 'preact/hooks';
+import { signal } from '@preact/signals';
+import { useEffect } from 'preact/hooks';
 import type { ActorRow, LatestActors } from '../../../api/latest.ts';
 import { linkTo } from '../../route.ts';
 import { usePolled } from '../api.ts';
@@ -7,11 +8,19 @@ import type { RowsProps } from '../selection.ts';
 import { stateText } from '../states.ts';
 
 const PAGE_RUNS = 50;
+const STRANDED = 'stranded: does not fit the deployed code';
+
+/** The last run of each earlier page. It outlives the table, so that the user returns from a run to the same page. */
+const paging = signal<{ readonly list: string; readonly ends: readonly ActorRow[] }>({ list: '', ends: [] });
 
 /** Shows the runs that match a filter, or those of a group of failures, latest first. */
 export function RunTable({ filter, group, hint }: RowsProps) {
-  /** The last run of each earlier page. */
-  const [ends, setEnds] = useState<readonly ActorRow[]>([]);
+  const list = JSON.stringify([filter, group?.message]);
+  const ends = paging.value.list === list ? paging.value.ends : [];
+  const setEnds = (next: readonly ActorRow[]): void => {
+    paging.value = { list, ends: next };
+  };
+  useEffect(() => setEnds(ends), [list]);
   const after = ends.at(-1);
   // Reading one further run shows whether there is another page.
   const query = { ...filter, enteredBefore: after?.enteredAt, afterId: after?.id, limit: PAGE_RUNS + 1 };
@@ -32,25 +41,35 @@ export function RunTable({ filter, group, hint }: RowsProps) {
         >
           {runs
             ?.slice(0, PAGE_RUNS)
-            .map(({ id, value, status, isPaused, enteredAt, message = group?.message }) => (
-              <tr key={id}>
-                <td class="clipped" title={id}>
-                  <a href={linkTo({ id })}>{id}</a>
-                </td>
-                <td class="clipped" title={stateText(value)}>
-                  {stateText(value)}
-                </td>
-                <td>
-                  <Status status={status} isPaused={isPaused} />
-                </td>
-                <td>
-                  <Age at={enteredAt} />
-                </td>
-                <td class="clipped failing" title={message}>
-                  {message}
-                </td>
-              </tr>
-            ))}
+            .map(
+              ({
+                id,
+                value,
+                status,
+                isPaused,
+                enteredAt,
+                isStranded,
+                message = group?.message ?? (isStranded && STRANDED),
+              }) => (
+                <tr key={id}>
+                  <td class="clipped" title={id}>
+                    <a href={linkTo({ id })}>{id}</a>
+                  </td>
+                  <td class="clipped" title={stateText(value)}>
+                    {stateText(value)}
+                  </td>
+                  <td>
+                    <Status status={status} isPaused={isPaused} />
+                  </td>
+                  <td>
+                    <Age at={enteredAt} />
+                  </td>
+                  <td class="clipped failing" title={message}>
+                    {message}
+                  </td>
+                </tr>
+              ),
+            )}
         </Table>
       </section>
       {/* A disabled button would lose the focus. */}

@@ -31,7 +31,7 @@ export function Steps({ actor, steps, path, history = [] }: StepsProps) {
   const [chosenPage, setPage] = useState<number | undefined>(undefined);
   const [selected, setSelected] = useState<string | undefined>(undefined);
   const found = steps.filter(
-    (step) => labelOf(step).includes(search) && !(isOnlyOpen && step.status === 'done'),
+    (step) => labelOf(step).includes(search) && !(isOnlyOpen && step.status === 'done' && !step.isSkipped),
   );
   // Until the user chooses a page or a step, the timeline follows the run.
   const current =
@@ -214,6 +214,7 @@ function StepDetails({ step, periods }: Pick<StepProps, 'step' | 'periods'>) {
         {(endedAt ?? dueAt) !== undefined && <Time at={endedAt ?? dueAt} isExact />}
       </Fact>
       <Fact name="Attempts">{attempts}</Fact>
+      <Fact name="Interruptions">{step.interruptions}</Fact>
       <Fact name="Time">
         {kind === 'step' &&
           periods

@@ -24,6 +24,11 @@ export function ProcessList() {
           No process runs {unowned} of {data!.shards} shards, so their actors are waiting.
         </p>
       ) : null}
+      {data?.isPartial && data.processes.some(({ state }) => state === 'leaving') ? (
+        <p class="notice">
+          Some shards have not reported, so a closing process may run more attempts than are listed.
+        </p>
+      ) : null}
       <section aria-label="Processes">
         <Table
           class="processes"
