@@ -38,7 +38,7 @@ export type BulkKind = 'retry' | 'cancel' | 'pause' | 'resume';
 
 export interface BulkRequest {
   readonly filter: ActorFilter;
-  /** The actors that an operator has confirmed. Others may have come to match since, and these may have ceased to. */
+  /** The actors that an operator has confirmed. The filter may match different ones by now. */
   readonly ids?: readonly string[];
   readonly progress?: boolean;
   readonly skip?: boolean;

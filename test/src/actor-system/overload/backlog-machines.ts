@@ -15,9 +15,11 @@ export const tally = createMachine({
   on: { add: { actions: assign({ count: ({ context }) => context.count + 1 }) } },
 });
 
+export const queues = { single: { concurrencyMax: 1 } };
+
 /** The job with the input 0 keeps its permit. */
 export const queued = fromSteps(({ input, step }: Steps<number>) =>
-  step('work', () => input || new Promise<never>(() => {}), { concurrencyMax: 1 }),
+  step('work', () => input || new Promise<never>(() => {}), { queue: 'single' }),
 );
 
 export const threeSteps = fromSteps(async ({ input, step }: Steps<number>) => {

@@ -98,7 +98,7 @@ for (const mode of ['durable', 'postgres'] as const)
     );
 
     it(
-      'loads only a few of the waiters of a burst after a restart',
+      'loads only a few of the waiters of a declared queue after a restart',
       simulate(async ({ system, wait, startMany, kill }) => {
         await system().start('queued', { id: 'blocker', input: 0 });
         await wait(500);

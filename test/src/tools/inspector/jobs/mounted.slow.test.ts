@@ -158,7 +158,7 @@ describe('the console in an Express application, with two workers on PostgreSQL'
     await queueRow('mail paused 200 0').waitFor();
     await shows(region(page, 'Waiting jobs'), 'smtp.send');
     await press(button(queueRow('mail'), 'Change limits'));
-    await page.getByLabel('At once in total').fill('40');
+    await page.getByLabel('Concurrency in total').fill('40');
     await expectLegible('limits');
     await page.keyboard.press('Enter');
     await queueRow('40 in total code: 100').waitFor();

@@ -41,7 +41,7 @@ export function LimitsDialog({
       onClose={onClose}
     >
       <p>A changed limit overrides the code, also after a deploy, until you reset it.</p>
-      <Table class="limits" columns={['', 'At once', 'Starts', 'Period (ms)']} empty="">
+      <Table class="limits" columns={['', 'Concurrency', 'Starts', 'Period (ms)']} empty="">
         {LIMIT_SCOPES.map(({ field, text }) => {
           const { concurrencyMax, rate } = limitsInScope(limits, field);
           const input = (label: string, value: number | undefined, isRequired: boolean) => (
@@ -60,7 +60,7 @@ export function LimitsDialog({
           return (
             <tr key={text}>
               <td>{text}</td>
-              {input('At once', concurrencyMax, false)}
+              {input('Concurrency', concurrencyMax, false)}
               {field !== 'perProcess' && input('Starts', rate?.count, rate !== undefined)}
               {field !== 'perProcess' && input('Period', rate?.perMs, rate !== undefined)}
             </tr>
