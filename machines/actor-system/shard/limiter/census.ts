@@ -85,29 +85,30 @@ export class Census {
   }
 
   jobs({ name, phase, from, countMax }: JobsInquiry): ListedJob[] {
-    const earlier = this.#listings.get(name);
+    const title = `${phase} ${name}`;
+    const earlier = this.#listings.get(title);
     earlier?.cancelExpiry?.();
-    this.#listings.delete(name);
-    const listing = (from && earlier) ?? this.#sort(name);
+    this.#listings.delete(title);
+    const listing = (from && earlier) ?? this.#sort(name, phase);
     const { jobs } = listing;
     const page: ListedJob[] = [];
     for (let index = indexAfter(jobs, from); index < jobs.length && page.length < countMax; index++) {
       const { request, ...cursor } = jobs[index]!;
-      const { state, label, grantedMs } = request;
-      if (state === 'released' || phase === (state === 'waiting' ? 'running' : 'waiting')) continue;
+      const { label, grantedMs } = request;
+      if (!isInPhase(request, phase)) continue;
       page.push({ ...cursor, step: label.step, key: label.key, grantedMs });
     }
     if (page.length < countMax) return page;
-    listing.cancelExpiry = this.#options.clock.after(LISTING_MS, () => this.#listings.delete(name));
-    this.#listings.set(name, listing);
+    listing.cancelExpiry = this.#options.clock.after(LISTING_MS, () => this.#listings.delete(title));
+    this.#listings.set(title, listing);
     return page;
   }
 
-  #sort(name: string): Listing {
+  #sort(name: string, phase: JobsInquiry['phase']): Listing {
     const jobs = [];
     for (const request of this.#options.requests()) {
       const { label, limits, sinceMs, key, ticket } = request;
-      if (label.name === name)
+      if (label.name === name && isInPhase(request, phase))
         jobs.push({
           priority: limits.priority ?? 0,
           sinceMs,
@@ -119,6 +120,10 @@ export class Census {
     }
     return { jobs: jobs.sort(compareJobs) };
   }
+}
+
+function isInPhase({ state }: PermitRequest, phase: JobsInquiry['phase']): boolean {
+  return state !== 'released' && phase !== (state === 'waiting' ? 'running' : 'waiting');
 }
 
 function indexAfter(jobs: readonly JobCursor[], cursor: JobCursor | undefined): number {
