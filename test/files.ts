@@ -21,10 +21,14 @@ export function moduleBeside(path: string, besideUrl: string): URL {
  * By default, the optimizing compiler takes a third of a short process's time, for code that soon stops running. These
  * flags make it start later and inline less. The quick suite, the docs and the packed package keep the defaults.
  */
-export const COMPILER_FLAGS = [
-  process.version.startsWith('v20.') ? '--interrupt-budget=600000' : '--invocation-count-for-turbofan=100000',
-  '--max-inlined-bytecode-size-cumulative=200',
-];
+export function compilerFlagsOf(version: string): string[] {
+  return [
+    version.startsWith('v20.') ? '--interrupt-budget=600000' : '--invocation-count-for-turbofan=100000',
+    '--max-inlined-bytecode-size-cumulative=200',
+  ];
+}
+
+export const COMPILER_FLAGS = compilerFlagsOf(process.version);
 
 /** Returns the `node` arguments that run a module in a child process. */
 export function nodeArguments(module: URL): string[] {

@@ -1,8 +1,8 @@
 /* Runs each compiled test file in a process of its own, so that no file can disturb another. */
-import { type ChildProcess, spawn } from 'node:child_process';
+import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { availableParallelism, constants, getPriority, setPriority } from 'node:os';
-import { COMPILER_FLAGS, compiledOf, ROOT } from '../files.ts';
+import { compiledOf, compilerFlagsOf, ROOT } from '../files.ts';
 import { BACKGROUND_TEST_MS_MAX, CLOSING_MS_MAX, TEST_MS_MAX } from '../timeouts.ts';
 import { REPEAT_PREFIX, repeatCommand } from './repeat-command.ts';
 
@@ -59,7 +59,10 @@ export async function runFile({
   program = process.execPath,
 }: Job): Promise<FileResult> {
   const env = { ...process.env, ...variables };
-  const engine = [...COMPILER_FLAGS, ...(isBackground ? BACKGROUND_FLAGS : [])];
+  const engine = [
+    ...compilerFlagsOf(execFileSync(program, ['--version'], { encoding: 'utf8' })),
+    ...(isBackground ? BACKGROUND_FLAGS : []),
+  ];
   const child = spawn(program, [...engine, ...MOCHA, ...flags, compiledOf(file)], {
     cwd: ROOT,
     env,
