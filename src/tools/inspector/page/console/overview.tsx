@@ -55,7 +55,6 @@ export function Overview({ machine, chart, isFunction = false, groups }: Overvie
           </ActorList>
         ) : (
           <>
-            {' '}
             <div class="canvas">
               {chart === undefined ? (
                 <p class="hint blank">The machines module does not export {machine}.</p>
