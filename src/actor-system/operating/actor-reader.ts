@@ -65,8 +65,8 @@ export interface ActorReaderOptions {
   readonly clock?: Clock;
 }
 
-/** The actors to which a change applies. */
-export type ActorSelection = Pick<ActorReader, 'list' | 'find'>;
+/** Finds the actors to which a change applies. */
+export type ActorFinder = Pick<ActorReader, 'list' | 'find'>;
 
 /** Finds and explains actors across all shards. See `ActorOperations` for the behaviour of each method. */
 export class ActorReader {

@@ -12,7 +12,7 @@ import type { Operation } from '../../../machines/actor-system/messages/operatio
 import type { ActorClient } from '../client/actor-client.ts';
 import { limitsOf, WAIT_RULES } from '../client/call-limits.ts';
 import type { WaitOptions } from '../client/types.ts';
-import type { ActorSelection } from './actor-reader.ts';
+import type { ActorFinder } from './actor-reader.ts';
 import { forEachActor, levelsOf } from './for-each-actor.ts';
 import type { ActorFilter, ActorSummary, CancelCounts, PauseAllOptions } from './types.ts';
 
@@ -43,7 +43,7 @@ export async function pauseOrResume(
 /** Pauses, resumes or cancels the active actors that match a filter. */
 export async function changeAll<Some extends keyof typeof COUNTS>(
   client: ActorClient,
-  reader: ActorSelection,
+  reader: ActorFinder,
   kind: Some,
   filter: ActorFilter,
   options?: PauseAllOptions<Counts<Some>>,

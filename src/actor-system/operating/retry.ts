@@ -18,7 +18,7 @@ import type { Operation } from '../../../machines/actor-system/messages/operatio
 import type { ActorClient } from '../client/actor-client.ts';
 import { limitsOf, WAIT_RULES } from '../client/call-limits.ts';
 import type { WaitOptions } from '../client/types.ts';
-import type { ActorSelection } from './actor-reader.ts';
+import type { ActorFinder } from './actor-reader.ts';
 import { forEachActor, levelsOf } from './for-each-actor.ts';
 import type { ActorFilter, ActorSummary, RetryActorOptions, RetryAllOptions, RetryCounts } from './types.ts';
 
@@ -32,7 +32,7 @@ const ALL_OPTIONS = optionsOf<RetryAllOptions>({ ...WAIT_RULES, skip: flag, onPr
 
 export async function retryActor(
   client: ActorClient,
-  reader: ActorSelection,
+  reader: ActorFinder,
   key: ActorKey,
   options?: RetryActorOptions,
 ): Promise<void> {
@@ -50,7 +50,7 @@ export async function retryActor(
 
 export async function retryActors(
   client: ActorClient,
-  reader: ActorSelection,
+  reader: ActorFinder,
   filter: ActorFilter,
   options?: RetryAllOptions,
 ): Promise<RetryCounts> {
@@ -93,7 +93,7 @@ export async function retryActors(
 }
 
 async function checkCallees(
-  reader: ActorSelection,
+  reader: ActorFinder,
   keys: readonly ActorKey[],
   wait: WaitOptions,
 ): Promise<Record<'goneCallees' | 'repairedCallees', string[]>> {

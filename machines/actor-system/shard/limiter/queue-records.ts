@@ -24,7 +24,7 @@ export interface QueueRecordsOptions {
 }
 
 /**
- * Knows the numbers of declared queues. Declarations are not stored: each shard tells the coordinators those of its own code,
+ * Knows the numbers of declared queues. Declarations are not stored: each shard sends the coordinators those of its own code,
  * so the latest code decides even if a coordinator runs an earlier one. What operators change is stored by the coordinator.
  */
 export class QueueRecords {

@@ -9,7 +9,7 @@ import {
   optionsOf,
   required,
 } from '../../../../actors/support/options.ts';
-import type { ActorSelection } from '../../../actor-system/operating/actor-reader.ts';
+import type { ActorFinder } from '../../../actor-system/operating/actor-reader.ts';
 import { changeAll } from '../../../actor-system/operating/pause.ts';
 import { retryActors } from '../../../actor-system/operating/retry.ts';
 import type {
@@ -59,7 +59,7 @@ export function changeInBulk(
   // Each call in flight listens to the signal.
   setMaxListeners(0, signal);
   const { filter, skip = false } = request;
-  const selection: ActorSelection = {
+  const selection: ActorFinder = {
     find: reader.find.bind(reader),
     list: (narrowed, wait) => selected(reader.list(narrowed, wait), request),
   };

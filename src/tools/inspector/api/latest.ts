@@ -87,12 +87,10 @@ export async function* failuresOf(
 function reasonOf(thrown: unknown): string {
   const wrappers = new Set<unknown>();
   let cause = thrown;
-  for (
-    ;
-    Object(cause).code === 'SYNOD_ACTOR_FAILED' && 'cause' in Object(cause) && !wrappers.has(cause);
-    cause = Object(cause).cause
-  )
+  while (Object(cause).code === 'SYNOD_ACTOR_FAILED' && 'cause' in Object(cause) && !wrappers.has(cause)) {
     wrappers.add(cause);
+    cause = Object(cause).cause;
+  }
   return shortened(
     `${wrappers.size > 0 ? 'another actor has failed: ' : ''}${messageOf(cause)}`,
     MESSAGE_LENGTH_MAX,

@@ -2,7 +2,7 @@ import type { JsonHistoryEntry, JsonStep } from '../../../api/operator.ts';
 import type { ShownStep } from '../../../api/step-text.ts';
 import { ATTEMPT_ENDED, BACK_OFF_ENDED } from '../../../drawing/timer-text.ts';
 
-/* Divides the time of a step into the periods that its record and the history of its actor tell apart. */
+/* Divides the time of a step into the periods that its record and the history of its actor distinguish. */
 
 export const PERIOD_NAMES = {
   waiting: 'waiting for a permit',
