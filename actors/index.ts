@@ -1,7 +1,9 @@
 /**
- * `synod/runtime`: the protocol-independent actor runtime. Nodes run XState machines in turns (one batch of a
- * node's event loop each), either on worker threads (`ThreadHost`) or in a deterministic simulation
- * (`SimulatedHost` in `synod/simulation`).
+ * The protocol-independent actor runtime. Nodes run XState machines in turns (one batch of a node's event
+ * loop each), either on worker threads (`ThreadHost`) or in a deterministic simulation (`SimulatedHost` in
+ * `synod/simulation`).
+ *
+ * @module
  */
 
 export type { Envelope, Message, Received } from './core/address.ts';

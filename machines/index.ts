@@ -1,7 +1,10 @@
 /**
- * The protocol roles as XState machines. Nodes run them, and you can also step through them in tests or
- * visualize them.
+ * The protocol roles as XState machines. Nodes run them, and you can also drive them in tests or visualize
+ * them.
+ *
+ * @module
  */
+
 import './legacy-names.ts';
 
 export { shardMachine as shard } from './actor-system/shard/shard-machine.ts';

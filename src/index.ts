@@ -1,5 +1,5 @@
 /**
- * Synod runs XState machines as durable actors on worker threads. An actor's state survives a crash of the
+ * Synod runs XState machines on worker threads as durable actors, whose state survives a crash of the
  * process and, with `replicate`, the loss of a node. Start with {@link createActorSystem}.
  *
  * The replication protocols are also available directly: {@link createCluster} runs an application on Raft or
@@ -26,7 +26,7 @@
  * await store.put('greeting', 'hello');
  * ```
  *
- * @packageDocumentation
+ * @module
  */
 
 export type { InspectionEvent } from '../actors/core/inspection/inspection.ts';

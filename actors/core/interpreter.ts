@@ -40,7 +40,7 @@ interface Delivery {
 
 /**
  * Runs machines through XState's transition function, with a custom actor scope that turns actions into
- * effects. It never starts an XState actor, so the runtime controls IDs, time and randomness, and a step
+ * effects. It never starts an XState actor, so the runtime controls IDs, time and randomness, and a macrostep
  * takes a few microseconds.
  */
 export class Interpreter {
@@ -49,7 +49,7 @@ export class Interpreter {
   #self: RoleSelf | undefined;
   /** Called after the next microstep. */
   #afterMicrostep: (() => void) | undefined;
-  /** The events of `sendTo(self)`, which XState sends when the step has ended. */
+  /** The events of `sendTo(self)`, which XState sends when the macrostep has ended. */
   readonly #deferred: EventObject[] = [];
 
   constructor() {
@@ -162,7 +162,7 @@ export class Interpreter {
         const { to, event, delay, id } = params as Delivery;
         const isSent = type === 'xstate.sendTo';
         if (isSent && to !== this.#self) this.#reject('sendTo');
-        // XState has already queued a raised event without a delay within this step.
+        // XState has already queued a raised event without a delay within this macrostep.
         if (typeof delay === 'number') sink.startTimer(id, Number.isNaN(delay) ? 0 : delay, event);
         else if (isSent) this.#deferred.push(event);
         return;

@@ -32,7 +32,7 @@ export interface ActorsListener {
   carryOut(actor: Address, effect: OutwardEffect): void;
   /** Called when an actor reaches a final state. The listener must pass the output to the parent. */
   done(actor: Address, parent: Address, output: unknown): void;
-  /** Called when an event is posted between steps. The listener must call `deliverPosted` in a new turn. */
+  /** Called when an event is posted between macrosteps. The listener must call `deliverPosted` in a new turn. */
   posted(): void;
 }
 
@@ -45,7 +45,7 @@ export class NodeActors {
   readonly #interpreter = new Interpreter();
   readonly #timers = new Timers();
   readonly #actors = new Map<Address, Actor>();
-  /** Children spawned by the current step. They start after the step completes. */
+  /** Children spawned by the current macrostep. They start after the macrostep completes. */
   readonly #spawned: Actor[] = [];
   /** The events that actors have sent through `self`. */
   readonly #posted: { readonly self: RoleSelf; readonly event: EventObject }[] = [];

@@ -5,9 +5,9 @@ import { unsupported } from './role-support.ts';
 
 /** The node's side of {@link RoleSelf}. */
 export interface SelfOwner {
-  /** Returns the snapshot after the last completed step, or undefined if the actor is not running. */
+  /** Returns the snapshot after the last completed macrostep, or undefined if the actor is not running. */
   snapshotOf(self: RoleSelf): AnyMachineSnapshot | undefined;
-  /** Delivers an event after the current step, or in a new turn if no step is running. */
+  /** Delivers an event after the current macrostep, or in a new turn if no macrostep is running. */
   post(self: RoleSelf, event: EventObject): void;
 }
 

@@ -110,7 +110,7 @@ export function whenStarting(actor: AnyActorRef, run: () => void): void {
   (actor as PrivateActor)._actorScope.defer(run);
 }
 
-/** Calls `run` after the actions that the parent of an actor has yet to execute in this step. */
+/** Calls `run` after the actions that the parent of an actor has yet to execute in this macrostep. */
 export function afterParentActions({ _parent: parent }: AnyActorRef, run: () => unknown): void {
   const pending = (parent as PrivateActor | undefined)?._deferred ?? [];
   if (pending.length === 0) run();
@@ -149,7 +149,7 @@ export function observeEmits(actor: AnyActorRef, observe: (event: EventObject) =
 export function stepBeforeStart(actor: AnyActorRef, event: EventObject, actions: readonly unknown[]): void {
   const { logic, _actorScope: scope, _snapshot: snapshot } = actor as PrivateActor;
   const { machine } = snapshot as AnyMachineSnapshot;
-  // XState asks this method for the transitions of an event, and does the rest of the step as usual.
+  // XState asks this method for the transitions of an event, and does the rest of the macrostep as usual.
   machine.getTransitionData = () => {
     Reflect.deleteProperty(machine, 'getTransitionData');
     return [

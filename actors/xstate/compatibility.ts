@@ -25,18 +25,18 @@ const MEMBERS = {
   ],
   // Lists the active states in the order of their entry, which decides the order of their exit actions.
   snapshot: ['_nodes'],
-  // Distinguishes XState's own actions, which run while a step is computed, from those with side effects.
+  // Distinguishes XState's own actions, which run while a macrostep is computed, from those with side effects.
   action: ['resolve'],
   actor: [
     // Gives each child a path, and so an address that survives restarts.
     '_parent',
-    // Receives every event, however it was sent, so that events between steps can go through the mailbox.
+    // Receives every event, however it was sent, so that events between macrosteps can go through the mailbox.
     '_send',
     // Shows the kind of an actor. Is replaced before a start, as for a promise that a race test delays.
     'logic',
     // Stops a child. The public `stop` works only on a root.
     '_stop',
-    // Is replaced to restore how a child ended, and to take a step before the actor starts.
+    // Is replaced to restore how a child ended, and to take a macrostep before the actor starts.
     '_snapshot',
     // Shows whether the actor has started, which its snapshot does not.
     '_processingStatus',

@@ -122,7 +122,7 @@ export function namesUsedBy(use: unknown): {
 export const HOOK = 'xstate.synod.hook';
 
 /**
- * Creates an action that XState runs while it computes a step, as it does `assign`. `run` may return the next
+ * Creates an action that XState runs while it computes a macrostep, as it does `assign`. `run` may return the next
  * snapshot. Unlike a custom action, a hook is not deferred, and XState does not report it to inspectors.
  */
 export function hook(
@@ -134,7 +134,7 @@ export function hook(
 
 /**
  * Calls `entered` whenever an actor enters a state of a machine. Comparing snapshots would miss a state that is
- * exited and entered again in one step.
+ * exited and entered again in one macrostep.
  */
 export function watchEntries(
   machine: AnyStateMachine,

@@ -1,7 +1,10 @@
 /**
- * The `synod/actor` entry point, for modules that define machines: `import { referenceOf } from
- * 'synod/actor'`.
+ * The API for modules that define machines and durable functions. Use it to declare steps and retries, to
+ * address other actors and to reply to requests.
+ *
+ * @module
  */
+
 export { CancelledError, type StepOutcome } from './api/actor-errors.ts';
 export { actorOf, referenceOf, type StartActorOptions, startActor } from './api/addressing.ts';
 export { type CronDelay, type CronOptions, cron } from './api/cron.ts';

@@ -12,7 +12,7 @@ interface DrivenTimer {
 }
 
 /**
- * Runs one machine without a node, so that a test can step it event by event. Each step returns only the
+ * Runs one machine without a node, so that a test can drive it event by event. Each macrostep returns only the
  * effects that it produced.
  */
 export class RoleDriver {

@@ -71,7 +71,7 @@ export function withOutgoing<Result>(outgoing: Outgoing, run: () => Result): Res
  * events and contexts, and stays valid across restarts. Within a machine, two references to the same actor
  * are the same object.
  *
- * Sending does not wait for a result. The event is stored together with the sender's step, and is then either
+ * Sending does not wait for a result. The event is stored together with the sender's transition, and is then either
  * processed exactly once or reported as a dead letter.
  *
  * @typeParam Target The actor's machine, as in `RemoteActor<typeof account>`, or a union of its events. Use

@@ -47,10 +47,11 @@ export function checkNotStopEvent(event: unknown): void {
 }
 
 /**
- * Resolves the `actor.request` call or the `fromRequest` invocation that sent an event. To reply in a later step, keep the event in the
- * context. Does nothing if the event is not a request, or if the request has ended or has a reply already.
+ * Resolves the `actor.request` call or the `fromRequest` invocation that sent an event. To reply in a later
+ * transition, keep the event in the context. Does nothing if the event is not a request, or if the request
+ * has ended or has a reply already.
  *
- * The reply is stored together with the step, and is not sent if the step throws. If the event declares its
+ * The reply is stored together with the transition, and is not sent if the transition throws. If the event declares its
  * reply with `Reply`, the value must have that type.
  *
  * @example
@@ -63,8 +64,9 @@ export function reply(request: EventObject & { readonly '~reply'?: never }, valu
 // The first overload also accepts an event whose type is generic.
 /**
  * Resolves the `actor.request` call or the `fromRequest` invocation that sent an event, with a value of the type
- * that the event declares with `Reply`. The reply is stored together with the step, and is not sent if the step
- * throws. Does nothing if the event is not a request, or if the request has ended or has a reply already.
+ * that the event declares with `Reply`. The reply is stored together with the transition, and is not sent if
+ * the transition throws. Does nothing if the event is not a request, or if the request has ended or has a
+ * reply already.
  */
 export function reply<Event extends EventObject>(
   request: Event,

@@ -38,7 +38,7 @@ export interface ActorRecord {
   isPaused?: boolean;
   /** What has caused these restarts. See `noteFailure`. */
   restartCauses?: readonly string[] | undefined;
-  /** The highest child number used by a step that threw. */
+  /** The highest child number used by a macrostep that threw. */
   lastChild: number;
   reservations?: readonly Reservation[] | undefined;
   history?: History | undefined;

@@ -28,15 +28,15 @@ export interface CollectOptions {
 
 /**
  * The packed snapshot of an actor, as its shard holds and stores it. A small snapshot is part of the actor's record. A
- * large one has records of its own, to which each step appends a patch. Once the patches outweigh the snapshot, one whole
- * snapshot replaces them.
+ * large one has records of its own, to which each macrostep appends a patch. Once the patches outweigh the
+ * snapshot, one whole snapshot replaces them.
  */
 export class SnapshotLog {
   /** Increases with each update. */
   version = 0;
   byteLength: number;
   #bytes: Uint8Array;
-  /** The patches that `#bytes` lacks. Most steps have no reader, so they are applied on demand. */
+  /** The patches that `#bytes` lacks. Most macrosteps have no reader, so they are applied on demand. */
   #unapplied: Uint8Array[] | undefined;
   #unappliedWeight = 0;
   #stored: Stored | undefined;

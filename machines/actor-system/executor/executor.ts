@@ -64,9 +64,12 @@ export interface ExecutorSettings extends ResolvedSettings {
 
 /** The saved progress of a task that has to wait. */
 type Suspended =
-  /** The step has not run, and waits for the journal. */
+  /** The macrostep has not run, and waits for the journal. */
   | { readonly kind: 'unpacked'; readonly delivery: Delivery }
-  /** The step has run, and has sent these events. Its children wait for the journal, or its functions for promise jobs. */
+  /**
+   * The macrostep has run, and has sent these events. Its children wait for the journal, or its functions for
+   * promise jobs.
+   */
   | { readonly kind: 'held' | 'open'; readonly sent: SentReports; readonly sequence: number };
 
 /**
@@ -106,10 +109,10 @@ export class Executor implements WorkerProgram, ActivationHost {
   #held: { readonly activation: Activation; readonly sequence: number }[] = [];
   #reports: Report[] = [];
   /**
-   * Buffers the events sent during a step. They must reach the shard together with the step's result, or they
+   * Buffers the events sent during a macrostep. They must reach the shard together with the macrostep's result, or they
    * could be sent twice.
    */
-  #sentInStep: SentReports | undefined;
+  #sentInMacrostep: SentReports | undefined;
   #epoch = 0;
   /** Whether the shard has stopped the epoch, and no longer reads its reports. */
   #isFenced = false;
@@ -248,11 +251,12 @@ export class Executor implements WorkerProgram, ActivationHost {
     if (typeof event?.type !== 'string')
       throw new TypeError(`an event for ${to.join('/')} must be an object with a \`type\``);
     const report = reportOfSent(this, to, event, path);
-    if (this.#sentInStep !== undefined) {
-      this.interception?.noteSent(this.#sentInStep.sender.key, to);
-      this.#sentInStep.add(report);
+    if (this.#sentInMacrostep !== undefined) {
+      this.interception?.noteSent(this.#sentInMacrostep.sender.key, to);
+      this.#sentInMacrostep.add(report);
     } else if (report.operation.kind !== 'unwatch') {
-      // Between steps, an invocation stops only because its actor is unloaded. It resumes later and needs its watch.
+      // Between macrosteps, an invocation stops only because its actor is unloaded. It resumes later and
+      // needs its watch.
       const sent = traced(report, this.tracing.active);
       if (!this.#drain.detached.keepsSent(sent)) this.report(sent);
     }
@@ -260,7 +264,7 @@ export class Executor implements WorkerProgram, ActivationHost {
 
   dropped([machine, id]: ActorKey, path: ChildPath, event: EventObject, reason: DeadLetterReason): void {
     const operation = { kind: 'post', machine, id, data: this.data.tryPack(event)!, path } as const;
-    this.#sentInStep?.add({ kind: 'unsent', operation, reason });
+    this.#sentInMacrostep?.add({ kind: 'unsent', operation, reason });
   }
 
   adapt<Result>(activation: number, run: () => Result): Result {
@@ -385,8 +389,8 @@ export class Executor implements WorkerProgram, ActivationHost {
       this.#activations.get(number)!.isCancelQueued = true;
     if (queue.progress?.kind === 'open') {
       const { sequence: step } = queue.progress;
-      if (!this.#continueStep(this.#activations.get(number), step, queue)) return false;
-      // Otherwise, the step was that of an overdue timer, which precedes the delivery.
+      if (!this.#continueMacrostep(this.#activations.get(number), step, queue)) return false;
+      // Otherwise, the macrostep was that of an overdue timer, which precedes the delivery.
       if (task.kind === 'load' || step === sequence) return true;
     }
     if (task.kind === 'load') {
@@ -399,7 +403,7 @@ export class Executor implements WorkerProgram, ActivationHost {
       this.#activations.set(number, activation);
       activation.isCancelQueued ||= queue.cancel !== undefined;
       if (load.retry !== undefined) this.totals.increment('operator', machineOf(load.key));
-      return this.#inStep(activation, NO_ENTRY, queue, () => {
+      return this.#inMacrostep(activation, NO_ENTRY, queue, () => {
         activation.load(load, previous);
         return true;
       });
@@ -411,8 +415,12 @@ export class Executor implements WorkerProgram, ActivationHost {
     }
     const activation = this.#activations.get(number);
     if (activation === undefined) return true;
-    if (activation.unsavedSteps !== undefined && queue.progress === undefined && !mayJoin(task, activation))
-      this.#inStep(activation, NO_ENTRY, queue, () => {
+    if (
+      activation.unsavedMacrosteps !== undefined &&
+      queue.progress === undefined &&
+      !mayJoin(task, activation)
+    )
+      this.#inMacrostep(activation, NO_ENTRY, queue, () => {
         activation.save();
         return true;
       });
@@ -430,7 +438,7 @@ export class Executor implements WorkerProgram, ActivationHost {
       if (activation.isCancelQueued && isCancel(task.operation))
         activation.isCancelQueued = queue.cancel !== undefined;
       activation.isAcknowledged = task.isAcknowledged === true;
-      return this.#inStep(activation, sequence, queue, () => this.#deliver(activation, task, queue));
+      return this.#inMacrostep(activation, sequence, queue, () => this.#deliver(activation, task, queue));
     }
     if (task.kind === 'exempt') {
       this.#drain.exempt(activation);
@@ -441,7 +449,7 @@ export class Executor implements WorkerProgram, ActivationHost {
       return true;
     }
     if (task.kind === 'pause' || task.kind === 'resume') {
-      // The promises that an earlier step has held back must start before the pause is confirmed.
+      // The promises that an earlier macrostep has held back must start before the pause is confirmed.
       if (activation.held !== 'none' && !this.#isDurableUpTo(sequence)) return false;
       if (task.kind === 'resume') activation.isCancelQueued = task.isCancelQueued === true;
       activation.setPaused(task.kind === 'pause');
@@ -460,7 +468,7 @@ export class Executor implements WorkerProgram, ActivationHost {
   }
 
   /** Runs user code on behalf of an activation. If the code throws, only that actor fails. */
-  #inStep(
+  #inMacrostep(
     activation: Activation,
     sequence: number,
     queue: TaskQueue<Suspended>,
@@ -470,7 +478,7 @@ export class Executor implements WorkerProgram, ActivationHost {
     const isNew = progress === undefined || progress.kind === 'unpacked';
     const sent = isNew ? (activation.unsavedSent ?? new SentReports(activation)) : progress.sent;
     const firstReport = this.#reports.length;
-    this.#sentInStep = sent;
+    this.#sentInMacrostep = sent;
     const isComplete = this.#runAs(activation, sequence, () => {
       try {
         return run();
@@ -479,11 +487,12 @@ export class Executor implements WorkerProgram, ActivationHost {
         return true;
       }
     });
-    this.#sentInStep = undefined;
-    if (isComplete) queue.progress = activation.isStepOpen ? { kind: 'open', sent, sequence } : undefined;
-    if (activation.isStepOpen) return false;
-    activation.unsavedSent = activation.unsavedSteps && sent;
-    // A step that failed is rolled back, together with everything that it has sent.
+    this.#sentInMacrostep = undefined;
+    if (isComplete)
+      queue.progress = activation.isMacrostepOpen ? { kind: 'open', sent, sequence } : undefined;
+    if (activation.isMacrostepOpen) return false;
+    activation.unsavedSent = activation.unsavedMacrosteps && sent;
+    // A macrostep that failed is rolled back, together with everything that it has sent.
     if (!isComplete || activation.unsavedSent || (activation.isOver && !activation.hasFinished))
       return isComplete;
     // The last events of an actor must arrive before the notification that it has finished.
@@ -491,23 +500,27 @@ export class Executor implements WorkerProgram, ActivationHost {
     for (const report of sent.take()) this.#reports.push(report);
     if (results !== undefined) for (const report of results) this.#reports.push(report);
     if (activation.instance?.functions?.refusal !== undefined)
-      this.#runAs(activation, NO_ENTRY, () => activation.strandAfterStep());
+      this.#runAs(activation, NO_ENTRY, () => activation.strandAfterMacrostep());
     return true;
   }
 
-  #continueStep(activation: Activation | undefined, sequence: number, queue: TaskQueue<Suspended>): boolean {
-    if (activation?.isStepOpen !== true) {
+  #continueMacrostep(
+    activation: Activation | undefined,
+    sequence: number,
+    queue: TaskQueue<Suspended>,
+  ): boolean {
+    if (activation?.isMacrostepOpen !== true) {
       queue.progress = undefined;
       return true;
     }
-    return this.#inStep(activation, sequence, queue, () => {
-      activation.continueStep();
+    return this.#inMacrostep(activation, sequence, queue, () => {
+      activation.continueMacrostep();
       return true;
     });
   }
 
   /**
-   * Fires the timers that precede a delivery, each in a step of its own. Returns false if it has to wait for the
+   * Fires the timers that precede a delivery, each in a macrostep of its own. Returns false if it has to wait for the
    * journal, because only the stored entry fixes this order.
    */
   #fireOverdue(
@@ -519,7 +532,7 @@ export class Executor implements WorkerProgram, ActivationHost {
     for (const timer of activation.timersDueBefore(beforeMs)) {
       if (!this.#isDurableUpTo(sequence)) return false;
       if (activation.isOver) break;
-      const isComplete = this.#inStep(activation, NO_ENTRY, queue, () => {
+      const isComplete = this.#inMacrostep(activation, NO_ENTRY, queue, () => {
         activation.fire(timer, isObserved);
         return true;
       });
@@ -537,7 +550,7 @@ export class Executor implements WorkerProgram, ActivationHost {
     if (progress?.kind === 'held') {
       if (!this.#isDurableUpTo(sequence)) return false;
       activation.startHeld(true);
-      activation.finishStep();
+      activation.finishMacrostep();
       return true;
     }
     const delivery = progress?.kind === 'unpacked' ? progress.delivery : activation.unpack(operation, origin);
@@ -548,15 +561,16 @@ export class Executor implements WorkerProgram, ActivationHost {
     }
     const mode = isEarly ? 'early' : origin === 'format4' ? 'format4' : 'normal';
     const isUnhandled = requesterOf(operation) !== undefined && activation.ignores(delivery);
-    if (!activation.step(delivery, mode, isObserved, operation.trace)) return true;
-    if (isUnhandled) this.#sentInStep!.add({ kind: 'sent', operation: rejectionOf(operation, 'unhandled')! });
+    if (!activation.macrostep(delivery, mode, isObserved, operation.trace)) return true;
+    if (isUnhandled)
+      this.#sentInMacrostep!.add({ kind: 'sent', operation: rejectionOf(operation, 'unhandled')! });
     const { held } = activation;
     if (held === 'others') {
-      queue.progress = { kind: 'held', sent: this.#sentInStep!, sequence };
-      activation.suspendStep();
+      queue.progress = { kind: 'held', sent: this.#sentInMacrostep!, sequence };
+      activation.suspendMacrostep();
       return this.#isDurableUpTo(sequence);
     }
-    activation.finishStep();
+    activation.finishMacrostep();
     if (held === 'promises' && !this.#isDurableUpTo(sequence)) this.#held.push({ activation, sequence });
     return true;
   }
@@ -616,11 +630,11 @@ export class Executor implements WorkerProgram, ActivationHost {
   }
 }
 
-/** Returns whether a task can run before the earlier steps of its activation are saved. */
+/** Returns whether a task can run before the earlier macrosteps of its activation are saved. */
 function mayJoin(task: QueuedTask, activation: Activation): boolean {
   if (task.kind !== 'deliver') return task.kind === 'permit';
   const { operation, afterTimersMs } = task;
-  // After that failure, the joined steps would be repeated with a save for each.
+  // After that failure, the joined macrosteps would be repeated with a save for each.
   if (operation.kind === 'timer' && activation.instance?.timerIdOf(operation.timer) === FAILURE) return false;
   return (
     isResult(operation) &&

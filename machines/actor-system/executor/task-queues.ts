@@ -3,7 +3,7 @@ import { isCancel } from '../data/event-type.ts';
 import { RANK, type Rank, type Task } from '../messages/executor-messages.ts';
 import { BackgroundLines } from './background-turns.ts';
 
-/** The executor adds a `save` itself, to end a series of joined steps. */
+/** The executor adds a `save` itself, to end a series of joined macrosteps. */
 export type QueuedTask =
   | Exclude<Task, { readonly kind: 'release' | 'promote' }>
   | { readonly kind: 'save'; readonly activation: number; readonly sequence: number };

@@ -7,7 +7,7 @@ export type ActorKey = readonly [machine: string, id: string];
 export type ActorPredicate = (actor: ActorKey) => boolean;
 
 /**
- * Identifies a version of an actor's state by its incarnation and the number of steps since it was started.
+ * Identifies a version of an actor's state by its incarnation and the number of macrosteps since it was started.
  */
 export interface Revision {
   readonly incarnation: string;

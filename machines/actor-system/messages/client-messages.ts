@@ -198,7 +198,7 @@ export type PermitGrant = {
 };
 
 /**
- * A snapshot or an emitted event that a step produces for subscribers. Notifications are delivered in order.
+ * A snapshot or an emitted event that a macrostep produces for subscribers. Notifications are delivered in order.
  */
 export interface Notification {
   /** `silent`: a snapshot that observers do not see, but to which the next patch applies. */

@@ -32,7 +32,7 @@ export interface EmitBatch {
 /** How an activation reports its emitted events. */
 export interface Recording {
   readonly eventsMax: number;
-  /** The interval at which to report the events that are emitted between steps. */
+  /** The interval at which to report the events that are emitted between macrosteps. */
   readonly batchMs: number;
   /** Unique across all activations of all shards. */
   readonly run: string;

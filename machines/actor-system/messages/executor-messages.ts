@@ -21,7 +21,7 @@ import type { DeployedVersion, VersionHistory } from './versions.ts';
  * activation has no effect.
  */
 
-/** A child number that a rolled-back step assigned, and that only its repetition may use. See `ChildNumbers`. */
+/** A child number that a rolled-back macrostep assigned, and that only its repetition may use. See `ChildNumbers`. */
 export interface Reservation {
   readonly cause: string;
   readonly path: string;
@@ -32,7 +32,7 @@ export const RESERVATIONS: Format<readonly Reservation[]> = listOf(
   tupleOf<Reservation>({ cause: PLAIN, path: PLAIN, number: PLAIN }),
 );
 
-/** The cause of a step that only `retry` repeats. The name is stored. */
+/** The cause of a macrostep that only `retry` repeats. The name is stored. */
 export const EVENT_CAUSE = 'e';
 
 /** Names the expiry of a timer. The name is stored. */
@@ -68,7 +68,7 @@ export interface Load {
   /** The number of the failed activation, if this load is a supervised restart. */
   readonly previous: number | undefined;
   readonly isObserved: boolean;
-  /** Set after an `interrupted` report. No step is then joined with the next. */
+  /** Set after an `interrupted` report. No macrostep is then joined with the next. */
   readonly savesEachStep?: boolean;
   /** Whether the mailbox holds a cancellation. A function starts no step until that has been delivered. */
   readonly isCancelQueued?: boolean;
@@ -112,7 +112,7 @@ export interface Refusal {
   readonly isCulprit: boolean;
 }
 
-/** Takes the place of a mailbox entry's sequence number in a task or a step that belongs to no entry. */
+/** Takes the place of a mailbox entry's sequence number in a task or a macrostep that belongs to no entry. */
 export const NO_ENTRY = 0;
 
 /** The `step` under which an executor decodes a snapshot and adapts it to changed code. No entry has this number. */
@@ -158,11 +158,11 @@ export interface DeliverTask extends WorkTask {
   readonly isObserved: boolean;
   /** The timers that were due before this time fire first. */
   readonly afterTimersMs?: number | undefined;
-  /** The children that these steps start get numbers above this one. */
+  /** The children that these macrosteps start get numbers above this one. */
   readonly childFloor?: number | undefined;
   /** Whether it is too late to reject the event, because its caller has received a reply or its key is stored. */
   readonly isAcknowledged?: boolean | undefined;
-  /** Whether an earlier activation may have run this step, and the attempts that it starts. */
+  /** Whether an earlier activation may have run this macrostep, and the attempts that it starts. */
   readonly isRepeat?: boolean | undefined;
   /** See `StoredEntry`. */
   readonly acceptedMs?: number | undefined;
@@ -296,7 +296,7 @@ export const CAPACITY: Format<Capacity> = tupleOf<Capacity>({
   awaited: PLAIN,
 });
 
-/** The state of an actor after a load or a step. */
+/** The state of an actor after a load or a macrostep. */
 export interface State {
   /** Undefined if loading left the snapshot unchanged. */
   readonly snapshot: Uint8Array | undefined;
@@ -322,7 +322,7 @@ export interface State {
   readonly hasPromises?: boolean | undefined;
   /** Set if the actor is a function. */
   readonly capacity?: Capacity | undefined;
-  /** Whether that function had no room for the event of the step. */
+  /** Whether that function had no room for the event of the macrostep. */
   readonly isFull?: boolean | undefined;
   /** Whether that function has ended by its cancellation. */
   readonly isCancelled?: boolean | undefined;
@@ -330,13 +330,13 @@ export interface State {
   readonly remote?: readonly { readonly id: string; readonly isInterrupted: boolean }[] | undefined;
 }
 
-/** A step that shares the snapshot of a later one, whose {@link StateReport} follows in the same frame. */
+/** A macrostep that shares the snapshot of a later one, whose {@link StateReport} follows in the same frame. */
 export interface JoinedReport extends ForActivation, Pick<State, 'type' | 'value'> {
   readonly kind: 'joined';
 }
 
 export interface StateReport extends ForActivation {
-  /** `fired`: an overdue timer has fired ahead of a delivery. This step has no mailbox entry. */
+  /** `fired`: an overdue timer has fired ahead of a delivery. This macrostep has no mailbox entry. */
   readonly kind: 'loaded' | 'stepped' | 'fired';
   readonly state: State;
 }
@@ -393,11 +393,14 @@ export interface SentReport {
 export type Report =
   | StateReport
   | JoinedReport
-  /** The actor has failed with steps that were not saved. Only their repetition, one by one, leads to its last good state. */
+  /**
+   * The actor has failed with macrosteps that were not saved. Only their repetition, one by one, leads to its
+   * last good state.
+   */
   | (ForActivation & { readonly kind: 'interrupted' })
   /** `skipped`: the receiving child does not exist, or the sending child or timer was cancelled. */
   | (ForActivation & { readonly kind: 'skipped' | 'stopped' })
-  /** The actor has acquired something between steps that an eviction would lose. */
+  /** The actor has acquired something between macrosteps that an eviction would lose. */
   | (ForActivation & { readonly kind: 'pinned' })
   /** Until its next report, the actor runs code that counts as {@link ADAPTING}, also in promise jobs. */
   | (ForActivation & { readonly kind: 'adapting' })
@@ -407,7 +410,7 @@ export type Report =
       readonly feature: StoredFeature;
       readonly isWithheld: boolean;
     })
-  /** The events of a step directly precede its {@link StateReport}, so one transaction stores both. */
+  /** The events of a macrostep directly precede its {@link StateReport}, so one transaction stores both. */
   | (ForActivation & EmitBatch & { readonly kind: 'emitted' })
   /** The attempt of a {@link Claim} with a rate has started. */
   | (ForActivation & { readonly kind: 'started'; readonly ticket: string })
@@ -426,7 +429,7 @@ export type Report =
       readonly operation: InputOperation;
     })
   | SentReport
-  /** Many {@link SentReport}s of one step, as a frame of their own. They need much less memory in this form. */
+  /** Many {@link SentReport}s of one macrostep, as a frame of their own. They need much less memory in this form. */
   | { readonly kind: 'sentMany'; readonly frame: Uint8Array }
   /** The executor is waiting for the journal to become durable up to this sequence number. */
   | { readonly kind: 'waiting'; readonly sequence: number }

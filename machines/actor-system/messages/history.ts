@@ -18,7 +18,7 @@ interface EventDetails {
   readonly child?: ChildPath;
   /** The whole event, if its payload is kept. */
   readonly operation?: MachineOperation;
-  /** The packed error, if the step failed. */
+  /** The packed error, if the macrostep failed. */
   readonly error?: Uint8Array;
 }
 
@@ -26,7 +26,7 @@ export interface Step {
   readonly atMs: number;
   /** The type of the event. */
   readonly type: string;
-  /** The state after the step, or the last good state if the step failed. */
+  /** The state after the macrostep, or the last good state if the macrostep failed. */
   readonly state: StateText;
   readonly details?: EventDetails;
 }
@@ -41,13 +41,14 @@ export const STEP: Format<Step> = tupleOf<Step>({
 export const STEPS: Format<readonly Step[]> = listOf(STEP);
 
 /**
- * The history of an actor, as stored in its record. Steps are numbered from 0. The latest steps are part of the
- * record, which is written anyway, so most steps cost no additional write. Earlier steps are stored in chunks.
+ * The history of an actor, as stored in its record. Macrosteps are numbered from 0. The latest macrosteps are
+ * part of the record, which is written anyway, so most macrosteps cost no additional write. Earlier
+ * macrosteps are stored in chunks.
  */
 export interface History {
-  /** The number of the next step. */
+  /** The number of the next macrostep. */
   end: number;
-  /** The number of steps in each chunk, oldest first. The key of a chunk is the number of its first step. */
+  /** The number of macrosteps in each chunk, oldest first. The key of a chunk is the number of its first macrostep. */
   readonly chunks: number[];
   tail: Step[];
 }
@@ -60,13 +61,13 @@ export function detailsOf(operation: MachineOperation, hasPayload: boolean): Eve
   return isForChild || fits ? { ...(isForChild && { child }), ...(fits && { operation }) } : undefined;
 }
 
-/** Returns the approximate packed size of a step in bytes. */
+/** Returns the approximate packed size of a macrostep in bytes. */
 export function bytesOfStep({ type, state, details }: Step): number {
   const { operation, error } = details ?? {};
   return 12 + type.length + state.length + (operation?.data?.byteLength ?? 0) + (error?.byteLength ?? 0);
 }
 
-/** Yields the number of the first step of each chunk, and the number of steps in the chunk. */
+/** Yields the number of the first macrostep of each chunk, and the number of macrosteps in the chunk. */
 export function* chunksOf({ end, chunks, tail }: History): IterableIterator<readonly [number, number]> {
   let first = end - tail.length - chunks.reduce((sum, size) => sum + size, 0);
   for (const size of chunks) {

@@ -59,7 +59,7 @@ export type SearchState =
 
 export interface HistoryPage {
   readonly steps: readonly Step[];
-  /** The incarnation of the actor and the number of the next step. Undefined if this is the last page. */
+  /** The incarnation of the actor and the number of the next macrostep. Undefined if this is the last page. */
   readonly next: Revision | undefined;
 }
 

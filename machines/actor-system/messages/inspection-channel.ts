@@ -21,7 +21,7 @@ export const CELLS = {
   dropped: 2,
 } as const;
 
-/** The events of one step. */
+/** The events of one macrostep. */
 export interface InspectionBatch {
   readonly events: readonly InspectionEvent[];
   readonly bytes: number;

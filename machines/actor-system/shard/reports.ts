@@ -98,7 +98,7 @@ export class Reports {
       this.#applyState(actor, report);
     } else if (report.kind === 'joined') {
       const operation = actor.mailbox.at(0)!.operation as MachineOperation;
-      this.#noteStep(actor, report, 'active', operation);
+      this.#noteMacrostep(actor, report, 'active', operation);
       endWatch(actor, operation);
       actor.processed = runner.complete(actor, null).sequence;
     } else if (report.kind === 'interrupted') {
@@ -117,7 +117,7 @@ export class Reports {
       this.#applySkip(actor);
     } else if (report.kind === 'threw' || report.kind === 'failed') {
       const record = actor.record!;
-      // Only a repetition of the failed step may reuse the idempotency keys of the children that it started.
+      // Only a repetition of the failed macrostep may reuse the idempotency keys of the children that it started.
       if (record.snapshot !== undefined) record.lastChild = Math.max(record.lastChild, report.lastChild);
       else record.failedStart = report.failedStart && new Uint8Array(report.failedStart);
       if (report.reservations !== undefined)
@@ -140,7 +140,7 @@ export class Reports {
       { snapshot, notifications: [] },
       streams.formsFor(actor.name),
     );
-    if (published?.patched.length) streams.publishStep(actor.name, revisionOf(actor.record!), published);
+    if (published?.patched.length) streams.publishMacrostep(actor.name, revisionOf(actor.record!), published);
     directory.noteChanged(actor);
   }
 
@@ -170,7 +170,7 @@ export class Reports {
       runner.change(actor, 'pause');
   }
 
-  #noteStep(
+  #noteMacrostep(
     actor: ManagedActor,
     { type, value }: Pick<State, 'type' | 'value'>,
     status: ActorStatus,
@@ -178,7 +178,7 @@ export class Reports {
   ): void {
     const { directory, monitor } = this.#options;
     directory.setStatus(actor, status, value);
-    directory.addStep(actor, type, operation);
+    directory.addMacrostep(actor, type, operation);
     monitor.noteEvent(machineOf(actor.key));
   }
 
@@ -208,14 +208,14 @@ export class Reports {
       );
       monitor.noteState(actor, type);
     } else {
-      this.#noteStep(actor, state, status, operation);
+      this.#noteMacrostep(actor, state, status, operation);
       monitor.noteState(actor, type, before);
     }
     if (state.terms !== undefined) this.#options.reindex.noteTerms(actor, state.terms, state.json);
     const isStep = kind !== 'loaded' || notifications.length > 0;
     if (isStep) record.steps += 1;
     if (published !== undefined && (isStep || published.patched.length > 0))
-      streams.publishStep(actor.name, revisionOf(record), published);
+      streams.publishMacrostep(actor.name, revisionOf(record), published);
     if (output !== undefined) streams.publishFinal(actor.name, revisionOf(record), record.snapshot!);
     if (operation !== undefined) {
       const isAsk = operation.kind === 'ask' && !operation.wantsResponse;

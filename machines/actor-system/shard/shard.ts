@@ -325,7 +325,8 @@ export class Shard {
       const operation = outgoing.shift()!;
       if (settings.transit?.holds(operation)) continue;
       const destination = placeActor(keyOf(operation), nodes);
-      // An operation that must wait for records or for a timer is stored in the outbox, because the step that sent it commits now.
+      // An operation that must wait for records or for a timer is stored in the outbox, because the macrostep
+      // that sent it commits now.
       const isDirect =
         destination === node &&
         this.#reads.isReady(() => intake.probe([operation])) &&

@@ -20,7 +20,7 @@ const UNACKNOWLEDGED = { countMax: 256, bytesMax: 1024 * 1024 };
 
 /** Receives the updates of one subscription. The methods must not throw. */
 export interface ActorObserver {
-  /** Allows the shard to omit the steps after which the actor is still active. */
+  /** Allows the shard to omit the macrosteps after which the actor is still active. */
   readonly skipsActive?: boolean | undefined;
   /** An observer with this method must unsubscribe when the actor fails, because it may miss the base of a patch. */
   snapshot?(packed: Uint8Array): void;
@@ -223,7 +223,7 @@ export class Subscriptions {
 
   /**
    * Returns the equal snapshot that an earlier subscription to the actor holds, or else the given one. Otherwise, each
-   * subscription would keep and decode a copy until the next step.
+   * subscription would keep and decode a copy until the next macrostep.
    */
   #share(reader: Subscription, snapshot: Uint8Array): Uint8Array {
     const holders = this.#holders.get(uniqueName(reader.key)) ?? new Set();

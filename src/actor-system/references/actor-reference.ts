@@ -196,7 +196,7 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
    * Sends an event and resolves with the actor's snapshot immediately after it has processed that event.
    * Rejects for the same reasons as {@link send}.
    *
-   * @throws ActorFailedError if the event makes the machine throw. The step is rolled back, and the event is
+   * @throws ActorFailedError if the event makes the machine throw. The transition is rolled back, and the event is
    * not retried.
    *
    * @example
@@ -210,9 +210,10 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
   }
 
   /**
-   * Sends an event and resolves with the value that the machine passes to `reply(event, value)`, in that step or in a
-   * later one. Rejects with the error that it passes to `replyWithError`, and for the same reasons as {@link ask}. Unlike
-   * `ask`, it does not transfer the snapshot. The result has the type that the event declares with `Reply`.
+   * Sends an event and resolves with the value that the machine passes to `reply(event, value)`, in that
+   * transition or in a later one. Rejects with the error that it passes to `replyWithError`, and for the same
+   * reasons as {@link ask}. Unlike `ask`, it does not transfer the snapshot. The result has the type that the
+   * event declares with `Reply`.
    *
    * @typeParam _Skip Makes a call with one type argument, such as `request<any>`, select the next overload.
    * @throws UnhandledRequestError if the machine has no transition for the event in its current state.
@@ -231,7 +232,7 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
     options?: ActorRequestOptions,
   ): Promise<ReplyOf<RequestsOfType<EventFromLogic<Machine>, Type>>>;
   /**
-   * Sends an event and resolves with the value that the machine passes to `reply(event, value)`, in that step or
+   * Sends an event and resolves with the value that the machine passes to `reply(event, value)`, in that transition or
    * in a later one. Rejects with the error that it passes to `replyWithError`, and for the same reasons as
    * {@link ask}.
    *

@@ -1,3 +1,9 @@
+/**
+ * Integrates Synod with Next.js. Wrap the configuration in {@link withSynod}.
+ *
+ * @module
+ */
+
 import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join, relative, sep } from 'node:path';

@@ -1,3 +1,9 @@
+/**
+ * Integrates Synod with Vite and SvelteKit. Add `synod()` to the plugins of the configuration.
+ *
+ * @module
+ */
+
 import { resolve } from 'node:path';
 import { type InlineOptions, inlineMachines } from './inline-machines.ts';
 

@@ -1,4 +1,8 @@
-/** The inspector: a web page that animates the statecharts of a running system and lets you inject faults. */
+/**
+ * The inspector: a web page that animates the statecharts of a running system and lets you inject faults.
+ *
+ * @module
+ */
 
 import type { AnyStateMachine } from 'xstate';
 import type { Actors } from '../../actor-system/references/actors.ts';

@@ -1,3 +1,9 @@
+/**
+ * The preset that lets Jest load Synod in its default (CommonJS) mode.
+ *
+ * @module
+ */
+
 import { sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 

@@ -1,3 +1,9 @@
+/**
+ * The Jest transformer that converts Synod's ES modules to CommonJS. The preset `synod` configures it.
+ *
+ * @module
+ */
+
 import { createHash } from 'node:crypto';
 import { versionOfPackage } from '../../support/version.ts';
 import { toCommonJs } from './to-commonjs.ts';

@@ -1,7 +1,9 @@
 /**
- * `synod/mocha`: runs scenario scripts as Mocha tests, and provides test doubles for two-phase commit leaders
- * and followers.
+ * Runs scenario scripts as Mocha tests, and provides test doubles for two-phase commit leaders and followers.
+ *
+ * @module
  */
+
 import { basename } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, it, type Suite } from 'mocha';

@@ -3,14 +3,15 @@
  * derived from a seed. An experiment runs clients against such a cluster, injects faults and checks
  * invariants.
  *
- * ```
- *  experiment ── FaultInjector ── faults/   the available faults and their effects
- *      │               │
- *      └──────────── System                 protocols/: nodes, clients, and checks (invariants/, watch/)
- *                      │
- *                 SimulatedHost             actors/hosts/simulated/: virtual time, network, disks
- * ```
+ * @module
  */
+
+//  experiment ── FaultInjector ── faults/   the available faults and their effects
+//      │               │
+//      └──────────── System                 protocols/: nodes, clients, and checks (invariants/, watch/)
+//                      │
+//                 SimulatedHost             actors/hosts/simulated/: virtual time, network, disks
+
 export * from '../../../actors/hosts/simulated/index.ts';
 export type { ExperimentRecord } from '../../traces/experiment-record.ts';
 export * from '../../traces/index.ts';

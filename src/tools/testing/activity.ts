@@ -146,7 +146,7 @@ export class Activity {
         // The event of a child appears twice: when it is sent, and when it is delivered from the mailbox.
         const isDelivery = subject === root && (event.sourceRef ?? root) === root;
         if (!isDelivery || type === 'xstate.stop' || type === ADVANCE.type) return;
-        // The transition is not part of an invocation that started earlier in the same step.
+        // The transition is not part of an invocation that started earlier in the same macrostep.
         beginTask();
         this.#listener({ actor, kind: 'event', name: type });
       } else if (functionOf(logicOf(subject))) {

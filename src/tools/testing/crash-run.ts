@@ -96,7 +96,7 @@ export class CrashRun {
     // The entry is the deed itself, because `isAsync` is set later.
     this.#entries.push(Object.assign(deed, { atMs: this.#world.elapsedMs }));
     if (deed.task !== undefined && this.#hasCrashed) this.#noteRepetition(deed, deed.task);
-    // A crash takes effect between steps, and without a flush in between, all steps lose the same data.
+    // A crash takes effect between macrosteps, and without a flush in between, all macrosteps lose the same data.
     if (!isEffect(deed) || this.#points.at(-1)?.kind === 'afterEffect') return;
     if (this.#reach({ kind: 'afterEffect', effect: deed })) this.#recover();
   }

@@ -1,9 +1,10 @@
 /**
- * The `synod/testing` entry point. Runs actors in the thread of a test, on virtual time, and searches for the
- * crashes and races that break them.
+ * Runs actors in the thread of a test, on virtual time, and searches for the crashes and races that break
+ * them.
  *
- * @packageDocumentation
+ * @module
  */
+
 export { createTestSystem } from './create-test-system.ts';
 export {
   CrashTestFailedError,

@@ -1,4 +1,10 @@
-/** Connects a page, or any program that has `fetch`, to an actor that `synod/http` serves. See docs/actors/web.md. */
+/**
+ * Connects a page, or any program that has `fetch`, to an actor that `synod/http` serves. See
+ * docs/actors/web.md.
+ *
+ * @module
+ */
+
 export type {
   StreamedEvent,
   StreamedFrom,

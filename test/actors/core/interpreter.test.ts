@@ -157,7 +157,7 @@ const timed = setup({
 
 /**
  * Runs a sequence of events and returns all effects and snapshots. With `inspecting`, XState handles every
- * step without fast paths.
+ * macrostep without fast paths.
  */
 function run(machine: AnyStateMachine, events: readonly Event[], inspecting: boolean): unknown[] {
   const interpreter = new Interpreter();

@@ -186,7 +186,7 @@ describe('NodeActors', () => {
       expect([types(received), failures]).to.deep.equal([['do and record', 'hello'], []]);
     });
 
-    it('never starts a child that is stopped in the step that spawned it', () => {
+    it('never starts a child that is stopped in the macrostep that spawned it', () => {
       const { turn, sent } = puppetNode();
       turn(spawn('puppet', '1', { first: [send('b/x', { type: 'born' })] }), stop('puppet', '1'));
       expect(sent()).to.deep.equal([]);

@@ -69,7 +69,7 @@ describe('startActor', () => {
     expect(await t.log('x')).to.equal('SYNOD_NO_SUCH_ACTOR');
   });
 
-  it('starts nothing and sends nothing if the step throws', async () => {
+  it('starts nothing and sends nothing if the transition throws', async () => {
     await using t = await open();
     await t.run(t.starter.send({ type: 'startAndThrow', id: 'x' }));
     expect(await t.log('x')).to.equal('SYNOD_NO_SUCH_ACTOR');

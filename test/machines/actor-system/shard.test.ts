@@ -55,7 +55,7 @@ describe('flushes in a durable shard', () => {
     await world.until(actor.ask({ type: 'act' }));
     await world.until(spawner.ask({ type: 'spawn' }));
     await world.until((await world.until(system.start('workflow', { id: 'w' }))).output());
-    // For an action or a callback, the event is in the stored mailbox. For a promise, the step that invoked
+    // For an action or a callback, the event is in the stored mailbox. For a promise, the transition that invoked
     // it is stored.
     const promise = ['promise', 3, 0];
     expect(seen).to.deep.equal([['action', 2, 1], ['callback', 2, 1], promise, promise, promise]);
@@ -237,7 +237,7 @@ describe('Shard', () => {
     expect(seen).to.deep.equal([0, 1]);
   });
 
-  it('reuses the idempotency key of a child with a random id when its step reruns', async () => {
+  it('reuses the idempotency key of a child with a random id when its transition reruns', async () => {
     await using world = await ShardWorld.start();
     const actor = await world.until(world.system.start('payer', { id: 'p' }));
     const keys: string[] = [];

@@ -34,7 +34,7 @@ export interface Specimen {
 /**
  * How the instance under test runs.
  *
- * - `stored`: each input is on disk before its step.
+ * - `stored`: each input is on disk before its macrostep.
  * - `early`: pure inputs are processed before they are on disk, and children start afterwards.
  * - `restarts`: like `stored`, but the instance is saved and resumed at random points.
  */
@@ -170,8 +170,8 @@ async function runBoth(
       isEarly ? 'early' : 'normal',
     );
   /**
-   * Runs a step the way an executor does.
-   * @throws Error if a step that was classified as pure calls an action.
+   * Runs a macrostep the way an executor does.
+   * @throws Error if a macrostep that was classified as pure calls an action.
    */
   const runStep = (type: string | undefined, run: (isEarly: boolean) => void) => {
     const isEarly = mode === 'early' && type !== undefined && pure.has(type);

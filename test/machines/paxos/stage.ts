@@ -35,8 +35,8 @@ const SLOT = 1;
 
 /**
  * Runs the acceptors, scouts and commanders for one slot, without a network or clocks. A message between
- * nodes arrives only when the test delivers it. Writes are on disk at the end of the step, and messages
- * within a node are delivered in the same step.
+ * nodes arrives only when the test delivers it. Writes are on disk at the end of the macrostep, and messages
+ * within a node are delivered in the same macrostep.
  */
 export class Stage {
   readonly nodes: readonly string[];

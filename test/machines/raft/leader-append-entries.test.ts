@@ -98,7 +98,7 @@ describe('a Raft leader', () => {
   });
 
   describe('appending (section 3.5)', () => {
-    it('appends all commands of one turn as a single entry, and persists and sends it in the same step', () => {
+    it('appends all commands of one turn as a single entry, and persists and sends it in the same macrostep', () => {
       const driver = leading();
       const effects = driver.propose(1, 2, 3);
       expect(receivers(effects, 'appendPending')).to.deep.equal(['0/server']);

@@ -55,11 +55,11 @@ interface DrivenServer {
 }
 
 /**
- * Runs server 0 of a cluster in isolation, one step at a time, with a clock that the test controls.
- * Everything that the server persists is on disk at the end of the step.
+ * Runs server 0 of a cluster in isolation, one macrostep at a time, with a clock that the test controls.
+ * Everything that the server persists is on disk at the end of the macrostep.
  */
 export class ServerDriver {
-  /** The effects of the first step. */
+  /** The effects of the first macrostep. */
   readonly started: readonly Effect[];
   readonly journal: MemoryJournal;
   readonly #options: DrivenServer;

@@ -19,7 +19,7 @@ export const vaults = fromMachine(vault, { name: 'vaults', module, codecs });
 export interface BurstInput {
   readonly updates: number;
   readonly bytes?: number;
-  /** Whether to count in a single step, instead of in one step per number. */
+  /** Whether to count in a single transition, instead of in one transition per number. */
   readonly isOneStep?: boolean;
 }
 

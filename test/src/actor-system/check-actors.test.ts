@@ -63,7 +63,7 @@ describe('checking failed actors', () => {
   });
 });
 
-describe('checking the step that adapts an actor', () => {
+describe('checking the transition that adapts an actor', () => {
   const broken = createMachine({ context: fail });
   const greeter = createMachine({ entry: sendParent({ type: 'hello' }) });
   for (const [title, open] of Object.entries({

@@ -4,7 +4,7 @@ import { UPDATE } from '../../../machines/actor-system/messages/client-messages.
 import { ShardWorld } from '../../machines/actor-system/shard-world.ts';
 
 describe('the updates for output()', () => {
-  it('omit the steps before the final one', async () => {
+  it('omit the transitions before the final one', async () => {
     await using world = await ShardWorld.start();
     const kinds: string[] = [];
     world.drops = ({ message }) => {

@@ -21,7 +21,7 @@ export type PromiseCreator = (
 
 /** Traces one attempt. */
 export interface AttemptTrace {
-  /** Runs the attempt's code in the context of its invocation, whichever step or permit has started it. */
+  /** Runs the attempt's code in the context of its invocation, whichever macrostep or permit has started it. */
   run<Result>(code: () => Result): Result;
   fail(error: unknown): void;
   /** Later calls have no effect. */

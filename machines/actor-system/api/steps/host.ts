@@ -45,8 +45,8 @@ export interface StepsHost {
   readonly isAcknowledged: boolean;
   /** Whether a cancellation waits in the mailbox, behind the current event. */
   readonly isCancelQueued: boolean;
-  /** Identifies the steps since the last save, if the snapshots of some were never published. */
-  readonly unsavedSteps: object | undefined;
+  /** Identifies the macrosteps since the last save, if the snapshots of some were never published. */
+  readonly unsavedMacrosteps: object | undefined;
   /** Set by a function that has been cancelled. */
   hasCancelled: boolean;
   timeMs(actor: AnyActorRef): number;
@@ -59,7 +59,7 @@ export interface StepsHost {
   copyThrown(thrown: unknown, subject: string, bytesMax?: number): unknown;
   /** Returns the stored size of a copy. */
   sizeOf(value: unknown): number;
-  /** Calls `run` once all promise jobs have run. In an actor system, that is still part of the current step. */
+  /** Calls `run` once all promise jobs have run. In an actor system, that is still part of the current macrostep. */
   afterJobs(run: () => void): void;
   /** Returns the name of the function in limits and reports. */
   nameOf(actor: AnyActorRef): string;

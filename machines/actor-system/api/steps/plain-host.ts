@@ -16,7 +16,7 @@ export const PLAIN_HOST: StepsHost = {
   isAcknowledged: false,
   isCancelQueued: false,
   hasCancelled: false,
-  unsavedSteps: undefined,
+  unsavedMacrosteps: undefined,
   timeMs: timeOf,
   copy: (value) => value,
   copyThrown: (thrown) => thrown,

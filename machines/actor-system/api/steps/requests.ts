@@ -46,7 +46,7 @@ export interface Request {
   /** The types of event that a `receive` waits for, and its condition for them. */
   readonly types?: readonly string[];
   readonly accepts?: (event: EventObject) => boolean;
-  /** Sends something as part of the actor's step, and returns the result. */
+  /** Sends something as part of the actor's macrostep, and returns the result. */
   readonly effect?: (self: AnyActorRef, message: unknown) => unknown;
 }
 

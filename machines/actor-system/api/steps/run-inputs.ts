@@ -26,8 +26,8 @@ export class RunInputs {
   }
 
   /**
-   * Whether the last input must be stored before the function may fail, which rolls the actor's step back. An event fails
-   * it immediately, as in a statechart, unless the error is that of an earlier step.
+   * Whether the last input must be stored before the function may fail, which rolls the actor's macrostep
+   * back. An event fails it immediately, as in a statechart, unless the error is that of an earlier step.
    */
   get mustBeStored(): boolean {
     const { errors, end, last } = this.#progress.execution;

@@ -76,7 +76,7 @@ export function runOf(actor: AnyActorRef): Run | undefined {
 /**
  * Connects an XState actor to an execution of its function. A transition adds a result or an event to the log. The
  * function then continues in promise jobs, and a second transition starts what it has asked for. In an actor system, both
- * belong to one step, so no snapshot between them is stored, unless the actor is stranded there.
+ * belong to one macrostep, so no snapshot between them is stored, unless the actor is stranded there.
  */
 export class Run implements HostedRun {
   readonly #parts: ProgressOptions;

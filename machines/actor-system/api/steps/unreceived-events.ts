@@ -20,7 +20,10 @@ export class UnreceivedEvents {
   readonly #self: AnyActorRef;
   readonly #host: StepsHost;
   readonly #room: Room;
-  /** The events of the current step that are beyond a limit. They are refused unless the function is waiting for them. */
+  /**
+   * The events of the current macrostep that are beyond a limit. They are refused unless the function is
+   * waiting for them.
+   */
   readonly #excess = new Set<EventObject>();
 
   constructor(list: readonly EventObject[], self: AnyActorRef, host: StepsHost, room: Room) {

@@ -21,8 +21,8 @@ export class TableShape {
 }
 
 /**
- * Gives the shapes of an actor's snapshots numbers that last from step to step. If shapes were numbered by their first
- * use, a new one would change the bytes of every later object.
+ * Gives the shapes of an actor's snapshots numbers that last from macrostep to macrostep. If shapes were
+ * numbered by their first use, a new one would change the bytes of every later object.
  */
 export class ShapeTable {
   /** The shape with the number `n` has the index `n - 1`. */

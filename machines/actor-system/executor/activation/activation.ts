@@ -23,7 +23,7 @@ import type { TraceContext } from '../../messages/trace-context.ts';
 import { isPendingPromise, stepOf } from '../definitions/logic-kinds.ts';
 import { someRunning } from '../instance/children.ts';
 import { EmitRecorder } from '../instance/emit-recorder.ts';
-import type { Delivery, Input, StepMode } from '../instance/family.ts';
+import type { Delivery, Input, MacrostepMode } from '../instance/family.ts';
 import { Instance, type InstanceOptions } from '../instance/instance.ts';
 import type { TermTracker } from '../module/attributes.ts';
 import { ActivationMonitor } from '../monitoring/activation-monitor.ts';
@@ -31,7 +31,7 @@ import type { Reconciled } from '../reconcile/reconcile.ts';
 import type { ActivationHost } from './activation-host.ts';
 import { deliveryOf, operationOfInput } from './conversions.ts';
 import { InstanceServices } from './instance-services.ts';
-import { JoinedSteps } from './joined-steps.ts';
+import { JoinedMacrosteps } from './joined-steps.ts';
 import { prepareLoad, releaseAbandonedWatches } from './loading.ts';
 import type { SentReports } from './sent-reports.ts';
 import { Snapshots } from './snapshots.ts';
@@ -44,7 +44,7 @@ interface Loading {
 }
 
 /**
- * An actor that is loaded on an executor. Runs tasks as steps of the actor's instance, and reports the
+ * An actor that is loaded on an executor. Runs tasks as macrosteps of the actor's instance, and reports the
  * results.
  */
 export class Activation extends InstanceServices implements InstanceOptions {
@@ -52,8 +52,8 @@ export class Activation extends InstanceServices implements InstanceOptions {
   readonly #monitor: ActivationMonitor;
   readonly #snapshots: Snapshots;
   readonly #packer: StatePacker;
-  readonly #joined: JoinedSteps;
-  /** The value of `Instance.customActions` before the current step. */
+  readonly #joined: JoinedMacrosteps;
+  /** The value of `Instance.customActions` before the current macrostep. */
   #customActions = 0;
   readonly #changedTerms: TermTracker | undefined;
   readonly #reportsPromises: boolean | undefined;
@@ -61,17 +61,17 @@ export class Activation extends InstanceServices implements InstanceOptions {
   /** Inputs that were reported to the shard. The shard delivers them back in the same order. */
   #arrived: Input[] | undefined;
   #eventType = INIT;
-  /** The overdue timer whose step is running or has thrown. */
+  /** The overdue timer whose macrostep is running or has thrown. */
   #firing: Input | undefined;
   #isOver = false;
   #hasFinished = false;
   #wasEvicted = false;
   #isPaused = false;
-  /** What the unsaved steps have sent. */
+  /** What the unsaved macrosteps have sent. */
   unsavedSent: SentReports | undefined;
-  /** Whether the current step processes a result. Only such steps are joined. */
+  /** Whether the current macrostep processes a result. Only such macrosteps are joined. */
   isResult = false;
-  /** The rest of a step in which a durable function is running, and how that step is going to be reported. */
+  /** The rest of a macrostep in which a durable function is running, and how that macrostep is going to be reported. */
   #open: { readonly kind: StateReport['kind']; readonly resume: () => void } | undefined;
 
   constructor(number: number, load: Load, host: ActivationHost) {
@@ -80,13 +80,13 @@ export class Activation extends InstanceServices implements InstanceOptions {
     this.#reportsPromises = reportsPromises;
     this.#snapshots = new Snapshots(key, host);
     this.#packer = new StatePacker(key, this.#snapshots, host.data);
-    this.#joined = new JoinedSteps(load.savesEachStep !== true);
+    this.#joined = new JoinedMacrosteps(load.savesEachStep !== true);
     this.#monitor = new ActivationMonitor(this, host);
     this.recorder =
       recording &&
       new EmitRecorder(recording, {
         pack: (event) => host.data.pack(key, event, EMITTED),
-        emittedBetweenSteps: (isUrgent) =>
+        emittedBetweenMacrosteps: (isUrgent) =>
           host.heldEmits.hold(number, this.recorder!, isUrgent ? 0 : recording.batchMs),
       });
     this.#changedTerms = host.attributes.trackerOf(key);
@@ -122,27 +122,27 @@ export class Activation extends InstanceServices implements InstanceOptions {
     return someRunning(instance.root, (child) => isPendingPromise(child) && isAwaited(child));
   }
 
-  /** The trace of the current or last step. */
-  get stepTrace(): TraceContext | undefined {
-    return this.#monitor.tracer.stepTrace;
+  /** The trace of the current or last macrostep. */
+  get macrostepTrace(): TraceContext | undefined {
+    return this.#monitor.tracer.macrostepTrace;
   }
 
   get held(): Instance['held'] {
     return this.#instance?.held ?? 'none';
   }
 
-  /** Whether the current step needs {@link continueStep} once the promise jobs have run. */
-  get isStepOpen(): boolean {
+  /** Whether the current macrostep needs {@link continueMacrostep} once the promise jobs have run. */
+  get isMacrostepOpen(): boolean {
     return this.#open !== undefined && !this.#isOver;
   }
 
-  /** Identifies the steps since the last save, if there are any besides the current one. */
-  get unsavedSteps(): object | undefined {
+  /** Identifies the macrosteps since the last save, if there are any besides the current one. */
+  get unsavedMacrosteps(): object | undefined {
     const { unsaved } = this.#joined;
     return unsaved.length === 0 || this.#isOver ? undefined : unsaved;
   }
 
-  continueStep(): void {
+  continueMacrostep(): void {
     const { resume } = this.#open!;
     this.#open = undefined;
     resume();
@@ -171,7 +171,7 @@ export class Activation extends InstanceServices implements InstanceOptions {
   }
 
   /**
-   * Returns whether the step has no side effects other than starting children. Such a step may run before its
+   * Returns whether the macrostep has no side effects other than starting children. Such a macrostep may run before its
    * input is on disk.
    */
   isPure(delivery: Delivery): boolean {
@@ -186,20 +186,20 @@ export class Activation extends InstanceServices implements InstanceOptions {
   }
 
   /**
-   * Runs a step, after which the caller must call {@link finishStep}. If there is no receiver, reports
+   * Runs a macrostep, after which the caller must call {@link finishMacrostep}. If there is no receiver, reports
    * `skipped` and returns false instead.
    */
-  step(delivery: Delivery, mode: StepMode, isObserved: boolean, trace?: TraceContext): boolean {
+  macrostep(delivery: Delivery, mode: MacrostepMode, isObserved: boolean, trace?: TraceContext): boolean {
     if (!('input' in delivery)) {
       if (this.#deliver(delivery, mode, isObserved, trace)) return true;
     } else if (this.#instance === undefined) {
       this.#packer.reset(isObserved);
       this.#monitor.begin(delivery, INIT, trace);
-      this.#instance = this.#monitor.tracer.inStep(() => new Instance(this, delivery, mode));
+      this.#instance = this.#monitor.tracer.inMacrostep(() => new Instance(this, delivery, mode));
       return true;
     }
-    this.#instance?.endStep();
-    if (this.unsavedSteps !== undefined) {
+    this.#instance?.endMacrostep();
+    if (this.unsavedMacrosteps !== undefined) {
       this.save();
       if (this.#isOver) return false;
     }
@@ -207,7 +207,7 @@ export class Activation extends InstanceServices implements InstanceOptions {
     return false;
   }
 
-  /** Reports the steps that were joined. Call it only if there are {@link unsavedSteps}. */
+  /** Reports the macrosteps that were joined. Call it only if there are {@link unsavedMacrosteps}. */
   save(): void {
     this.#eventType = this.#joined.unsaved.pop()!.type;
     this.#save('stepped', true);
@@ -221,26 +221,26 @@ export class Activation extends InstanceServices implements InstanceOptions {
     return this.#instance?.timersDueBefore(timeMs) ?? [];
   }
 
-  /** Fires a timer that has no mailbox entry, unless an earlier step has cancelled it. */
+  /** Fires a timer that has no mailbox entry, unless an earlier macrostep has cancelled it. */
   fire(timer: Input, isObserved: boolean): void {
     this.#firing = timer;
     if (this.#deliver(timer, 'normal', isObserved, undefined)) this.#reportState('fired', true);
     else this.#firing = undefined;
   }
 
-  /** Notes that the step waits for the journal before {@link startHeld} continues it. */
-  suspendStep(): void {
+  /** Notes that the macrostep waits for the journal before {@link startHeld} continues it. */
+  suspendMacrostep(): void {
     this.#monitor.suspend();
   }
 
-  finishStep(): void {
+  finishMacrostep(): void {
     this.#reportState('stepped', true);
   }
 
-  startHeld(isPartOfStep: boolean): void {
-    if (isPartOfStep) this.#monitor.resume();
-    const start = () => this.#instance?.startHeld(isPartOfStep);
-    if (isPartOfStep) this.#monitor.tracer.inStep(start);
+  startHeld(isPartOfMacrostep: boolean): void {
+    if (isPartOfMacrostep) this.#monitor.resume();
+    const start = () => this.#instance?.startHeld(isPartOfMacrostep);
+    if (isPartOfMacrostep) this.#monitor.tracer.inMacrostep(start);
     else this.host.tracing.run(undefined, start);
   }
 
@@ -254,7 +254,10 @@ export class Activation extends InstanceServices implements InstanceOptions {
     if (!this.#isPaused && !this.isCancelQueued) this.#instance?.attempts?.startHeld();
   }
 
-  /** Stores which attempts have started between steps, as on a permit, so that their repetitions can be counted. */
+  /**
+   * Stores which attempts have started between macrosteps, as on a permit, so that their repetitions can be
+   * counted.
+   */
   saveStarts(): void {
     try {
       const snapshot = this.#snapshots.pack(this.#monitor.tracer.save(this.#instance!.save()));
@@ -286,10 +289,10 @@ export class Activation extends InstanceServices implements InstanceOptions {
   }
 
   /**
-   * Strands an actor whose last step has led a function away from its stored steps. Call it between steps: within one,
-   * stopping the actor would cancel its requests, and discard its unreceived events.
+   * Strands an actor whose last macrostep has led a function away from its stored steps. Call it between
+   * macrosteps: within one, stopping the actor would cancel its requests, and discard its unreceived events.
    */
-  strandAfterStep(): void {
+  strandAfterMacrostep(): void {
     this.#strand(this.#instance!.functions!.refusal!.error);
   }
 
@@ -300,13 +303,13 @@ export class Activation extends InstanceServices implements InstanceOptions {
     // The error alone would suggest that a `catch` around the later `await` has been skipped.
     const error = isRejection && this.#instance?.functions ? new UnhandledRejectionError(thrown) : thrown;
     if (this.isAdapting && this.#open?.kind === 'loaded') this.#strand(error);
-    // A retry must deliver the result of the open step again.
+    // A retry must deliver the result of the open macrostep again.
     else this.fail(this.#open?.kind === 'stepped' ? 'threw' : 'failed', error);
   }
 
   /** Stops the actor and reports the error. `kind` is `threw` if the error occurred during a delivery. */
   fail(kind: 'threw' | 'failed', error: unknown): void {
-    if (this.unsavedSteps !== undefined) {
+    if (this.unsavedMacrosteps !== undefined) {
       // The repetition may not lead to an error of asynchronous code again.
       if (kind === 'failed') this.host.warn(new UncaughtError(error));
       this.stop();
@@ -317,7 +320,7 @@ export class Activation extends InstanceServices implements InstanceOptions {
     const reservations = this.#instance?.reservations;
     const bytes = this.host.data.packThrown(error);
     const timer =
-      this.#firing && withTrace(operationOfInput(this.key, this.#firing, this.host), this.stepTrace);
+      this.#firing && withTrace(operationOfInput(this.key, this.#firing, this.host), this.macrostepTrace);
     const failedStart = this.#eventType === INIT ? this.#packer.packFailedStart(this.#instance) : undefined;
     this.#monitor.fail(error);
     this.stop();
@@ -386,7 +389,7 @@ export class Activation extends InstanceServices implements InstanceOptions {
   }
 
   arrived(input: Input): void {
-    if (this.unsavedSteps === undefined ? this.isStepOpen : !this.#joined.mayOvertake(input)) {
+    if (this.unsavedMacrosteps === undefined ? this.isMacrostepOpen : !this.#joined.mayOvertake(input)) {
       this.#instance!.queue(input);
       return;
     }
@@ -429,24 +432,24 @@ export class Activation extends InstanceServices implements InstanceOptions {
     return `${uniqueName(this.key)}@${this.incarnation}`;
   }
 
-  /** Returns false, and discards the step, if the input has no receiver. */
-  #deliver(input: Input, mode: StepMode, isObserved: boolean, trace: TraceContext | undefined): boolean {
+  /** Returns false, and discards the macrostep, if the input has no receiver. */
+  #deliver(input: Input, mode: MacrostepMode, isObserved: boolean, trace: TraceContext | undefined): boolean {
     const instance = this.#instance;
     this.#eventType = instance?.eventType(input) ?? '';
     this.timerMs = 'timer' in input ? instance?.dueMsOf(input.timer) : undefined;
     this.#customActions = instance?.customActions ?? 0;
-    if (this.unsavedSteps === undefined) this.#packer.reset(isObserved);
+    if (this.unsavedMacrosteps === undefined) this.#packer.reset(isObserved);
     else this.#packer.join(isObserved);
     this.#monitor.begin(input, this.#eventType, trace);
     const isIgnored = this.#eventType === CANCEL && input.path.length === 0 && this.ignores(input);
     if (
       instance !== undefined &&
       !isIgnored &&
-      this.#monitor.tracer.inStep(() => instance.deliver(input, mode))
+      this.#monitor.tracer.inMacrostep(() => instance.deliver(input, mode))
     )
       return true;
-    // The subscribers have yet to see the result of the unsaved steps.
-    if (this.unsavedSteps === undefined) this.#packer.reset();
+    // The subscribers have yet to see the result of the unsaved macrosteps.
+    if (this.unsavedMacrosteps === undefined) this.#packer.reset();
     else if (instance!.functions?.root !== undefined) this.#packer.noteSnapshot(instance!.snapshot);
     this.#monitor.cancel();
     return false;
@@ -479,7 +482,7 @@ export class Activation extends InstanceServices implements InstanceOptions {
     try {
       this.#packer.reset(isObserved);
       this.#monitor.beginLoad(saved, trace);
-      this.#instance = this.#monitor.tracer.inStep(
+      this.#instance = this.#monitor.tracer.inMacrostep(
         () => new Instance(this, { saved, reservations, senders, settled }),
       );
       this.host.successors.noteLoaded(this.#name, this.#instance);
@@ -534,22 +537,22 @@ export class Activation extends InstanceServices implements InstanceOptions {
    */
   #reportState(kind: StateReport['kind'], hasChanged: boolean, load?: Loading): void {
     const instance = this.#instance!;
-    if (instance.isStepOpen) {
+    if (instance.isMacrostepOpen) {
       const resume = (): void => {
-        this.#monitor.tracer.inStep(() => instance.continueStep());
+        this.#monitor.tracer.inMacrostep(() => instance.continueMacrostep());
         this.#reportState(kind, hasChanged || instance.hasChanged, load);
       };
       this.#open = { kind, resume };
     } else if (kind === 'stepped' && this.#mayJoin(instance)) {
       const { value } = instance.snapshot;
-      if (this.unsavedSteps === undefined) this.host.saveLater(this, this.#joined.waitMs);
+      if (this.unsavedMacrosteps === undefined) this.host.saveLater(this, this.#joined.waitMs);
       this.#joined.unsaved.push({
         kind: 'joined',
         activation: this.number,
         type: this.#eventType,
         value: stateTextOf(value),
       });
-      instance.endStep();
+      instance.endMacrostep();
       this.#monitor.end(value);
     } else {
       this.#save(kind, hasChanged, load);
@@ -557,8 +560,8 @@ export class Activation extends InstanceServices implements InstanceOptions {
   }
 
   /**
-   * A later failure loads the actor again and repeats the step, so no part of the actor may be unsaved, and no action may
-   * have run. A statechart shows its subscribers every state.
+   * A later failure loads the actor again and repeats the macrostep, so no part of the actor may be unsaved,
+   * and no action may have run. A statechart shows its subscribers every state.
    */
   #mayJoin(instance: Instance): boolean {
     if (!this.#joined.isWide || !this.isResult || this.retry !== undefined || this.#snapshots.hasLosses)
@@ -580,7 +583,7 @@ export class Activation extends InstanceServices implements InstanceOptions {
       else this.fail(kind === 'stepped' ? 'threw' : 'failed', error);
     };
     const { status, error, value } = instance.snapshot;
-    // A step that strands the actor is stored, because its result has led there.
+    // A macrostep that strands the actor is stored, because its result has led there.
     if ((refusal !== undefined && load !== undefined) || status === 'error') {
       fail(refusal === undefined ? error : refusal.error);
       return;
@@ -604,7 +607,7 @@ export class Activation extends InstanceServices implements InstanceOptions {
     if (capacity !== undefined) state = { ...state, capacity, isFull: this.isFull };
     if (isCancelled(instance.snapshot)) state = { ...state, isCancelled: true };
     if (this.remote !== undefined) state = { ...state, remote: instance.attempts!.remote };
-    if (kind !== 'loaded') instance.endStep();
+    if (kind !== 'loaded') instance.endMacrostep();
     this.isAdapting = false;
     this.isFull = false;
     this.isAcknowledged = false;
@@ -615,7 +618,7 @@ export class Activation extends InstanceServices implements InstanceOptions {
     this.#hasFinished = status !== 'active';
     if (this.#hasFinished) this.stop();
     for (const report of joined) this.host.report(report);
-    const emitted = this.recorder?.takeOfStep();
+    const emitted = this.recorder?.takeOfMacrostep();
     if (emitted !== undefined) this.host.report({ kind: 'emitted', activation: this.number, ...emitted });
     this.host.report({ kind, activation: this.number, state });
     this.#instance?.postQueued();

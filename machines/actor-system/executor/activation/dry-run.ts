@@ -63,8 +63,9 @@ export class DryRun {
   }
 
   /**
-   * Computes the step with which an actor resumes, and describes its changes. Machines take part with only XState's
-   * built-in actions, and durable functions without their steps. Timers never fire, and nothing is sent.
+   * Computes the macrostep with which an actor resumes, and describes its changes. Machines take part with
+   * only XState's built-in actions, and durable functions without their steps. Timers never fire, and nothing
+   * is sent.
    * @param previous Receives the functions that keep the code of an earlier version, even if the load then fails.
    * @throws The error that would strand the actor.
    */
@@ -96,14 +97,14 @@ export class DryRun {
       { saved },
     );
     previous.push(...(instance.functions?.previous ?? []));
-    while (instance.isStepOpen) {
+    while (instance.isMacrostepOpen) {
       await jobsAndTicks();
-      instance.continueStep();
+      instance.continueMacrostep();
     }
     const { refusal: refused, changes: ofFunctions = [] } = instance.functions ?? {};
     const { status, error } = instance.snapshot;
     if (refused !== undefined || status === 'error') throw refused === undefined ? error : refused.error;
-    // A migration or the step may have added a value that cannot be stored.
+    // A migration or the macrostep may have added a value that cannot be stored.
     snapshots.pack(instance.save());
     const texts = ofFunctions.map(({ kind, name, isRoot, text }) => {
       const subject = isRoot ? '' : `the function '${name}' `;

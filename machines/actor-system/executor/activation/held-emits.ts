@@ -3,8 +3,8 @@ import type { Report } from '../../messages/executor-messages.ts';
 import type { EmitRecorder } from '../instance/emit-recorder.ts';
 
 /**
- * Delays the events that an executor's actors emit between steps, so that a stream of small events does not cost one
- * flush each. An event after a pause is not delayed.
+ * Delays the events that an executor's actors emit between macrosteps, so that a stream of small events does
+ * not cost one flush each. An event after a pause is not delayed.
  */
 export class HeldEmits {
   readonly #clock: Clock;
@@ -58,7 +58,7 @@ export class HeldEmits {
     this.#cancelTimer = undefined;
     for (const [activation] of due) this.#recorders.delete(activation);
     for (const [activation, recorder] of due) {
-      const batch = recorder.takeBetweenSteps();
+      const batch = recorder.takeBetweenMacrosteps();
       if (batch === undefined) continue;
       this.#releasedMs = this.#clock.now();
       this.#report({ kind: 'emitted', activation, ...batch });

@@ -46,7 +46,7 @@ export class InstanceServices {
   readonly unstarted: ReadonlySet<string> | undefined;
   readonly remote: Load['remote'];
   readonly #refusal: Load['refusal'];
-  /** Whether the current step tries new code on a function, and whether a function had no room for its event. */
+  /** Whether the current macrostep tries new code on a function, and whether a function had no room for its event. */
   protected isAdapting = false;
   protected isFull = false;
   /** The features whose use the shard knows about. */

@@ -3,20 +3,21 @@ import type { SavedInstance } from '../../data/saved-machine.ts';
 import type { JoinedReport } from '../../messages/executor-messages.ts';
 import type { Input } from '../instance/family.ts';
 
-/** An actor with at most this many children and timers is saved after every step. */
+/** An actor with at most this many children and timers is saved after every macrostep. */
 const NARROW_MAX = 32;
 /** A save waits this many times as long as the last one took, which bounds the share of saves in the processor time. */
 const WAIT_FACTOR = 10;
 const WAIT_MS_MAX = 1000;
 
 /**
- * The steps of a wide actor that have not been saved. A save takes time in proportion to the actor's children, so one
- * after each of their results would take quadratic time. The results that arrive together therefore share one save.
+ * The macrosteps of a wide actor that have not been saved. A save takes time in proportion to the actor's
+ * children, so one after each of their results would take quadratic time. The results that arrive together
+ * therefore share one save.
  */
-export class JoinedSteps {
+export class JoinedMacrosteps {
   /** Is replaced with each save. */
   unsaved: JoinedReport[] = [];
-  /** Whether steps may be joined, and for how long. */
+  /** Whether macrosteps may be joined, and for how long. */
   isWide = false;
   waitMs = 0;
   readonly #isEnabled: boolean;
@@ -26,12 +27,15 @@ export class JoinedSteps {
     this.#isEnabled = isEnabled;
   }
 
-  /** Returns whether an input may be stored ahead of the unsaved steps. Storing the result of an attempt frees its permit. */
+  /**
+   * Returns whether an input may be stored ahead of the unsaved macrosteps. Storing the result of an attempt
+   * frees its permit.
+   */
   mayOvertake(input: Input): boolean {
     return 'event' in input && input.event.type === ATTEMPT_ENDED && input.receiver! <= this.#lastChild;
   }
 
-  /** Returns the steps that a save includes, apart from the last one. */
+  /** Returns the macrosteps that a save includes, apart from the last one. */
   noteSave(
     { children = [], timers, lastChild = 0 }: SavedInstance,
     durationMs: number,

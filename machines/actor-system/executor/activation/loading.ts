@@ -19,8 +19,8 @@ import type { Reconciled } from '../reconcile/reconcile.ts';
 import type { Snapshots } from './snapshots.ts';
 
 /**
- * The number of child numbers that a skip leaves unused. A step that has crashed its thread could not report
- * which numbers it had assigned, and later steps must not reuse its idempotency keys.
+ * The number of child numbers that a skip leaves unused. A macrostep that has crashed its thread could not report
+ * which numbers it had assigned, and later macrosteps must not reuse its idempotency keys.
  */
 const SKIPPED_CHILD_NUMBERS = 1000;
 

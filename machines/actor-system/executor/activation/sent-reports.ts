@@ -6,9 +6,12 @@ import type { TraceContext } from '../../messages/trace-context.ts';
 
 const UNPACKED_MAX = 1024;
 
-/** Buffers what one step sends. A step may send more events than the heap could hold as objects, so it packs them. */
+/**
+ * Buffers what one macrostep sends. A macrostep may send more events than the heap could hold as objects, so
+ * it packs them.
+ */
 export class SentReports {
-  readonly sender: { readonly key: ActorKey; readonly stepTrace: TraceContext | undefined };
+  readonly sender: { readonly key: ActorKey; readonly macrostepTrace: TraceContext | undefined };
   readonly #packed: Report[] = [];
   #unpacked: SentReport[] = [];
 
@@ -21,13 +24,13 @@ export class SentReports {
     this.#packed.push({ kind: 'sentMany', frame: packReports({ epoch: 0, reports: this.#takeUnpacked() }) });
   }
 
-  /** Returns the reports in order, as part of the step's trace. */
+  /** Returns the reports in order, as part of the macrostep's trace. */
   take(): readonly Report[] {
     return this.#unpacked.length === 0 ? this.#packed : [...this.#packed, ...this.#takeUnpacked()];
   }
 
   #takeUnpacked(): SentReport[] {
-    const reports = this.#unpacked.map((report) => traced(report, this.sender.stepTrace));
+    const reports = this.#unpacked.map((report) => traced(report, this.sender.macrostepTrace));
     this.#unpacked = [];
     return reports;
   }

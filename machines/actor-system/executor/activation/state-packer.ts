@@ -14,12 +14,12 @@ const NO_NOTIFICATIONS: readonly StateNotification[] = [];
 
 type Observation = { readonly snapshot: AnyMachineSnapshot } | { readonly emitted: EventObject };
 
-/** Packs the result of each step for the shard: the snapshot, and what the actor's subscribers see. */
+/** Packs the result of each macrostep for the shard: the snapshot, and what the actor's subscribers see. */
 export class StatePacker {
   readonly #key: ActorKey;
   readonly #snapshots: Snapshots;
   readonly #data: UserData;
-  /** Collects snapshots and emitted events during a step. Undefined unless the actor has subscribers. */
+  /** Collects snapshots and emitted events during a macrostep. Undefined unless the actor has subscribers. */
   #observations: Observation[] | undefined;
   readonly #emitted: Observation[] = [];
 
@@ -34,7 +34,7 @@ export class StatePacker {
     this.#observations = isObserved ? [] : undefined;
   }
 
-  /** Like {@link reset}, for a step that follows an unsaved one. Subscribers still get the events of that one. */
+  /** Like {@link reset}, for a macrostep that follows an unsaved one. Subscribers still get the events of that one. */
   join(isObserved: boolean): void {
     this.#emitted.push(...(this.#observations ?? []).filter((observation) => 'emitted' in observation));
     this.reset(isObserved);

@@ -81,7 +81,7 @@ export class PureEvents {
       if (builtIn === undefined) return false;
       const { type, event, delay } = builtIn;
       if (type !== 'xstate.raise') return PURE_ACTIONS.has(type);
-      // A non-numeric delay may resolve to undefined, in which case the event is raised within the same step.
+      // A non-numeric delay may resolve to undefined, in which case the event is raised within the same macrostep.
       if (typeof delay === 'number') return true;
       const raised = typeof event === 'object' ? (event as EventObject | null)?.type : undefined;
       return raised === undefined ? this.#arePureWhere(() => true, seen) : this.#isPureEvent(raised, seen);

@@ -22,7 +22,7 @@ const STATUS_BYTES_MAX = 1024 * 1024;
 export interface DetachedHost {
   readonly clock: Clock;
   report(report: Report): void;
-  /** Runs user code between the steps of an actor. */
+  /** Runs user code between the macrosteps of an actor. */
   runFor(activation: Activation, run: () => void): void;
 }
 

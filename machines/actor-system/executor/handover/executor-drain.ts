@@ -79,7 +79,7 @@ export class ExecutorDrain {
   update(activation: Activation | undefined): boolean {
     if (activation === undefined || !this.#busy?.has(activation)) return false;
     // A suspended task may hold the result of a promise.
-    if (this.#isInStep(activation) || activation.isBusy(this.#detaches)) return true;
+    if (this.#isInMacrostep(activation) || activation.isBusy(this.#detaches)) return true;
     this.#busy.delete(activation);
     if (this.phase !== 'draining') return false;
     this.#prepareStop(activation);
@@ -131,15 +131,15 @@ export class ExecutorDrain {
     this.hasCleanups ||= count > 0;
   }
 
-  #isInStep(activation: Activation): boolean {
-    return this.#host.isSuspended(activation) || activation.unsavedSteps !== undefined;
+  #isInMacrostep(activation: Activation): boolean {
+    return this.#host.isSuspended(activation) || activation.unsavedMacrosteps !== undefined;
   }
 
   #prepareStop(activation: Activation): void {
     const attempts = activation.instance?.runningAttempts ?? [];
     const steps = attempts.flatMap((child) => stepOf(child) ?? []);
     // Without a `drain` task, no shard reads the reports.
-    if (steps.length > 0 && this.#cancelLimits.length > 0 && !this.#isInStep(activation))
+    if (steps.length > 0 && this.#cancelLimits.length > 0 && !this.#isInMacrostep(activation))
       this.#host.runFor(activation, () => activation.saveStarts());
     const kept = this.#detaches ? steps : [];
     for (const step of kept) this.detached.add(activation, step);

@@ -8,18 +8,18 @@ const NONE: readonly Reservation[] = [];
 /**
  * Assigns the numbers that make idempotency keys unique.
  *
- * A step that is rolled back may have started promises, so no other step may use its numbers. However, a
+ * A macrostep that is rolled back may have started promises, so no other macrostep may use its numbers. However, a
  * restart repeats timers and outcomes, possibly after other inputs, and `retry` repeats any event. The repeated
- * step must produce the same keys, so its numbers are reserved for it.
+ * macrostep must produce the same keys, so its numbers are reserved for it.
  */
 export class ChildNumbers {
   /** The highest number assigned so far. */
   last: number;
-  /** New numbers are above this one. It belongs to the current input, so it is the same if a step is repeated. */
+  /** New numbers are above this one. It belongs to the current input, so it is the same if a macrostep is repeated. */
   floor = 0;
-  /** The reservations that the current step has not used, including those of other steps. */
+  /** The reservations that the current macrostep has not used, including those of other macrosteps. */
   #reserved: readonly Reservation[];
-  /** The input of the current step, or undefined between steps. */
+  /** The input of the current macrostep, or undefined between macrosteps. */
   #cause: string | undefined;
   #assigned: { readonly child: AnyActorRef; readonly number: number }[] | undefined;
 
@@ -28,7 +28,7 @@ export class ChildNumbers {
     this.#reserved = saved && reservations ? stillPossible(reservations, saved) : NONE;
   }
 
-  /** The reservations to store if the current step is rolled back. */
+  /** The reservations to store if the current macrostep is rolled back. */
   get reservations(): readonly Reservation[] {
     const assigned = this.#assigned ?? [];
     return [
@@ -40,13 +40,16 @@ export class ChildNumbers {
   }
 
   /** @param cause From {@link timerCause} or {@link outcomeCause}. Undefined for any other input. */
-  beginStep(cause: string | undefined): void {
+  beginMacrostep(cause: string | undefined): void {
     this.#cause = cause ?? EVENT_CAUSE;
     this.#assigned = undefined;
   }
 
-  /** Ends a step that has succeeded. A retried event is the first step, so no later step is its repetition. */
-  endStep(): void {
+  /**
+   * Ends a macrostep that has succeeded. A retried event is the first macrostep, so no later macrostep is its
+   * repetition.
+   */
+  endMacrostep(): void {
     this.#cause = undefined;
     this.#assigned = undefined;
     if (this.#reserved.length > 0)

@@ -188,7 +188,7 @@ export function forgetUnreachable(
 
 /**
  * Returns a path to a child that uses only names from the machine definitions: invocation ids and the names
- * of spawned logic. The id of a spawned child is not used, because it may be random and change when its step
+ * of spawned logic. The id of a spawned child is not used, because it may be random and change when its macrostep
  * reruns after a crash.
  *
  * @param previousNameOf Returns the name that a child had before its parent's machine changed, if that differs.

@@ -12,7 +12,7 @@ import { isPromise, runsOnStart } from '../definitions/logic-kinds.ts';
 import { hasEnded } from './children.ts';
 
 /**
- * After reporting this much between steps, a recorder waits until the shard has stored it. `emit` cannot wait, so
+ * After reporting this much between macrosteps, a recorder waits until the shard has stored it. `emit` cannot wait, so
  * faster code displaces its own events in memory, instead of delaying the other actors of its shard.
  */
 const UNCONFIRMED_BYTES_MAX = 1024 * 1024;
@@ -24,12 +24,15 @@ const BUFFER_BYTES_MAX = 32 * 1024 * 1024;
 interface EmitRecorderOptions {
   /** @throws Error if the event cannot be stored. */
   pack(event: EventObject): Uint8Array;
-  /** Called when there may be events between steps to report. `isUrgent` means that they should not wait for more. */
-  emittedBetweenSteps(isUrgent: boolean): void;
+  /**
+   * Called when there may be events between macrosteps to report. `isUrgent` means that they should not wait
+   * for more.
+   */
+  emittedBetweenMacrosteps(isUrgent: boolean): void;
 }
 
 interface Members {
-  readonly isInStep: boolean;
+  readonly isInMacrostep: boolean;
 }
 
 /** Keeps only the last `eventsMax` events, because code that emits in a loop gives the executor no time to report. */
@@ -66,8 +69,8 @@ class EmitBuffer {
 export class EmitRecorder {
   readonly #recording: Recording;
   readonly #options: EmitRecorderOptions;
-  readonly #inStep = new EmitBuffer();
-  readonly #betweenSteps = new EmitBuffer();
+  readonly #inMacrostep = new EmitBuffer();
+  readonly #betweenMacrosteps = new EmitBuffer();
   /** Receives the events of each step whose attempt outlives the instance. */
   #detached: Map<AnyActorRef, (event: PackedEmit) => void> | undefined;
   #attached = 0;
@@ -89,12 +92,13 @@ export class EmitRecorder {
     observeEmits(actor, (event) => {
       const keep = this.#detached?.get(actor);
       if (keep !== undefined) return keep(this.#pack(event, actor, ordinal));
-      // A promise may keep running after it was aborted. Other logic can emit in the step that ends it.
-      if (this.#isStopped || (hasEnded(actor) && (!members.isInStep || isPromise(actor)))) return;
+      // A promise may keep running after it was aborted. Other logic can emit in the macrostep that ends it.
+      if (this.#isStopped || (hasEnded(actor) && (!members.isInMacrostep || isPromise(actor)))) return;
       const { eventsMax } = this.#recording;
-      const buffer = members.isInStep ? this.#inStep : this.#betweenSteps;
+      const buffer = members.isInMacrostep ? this.#inMacrostep : this.#betweenMacrosteps;
       buffer.add(this.#pack(event, actor, ordinal), eventsMax);
-      if (!members.isInStep) this.#options.emittedBetweenSteps(buffer.events.length >= eventsMax / 4);
+      if (!members.isInMacrostep)
+        this.#options.emittedBetweenMacrosteps(buffer.events.length >= eventsMax / 4);
     });
   }
 
@@ -109,13 +113,13 @@ export class EmitRecorder {
     return buffer;
   }
 
-  /** Call it only if the step is not rolled back. */
-  takeOfStep(): EmitBatch | undefined {
-    return this.#inStep.take();
+  /** Call it only if the macrostep is not rolled back. */
+  takeOfMacrostep(): EmitBatch | undefined {
+    return this.#inMacrostep.take();
   }
 
-  takeBetweenSteps(): EmitBatch | undefined {
-    const batch = this.#betweenSteps.take();
+  takeBetweenMacrosteps(): EmitBatch | undefined {
+    const batch = this.#betweenMacrosteps.take();
     if (batch === undefined) return undefined;
     for (const event of batch.events) this.#unconfirmedBytes += EVENT_BYTES + bytesOfEmit(event);
     return { ...batch, wantsReceipt: this.awaitsReceipt };
@@ -123,7 +127,7 @@ export class EmitRecorder {
 
   noteReceipt(): void {
     this.#unconfirmedBytes = 0;
-    this.#options.emittedBetweenSteps(true);
+    this.#options.emittedBetweenMacrosteps(true);
   }
 
   stop(): void {

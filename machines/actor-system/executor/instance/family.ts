@@ -81,14 +81,14 @@ export type Input = {
 export type Delivery = Input | { readonly input: unknown };
 
 /**
- * How a step treats the children that it creates.
+ * How a macrostep treats the children that it creates.
  *
  * - `normal`: children start immediately, as in XState.
  * - `early`: the input is not on disk yet, so children wait for {@link Family.startHeld}.
  * - `format4`: children are numbered when they first request their idempotency key, as they were before the
  *   upgrade from format 4.
  */
-export type StepMode = 'normal' | 'early' | 'format4';
+export type MacrostepMode = 'normal' | 'early' | 'format4';
 
 export interface FamilyOptions {
   readonly key: ActorKey;
@@ -102,7 +102,7 @@ export interface FamilyOptions {
   readonly recorder?: EmitRecorder | undefined;
   readonly interception?: Interception | undefined;
   /**
-   * Called with an input that occurs between steps. The instance ignores the input until it is passed to
+   * Called with an input that occurs between macrosteps. The instance ignores the input until it is passed to
    * `deliver`.
    */
   arrived(input: Input): void;
@@ -126,13 +126,13 @@ interface Listener {
 
 /**
  * The XState actors of an instance. Gives each child an identity that survives restarts, and decides whether an
- * event is processed in the current step or passes through the mailbox.
+ * event is processed in the current macrostep or passes through the mailbox.
  */
 export class Family implements ActorHost {
   readonly addresses: Addresses;
   readonly numbers: ChildNumbers;
-  /** Creating or restoring the actors is part of the first step. */
-  isInStep = true;
+  /** Creating or restoring the actors is part of the first macrostep. */
+  isInMacrostep = true;
   /** Whether any actor has processed an event. */
   hasChanged = false;
   readonly #options: FamilyOptions;
@@ -146,14 +146,14 @@ export class Family implements ActorHost {
   #held: { readonly child: AnyActorRef; readonly allowStart: () => void }[] | undefined;
   /** The children that are being resumed, with their stored snapshots. Their parents have already seen these. */
   #resuming: Map<AnyActorRef, object> | undefined;
-  /** The inputs that the current step has put behind the mailbox. */
-  #queuedInStep: Input[] | undefined;
+  /** The inputs that the current macrostep has put behind the mailbox. */
+  #queuedInMacrostep: Input[] | undefined;
   #isRestoring: boolean;
-  #mode: StepMode;
-  /** Whether new children get their numbers only when they need them. See {@link StepMode}. */
+  #mode: MacrostepMode;
+  /** Whether new children get their numbers only when they need them. See {@link MacrostepMode}. */
   #numbersLazily: boolean;
 
-  constructor(options: FamilyOptions, mode: StepMode, start: FamilyStart | undefined) {
+  constructor(options: FamilyOptions, mode: MacrostepMode, start: FamilyStart | undefined) {
     this.#options = options;
     this.#mode = mode;
     this.#numbersLazily = mode === 'format4';
@@ -170,7 +170,7 @@ export class Family implements ActorHost {
   }
 
   /**
-   * The kind of children that an early step has held back. Unlike promises, other logic can affect its parent
+   * The kind of children that an early macrostep has held back. Unlike promises, other logic can affect its parent
    * synchronously when it starts.
    */
   get held(): 'none' | 'promises' | 'others' {
@@ -238,15 +238,15 @@ export class Family implements ActorHost {
     return restored;
   }
 
-  step(mode: StepMode, run: () => void, holders: () => unknown): void {
+  macrostep(mode: MacrostepMode, run: () => void, holders: () => unknown): void {
     const root = this.addresses.root!;
     this.#mode = mode;
-    if (!this.isInStep) this.#numbersLazily = mode === 'format4' && childrenOf(root).size === 0;
-    this.isInStep = true;
+    if (!this.isInMacrostep) this.#numbersLazily = mode === 'format4' && childrenOf(root).size === 0;
+    this.isInMacrostep = true;
     try {
       run();
     } finally {
-      this.isInStep = false;
+      this.isInMacrostep = false;
       this.#resuming = undefined;
     }
     if (!this.#numbersLazily) return;
@@ -264,7 +264,7 @@ export class Family implements ActorHost {
     const forgotten = forgetUnreachable(
       root,
       (child) => this.#children.isAwaited(child),
-      () => [holders(), this.#queuedInStep],
+      () => [holders(), this.#queuedInMacrostep],
     );
     if (forgotten.size > 0) this.addresses.forgetNames();
     for (const child of forgotten) this.#forget(child);
@@ -288,7 +288,7 @@ export class Family implements ActorHost {
   }
 
   /**
-   * Prepares the step for an event from the mailbox. Returns undefined if the receiver no longer exists, or if the
+   * Prepares the macrostep for an event from the mailbox. Returns undefined if the receiver no longer exists, or if the
    * sender was stopped.
    */
   accept(
@@ -319,11 +319,11 @@ export class Family implements ActorHost {
     } else if (isChildOf(sender, receiver) && isSnapshotOfChild(event)) {
       event = withSnapshotId(event, sender.id);
     }
-    this.numbers.beginStep(ending && outcomeCause(this.numberOf(ending)));
+    this.numbers.beginMacrostep(ending && outcomeCause(this.numberOf(ending)));
     return { receiver, event };
   }
 
-  /** Starts the children that an early step held back, unless they have been stopped since. */
+  /** Starts the children that an early macrostep held back, unless they have been stopped since. */
   startHeld(): void {
     const held = this.#held ?? [];
     this.#held = undefined;
@@ -333,16 +333,16 @@ export class Family implements ActorHost {
     }
   }
 
-  /** Keeps an input until the current step has succeeded. */
+  /** Keeps an input until the current macrostep has succeeded. */
   queue(input: Input): void {
-    this.#queuedInStep ??= [];
-    this.#queuedInStep.push(input);
+    this.#queuedInMacrostep ??= [];
+    this.#queuedInMacrostep.push(input);
   }
 
-  /** Reports the inputs that the last step has queued. Call it only if the step is not rolled back. */
+  /** Reports the inputs that the last macrostep has queued. Call it only if the macrostep is not rolled back. */
   postQueued(): void {
-    const inputs = this.#queuedInStep;
-    this.#queuedInStep = undefined;
+    const inputs = this.#queuedInMacrostep;
+    this.#queuedInMacrostep = undefined;
     for (const input of inputs ?? []) this.#options.arrived(input);
   }
 
@@ -364,7 +364,7 @@ export class Family implements ActorHost {
     else if (isPromise(child))
       wrapStart(child, (start) => scope.run({ key: this.#options.key, step: child.id, attempt: 1 }, start));
     if (this.#isRestoring) return;
-    // XState takes both ids from a counter of the thread, so they would change when a step is repeated.
+    // XState takes both ids from a counter of the thread, so they would change when a macrostep is repeated.
     if (id === sessionId) setIds(child, { id: this.#sessionIdOf(this.numberOf(child)) });
     this.addresses.name(child, (renamed) => this.numberOf(renamed));
     if (this.#numbersLazily) return;
@@ -401,13 +401,13 @@ export class Family implements ActorHost {
     // XState knows no source if a callback calls `send` on its parent instead of `sendBack`.
     const sender = source ?? (isChildOf(acting, receiver) && runsOnStart(acting) ? acting : undefined);
     if (isSnapshotOfChild(event) && sender && this.#resuming?.get(sender) === event.snapshot) return false;
-    const isDue = this.isInStep && !this.#wouldOvertake(receiver, sender);
+    const isDue = this.isInMacrostep && !this.#wouldOvertake(receiver, sender);
     if (isDue) this.hasChanged = true;
     // No saved state depends on the remaining events.
     if (isDue || hasEnded(receiver) || isTask(receiver) || (sender === receiver && isOwnProgress(event)))
       return true;
     const input = this.inputOf(receiver, event, sender);
-    if (this.isInStep) this.queue(input);
+    if (this.isInMacrostep) this.queue(input);
     else this.#options.arrived(input);
     return false;
   }
@@ -424,7 +424,7 @@ export class Family implements ActorHost {
       isLost: acting !== undefined && (!hasStarted(acting) || !runsOnStart(acting)),
     };
     this.#listeners = (this.#listeners ?? new Set()).add(listener);
-    if (!this.isInStep) this.#options.listenerAdded?.();
+    if (!this.isInMacrostep) this.#options.listenerAdded?.();
     const unsubscribe = (): void => {
       this.#listeners!.delete(listener);
       subscription.unsubscribe();
@@ -432,7 +432,10 @@ export class Family implements ActorHost {
     return { ...subscription, unsubscribe };
   }
 
-  /** Returns whether an event within a step must wait behind earlier events of the same child or of its last run. */
+  /**
+   * Returns whether an event within a macrostep must wait behind earlier events of the same child or of its
+   * last run.
+   */
   #wouldOvertake(receiver: AnyActorRef, sender: AnyActorRef | undefined): boolean {
     const { acting } = this.#hooks;
     if (acting !== undefined && acting !== receiver && this.#resuming?.has(acting) && runsOnStart(acting))

@@ -44,7 +44,7 @@ export interface InstanceAttemptsOptions extends Partial<Pick<StepsHost, 'useFea
   readonly holdsAttempts?: boolean;
   attemptInterrupted?(): void;
   arrived(input: Input): void;
-  /** When the event of the current step was accepted, and if it is from a timer, when that was due. */
+  /** When the event of the current macrostep was accepted, and if it is from a timer, when that was due. */
   readonly acceptedMs?: number | undefined;
   readonly timerMs?: number | undefined;
   readonly queues?: DeclaredQueues;

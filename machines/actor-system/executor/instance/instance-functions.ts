@@ -26,7 +26,7 @@ export interface InstanceFunctionsOptions
       | 'eventsMax'
       | 'isAcknowledged'
       | 'isCancelQueued'
-      | 'unsavedSteps'
+      | 'unsavedMacrosteps'
       | 'useFeature'
       | 'warnOnce'
     >
@@ -44,9 +44,9 @@ export interface InstanceFunctionsOptions
   beginAdapting?(): Error | undefined;
 }
 
-/** Hosts the durable functions of an instance, and keeps what they report until the end of the step. */
+/** Hosts the durable functions of an instance, and keeps what they report until the end of the macrostep. */
 export class InstanceFunctions implements StepsHost {
-  /** The rest of the current step, which must wait for promise jobs. */
+  /** The rest of the current macrostep, which must wait for promise jobs. */
   readonly pending: (() => void)[] = [];
   /** Why a function cannot continue. */
   refusal: { readonly error: unknown } | undefined;
@@ -100,8 +100,8 @@ export class InstanceFunctions implements StepsHost {
     return this.#options.isCancelQueued === true;
   }
 
-  get unsavedSteps(): object | undefined {
-    return this.#options.unsavedSteps;
+  get unsavedMacrosteps(): object | undefined {
+    return this.#options.unsavedMacrosteps;
   }
 
   copy(value: unknown, subject?: string): unknown {
@@ -168,7 +168,7 @@ export class InstanceFunctions implements StepsHost {
     else this.#held?.delete(actor);
   }
 
-  /** Call it between steps. A statechart may have ignored its cancellation, or kept it from a function. */
+  /** Call it between macrosteps. A statechart may have ignored its cancellation, or kept it from a function. */
   releaseHeld(): void {
     for (const [actor, isReleased] of (!this.isCancelQueued && this.#held) || []) {
       this.#held!.set(actor, true);

@@ -19,7 +19,7 @@ import { isPendingPromise, runsAttempt } from '../definitions/logic-kinds.ts';
 import type { CatchUp } from '../reconcile/plan.ts';
 import { catchUp } from './catch-up.ts';
 import { descendantsOf, hasEnded, someRunning, stopDescendantsOf } from './children.ts';
-import { Family, type FamilyStart, type Input, type StepMode } from './family.ts';
+import { Family, type FamilyStart, type Input, type MacrostepMode } from './family.ts';
 import type { InstanceAttempts } from './instance-attempts.ts';
 import type { InstanceFunctions } from './instance-functions.ts';
 import { type GateOptions, InstanceGate } from './instance-gate.ts';
@@ -31,9 +31,9 @@ export interface InstanceOptions extends GateOptions, InstanceSaverOptions {
   readonly machine: AnyStateMachine;
   /** Receives XState's inspection events, starting with the creation of the root actor. */
   readonly inspect?: ((event: InspectionEvent) => void) | undefined;
-  /** Called during a step with each snapshot that an XState subscriber would receive. */
+  /** Called during a macrostep with each snapshot that an XState subscriber would receive. */
   observed(snapshot: AnyMachineSnapshot): void;
-  /** Called if the machine fails between steps because one of its children sent a malformed event. */
+  /** Called if the machine fails between macrosteps because one of its children sent a malformed event. */
   failed(error: unknown): void;
   emitted(event: EventObject): void;
   logged(values: readonly unknown[]): void;
@@ -44,7 +44,7 @@ export type InstanceStart =
   | (FamilyStart & { readonly saved: { readonly catchUps?: readonly CatchUp[] } });
 
 /**
- * A running user machine and all its descendants, wrapped so that it changes only in steps. A step consists
+ * A running user machine and all its descendants, wrapped so that it changes only in macrosteps. A macrostep consists
  * of one input and everything that follows from it synchronously.
  */
 export class Instance {
@@ -62,7 +62,7 @@ export class Instance {
    * Starts a machine, or resumes a saved one that `reconcile` has fitted to the machine.
    * @throws Error if the saved state cannot be restored or a catch-up throws. Nothing has started by then.
    */
-  constructor(options: InstanceOptions, source: InstanceStart, mode: StepMode = 'normal') {
+  constructor(options: InstanceOptions, source: InstanceStart, mode: MacrostepMode = 'normal') {
     this.#options = options;
     const { key, machine, logic } = options;
     const saved = 'saved' in source ? source.saved : undefined;
@@ -94,14 +94,14 @@ export class Instance {
     listenAsHost(this.#root, (event) => options.emitted(event));
     subscribeAsHost<AnyMachineSnapshot>(this.#root, {
       next: (snapshot) => {
-        if (this.#family.isInStep && (this.#family.hasChanged || saved === undefined))
+        if (this.#family.isInMacrostep && (this.#family.hasChanged || saved === undefined))
           options.observed(snapshot);
       },
-      // This handler also stops XState from rethrowing the error from a timer. An error during a step is read
+      // This handler also stops XState from rethrowing the error from a timer. An error during a macrostep is read
       // from the snapshot afterwards.
-      error: (error) => this.#family.isInStep || options.failed(error),
+      error: (error) => this.#family.isInMacrostep || options.failed(error),
     });
-    this.#step(mode, () => {
+    this.#macrostep(mode, () => {
       for (const step of saved?.catchUps ?? []) catchUp(step, this.#family.addresses);
       this.#root.start();
     });
@@ -111,8 +111,8 @@ export class Instance {
     return this.#root;
   }
 
-  get isInStep(): boolean {
-    return this.#family.isInStep;
+  get isInMacrostep(): boolean {
+    return this.#family.isInMacrostep;
   }
 
   /** Returns the number of a child without assigning one, which would change the keys of later children. */
@@ -183,7 +183,7 @@ export class Instance {
     return this.#family.numbers.last;
   }
 
-  /** The reservations to store if the current step is rolled back. */
+  /** The reservations to store if the current macrostep is rolled back. */
   get reservations(): readonly Reservation[] {
     return this.#family.numbers.reservations;
   }
@@ -225,16 +225,16 @@ export class Instance {
     return this.#gate.usedFunctions;
   }
 
-  /** Whether the current step needs {@link continueStep} once the promise jobs have run. */
-  get isStepOpen(): boolean {
+  /** Whether the current macrostep needs {@link continueMacrostep} once the promise jobs have run. */
+  get isMacrostepOpen(): boolean {
     const { functions } = this;
     return (
       functions !== undefined && functions.pending.length > 0 && !functions.refusal && !hasEnded(this.#root)
     );
   }
 
-  continueStep(): void {
-    this.#step('normal', () => {
+  continueMacrostep(): void {
+    this.#macrostep('normal', () => {
       for (const run of this.functions!.pending.splice(0)) run();
     });
   }
@@ -249,14 +249,14 @@ export class Instance {
     this.#family.postQueued();
   }
 
-  /** Makes the children of the next steps get numbers above `floor`. */
+  /** Makes the children of the next macrosteps get numbers above `floor`. */
   setChildFloor(floor: number): void {
     this.#family.numbers.floor = floor;
   }
 
-  /** Notes that the last step will not be rolled back. */
-  endStep(): void {
-    this.#family.numbers.endStep();
+  /** Notes that the last macrostep will not be rolled back. */
+  endMacrostep(): void {
+    this.#family.numbers.endMacrostep();
   }
 
   /** Returns the inputs that fire the timers that were due before a time, earliest first. */
@@ -265,37 +265,37 @@ export class Instance {
   }
 
   /**
-   * Runs one step. Returns false if the receiver no longer exists, or if the child or timer that produced the
+   * Runs one macrostep. Returns false if the receiver no longer exists, or if the child or timer that produced the
    * input was cancelled.
    */
-  deliver(input: Input, mode: StepMode = 'normal'): boolean {
+  deliver(input: Input, mode: MacrostepMode = 'normal'): boolean {
     if ('timer' in input) {
       const timer = this.#timers?.find(input.timer);
       if (timer === undefined || hasEnded(this.#root)) return false;
-      this.#family.numbers.beginStep(timerCause(input.timer));
+      this.#family.numbers.beginMacrostep(timerCause(input.timer));
       this.#gate.noteFired(timer.dueMs);
-      this.#step(mode, timer.fire);
+      this.#macrostep(mode, timer.fire);
       return true;
     }
     const accepted = this.#family.accept(input);
     if (accepted === undefined) return false;
-    this.#step(mode, () => accepted.receiver.send(accepted.event));
+    this.#macrostep(mode, () => accepted.receiver.send(accepted.event));
     return true;
   }
 
   /**
-   * Starts the children that an early step held back. `isPartOfStep` is true if that step has not been saved
-   * yet.
+   * Starts the children that an early macrostep held back. `isPartOfMacrostep` is true if that macrostep has
+   * not been saved yet.
    */
-  startHeld(isPartOfStep: boolean): void {
+  startHeld(isPartOfMacrostep: boolean): void {
     const start = () => this.#family.startHeld();
-    if (isPartOfStep) this.#step('normal', start);
+    if (isPartOfMacrostep) this.#macrostep('normal', start);
     else start();
   }
 
   /**
    * Returns the state needed to resume the actor. The result shares objects with the running machine, and a save
-   * after a later step updates its children in place. To keep it for longer, copy it with `detached`.
+   * after a later macrostep updates its children in place. To keep it for longer, copy it with `detached`.
    */
   save(snapshot: AnyMachineSnapshot = this.snapshot): SavedInstance {
     this.#family.forgetUnreachable(this.#holders);
@@ -314,7 +314,7 @@ export class Instance {
    * Stops the machine and its descendants, which aborts promises and runs the cleanup functions of callbacks.
    */
   stop(): void {
-    this.#step('normal', () => {
+    this.#macrostep('normal', () => {
       this.#root.stop();
       stopDescendantsOf(this.#root);
     });
@@ -342,7 +342,7 @@ export class Instance {
     return this.#timers;
   }
 
-  #step(mode: StepMode, run: () => void): void {
-    this.#family.step(mode, run, this.#holders);
+  #macrostep(mode: MacrostepMode, run: () => void): void {
+    this.#family.macrostep(mode, run, this.#holders);
   }
 }

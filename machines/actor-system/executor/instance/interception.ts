@@ -25,7 +25,7 @@ export interface Interception {
   noteRoot(key: ActorKey, root: AnyActorRef): void;
   /** Called with each report about an actor that was loaded. */
   noteReport(key: ActorKey, report: Report): void;
-  /** Called when an actor sends an event during a step. */
+  /** Called when an actor sends an event during a macrostep. */
   noteSent(from: ActorKey, to: ActorKey): void;
   /** Called before the executor stops its actors. */
   noteStopping(): void;

@@ -12,7 +12,7 @@ export class StateEntries {
   readonly #enteredMs: number[] = [];
   readonly #createdMs: number;
   #label: VersionLabel | undefined;
-  /** Most steps enter no state, so the saved form is reused until one does. */
+  /** Most macrosteps enter no state, so the saved form is reused until one does. */
   #saved: SavedEntries | undefined;
   #savedFor: unknown;
   #contexts: DelayContexts | undefined;

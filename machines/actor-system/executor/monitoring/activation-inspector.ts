@@ -32,7 +32,7 @@ const charts = new WeakMap<AnyStateMachine, string>();
 
 /**
  * Reports the XState inspection events of one activation to the system's observers. Events wait for the end of
- * their step, when the children have the numbers that identify them across restarts.
+ * their macrostep, when the children have the numbers that identify them across restarts.
  */
 export class ActivationInspector {
   /** The sender of the event that is being delivered. XState does not know it, because the event was queued. */
@@ -60,9 +60,9 @@ export class ActivationInspector {
     const actor = inspected.actorRef as AnyActorRef;
     this.#root ??= actor;
     if (this.#isClosed || !this.#sender.isOn || !this.#isLocal(actor)) return;
-    const isInStep = this.#instance()?.isInStep ?? true;
-    // Between steps, the event is only queued. A later step delivers it again.
-    if (!isInStep && inspected.type === '@xstate.event' && !isTask(actor)) return;
+    const isInMacrostep = this.#instance()?.isInMacrostep ?? true;
+    // Between macrosteps, the event is only queued. A later macrostep delivers it again.
+    if (!isInMacrostep && inspected.type === '@xstate.event' && !isTask(actor)) return;
     if (inspected.type === '@xstate.actor') this.#noted.push({ type: inspected.type, actor });
     else if (inspected.type === '@xstate.event') {
       const { type, event } = inspected;
@@ -78,7 +78,7 @@ export class ActivationInspector {
       if (actor === this.#root && snapshot.status === 'error') this.#unanswered.set(actor, event);
       else this.#noted.push({ type, actor, event, snapshot });
     }
-    if (!isInStep) this.flush();
+    if (!isInMacrostep) this.flush();
   };
 
   /** Reports the current state to an observer that has just attached. */
@@ -155,7 +155,7 @@ export class ActivationInspector {
   #identityOf(actor: AnyActorRef): InspectedActor {
     const parent = parentOf(actor);
     if (parent === undefined) return this.#identity;
-    // A child without a number has not outlived the step that created it.
+    // A child without a number has not outlived the macrostep that created it.
     const number = this.#instance()?.knownNumberOf(actor) ?? actor.sessionId;
     return {
       ...this.#identity,

@@ -29,7 +29,7 @@ interface Subject {
   readonly instance: Instance | undefined;
 }
 
-/** Reports the steps of an activation to metrics, traces and inspectors. */
+/** Reports the macrosteps of an activation to metrics, traces and inspectors. */
 export class ActivationMonitor {
   readonly tracer: ActivationTracer;
   readonly #subject: Subject;
@@ -37,9 +37,9 @@ export class ActivationMonitor {
   readonly #host: MonitorHost;
   /** Undefined until the system has an observer. */
   #inspector: ActivationInspector | undefined;
-  /** When the current step began or resumed. Undefined between steps. */
+  /** When the current macrostep began or resumed. Undefined between macrosteps. */
   #sinceMs: number | undefined;
-  /** How long the current step ran before it was suspended. */
+  /** How long the current macrostep ran before it was suspended. */
   #spentMs = 0;
   #isClosed = false;
 
@@ -61,11 +61,11 @@ export class ActivationMonitor {
     if (!this.#attachInspector() && this.#host.inspection?.isOn) this.#inspector?.announce();
   }
 
-  /** Begins the step with which a saved actor resumes. It has a span only if it is a retry. */
+  /** Begins the macrostep with which a saved actor resumes. It has a span only if it is a retry. */
   beginLoad(saved: SavedInstance, retryTrace: TraceContext | undefined): void {
     this.tracer.restore(saved);
     if (this.#inspector !== undefined) this.#inspector.isResuming = true;
-    this.tracer.beginStep('synod.retry', retryTrace);
+    this.tracer.beginMacrostep('synod.retry', retryTrace);
   }
 
   begin(delivery: Delivery, eventType: string, trace: TraceContext | undefined): void {
@@ -77,10 +77,10 @@ export class ActivationMonitor {
     this.#spentMs = 0;
     this.resume();
     if ('input' in delivery) {
-      this.tracer.beginStep(INIT, trace);
+      this.tracer.beginMacrostep(INIT, trace);
     } else if (instance !== undefined) {
       if (this.#inspector !== undefined) this.#inspector.source = delivery.between?.sender;
-      this.tracer.beginStep(eventType, trace ?? this.tracer.storedTraceOf(delivery, instance));
+      this.tracer.beginMacrostep(eventType, trace ?? this.tracer.storedTraceOf(delivery, instance));
     }
   }
 
@@ -92,21 +92,21 @@ export class ActivationMonitor {
     this.#sinceMs = this.#host.clock.now();
   }
 
-  /** Discards a step whose event had no receiver. */
+  /** Discards a macrostep whose event had no receiver. */
   cancel(): void {
     this.#sinceMs = undefined;
-    this.tracer.cancelStep();
+    this.tracer.cancelMacrostep();
   }
 
   end(value: StateValue): void {
     this.#measure();
-    this.tracer.endStep(value);
+    this.tracer.endMacrostep(value);
     this.#inspector?.flush();
   }
 
   fail(error: unknown): void {
     this.#measure();
-    this.tracer.failStep(error);
+    this.tracer.failMacrostep(error);
     this.#inspector?.end({ status: 'error', error });
   }
 

@@ -14,7 +14,7 @@ import type { ExecutorTracing } from './tracing/executor-tracing.ts';
 import type { ActorSpan } from './tracing/types.ts';
 
 interface Invocation {
-  /** The step that created the child. Unlike the child's own span, its span is not lost in a crash. */
+  /** The macrostep that created the child. Unlike the child's own span, its span is not lost in a crash. */
   readonly cause: TraceContext;
   span?: ActorSpan;
 }
@@ -23,14 +23,14 @@ interface Invocation {
 export class ActivationTracer {
   readonly #key: ActorKey;
   readonly #tracing: ExecutorTracing;
-  /** The span of the current step, or between steps that of the last one. */
-  #step: ActorSpan | undefined;
+  /** The span of the current macrostep, or between macrosteps that of the last one. */
+  #macrostep: ActorSpan | undefined;
   // Most actors are not traced, so these are created on demand.
   #timers: Map<number, TraceContext> | undefined;
   #children: Map<number, TraceContext> | undefined;
   #invocations: WeakMap<AnyActorRef, Invocation> | undefined;
   #open: Set<ActorSpan> | undefined;
-  /** Timers with higher numbers were started by the current step. */
+  /** Timers with higher numbers were started by the current macrostep. */
   #lastTimer = 0;
 
   constructor(key: ActorKey, tracing: ExecutorTracing) {
@@ -38,9 +38,9 @@ export class ActivationTracer {
     this.#tracing = tracing;
   }
 
-  /** The context for the events that the current step sends. */
-  get stepTrace(): TraceContext | undefined {
-    return this.#step?.context;
+  /** The context for the events that the current macrostep sends. */
+  get macrostepTrace(): TraceContext | undefined {
+    return this.#macrostep?.context;
   }
 
   restore({ traces, lastTimer = 0 }: SavedInstance): void {
@@ -49,8 +49,8 @@ export class ActivationTracer {
     this.#children = traces && tracesByNumber(traces.children);
   }
 
-  beginStep(eventType: string, cause: TraceContext | undefined): void {
-    this.#step =
+  beginMacrostep(eventType: string, cause: TraceContext | undefined): void {
+    this.#macrostep =
       cause &&
       this.#tracing.startSpan(
         `${machineOf(this.#key)} ${eventType}`,
@@ -60,28 +60,30 @@ export class ActivationTracer {
       );
   }
 
-  /** Runs a part of the current step. */
-  inStep<Result>(code: () => Result): Result {
-    return this.#tracing.run(this.#step, code);
+  /** Runs a part of the current macrostep. */
+  inMacrostep<Result>(code: () => Result): Result {
+    return this.#tracing.run(this.#macrostep, code);
   }
 
-  endStep(value: StateValue): void {
-    this.#step?.setAttribute('synod.state', typeof value === 'string' ? value : JSON.stringify(value)).end();
+  endMacrostep(value: StateValue): void {
+    this.#macrostep
+      ?.setAttribute('synod.state', typeof value === 'string' ? value : JSON.stringify(value))
+      .end();
   }
 
   /** A span is exported only when it ends, so this drops it. */
-  cancelStep(): void {
-    this.#step = undefined;
+  cancelMacrostep(): void {
+    this.#macrostep = undefined;
   }
 
-  failStep(error: unknown): void {
-    this.#step?.fail(error);
-    this.#step?.end();
+  failMacrostep(error: unknown): void {
+    this.#macrostep?.fail(error);
+    this.#macrostep?.end();
   }
 
   /** Returns the saved state with the traces of its timers and children, if any of them has one. */
   save(saved: SavedInstance): SavedInstance {
-    if (this.#step === undefined && this.#timers === undefined && this.#children === undefined) {
+    if (this.#macrostep === undefined && this.#timers === undefined && this.#children === undefined) {
       this.#lastTimer = saved.lastTimer ?? 0;
       return saved;
     }
@@ -118,7 +120,7 @@ export class ActivationTracer {
 
   /** Gives a new or restored child a span from its start to its end, if it belongs to a trace. */
   noteChild(child: AnyActorRef, number: number): void {
-    const cause = this.#children?.get(number) ?? this.stepTrace;
+    const cause = this.#children?.get(number) ?? this.macrostepTrace;
     if (cause === undefined) return;
     const invocation: Invocation = { cause };
     this.#children = (this.#children ?? new Map()).set(number, cause);
@@ -180,7 +182,7 @@ export class ActivationTracer {
   }
 
   #traceOfTimer(number: number): TraceContext | undefined {
-    return number > this.#lastTimer ? this.stepTrace : this.#timers?.get(number);
+    return number > this.#lastTimer ? this.macrostepTrace : this.#timers?.get(number);
   }
 
   #with(attributes: Record<string, string>): Record<string, string> {

@@ -12,7 +12,10 @@ export interface PendingInvocation {
   readonly kept?: { readonly input: unknown } | undefined;
 }
 
-/** The step that brings one of an actor's machines up to date. The step also takes enabled `always` transitions. */
+/**
+ * The macrostep that brings one of an actor's machines up to date. The macrostep also takes enabled `always`
+ * transitions.
+ */
 export interface CatchUp {
   readonly path: ChildPath;
   /** The states whose entry actions run, parents first. */

@@ -48,7 +48,7 @@ export interface ReconcileOptions {
 }
 
 export interface Reconciled {
-  /** The state from which an `Instance` resumes, and the steps that it runs first. */
+  /** The state from which an `Instance` resumes, and the macrosteps that it runs first. */
   readonly saved: StoredSnapshot & { readonly catchUps: readonly CatchUp[] };
   /** The version with which the actor is saved from now on. */
   readonly version: string | undefined;

@@ -24,7 +24,7 @@ interface RaiseAction {
 }
 
 /**
- * Starts the next timer of a repeating delay whose current timer a retry skips. The skipped step would have led to
+ * Starts the next timer of a repeating delay whose current timer a retry skips. The skipped macrostep would have led to
  * that timer, so the repetition would otherwise end.
  */
 export function continueAfterSkip(skipped: number, { path, saved, states }: ActiveMachine, plan: Plan): void {
@@ -43,7 +43,7 @@ export function continueAfterSkip(skipped: number, { path, saved, states }: Acti
   };
   const result = asOf(nowMs, () => evaluate(delay.duration, saved.context, self));
   const ms = 'value' in result ? result.value : undefined;
-  // A delay that has already elapsed would only repeat the skipped step.
+  // A delay that has already elapsed would only repeat the skipped macrostep.
   if ((isSchedule || delay.repeats) && typeof ms === 'number' && ms > 0)
     plan.replaceTimers([], [{ ...timer, dueMs: nowMs + ms, number: ++plan.lastTimer }]);
 }

@@ -24,7 +24,7 @@ export interface EventOperation extends Addressed {
   readonly wantsResponse?: true | undefined;
   /** The {@link keyPath} that receives the outcome of processing the event. */
   readonly receiptPath?: ChildPath | undefined;
-  /** Set for `cancel()`, whose caller waits for the step only as long as nothing blocks the actor. */
+  /** Set for `cancel()`, whose caller waits for the macrostep only as long as nothing blocks the actor. */
   readonly isImpatient?: true | undefined;
 }
 

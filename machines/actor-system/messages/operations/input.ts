@@ -26,7 +26,7 @@ export interface TimerOperation extends Addressed {
   readonly timer: number;
 }
 
-/** An input that originates inside an actor between two steps. */
+/** An input that originates inside an actor between two macrosteps. */
 export type InputOperation = ChildOperation | TimerOperation;
 
 /** The receiver is a negative number, which earlier releases read as an unknown sender. */

@@ -4,7 +4,7 @@ import { ADDRESSED, type Addressed, type Definition, TRACE_AFTER_6 } from './def
 export interface SubscribeOperation extends Addressed {
   readonly kind: 'subscribe' | 'unsubscribe';
   readonly subscription: number;
-  /** Whether the subscriber needs no step but the last. Earlier releases ignore it and send all steps. */
+  /** Whether the subscriber needs no macrostep but the last. Earlier releases ignore it and send all macrosteps. */
   readonly skipsActive?: boolean;
   /** False for the clients of earlier releases, which need whole snapshots. */
   readonly acceptsPatches?: boolean;

@@ -225,7 +225,7 @@ export class Intake {
 
   /**
    * Keeps a burst of starts or events from loading all their actors at once. Their senders cannot be slowed down, because
-   * one step may have sent them all. Returns false if the operation must be accepted as usual.
+   * one macrostep may have sent them all. Returns false if the operation must be accepted as usual.
    */
   #postpone(key: ActorKey, operation: Operation, { source }: Call): boolean {
     const { directory, mailboxes, activations, clock } = this.#options;
@@ -285,7 +285,8 @@ export class Intake {
 
   /**
    * Returns the time before which an actor's due timers may not have reached its mailbox. A timer that a later
-   * step starts is never due before that time, so the order is the same if the steps are repeated after a crash.
+   * macrostep starts is never due before that time, so the order is the same if the macrosteps are repeated
+   * after a crash.
    */
   #overdueUntilMs({ state, record, loadMs }: ManagedActor): number | undefined {
     const { durability, clock } = this.#options;

@@ -41,7 +41,7 @@ interface OutboxOptions {
 
 /**
  * A transactional outbox for operations addressed to actors on other shards. Each operation is stored
- * together with the step that sent it, and is resent until acknowledged. The receiving shard deduplicates
+ * together with the macrostep that sent it, and is resent until acknowledged. The receiving shard deduplicates
  * operations with a session.
  */
 export class Outbox {

@@ -263,7 +263,7 @@ export class Runner {
           activations.deactivate(actor);
         return;
       case 'confirmEntries':
-        // No step will follow to store the tentative ones.
+        // No macrostep will follow to store the tentative ones.
         mailboxes.confirm();
         return;
       case 'settlePause':

@@ -119,7 +119,7 @@ export function beginRetry(
   const trace = entry.operation.trace ?? failed?.trace;
   const repeated: Operation = isRepeated ? withoutCaller(failed) : { kind: 'read', ...namesOf(actor.key) };
   actor.replaceHead(withTrace(repeated, trace));
-  // The failed step has moved its floor into the record, so that the repetition produces the same keys.
+  // The failed macrostep has moved its floor into the record, so that the repetition produces the same keys.
   entry.childFloor = undefined;
   mailboxes.update(entry);
   watchers.reopenKeys(actor, repeated);
@@ -149,7 +149,7 @@ export function endRetry(
   if (unrepeated === undefined) return;
   if (isSkipping) {
     watchers.releaseLink(actor, unrepeated);
-    directory.addStep(actor, SKIPPED);
+    directory.addMacrostep(actor, SKIPPED);
     directory.noteChanged(actor);
   } else if (isEnd(unrepeated)) {
     watchers.waitAgain(unrepeated);

@@ -67,7 +67,7 @@ export class Watchers {
   }
 
   /**
-   * Makes the sender of a processed request wait, because the reply may follow in a later step.
+   * Makes the sender of a processed request wait, because the reply may follow in a later macrostep.
    * @param mayBeWatching Whether the request may come from a `call`.
    */
   watchForRequester(actor: ManagedActor, operation: Operation, mayBeWatching: boolean): void {
@@ -174,7 +174,8 @@ export class Watchers {
 
   /** Updates the watchers of the actor that has sent an operation, if the operation begins or ends a wait. */
   #updateLinks(operation: Operation): void {
-    // The step that has ignored a request made its sender a watcher. A repetition of the request must not be dropped.
+    // The macrostep that has ignored a request made its sender a watcher. A repetition of the request must
+    // not be dropped.
     if (isEnd(operation))
       this.#directory
         .inMemory(operation.watched)

@@ -37,7 +37,8 @@ export const cancel: Handler<'cancel'> = {
       return null;
     }
     const { incarnation = '', owner = '', wasCancelled = actor.isCancelQueued } = actor.record ?? {};
-    // Both a caller and its shard may pass one cancellation on. Only the step shows whether a statechart has handled the first.
+    // Both a caller and its shard may pass one cancellation on. Only the macrostep shows whether a statechart
+    // has handled the first.
     if (invocation !== undefined && wasCancelled && state !== undefined) {
       if (requester !== undefined) return intake.enqueue(actor, { ...event, isRepeated: true }, undefined);
       // A queued one whose caller still waits may yet be rejected.
@@ -49,7 +50,7 @@ export const cancel: Handler<'cancel'> = {
     }
     if (caller !== undefined && (state === 'failed' || (state === 'unreadable' && !actor.awaitsUpgrade)))
       return intake.reply(caller, actor, { kind: 'failed', error: actor.record?.error ?? actor.result });
-    // Only its step shows whether a statechart handles the event, but that of a paused actor may never come.
+    // Only its macrostep shows whether a statechart handles the event, but that of a paused actor may never come.
     return caller === undefined || (state !== undefined && actor.isBlocked)
       ? intake.enqueue(actor, event, undefined)
       : intake.enqueue(actor, { ...event, kind: 'ask', isImpatient: true }, caller);

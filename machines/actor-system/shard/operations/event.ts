@@ -73,7 +73,7 @@ export function rejectEvent(
   return undefined;
 }
 
-/** A function that is waiting for such an event may receive it immediately, which only its step shows. */
+/** A function that is waiting for such an event may receive it immediately, which only its macrostep shows. */
 function isFullFunction(
   actor: ManagedActor,
   operation: EventOperation | EndOperation,

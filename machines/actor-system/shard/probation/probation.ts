@@ -275,7 +275,7 @@ export class Probation {
       this.#send('calm');
   }
 
-  /** An attempt that is waiting for a permit starts without a step. */
+  /** An attempt that is waiting for a permit starts without a macrostep. */
   #hasRunningCode({ state, key, hasPromises, record }: ManagedActor): boolean {
     return (
       state === 'running' &&

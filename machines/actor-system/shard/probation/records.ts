@@ -22,7 +22,7 @@ export const STEADY: Runs = { isOpen: true, uncleanEnds: 0 };
 
 /** An actor whose code is running on probation, or was running when a process died. */
 export interface Suspect extends Evidence {
-  /** The marker of a step: the mailbox entry that is being processed, or `NO_ENTRY` for a load. */
+  /** The marker of a load or an event: the mailbox entry that is being processed, or `NO_ENTRY` for a load. */
   readonly marked: number | undefined;
   readonly markedMs: number;
   /** Whether other work runs beside that of the marker. A death under it then counts only in `batchDeaths`. */

@@ -17,7 +17,7 @@ export const REPEATS_MAX: number = HOLDS.length;
 
 /** What speaks against an actor. */
 export interface Evidence {
-  /** The number of deaths during the same load or event, and the longest time for which that step had run. */
+  /** The number of deaths during the same load or event, and the longest time for which it had run. */
   readonly deaths: number;
   readonly stepAgeMs: number;
   /**
@@ -48,7 +48,8 @@ export function timingOf(evidence: Evidence, uncleanEnds: number, rivals = 1): T
   const codeHoldMs = (HOLDS[repeats] ?? 0) * toleranceMs;
   const stepHoldMs = deaths === 0 || deaths >= DEATHS_MAX ? 0 : 2 ** deaths * (stepAgeMs + 2 * TICK_MS);
   const holdMs = Math.min(Math.max(codeHoldMs, stepHoldMs), STEADY_MS);
-  // A step is rarely hit twice by chance, so only its last trial keeps clear of the promises of other suspects.
+  // A load or an event is rarely hit twice by chance, so only its last trial keeps clear of the promises of
+  // other suspects.
   if (codeHoldMs === 0) return { toleranceMs, holdMs, gapMs: deaths === DEATHS_MAX - 1 ? 0 : undefined };
   // Spreading the starts leaves fewer suspects after each death. In the last trial, an actor runs alone.
   const aloneMs = codeAgeMs + 2 * toleranceMs + TICK_MS;

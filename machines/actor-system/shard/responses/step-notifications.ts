@@ -4,8 +4,8 @@ import { SnapshotLog } from '../../data/snapshot-log.ts';
 import type { Notification } from '../../messages/client-messages.ts';
 import type { State } from '../../messages/executor-messages.ts';
 
-/** The notifications of one step, in the forms that the subscribers of its actor need. */
-export interface StepNotifications {
+/** The notifications of one macrostep, in the forms that the subscribers of its actor need. */
+export interface MacrostepNotifications {
   /** Has each new version of the snapshot, as a patch if the executor has made one. */
   readonly patched: Notification[];
   /** Has only whole snapshots. Undefined unless a subscriber of an earlier release needs it. */
@@ -19,8 +19,8 @@ export interface StepNotifications {
 export function updateSnapshot(
   record: ActorRecord,
   { snapshot, notifications }: Pick<State, 'snapshot' | 'notifications'>,
-  forms: StepNotifications | undefined,
-): StepNotifications | undefined {
+  forms: MacrostepNotifications | undefined,
+): MacrostepNotifications | undefined {
   let unapplied = snapshot;
   const update = (view: Uint8Array): Uint8Array => {
     // A view would keep the whole frame in memory.

@@ -10,7 +10,7 @@ import type { Change, Poll, StreamLost, Update, Updates } from '../../messages/c
 import { UPDATE } from '../../messages/client-messages.ts';
 import type { SubscribeOperation } from '../../messages/operations/subscribe.ts';
 import type { Transaction } from '../storage/transaction.ts';
-import type { StepNotifications } from './step-notifications.ts';
+import type { MacrostepNotifications } from './step-notifications.ts';
 
 /** A client that falls further behind than these limits loses its stream and is resynchronized. */
 const UPDATES_MAX = 10_000;
@@ -40,7 +40,7 @@ export interface Subscription {
   /** The unique name of the actor. */
   readonly actor: string;
   readonly stream: Stream;
-  /** Whether the only step that the subscriber receives is the one that reaches a final state. */
+  /** Whether the only macrostep that the subscriber receives is the one that reaches a final state. */
   readonly skipsActive: boolean;
   readonly acceptsPatches: boolean;
   /** False while earlier operations are still queued in the actor's mailbox. */
@@ -54,7 +54,7 @@ export class Streams {
   /** Streams, keyed by session number. */
   readonly #streams = new Map<number, Stream>();
   /** The subscriptions of each actor, without and with `skipsActive`. */
-  readonly #toSteps = new Map<string, Set<Subscription>>();
+  readonly #toMacrosteps = new Map<string, Set<Subscription>>();
   readonly #toEnd = new Map<string, Set<Subscription>>();
   readonly #unsent = new Set<Stream>();
   /** The streams with updates that are not worth a commit. */
@@ -75,9 +75,9 @@ export class Streams {
     return this.#toEnd.has(actor) || this.isObserved(actor);
   }
 
-  /** Returns whether a subscriber needs every step of an actor. */
+  /** Returns whether a subscriber needs every macrostep of an actor. */
   isObserved(actor: string): boolean {
-    return this.#toSteps.size > 0 && this.#toSteps.has(actor);
+    return this.#toMacrosteps.size > 0 && this.#toMacrosteps.has(actor);
   }
 
   /**
@@ -120,7 +120,7 @@ export class Streams {
     if (stream.subscriptions.has(id)) return undefined;
     const subscription = { id, actor, stream, skipsActive, acceptsPatches, isActive: false };
     stream.subscriptions.set(id, subscription);
-    const byActor = skipsActive ? this.#toEnd : this.#toSteps;
+    const byActor = skipsActive ? this.#toEnd : this.#toMacrosteps;
     byActor.set(actor, (byActor.get(actor) ?? new Set()).add(subscription));
     return subscription;
   }
@@ -143,19 +143,19 @@ export class Streams {
 
   /** Notifies all subscribers of an actor that it has failed or was stopped. */
   publish(actor: string, change: Change): void {
-    this.#publishTo(this.#toSteps.get(actor), change);
+    this.#publishTo(this.#toMacrosteps.get(actor), change);
     this.#publishTo(this.#toEnd.get(actor), change);
   }
 
-  /** Returns an empty list for each form in which the subscribers of an actor need its steps. */
-  formsFor(actor: string): StepNotifications | undefined {
+  /** Returns an empty list for each form in which the subscribers of an actor need its macrosteps. */
+  formsFor(actor: string): MacrostepNotifications | undefined {
     if (!this.isObserved(actor)) return undefined;
-    const needsWhole = [...this.#toSteps.get(actor)!].some(({ acceptsPatches }) => !acceptsPatches);
+    const needsWhole = [...this.#toMacrosteps.get(actor)!].some(({ acceptsPatches }) => !acceptsPatches);
     return { patched: [], whole: needsWhole ? [] : undefined };
   }
 
-  publishStep(actor: string, revision: Revision, { patched, whole }: StepNotifications): void {
-    const subscriptions = [...(this.#toSteps.get(actor) ?? [])];
+  publishMacrostep(actor: string, revision: Revision, { patched, whole }: MacrostepNotifications): void {
+    const subscriptions = [...(this.#toMacrosteps.get(actor) ?? [])];
     for (const notifications of whole === undefined ? [patched] : [patched, whole])
       this.#publishTo(
         subscriptions.filter(({ acceptsPatches }) => acceptsPatches === (notifications === patched)),
@@ -163,7 +163,7 @@ export class Streams {
       );
   }
 
-  /** Sends the final snapshot of an actor to the subscribers that have skipped its steps. */
+  /** Sends the final snapshot of an actor to the subscribers that have skipped its macrosteps. */
   publishFinal(actor: string, revision: Revision, snapshot: SnapshotLog): void {
     if (!this.#toEnd.has(actor)) return;
     this.#publishTo(this.#toEnd.get(actor), {
@@ -256,7 +256,7 @@ export class Streams {
   #remove(subscription: Subscription): void {
     const { id, actor, stream } = subscription;
     stream.subscriptions.delete(id);
-    const byActor = subscription.skipsActive ? this.#toEnd : this.#toSteps;
+    const byActor = subscription.skipsActive ? this.#toEnd : this.#toMacrosteps;
     const actorSubscriptions = byActor.get(actor);
     actorSubscriptions?.delete(subscription);
     if (actorSubscriptions?.size === 0) byActor.delete(actor);

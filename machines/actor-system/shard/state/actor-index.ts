@@ -37,7 +37,7 @@ interface Change {
 
 /**
  * Keeps track of the status, the state and the attributes of every actor of a shard. Changes are written in the same transaction
- * as the actor's record. A step that changes none of them writes nothing.
+ * as the actor's record. A macrostep that changes none of them writes nothing.
  */
 export class ActorIndex {
   /** Called when an actor has finished or failed permanently. */

@@ -209,9 +209,9 @@ export class Directory {
   }
 
   /** See {@link Histories.add}. */
-  addStep(actor: ManagedActor, type: string, operation?: MachineOperation, error?: Uint8Array): void {
+  addMacrostep(actor: ManagedActor, type: string, operation?: MachineOperation, error?: Uint8Array): void {
     this.#options.histories.add(actor, type, operation, error);
-    if (this.#options.logs.noteStep(actor)) this.noteChanged(actor);
+    if (this.#options.logs.noteMacrostep(actor)) this.noteChanged(actor);
   }
 
   /** Appends emitted events. The actor's record changes only with its first event. */

@@ -20,7 +20,7 @@ interface EventLogsOptions {
   readonly journal: ShardJournal;
   readonly transaction: Transaction;
   readonly clock: ShardClock;
-  /** Undefined without the `emitted` option. See {@link EventLogs.noteStep} for the logs of earlier runs. */
+  /** Undefined without the `emitted` option. See {@link EventLogs.noteMacrostep} for the logs of earlier runs. */
   readonly eventsMax: number | undefined;
   readonly durability: Durability;
   /** Unique across all runs of all shards. */
@@ -92,10 +92,10 @@ export class EventLogs {
   }
 
   /**
-   * Deletes the log of an actor whose step was not recorded, because its readers could not detect the gap otherwise.
-   * Returns whether the actor's record has changed.
+   * Deletes the log of an actor whose macrostep was not recorded, because its readers could not detect the
+   * gap otherwise. Returns whether the actor's record has changed.
    */
-  noteStep(actor: ManagedActor): boolean {
+  noteMacrostep(actor: ManagedActor): boolean {
     if (this.#options.eventsMax !== undefined || actor.record?.emitted === undefined) return false;
     this.clear(actor);
     actor.record.emitted = undefined;

@@ -10,13 +10,13 @@ import type { HistorySettings, ResolvedSettings } from '../../settings.ts';
 import type { Durability } from '../durability.ts';
 import type { ManagedActor } from './managed-actor.ts';
 
-/** The steps in an actor's record move into a chunk when they reach one of these limits. */
+/** The macrosteps in an actor's record move into a chunk when they reach one of these limits. */
 const TAIL = { countMax: 8, bytesMax: 512 };
 const PAGE_BYTES_MAX = 1024 * 1024;
 
 type Settings = Pick<ResolvedSettings, 'history'> & { readonly durability: Durability };
 
-/** Records the steps of a shard's actors. The caller must mark the actor's record as changed. */
+/** Records the macrosteps of a shard's actors. The caller must mark the actor's record as changed. */
 export class Histories {
   readonly #settings: Settings;
   readonly #timeMs: () => number;
@@ -27,7 +27,7 @@ export class Histories {
     this.#timeMs = timeMs;
   }
 
-  /** Records a step that has led to the actor's current state, or that has failed with `error`. */
+  /** Records a macrostep that has led to the actor's current state, or that has failed with `error`. */
   add(actor: ManagedActor, type: string, operation: MachineOperation | undefined, error?: Uint8Array): void {
     const { history: settings, durability } = this.#settings;
     if (settings === false) {
@@ -70,7 +70,7 @@ export class Histories {
     this.#dropChunks(key, history, settings);
   }
 
-  /** Drops the chunks whose steps are all too old. */
+  /** Drops the chunks whose macrosteps are all too old. */
   #dropChunks(key: ActorKey, history: History, { eventsMax }: HistorySettings): void {
     let count = 0;
     for (const [first, size] of chunksOf(history)) {
@@ -89,7 +89,7 @@ function isFull(tail: readonly Step[]): boolean {
 }
 
 /**
- * Returns a page of an actor's history. The settings apply to steps that were recorded under other settings too.
+ * Returns a page of an actor's history. The settings apply to macrosteps that were recorded under other settings too.
  * @param record Must be as recent as the journal.
  */
 export function readHistory(

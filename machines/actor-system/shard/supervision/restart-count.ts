@@ -45,7 +45,7 @@ function causeOf(record: ActorRecord, failed: MachineOperation | undefined): str
   return outcomeCause(sender ?? receiver);
 }
 
-/** Names a failure in code that has no outcome, such as a callback. It is pending until any step succeeds. */
+/** Names a failure in code that has no outcome, such as a callback. It is pending until any macrostep succeeds. */
 function progressCause({ steps }: ActorRecord): string {
   return `${PROGRESS_PREFIX}${steps}`;
 }

@@ -71,7 +71,7 @@ export class Supervisor {
     const restarts = mayRestart && !isRetry && record.restarts < restartsMax;
     if (endsEntry && record.snapshot !== undefined)
       record.lastChild = Math.max(record.lastChild, head!.childFloor ?? 0);
-    directory.addStep(actor, eventTypeOf(failed), failed, error);
+    directory.addMacrostep(actor, eventTypeOf(failed), failed, error);
     // Keep the `start` entry for a restart, because a machine that never initialized can only restart from
     // its input. Keep a response, the end of a watched actor and a cancellation too, because they are not sent again.
     const isKept = ({ operation, caller }: Entry): boolean =>

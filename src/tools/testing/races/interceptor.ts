@@ -35,7 +35,7 @@ export class Interceptor implements Interference, Transit {
   readonly #actors: ObservedActors;
   readonly #promises: HeldPromises;
   readonly #timers: HeldTimers;
-  /** By receiver, the actor that has sent to it during a step. Undefined if that is unknown or ambiguous. */
+  /** By receiver, the actor that has sent to it during a macrostep. Undefined if that is unknown or ambiguous. */
   readonly #senders = new Map<string, { readonly step: number; readonly actor: string | undefined }>();
   readonly #released = new WeakSet<Operation>();
   #route!: (operation: Operation) => void;

@@ -8,7 +8,7 @@ import { nameOf } from '../activity.ts';
 import type { Coverage } from './coverage.ts';
 import { blockersOf, waitOf } from './waits.ts';
 
-/** One step of an actor. */
+/** One macrostep of an actor. */
 export interface Change {
   readonly machine: string;
   readonly id: string;
@@ -19,7 +19,7 @@ export interface Change {
   readonly transitions: readonly AnyTransitionDefinition[];
 }
 
-/** The latest root of an actor, and the transitions of the step that it is taking. */
+/** The latest root of an actor, and the transitions of the macrostep that it is taking. */
 interface OpenStep {
   readonly root: AnyActorRef;
   readonly transitions: AnyTransitionDefinition[];

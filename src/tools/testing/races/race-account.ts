@@ -27,7 +27,7 @@ const OPERATIONS: Readonly<Record<string, string>> = {
 };
 
 const CRASHES: Readonly<Record<string, string>> = {
-  during: 'the system crashes before that step is stored, restarts and repeats it',
+  during: 'the system crashes before that transition is stored, restarts and repeats it',
   after: 'the system crashes and restarts',
   [BY_TEST]: 'the test restarts the system',
 };

@@ -76,7 +76,7 @@ export interface Step {
   hasFailed?: true;
 }
 
-/** `during`: after an action has run, and before its step is stored. */
+/** `during`: after an action has run, and before its transition is stored. */
 export type CrashMoment = 'during' | 'after';
 
 /** The label of a restart that the test has asked for. */

@@ -16,7 +16,7 @@ export interface RaceOptions<Module> extends Omit<TestSystemOptions<Module>, 'th
   /** The most crashes in one run. Defaults to 0. */
   readonly crashesMax?: number;
   /**
-   * Called after every step of any actor. Fails the run if it throws or returns false.
+   * Called after every transition of any actor. Fails the run if it throws or returns false.
    *
    * @example
    * const options: RaceOptions<typeof machines> = {

@@ -143,7 +143,7 @@ describe('children across evictions and restarts', () => {
   });
 
   for (const hasCrash of [false, true])
-    it(`keeps the order of a callback's events if it responds within a step${hasCrash ? ' after a crash' : ''}`, async () => {
+    it(`keeps the order of a callback's events if it responds within a macrostep${hasCrash ? ' after a crash' : ''}`, async () => {
       let sendBoth = (): void => {};
       const echo = fromCallback(({ self, sendBack, receive }) => {
         receive(() => sendBack({ type: 'note', note: 'second' }));
@@ -163,7 +163,7 @@ describe('children across evictions and restarts', () => {
       expect((await t.context()).notes).to.deep.equal(['first', 'second']);
     });
 
-  it('rolls back the children of an actor if a step cannot be packed', async () => {
+  it('rolls back the children of an actor if a macrostep cannot be packed', async () => {
     const unreadable = {
       get value(): never {
         throw new Error('unreadable');

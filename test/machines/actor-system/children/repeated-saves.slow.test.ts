@@ -52,15 +52,15 @@ async function stateAfter(create: Create, steps: readonly Step[], savesOften: bo
     },
     { input: { label: 'root' } },
   );
-  const finishStep = (): void => {
+  const finishMacrostep = (): void => {
     if (savesOften) instance.save();
     instance.postQueued();
   };
-  finishStep();
+  finishMacrostep();
   for (const step of steps) {
     // The mailbox waits for the next number, so that some children are saved with a queued outcome.
     const inputs = typeof step === 'number' ? mailbox.splice(0) : [{ path: [], event: { type: step } }];
-    for (const input of inputs) if (instance.deliver(input)) finishStep();
+    for (const input of inputs) if (instance.deliver(input)) finishMacrostep();
     if (typeof step === 'number') world.poke(step);
     await setImmediate();
   }
@@ -78,7 +78,7 @@ async function expectSameStates(create: Create, steps: readonly Step[]): Promise
   }
 }
 
-describe('an actor that is saved after every step has the same state as one that is saved once', () => {
+describe('an actor that is saved after every macrostep has the same state as one that is saved once', () => {
   // XState warns about each event for a stopped child.
   const { warn } = console;
   before(() => Object.assign(console, { warn: () => {} }));
@@ -135,7 +135,7 @@ describe('an actor that is saved after every step has the same state as one that
     await expectSameStates(create, ['run', 0, 'wait', 'take']);
   });
 
-  it('if the outcome of a promise is delivered in a later step', async () => {
+  it('if the outcome of a promise is delivered in a later macrostep', async () => {
     await expectSameStates(
       () =>
         parentOf(

@@ -142,14 +142,14 @@ describe('withRetry in an actor system', () => {
   });
 });
 
-describe('idempotency keys of a step that is rolled back', () => {
+describe('idempotency keys of a transition that is rolled back', () => {
   const supervision = { restartsMax: 5, backOffMs: 10_000 };
   type World = Awaited<ReturnType<typeof open>>;
   const keysOf = ({ calls }: World, input: string) =>
     calls.filter((call) => call.input === input).map(({ key }) => key);
 
   for (const trigger of ['delay', 'promise', 'retried', 'reply'] as const)
-    it(`are reused only by the repeated step, for the trigger: ${trigger}`, async () => {
+    it(`are reused only by the repeated transition, for the trigger: ${trigger}`, async () => {
       await using world = await open({ supervision });
       const actor = await world.start('renewal', trigger);
       const advance = async (ms: number) => {

@@ -109,7 +109,7 @@ export const quoter = createMachine({
   on: { quote: { actions: ({ event }) => reply(event, 9) } },
 });
 
-/** Starts a payment in a step that its child then fails. The input names what triggers that step. */
+/** Starts a payment in a transition that its child then fails. The input names what triggers that transition. */
 export const renewal = setup({
   types: { input: '' as string, context: {} as { trigger: string } },
   actors: { pay, slow, mailer, request: fromRequest() },

@@ -108,8 +108,8 @@ describe('calls with an idempotency key', () => {
       });
 
       for (const [when, reply] of [
-        ['in that step', 'now'],
-        ['in a later step', undefined],
+        ['in that transition', 'now'],
+        ['in a later transition', undefined],
       ])
         it(`get the reply ${when} once a retry has applied their event`, async () => {
           await using test = await withDesk(journal());

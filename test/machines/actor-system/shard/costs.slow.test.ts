@@ -34,7 +34,7 @@ async function largeList(world: ShardWorld) {
   return list;
 }
 
-describe('the cost of a step of a large actor', () => {
+describe('the cost of a transition of a large actor', () => {
   it('is a small write, also for an ask and after an eviction or a restart', async () => {
     await using world = await ShardWorld.start({ idleMs: 100 });
     const list = await largeList(world);
@@ -122,7 +122,7 @@ describe('pure events under load', () => {
   });
 });
 
-describe('a step that addresses many actors', () => {
+describe('a transition that addresses many actors', () => {
   for (const shards of [1, 2])
     it(`keeps within inMemoryMax, and loses nothing in a crash, with ${shards} threads`, async () => {
       await using world = await ShardWorld.start({ shards, inMemoryMax: 50 });

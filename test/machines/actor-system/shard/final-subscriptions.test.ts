@@ -11,7 +11,7 @@ const NAME = uniqueName(['m', 'a']);
 const BYTES = Uint8Array.of(1);
 const REVISION = { incarnation: '', steps: 1 };
 
-/** Activates subscription 1, which needs every step, and subscription 2, which skips active states. */
+/** Activates subscription 1, which needs every transition, and subscription 2, which skips active states. */
 function subscribed() {
   const transaction = new Transaction();
   const streams = new Streams(transaction, { now: () => 0 } as Clock);
@@ -39,9 +39,9 @@ function subscribed() {
 }
 
 describe('a subscription that skips active states', () => {
-  it('receives the final snapshot instead of the steps', () => {
+  it('receives the final snapshot instead of the transitions', () => {
     const { streams, takeReceivers } = subscribed();
-    streams.publishStep(NAME, REVISION, streams.formsFor(NAME)!);
+    streams.publishMacrostep(NAME, REVISION, streams.formsFor(NAME)!);
     expect(takeReceivers()).to.deep.equal([1]);
     streams.publishFinal(NAME, REVISION, new SnapshotLog(BYTES));
     expect(takeReceivers()).to.deep.equal([2]);

@@ -5,7 +5,7 @@ import { reply, replyWithError } from '../../../../machines/actor-system/api/res
 /** A desk throws on `flaky` while this global property is true. A host may load a second copy of this module. */
 export const OUTAGE = Symbol.for('synod.test.outage');
 
-/** Replies immediately, in a later step, through another actor, or never. */
+/** Replies immediately, in a later transition, through another actor, or never. */
 export const desk = createMachine({
   context: { waiting: [] as { type: string }[], count: 0 },
   initial: 'open',
@@ -45,7 +45,7 @@ export const desk = createMachine({
   },
 });
 
-/** Starts many lists in one step and sends each an event, or only sends the events. */
+/** Starts many lists in one transition and sends each an event, or only sends the events. */
 export const mailing = createMachine({
   on: {
     post: {
@@ -77,7 +77,7 @@ export const worker = createMachine({
   },
 });
 
-/** Sends itself an event in the same step, so that subscribers see two snapshots. */
+/** Sends itself an event in the same macrostep, so that subscribers see two snapshots. */
 export const echo = createMachine({
   context: { text: 'x'.repeat(20_000), count: 0 },
   on: {

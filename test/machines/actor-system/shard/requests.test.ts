@@ -21,7 +21,7 @@ describe('actor.request', () => {
         expect(await test.world.until(Promise.all(calls))).to.deep.equal([1, 'first', 2]);
       });
 
-      it('resolves with a reply from a later step, or from an actor on another thread', async () => {
+      it('resolves with a reply from a later transition, or from an actor on another thread', async () => {
         await using test = await withDesk({ isDurable, shards: 2 });
         const { world, desk } = test;
         const calls = [desk.request({ type: 'wait' }), desk.request({ type: 'wait' })];
@@ -49,7 +49,7 @@ describe('actor.request', () => {
         ]);
       });
 
-      it('delivers the reply of the last step, and rejects the requests that still wait', async () => {
+      it('delivers the reply of the last transition, and rejects the requests that still wait', async () => {
         await using test = await withDesk({ isDurable });
         const { world, desk } = test;
         const calls = [codeOf(desk.request({ type: 'wait' })), desk.request({ type: 'close' })];

@@ -244,7 +244,7 @@ describe('an acceptor that has lost its journal', () => {
     expect(records().floor).to.equal(6);
   });
 
-  it('persists the recovered state in one step and notifies the local leader', () => {
+  it('persists the recovered state in one transition and notifies the local leader', () => {
     const { confirmed, repaired, p2a } = repairing({ ballot: NEW, accepted: [pvalue(NEW, 2, 2)] });
     confirmed(1);
     const effects = repaired(1);

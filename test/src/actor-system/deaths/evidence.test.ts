@@ -41,7 +41,7 @@ describe('the timing of trials', () => {
     expect(gapMs).to.be.above(5000 + toleranceMs);
   });
 
-  it('holds a step back for longer than it has run, but not its failure', () => {
+  it('holds an event back for longer than it has run, but not its failure', () => {
     expect(timing({ deaths: 1, stepAgeMs: 3000 }).holdMs).to.be.above(2 * 3000);
     expect(timing({ deaths: DEATHS_MAX, stepAgeMs: 3000 }).holdMs).to.equal(0);
   });

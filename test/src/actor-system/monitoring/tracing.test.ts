@@ -116,7 +116,7 @@ describeEachSystem('tracing', (open) => {
     ]);
   });
 
-  it('records the error of a step, and traces its retry', async () => {
+  it('records the error of a transition, and traces its retry', async () => {
     using sdk = new TestSdk();
     const { system, order } = await openOrder();
     await using _ = system;

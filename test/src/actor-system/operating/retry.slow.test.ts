@@ -36,7 +36,7 @@ function codeWithBug() {
       waiting: { after: { 60000: { target: 'paid', actions: 'bug' } } },
       paying: { invoke: { src: 'pay', onDone: { target: 'paid', actions: ['note', 'bug'] } } },
       retrying: { invoke: { src: 'retried', onDone: { target: 'paid', actions: ['note', 'bug'] } } },
-      // The promise has started by the time that the child makes the step throw.
+      // The promise has started by the time that the child makes the transition throw.
       racing: {
         invoke: [
           { src: 'pay', onDone: 'paid' },
@@ -244,14 +244,14 @@ describeEachSystem('retry', (open) => {
     expect(await actor.describe()).to.deep.include({ status: 'active', timers: [] });
   });
 
-  it('gives a promise of the failed step the same idempotency key again', async () => {
+  it('gives a promise of the failed transition the same idempotency key again', async () => {
     await using t = await failedAfter('race');
     t.world.isFixed = true;
     await t.actor.retry();
     expect(t.world.keys).to.deep.equal([t.world.keys[0], t.world.keys[0]]);
   });
 
-  it('does not give the key of a skipped step to a later event', async () => {
+  it('does not give the key of a skipped transition to a later event', async () => {
     await using t = await failedAfter('race');
     t.world.isFixed = true;
     await t.actor.retry({ skip: true });

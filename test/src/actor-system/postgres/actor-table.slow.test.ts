@@ -45,7 +45,7 @@ describe('the table of actors', () => {
     return account;
   }
 
-  it('has the state of each step when its call resolves, and changes a row only if one of its values does', async () => {
+  it('has the state of each transition when its call resolves, and changes a row only if one of its values does', async () => {
     await using system = await open();
     const data = { customer: 'c-1', total: 4.5, tags: ['a', null, true], none: undefined };
     const [account, failing] = [await start(system, 'a', data), await start(system, 'b')];

@@ -221,7 +221,7 @@ describe('a system whose PostgreSQL fails', () => {
       await deployment[Symbol.asyncDispose]();
     });
 
-    it('resynchronizes a subscriber whose actor has made as many steps as before', async () => {
+    it('resynchronizes a subscriber whose actor has made as many transitions as before', async () => {
       using proxy = await TcpProxy.start(server().port);
       await using deployment = new Deployment(server(), { connectionString: proxy.url });
       const system = await deployment.open();

@@ -79,7 +79,7 @@ describe('actor.events', () => {
     expect(runsOf(reader)).to.deep.equal([0, 1, 1, 3, 4, 5, 6, 0]);
   });
 
-  it('omits the events of a step that is rolled back, throws the failure, and continues after a retry', async () => {
+  it('omits the events of a transition that is rolled back, throws the failure, and continues after a retry', async () => {
     await using system = await start();
     const { actor } = system;
     const reader = follow(actor);

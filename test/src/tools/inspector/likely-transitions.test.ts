@@ -7,7 +7,7 @@ import {
 } from '../../../../src/tools/inspector/page/chart/taken-transitions.ts';
 
 describe('likelyTransitions', () => {
-  it('attributes a step that an event for a child has caused to the result of the invocation', () => {
+  it('attributes a macrostep that an event for a child has caused to the result of the invocation', () => {
     const invoke = { src: fromPromise(async () => {}), onDone: 'paid' };
     const states = { charging: { on: { waive: 'paid' }, invoke }, paid: {} };
     const chart = chartOf(createMachine({ id: 'bill', initial: 'charging', states }));

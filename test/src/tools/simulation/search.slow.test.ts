@@ -29,7 +29,7 @@ describe('the simulation of searches by attribute', () => {
     await seek('omitted actors', 'A search is complete', plant);
   });
 
-  it('finds the planted bug: a step that changes only attributes does not store them', async () => {
+  it('finds the planted bug: a transition that changes only attributes does not store them', async () => {
     const index = await prototypeOf<ActorIndex>('shard/state/actor-index', 'ActorIndex');
     const plant = () => patch(index, { replaceTerms() {} });
     await seek('attributes that are not stored', 'The attributes match the actors', plant);

@@ -157,10 +157,10 @@ export class StepChildren {
 
   /** Returns the children for a change. A copy for each of many results would take quadratic time. */
   #ownListed(): Record<string, AnyActorRef> {
-    const { unsavedSteps } = this.#host;
-    if (this.#isShared && (unsavedSteps === undefined || unsavedSteps !== this.#copiedIn)) {
+    const { unsavedMacrosteps } = this.#host;
+    if (this.#isShared && (unsavedMacrosteps === undefined || unsavedMacrosteps !== this.#copiedIn)) {
       this.#listed = { ...this.#listed };
-      this.#copiedIn = unsavedSteps;
+      this.#copiedIn = unsavedMacrosteps;
     }
     this.#isShared = false;
     return this.#listed;

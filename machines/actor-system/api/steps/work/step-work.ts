@@ -136,7 +136,7 @@ export class StepWork {
       this.#inputs.addResult(key, { status: 'error', error });
       return false;
     }
-    // The function continues in a later step. If it threw in this one, the message would be rolled back.
+    // The function continues in a later macrostep. If it threw in this one, the message would be rolled back.
     children.schedule(step.child!, step.startedAt);
     return true;
   }

@@ -8,7 +8,7 @@ export interface SpanClock {
   readonly timeMs: () => number;
 }
 
-/** The span of a step or an invocation. Calls after `end` have no effect. */
+/** The span of a macrostep or an invocation. Calls after `end` have no effect. */
 export interface ActorSpan {
   readonly context: TraceContext;
   setAttribute(key: string, value: string | number): this;

@@ -25,7 +25,7 @@ export interface StateChartProps {
   readonly active?: ReadonlySet<string> | undefined;
   readonly counts?: ReadonlyMap<string, StateCount> | undefined;
   readonly selected?: string | undefined;
-  /** The step to highlight: its transitions, or an event type and the active states before and after it. */
+  /** The macrostep to highlight: its transitions, or an event type and the active states before and after it. */
   readonly taken?:
     | TakenTransition[]
     | { readonly from: ReadonlySet<string>; readonly to: ReadonlySet<string>; readonly event: string }

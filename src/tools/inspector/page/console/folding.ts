@@ -28,7 +28,7 @@ export function foldFrames(stack: string): FrameGroup[] {
   }));
 }
 
-/** Groups consecutive entries whose rows differ only in their time. A step that changes the state stays apart. */
+/** Groups consecutive entries whose rows differ only in their time. A transition that changes the state stays apart. */
 export function foldHistory(entries: readonly JsonHistoryEntry[]): Run[] {
   return runsOf(
     entries.map(({ event, child, value, error }, index) => {

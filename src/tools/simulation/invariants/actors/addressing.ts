@@ -29,8 +29,8 @@ const aRequestGetsItsOwnReply: ActorInvariant<AddressingEvidence> = {
 };
 
 /**
- * A step that calls `startActor` starts the actor once, before the events that follow, or not at all if the
- * step throws. `fromOutput` receives the actor's output.
+ * A transition that calls `startActor` starts the actor once, before the events that follow, or not at all if the
+ * transition throws. `fromOutput` receives the actor's output.
  */
 const actorsAreStartedExactlyOnce: ActorInvariant<AddressingEvidence> = {
   name: 'Actors are started exactly once',
@@ -38,7 +38,7 @@ const actorsAreStartedExactlyOnce: ActorInvariant<AddressingEvidence> = {
     for (const { plan, output, hasHelper } of jobs) {
       const helper = `the helper of ${plan.id}`;
       if (plan.isThrowing) {
-        if (hasHelper) yield `${helper} was started by a step that threw`;
+        if (hasHelper) yield `${helper} was started by a transition that threw`;
         continue;
       }
       if (hasHelper && areHelpersStopped) yield `${helper} was started again after it was stopped`;

@@ -61,9 +61,13 @@ export function checkStoredResult(
   { epoch, isLate }: Stamp,
   assigned: number | undefined,
 ): void {
-  if (isLate) throw new Violation(FENCED, `${actor} stored a step computed after lease ${epoch} had ended`);
+  if (isLate)
+    throw new Violation(FENCED, `${actor} stored a transition computed after lease ${epoch} had ended`);
   if (epoch !== assigned)
-    throw new Violation(FENCED, `${actor} stored a step of lease ${epoch}, but belongs to lease ${assigned}`);
+    throw new Violation(
+      FENCED,
+      `${actor} stored a transition of lease ${epoch}, but belongs to lease ${assigned}`,
+    );
 }
 
 /** An executor that has lost its lease may not know that yet, so any assignment that it once had is valid. */

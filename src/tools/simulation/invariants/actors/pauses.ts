@@ -17,7 +17,7 @@ interface Pause {
 interface Sent extends Chore {
   readonly calledMs: number;
   acceptedMs: number;
-  /** Whether the step for the end of the job throws once, which makes the job run again. */
+  /** Whether the transition for the end of the job throws once, which makes the job run again. */
   readonly endThrows: boolean;
   failures: number;
 }
@@ -65,7 +65,7 @@ const isPausedAt = ({ pauses }: Incarnation, ms: number): boolean =>
 
 const eventsIn = (log: readonly ClerkStep[]): number[] => log.flatMap(({ id, isEnd }) => (isEnd ? [] : id));
 
-/** Returns the bounds of the time at which the input of a step became due. */
+/** Returns the bounds of the time at which the input of a transition became due. */
 function dueOf({ sent, runs, log }: Incarnation, { id, isEnd, run }: ClerkStep): readonly [number, number] {
   const { calledMs, acceptedMs, ms, endThrows } = sent[id]!;
   if (!isEnd) return [calledMs, acceptedMs];
@@ -78,7 +78,7 @@ const pausedActorsRunNothing: ActorInvariant<Observed> = {
   *violations({ incarnation, mayHaveStaleOwner }) {
     const { id, log = [], runs, stepsMs } = incarnation;
     for (const ms of mayHaveStaleOwner ? log.map(({ atMs }) => atMs) : stepsMs)
-      if (isPausedAt(incarnation, ms)) yield `${id} took a step at ${ms} ms`;
+      if (isPausedAt(incarnation, ms)) yield `${id} took a transition at ${ms} ms`;
     for (const [index, { startMs }] of runs.entries())
       if (isPausedAt(incarnation, startMs) && (!mayHaveStaleOwner || log.some(({ run }) => run === index)))
         yield `${id} started a promise at ${startMs} ms`;

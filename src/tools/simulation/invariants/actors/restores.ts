@@ -34,7 +34,7 @@ function nameOf({ purchase, cause, timeline }: Invocation): string {
 const aRestoreIssuesNoKeyTwice: ActorInvariant<Timelines> = {
   name: 'A restore issues no key twice',
   *violations({ runs, queuedBehind }) {
-    // A timer that is in the backup's mailbox, or due before an entry in it, is the same step in every timeline.
+    // A timer that is in the backup's mailbox, or due before an entry in it, is the same transition in every timeline.
     const identityOf = ({ invocation: { purchase, cause }, invocation }: PromiseRun): string =>
       nameOf(cause === 'timer' && queuedBehind.has(purchase.id) ? { purchase, cause } : invocation);
     for (const [key, ofKey] of groupBy(runs, ({ key }) => key)) {

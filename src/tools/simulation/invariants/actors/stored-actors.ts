@@ -18,7 +18,7 @@ import { inLowerCase, inUpperCase, type LabelContext } from '../../protocols/act
 import type { StoredActor, StoredShard } from '../../protocols/actors/worlds/stored-shard.ts';
 import type { ActorInvariant } from './invariant.ts';
 
-/** A deploy changes the state of this machine without a step. */
+/** A deploy changes the state of this machine without a transition. */
 const MIGRATED = 'member';
 
 /** Yields the items that one list has more often than the other. */
@@ -100,10 +100,10 @@ const historiesMatchTheEvents: ActorInvariant<StoredShard> = {
       const { end = 0, chunks = [], tail = [] } = record.history ?? {};
       const length = chunks.reduce((sum, size) => sum + size, tail.length);
       if (steps.length !== length || length < Math.min(end, eventsMax))
-        yield `the history of ${name} has ${steps.length} of its ${end} steps`;
+        yield `the history of ${name} has ${steps.length} of its ${end} transitions`;
       // The oldest chunk is dropped only as a whole, and only when a chunk is added.
       if (tail.length > eventsMax || length - tail.length - (chunks[0] ?? 0) >= eventsMax)
-        yield `the history of ${name} has ${length} steps, although the limit is ${eventsMax}`;
+        yield `the history of ${name} has ${length} transitions, although the limit is ${eventsMax}`;
       const last = steps.at(-1);
       if (machineOf(key) !== MIGRATED && (last?.state ?? '') !== state)
         yield `${name} is in the state ${state}, but its history ends in ${last?.state}`;
@@ -114,7 +114,7 @@ const historiesMatchTheEvents: ActorInvariant<StoredShard> = {
   },
 };
 
-/** A ticket logs each step in its context, except for the steps within `withRetry`. */
+/** A ticket logs each transition in its context, except for the transitions within `withRetry`. */
 function* differencesFromLog({ name, context, steps }: StoredActor, isWhole: boolean): Iterable<string> {
   const recorded = steps
     .filter(

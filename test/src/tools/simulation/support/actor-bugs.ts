@@ -129,7 +129,7 @@ export const ACTOR_BUGS: readonly ActorBug[] = [
     },
   },
   {
-    what: 'a start is not rolled back with its step',
+    what: 'a start is not rolled back with its transition',
     invariants: ['Actors are started exactly once'],
     async plant() {
       const { prototype } = (await importExecutorModule('executor')).Executor as typeof Executor;

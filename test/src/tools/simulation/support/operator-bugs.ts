@@ -74,12 +74,17 @@ export const OPERATOR_BUGS: readonly ActorBug[] = [
       },
     }),
   ),
-  bugIn<Histories>(HISTORIES, 'a history records a step twice', 'Histories match the events', (original) => ({
-    add(actor, type, operation, error) {
-      if (operation?.kind === 'timer') original.add.call(this, actor, type, operation, error);
-      original.add.call(this, actor, type, operation, error);
-    },
-  })),
+  bugIn<Histories>(
+    HISTORIES,
+    'a history records a transition twice',
+    'Histories match the events',
+    (original) => ({
+      add(actor, type, operation, error) {
+        if (operation?.kind === 'timer') original.add.call(this, actor, type, operation, error);
+        original.add.call(this, actor, type, operation, error);
+      },
+    }),
+  ),
   bugIn<Histories>(
     HISTORIES,
     'the history of a removed actor stays on disk',
@@ -138,7 +143,7 @@ export const OPERATOR_BUGS: readonly ActorBug[] = [
     'A stored result is not computed again',
     ({ retry }) => (retry!.isSkipping ? {} : { retry: { isSkipping: false, input: undefined }, settled: [] }),
   ),
-  loadBug('a retried step gets new idempotency keys', 'A retry keeps idempotency keys', () => ({
+  loadBug('a retried transition gets new idempotency keys', 'A retry keeps idempotency keys', () => ({
     reservations: [],
   })),
   bugIn<Sweeper<Expiring>>(

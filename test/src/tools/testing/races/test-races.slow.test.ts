@@ -169,7 +169,7 @@ describe('testRaces', () => {
       await system.advance(100);
     };
 
-    it('if the invariant is false after any step', async () => {
+    it('if the invariant is false after any transition', async () => {
       const error = await raceIn(
         testRaces(
           { machines: { passing }, runs: 1, invariant: ({ passing }) => passing.p?.value !== 'b' },
@@ -334,7 +334,7 @@ describe('testRaces', () => {
           runOnce(() => effects.length),
         ),
       );
-      expect(message).to.include('the system crashes before that step is stored');
+      expect(message).to.include('the system crashes before that transition is stored');
     });
 
     it('passes a promise with an idempotency key, and crashes at most that often', async () => {

@@ -76,7 +76,7 @@ export const helper = setup({
 export interface JobPlan {
   readonly id: string;
   readonly teller: string;
-  /** Whether the step that starts the helper throws afterwards. */
+  /** Whether the transition that starts the helper throws afterwards. */
   readonly isThrowing: boolean;
   /** How long the teller takes for each request. */
   readonly repliesAfterMs: readonly number[];

@@ -43,7 +43,7 @@ export const patient: Statechart<PatientContext, PatientEvent, Input> = setup({
   on: {
     count: { actions: assign({ count: ({ context }) => context.count + 1 }) },
     killInAction: { actions: ({ context }) => fleetOf(context).kill() },
-    // This step runs before its event is stored.
+    // This transition runs before its event is stored.
     killInAssign: {
       actions: assign(({ context }) => {
         fleetOf(context).kill();

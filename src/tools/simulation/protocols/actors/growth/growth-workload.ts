@@ -135,7 +135,10 @@ export class GrowthWorkload extends OptionalWorkload<GrowthClient> {
     }
   }
 
-  /** Makes calls without waiting for their results, so that later steps replace the records that replies refer to. */
+  /**
+   * Makes calls without waiting for their results, so that later transitions replace the records that replies
+   * refer to.
+   */
   async #burst(oracle: DocumentOracle, client: GrowthClient, isDeleted: boolean): Promise<void> {
     const { random, world } = this;
     const document = client.get('document', oracle.id);

@@ -36,7 +36,7 @@ const FILTERS: readonly ActorFilter<'ticket'>[] = [
   { machine: 'ticket', status: 'active' },
 ];
 
-/** Makes actors fail in every kind of step, and finds and repairs them as an operator would. */
+/** Makes actors fail in every kind of transition, and finds and repairs them as an operator would. */
 export class OperatorWorkload extends OptionalWorkload<OperatorClient> implements Desk, TicketEnvironment {
   readonly bugs = new Set<string>();
   readonly runs = new Map<string, string[]>();

@@ -17,7 +17,7 @@ export const END = ':end';
 
 /**
  * The tasks that leave the state `idle` until they end. `nested` runs its promise in a child machine, and `racing`
- * has already started its promise when its first step throws.
+ * has already started its promise when its first transition throws.
  */
 export const SLOW_KINDS = ['delay', 'promise', 'attempts', 'nested', 'racing', 'request'] as const;
 
@@ -60,7 +60,10 @@ export function entryOfBug(error: unknown): string | undefined {
   return /planned bug at (\S+)/.exec(String((error as Partial<Error> | undefined)?.message))?.[1];
 }
 
-/** Creates a machine that logs each step, and that can fail in every kind of step until its bug is fixed. */
+/**
+ * Creates a machine that logs each transition, and that can fail in every kind of transition until its bug is
+ * fixed.
+ */
 export function createTicket(environmentOf: (run: string) => TicketEnvironment): Ticket {
   const checked = (run: string, entry: string): string => {
     if (environmentOf(run).hasBug(entry)) throw new Error(`planned bug at ${entry}`);

@@ -6,7 +6,7 @@ export const PROBE = 'probe';
 /** The probe to which the others report their visits. */
 export const COLLECTOR = 'collector';
 
-/** Says under which lease a step was computed. */
+/** Says under which lease a transition was computed. */
 export interface Stamp {
   readonly epoch: number;
   /** Whether the leader had already ended the lease. */

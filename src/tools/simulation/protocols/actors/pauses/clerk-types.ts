@@ -7,7 +7,7 @@ export interface Chore {
   readonly ms: number;
 }
 
-/** The step for an event, or for the end of its job. The result of a promise is the index of its run. */
+/** The transition for an event, or for the end of its job. The result of a promise is the index of its run. */
 export interface ClerkStep {
   readonly id: number;
   readonly atMs: number;
@@ -27,7 +27,10 @@ export interface ClerkContext extends ClerkInput {
 }
 
 export interface ClerkEnvironment {
-  /** Receives the context after each step, including those that a crash undoes. Throws if the step is to fail. */
+  /**
+   * Receives the context after each transition, including those that a crash undoes. Throws if the transition
+   * is to fail.
+   */
   noteStep(context: ClerkContext): void;
   work(incarnation: number, chore: Chore, attempt: number, signal: AbortSignal): Promise<number>;
 }

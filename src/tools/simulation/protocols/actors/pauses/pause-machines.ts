@@ -29,7 +29,7 @@ function regionOf(job: Job) {
   return { initial: 'idle', states: { idle: { on: { [job]: { target: 'busy', actions: 'begin' } } }, busy } };
 }
 
-/** Logs its steps, and runs up to one delay, one plain promise and one promise with retries at a time. */
+/** Logs its transitions, and runs up to one delay, one plain promise and one promise with retries at a time. */
 export const clerk: Statechart<ClerkContext, Chore, ClerkInput> = setup({
   types: {} as { context: ClerkContext; input: ClerkInput; events: Chore },
   actors: {

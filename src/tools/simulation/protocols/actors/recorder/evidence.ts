@@ -83,7 +83,7 @@ export class Evidence {
   }
 
   /**
-   * Returns the incarnation that processed an entry. The last steps of a stopped actor may be visible only in
+   * Returns the incarnation that processed an entry. The last transitions of a stopped actor may be visible only in
    * its actions.
    */
   incarnationOf(entry: string): string | undefined {

@@ -9,7 +9,7 @@ export interface Purchase {
   readonly ms: number;
 }
 
-/** Identifies an invocation by the input whose step has started it. */
+/** Identifies an invocation by the input whose transition has started it. */
 export interface Invocation {
   readonly purchase: Purchase;
   readonly cause: 'event' | 'outcome' | 'timer';

@@ -3,8 +3,8 @@ import type { Random } from '../../../../../../actors/core/world.ts';
 import type { SimulatedHostOptions } from '../../../../../../actors/hosts/simulated/index.ts';
 
 /**
- * Makes executors receive each frame up to `msMax` late, but in order. A simulated step takes no time, so a shard would
- * otherwise hardly ever commit while a mailbox entry is tentative.
+ * Makes executors receive each frame up to `msMax` late, but in order. A simulated transition takes no time,
+ * so a shard would otherwise hardly ever commit while a mailbox entry is tentative.
  */
 export function laggingExecutors(
   msMax: number,

@@ -33,7 +33,7 @@ export interface StoredActor {
   readonly summary: Summary | undefined;
   /** Whether the actor's mailbox has an entry. */
   readonly hasMail: boolean;
-  /** The steps in the chunks that the record refers to, followed by those in the record. */
+  /** The transitions in the chunks that the record refers to, followed by those in the record. */
   readonly steps: readonly Step[];
 }
 
