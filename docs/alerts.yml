@@ -97,7 +97,7 @@ groups:
         annotations:
           summary: "{{ $labels.file }}.pem has expired, so new connections fail. Renew it; no restart is needed."
 
-  # docs/actors/monitoring.md explains these metrics.
+  # docs/reference/monitoring.md explains these metrics.
   - name: synod-actors
     rules:
       - alert: SynodActorsFailed

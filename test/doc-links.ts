@@ -1,6 +1,5 @@
 import { posix } from 'node:path';
 import { textOf } from './doc-pages.ts';
-import { filesUnder } from './files.ts';
 
 export function pagesIn(files: readonly string[]): string[] {
   return files.filter((file) => file.endsWith('.md'));
@@ -41,21 +40,19 @@ export function brokenLinks(pages: readonly string[], files: ReadonlySet<string>
 /** Returns the contents of llms.txt (https://llmstxt.org): the summary of the README, and the index of each manual. */
 export function llmsText(): string {
   const summary = textOf('README.md').split('\n\n')[1]!.replaceAll('\n', ' ');
-  const sections = ['docs/actors/README.md', 'docs/protocols/README.md'].map((index) => {
+  const sections = ['docs/actors', 'docs/protocols', 'docs/reference', 'examples'].map((folder) => {
+    const index = `${folder}/README.md`;
     const text = textOf(index);
     const title = /^# (.*)/.exec(text)![1];
     const rows = [...text.matchAll(/^\| \[(.+?)\]\((\S+\.md)\) \| ([^|]+) \|$/gm)].map(
       ([, name, page, contents]) => `- [${name}](${posix.join(index, '..', page!)}): ${contents}\n`,
     );
-    return `## ${title}\n\n- [${title}](${index}): The index of this manual, in reading order\n${rows.join('')}`;
+    return `## ${title}\n\n- [${title}](${index}): The index of these pages\n${rows.join('')}`;
   });
   const optional = [
     '## Optional\n',
     '- [README](README.md): A first example, the limits, and a comparison with other systems',
     '- [Changelog](CHANGELOG.md): What each release has changed',
-    ...pagesIn(filesUnder('examples')).map(
-      (page) => `- [${posix.dirname(page)}](${page}): A complete example`,
-    ),
   ];
   return [`# Synod\n\n> ${summary}\n`, ...sections, `${optional.join('\n')}\n`].join('\n');
 }

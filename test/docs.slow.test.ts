@@ -1,15 +1,18 @@
+import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
-import type { Command } from 'commander';
 import { FAULT_NAMES } from 'synod/simulation';
+import { freeAddress } from '../actors/hosts/processes/free-address.ts';
 import { EVENTUAL_DEFAULTS } from '../machines/eventual/settings.ts';
 import { PAXOS_DEFAULTS } from '../machines/paxos/settings.ts';
 import { RAFT_DEFAULTS } from '../machines/raft/settings.ts';
 import { TWO_PHASE_COMMIT_DEFAULTS } from '../machines/two-phase-commit/settings.ts';
 import { temporaryFolder } from '../src/support/temporary-folder.ts';
+import { unknownCommands } from './doc-commands.ts';
 import { brokenLinks, hasTarget, llmsText, pagesIn } from './doc-links.ts';
 import {
   type Block,
@@ -26,6 +29,7 @@ import {
 import { filesUnder, ROOT } from './files.ts';
 import { packedFiles, packPackage } from './packed-package.ts';
 import { type PostgresServer, usePostgres } from './postgres-server.ts';
+import { until } from './until.ts';
 
 const root = fileURLToPath(ROOT);
 const node = (args: readonly string[], folder: string, variables = {}) =>
@@ -106,11 +110,19 @@ async function runBlock(block: Block, folder: string, postgres: PostgresServer):
   return [status === 0 ? '' : printed, ''];
 }
 
-/** Returns the long options of a CLI command. */
-async function optionsOf(name: string): Promise<(string | undefined)[]> {
-  const module = await import(new URL(`dist/src/cli/commands/${name}-command.js`, ROOT).href);
-  const command: Command = module[`${name}Command`](() => {});
-  return [command, ...command.commands].flatMap(({ options }) => options.map(({ long }) => long));
+/** Starts a module of the docs that runs until `SIGTERM`, and resolves once it has printed that it is ready. */
+async function startService(name: string, folder: string, variables: Record<string, string>) {
+  const child = spawn(process.execPath, [join(folder, 'compiled', `${name}.js`)], {
+    env: { ...process.env, ...variables },
+    stdio: ['ignore', 'pipe', 'inherit'],
+  });
+  const exited = once(child, 'exit');
+  const end = (signal: NodeJS.Signals) => {
+    child.kill(signal);
+    return exited;
+  };
+  expect(String(await Promise.race([once(child.stdout, 'data'), exited]))).to.include('is ready');
+  return { end, [Symbol.asyncDispose]: async () => void (await end('SIGKILL')) };
 }
 
 describe('the code blocks of the docs', () => {
@@ -136,6 +148,35 @@ describe('the code blocks of the docs', () => {
     expect(types).to.equal('');
   });
 
+  it('form a web process with workers, whose jobs survive the replacement of a worker', async () => {
+    const address = await freeAddress();
+    const variables = {
+      DATABASE_URL: postgres().url,
+      ADMIN_PASSWORD: 'secret',
+      PORT: address.split(':')[1]!,
+    };
+    const request = async (path: string, options?: RequestInit) => {
+      const response = await fetch(`http://${address}${path}`, options);
+      return `${response.status} ${await response.text()}`;
+    };
+    await using old = await startService('report-worker', folder, variables);
+    await using web = await startService('report-web', folder, variables);
+    const months = ['01', '02', '03', '04', '05', '06', '07'];
+    for (const month of months)
+      expect(await request(`/reports/${month}`, { method: 'PUT' })).to.equal('202 Accepted');
+    await using replacement = await startService('report-worker', folder, variables);
+    expect(await old.end('SIGTERM')).to.deep.equal([0, null]);
+    for (const month of months)
+      await until(
+        async () => (await request(`/reports/${month}`)) === `200 {"status":"done","output":"${month}.pdf"}`,
+      );
+
+    expect(await request('/admin/jobs/')).to.equal('401 ');
+    const headers = { authorization: `Basic ${btoa('admin:secret')}` };
+    expect(await request('/admin/jobs/', { headers })).to.match(/^200 <!doctype html>/i);
+    for (const service of [web, replacement]) expect(await service.end('SIGTERM')).to.deep.equal([0, null]);
+  });
+
   for (const block of [...programs, ...sessions]) {
     it(`${titleOf(block)} prints the documented output`, async () => {
       const [actual, expected] = await runBlock(block, folder, postgres());
@@ -146,24 +187,39 @@ describe('the code blocks of the docs', () => {
 
 // These checks run no code block. To run only them: npx mocha test/docs.slow.test.ts -g 'the pages of the docs'
 describe('the pages of the docs', () => {
-  it('mention no unknown CLI option', async () => {
+  it('mention no unknown command, subcommand or option', async () => {
     const unknown: string[] = [];
-    for (const page of PAGES)
-      for (const [used, name] of textOf(page).matchAll(/synod ([a-z]+) [^`|\n#>]*/g)) {
-        const mentioned = used.match(/--[a-z-]+/g) ?? [];
-        const options = mentioned.length === 0 ? [] : await optionsOf(name!);
-        if (!mentioned.every((option) => options.includes(option))) unknown.push(`${page}: ${used}`);
-      }
+    for (const page of [...PAGES, ...pagesIn(filesUnder('examples'))])
+      for (const command of await unknownCommands(textOf(page))) unknown.push(`${page}: synod ${command}`);
     expect(unknown).to.deep.equal([]);
+  });
+
+  it('are checked for commands in prose as well as in code', async () => {
+    const wrong = ['actors describe', 'deploy', 'actors show --no-provide', 'queues\nclear'];
+    const prose = [...wrong, 'actors check --no-provide'].map((command) => `Run \`synod ${command}\`.`);
+    const code = 'npx synod start \\\n  --colour';
+    expect(await unknownCommands([...prose, code].join('\n'))).to.deep.equal([
+      ...wrong,
+      'start \\\n  --colour',
+    ]);
+  });
+
+  it('name only npm scripts that exist', () => {
+    const scripts = ['package.json', 'examples/starter/package.json'].flatMap((file) =>
+      Object.keys(JSON.parse(textOf(file)).scripts),
+    );
+    expect(scripts).to.include.members(
+      PAGES.flatMap((page) => textOf(page).match(/(?<=npm run )\w[\w:]*/g) ?? []),
+    );
   });
 
   it('list every setting with its default', () => {
     const { presume: _, ...transactions } = TWO_PHASE_COMMIT_DEFAULTS;
     const wrong = [
-      ...wrongSettings('docs/protocols/consensus.md', 1, PAXOS_DEFAULTS),
-      ...wrongSettings('docs/protocols/consensus.md', 2, RAFT_DEFAULTS),
-      ...wrongSettings('docs/protocols/transactions.md', 1, transactions),
-      ...wrongSettings('docs/protocols/eventual.md', 1, EVENTUAL_DEFAULTS),
+      ...wrongSettings('docs/reference/protocols/consensus.md', 1, PAXOS_DEFAULTS),
+      ...wrongSettings('docs/reference/protocols/consensus.md', 2, RAFT_DEFAULTS),
+      ...wrongSettings('docs/reference/protocols/transactions.md', 1, transactions),
+      ...wrongSettings('docs/reference/protocols/eventual.md', 1, EVENTUAL_DEFAULTS),
     ];
     expect(wrong).to.deep.equal([]);
   });
@@ -187,7 +243,7 @@ describe('the pages of the docs', () => {
   });
 
   it('mention every fault of the simulator', () => {
-    const page = textOf('docs/protocols/simulation.md');
+    const page = textOf('docs/reference/protocols/simulation.md');
     expect(FAULT_NAMES.filter((name) => !page.includes(`\`${name}\``))).to.deep.equal([]);
   });
 

@@ -14,7 +14,7 @@ const ts: typeof TypeScript = createRequire(join(root, 'fixtures/oldest-peers/pa
 const FIXTURES = join(root, 'test/fixtures/tsdoc');
 
 /** The entry points whose methods and options need comments too. */
-const SERVICE_ENTRIES = ['', '/actor', '/http', '/browser', '/testing', '/next', '/vite'].map(
+const SERVICE_ENTRIES = ['', '/actor', '/http', '/browser', '/testing', '/inspector', '/next', '/vite'].map(
   (path) => `synod${path}`,
 );
 

@@ -312,7 +312,7 @@ export abstract class NodeGroup implements AsyncDisposable {
 
   /**
    * Calls the listener with the current state (running nodes, cut or degraded links, actors and their
-   * states), and then with each trace event (docs/protocols/traces.md). Returns a function that stops
+   * states), and then with each trace event (docs/reference/protocols/traces.md). Returns a function that stops
    * the trace.
    */
   trace(listener: (record: TraceRecord) => void, options: TraceOptions = {}): () => void {

@@ -82,7 +82,7 @@ async function start(options: StartArguments, signal: AbortSignal): Promise<numb
     input: process.stdin,
     output: process.stdout,
     errors: process.stderr,
-    greeting: `${greetingOf(options)}; ${describeStorage(data, folder)}; type \`inspect\` to watch the statecharts in a browser`,
+    greeting: `${greetingOf(options)}\n${describeStorage(data, folder)}\ntype \`inspect\` to watch the statecharts in a browser`,
     historyFile: data === undefined ? undefined : join(resolve(data), HISTORY_FILE),
     signal,
   };

@@ -21,7 +21,7 @@ export interface ShellOptions {
   readonly input: Readable & { readonly isTTY?: boolean };
   readonly output: Output;
   readonly errors: Output;
-  /** A one-line banner that names the cluster and its data folder. */
+  /** A banner that names the cluster and its data folder. Without a terminal, it becomes one line. */
   readonly greeting: string;
   /** The file that persists the command history. */
   readonly historyFile: string | undefined;
@@ -58,7 +58,7 @@ async function fromPipe<System extends ShellSystem>(
   system: System,
   { input, output, errors, greeting, signal }: ShellOptions,
 ): Promise<number> {
-  errors.write(`synod: ${greeting}\n`);
+  errors.write(`synod: ${greeting.replaceAll('\n', '; ')}\n`);
   let status = EXIT_OK;
   let exited = false;
   const session: System & ShellOutput = {
