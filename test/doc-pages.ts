@@ -139,7 +139,7 @@ const START_SCRIPT: string = JSON.parse(textOf('package.json')).scripts.start;
 /** Runs a `synod start` session, typing each line when the prompt appears. */
 function runPrompt({ command, printed }: Command, folder: string): Promise<string> {
   const typed = [...printed.matchAll(/^synod> (.*)$/gm)].map(([, line]) => line!);
-  const args = (command === 'npm start' ? START_SCRIPT : command).split(' ').slice(2);
+  const args = (command === 'npm start --silent' ? START_SCRIPT : command).split(' ').slice(2);
   const child = spawn(process.execPath, ['--import', TERMINAL, MAIN, ...args], {
     cwd: folder,
     env: ENVIRONMENT,

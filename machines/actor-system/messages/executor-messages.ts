@@ -206,7 +206,7 @@ export type Task =
   | (ActorTask & { readonly kind: 'exempt' })
   /** Takes the earlier tasks of the actor out of the background. */
   | (ActorTask & { readonly kind: 'promote' })
-  /** Confirms that an {@link EmitBatch} is durable. */
+  /** Confirms that an `EmitBatch` is durable. */
   | (ActorTask & { readonly kind: 'receipt' })
   /** Grants the permit for the {@link Claim} with this ticket. If a rate counts it, the executor responds with `started`. */
   | (WorkTask & { readonly kind: 'permit'; readonly ticket: string; readonly hasRate?: boolean | undefined })
@@ -402,7 +402,7 @@ export type Report =
   | (ForActivation & { readonly kind: 'skipped' | 'stopped' })
   /** The actor has acquired something between macrosteps that an eviction would lose. */
   | (ForActivation & { readonly kind: 'pinned' })
-  /** Until its next report, the actor runs code that counts as {@link ADAPTING}, also in promise jobs. */
+  /** Until its next report, the actor runs code that counts as `ADAPTING`, also in promise jobs. */
   | (ForActivation & { readonly kind: 'adapting' })
   /** The actor's next state uses a feature. If that is withheld, the actor is reported as `unreadable` instead. */
   | (ForActivation & {

@@ -192,7 +192,7 @@ export class ServerState {
 
   /**
    * Applies another server's writes, which count as held from now on. The run must have passed
-   * {@link checkRun}.
+   * `checkRun`.
    */
   applyEntries(run: Uint8Array): void {
     this.#apply(run, true);

@@ -43,7 +43,7 @@ export interface NodeThreadTask {
   readonly program: ProgramReference;
   /** Undefined if the node keeps all data in memory. */
   readonly disks: NodeDisks | undefined;
-  /** Whether the node flushes its journal on its own thread. See {@link JournalSettings}. */
+  /** Whether the node flushes its journal on its own thread. See `JournalSettings`. */
   readonly flushesItself: boolean | undefined;
   readonly journalBytesMax: number | undefined;
   readonly memory: Memory;

@@ -31,7 +31,7 @@ export class ThreadTrace {
     this.#emit = emit;
   }
 
-  /** Whether the trace is sampled for live viewing. See {@link TraceOptions.sampled}. */
+  /** Whether the trace is sampled for live viewing. See `TraceOptions.sampled`. */
   set isSampled(isSampled: boolean) {
     if (isSampled) this.#sampler ??= new TraceSampler();
     else this.#sampler = undefined;

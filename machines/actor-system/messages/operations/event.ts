@@ -22,7 +22,7 @@ export interface EventOperation extends Addressed {
    * shard adds a `requester` when it passes the operation to an executor.
    */
   readonly wantsResponse?: true | undefined;
-  /** The {@link keyPath} that receives the outcome of processing the event. */
+  /** The `keyPath` that receives the outcome of processing the event. */
   readonly receiptPath?: ChildPath | undefined;
   /** Set for `cancel()`, whose caller waits for the macrostep only as long as nothing blocks the actor. */
   readonly isImpatient?: true | undefined;
@@ -75,7 +75,7 @@ export const END: Definition<EndOperation, 'machine'> = {
 
 const REOPEN = 'reopen';
 
-/** Returns the operation that withdraws the failure which was reported to a {@link keyPath}. Earlier releases ignore it. */
+/** Returns the operation that withdraws the failure which was reported to a `keyPath`. Earlier releases ignore it. */
 export function reopeningOf({ machine, id, path }: Watcher): EventOperation {
   return { kind: 'post', machine, id, data: new Uint8Array(0), path: [...path, REOPEN] };
 }

@@ -1,0 +1,70 @@
+import { execFile } from 'node:child_process';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join, posix } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { promisify } from 'node:util';
+import { expect } from 'chai';
+import { textOf } from './doc-pages.ts';
+import { ROOT } from './files.ts';
+import { openPage, startBrowser } from './src/tools/inspector/browser.ts';
+import { useFolderOnce, useTemporaryFolder } from './temporary-folder.ts';
+
+const build = (folder: string) =>
+  promisify(execFile)('npm', ['run', '--silent', 'docs', '--', folder], { cwd: ROOT });
+
+describe('npm run docs', () => {
+  const site = useFolderOnce(async (folder) => void (await build(folder)));
+  const other = useTemporaryFolder();
+  const files = () => readdirSync(site(), { recursive: true, encoding: 'utf8' });
+
+  it('writes a page for every entry point', () => {
+    const entries = Object.keys(JSON.parse(textOf('package.json')).exports)
+      .filter((path) => path !== './package.json' && path !== './actors') // The latter is an alias.
+      .map((path) => `modules/synod${path.slice(1).replace('/', '_')}.html`);
+    expect(files()).to.include.members(entries);
+  });
+
+  it('renders every page that another links to, instead of copying its Markdown', () => {
+    expect(files().filter((file) => file.endsWith('.md'))).to.deep.equal([]);
+  });
+
+  it('writes no link to a missing file or heading', () => {
+    const targets = new Set(['./', ...files()]);
+    const links = new Map<string, string>();
+    for (const page of files().filter((file) => file.endsWith('.html'))) {
+      const html = readFileSync(join(site(), page), 'utf8');
+      for (const [, id] of html.matchAll(/ id="([^"]+)"/g)) targets.add(`${page}#${id}`);
+      for (const [, path, anchor] of html.matchAll(
+        /<(?:a|img|source) [^>]*?(?:href|src|srcset)="(?!\w+:)([^"#]*)(#[^"]+)?/g,
+      )) {
+        const file = path ? posix.join(page, '..', path.replace(/\/$/, '/index.html')) : page;
+        links.set(file + (anchor ?? ''), page);
+      }
+    }
+    expect(links.size).to.be.above(1000);
+    expect([...links].filter(([link]) => !targets.has(link))).to.deep.equal([]);
+  });
+
+  it('finds a guide by its text and a function by its name, without a server', async function () {
+    await using browser = await startBrowser(this);
+    const root = pathToFileURL(site()).href;
+    const { page, faults } = await openPage(browser, `${root}/documents/Actors.html`);
+    for (const [query, title] of [
+      ['terminationGracePeriodSeconds', 'Long steps and shutdown'],
+      ['createConsoleHandler', 'createConsoleHandler'],
+    ] as const) {
+      await page.waitForFunction('window.searchData');
+      await page.locator('#tsd-search-trigger').click();
+      await page.locator('#tsd-search-input').fill(query);
+      await page.locator('#tsd-search-results a', { hasText: title }).first().click();
+      await page.locator('h1', { hasText: title }).waitFor();
+    }
+    expect(faults.filter((fault) => !fault.startsWith(root))).to.deep.equal([]);
+  });
+
+  it('does not empty a folder that has other files', async () => {
+    writeFileSync(join(other(), 'notes.txt'), '');
+    expect(await build(other()).catch((error) => error.stderr)).to.include('Name a new or empty folder');
+    expect(readdirSync(other())).to.deep.equal(['notes.txt']);
+  });
+});
