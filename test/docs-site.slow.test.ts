@@ -8,6 +8,7 @@ import { textOf } from './doc-pages.ts';
 import { ROOT } from './files.ts';
 import { openPage, startBrowser } from './src/tools/inspector/browser.ts';
 import { useFolderOnce, useTemporaryFolder } from './temporary-folder.ts';
+import { until } from './until.ts';
 
 const build = (folder: string) =>
   promisify(execFile)('npm', ['run', '--silent', 'docs', '--', folder], { cwd: ROOT });
@@ -53,13 +54,24 @@ describe('npm run docs', () => {
       ['terminationGracePeriodSeconds', 'Long steps and shutdown'],
       ['createConsoleHandler', 'createConsoleHandler'],
     ] as const) {
-      await page.waitForFunction('window.searchData');
+      await page.waitForLoadState();
       await page.locator('#tsd-search-trigger').click();
-      await page.locator('#tsd-search-input').fill(query);
-      await page.locator('#tsd-search-results a', { hasText: title }).first().click();
+      const result = page.locator('#tsd-search-results a', { hasText: title }).first();
+      // The page ignores a query until it has unpacked its index.
+      await until(async () => {
+        await page.locator('#tsd-search-input').fill(query);
+        return result.waitFor({ timeout: 2000 }).then(
+          () => true,
+          () => false,
+        );
+      });
+      await result.click();
       await page.locator('h1', { hasText: title }).waitFor();
     }
-    expect(faults.filter((fault) => !fault.startsWith(root))).to.deep.equal([]);
+    // Chromium refuses to load the icons from a file, and TypeDoc's script then inlines them.
+    expect(faults.filter((fault) => !fault.startsWith(root) && !fault.includes('icons.svg'))).to.deep.equal(
+      [],
+    );
   });
 
   it('does not empty a folder that has other files', async () => {

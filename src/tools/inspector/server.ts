@@ -119,6 +119,7 @@ export class InspectorServer implements AsyncDisposable {
     await this.#session[Symbol.asyncDispose]();
   }
 
+  /** Calls {@link close}, for `await using`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
