@@ -17,7 +17,7 @@ import type { Monitor } from './lifecycle/monitor.ts';
 import type { Runner } from './lifecycle/runner.ts';
 import type { Limiter } from './limiter/limiter.ts';
 import { endWatch, type Watchers } from './mailboxes/watchers.ts';
-import { updateSnapshot } from './responses/step-notifications.ts';
+import { updateSnapshot } from './responses/macrostep-notifications.ts';
 import { snapshotReplyOf } from './responses/stored-replies.ts';
 import type { Streams } from './responses/streams.ts';
 import type { Directory } from './state/directory.ts';

@@ -31,7 +31,7 @@ import type { Reconciled } from '../reconcile/reconcile.ts';
 import type { ActivationHost } from './activation-host.ts';
 import { deliveryOf, operationOfInput } from './conversions.ts';
 import { InstanceServices } from './instance-services.ts';
-import { JoinedMacrosteps } from './joined-steps.ts';
+import { JoinedMacrosteps } from './joined-macrosteps.ts';
 import { prepareLoad, releaseAbandonedWatches } from './loading.ts';
 import type { SentReports } from './sent-reports.ts';
 import { Snapshots } from './snapshots.ts';

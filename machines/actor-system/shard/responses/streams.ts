@@ -10,7 +10,7 @@ import type { Change, Poll, StreamLost, Update, Updates } from '../../messages/c
 import { UPDATE } from '../../messages/client-messages.ts';
 import type { SubscribeOperation } from '../../messages/operations/subscribe.ts';
 import type { Transaction } from '../storage/transaction.ts';
-import type { MacrostepNotifications } from './step-notifications.ts';
+import type { MacrostepNotifications } from './macrostep-notifications.ts';
 
 /** A client that falls further behind than these limits loses its stream and is resynchronized. */
 const UPDATES_MAX = 10_000;
