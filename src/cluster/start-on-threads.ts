@@ -4,8 +4,7 @@ import { assertNotOnNodeThread } from '../../actors/hosts/threads/nodes/nested-h
 import { ThreadHost } from '../../actors/hosts/threads/thread-host.ts';
 import type { ThreadHostOptions } from '../../actors/hosts/threads/thread-host-options.ts';
 import { JOURNAL_KINDS, type JournalKind } from '../../actors/storage/memory.ts';
-import type { Warning } from '../../actors/support/errors.ts';
-import { isolatedCallback, warningCallback } from '../../actors/support/isolated-callback.ts';
+import { isolatedCallback } from '../../actors/support/isolated-callback.ts';
 import { flag, number, oneOf, type Rules, text, whole } from '../../actors/support/options.ts';
 import { receiveSpans } from '../../machines/actor-system/executor/monitoring/tracing/span-channel.ts';
 import { BadOptionError } from '../errors.ts';
@@ -13,6 +12,7 @@ import { temporaryFolder } from '../support/temporary-folder.ts';
 import { TraceFile } from '../traces/trace-file.ts';
 import { closeBeforeExit } from './before-exit.ts';
 import { NodeGroup, type NodeGroupOptions } from './node-group.ts';
+import { nodeWarningCallback } from './node-warnings.ts';
 import { RESTARTS_MAX } from './restarter.ts';
 
 /** Options for nodes that run on worker threads: storage, resource limits, tracing and the random seed. */
@@ -184,56 +184,13 @@ export function groupOptionsOf({
     restartsMax: restartsMax ?? RESTARTS_MAX,
     onNodeEnded: isolatedCallback('onNodeEnded', onNodeEnded ?? warnOfEnd),
     ...(onNodeRestarted && { onNodeRestarted: isolatedCallback('onNodeRestarted', onNodeRestarted) }),
-    onWarning: warningCallback(withoutRepeatedDeploys(onWarning ?? emitIfImportant)),
+    onWarning: nodeWarningCallback(onWarning),
   };
 }
 
 /** The default `onNodeEnded`, which emits the node's error as a process warning. */
 function warnOfEnd(_node: number, error: Error | undefined): void {
   if (error !== undefined) process.emitWarning(error);
-}
-
-/**
- * The warnings that need the application's attention. Most others report a problem that has already been
- * corrected.
- */
-const IMPORTANT: ReadonlySet<string> = new Set([
-  'SYNOD_ACTOR_SUSPECTED',
-  'SYNOD_PROBATION',
-  'SYNOD_ACTOR_UNREADABLE',
-  'SYNOD_ATTEMPTS_ABORTED',
-  'SYNOD_BAD_MIGRATION',
-  'SYNOD_CANCELLATION_CAUGHT',
-  'SYNOD_CLUSTER_CHANGED',
-  'SYNOD_CLUSTER_RESTORED',
-  'SYNOD_DATA_LOSS',
-  'SYNOD_EXECUTOR_ENDED',
-  'SYNOD_LEASE_LOST',
-  'SYNOD_LIMITS_DIFFER',
-  'SYNOD_MACHINE_MISSING',
-  'SYNOD_NOTICES_DROPPED',
-  'SYNOD_OLD_COPY',
-  'SYNOD_PATCH_MIXED',
-  'SYNOD_REJOINING',
-  'SYNOD_REPLICAS_DIFFER',
-  'SYNOD_SHARD_FAILED',
-  'SYNOD_STEPS_CHANGED',
-  'SYNOD_UNCAUGHT',
-  'SYNOD_WAITING',
-]);
-
-/** Each shard reports the same change of a function. */
-function withoutRepeatedDeploys(warn: (warning: Warning) => unknown): (warning: Warning) => unknown {
-  const reported = new Set<string>();
-  return (warning) => {
-    if (reported.has(warning.message)) return undefined;
-    if (warning.code === 'SYNOD_STEPS_CHANGED') reported.add(warning.message);
-    return warn(warning);
-  };
-}
-
-function emitIfImportant(warning: Warning): void {
-  if (IMPORTANT.has(warning.code) || /^SYNOD_POSTGRES_/.test(warning.code)) process.emitWarning(warning);
 }
 
 async function dataFolderOf(journal: JournalKind, dataDir: string | undefined): Promise<DataFolder> {

@@ -17,7 +17,13 @@ export const HOSTILE = '\x1b[2J\x9b\u202e\nforged';
 export function openShop(
   options: { dataDir?: string; threads?: number; config?: Config; listenMetrics?: number } = {},
 ): Promise<Shop> {
-  return createActorSystem<Machines>({ machines: MACHINES, threads: 1, onActorFailed() {}, ...options });
+  return createActorSystem<Machines>({
+    machines: MACHINES,
+    threads: 1,
+    onActorFailed() {},
+    onWarning() {},
+    ...options,
+  });
 }
 
 export interface User {

@@ -1,0 +1,45 @@
+import type { Warning } from '../../actors/support/errors.ts';
+import { warningCallback } from '../../actors/support/isolated-callback.ts';
+
+/**
+ * The warnings that only `onWarning` receives. They report a problem that corrects itself, or that every connection
+ * attempt of another host can cause. Any other code is printed by default, so that a new one cannot go unnoticed.
+ */
+const QUIET: ReadonlySet<string> = new Set([
+  'SYNOD_BAD_FRAME',
+  'SYNOD_BAD_GOSSIP',
+  'SYNOD_CORRUPT_SNAPSHOT',
+  'SYNOD_FILES_MISSING',
+  'SYNOD_NOT_REACHED',
+  'SYNOD_PEER_REFUSED',
+  'SYNOD_SET_ASIDE',
+  'SYNOD_STILL_CHECKING',
+  'SYNOD_TLS_MISMATCH',
+  'SYNOD_UNKNOWN_MEMBER',
+  'SYNOD_WARNING',
+]);
+
+/** The warnings about a deploy, which each shard reports with the same message. */
+const REPEATED: ReadonlySet<string> = new Set([
+  'SYNOD_BAD_MIGRATION',
+  'SYNOD_BAD_QUEUES',
+  'SYNOD_BAD_SCHEMAS',
+  'SYNOD_STEPS_CHANGED',
+  'SYNOD_UPGRADE_PENDING',
+]);
+
+function emitUnlessQuiet(warning: Warning): void {
+  if (!QUIET.has(warning.code) && !/^SYNOD_CERTIFICATE_/.test(warning.code)) process.emitWarning(warning);
+}
+
+/** Returns the function that passes the warnings of nodes to `onWarning`, or else emits them as process warnings. */
+export function nodeWarningCallback(
+  onWarning: (warning: Warning) => unknown = emitUnlessQuiet,
+): (warning: Error) => void {
+  const reported = new Set<string>();
+  return warningCallback((warning) => {
+    if (reported.has(warning.message)) return undefined;
+    if (REPEATED.has(warning.code)) reported.add(warning.message);
+    return onWarning(warning);
+  });
+}
