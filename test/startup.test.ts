@@ -59,6 +59,11 @@ describe('startup', () => {
     expect(files.filter((file) => file.includes('/shard/operations/'))).to.deep.equal([]);
   });
 
+  it('imports no test tool with the code that calls services', () => {
+    const { files } = importsOf(built('src/actor-system/services/service-host'));
+    expect(files.filter((file) => file.includes('/merged/src-tools-'))).to.deep.equal([]);
+  });
+
   it('has one copy of a merged module, whose URL is still that of its own file', async () => {
     expect((await import(built('actors/support/errors').href)).SynodError).to.equal(SynodError);
     expect(kv.module).to.equal(built('src/applications/key-value-store/application').href);

@@ -24,7 +24,8 @@ const CLI = 'src/cli/main';
  * of them loads a module that it does not import.
  */
 const ENTRY_POINTS: Readonly<Record<string, readonly string[]>> = {
-  main: ['src/index'],
+  // The host of services is imported on demand, and would otherwise share a file with the test tools.
+  main: ['src/index', 'src/actor-system/services/service-host'],
   cluster: [
     'src/cluster/create-cluster',
     'src/cluster/join-cluster',
