@@ -296,8 +296,8 @@ export class UpgradePendingError extends SynodError {
     super(
       'SYNOD_UPGRADE_PENDING',
       `${subject} that ${use} is waiting, because a process with an earlier release of Synod would misread its data. ` +
-        'It continues by itself once all processes run this release. A member of a cluster that is down counts ' +
-        'until it has returned or been removed (docs/upgrading.md)',
+        'It continues by itself once all processes and clients run this release. If a call was rejected, repeat it ' +
+        'then. A member of a cluster that is down counts until it has returned or been removed (docs/upgrading.md)',
     );
   }
 }

@@ -371,7 +371,12 @@ export class Executor implements WorkerProgram, ActivationHost {
       // The executor serves a new leader, so the last drain was not for its own host.
       this.#drain.hasCleanups = false;
       this.#drain.abortedAttempts = 0;
-      for (const warning of [...checkMigrations(this.code), ...checkSchemas(this.code)]) this.warn(warning);
+      for (const warning of [
+        ...checkMigrations(this.code),
+        ...checkSchemas(this.code),
+        ...this.code.queues.warnings,
+      ])
+        this.warn(warning);
       if (this.isDurable) this.attributes.restart();
       this.report({
         kind: 'machines',

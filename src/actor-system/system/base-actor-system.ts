@@ -263,7 +263,7 @@ export abstract class BaseActorSystem<Module, Status>
    * @throws BadOptionError if an option is invalid. The system then stays open.
    *
    * @example
-   * process.once('SIGTERM', () => system.close({ drainMs: 600_000 }));
+   * process.on('SIGTERM', () => system.close({ drainMs: 600_000 }));
    */
   close(options: CloseOptions | undefined): Promise<void>;
   /** Closes the system with its own `drainMs`. */

@@ -93,10 +93,19 @@ function count(filter: ActorFilter): Work {
       await print(terminal, [
         `${actorsText(total)}: ${active} active${ofThem}, ${done} done, ${error} error`,
       ]);
+      if (total > 0 && !filter.isStranded) await noteStranded(run, filter);
     }
     if (total === 0) await noteNoMatch(run, filter);
     return EXIT_OK;
   };
+}
+
+/** A stranded actor keeps its status, so the counts alone would hide that it makes no progress. */
+async function noteStranded({ operator, terminal, signal }: Run, filter: ActorFilter): Promise<void> {
+  // This count is unavailable during a deploy, which is no reason to fail the command.
+  const stranded = await operator.count({ ...filter, isStranded: true }, signal).catch(() => undefined);
+  if (stranded?.total)
+    note(terminal, `Stranded: ${actorsText(stranded.total)}. See \`synod actors list --stranded\`.`);
 }
 
 function show(name: ActorName): Work {

@@ -122,6 +122,7 @@ function applicationsOf(exported: Record<string, unknown>): Map<string, UserCode
   if (system.machines.size > 0) {
     codes.set(ACTORS, system);
     checkMigrations(system).forEach(warn);
+    system.queues.warnings.forEach(warn);
   }
   for (const { name, code } of Object.values(exported).filter(isMachineApplication)) codes.set(name, code);
   return codes;

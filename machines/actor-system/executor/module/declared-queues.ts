@@ -1,3 +1,4 @@
+import { SynodError } from '../../../../actors/support/errors.ts';
 import { checkOption } from '../../../../actors/support/options.ts';
 import { QUEUE_LIMITS, QUEUE_NAME } from '../../api/retry/limits.ts';
 import { describeThrown } from '../../api/thrown.ts';
@@ -12,8 +13,17 @@ import { describeType, isPlainObject } from './config.ts';
  */
 export type Queues = Readonly<Record<string, QueueLimits>>;
 
+/** Warns of a declaration with a mistake, before the first job fails for it. */
+class BadQueuesError extends SynodError {
+  constructor(problem: string) {
+    super('SYNOD_BAD_QUEUES', `${problem}. Jobs that name this queue will fail (docs/actors/jobs.md)`);
+  }
+}
+
 /** The valid entries of the export `queues`. That export may be unrelated, so an invalid entry is an error only if it is used. */
 export class DeclaredQueues {
+  /** A warning for each invalid entry that is a plain object. Other entries are unlikely to be meant for Synod. */
+  readonly warnings: SynodError[] = [];
   readonly #limits = new Map<string, QueueLimits>();
   readonly #problems = new Map<string, string>();
 
@@ -24,6 +34,7 @@ export class DeclaredQueues {
         this.#limits.set(name, checked(name, exported[name]));
       } catch (error) {
         this.#problems.set(name, describeThrown(error));
+        if (isPlainObject(exported[name])) this.warnings.push(new BadQueuesError(describeThrown(error)));
       }
     }
   }

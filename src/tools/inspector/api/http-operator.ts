@@ -20,6 +20,9 @@ import type {
 } from './operator.ts';
 import { queryOf } from './query-text.ts';
 
+/** The responses with which an application's `authorize` asks for a login. */
+const LOGIN_STATUSES = [302, 303, 307, 401];
+
 /** Operates actors through the HTTP API of an inspector. Its errors never contain the token. */
 export class HttpOperator implements Operator, Disposable {
   readonly #url: URL;
@@ -143,7 +146,11 @@ export class HttpOperator implements Operator, Disposable {
     if (response.statusCode === 200) return response;
     const content = await text(response);
     if (response.headers['content-type'] === 'application/json') throw errorIn(JSON.parse(content));
-    throw new Error(`the response has the status ${response.statusCode}`);
+    const cause = new Error(`the response has the status ${response.statusCode}`);
+    if (!LOGIN_STATUSES.includes(response.statusCode!)) throw cause;
+    const remedy =
+      'it seems to require a login. For Basic authentication, put USER:PASSWORD@ in the URL. Otherwise, use --postgres or --connect';
+    throw new NotReachedError(`the console at ${this.#url.origin}`, remedy, cause);
   }
 
   #errorOf(error: unknown, isChange: boolean): Error {

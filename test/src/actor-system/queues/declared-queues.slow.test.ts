@@ -233,6 +233,18 @@ describe('a declared queue', () => {
     expect(await world.queue.describe()).to.include({ running: 4, waiting: 26 });
   });
 
+  it('warns of a mistyped limit before any job uses it, but not of an unrelated export', async () => {
+    for (const [work, warnings] of [
+      [{ concurrency: 1 }, ['SYNOD_BAD_QUEUES']],
+      ['a name', []],
+      [new Map(), []],
+    ]) {
+      await using world = await open(work, { threads: 1 });
+      await world.served();
+      expect(world.warnings).to.deep.equal(warnings);
+    }
+  });
+
   it('rejects unknown names, invalid declarations and numbers beside it, but only when they are used', async () => {
     await using world = await open({ concurrency: 1 });
     const errorOf = async (id: string, input: Input) => {

@@ -36,7 +36,7 @@ export function RunTable({ filter, group, hint }: RowsProps) {
         )}
         <Table
           class="runs"
-          columns={['Id', 'Step', 'Status', 'Age', 'Error']}
+          columns={['Id', 'Step', 'Status', 'Changed', 'Error']}
           empty={`No run matches.${hint ? ` ${hint}.` : ''}`}
         >
           {runs
