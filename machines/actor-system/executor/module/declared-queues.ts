@@ -16,7 +16,7 @@ export type Queues = Readonly<Record<string, QueueLimits>>;
 /** Warns of a declaration with a mistake, before the first job fails for it. */
 class BadQueuesError extends SynodError {
   constructor(problem: string) {
-    super('SYNOD_BAD_QUEUES', `${problem}. Jobs that name this queue will fail (docs/actors/jobs.md)`);
+    super('SYNOD_BAD_QUEUES', `the jobs of an invalid queue will fail: ${problem} (docs/actors/jobs.md)`);
   }
 }
 
