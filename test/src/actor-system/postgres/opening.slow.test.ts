@@ -207,6 +207,8 @@ describe('opening a system on PostgreSQL', () => {
     const system = await deployment.open();
     for (const id of idsByShard('timer'))
       await system.start('timer', { id, input: { delayMs: 3_600_000 }, ...PATIENT });
+    // A start resolves before its actor has run.
+    await Promise.all(idsByShard('timer').map((id) => system.get('timer', id).getSnapshot(PATIENT)));
     await until(async () => (await connections()) === 3);
     // Each of the routines that write calls this function once.
     await server().query(`
@@ -214,15 +216,18 @@ describe('opening a system on PostgreSQL', () => {
       ALTER FUNCTION ${schema}.configure RENAME TO original;
       CREATE FUNCTION ${schema}.configure(boolean) RETURNS void LANGUAGE sql AS
         $$ SELECT nextval('${schema}.statements'); SELECT ${schema}.original($1) $$`);
-    const startMs = performance.now();
     const count = async () =>
       Number(
         (await server().query(`SELECT last_value FROM ${schema}.statements, pg_sleep(0.2)`)).rows[0]!
           .last_value,
       );
+    // The first statements can still be commits of those calls.
     await until(async () => (await count()) >= 15);
+    const startMs = performance.now();
+    const before = await count();
+    await until(async () => (await count()) >= before + 15);
     // A busy host only lowers the rate.
-    const perSecond = (await count()) / ((performance.now() - startMs) / 1000);
+    const perSecond = ((await count()) - before) / ((performance.now() - startMs) / 1000);
     expect(perSecond).to.be.below(6);
   });
 
