@@ -36,9 +36,8 @@ import type { Delivery } from './instance/family.ts';
 import type { Interception } from './instance/interception.ts';
 import { Successors } from './instance/successors.ts';
 import { AttributeFunctions } from './module/attributes.ts';
-import { checkMigrations } from './module/check-migrations.ts';
+import { checkExports } from './module/check-exports.ts';
 import type { UserCode } from './module/machines-module.ts';
-import { checkSchemas } from './module/schemas.ts';
 import { ExecutorTracing } from './monitoring/tracing/executor-tracing.ts';
 import { type QueuedTask, type TaskQueue, TaskQueues } from './task-queues.ts';
 
@@ -371,12 +370,7 @@ export class Executor implements WorkerProgram, ActivationHost {
       // The executor serves a new leader, so the last drain was not for its own host.
       this.#drain.hasCleanups = false;
       this.#drain.abortedAttempts = 0;
-      for (const warning of [
-        ...checkMigrations(this.code),
-        ...checkSchemas(this.code),
-        ...this.code.queues.warnings,
-      ])
-        this.warn(warning);
+      for (const warning of checkExports(this.code)) this.warn(warning);
       if (this.isDurable) this.attributes.restart();
       this.report({
         kind: 'machines',

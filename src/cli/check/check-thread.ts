@@ -12,7 +12,7 @@ import { functionOf } from '../../../machines/actor-system/api/steps/definition.
 import type { MachineApplication } from '../../../machines/actor-system/backends/from-machine.ts';
 import { ACTORS } from '../../../machines/actor-system/backends/replicated.ts';
 import { serviceProxy } from '../../../machines/actor-system/executor/caller/service-proxy.ts';
-import { checkMigrations } from '../../../machines/actor-system/executor/module/check-migrations.ts';
+import { checkExports } from '../../../machines/actor-system/executor/module/check-exports.ts';
 import { type UserCode, userCodeOf } from '../../../machines/actor-system/executor/module/machines-module.ts';
 import {
   type ProvidedCode,
@@ -56,6 +56,7 @@ export async function open({ url, config, provides, nowMs }: OpenTask): Promise<
   globalThis.console = new Console(process.stderr);
   try {
     for (const [application, exported] of applicationsOf(await importModule(url))) {
+      checkExports(exported).forEach(warn);
       const code = { ...exported, services: serviceProxy([], rejectCall) };
       provided.push(await (provides ? provideCode(code, config) : withoutServices(code)));
       checkers.set(application, new ActorChecker(provided.at(-1)!.code, nowMs, warn));
@@ -119,11 +120,7 @@ function withoutServices(code: UserCode): Promise<ProvidedCode> {
 function applicationsOf(exported: Record<string, unknown>): Map<string, UserCode> {
   const codes = new Map<string, UserCode>();
   const system = userCodeOf(exported);
-  if (system.machines.size > 0) {
-    codes.set(ACTORS, system);
-    checkMigrations(system).forEach(warn);
-    system.queues.warnings.forEach(warn);
-  }
+  if (system.machines.size > 0) codes.set(ACTORS, system);
   for (const { name, code } of Object.values(exported).filter(isMachineApplication)) codes.set(name, code);
   return codes;
 }

@@ -43,6 +43,39 @@ describe('synod actors check', () => {
     expect([status, stderr.includes('would round the integer')]).to.deep.equal([2, true]);
   });
 
+  it('warns about the same exports as a running system', async () => {
+    using workplace = new Workplace();
+    const [machines, dataDir] = [join(workplace.path, 'machines.mjs'), join(workplace.path, 'data')];
+    writeFileSync(
+      machines,
+      `import { createMachine } from '${import.meta.resolve('xstate')}';
+      export const door = createMachine({});
+      export const migrations = { dor: (snapshot) => snapshot };
+      export const schemas = { dor: {} };
+      export const queues = { mail: { concurrency: 1 } };`,
+    );
+    const codes: string[] = [];
+    {
+      await using system = await createActorSystem({
+        machines,
+        dataDir,
+        threads: 1,
+        onWarning: ({ code }) => void codes.push(code),
+      });
+      await (await system.start('door', { id: 'a', ...PATIENT })).getSnapshot(PATIENT);
+    }
+    expect(codes).to.deep.equal(['SYNOD_BAD_MIGRATION', 'SYNOD_BAD_SCHEMAS', 'SYNOD_BAD_QUEUES']);
+    const { status, stderr } = await workplace.run([
+      'actors',
+      'check',
+      '--machines',
+      machines,
+      '--data',
+      dataDir,
+    ]);
+    expect([status, stderr.match(/SYNOD_\w+/g)]).to.deep.equal([0, codes]);
+  });
+
   it('lists stranded and migrated actors with inert ids, and changes nothing', async () => {
     using workplace = new Workplace();
     const dataDir = join(workplace.path, 'data');
