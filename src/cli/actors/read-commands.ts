@@ -1,4 +1,5 @@
 import { Command, Option } from 'commander';
+import { messageOf } from '../../../actors/platform/thread-errors.ts';
 import { DEAD_LETTER_REASONS } from '../../../machines/actor-system/messages/dead-letters.ts';
 import type { ActorFilter, DeadLetterFilter } from '../../actor-system/operating/types.ts';
 import { EXIT_OK } from '../../support/exit-status.ts';
@@ -102,10 +103,14 @@ function count(filter: ActorFilter): Work {
 
 /** A stranded actor keeps its status, so the counts alone would hide that it makes no progress. */
 async function noteStranded({ operator, terminal, signal }: Run, filter: ActorFilter): Promise<void> {
-  // This count is unavailable during a deploy, which is no reason to fail the command.
-  const stranded = await operator.count({ ...filter, isStranded: true }, signal).catch(() => undefined);
-  if (stranded?.total)
-    note(terminal, `Stranded: ${actorsText(stranded.total)}. See \`synod actors list --stranded\`.`);
+  try {
+    const { total } = await operator.count({ ...filter, isStranded: true }, signal);
+    if (total > 0) note(terminal, `Stranded: ${actorsText(total)}. See \`synod actors list --stranded\`.`);
+  } catch (error) {
+    if (signal.aborted) throw error;
+    // This count is unavailable during a deploy. The printed counts still hold, so the command does not fail.
+    note(terminal, `The stranded actors could not be counted: ${messageOf(error)}`);
+  }
 }
 
 function show(name: ActorName): Work {
