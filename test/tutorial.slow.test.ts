@@ -1,4 +1,4 @@
-import { type ChildProcess, spawn } from 'node:child_process';
+import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
@@ -63,8 +63,14 @@ class Job {
   }
 
   async untilPrinted(line: string): Promise<void> {
-    await until(() => !this.isRunning || linesIn(this.printed).includes(line));
-    expect(linesIn(this.printed)).to.include(line);
+    await until(() => !this.isRunning || linesIn(this.printed).includes(line)).catch(() => {
+      // The threads show whether the job is stopped, computing or blocked, and how far it has come.
+      const flags = ['-L', '-o', 'pid,stat,time,wchan:24,comm', '-g', String(this.#process.pid)];
+      expect.fail(
+        `timed out waiting for "${line}" after:\n${this.printed}\n${spawnSync('ps', flags).stdout}`,
+      );
+    });
+    expect(linesIn(this.printed), this.printed).to.include(line);
   }
 
   async signal(name: NodeJS.Signals): Promise<void> {
