@@ -161,6 +161,7 @@ describe('the code blocks of the docs', () => {
     };
     await using old = await startService('report-worker', folder, variables);
     await using web = await startService('report-web', folder, variables);
+    expect(await request('/reports/01')).to.equal('404 Not Found');
     const months = ['01', '02', '03', '04', '05', '06', '07'];
     for (const month of months)
       expect(await request(`/reports/${month}`, { method: 'PUT' })).to.equal('202 Accepted');
