@@ -26,6 +26,7 @@ function onDemand<Name extends string, Module extends Record<Name, (options: nev
  * `protocol` selects a replicated log (`raft` or `paxos`), a transactional store (`2pc`) or an eventually
  * consistent store (`eventual`).
  *
+ * @function
  * @example
  * await using cluster = await createCluster({ protocol: 'raft', nodes: 3, application: kv });
  * const store = openKeyValueStore(await cluster.client());
@@ -40,6 +41,7 @@ export const createCluster: typeof create.createCluster = onDemand(
  * Runs one node of a cluster in this process, and connects it to the other nodes. Resolves when the cluster is
  * ready for use, and by default waits for that indefinitely.
  *
+ * @function
  * @example
  * await using member = await joinCluster({
  *   protocol: 'raft',
@@ -59,6 +61,7 @@ export const joinCluster: typeof join.joinCluster = onDemand(
  * Connects to a cluster whose nodes run in other processes. Rejects if the cluster is not ready for use within
  * `timeoutMs`, which defaults to 10,000 ms.
  *
+ * @function
  * @example
  * const members = ['host0:7400', 'host1:7400'];
  * await using cluster = await connectCluster({ members, tls: './certs' });
@@ -73,6 +76,7 @@ export const connectCluster: typeof connect.connectCluster = onDemand(
  * Connects to an actor system whose actors run in other processes, and resolves when it is ready for calls. Set
  * `members` for a replicated system, or `postgres` for a system on PostgreSQL.
  *
+ * @function
  * @example
  * await using system = await connectActorSystem<typeof import('./machines.ts')>({
  *   machines: new URL('./machines.js', import.meta.url),
@@ -90,6 +94,7 @@ export const connectActorSystem: typeof connectActors.connectActorSystem = onDem
  *
  * @throws BadBackupError if the file is not a complete, intact backup.
  *
+ * @function
  * @example
  * await system.backUp('monday.backup');
  * await restoreBackup({ file: 'monday.backup', dataDir: './restored', threads: 4 });

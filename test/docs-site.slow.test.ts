@@ -25,6 +25,14 @@ describe('npm run docs', () => {
     expect(files()).to.include.members(entries);
   });
 
+  it('shows the signature of every function of `synod`, also if it is loaded on demand', async () => {
+    const pages = Object.entries(await import('synod'))
+      .filter(([name, value]) => typeof value === 'function' && /^[a-z]/.test(name))
+      .map(([name]) => `functions/synod.${name}.html`);
+    expect(pages).to.include('functions/synod.connectActorSystem.html');
+    expect(files()).to.include.members(pages);
+  });
+
   it('renders every page that another links to, instead of copying its Markdown', () => {
     expect(files().filter((file) => file.endsWith('.md'))).to.deep.equal([]);
   });
