@@ -433,6 +433,24 @@ describe('the actor console, on a restarted system', () => {
     await other.close();
   });
 
+  it('pauses between its requests while some fail and others succeed', async () => {
+    const other = await browser!.newPage({ bypassCSP: true });
+    await other.addInitScript(`{
+      const { fetch } = window;
+      window.failedAt = [];
+      window.fetch = (url, init) => {
+        if (!url.pathname.endsWith('api/machines')) return fetch(url, init);
+        failedAt.push(performance.now());
+        return Promise.reject(new TypeError('Failed to fetch'));
+      };
+    }`);
+    await other.goto(inspector.url);
+    await other.waitForFunction('failedAt.length >= 6');
+    // A slow machine only lengthens this time.
+    expect(await other.evaluate('failedAt[5] - failedAt[1]')).to.be.above(1000);
+    await other.close();
+  });
+
   it('has no controls in either tab if it is read-only, and reports a lost connection', async () => {
     let other: Page;
     {

@@ -26,6 +26,7 @@ export const serverTime = signal(Date.now());
 export const overduePolls = signal(0);
 /** Incremented to make all polls read again immediately. */
 const refreshes = signal(0);
+let isRefreshScheduled = false;
 
 /** An error that the server has reported. */
 export class ApiFailure extends Error {
@@ -192,10 +193,20 @@ async function request<Line>(
   if (isConnectionLost.value) {
     isConnectionLost.value = false;
     // The system may have restarted with other machines.
-    refreshes.value += 1;
+    scheduleRefresh();
   }
   if (!response.ok) throw new ApiFailure(JSON.parse(text).error);
   return text;
+}
+
+/** An immediate refresh would loop while some requests fail and others succeed, as they do when a server closes. */
+function scheduleRefresh(): void {
+  if (isRefreshScheduled) return;
+  isRefreshScheduled = true;
+  setTimeout(() => {
+    isRefreshScheduled = false;
+    refreshes.value += 1;
+  }, INTERVAL_MS);
 }
 
 async function followLines<Line>({ body }: Response, onLine: (line: Line) => void): Promise<string> {
