@@ -4,7 +4,7 @@ import { ATTEMPT_ENDED, timerText } from '../drawing/timer-text.ts';
 import type { JsonObject } from './json-values.ts';
 import type { JsonDescription, JsonState, JsonStep } from './operator.ts';
 
-/** `isSuspended` is set for an unfinished step of an actor that has failed or is stranded. */
+/** `isSuspended` is set for an unfinished step that cannot continue until an operator or a deploy resumes its actor. */
 export type ShownStep = JsonStep & { readonly isSuspended?: boolean };
 
 const PHASES = { waiting: 'waiting for a permit', running: 'running', backingOff: 'backing off' };
@@ -51,8 +51,7 @@ export function withoutInternals(actor: JsonDescription): JsonDescription {
   const stepsOf = ({ steps }: JsonState, path: readonly string[]): Pick<JsonState, 'steps'> | undefined =>
     steps && {
       steps: steps.map((step): ShownStep => {
-        if (step.status === 'running' && (actor.status === 'error' || actor.isStranded))
-          return { ...step, isSuspended: true };
+        if (isSuspendedIn(actor, step)) return { ...step, isSuspended: true };
         const dueAt = step.phase === 'backingOff' && dueTimes.get(JSON.stringify([...path, labelOf(step)]));
         return dueAt ? { ...step, dueAt } : step;
       }),
@@ -69,8 +68,19 @@ export function withoutInternals(actor: JsonDescription): JsonDescription {
     timers: timers.filter(({ event, child }) => event.type !== DUE && !isStep(child)),
     invocations: invocations
       .filter(({ path }) => !isStep(path))
-      .map((child) => ({ ...child, ...stepsOf(child, child.path) })),
+      .map(({ isWaitingForPermit, ...child }) => ({
+        ...child,
+        ...stepsOf(child, child.path),
+        ...(isWaitingForPermit && !actor.isPaused && { isWaitingForPermit }),
+      })),
   };
+}
+
+function isSuspendedIn(actor: JsonDescription, { status, phase }: JsonStep): boolean {
+  if (status !== 'running') return false;
+  if (actor.status === 'error' || actor.isStranded) return true;
+  // A paused actor is in no queue. Its snapshot keeps the place even if the step has since ended, with a result in the mailbox.
+  return actor.isPaused && phase === 'waiting';
 }
 
 /** Returns what the console and the command line say about a step of a durable function, apart from its times. */

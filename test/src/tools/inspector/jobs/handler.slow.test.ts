@@ -116,6 +116,22 @@ describe('createConsoleHandler', () => {
     expect(await show('b')).to.match(/sleep rest +suspended/);
   });
 
+  it('does not say that a paused actor is waiting for a permit', async () => {
+    await using own = await open();
+    await own.queue('mail').pause(PATIENT);
+    const [job] = await own.enqueue('mail', [{ id: 'm', input: {} }], PATIENT);
+    await until(async () => (await own.queue('mail').describe(PATIENT)).waiting === 1);
+    const show = async (changes = {}) =>
+      descriptionLines({ ...(await clientOf(own).json('show?machine=mail&id=m')), ...changes }).join('\n');
+    // Without `steps`, the description is that of a statechart with an invocation.
+    const asStatechart = { steps: undefined };
+    expect(await show()).to.match(/smtp.send +waiting for a permit/);
+    expect(await show(asStatechart)).to.match(/attempt 1, waiting for a permit/);
+    await job!.pause(PATIENT);
+    expect(await show()).to.match(/smtp.send +suspended/);
+    expect(await show(asStatechart)).to.match(/attempt 1(?!, waiting)/);
+  });
+
   for (const mode of ['memory', 'folder', 'raft'])
     it(`pages through the latest runs, groups their errors, and lists a drain (${mode})`, async () => {
       const options =
