@@ -90,7 +90,7 @@ export function withoutFigures(text: string): string {
     .trimEnd();
 }
 
-const MAIN = fileURLToPath(new URL('dist/src/cli/main.js', ROOT));
+export const MAIN = fileURLToPath(new URL('dist/src/cli/main.js', ROOT));
 /** A shell function that makes `npx synod` run the built CLI. */
 const NPX = 'npx() { shift; "$NODE" "$MAIN" "$@"; }';
 const ENVIRONMENT = { ...process.env, NO_COLOR: '1', NODE: process.execPath, MAIN };

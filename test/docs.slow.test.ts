@@ -2,6 +2,7 @@ import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { connect } from 'node:net';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
@@ -18,6 +19,7 @@ import {
   type Block,
   blocksOf,
   filesIn,
+  MAIN,
   PAGES,
   printedBy,
   run,
@@ -172,6 +174,13 @@ describe('the code blocks of the docs', () => {
         async () => (await request(`/reports/${month}`)) === `200 {"status":"done","output":"${month}.pdf"}`,
       );
 
+    const check = ['actors', 'check', '--machines', 'report-jobs.ts', '--postgres', postgres().url];
+    const checked = await node([MAIN, ...check], folder, { NODE_OPTIONS: '--import tsx' });
+    expect(checked.status, checked.printed).to.equal(0);
+
+    // Like an open console, an unfinished request keeps its connection busy during the shutdown.
+    const busy = connect(Number(variables.PORT), '127.0.0.1').on('error', () => {});
+    await new Promise((resolve) => busy.resume().write('GET /admin/jobs/ HTTP/1.1\r\n', resolve));
     expect(await request('/admin/jobs/')).to.equal('401 ');
     const headers = { authorization: `Basic ${btoa('admin:secret')}` };
     expect(await request('/admin/jobs/', { headers })).to.match(/^200 <!doctype html>/i);

@@ -24,7 +24,8 @@ const USE_PLUGIN =
   "as `machines: new URL('./machines.ts', import.meta.url)` (docs/actors/frameworks.md)";
 
 const COMPILE_OR_LOADER =
-  'compile it with tsc and name the compiled file, or start Node.js with a loader, as in `node --import tsx`';
+  'compile it with tsc and name the compiled file, or start Node.js with a loader, as in `node --import tsx` or ' +
+  "`NODE_OPTIONS='--import tsx' npx synod`";
 
 /** Returns the error for a failed import, with the cause and the fix if they can be determined. */
 export function moduleFailure(url: string, cause: unknown): ModuleFailedError {

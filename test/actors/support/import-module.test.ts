@@ -109,7 +109,7 @@ describe('importModule', () => {
     [
       'TypeScript without a loader',
       { 'm.mts': 'let a: 1;' },
-      /is TypeScript.*node --import tsx/,
+      /is TypeScript.*node --import tsx.*NODE_OPTIONS='--import tsx' npx synod/,
       !stripsTypes,
     ],
     [
