@@ -103,7 +103,7 @@ function waitingFor({ step }: Call, deferred: Call | undefined, next: Entry): Ch
   if (deferred === undefined)
     return {
       kind: 'undecided',
-      text: `runs the new ${inserted}, whose result decides whether it reaches the ${stored}`,
+      text: `runs the new ${inserted}, whose result may decide whether it reaches the ${stored}`,
     };
   const text = `starts the ${describeCall(deferred.step)} only once the added ${inserted} has led it to the ${stored}`;
   return { kind: 'deferred', text };
