@@ -28,6 +28,7 @@ import {
   withoutFigures,
   wrongSettings,
 } from './doc-pages.ts';
+import { ENGINE_FLAGS } from './engine-flags.ts';
 import { filesUnder, ROOT } from './files.ts';
 import { packedFiles, packPackage } from './packed-package.ts';
 import { type PostgresServer, usePostgres } from './postgres-server.ts';
@@ -35,7 +36,7 @@ import { until } from './until.ts';
 
 const root = fileURLToPath(ROOT);
 const node = (args: readonly string[], folder: string, variables = {}) =>
-  run(process.execPath, args, folder, variables);
+  run(process.execPath, [...ENGINE_FLAGS, ...args], folder, variables);
 const MOCHA = join(root, 'node_modules/mocha/bin/mocha.js');
 const TYPESCRIPT = join(root, 'node_modules/typescript/bin/tsc');
 
@@ -114,7 +115,7 @@ async function runBlock(block: Block, folder: string, postgres: PostgresServer):
 
 /** Starts a module of the docs that runs until `SIGTERM`, and resolves once it has printed that it is ready. */
 async function startService(name: string, folder: string, variables: Record<string, string>) {
-  const child = spawn(process.execPath, [join(folder, 'compiled', `${name}.js`)], {
+  const child = spawn(process.execPath, [...ENGINE_FLAGS, join(folder, 'compiled', `${name}.js`)], {
     env: { ...process.env, ...variables },
     stdio: ['ignore', 'pipe', 'inherit'],
   });

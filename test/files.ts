@@ -1,6 +1,7 @@
 import { readdirSync } from 'node:fs';
 import { extname, posix, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { ENGINE_FLAGS } from './engine-flags.ts';
 
 /** `npm test` runs the compiled tests in dist/test. `npx mocha FILE` runs the sources through tsx. */
 const EXTENSION = extname(fileURLToPath(import.meta.url));
@@ -17,22 +18,9 @@ export function moduleBeside(path: string, besideUrl: string): URL {
   return new URL(`${path}${EXTENSION}`, besideUrl);
 }
 
-/**
- * By default, the optimizing compiler takes a third of a short process's time, for code that soon stops running. These
- * flags make it start later and inline less. The quick suite, the docs and the packed package keep the defaults.
- */
-export function compilerFlagsOf(version: string): string[] {
-  return [
-    version.startsWith('v20.') ? '--interrupt-budget=600000' : '--invocation-count-for-turbofan=100000',
-    '--max-inlined-bytecode-size-cumulative=200',
-  ];
-}
-
-export const COMPILER_FLAGS = compilerFlagsOf(process.version);
-
 /** Returns the `node` arguments that run a module in a child process. */
 export function nodeArguments(module: URL): string[] {
-  return [...(COMPILED ? COMPILER_FLAGS : ['--import', 'tsx']), fileURLToPath(module)];
+  return [...(COMPILED ? ENGINE_FLAGS : ['--import', 'tsx']), fileURLToPath(module)];
 }
 
 /** Returns the repository's path of a module's source, given the absolute path of that source or its compiled file. */

@@ -3,6 +3,7 @@ import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
+import { ENGINE_FLAGS } from './engine-flags.ts';
 import { ROOT } from './files.ts';
 import { inLongRuns } from './long.ts';
 import { installPackage, packPackage } from './packed-package.ts';
@@ -45,7 +46,7 @@ describe('the packed package', () => {
 
   const jest = `node_modules/jest/bin/jest.js --cacheDirectory cache --testTimeout ${PROGRAM_MS_MAX}`;
   const vitest = `node_modules/vitest/vitest.mjs run --testTimeout ${PROGRAM_MS_MAX}`;
-  const tsc = 'node_modules/typescript/bin/tsc --noEmit --strict --target es2022 --types node';
+  const tsc = `${ENGINE_FLAGS.join(' ')} node_modules/typescript/bin/tsc --noEmit --strict --target es2022 --types node`;
 
   // Node.js can require ES modules since 20.19 and 22.12. The machines module of the projects depends on that.
   before(function () {

@@ -4,6 +4,7 @@ import { join, posix } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
 import { buildSync } from 'esbuild';
+import { ENGINE_FLAGS } from './engine-flags.ts';
 import { filesUnder, ROOT } from './files.ts';
 import { installPackage, packedFiles, packPackage } from './packed-package.ts';
 import { useFolderOnce } from './temporary-folder.ts';
@@ -61,7 +62,8 @@ describe('the package that npm pack creates', () => {
     execFileSync(process.execPath, ['--input-type=module', '--eval', script], { cwd, encoding: 'utf8' });
 
   function expectToPass(program: string, ...args: string[]): void {
-    const { status, stdout, stderr } = spawnSync(join(root, 'node_modules/.bin', program), args, {
+    const script = join(root, 'node_modules/.bin', program);
+    const { status, stdout, stderr } = spawnSync(process.execPath, [...ENGINE_FLAGS, script, ...args], {
       cwd: folder(),
       encoding: 'utf8',
     });

@@ -8,6 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
 import { blocksOf, commandsIn, printedBy, run } from './doc-pages.ts';
+import { ENGINE_FLAGS } from './engine-flags.ts';
 import { ROOT } from './files.ts';
 import { isLong } from './long.ts';
 import { installPackage, packPackage } from './packed-package.ts';
@@ -49,7 +50,7 @@ describe('with the packed package', () => {
 
 function testRegister(folder: () => string): void {
   it('type-checks, survives a crash on threads, and passes its own tests', async () => {
-    const node = (...args: readonly string[]) => run(process.execPath, args, folder());
+    const node = (...args: readonly string[]) => run(process.execPath, [...ENGINE_FLAGS, ...args], folder());
     expect(await node('node_modules/typescript/bin/tsc', ...EMIT)).to.deep.equal({ printed: '', status: 0 });
     expect((await node('out/main.js')).printed).to.equal(
       printedBy(readFileSync(join(folder(), 'main.ts'), 'utf8')),
@@ -68,10 +69,10 @@ function testChain(folder: () => string): void {
     .map((line) => line.slice(1)) as [string, string];
   const textOf = (name: string) => readFileSync(join(folder(), name), 'utf8');
   const MAIN = 'node_modules/synod/dist/src/cli/main.js';
-  const node = (...args: readonly string[]) => run(process.execPath, args, folder());
+  const node = (...args: readonly string[]) => run(process.execPath, [...ENGINE_FLAGS, ...args], folder());
   /** Runs a command line in which `npx synod` is the installed CLI. */
   const shell = (command: string) =>
-    run('sh', ['-c', command.replace('npx synod', `"$NODE" ${MAIN}`)], folder());
+    run('sh', ['-c', command.replace('npx synod', `"$NODE" ${ENGINE_FLAGS.join(' ')} ${MAIN}`)], folder());
 
   // Most tests run the compiled files, because a loader costs about a second on each thread.
   before('type-checks without skipLibCheck', async () => {
@@ -152,7 +153,7 @@ function testOrders(folder: () => string): void {
 
   /** Starts the service, and returns a function that sends it a request. */
   async function start(paymentsUrl: string) {
-    service = spawn(process.execPath, ['--import', 'tsx', 'server.ts'], {
+    service = spawn(process.execPath, [...ENGINE_FLAGS, '--import', 'tsx', 'server.ts'], {
       cwd: folder(),
       env: { ...process.env, PAYMENTS_URL: paymentsUrl, PAYMENTS_TOKEN: 'token' },
       stdio: ['ignore', 'pipe', 'inherit'],

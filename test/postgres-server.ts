@@ -75,11 +75,19 @@ export class PostgresServer implements AsyncDisposable {
   #process: ChildProcess | undefined;
   #schemas = 0;
 
+  /** Runs `initdb` once for all child processes, whose servers copy its files. Does nothing without PostgreSQL. */
+  static async shareTemplate(): Promise<AsyncDisposable | undefined> {
+    if (BIN === undefined) return undefined;
+    const template = new PostgresServer();
+    await template.#createFiles();
+    process.env.SYNOD_POSTGRES_TEMPLATE = template.#data;
+    return template;
+  }
+
   /** Creates and starts a server. `settings` are added to its configuration file. */
   static async start(settings: Record<string, string> = {}): Promise<PostgresServer> {
     const server = new PostgresServer();
-    const flags = ['-U', 'postgres', '-E', 'UTF8', '--no-locale', '--no-sync'];
-    await server.run('initdb', '-D', server.#data, ...flags);
+    await server.#createFiles();
     writeFileSync(
       join(server.#data, 'pg_hba.conf'),
       'host all secured 127.0.0.1/32 scram-sha-256\nhost all,replication all 127.0.0.1/32 trust\nlocal all all trust\n',
@@ -174,6 +182,14 @@ export class PostgresServer implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     await this.stop('immediate');
     rmSync(this.#folder, { recursive: true, force: true });
+  }
+
+  async #createFiles(): Promise<void> {
+    const template = process.env.SYNOD_POSTGRES_TEMPLATE;
+    // Unlike `fs.cp`, this keeps the owner, which the server checks.
+    if (template) await promisify(execFile)('cp', ['-Rp', template, this.#data]);
+    else
+      await this.run('initdb', '-D', this.#data, '-U', 'postgres', '-E', 'UTF8', '--no-locale', '--no-sync');
   }
 }
 

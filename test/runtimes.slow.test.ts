@@ -83,7 +83,9 @@ describe('the packed package on other runtimes', () => {
   });
 
   it('resumes an actor after a kill on arm64', () => {
-    expectRecovery([join(RUNTIMES, 'node-arm64')], 'arm64-data', 'arm64');
+    // qemu has to translate all machine code that V8 generates, which costs more than that code saves.
+    const flags = ['--single-threaded-gc', '--no-opt', '--no-sparkplug', '--regexp-interpret-all'];
+    expectRecovery([join(RUNTIMES, 'node-arm64'), ...flags], 'arm64-data', 'arm64');
   });
 
   it('rejects Deno with the reason, before it creates the data folder', () => {

@@ -1,11 +1,18 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { WAIT_MS_MAX } from './timeouts.ts';
 
-/** Polls in real time until the condition holds. */
+const PAUSE_MS_MIN = 5;
+const PAUSE_MS_MAX = 50;
+
+/**
+ * Polls in real time until the condition holds. The pauses grow with the wait, because a condition that queries a
+ * database or a cluster would otherwise keep a core busy.
+ */
 export async function until(condition: () => unknown): Promise<void> {
-  const deadlineMs = performance.now() + WAIT_MS_MAX;
+  const startMs = performance.now();
   while (!(await condition())) {
-    if (performance.now() > deadlineMs) throw new Error(`timed out waiting for ${condition}`);
-    await sleep(5);
+    const waitedMs = performance.now() - startMs;
+    if (waitedMs > WAIT_MS_MAX) throw new Error(`timed out waiting for ${condition}`);
+    await sleep(Math.min(PAUSE_MS_MIN + waitedMs / 10, PAUSE_MS_MAX));
   }
 }

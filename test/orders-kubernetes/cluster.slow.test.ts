@@ -7,6 +7,7 @@ import { createInterface } from 'node:readline';
 import { json } from 'node:stream/consumers';
 import { expect } from 'chai';
 import { freeAddress } from '../../actors/hosts/processes/free-address.ts';
+import { ENGINE_FLAGS } from '../engine-flags.ts';
 import { usePostgres } from '../postgres-server.ts';
 import { useTemporaryFolder } from '../temporary-folder.ts';
 import { installExample, Pod } from './pods.ts';
@@ -35,7 +36,7 @@ describe('the orders example under node:cluster on PostgreSQL', () => {
 
     installExample(folder());
     const [address, METRICS] = await Promise.all([freeAddress(), freeAddress()]);
-    const primary = spawn(process.execPath, ['--no-opt', 'cluster.mjs'], {
+    const primary = spawn(process.execPath, [...ENGINE_FLAGS, 'cluster.mjs'], {
       cwd: folder(),
       env: {
         DATABASE_URL: postgres().url,

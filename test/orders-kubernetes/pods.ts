@@ -7,6 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { transformSync } from 'esbuild';
 import { freeAddress } from '../../actors/hosts/processes/free-address.ts';
 import { blocksOf } from '../doc-pages.ts';
+import { ENGINE_FLAGS } from '../engine-flags.ts';
 import { moduleBeside, ROOT } from '../files.ts';
 import { WAIT_MS_MAX } from '../timeouts.ts';
 import { container, EXAMPLE, exampleFile, podNames, variables } from './deployment.ts';
@@ -106,8 +107,7 @@ export class Pods implements AsyncDisposable {
       DNS_RECORDS: join(this.#folder, 'dns'),
     };
     const resolver = moduleBeside('./resolve-from-folder', import.meta.url);
-    // These processes are too short-lived for the optimizing compiler to pay off.
-    const child = spawn(process.execPath, ['--no-opt', '--import', resolver.href, 'server.mjs'], {
+    const child = spawn(process.execPath, [...ENGINE_FLAGS, '--import', resolver.href, 'server.mjs'], {
       cwd: this.#folder,
       env,
       stdio: ['ignore', 'ignore', 'pipe'],

@@ -2,7 +2,8 @@
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { availableParallelism, constants, getPriority, setPriority } from 'node:os';
-import { compiledOf, compilerFlagsOf, ROOT } from '../files.ts';
+import { engineFlagsOf, GLIBC_TUNABLES, SIMULATION_FLAGS } from '../engine-flags.ts';
+import { compiledOf, ROOT } from '../files.ts';
 import { BACKGROUND_TEST_MS_MAX, CLOSING_MS_MAX, TEST_MS_MAX } from '../timeouts.ts';
 import { REPEAT_PREFIX, repeatCommand } from './repeat-command.ts';
 
@@ -14,9 +15,6 @@ const MOCHA = [
   '--no-color',
 ];
 const LAST_LINES = 40;
-
-/** Fewer and longer collections cost less, and virtual time does not notice the pauses. */
-const BACKGROUND_FLAGS = ['--single-threaded-gc', '--min-semi-space-size=16'];
 
 export interface Job {
   /** The path of the source file. */
@@ -58,10 +56,10 @@ export async function runFile({
   isBackground,
   program = process.execPath,
 }: Job): Promise<FileResult> {
-  const env = { ...process.env, ...variables };
+  const env = { GLIBC_TUNABLES, ...process.env, ...variables };
   const engine = [
-    ...compilerFlagsOf(execFileSync(program, ['--version'], { encoding: 'utf8' })),
-    ...(isBackground ? BACKGROUND_FLAGS : []),
+    ...engineFlagsOf(execFileSync(program, ['--version'], { encoding: 'utf8' })),
+    ...(isBackground ? SIMULATION_FLAGS : []),
   ];
   const child = spawn(program, [...engine, ...MOCHA, ...flags, compiledOf(file)], {
     cwd: ROOT,

@@ -7,8 +7,9 @@
 import { temporaryFolder } from '../../src/support/temporary-folder.ts';
 import { hideExtraCertificates } from '../extra-certificates.ts';
 import { packPackage } from '../packed-package.ts';
+import { PostgresServer } from '../postgres-server.ts';
 import { conclude, type FileResult, type Job, runJobs, stopOnSignals } from './file-runner.ts';
-import { dependsOnRuntime, filesOf, LANES, type Lane, needsPackage } from './lanes.ts';
+import { dependsOnRuntime, filesOf, LANES, type Lane, needsPackage, programsOf } from './lanes.ts';
 import { printTimes, recordTimes } from './slowest-files.ts';
 
 const given = process.argv.slice(2);
@@ -37,6 +38,8 @@ hideExtraCertificates();
 // Several test files install the package, and share this tarball.
 await using folder = await temporaryFolder();
 if (jobs.some(({ file }) => needsPackage(file))) process.env.SYNOD_TARBALL = packPackage(folder.path);
+const needsPostgres = jobs.some(({ file }) => programsOf(file).includes('initdb'));
+await using _template = needsPostgres ? await PostgresServer.shareTemplate() : undefined;
 
 const results: FileResult[] = [];
 function report(result: FileResult, { file }: Job): void {

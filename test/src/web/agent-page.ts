@@ -5,6 +5,7 @@ import { pipeline } from 'node:stream';
 import { json } from 'node:stream/consumers';
 import { expect } from 'chai';
 import type { Browser, Page } from 'playwright-core';
+import { ENGINE_FLAGS } from '../../engine-flags.ts';
 import { usePostgres } from '../../postgres-server.ts';
 import { until } from '../../until.ts';
 import { temporaryPaths } from '../actor-system/harness.ts';
@@ -57,7 +58,7 @@ export function testAgentPage(folder: () => string): void {
   });
 
   async function start(env: Record<string, string>) {
-    const service = spawn(process.execPath, ['--import', 'tsx', 'server.ts'], {
+    const service = spawn(process.execPath, [...ENGINE_FLAGS, '--import', 'tsx', 'server.ts'], {
       cwd: folder(),
       env: { ...process.env, DATABASE_URL: '', DATA: newPath(), ...env },
       stdio: ['ignore', 'pipe', 'inherit'],

@@ -134,6 +134,7 @@ describe('a site on two replicas, in Chromium over HTTP/1.1', () => {
     // By default, Playwright turns off the cache and the throttling of hidden pages, and keeps every page visible.
     const address = await freeAddress();
     const launched = await startBrowser(this, {
+      needsTabs: true,
       args: [`--remote-debugging-port=${address.split(':')[1]}`],
       ignoreDefaultArgs: ['--disable-back-forward-cache', '--disable-background-timer-throttling'],
     });

@@ -3,7 +3,8 @@ import { once } from 'node:events';
 import { copyFileSync, mkdirSync, realpathSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { COMPILER_FLAGS, moduleBeside, nodeArguments, ROOT } from '../../../files.ts';
+import { ENGINE_FLAGS } from '../../../engine-flags.ts';
+import { moduleBeside, nodeArguments, ROOT } from '../../../files.ts';
 import { needs } from '../../../requirements.ts';
 import { temporaryPaths } from '../harness.ts';
 import type { Commands } from './release-process.ts';
@@ -37,10 +38,11 @@ export function useRelease(commit: string): () => Release {
     // Within that package, `synod` refers to the package itself.
     for (const file of ['release-process.ts', 'rollback-machines.ts'])
       copyFileSync(join(root, 'test/src/actor-system/upgrades', file), join(cwd, 'src', file));
-    // The rest of the build only shortens the start, and takes much longer than that saves here.
     const tsc = ['node_modules/typescript/bin/tsc', '-p', 'src', '--noCheck', '--declaration', 'false'];
-    execFileSync(process.execPath, tsc, { cwd });
-    release = [...COMPILER_FLAGS, join(cwd, 'dist/src/release-process.js')];
+    execFileSync(process.execPath, [...tsc, '--removeComments'], { cwd });
+    // The tests start dozens of threads, each of which would otherwise load hundreds of files.
+    execFileSync(process.execPath, [...ENGINE_FLAGS, 'dist/src/tools/build/merge-modules.js'], { cwd });
+    release = [...ENGINE_FLAGS, join(cwd, 'dist/src/release-process.js')];
   });
   return () => release;
 }

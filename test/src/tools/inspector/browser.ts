@@ -5,12 +5,19 @@ import { needs } from '../../../requirements.ts';
 import { WAIT_MS_MAX } from '../../../timeouts.ts';
 
 const NAMES = ['chromium', 'chromium-browser', 'google-chrome'];
+/** The same engine without windows, whose toolbars cost more than most of the tested pages. */
+const SHELL = 'chromium-headless-shell';
+
+interface BrowserOptions extends LaunchOptions {
+  /** Whether the test depends on tabs that hide each other, or on the back-forward cache. */
+  readonly needsTabs?: boolean;
+}
 
 /** Returns the path of the system's Chromium, or undefined if it is not installed. */
-function findChromium(): string | undefined {
+function findChromium(names: readonly string[]): string | undefined {
   const paths = (process.env.PATH ?? '')
     .split(delimiter)
-    .flatMap((folder) => NAMES.map((name) => join(folder, name)));
+    .flatMap((folder) => names.map((name) => join(folder, name)));
   return paths.find((path) => {
     try {
       accessSync(path, constants.X_OK);
@@ -22,8 +29,11 @@ function findChromium(): string | undefined {
 }
 
 /** Starts the system's Chromium, restricted to loopback. See {@link needs} if it is not installed. */
-export async function startBrowser(context: Mocha.Context, options: LaunchOptions = {}): Promise<Browser> {
-  const executablePath = findChromium();
+export async function startBrowser(
+  context: Mocha.Context,
+  { needsTabs, ...options }: BrowserOptions = {},
+): Promise<Browser> {
+  const executablePath = findChromium(needsTabs ? NAMES : [SHELL, ...NAMES]);
   needs(context, 'Chromium', executablePath !== undefined);
   return chromium.launch({
     ...options,

@@ -1,0 +1,39 @@
+/*
+ * Settings that make the processes of the slow tests cheaper. The defaults suit a process that runs for days in little
+ * memory. Mocha's processes in the quick suite, the tutorial and the commands in the docs keep the default flags.
+ */
+
+/** Returns the flags for a short process on the given version of Node.js. */
+export function engineFlagsOf(version: string): string[] {
+  return [
+    // The optimizing compiler would take a third of the time, for code that soon stops running.
+    version.startsWith('v20.') ? '--interrupt-budget=600000' : '--invocation-count-for-turbofan=100000',
+    '--max-inlined-bytecode-size-cumulative=200',
+    // Each thread would collect its heap several times while it loads its modules. The limits of heaps still apply.
+    '--min-semi-space-size=8',
+    '--initial-old-space-size=64',
+    // No core is idle, so helper threads only add the cost of coordinating them.
+    '--single-threaded-gc',
+  ];
+}
+
+export const ENGINE_FLAGS = engineFlagsOf(process.version);
+
+/** Added for simulations. Fewer and longer pauses cost less, and virtual time does not notice them. */
+export const SIMULATION_FLAGS = [
+  '--min-semi-space-size=64',
+  '--initial-old-space-size=256',
+  '--always-sparkplug',
+  '--single-threaded',
+];
+
+const MIB = 2 ** 20;
+
+/** Makes glibc's `malloc` keep its memory and use huge pages, because page faults are costly in a virtual machine. */
+export const GLIBC_TUNABLES = [
+  'glibc.malloc.hugetlb=1',
+  `glibc.malloc.top_pad=${16 * MIB}`,
+  `glibc.malloc.mmap_threshold=${32 * MIB}`,
+  `glibc.malloc.trim_threshold=${256 * MIB}`,
+  'glibc.malloc.tcache_count=512',
+].join(':');
