@@ -46,6 +46,20 @@ export interface SavedInstance {
   >;
 }
 
+/** The order in which states were entered. XState does not persist it, although it orders eventless transitions by it. */
+export interface SavedOrder {
+  /** The indexes of the entered states. */
+  readonly entered: readonly number[];
+  /** The total number of states in the machine. */
+  readonly of: number;
+  /**
+   * Set if the entered states are not those that the state value names, to a text that identifies both. When a region
+   * targets the empty history of its own parallel state, XState exits states that it does not enter again. It then
+   * guesses a state value, which may even name two children of a compound state.
+   */
+  readonly irregular?: string;
+}
+
 /** The persisted snapshot of a machine and its children. */
 export interface SavedMachine {
   readonly status: string;
@@ -55,12 +69,8 @@ export interface SavedMachine {
   readonly error?: unknown;
   readonly historyValue?: unknown;
   readonly children?: Record<string, SavedChild>;
-  /**
-   * The indexes of the active states in the order in which they were entered. XState does not persist this
-   * order, although it determines the order of eventless transitions. `of` is the total number of states in
-   * the machine. Set only for machines with parallel states.
-   */
-  readonly order?: { readonly entered: readonly number[]; readonly of: number } | undefined;
+  /** Set only for machines with parallel states. */
+  readonly order?: SavedOrder | undefined;
   /** The names of the guards that `provide` supplied, if any. Callers cannot evaluate them. */
   readonly providedGuards?: readonly string[];
   /** Set for a durable function, whose context is a `StepsContext`. */

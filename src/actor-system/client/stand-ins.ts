@@ -45,7 +45,7 @@ export function withStandIns(
   if (saved.children === undefined || !('value' in saved))
     return { logic: logic === undefined || isMachine(logic) ? STAND_IN_LOGIC : logic, saved };
   const machine = machineOf(logic);
-  const isKnown = machine !== undefined && hasState(machine, saved.value);
+  const isKnown = machine !== undefined && hasState(machine, saved);
   if (isKnown && isEmpty(saved.children)) return { logic: machine, saved };
   const entries = Object.entries(saved.children).map(([id, child]): [string, SavedChild] => {
     const found = machine && childLogicOf(machine, child, machines);
@@ -69,9 +69,9 @@ export function completeStandIn(snapshot: AnyMachineSnapshot, { value }: SavedMa
   overrideSnapshot(snapshot, { can: refuse('can'), hasTag: refuse('hasTag'), getMeta: refuse('getMeta') });
 }
 
-function hasState({ root }: AnyStateMachine, value: unknown): boolean {
+function hasState(machine: AnyStateMachine, saved: SavedMachine): boolean {
   try {
-    return fitValue(root, value).added.length === 0;
+    return fitValue(machine, saved).added.length === 0;
   } catch {
     return false;
   }

@@ -1,6 +1,6 @@
 import fc from '../../fast-check.ts';
 import { isLong } from '../../long.ts';
-import { randomStates, specimenOf } from './random-machines.ts';
+import { randomHistories, randomStates, specimenOf } from './random-machines.ts';
 import { expectSame, MODES } from './side-by-side.ts';
 
 const MACHINES = isLong ? 2000 : 60;
@@ -15,4 +15,13 @@ describe('differential tests of random machines against createActor', () => {
         { numRuns: MACHINES },
       );
     });
+
+  it('restarts of machines whose regions target their own history', async () => {
+    await fc.assert(
+      fc.asyncProperty(randomHistories, fc.nat(1000), (states, seed) =>
+        expectSame(specimenOf(states), 'restarts', seed),
+      ),
+      { numRuns: 2 * MACHINES },
+    );
+  });
 });

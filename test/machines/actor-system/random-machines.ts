@@ -37,6 +37,8 @@ interface Transition {
   readonly guard: 'none' | 'odd' | 'elsewhere' | 'notElsewhere';
   readonly steps: readonly Step[];
   readonly reenter: boolean;
+  /** Replaces `targets` with the history of the source's parent (1) or grandparent (2), if that has one. */
+  readonly historyLevel?: number;
 }
 interface Node {
   readonly kind: 'atomic' | 'final' | 'compound' | 'parallel';
@@ -101,6 +103,22 @@ const { node } = fc.letrec<{ node: Node }>((tie) => ({
  * history.
  */
 export const randomStates: fc.Arbitrary<readonly Node[]> = fc.array(node, { minLength: 1, maxLength: 3 });
+
+/** Generates states that are often parallel, and that often target the history of their own ancestors. */
+export const randomHistories: fc.Arbitrary<readonly Node[]> = randomStates.map((nodes) =>
+  nodes.map(withHistory),
+);
+
+function withHistory(node: Node): Node {
+  const { kind, nodes, history, on } = node;
+  return {
+    ...node,
+    kind: nodes.length === 0 || kind === 'compound' ? kind : 'parallel',
+    history: history === 'none' ? 'shallow' : history,
+    nodes: nodes.map(withHistory),
+    on: on.map((item) => ({ ...item, historyLevel: (item.targets[0] ?? 0) % 3 })),
+  };
+}
 
 /** Builds a machine from the generated states, together with the events to send to it. */
 export function specimenOf(nodes: readonly Node[]): Specimen {
@@ -169,7 +187,7 @@ function isNested(kind: Node['kind'], nodes: readonly Node[]): boolean {
 function stateOf(node: Node, id: string, targetIds: readonly string[]): object {
   const { kind, nodes, on, after, always, onDone, entry, exit, child, history } = node;
   if (kind === 'final') return { id, type: 'final', entry: entry.map(actionOf) };
-  const transition = (item: Transition) => transitionOf(item, targetIds);
+  const transition = (item: Transition) => transitionOf(item, id, targetIds);
   const fuelledTransition = (item: Transition) => ({
     ...transition(item),
     guard: hasFuel,
@@ -202,8 +220,12 @@ function stateOf(node: Node, id: string, targetIds: readonly string[]): object {
   };
 }
 
-function transitionOf({ targets, guard, steps, reenter }: Transition, targetIds: readonly string[]): object {
-  const [target] = targets.map((which) => `#${targetIds[which % targetIds.length]}`);
+function transitionOf(item: Transition, sourceId: string, targetIds: readonly string[]): object {
+  const { targets, guard, steps, reenter, historyLevel } = item;
+  const historyId = historyLevel ? `${sourceId.slice(0, -historyLevel)}last` : '';
+  const [target] = targetIds.includes(historyId)
+    ? [`#${historyId}`]
+    : targets.map((which) => `#${targetIds[which % targetIds.length]}`);
   const elsewhere = `#${targetIds[(targets[0] ?? 7) % targetIds.length]}`;
   const guards = {
     none: undefined,

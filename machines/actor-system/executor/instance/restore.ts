@@ -1,4 +1,4 @@
-import type { AnyActorRef, AnyMachineSnapshot } from 'xstate';
+import type { AnyActorRef, AnyMachineSnapshot, AnyStateNode } from 'xstate';
 import {
   parentOf,
   replaceSnapshot,
@@ -6,14 +6,14 @@ import {
   stopActor,
   whenStarting,
 } from '../../../../actors/xstate/actors.ts';
-import { enteredStatesOf, setEnteredStates, statesOf } from '../../../../actors/xstate/machines.ts';
+import { statesOf } from '../../../../actors/xstate/machines.ts';
 import { postponeStart, preventStart } from '../../../../actors/xstate/overrides.ts';
 import { withActors } from '../../api/references.ts';
 import { isEmpty, type SavedChild, type SavedMachine } from '../../data/saved-machine.ts';
 import { isMachineSnapshot } from '../definitions/logic-kinds.ts';
+import { restoreOrder } from '../definitions/state-order.ts';
 import type { Addresses } from './addresses.ts';
 import { adopt, isStopped, listedIn } from './children.ts';
-import { statesOfParallel } from './save-actor.ts';
 
 /** An actor that XState has restored, and what was saved of it. */
 export interface Restored {
@@ -64,7 +64,7 @@ export function completeActors(addresses: Addresses, saved: SavedMachine, hasRef
     snapshot.output = resolve(snapshot.output);
     snapshot.error = resolve(snapshot.error);
     if (!isEmpty(part.historyValue)) snapshot.historyValue = historyOf(snapshot, part.historyValue);
-    if (part.order !== undefined) reorder(snapshot, part.order, part.value);
+    restoreOrder(snapshot, part);
   }
   return family;
 }
@@ -105,10 +105,15 @@ export function startInOrder(children: readonly AnyActorRef[]): void {
 /** XState would parse the id of each remembered state as a path, and so forget those whose machine has a dot in its id. */
 function historyOf({ machine }: AnyMachineSnapshot, saved: unknown): AnyMachineSnapshot['historyValue'] {
   const byId = new Map(statesOf(machine.root).map((state) => [state.id, state]));
-  const entries = Object.entries(saved as Record<string, readonly { readonly id: string }[]>)
-    .map(([history, states]) => [history, states.flatMap(({ id }) => byId.get(id) ?? [])] as const)
-    .filter(([, states]) => states.length > 0);
-  return Object.fromEntries(entries);
+  const historyValue: Record<string, AnyStateNode[]> = {};
+  for (const [history, items] of Object.entries(
+    saved as Record<string, readonly { readonly id: string }[]>,
+  )) {
+    const states = items.flatMap(({ id }) => byId.get(id) ?? []);
+    // XState distinguishes a history that remembers no state from one that it has never recorded.
+    if (states.length > 0 || items.length === 0) historyValue[history] = states;
+  }
+  return historyValue;
 }
 
 /** Stops a child that has already ended in an earlier run, and gives it the snapshot with which it ended. */
@@ -123,20 +128,4 @@ export function endAgain(
   const { status, output, error } = ending;
   const input = 'input' in snapshot && { input: undefined };
   replaceSnapshot(child, { ...snapshot, status, output, error, ...input });
-}
-
-/** Restores the order in which the states were entered, unless the machine's states have changed. */
-function reorder(
-  snapshot: AnyMachineSnapshot,
-  order: NonNullable<SavedMachine['order']>,
-  value: unknown,
-): void {
-  const states = statesOfParallel(snapshot.machine);
-  if (states?.length !== order.of) return;
-  const entered = order.entered.flatMap((index) => states[index] ?? []);
-  const active = enteredStatesOf(snapshot);
-  if (entered.length !== active.length || !entered.every((state) => active.includes(state))) return;
-  setEnteredStates(snapshot, entered);
-  // The saved state value lists the parallel regions in the same order.
-  snapshot.value = value as never;
 }

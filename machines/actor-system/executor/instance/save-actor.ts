@@ -1,4 +1,4 @@
-import type { AnyActorRef, AnyMachineSnapshot, AnyStateMachine, AnyStateNode } from 'xstate';
+import type { AnyActorRef, AnyMachineSnapshot } from 'xstate';
 import { isObject } from '../../../../actors/support/realms.ts';
 import {
   childOptionsOf,
@@ -6,7 +6,7 @@ import {
   logicOf,
   persistedSnapshotOf,
 } from '../../../../actors/xstate/actors.ts';
-import { enteredStatesOf, isMachine, statesOf } from '../../../../actors/xstate/machines.ts';
+import { isMachine } from '../../../../actors/xstate/machines.ts';
 import { objectsIn } from '../../api/references.ts';
 import { functionOf } from '../../api/steps/definition.ts';
 import type { FunctionSnapshot } from '../../api/steps/run.ts';
@@ -22,6 +22,7 @@ import {
 } from '../../data/saved-machine.ts';
 import { isMachineSnapshot, isPromise, isTask } from '../definitions/logic-kinds.ts';
 import type { LogicLocator } from '../definitions/logic-locator.ts';
+import { orderOf } from '../definitions/state-order.ts';
 import { providedGuards } from '../module/provided-guards.ts';
 import {
   hasEnded,
@@ -229,23 +230,4 @@ function saveHistory(snapshot: AnyMachineSnapshot): unknown {
   if (isEmpty(snapshot.historyValue)) return {};
   const parts = { ...snapshot, context: undefined, children: {} };
   return (snapshot.machine.getPersistedSnapshot(parts as never) as SavedMachine).historyValue;
-}
-
-/**
- * Caches the states of each machine by index. The value is undefined for machines without parallel states.
- */
-const parallelMachines = new WeakMap<AnyStateMachine, readonly AnyStateNode[] | undefined>();
-
-export function statesOfParallel(machine: AnyStateMachine): readonly AnyStateNode[] | undefined {
-  if (!parallelMachines.has(machine)) {
-    const states: AnyStateNode[] = [];
-    for (const state of statesOf(machine.root)) states[state.order] = state;
-    parallelMachines.set(machine, states.some(({ type }) => type === 'parallel') ? states : undefined);
-  }
-  return parallelMachines.get(machine);
-}
-
-function orderOf(snapshot: AnyMachineSnapshot): SavedMachine['order'] {
-  const states = statesOfParallel(snapshot.machine);
-  return states && { entered: enteredStatesOf(snapshot).map(({ order }) => order), of: states.length };
 }

@@ -124,9 +124,9 @@ export function childVersioningOf(
   return { migrate: isNeeded ? code.migrations.get(name) : undefined, label };
 }
 
-function fits({ root }: AnyStateMachine, { value }: SavedMachine): boolean {
+function fits(machine: AnyStateMachine, saved: SavedMachine): boolean {
   try {
-    fitValue(root, value);
+    fitValue(machine, saved);
     return true;
   } catch {
     return false;

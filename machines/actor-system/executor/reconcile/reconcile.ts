@@ -135,7 +135,7 @@ function reconcileMachine(subject: Subject, plan: Plan, options: ReconcileOption
       children: reconcileChildren({ ...subject, saved, isAbandoned: !isActive }, plan, options),
     };
   }
-  const { value, added } = fitValue(machine.root, saved.value);
+  const { value, added } = fitValue(machine, saved);
   const states = activeStatesOf(machine.root, value);
   const isUnchanged =
     saved === past &&

@@ -1,5 +1,7 @@
-import type { AnyStateNode } from 'xstate';
+import type { AnyStateMachine, AnyStateNode } from 'xstate';
 import { functionOf } from '../../api/steps/definition.ts';
+import type { SavedMachine } from '../../data/saved-machine.ts';
+import { isIrregular } from '../definitions/state-order.ts';
 import { branchesOf, substatesOf } from '../definitions/state-tree.ts';
 
 interface FittedValue {
@@ -13,9 +15,18 @@ interface FittedValue {
  * replace what does not fit with initial states, without entering them.
  * @throws Error if a state does not exist, or the value does not say which child state is active.
  */
-export function fitValue(root: AnyStateNode, value: unknown): FittedValue {
+export function fitValue(machine: AnyStateMachine, saved: SavedMachine): FittedValue {
+  const { value } = saved;
   const added: AnyStateNode[] = [];
-  return { value: functionOf(root.machine) ? value : fitState(root, value, added), added };
+  if (functionOf(machine) !== undefined) return { value, added };
+  if (isIrregular(machine, saved) && namesStatesOf(machine.root, value)) return { value, added };
+  return { value: fitState(machine.root, value, added), added };
+}
+
+function namesStatesOf({ states }: AnyStateNode, value: unknown): boolean {
+  return branchesOf(value).every(
+    ([key, part]) => Object.hasOwn(states, key) && namesStatesOf(states[key]!, part),
+  );
 }
 
 function fitState(state: AnyStateNode, value: unknown, added: AnyStateNode[]): unknown {

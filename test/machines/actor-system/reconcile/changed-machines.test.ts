@@ -9,6 +9,7 @@ import {
   spawnChild,
   stopChild,
 } from 'xstate';
+import { enteredStatesOf } from '../../../../actors/xstate/machines.ts';
 import { DeployedActor, type Module, withSource } from './deployed-actor.ts';
 
 let actor: DeployedActor;
@@ -387,6 +388,13 @@ describe('reconciling an actor with a changed machine', () => {
       expect(actor.live).to.have.length(1);
     });
 
+    it('enters a new region in a deploy that keeps the number of states', () => {
+      const of = (states: object, others: object) =>
+        moduleOf({ initial: 'a', states: { a: { type: 'parallel', states }, ...others } });
+      actor.start(of({ p: {} }, { b: {} })).deploy(of({ p: {}, q: {} }, {}));
+      expect(enteredStatesOf(actor.snapshot).map(({ key }) => key)).to.deep.equal(['m', 'a', 'p', 'q']);
+    });
+
     it('takes onDone when a migration removes the last unfinished region', async () => {
       const p = { initial: 'end', states: { end: { type: 'final' } } };
       const after = migrating(regions({ p }, { onDone: 'b' }), to({ a: { p: 'end' } }));
@@ -446,6 +454,35 @@ describe('reconciling an actor with a changed machine', () => {
       actor.deploy(holding('payed', 'previous'));
       actor.send('release');
       expect(actor.snapshot.value).to.deep.equal({ a: 'payed' });
+    });
+  });
+
+  describe('states that XState has exited, but still names in the state value', () => {
+    const of = (off: string, version?: string) =>
+      moduleOf({
+        version,
+        initial: off,
+        states: {
+          [off]: { initial: 'idle', states: { idle: {} }, on: { go: 'on' } },
+          on: { type: 'parallel', states: { one: { on: { go: 'last' } }, last: { type: 'history' } } },
+        },
+      });
+    const entered = () => enteredStatesOf(actor.snapshot).map(({ key }) => key);
+    beforeEach(() => {
+      actor.start(of('off')).send('go');
+      actor.send('go');
+    });
+
+    it('stay exited in a new version with the same states', () => {
+      expect(actor.deploy(of('off', '2')).changes).to.deep.equal([]);
+      expect(actor.snapshot.value).to.deep.equal({ off: 'idle', on: { one: {} } });
+      expect(entered()).to.deep.equal(['m', 'one']);
+    });
+
+    it('need a migration if one of them is renamed, whose state value then applies in full', () => {
+      expect(() => actor.deploy(of('closed'))).to.throw("the state 'off' does not exist");
+      actor.deploy(migrating(of('closed', '2'), to({ on: { one: {} } })));
+      expect(entered()).to.deep.equal(['m', 'on', 'one']);
     });
   });
 

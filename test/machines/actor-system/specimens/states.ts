@@ -1,4 +1,4 @@
-import { assign, createMachine, emit, raise } from 'xstate';
+import { assign, createMachine, emit, not, raise, stateIn } from 'xstate';
 import { note, type Specimen } from '../side-by-side.ts';
 import { BACK, GO, records, STOP } from './events.ts';
 
@@ -106,6 +106,79 @@ export const STATES: Readonly<Record<string, Specimen>> = {
           on: { stop: 'off' },
         },
         off: { on: { go: 'on.last', back: 'on.one.last' } },
+      },
+    }),
+  },
+  'a parallel state that targets its own history, which XState exits and does not enter again': {
+    events: [GO, BACK],
+    machine: createMachine({
+      initial: 'on',
+      states: {
+        on: {
+          type: 'parallel',
+          tags: 'on',
+          entry: records('in on'),
+          exit: records('out of on'),
+          states: { one: { on: { go: 'last' } }, last: { type: 'history' } },
+          on: { back: { actions: records('back') } },
+        },
+      },
+    }),
+  },
+  'a region that targets its own history, after which XState does not enter the other regions again': {
+    events: [GO, BACK],
+    machine: createMachine({
+      type: 'parallel',
+      states: {
+        one: { type: 'parallel', states: { a: { on: { go: 'last' } }, last: { type: 'history' } } },
+        two: { tags: 'two', entry: records('in two'), exit: records('out of two') },
+      },
+      on: { back: { target: '.two', guard: not(stateIn('#(machine).two')) } },
+    }),
+  },
+  'a region that targets its own history, after which XState names two children of a compound state': {
+    events: [GO, BACK],
+    machine: createMachine({
+      initial: 'off',
+      states: {
+        off: { initial: 'idle', states: { idle: {} }, on: { go: 'on' } },
+        on: {
+          type: 'parallel',
+          states: {
+            one: { on: { go: 'last', back: { actions: records('back') } } },
+            last: { type: 'history' },
+          },
+        },
+      },
+    }),
+  },
+  'a region that targets its own history, after which XState names a state that it has not entered': {
+    events: [GO, BACK],
+    machine: createMachine({
+      initial: 'off',
+      states: {
+        off: { exit: records('out of off'), on: { go: 'on' } },
+        on: {
+          type: 'parallel',
+          states: { one: { exit: records('out of one'), on: { go: 'last' } }, last: { type: 'history' } },
+        },
+      },
+    }),
+  },
+  'a history that remembers no state': {
+    events: [GO, BACK],
+    machine: createMachine({
+      initial: 'on',
+      states: {
+        on: {
+          type: 'parallel',
+          entry: records('in on'),
+          states: {
+            one: { type: 'parallel', states: { a: { on: { go: 'last' } }, last: { type: 'history' } } },
+            two: { entry: records('in two'), on: { back: 'last' } },
+            last: { type: 'history' },
+          },
+        },
       },
     }),
   },
