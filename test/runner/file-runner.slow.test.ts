@@ -64,6 +64,15 @@ describe('a test file in its own process', () => {
   });
 });
 
+describe('a test file in a parallel run', () => {
+  it('reports why a property has failed', async () => {
+    const args = ['run', '--silent', 'mocha', '--', '--fgrep', 'has a cause', 'dist/test/runner/specimen.js'];
+    const { printed, status } = await run('npm', args, root, PLAIN);
+    expect(printed).to.match(/Caused by: .*expected 1 to equal 2/);
+    expect(status).to.equal(1);
+  });
+});
+
 describe('test:fresh', () => {
   const SCRIPT = 'dist/test/runner/fresh-seeds.js';
   const fresh = (...args: string[]) => run(process.execPath, [SCRIPT, ...args], root, PLAIN);

@@ -22,7 +22,10 @@ function explain(failed: Mocha.Runnable, error: Error): void {
   const causes = new Set<Error>([error]);
   for (const each of causes) {
     Reflect.set(each, 'stack', withSourceLines(String(each.stack ?? each)));
-    if (each.cause instanceof Error) causes.add(each.cause);
+    if (!(each.cause instanceof Error)) continue;
+    causes.add(each.cause);
+    // The worker of a parallel run sends only the enumerable properties of an error.
+    Reflect.defineProperty(each, 'cause', { enumerable: true });
   }
   if (failed.file === undefined) return;
   const { running } = seedLog;

@@ -21,6 +21,10 @@ describe('specimen', () => {
     for (const seed of seeds(5)) expect(seed).not.to.equal(12);
   });
 
+  it('has a cause', () => {
+    fc.assert(fc.property(fc.constant(1), (number) => void expect(number).to.equal(2)));
+  });
+
   it('leaks', async () => {
     const server = createServer().listen(0, '127.0.0.1');
     await once(server, 'listening');
