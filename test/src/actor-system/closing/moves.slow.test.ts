@@ -28,11 +28,14 @@ async function interruptionsOf(fleet: Fleet, id: string): Promise<unknown> {
 /** Scales to three processes and back, and replaces the first, all under one attempt. Checks what holds despite any fault. */
 async function scaleAndReplace(fleet: Fleet): Promise<void> {
   const work = { ms: 1000, ticks: 3, options: { concurrencyMax: 3 } };
-  const actors = await Promise.all(
+  const starting = Promise.all(
     [...'abcd'].map((id) => fleet.start(id, work, id === 'a' ? 'manager' : 'worker')),
   );
+  // If a fault kills the only process, the starts can finish only after another has joined.
+  await Promise.race([starting, fleet.wait(4 * LEASE_MS)]);
   await fleet.join('1');
   await fleet.join('2');
+  const actors = await starting;
   await Promise.all([fleet.close('1'), fleet.close('2')]);
   await fleet.wait(100);
   await (await fleet.replace()).closed;
@@ -133,6 +136,12 @@ describe('running steps on simulated PostgreSQL', () => {
           });
     }
   });
+
+  for (const [name, fault] of Object.entries(FAULTS))
+    it(`have one result if you ${name} the only process while their actors start`, () =>
+      Fleet.run(async (fleet) => {
+        await Promise.all([scaleAndReplace(fleet), fault(fleet, '0')]);
+      }));
 
   it('cause no write while they run, before or after a move', () =>
     Fleet.run(async (fleet) => {
