@@ -2,6 +2,7 @@ import { spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { stripVTControlCharacters } from 'node:util';
+import { ENGINE_FLAGS } from './engine-flags.ts';
 import { filesUnder, ROOT } from './files.ts';
 import { PROGRAM_MS_MAX } from './timeouts.ts';
 
@@ -116,6 +117,15 @@ export function run(
   return new Promise((resolve, reject) => {
     child.once('error', reject).once('close', (status) => resolve({ printed, status }));
   });
+}
+
+/** Runs Node.js with the flags for short processes. */
+export function runNode(
+  args: readonly string[],
+  folder: string,
+  variables: Readonly<Record<string, string>> = {},
+): ReturnType<typeof run> {
+  return run(process.execPath, [...ENGINE_FLAGS, ...args], folder, variables);
 }
 
 /** Runs the commands of a console block, and returns the transcript in the format of the block. */

@@ -23,6 +23,7 @@ import {
   PAGES,
   printedBy,
   run,
+  runNode,
   runSession,
   textOf,
   withoutFigures,
@@ -35,8 +36,6 @@ import { type PostgresServer, usePostgres } from './postgres-server.ts';
 import { until } from './until.ts';
 
 const root = fileURLToPath(ROOT);
-const node = (args: readonly string[], folder: string, variables = {}) =>
-  run(process.execPath, [...ENGINE_FLAGS, ...args], folder, variables);
 const MOCHA = join(root, 'node_modules/mocha/bin/mocha.js');
 const TYPESCRIPT = join(root, 'node_modules/typescript/bin/tsc');
 
@@ -95,21 +94,22 @@ function outputsOf({ text, excerpt }: Block, printed: string): Outputs {
 async function runBlock(block: Block, folder: string, postgres: PostgresServer): Promise<Outputs> {
   if (block.language === 'console') return [await runSession(block, folder), block.text];
   const program = join(folder, 'compiled', `${nameOf(block)}.js`);
-  // These programs refer to their machines by the URL of a source file. The README's programs run with tsx, as a
-  // reader's would. The others get the URL of the compiled file, because tsx costs about a second on each thread.
+  // These programs refer to their machines by the URL of a source file. The README's programs run with tsx and the
+  // default flags, as a reader's would. The others get the URL of the compiled file, because tsx costs about a
+  // second on each thread.
   const sources = files.map(({ file }) => file!).filter((file) => block.text.includes(`'./${file}'`));
   if (sources.length > 0 && block.page === 'README.md')
     return outputsOf(
       block,
-      (await node(['--import', 'tsx', join(folder, `${nameOf(block)}.ts`)], folder)).printed,
+      (await run(process.execPath, ['--import', 'tsx', join(folder, `${nameOf(block)}.ts`)], folder)).printed,
     );
   for (const file of sources) {
     const compiled = file.replace(/ts$/, 'js');
     writeFileSync(program, readFileSync(program, 'utf8').replaceAll(`'./${file}'`, `'./${compiled}'`));
   }
   if (!block.text.includes("'synod/mocha'"))
-    return outputsOf(block, (await node([program], folder, await variablesOf(block, postgres))).printed);
-  const { status, printed } = await node([MOCHA, '--no-config', '--timeout', '30000', program], folder);
+    return outputsOf(block, (await runNode([program], folder, await variablesOf(block, postgres))).printed);
+  const { status, printed } = await runNode([MOCHA, '--no-config', '--timeout', '30000', program], folder);
   return [status === 0 ? '' : printed, ''];
 }
 
@@ -135,7 +135,7 @@ describe('the code blocks of the docs', () => {
 
   before(async () => {
     folder = makeFolder();
-    types = (await node([TYPESCRIPT, '-p', folder], folder)).printed;
+    types = (await runNode([TYPESCRIPT, '-p', folder], folder)).printed;
   });
   after(() => rmSync(folder, { recursive: true, force: true }));
 
@@ -176,7 +176,7 @@ describe('the code blocks of the docs', () => {
       );
 
     const check = ['actors', 'check', '--machines', 'report-jobs.ts', '--postgres', postgres().url];
-    const checked = await node([MAIN, ...check], folder, { NODE_OPTIONS: '--import tsx' });
+    const checked = await runNode([MAIN, ...check], folder, { NODE_OPTIONS: '--import tsx' });
     expect(checked.status, checked.printed).to.equal(0);
 
     // Like an open console, an unfinished request keeps its connection busy during the shutdown.

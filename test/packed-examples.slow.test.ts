@@ -7,7 +7,7 @@ import { delimiter, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
-import { blocksOf, commandsIn, printedBy, run } from './doc-pages.ts';
+import { blocksOf, commandsIn, printedBy, run, runNode } from './doc-pages.ts';
 import { ENGINE_FLAGS } from './engine-flags.ts';
 import { ROOT } from './files.ts';
 import { isLong } from './long.ts';
@@ -50,7 +50,7 @@ describe('with the packed package', () => {
 
 function testRegister(folder: () => string): void {
   it('type-checks, survives a crash on threads, and passes its own tests', async () => {
-    const node = (...args: readonly string[]) => run(process.execPath, [...ENGINE_FLAGS, ...args], folder());
+    const node = (...args: readonly string[]) => runNode(args, folder());
     expect(await node('node_modules/typescript/bin/tsc', ...EMIT)).to.deep.equal({ printed: '', status: 0 });
     expect((await node('out/main.js')).printed).to.equal(
       printedBy(readFileSync(join(folder(), 'main.ts'), 'utf8')),
@@ -69,7 +69,7 @@ function testChain(folder: () => string): void {
     .map((line) => line.slice(1)) as [string, string];
   const textOf = (name: string) => readFileSync(join(folder(), name), 'utf8');
   const MAIN = 'node_modules/synod/dist/src/cli/main.js';
-  const node = (...args: readonly string[]) => run(process.execPath, [...ENGINE_FLAGS, ...args], folder());
+  const node = (...args: readonly string[]) => runNode(args, folder());
   /** Runs a command line in which `npx synod` is the installed CLI. */
   const shell = (command: string) =>
     run('sh', ['-c', command.replace('npx synod', `"$NODE" ${ENGINE_FLAGS.join(' ')} ${MAIN}`)], folder());
