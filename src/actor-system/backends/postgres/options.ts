@@ -82,6 +82,7 @@ export function postgresSettings(target: unknown): PostgresSettings {
   checkOption(flag, actorTable, 'postgres.actorTable');
   if ('connectionString' in client)
     checkConnectionString(client.connectionString, hasOptions ? 'postgres.connectionString' : 'postgres');
+  else checkNoIgnoredUrl(client);
   for (const [name, value] of Object.entries(client)) {
     // `pg` ignores unknown options, so a misspelled `schema` would select another system.
     const meant = OWN_OPTIONS.includes(name) ? undefined : nearestName(name, OWN_OPTIONS);
@@ -119,6 +120,14 @@ function checkConnectionString(value: unknown, name: string): void {
     throw badOption(name, name === 'postgres' ? `${expected}, or a plain object with options` : expected);
   if (MISPLACED_PASSWORD.test(value))
     throw badOption(name, `${expected}; encode the password with encodeURIComponent`);
+}
+
+/** `pg` would ignore a URL under another name, such as `url`, and connect to its default server. */
+function checkNoIgnoredUrl(client: PostgresSettings['client']): void {
+  if (client.host || process.env.PGHOST) return;
+  for (const [name, value] of Object.entries(client))
+    if (typeof value === 'string' && /^postgres(ql)?:\/\//.test(value))
+      throw badOption(`postgres.${name}`, 'pg would ignore this URL; did you mean connectionString?');
 }
 
 function isCloneable(value: unknown): boolean {

@@ -27,6 +27,7 @@ describe('the postgres option', () => {
     ['a password with a slash', `postgres://app:12/${SECRET}@db/shop`, 'encodeURIComponent'],
     ['a malformed URL', `postgres://app:${SECRET}@db:port/shop`, 'postgres: Invalid URL'],
     ['a pool', Object.assign(new (class Pool {})(), { password: SECRET }), 'a plain object'],
+    ['a URL under another name', { url: connectionString }, 'did you mean connectionString?'],
     ['a misspelled schema', { connectionString, shema: 'shop' }, 'did you mean schema?'],
     ['a schema with a quote', { connectionString, schema: 'a"b' }, 'postgres.schema: expected'],
     ['no shards', { connectionString, shards: 0 }, 'postgres.shards: expected'],
