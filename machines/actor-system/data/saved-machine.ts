@@ -53,11 +53,20 @@ export interface SavedOrder {
   /** The total number of states in the machine. */
   readonly of: number;
   /**
-   * Set if the entered states are not those that the state value names, to a text that identifies both. When a region
-   * targets the empty history of its own parallel state, XState exits states that it does not enter again. It then
-   * guesses a state value, which may even name two children of a compound state.
+   * Set if the entered states contradict each other or the state value. XState causes this, for example, when a region
+   * targets the empty history of its own parallel state: it exits states that it does not enter again, and guesses a
+   * state value. Unlike indexes, the `paths` of the entered states survive a deploy that leaves their `shape` alone.
    */
-  readonly irregular?: string;
+  readonly irregular?: { readonly paths: readonly (readonly string[])[]; readonly shape: string };
+}
+
+/** The states that each history state remembers, by the id of the history state. */
+export type SavedHistory = Readonly<Record<string, readonly RememberedState[]>>;
+
+export interface RememberedState {
+  readonly id: string;
+  /** Set if XState has recorded states that cannot be active together, so that no deploy is blamed for them. */
+  readonly isIrregular?: true;
 }
 
 /** The persisted snapshot of a machine and its children. */

@@ -51,6 +51,8 @@ interface Node {
   readonly exit: readonly Step[];
   readonly child: 'none' | 'machine' | 'reducer' | 'promise';
   readonly history: 'none' | 'shallow' | 'deep';
+  /** Selects the descendant that is the default target of the history state. */
+  readonly historyTarget?: number | undefined;
 }
 
 const STEP_KINDS = [
@@ -110,11 +112,12 @@ export const randomHistories: fc.Arbitrary<readonly Node[]> = randomStates.map((
 );
 
 function withHistory(node: Node): Node {
-  const { kind, nodes, history, on } = node;
+  const { kind, nodes, history, on, after } = node;
   return {
     ...node,
     kind: nodes.length === 0 || kind === 'compound' ? kind : 'parallel',
     history: history === 'none' ? 'shallow' : history,
+    historyTarget: after[0]?.targets[0],
     nodes: nodes.map(withHistory),
     on: on.map((item) => ({ ...item, historyLevel: (item.targets[0] ?? 0) % 3 })),
   };
@@ -214,10 +217,17 @@ function stateOf(node: Node, id: string, targetIds: readonly string[]): object {
       ...Object.fromEntries(
         nodes.map((item, index) => [`n${index}`, stateOf(item, `${id}${index}`, targetIds)]),
       ),
-      ...(history === 'none' ? {} : { last: { type: 'history', history, id: `${id}last` } }),
+      ...(history === 'none' ? {} : { last: historyOf(node, id, targetIds) }),
     },
     ...(onDone[0] && { onDone: fuelledTransition(onDone[0]) }),
   };
+}
+
+function historyOf({ history, historyTarget }: Node, parentId: string, targetIds: readonly string[]): object {
+  const state = { type: 'history', history, id: `${parentId}last` };
+  if (historyTarget === undefined) return state;
+  const descendants = targetIds.filter((id) => new RegExp(`^${parentId}\\d+$`).test(id));
+  return { ...state, target: `#${descendants[historyTarget % descendants.length]}` };
 }
 
 function transitionOf(item: Transition, sourceId: string, targetIds: readonly string[]): object {

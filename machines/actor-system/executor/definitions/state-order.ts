@@ -2,7 +2,7 @@
 import type { AnyMachineSnapshot, AnyStateMachine, AnyStateNode } from 'xstate';
 import { enteredStatesOf, setEnteredStates, statesOf } from '../../../../actors/xstate/machines.ts';
 import type { SavedMachine, SavedOrder } from '../../data/saved-machine.ts';
-import { activeStatesOf } from './state-tree.ts';
+import { activeStatesOf, branchesOf, canBeActiveTogether, substatesOf } from './state-tree.ts';
 
 /**
  * Caches the states of each machine by index. The value is undefined for machines without parallel states.
@@ -24,31 +24,35 @@ export function orderOf(snapshot: AnyMachineSnapshot): SavedOrder | undefined {
   if (states === undefined) return undefined;
   const entered = enteredStatesOf(snapshot);
   const order = { entered: entered.map((state) => state.order), of: states.length };
-  if (areSameStates(entered, activeStatesOf(machine.root, value))) return order;
-  return { ...order, irregular: fingerprintOf(entered, value) };
+  if (areSameStates(entered, activeStatesOf(machine.root, value)) && canBeActiveTogether(entered))
+    return order;
+  const paths = entered.map(({ path }) => path);
+  return { ...order, irregular: { paths, shape: shapeOf(machine, entered, value) } };
 }
 
-/** Returns whether the entered states were saved as irregular, and neither a deploy nor a migration has changed them. */
-export function isIrregular(machine: AnyStateMachine, saved: SavedMachine): boolean {
-  if (saved.order?.irregular === undefined) return false;
-  const entered = savedStatesOf(machine, saved.order);
-  return entered !== undefined && fingerprintOf(entered, saved.value) === saved.order.irregular;
+/** Returns the entered states if they were saved as irregular, unless a deploy or a migration has affected them. */
+export function irregularStatesOf(machine: AnyStateMachine, saved: SavedMachine): AnyStateNode[] | undefined {
+  const { paths, shape } = saved.order?.irregular ?? {};
+  const entered = paths?.flatMap((path) => stateAt(machine, path) ?? []);
+  return entered && shapeOf(machine, entered, saved.value) === shape ? entered : undefined;
 }
 
 /** Restores the entered states and their order, unless the machine's states have changed. */
 export function restoreOrder(snapshot: AnyMachineSnapshot, saved: SavedMachine): void {
-  const entered = saved.order && savedStatesOf(snapshot.machine, saved.order);
+  const entered = irregularStatesOf(snapshot.machine, saved) ?? regularStatesOf(snapshot, saved);
   if (entered === undefined) return;
-  if (!areSameStates(entered, enteredStatesOf(snapshot)) && !isIrregular(snapshot.machine, saved)) return;
   setEnteredStates(snapshot, entered);
   snapshot.tags = new Set(entered.flatMap(({ tags }) => tags));
   // The saved state value lists the parallel regions in the same order.
   snapshot.value = saved.value as never;
 }
 
-function savedStatesOf(machine: AnyStateMachine, order: SavedOrder): AnyStateNode[] | undefined {
-  const states = statesOfParallel(machine);
-  return states?.length === order.of ? order.entered.flatMap((index) => states[index] ?? []) : undefined;
+function regularStatesOf(snapshot: AnyMachineSnapshot, { order }: SavedMachine): AnyStateNode[] | undefined {
+  if (order === undefined) return undefined;
+  const states = statesOfParallel(snapshot.machine);
+  if (states?.length !== order.of) return undefined;
+  const entered = order.entered.flatMap((index) => states[index] ?? []);
+  return areSameStates(entered, enteredStatesOf(snapshot)) ? entered : undefined;
 }
 
 function areSameStates(states: readonly AnyStateNode[], others: readonly AnyStateNode[]): boolean {
@@ -56,6 +60,23 @@ function areSameStates(states: readonly AnyStateNode[], others: readonly AnyStat
   return states.length === known.size && states.every((state) => known.has(state));
 }
 
-function fingerprintOf(entered: readonly AnyStateNode[], value: unknown): string {
-  return JSON.stringify([entered.map(({ path }) => path), value]);
+function stateAt({ root }: AnyStateMachine, path: readonly string[]): AnyStateNode | undefined {
+  return path.reduce<AnyStateNode | undefined>((state, key) => state?.states[key], root);
+}
+
+/** Returns a text that changes with the state value, and with the type or the regions of a state that is entered or named. */
+function shapeOf(machine: AnyStateMachine, entered: readonly AnyStateNode[], value: unknown): string {
+  const named = pathsIn(value, []).map((path) => stateAt(machine, path));
+  const shapes = [...entered, ...named].map((state) =>
+    state?.type === 'parallel'
+      ? substatesOf(state)
+          .map(({ key }) => key)
+          .sort()
+      : state?.type,
+  );
+  return JSON.stringify([value, shapes]);
+}
+
+function pathsIn(value: unknown, path: readonly string[]): (readonly string[])[] {
+  return [path, ...branchesOf(value).flatMap(([key, part]) => pathsIn(part, [...path, key]))];
 }

@@ -10,6 +10,18 @@ export function isWithin(state: AnyStateNode | undefined, ancestor: AnyStateNode
   return state !== undefined && (state === ancestor || isWithin(state.parent, ancestor));
 }
 
+/** Returns false if the states are in different children of a compound state. */
+export function canBeActiveTogether(states: readonly AnyStateNode[]): boolean {
+  const activeChildren = new Map<AnyStateNode, AnyStateNode>();
+  for (const state of states)
+    for (let child = state; child.parent !== undefined; child = child.parent) {
+      if (child.parent.type === 'parallel') continue;
+      if ((activeChildren.get(child.parent) ?? child) !== child) return false;
+      activeChildren.set(child.parent, child);
+    }
+  return true;
+}
+
 /** Returns whether a transition has no guard and targets a state outside its source. */
 export function alwaysExits({ guard, target = [], source }: AnyTransitionDefinition): boolean {
   return (

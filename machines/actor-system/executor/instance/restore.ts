@@ -9,7 +9,7 @@ import {
 import { statesOf } from '../../../../actors/xstate/machines.ts';
 import { postponeStart, preventStart } from '../../../../actors/xstate/overrides.ts';
 import { withActors } from '../../api/references.ts';
-import { isEmpty, type SavedChild, type SavedMachine } from '../../data/saved-machine.ts';
+import { isEmpty, type SavedChild, type SavedHistory, type SavedMachine } from '../../data/saved-machine.ts';
 import { isMachineSnapshot } from '../definitions/logic-kinds.ts';
 import { restoreOrder } from '../definitions/state-order.ts';
 import type { Addresses } from './addresses.ts';
@@ -106,9 +106,7 @@ export function startInOrder(children: readonly AnyActorRef[]): void {
 function historyOf({ machine }: AnyMachineSnapshot, saved: unknown): AnyMachineSnapshot['historyValue'] {
   const byId = new Map(statesOf(machine.root).map((state) => [state.id, state]));
   const historyValue: Record<string, AnyStateNode[]> = {};
-  for (const [history, items] of Object.entries(
-    saved as Record<string, readonly { readonly id: string }[]>,
-  )) {
+  for (const [history, items] of Object.entries(saved as SavedHistory)) {
     const states = items.flatMap(({ id }) => byId.get(id) ?? []);
     // XState distinguishes a history that remembers no state from one that it has never recorded.
     if (states.length > 0 || items.length === 0) historyValue[history] = states;

@@ -15,7 +15,9 @@ import {
   type ChildAlias,
   isEmpty,
   isRunning,
+  type RememberedState,
   type SavedChild,
+  type SavedHistory,
   type SavedInstance,
   type SavedMachine,
   type VersionLabel,
@@ -23,6 +25,7 @@ import {
 import { isMachineSnapshot, isPromise, isTask } from '../definitions/logic-kinds.ts';
 import type { LogicLocator } from '../definitions/logic-locator.ts';
 import { orderOf } from '../definitions/state-order.ts';
+import { canBeActiveTogether } from '../definitions/state-tree.ts';
 import { providedGuards } from '../module/provided-guards.ts';
 import {
   hasEnded,
@@ -225,9 +228,11 @@ function saveChild(child: AnyActorRef, slot: Slot, childInfo: KnownChildren): Sa
   return slot.entry;
 }
 
-/** The persisted form of history states depends on the version of XState. */
-function saveHistory(snapshot: AnyMachineSnapshot): unknown {
-  if (isEmpty(snapshot.historyValue)) return {};
-  const parts = { ...snapshot, context: undefined, children: {} };
-  return (snapshot.machine.getPersistedSnapshot(parts as never) as SavedMachine).historyValue;
+function saveHistory({ historyValue }: AnyMachineSnapshot): SavedHistory {
+  const saved: Record<string, RememberedState[]> = {};
+  for (const [history, states] of Object.entries(historyValue ?? {})) {
+    const mark = canBeActiveTogether(states) ? undefined : ({ isIrregular: true } as const);
+    saved[history] = states.map(({ id }) => ({ id, ...mark }));
+  }
+  return saved;
 }

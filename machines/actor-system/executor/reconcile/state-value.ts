@@ -1,7 +1,7 @@
 import type { AnyStateMachine, AnyStateNode } from 'xstate';
 import { functionOf } from '../../api/steps/definition.ts';
 import type { SavedMachine } from '../../data/saved-machine.ts';
-import { isIrregular } from '../definitions/state-order.ts';
+import { irregularStatesOf } from '../definitions/state-order.ts';
 import { branchesOf, substatesOf } from '../definitions/state-tree.ts';
 
 interface FittedValue {
@@ -19,14 +19,8 @@ export function fitValue(machine: AnyStateMachine, saved: SavedMachine): FittedV
   const { value } = saved;
   const added: AnyStateNode[] = [];
   if (functionOf(machine) !== undefined) return { value, added };
-  if (isIrregular(machine, saved) && namesStatesOf(machine.root, value)) return { value, added };
+  if (irregularStatesOf(machine, saved) !== undefined) return { value, added };
   return { value: fitState(machine.root, value, added), added };
-}
-
-function namesStatesOf({ states }: AnyStateNode, value: unknown): boolean {
-  return branchesOf(value).every(
-    ([key, part]) => Object.hasOwn(states, key) && namesStatesOf(states[key]!, part),
-  );
 }
 
 function fitState(state: AnyStateNode, value: unknown, added: AnyStateNode[]): unknown {
@@ -37,7 +31,11 @@ function fitState(state: AnyStateNode, value: unknown, added: AnyStateNode[]): u
       throw new Error(`the state '${[...state.path, key].join('.')}' does not exist`);
     return [key, fitState(substate, part, added)];
   });
-  if (substates.length > 0 && (state.type === 'parallel' ? branches.length === 0 : branches.length !== 1))
+  if (state.type !== 'parallel' && branches.length > 1)
+    throw new Error(
+      `${describeState(state)} is not parallel, but has several active child states, and a migration must choose one`,
+    );
+  if (substates.length > 0 && branches.length === 0)
     throw new Error(
       `${describeState(state)} has new child states, and a migration must choose the active one`,
     );

@@ -457,14 +457,65 @@ describe('reconciling an actor with a changed machine', () => {
     });
   });
 
+  describe('nested history states', () => {
+    /** Each history state has the key `name`. With `hasIds`, its id does not tell its parent. */
+    const of = (name: string, hasIds = false, type = 'compound') => {
+      const historyOf = (id: string) => ({
+        type: 'history',
+        history: 'deep',
+        ...(hasIds && { id: `${id} ${name}` }),
+      });
+      const b = { initial: 'x', states: { x: { on: { next: 'y' } }, y: {}, [name]: historyOf('inner') } };
+      const states = {
+        a: { on: { next: 'b' } },
+        b,
+        [name]: historyOf('outer'),
+        [`${name} child`]: { type: 'history' },
+      };
+      return moduleOf({
+        initial: 'on',
+        states: {
+          on: { type, initial: 'a', on: { pause: 'off' }, states },
+          off: { on: { resume: `on.${name}`, restart: `on.${name} child` } },
+        },
+      });
+    };
+    const pause = (module: Module) => {
+      actor.start(module);
+      for (const type of ['next', 'next', 'pause']) actor.send(type);
+    };
+
+    for (const [event, b] of Object.entries({ resume: 'y', restart: 'x' }))
+      it(`all keep their states if one deploy renames them, as '${event}' shows`, () => {
+        pause(of('last'));
+        actor.deploy(of('previous'));
+        actor.send(event);
+        expect(actor.snapshot.value).to.deep.equal({ on: { b } });
+      });
+
+    it('need a migration if one deploy changes their explicit ids', () => {
+      pause(of('last', true));
+      expect(() => actor.deploy(of('previous', true))).to.throw("may now be 'inner previous'");
+    });
+
+    it('need a migration if their parent is no longer parallel', () => {
+      pause(of('last', false, 'parallel'));
+      expect(() => actor.deploy(of('last'))).to.throw('can no longer be active together');
+    });
+  });
+
   describe('states that XState has exited, but still names in the state value', () => {
-    const of = (off: string, version?: string) =>
+    const of = (off: string, version?: string, others = {}, regions = {}) =>
       moduleOf({
         version,
         initial: off,
         states: {
+          ...others,
           [off]: { initial: 'idle', states: { idle: {} }, on: { go: 'on' } },
-          on: { type: 'parallel', states: { one: { on: { go: 'last' } }, last: { type: 'history' } } },
+          on: {
+            type: 'parallel',
+            states: { one: { on: { go: 'last' } }, last: { type: 'history' }, ...regions },
+          },
         },
       });
     const entered = () => enteredStatesOf(actor.snapshot).map(({ key }) => key);
@@ -473,10 +524,14 @@ describe('reconciling an actor with a changed machine', () => {
       actor.send('go');
     });
 
-    it('stay exited in a new version with the same states', () => {
-      expect(actor.deploy(of('off', '2')).changes).to.deep.equal([]);
+    it('stay exited in a new version with an unrelated state', () => {
+      expect(actor.deploy(of('off', '2', { unrelated: {} })).changes).to.deep.equal([]);
       expect(actor.snapshot.value).to.deep.equal({ off: 'idle', on: { one: {} } });
       expect(entered()).to.deep.equal(['m', 'one']);
+    });
+
+    it('need a migration if one of them gets a new region', () => {
+      expect(() => actor.deploy(of('off', '2', {}, { two: {} }))).to.throw('has several active child states');
     });
 
     it('need a migration if one of them is renamed, whose state value then applies in full', () => {

@@ -165,6 +165,23 @@ export const STATES: Readonly<Record<string, Specimen>> = {
       },
     }),
   },
+  'a history that remembers two children of a compound state': {
+    events: [GO, BACK],
+    machine: createMachine({
+      type: 'parallel',
+      states: {
+        one: { on: { go: '#b', back: '#a' } },
+        two: {
+          initial: 'a',
+          states: {
+            a: { id: 'a', on: { go: 'last' } },
+            b: { id: 'b' },
+            last: { type: 'history', target: 'a' },
+          },
+        },
+      },
+    }),
+  },
   'a history that remembers no state': {
     events: [GO, BACK],
     machine: createMachine({
