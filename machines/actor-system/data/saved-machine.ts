@@ -57,7 +57,7 @@ export interface SavedOrder {
    * targets the empty history of its own parallel state: it exits states that it does not enter again, and guesses a
    * state value. Unlike indexes, the `paths` of the entered states survive a deploy that leaves their `shape` alone.
    */
-  readonly irregular?: { readonly paths: readonly (readonly string[])[]; readonly shape: string };
+  readonly inconsistent?: { readonly paths: readonly (readonly string[])[]; readonly shape: string };
 }
 
 /** The states that each history state remembers, by the id of the history state. */
@@ -66,7 +66,7 @@ export type SavedHistory = Readonly<Record<string, readonly RememberedState[]>>;
 export interface RememberedState {
   readonly id: string;
   /** Set if XState has recorded states that cannot be active together, so that no deploy is blamed for them. */
-  readonly isIrregular?: true;
+  readonly isInconsistent?: true;
 }
 
 /** The persisted snapshot of a machine and its children. */

@@ -27,19 +27,22 @@ export function orderOf(snapshot: AnyMachineSnapshot): SavedOrder | undefined {
   if (areSameStates(entered, activeStatesOf(machine.root, value)) && canBeActiveTogether(entered))
     return order;
   const paths = entered.map(({ path }) => path);
-  return { ...order, irregular: { paths, shape: shapeOf(machine, entered, value) } };
+  return { ...order, inconsistent: { paths, shape: shapeOf(machine, entered, value) } };
 }
 
-/** Returns the entered states if they were saved as irregular, unless a deploy or a migration has affected them. */
-export function irregularStatesOf(machine: AnyStateMachine, saved: SavedMachine): AnyStateNode[] | undefined {
-  const { paths, shape } = saved.order?.irregular ?? {};
+/** Returns the entered states if they were saved as inconsistent, unless a deploy or a migration has affected them. */
+export function inconsistentStatesOf(
+  machine: AnyStateMachine,
+  saved: SavedMachine,
+): AnyStateNode[] | undefined {
+  const { paths, shape } = saved.order?.inconsistent ?? {};
   const entered = paths?.flatMap((path) => stateAt(machine, path) ?? []);
   return entered && shapeOf(machine, entered, saved.value) === shape ? entered : undefined;
 }
 
 /** Restores the entered states and their order, unless the machine's states have changed. */
 export function restoreOrder(snapshot: AnyMachineSnapshot, saved: SavedMachine): void {
-  const entered = irregularStatesOf(snapshot.machine, saved) ?? regularStatesOf(snapshot, saved);
+  const entered = inconsistentStatesOf(snapshot.machine, saved) ?? regularStatesOf(snapshot, saved);
   if (entered === undefined) return;
   setEnteredStates(snapshot, entered);
   snapshot.tags = new Set(entered.flatMap(({ tags }) => tags));
@@ -64,7 +67,7 @@ function stateAt({ root }: AnyStateMachine, path: readonly string[]): AnyStateNo
   return path.reduce<AnyStateNode | undefined>((state, key) => state?.states[key], root);
 }
 
-/** Returns a text that changes with the state value, and with the type or the regions of a state that is entered or named. */
+/** Returns a string that changes with the state value, and with the type or the regions of a state that is entered or named. */
 function shapeOf(machine: AnyStateMachine, entered: readonly AnyStateNode[], value: unknown): string {
   const named = pathsIn(value, []).map((path) => stateAt(machine, path));
   const shapes = [...entered, ...named].map((state) =>

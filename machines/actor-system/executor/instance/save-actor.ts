@@ -231,7 +231,7 @@ function saveChild(child: AnyActorRef, slot: Slot, childInfo: KnownChildren): Sa
 function saveHistory({ historyValue }: AnyMachineSnapshot): SavedHistory {
   const saved: Record<string, RememberedState[]> = {};
   for (const [history, states] of Object.entries(historyValue ?? {})) {
-    const mark = canBeActiveTogether(states) ? undefined : ({ isIrregular: true } as const);
+    const mark = canBeActiveTogether(states) ? undefined : ({ isInconsistent: true } as const);
     saved[history] = states.map(({ id }) => ({ id, ...mark }));
   }
   return saved;

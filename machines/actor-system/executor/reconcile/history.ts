@@ -32,7 +32,8 @@ export function fitHistory(
   for (const [id, items] of Object.entries(stored as SavedHistory)) {
     const history = find(id);
     if (history?.type !== 'history') {
-      missing.push([id, items]);
+      // An empty entry would fit every history state.
+      if (items.length > 0) missing.push([id, items]);
       continue;
     }
     unused.delete(history);
@@ -52,7 +53,7 @@ function entryOf(id: string, items: readonly RememberedState[], parent: AnyState
       `its history '${id}' remembers the state '${item.id}', which does not exist there: ${REMEDY}`,
     );
   });
-  if (!canBeActiveTogether(remembered.filter((_, index) => !items[index]!.isIrregular)))
+  if (!canBeActiveTogether(remembered.filter((_, index) => !items[index]!.isInconsistent)))
     throw new Error(`its history '${id}' remembers states that can no longer be active together: ${REMEDY}`);
   return { id, remembered, saved: items.map((item, index) => ({ ...item, id: remembered[index]!.id })) };
 }

@@ -1,7 +1,7 @@
 import type { AnyStateMachine, AnyStateNode } from 'xstate';
 import { functionOf } from '../../api/steps/definition.ts';
 import type { SavedMachine } from '../../data/saved-machine.ts';
-import { irregularStatesOf } from '../definitions/state-order.ts';
+import { inconsistentStatesOf } from '../definitions/state-order.ts';
 import { branchesOf, substatesOf } from '../definitions/state-tree.ts';
 
 interface FittedValue {
@@ -19,7 +19,7 @@ export function fitValue(machine: AnyStateMachine, saved: SavedMachine): FittedV
   const { value } = saved;
   const added: AnyStateNode[] = [];
   if (functionOf(machine) !== undefined) return { value, added };
-  if (irregularStatesOf(machine, saved) !== undefined) return { value, added };
+  if (inconsistentStatesOf(machine, saved) !== undefined) return { value, added };
   return { value: fitState(machine.root, value, added), added };
 }
 

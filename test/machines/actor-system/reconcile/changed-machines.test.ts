@@ -450,6 +450,26 @@ describe('reconciling an actor with a changed machine', () => {
       expect(actor.snapshot.value).to.deep.equal({ a: 'paid' });
     });
 
+    it('does not assign a removed history that remembers no state to another history state', () => {
+      const of = (history: object) => {
+        const one = { type: 'parallel', states: { a: { on: { go: 'last' } }, last: { type: 'history' } } };
+        return moduleOf({
+          initial: 'on',
+          states: {
+            on: { type: 'parallel', states: { one, two: {}, ...history }, on: { pause: 'off' } },
+            off: { on: { resume: 'other.last' } },
+            other: { initial: 'a', states: { a: { entry: note('a') }, last: { type: 'history' } } },
+          },
+        });
+      };
+      actor.stop().start(of({ last: { type: 'history' } }));
+      for (const type of ['go', 'pause']) actor.send(type);
+      expect(actor.snapshot.historyValue['m.on.last']).to.deep.equal([]);
+      actor.deploy(of({}));
+      actor.send('resume');
+      expect(log).to.deep.equal(['a at 0']);
+    });
+
     it('follows a renamed history state', () => {
       actor.deploy(holding('payed', 'previous'));
       actor.send('release');
@@ -458,7 +478,7 @@ describe('reconciling an actor with a changed machine', () => {
   });
 
   describe('nested history states', () => {
-    /** Each history state has the key `name`. With `hasIds`, its id does not tell its parent. */
+    /** Each history state has the key `name`. With `hasIds`, its id does not name its parent. */
     const of = (name: string, hasIds = false, type = 'compound') => {
       const historyOf = (id: string) => ({
         type: 'history',
