@@ -2,7 +2,7 @@
 import type { AnyMachineSnapshot, AnyStateMachine, AnyStateNode } from 'xstate';
 import { enteredStatesOf, setEnteredStates, statesOf } from '../../../../actors/xstate/machines.ts';
 import type { SavedMachine, SavedOrder } from '../../data/saved-machine.ts';
-import { activeStatesOf, branchesOf, canBeActiveTogether, substatesOf } from './state-tree.ts';
+import { activeStatesOf, branchesOf, canBeActiveTogether, stateAt, substatesOf } from './state-tree.ts';
 
 /**
  * Caches the states of each machine by index. The value is undefined for machines without parallel states.
@@ -36,13 +36,13 @@ export function inconsistentStatesOf(
   saved: SavedMachine,
 ): AnyStateNode[] | undefined {
   const { paths, shape } = saved.order?.inconsistent ?? {};
-  const entered = paths?.flatMap((path) => stateAt(machine, path) ?? []);
+  const entered = paths?.flatMap((path) => stateAt(machine.root, path) ?? []);
   return entered && shapeOf(machine, entered, saved.value) === shape ? entered : undefined;
 }
 
 /** Restores the entered states and their order, unless the machine's states have changed. */
 export function restoreOrder(snapshot: AnyMachineSnapshot, saved: SavedMachine): void {
-  const entered = inconsistentStatesOf(snapshot.machine, saved) ?? regularStatesOf(snapshot, saved);
+  const entered = inconsistentStatesOf(snapshot.machine, saved) ?? consistentStatesOf(snapshot, saved);
   if (entered === undefined) return;
   setEnteredStates(snapshot, entered);
   snapshot.tags = new Set(entered.flatMap(({ tags }) => tags));
@@ -50,7 +50,10 @@ export function restoreOrder(snapshot: AnyMachineSnapshot, saved: SavedMachine):
   snapshot.value = saved.value as never;
 }
 
-function regularStatesOf(snapshot: AnyMachineSnapshot, { order }: SavedMachine): AnyStateNode[] | undefined {
+function consistentStatesOf(
+  snapshot: AnyMachineSnapshot,
+  { order }: SavedMachine,
+): AnyStateNode[] | undefined {
   if (order === undefined) return undefined;
   const states = statesOfParallel(snapshot.machine);
   if (states?.length !== order.of) return undefined;
@@ -63,13 +66,9 @@ function areSameStates(states: readonly AnyStateNode[], others: readonly AnyStat
   return states.length === known.size && states.every((state) => known.has(state));
 }
 
-function stateAt({ root }: AnyStateMachine, path: readonly string[]): AnyStateNode | undefined {
-  return path.reduce<AnyStateNode | undefined>((state, key) => state?.states[key], root);
-}
-
 /** Returns a string that changes with the state value, and with the type or the regions of a state that is entered or named. */
 function shapeOf(machine: AnyStateMachine, entered: readonly AnyStateNode[], value: unknown): string {
-  const named = pathsIn(value, []).map((path) => stateAt(machine, path));
+  const named = pathsIn(value, []).map((path) => stateAt(machine.root, path));
   const shapes = [...entered, ...named].map((state) =>
     state?.type === 'parallel'
       ? substatesOf(state)

@@ -6,6 +6,11 @@ export function substatesOf({ states }: AnyStateNode): AnyStateNode[] {
   return Object.values<AnyStateNode>(states).filter(({ type }) => type !== 'history');
 }
 
+/** Returns the state that a path of keys leads to from an ancestor, if it exists. */
+export function stateAt(ancestor: AnyStateNode, path: readonly string[]): AnyStateNode | undefined {
+  return path.reduce<AnyStateNode | undefined>((state, key) => state?.states[key], ancestor);
+}
+
 export function isWithin(state: AnyStateNode | undefined, ancestor: AnyStateNode): boolean {
   return state !== undefined && (state === ancestor || isWithin(state.parent, ancestor));
 }

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { AnyStateMachine, AnyStateNode } from 'xstate';
 import { statesOf } from '../../../../actors/xstate/machines.ts';
 import type { RememberedState, SavedHistory } from '../../data/saved-machine.ts';
-import { canBeActiveTogether, isWithin, substatesOf } from '../definitions/state-tree.ts';
+import { canBeActiveTogether, isWithin, stateAt, substatesOf } from '../definitions/state-tree.ts';
 import type { PastState } from './past-states.ts';
 
 type Find = (id: string) => AnyStateNode | undefined;
@@ -99,7 +99,7 @@ function findState(
     (state) => state.current && state.path.every((key, index) => key === path[index]),
   );
   const rest = path.slice(old?.path.length ?? 0);
-  return rest.reduce<AnyStateNode | undefined>((state, key) => state?.states[key], old?.current ?? states[0]);
+  return stateAt(old?.current ?? states[0]!, rest);
 }
 
 /** Returns the history states that are most likely to be a renamed one. */
