@@ -32,6 +32,8 @@ export interface HostedNodeOptions {
   readonly failed: World['failed'];
   /** Schedules a call to {@link HostedNode.takeTurn}. */
   readonly wake: () => void;
+  /** Called within each turn, before the program receives its messages. */
+  readonly turnBegan?: (() => void) | undefined;
 }
 
 /**
@@ -65,12 +67,15 @@ export class HostedNode implements World {
   constructor(options: HostedNodeOptions) {
     const { name, nodes, run, program, services, workers, workerPool, journal } = options;
     const { clock, random, timeMs, alarm } = services;
-    const whileRunning = (callback: () => void) => () => {
-      if (!this.#isStopped) callback();
-    };
+    const whileRunning =
+      <Values extends unknown[]>(callback: (...values: Values) => void) =>
+      (...values: Values) => {
+        if (!this.#isStopped) callback(...values);
+      };
     // Track timers so that `stop` can cancel them: a timer due in months would keep the stopped program in
     // memory.
     const trackTimer = (start: (due: () => void) => Cancel, callback: () => void): Cancel => {
+      if (this.#isStopped) return () => {};
       const cancel = () => {
         if (this.#timers.delete(cancel)) cancelTimer();
       };
@@ -90,9 +95,9 @@ export class HostedNode implements World {
     };
     this.journal = journal;
     this.store = journal;
-    this.send = options.send;
+    this.send = whileRunning(options.send);
     this.warn = options.warn;
-    this.failed = options.failed;
+    this.failed = whileRunning(options.failed);
     this.#node = new Node(name, this);
     this.#program = program({
       node: name,
@@ -144,6 +149,7 @@ export class HostedNode implements World {
   }
 
   turnStep(step: string): void {
+    if (step === 'taken') this.#options.turnBegan?.();
     if (step !== 'ran') return;
     this.#hasRun = true;
     this.#isTurnDue = this.hasTurn;
@@ -190,7 +196,10 @@ export class HostedNode implements World {
     done?.();
   }
 
-  /** Stops the program and cancels its timers. No further callbacks run. */
+  /**
+   * Stops the program and cancels its timers. If a turn is in progress, as at the end of a drain, the program still runs to
+   * the end of that turn. It then commits and sends nothing, but the host must ignore its loads and its tasks for workers.
+   */
   stop(): void {
     const trace = this.#options.services.tracer?.();
     if (trace !== undefined)

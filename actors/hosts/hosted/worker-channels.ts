@@ -20,7 +20,7 @@ const UNOWNED = 0;
 /** One hosted node's handles to the shared workers. */
 export interface WorkerChannel {
   readonly workers: readonly NodeWorker[];
-  /** Stops the channel's work on all workers. */
+  /** Stops the channel's work on all workers, and drops its further frames. */
   close(): void;
 }
 
@@ -66,18 +66,23 @@ export class WorkerChannels {
     const channel = this.#last;
     const listeners: (WorkerListener | undefined)[] = [];
     this.#listeners.set(channel, listeners);
+    // A frame that follows the closing one would start a program that nothing stops, and that a later channel inherits.
+    const isOpen = (): boolean => this.#listeners.get(channel) === listeners;
     return {
       workers: this.#workers.map((worker, index) => ({
         channel,
         get charts() {
           return worker.charts;
         },
-        post: (frame) => this.#bundlers[index]!.post(channel, frame),
+        post: (frame) => {
+          if (isOpen()) this.#bundlers[index]!.post(channel, frame);
+        },
         listen: (listener) => {
           listeners[index] = listener;
         },
       })),
       close: () => {
+        if (!isOpen()) return;
         this.#listeners.delete(channel);
         for (const bundler of this.#bundlers) bundler.post(channel, CLOSE);
       },

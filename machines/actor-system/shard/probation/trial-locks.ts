@@ -20,7 +20,7 @@ export function trialMemory(shards: number): SharedArrayBuffer {
 export class TrialLocks {
   /** Whether the shard has run in this process before, which has therefore survived that run. */
   readonly hasRunBefore: boolean;
-  readonly #slots: Int32Array;
+  #slots: Int32Array;
   readonly #own: number;
 
   constructor(memory: SharedArrayBuffer, shard: number) {
@@ -93,6 +93,12 @@ export class TrialLocks {
     this.release('step');
     this.release('spacing');
     for (const slot of ['rivals', 'isSharing', 'isWaiting', 'hasTrials'] as const) this.#set(slot, 0);
+  }
+
+  /** Leaves for good. Later calls use private memory, so that a run which has ended cannot hold a lock of the process. */
+  close(): void {
+    this.leave();
+    this.#slots = new Int32Array(this.#slots.length);
   }
 
   #set(slot: keyof typeof SLOTS, value: number): void {

@@ -12,7 +12,10 @@ import { type ConvertRows, ShardInbox } from './exchange/inbox.ts';
 import type { ShardJournal } from './journal/shard-journal.ts';
 
 export interface ShardRunOptions
-  extends Pick<HostedNodeOptions, 'nodes' | 'on' | 'run' | 'services' | 'send' | 'warn' | 'failed' | 'wake'> {
+  extends Pick<
+    HostedNodeOptions,
+    'nodes' | 'on' | 'run' | 'services' | 'send' | 'warn' | 'failed' | 'wake' | 'turnBegan'
+  > {
   readonly journal: ShardJournal;
   readonly channel: WorkerChannel;
   readonly settings: ShardSettings;

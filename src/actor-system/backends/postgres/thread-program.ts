@@ -27,5 +27,7 @@ export const program: LoadProgram = (context, given) => {
   const database = options.encryption
     ? new EncryptedDatabase(sql, new SchemaCipher(options.encryption))
     : sql;
-  return memberProgram(context, options, database, schemaBridge && convertThrough(schemaBridge));
+  return memberProgram(context, options, database, {
+    convertRows: schemaBridge && convertThrough(schemaBridge),
+  });
 };

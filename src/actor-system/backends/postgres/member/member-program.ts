@@ -38,7 +38,7 @@ export async function memberProgram(
   context: ProgramContext,
   { id, shards, leaseMs, actors: given }: MemberProgramOptions,
   database: Database,
-  convertRows?: MemberOptions['convertRows'],
+  hooks: Pick<MemberOptions, 'convertRows' | 'endsRun'>,
 ): Promise<Program> {
   const services = context as Required<ProgramContext>;
   const timeMemory = sharedTimeMemory();
@@ -50,7 +50,7 @@ export async function memberProgram(
     shards,
     leaseMs,
     database,
-    convertRows,
+    ...hooks,
     services,
     timeMemory,
     actors,

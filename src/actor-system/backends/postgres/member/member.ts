@@ -16,6 +16,7 @@ import { sizeMark } from '../../../../../machines/shared/limits.ts';
 import type { Database, Fence, Release, View } from '../../fleet/database.ts';
 import { Exchange, type Item } from '../../fleet/exchange/exchange.ts';
 import type { ConvertRows } from '../../fleet/exchange/inbox.ts';
+import { FailingShards } from '../../fleet/failing-shards.ts';
 import { AttemptRelays } from '../../fleet/handover/attempt-relays.ts';
 import { Departure } from '../../fleet/handover/departure.ts';
 import { DatabaseClock } from '../../fleet/leases/database-clock.ts';
@@ -25,7 +26,7 @@ import { commonLevelOf, receiversOf } from '../../fleet/leases/plan.ts';
 import type { FromShardFrame, MemberState, ToShardFrame } from '../../fleet/link-messages.ts';
 import { HOLDERS } from '../../fleet/link-messages.ts';
 import { ShardRun } from '../../fleet/shard-run.ts';
-import { ClockSkewError, LeaseLostError, RewoundError, ShardFailedError } from '../errors.ts';
+import { ClockSkewError, LeaseLostError, RewoundError, ShardDownError, ShardFailedError } from '../errors.ts';
 import { SharedCommits } from './shared-commits.ts';
 
 /** Each shard has its own executor object, so all of them may report a problem of the machines within this time. */
@@ -52,6 +53,8 @@ export interface MemberOptions {
   readonly actors:
     | { readonly release: Release; readonly settings: ShardSettings; readonly workers: readonly NodeWorker[] }
     | undefined;
+  /** Lets the simulator end the run of a shard within a turn, by returning true. */
+  readonly endsRun?: (() => boolean) | undefined;
   /** Schedules a call of {@link Member.takeTurn}. */
   readonly wake: () => void;
 }
@@ -66,6 +69,7 @@ export class Member implements LeaseHolder {
   readonly #arrivals = new Arrivals(() => this.#time.referenceMs);
   readonly #databaseClock: DatabaseClock;
   readonly #fitness: Fitness;
+  readonly #failing: FailingShards;
   readonly #trialMemory: SharedArrayBuffer;
   readonly #lease: Lease;
   readonly #commits: SharedCommits;
@@ -105,6 +109,7 @@ export class Member implements LeaseHolder {
     const fitness = new Fitness(leaseMs, clock);
     this.#databaseClock = databaseClock;
     this.#fitness = fitness;
+    this.#failing = new FailingShards(member, leaseMs, clock);
     this.#lease = new Lease(
       { member, release: actors?.release, leaseMs, database, clock, databaseClock, fitness, random, wake },
       this,
@@ -112,11 +117,17 @@ export class Member implements LeaseHolder {
     this.#commits = new SharedCommits(member, database, clock, {
       committed: (fence, hasWritten) => {
         this.#lease.noteCommitted(fence);
+        this.#failing.noteCommitted(fence.shard);
         this.#hasWritten ||= hasWritten;
       },
       fenced: (shard) => {
+        this.#failing.noteFailure(
+          shard,
+          'the database rejects the token or the sequence number of each new run',
+        );
         this.stop(shard);
-        this.#lease.refresh();
+        // Claiming such a shard again without a pause would keep the database busy.
+        if (!this.#failing.has(shard)) this.#lease.refresh();
       },
       damaged: (shard, error) => {
         this.#noteFailure(shard, error);
@@ -231,6 +242,9 @@ export class Member implements LeaseHolder {
         this.#due.add(shard);
         this.#wake();
       },
+      turnBegan: () => {
+        if (this.#options.endsRun?.()) this.stop(shard);
+      },
       readInbox: () => this.#exchange.readInbox(shard),
       convertRows: this.#options.convertRows,
       supports: (feature) => this.#commonLevel >= FEATURES[feature],
@@ -301,6 +315,7 @@ export class Member implements LeaseHolder {
     this.#view = view;
     this.#commonLevel = commonLevelOf(view);
     this.#relays.noteView(view);
+    this.#failing.noteView(view);
     // An earlier release would not maintain the rows. It cannot join while the table is on.
     const actorTable = this.#commonLevel >= FEATURES.actorTable ? view.actorTable : undefined;
     for (const run of this.#runs.values()) run.noteActorTable(actorTable);
@@ -341,7 +356,7 @@ export class Member implements LeaseHolder {
     this.#runs.delete(run.shard);
     this.#commits.close(run.journal);
     run.node.stop();
-    run.locks.leave();
+    run.locks.close();
   }
 
   /** A deploy that adds a machine must not strand its first actors on the processes that it replaces. */
@@ -405,11 +420,13 @@ export class Member implements LeaseHolder {
   /** Returns whether the member has a new kind of problem, or no longer has any. */
   #checkProblem(): boolean {
     const previous = this.#problem;
+    const failing = this.#failing.first;
     this.#problem =
       this.#lease.lane.problem ??
       this.#commits.problem ??
       this.#exchange.lane.problem ??
-      this.#fitness.problem;
+      this.#fitness.problem ??
+      (failing && new ShardDownError(failing.shard, failing.cause));
     if (this.#problem?.code === previous?.code) return false;
     if (this.#problem !== undefined) this.#emit(warn(this.#problem));
     this.#announceProblem();
@@ -434,6 +451,7 @@ export class Member implements LeaseHolder {
 
   #noteFailure(shard: number, cause: unknown): void {
     const error = new ShardFailedError(shard, cause);
+    this.#failing.noteFailure(shard, cause);
     this.#emit(warn(error));
     this.#report({ shard, code: error.code, message: error.message });
   }

@@ -80,6 +80,9 @@ export class SharedCommits {
 
   open(fence: Fence): ShardJournal {
     const opened = new ShardJournal(fence, (journal) => {
+      // A run can end within its turn, and the rest of that turn can still make requests. The database rejects fences by
+      // shard, so such a request would stop each later run that shares a load with it.
+      if (!this.#open.has(journal)) return;
       this.#waiting.add(journal);
       this.#listener.wake();
     });
@@ -87,7 +90,7 @@ export class SharedCommits {
     return opened;
   }
 
-  /** Drops the requests of a journal. One that is in flight may still land, until the shard has a new token. */
+  /** Drops the present and future requests of a journal. One that is in flight may still land, until the shard has a new token. */
   close(journal: ShardJournal): void {
     for (const journals of [this.#open, this.#waiting, this.#unsettled, this.#rejected])
       journals.delete(journal);

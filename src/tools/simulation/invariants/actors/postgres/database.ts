@@ -139,7 +139,8 @@ export const shardsEndUpBalanced: ActorInvariant<{
 /** @throws Violation if a member has warned of something that the faults cannot cause. */
 export function checkWarning(warning: Error, wasRestored: boolean): void {
   const { code, message } = callError(warning);
-  if (code === 'SYNOD_SHARD_FAILED') throw new Violation('Shards do not fail', message);
+  if (code === 'SYNOD_SHARD_FAILED' || code === 'SYNOD_SHARD_DOWN')
+    throw new Violation('Shards do not fail', message);
   if (code === 'SYNOD_POSTGRES_REWOUND' && !wasRestored)
     throw new Violation('Only a restore rewinds the database', message);
 }

@@ -128,7 +128,14 @@ export class SimulatedDatabase implements Database {
 
   load(loads: readonly ShardLoad[], respond: Respond<readonly Loaded[]>): void {
     this.#request<readonly Loaded[]>(
-      (finish) => finish(loads.map((load) => this.#options.server.tables.read(load))),
+      (finish) => {
+        const loaded = loads.map((load) => this.#options.server.tables.read(load));
+        // The routine in PostgreSQL reports the number of a shard whose fence it rejects, not the position of the load.
+        const fenced = new Set(
+          loads.filter((_, index) => loaded[index] === undefined).map(({ shard }) => shard),
+        );
+        finish(loads.map(({ shard }, index) => (fenced.has(shard) ? undefined : loaded[index])));
+      },
       (loaded) => respond(loaded ?? UNAVAILABLE),
     );
   }

@@ -84,6 +84,8 @@ export class PostgresWorld extends ActorWorld {
   readonly #random: Random;
   readonly #members = new Map<string, SimulatedMember>();
   readonly #replacements = new Map<string, Promise<void>>();
+  /** For each node, the number of turns until one ends the run of its shard. */
+  readonly #endings = new Map<string, { turnsLeft: number; readonly ended: (() => void) | undefined }>();
   readonly #counts = {
     handovers: 0,
     takeovers: 0,
@@ -210,6 +212,14 @@ export class PostgresWorld extends ActorWorld {
     this.#replacements.set(node, this.violations.watch(replaced));
   }
 
+  /**
+   * Ends the run of a shard within one of the next turns on a node, as a handover does. The member then claims the shard again.
+   * @param turns How many turns of the node's shards precede that one.
+   */
+  endRunInTurn(node: string, turns: number, ended?: () => void): void {
+    this.#endings.set(node, { turnsLeft: turns, ended });
+  }
+
   /** Injects a fault after a delay, unless the faults are over by then. */
   later(ms: number, inject: () => void): void {
     this.host.clock.after(ms, () => this.#phase === 'faulty' && inject());
@@ -218,6 +228,7 @@ export class PostgresWorld extends ActorWorld {
   override heal(): void {
     super.heal();
     this.#phase = 'healed';
+    this.#endings.clear();
     this.network.heal();
     this.server.flushMsMax = 1;
     this.server.downUntilMs = 0;
@@ -281,6 +292,15 @@ export class PostgresWorld extends ActorWorld {
     this.later(this.#random.next() * TABLE.switchMsMax, () => this.#switchTable());
   }
 
+  #endsRun(node: string): boolean {
+    const ending = this.#endings.get(node);
+    if (ending === undefined || ending.turnsLeft-- > 0) return false;
+    this.#endings.delete(node);
+    this.history.noteDisruption();
+    ending.ended?.();
+    return true;
+  }
+
   #clientOn(node: string): string | undefined {
     return [...this.#clientNodes].find(([, other]) => other === node)?.[0];
   }
@@ -323,7 +343,9 @@ export class PostgresWorld extends ActorWorld {
         }
       : undefined;
     const wallClock = settings.fleet && this.processes.wallClockOf(node, context as Required<ProgramContext>);
-    return memberProgram({ ...context, ...wallClock }, { id, shards, leaseMs, actors }, database);
+    return memberProgram({ ...context, ...wallClock }, { id, shards, leaseMs, actors }, database, {
+      endsRun: () => this.#endsRun(node),
+    });
   }
 
   async #replace(node: string, absenceMs: number, upgrades: boolean): Promise<void> {
