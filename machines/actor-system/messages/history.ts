@@ -12,6 +12,9 @@ export const NO_EVENT = 'synod.error';
 /** The type under which the history records that a retry has dropped the failed event. */
 export const SKIPPED = 'synod.skip';
 
+/** The type under which the history records a change that a load has made, such as a migration. */
+export const LOADED = 'synod.load';
+
 /** Describes an event beyond its type. */
 interface EventDetails {
   /** The descendant that received the event. */

@@ -7,6 +7,7 @@ import { summaryOfStored } from '../data/stored-snapshot.ts';
 import { machineOf } from '../messages/addresses.ts';
 import type { Reply } from '../messages/client-messages.ts';
 import type { PauseReport, Report, State, StateReport } from '../messages/executor-messages.ts';
+import { LOADED } from '../messages/history.ts';
 import { detached, type MachineOperation } from '../messages/operations.ts';
 import type { ActorStatus } from '../messages/summary.ts';
 import type { Activations } from './activations/activations.ts';
@@ -194,8 +195,13 @@ export class Reports {
     actor.hasLosses = hasLosses;
     actor.hasPromises = state.hasPromises === true;
     record.capacity = state.capacity;
-    const published = updateSnapshot(record, state, streams.formsFor(actor.name));
     const status = output === undefined ? 'active' : 'done';
+    const isChangedByLoad = kind === 'loaded' && isChangingLoad(actor, state);
+    const published = updateSnapshot(
+      record,
+      isChangedByLoad ? withLastSnapshot(state) : state,
+      streams.formsFor(actor.name),
+    );
     const operation = kind === 'stepped' ? (actor.mailbox.at(0)!.operation as MachineOperation) : undefined;
     if (kind === 'loaded') {
       // A migration that renames a state keeps its entry time, so the actor still shows up as stuck.
@@ -206,13 +212,14 @@ export class Reports {
         value,
         isAdapted ? summaryOfStored(record, timeMs()).enteredAt : undefined,
       );
+      if (isChangedByLoad) directory.addMacrostep(actor, LOADED);
       monitor.noteState(actor, type);
     } else {
       this.#noteMacrostep(actor, state, status, operation);
       monitor.noteState(actor, type, before);
     }
     if (state.terms !== undefined) this.#options.reindex.noteTerms(actor, state.terms, state.json);
-    const isStep = kind !== 'loaded' || notifications.length > 0;
+    const isStep = kind !== 'loaded' || isChangedByLoad || notifications.length > 0;
     if (isStep) record.steps += 1;
     if (published !== undefined && (isStep || published.patched.length > 0))
       streams.publishMacrostep(actor.name, revisionOf(record), published);
@@ -235,6 +242,18 @@ export class Reports {
       runner.change(actor, 'loaded');
     }
   }
+}
+
+function isChangingLoad({ summary }: ManagedActor, { snapshot, type, value, output }: State): boolean {
+  if (snapshot === undefined) return false;
+  if (type === LOADED || value !== summary?.state) return true;
+  return output !== undefined && summary.status !== 'done';
+}
+
+/** Adds the notification for a change that no event has caused, and of which XState therefore notifies no observer. */
+function withLastSnapshot(state: State): State {
+  if (state.notifications.some(({ kind }) => kind === 'snapshot')) return state;
+  return { ...state, notifications: [...state.notifications, { kind: 'snapshot', data: undefined }] };
 }
 
 /** Returns whether a function has processed a stored entry, and runs an attempt, whose result will need a commit. */

@@ -12,10 +12,12 @@ import {
 import type { AttemptTrace } from '../../api/retry/attempt-host.ts';
 import { isCancellation, isCancelled } from '../../api/steps/definition.ts';
 import type { Space } from '../../api/steps/host.ts';
+import type { SavedInstance, SavedMachine } from '../../data/saved-machine.ts';
 import type { StoredSnapshot } from '../../data/stored-snapshot.ts';
 import { uniqueName } from '../../messages/addresses.ts';
 import { INIT, isOutcome } from '../../messages/child-events.ts';
 import type { Load, Origin, Report, State, StateReport } from '../../messages/executor-messages.ts';
+import { LOADED } from '../../messages/history.ts';
 import type { InputOperation } from '../../messages/operations/input.ts';
 import { type MachineOperation, withTrace } from '../../messages/operations.ts';
 import { stateTextOf } from '../../messages/summary.ts';
@@ -32,7 +34,7 @@ import type { ActivationHost } from './activation-host.ts';
 import { deliveryOf, operationOfInput } from './conversions.ts';
 import { InstanceServices } from './instance-services.ts';
 import { JoinedMacrosteps } from './joined-macrosteps.ts';
-import { prepareLoad, releaseAbandonedWatches } from './loading.ts';
+import { hasAdvanced, prepareLoad, releaseAbandonedWatches } from './loading.ts';
 import type { SentReports } from './sent-reports.ts';
 import { Snapshots } from './snapshots.ts';
 import { EMITTED, StatePacker } from './state-packer.ts';
@@ -41,6 +43,8 @@ import { EMITTED, StatePacker } from './state-packer.ts';
 interface Loading {
   readonly stored: StoredSnapshot;
   readonly isAdapted: boolean;
+  /** Whether a deploy has changed the actor. Converting an earlier format adapts it without changing it. */
+  readonly isChanged: boolean;
 }
 
 /**
@@ -495,7 +499,7 @@ export class Activation extends InstanceServices implements InstanceOptions {
     }
     const isAdapted = isChanged || isLegacy;
     const hasChanged = isAdapted || retry !== undefined || this.#instance.hasChanged;
-    this.#reportState('loaded', hasChanged, { stored, isAdapted });
+    this.#reportState('loaded', hasChanged, { stored, isAdapted, isChanged });
   }
 
   #reportPause(): void {
@@ -573,6 +577,13 @@ export class Activation extends InstanceServices implements InstanceOptions {
     return functions?.root !== undefined || !this.#packer.hasSnapshots;
   }
 
+  #isChangedBy({ stored, isChanged }: Loading, saved: SavedInstance): boolean {
+    if (isChanged) return true;
+    // The history shows a retry by the event that it repeats or skips.
+    if (this.retry !== undefined || !this.#instance!.hasChanged) return false;
+    return hasAdvanced(stored.snapshot as SavedMachine, saved.snapshot as SavedMachine);
+  }
+
   #save(kind: StateReport['kind'], hasChanged: boolean, load?: Loading): void {
     const instance = this.#instance!;
     const refusal = instance.functions?.refusal;
@@ -594,7 +605,8 @@ export class Activation extends InstanceServices implements InstanceOptions {
       const startMs = this.host.clock.now();
       const saved = this.#monitor.tracer.save(instance.save());
       const isPinned = this.checkUnsaved(instance) || !instance.isIdle;
-      state = this.#packer.pack(instance, saved, this.#eventType, hasChanged, isPinned);
+      const type = load !== undefined && this.#isChangedBy(load, saved) ? LOADED : this.#eventType;
+      state = this.#packer.pack(instance, saved, type, hasChanged, isPinned);
       joined = this.#joined.noteSave(saved, this.host.clock.now() - startMs);
     } catch (cause) {
       fail(cause);

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { AnyStateMachine, EventObject } from 'xstate';
 import type { SynodError } from '../../../../actors/support/errors.ts';
 import { CannotRetryError } from '../../api/actor-errors.ts';
@@ -104,6 +105,18 @@ function withChanges(saved: SavedMachine, [name, ...rest]: readonly string[], ch
       : child,
   ]);
   return { ...saved, children: Object.fromEntries(children) };
+}
+
+/** Returns whether a machine, or one among its descendants, has another status, state or context than before. */
+export function hasAdvanced(before: SavedMachine | undefined, after: SavedMachine): boolean {
+  // Every load starts promises and callbacks again.
+  if (after?.value === undefined) return false;
+  if (before?.status !== after.status) return true;
+  if (!isDeepStrictEqual(before.value, after.value)) return true;
+  if (!isDeepStrictEqual(before.context, after.context)) return true;
+  return Object.entries(after.children ?? {}).some(([id, { snapshot }]) =>
+    hasAdvanced(before.children?.[id]?.snapshot, snapshot),
+  );
 }
 
 /**

@@ -15,6 +15,7 @@ const INTERNAL_EVENTS: ReadonlyMap<string, string> = new Map([
   [ATTEMPT_ENDED, 'attempt ended'],
   ['synod.retry.lost', 'attempt interrupted'],
   ['synod.response', 'response'],
+  ['synod.load', 'changed while loading'],
 ]);
 /** The author of a statechart knows these by their types. */
 const FUNCTION_EVENTS: ReadonlyMap<string, string> = new Map([

@@ -18,9 +18,6 @@ import { inLowerCase, inUpperCase, type LabelContext } from '../../protocols/act
 import type { StoredActor, StoredShard } from '../../protocols/actors/worlds/stored-shard.ts';
 import type { ActorInvariant } from './invariant.ts';
 
-/** A deploy changes the state of this machine without a transition. */
-const MIGRATED = 'member';
-
 /** Yields the items that one list has more often than the other. */
 export function* mismatches(
   what: string,
@@ -105,7 +102,7 @@ const historiesMatchTheEvents: ActorInvariant<StoredShard> = {
       if (tail.length > eventsMax || length - tail.length - (chunks[0] ?? 0) >= eventsMax)
         yield `the history of ${name} has ${length} transitions, although the limit is ${eventsMax}`;
       const last = steps.at(-1);
-      if (machineOf(key) !== MIGRATED && (last?.state ?? '') !== state)
+      if ((last?.state ?? '') !== state)
         yield `${name} is in the state ${state}, but its history ends in ${last?.state}`;
       if (status === 'error' && last?.details?.error === undefined)
         yield `${name} has failed, but its history does not end with an error`;
