@@ -57,6 +57,8 @@ export interface ActorRecord {
   hasParkedCancel?: boolean;
   /** Whether the machine has handled a cancellation. */
   wasCancelled?: boolean;
+  /** Whether a callee is a statechart that has failed in a state without a transition for a cancellation. */
+  ignoresCancel?: boolean;
 
   // The remaining fields are stored as separate records.
 
@@ -118,6 +120,7 @@ type PackedRecord = [
   wasCancelled?: boolean,
   caller?: ActorKey,
   hasParkedCancel?: boolean,
+  ignoresCancel?: boolean,
 ];
 
 const ERROR = 4;
@@ -128,6 +131,7 @@ const OWNER = 17;
 const WAS_CANCELLED = 18;
 const CALLER = 19;
 const HAS_PARKED_CANCEL = 20;
+const IGNORES_CANCEL = 21;
 
 export function actorWrite([machine, id]: ActorKey, record: ActorRecord): JournalWrite {
   const { incarnation, snapshot, steps, dueMs, error, restarts, restartMs, lastChild, watchers } = record;
@@ -155,6 +159,7 @@ export function actorWrite([machine, id]: ActorKey, record: ActorRecord): Journa
   if (record.wasCancelled) fields[WAS_CANCELLED] = true;
   if (record.caller !== undefined) fields[CALLER] = record.caller;
   if (record.hasParkedCancel) fields[HAS_PARKED_CANCEL] = true;
+  if (record.ignoresCancel) fields[IGNORES_CANCEL] = true;
   // Wrapping the fields in a second array reserves one byte for the format marker, which avoids a copy.
   const value = packPooled([fields]);
   value[0] = FORMAT_5;
@@ -187,6 +192,7 @@ export function readActor(journal: JournalView, key: ActorKey, bytes: Uint8Array
     wasCancelled,
     caller,
     hasParkedCancel,
+    ignoresCancel,
   ] = later;
   const watchers = list(TABLES.watcher, count, WATCHER);
   const record: ActorRecord = {
@@ -211,6 +217,7 @@ export function readActor(journal: JournalView, key: ActorKey, bytes: Uint8Array
   if (wasCancelled) record.wasCancelled = true;
   if (caller) record.caller = caller;
   if (hasParkedCancel) record.hasParkedCancel = true;
+  if (ignoresCancel) record.ignoresCancel = true;
   if (hasEmitted) record.emitted = readLog(journal, key);
   if (held)
     record.heldResponses = list(TABLES.heldResponse, held, operationFormat<EventOperation | EndOperation>());

@@ -77,6 +77,17 @@ export function keyAddressAt(path: ChildPath): KeyAddress | undefined {
   return { hash: hash!, acceptedMs: Number(acceptedMs) };
 }
 
+const KEPT = `${INVOCATION}kept.`;
+
+/** Returns the path at which the shard of a repaired callee learns that a caller no longer needs it. See `KeptCallees`. */
+export function keptPath(incarnation: string): ChildPath {
+  return [`${KEPT}${incarnation}`];
+}
+
+export function isKeptPath([address]: ChildPath): boolean {
+  return address?.startsWith(KEPT) === true;
+}
+
 export function isInvocationPath(path: ChildPath): boolean {
   return path.length === 1 && path[0]!.startsWith(INVOCATION);
 }

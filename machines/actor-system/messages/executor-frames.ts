@@ -122,6 +122,7 @@ const FAILURE = {
   reservations: RESERVATIONS,
   timer: operationFormat<InputOperation>(),
   failedStart: PLAIN,
+  ignoresCancel: PLAIN,
 } as const;
 const MACHINE_SUMMARY = tupleOf<MachineSummary>({
   machine: PLAIN,

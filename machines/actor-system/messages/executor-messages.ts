@@ -360,6 +360,8 @@ interface FailureReport extends ForActivation {
   readonly timer: InputOperation | undefined;
   /** The state before the first event, if the actor has failed there. Matters only if it has no snapshot yet. */
   readonly failedStart: Uint8Array | undefined;
+  /** See `ActorRecord.ignoresCancel`. An executor of an earlier release omits it. */
+  readonly ignoresCancel?: boolean;
 }
 
 export interface IndexedReport extends ForActivation {

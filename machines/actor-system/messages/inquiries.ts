@@ -82,6 +82,19 @@ export interface PackedDescription {
   /** Whether each waiting invocation waits for an output, by its address. A shard of an earlier release omits it. */
   readonly waits?: readonly (readonly [address: string, isForOutput: boolean])[];
   readonly caller?: ActorKey;
+  /** Set if the actor has failed. A shard of an earlier release omits it. */
+  readonly relations?: FailedRelations;
+}
+
+/** What a bulk retry must know about a failed actor. */
+export interface FailedRelations {
+  /** The incarnations of the actor and of its caller. See `ownerOf`. */
+  readonly own: string;
+  readonly owner: string | undefined;
+  /** Set if the actor has a cancellation. A retry makes it clean up, unless it has no transition for the event. */
+  readonly cancellation: 'cleansUp' | 'ignored' | undefined;
+  /** The actors for whose results its calls may ask again. */
+  readonly callees: readonly ActorKey[];
 }
 
 export interface DeadLetterPage {

@@ -470,7 +470,10 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
   const eviction = isDurable
     ? new Eviction({ directory, loads, runner, limiter, wakeUps, records, transaction, clock, settings })
     : undefined;
-  startRetention({ directory, index, runner, intake, reads, clock, durability }, settings.retention);
+  startRetention(
+    { directory, index, runner, intake, kept: watchers.kept, reads, clock, durability },
+    settings.retention,
+  );
 
   // queries/
   const lists = new Lists({

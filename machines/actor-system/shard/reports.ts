@@ -17,7 +17,7 @@ import type { Durability } from './durability.ts';
 import type { Monitor } from './lifecycle/monitor.ts';
 import type { Runner } from './lifecycle/runner.ts';
 import type { Limiter } from './limiter/limiter.ts';
-import { endWatch, type Watchers } from './mailboxes/watchers.ts';
+import type { Watchers } from './mailboxes/watchers.ts';
 import { updateSnapshot } from './responses/macrostep-notifications.ts';
 import { snapshotReplyOf } from './responses/stored-replies.ts';
 import type { Streams } from './responses/streams.ts';
@@ -100,7 +100,7 @@ export class Reports {
     } else if (report.kind === 'joined') {
       const operation = actor.mailbox.at(0)!.operation as MachineOperation;
       this.#noteMacrostep(actor, report, 'active', operation);
-      endWatch(actor, operation);
+      this.#options.watchers.endWatch(actor, operation);
       actor.processed = runner.complete(actor, null).sequence;
     } else if (report.kind === 'interrupted') {
       actor.savesEachStep = true;
@@ -123,6 +123,7 @@ export class Reports {
       else record.failedStart = report.failedStart && new Uint8Array(report.failedStart);
       if (report.reservations !== undefined)
         record.reservations = report.reservations.length > 0 ? report.reservations : undefined;
+      if (record.caller !== undefined) record.ignoresCancel = report.ignoresCancel === true;
       supervisor.fail(actor, new Uint8Array(report.error), {
         kind: report.kind,
         timer: report.timer && detached(report.timer),
@@ -230,7 +231,7 @@ export class Reports {
       if (state.isFull && !hasCaller) runner.reject(actor, operation, 'full');
       if (type === CANCEL) record.wasCancelled = true;
       watchers.watchForRequester(actor, operation, type === CANCEL);
-      endWatch(actor, operation);
+      watchers.endWatch(actor, operation);
       const reply: Reply = state.isFull ? { kind: 'full' } : isAsk ? snapshotReplyOf(actor) : null;
       actor.processed = runner.complete(actor, reply).sequence;
     }

@@ -174,6 +174,7 @@ function stepsOf(
       idempotencyKey,
       callee,
       kept,
+      isHandled,
       isInterrupted,
       ...rest
     }) => {

@@ -33,6 +33,13 @@ export async function forEachActor<Actor>(
   if (errors.length > 0) throw errors[0];
 }
 
+/** Yields as many actors at a time as may have a call in flight. */
+export async function* inBatches<Actor>(actors: AsyncIterable<Actor>): AsyncGenerator<Actor[]> {
+  const batch: Actor[] = [];
+  for await (const actor of actors) if (batch.push(actor) === IN_FLIGHT_MAX) yield batch.splice(0);
+  yield batch;
+}
+
 /** Groups actors so that each follows those that `earlierOf` names. The members of a cycle come last. */
 export function* levelsOf<Actor>(
   actors: readonly Actor[],

@@ -14,11 +14,13 @@ import {
   namesOf,
   uniqueName,
 } from '../../../machines/actor-system/messages/addresses.ts';
+import type { Reply } from '../../../machines/actor-system/messages/client-messages.ts';
 import type { Operation } from '../../../machines/actor-system/messages/operations.ts';
 import type { ActorClient } from '../client/actor-client.ts';
 import { limitsOf, WAIT_RULES } from '../client/call-limits.ts';
 import type { WaitOptions } from '../client/types.ts';
 import type { ActorFinder } from './actor-reader.ts';
+import { CallerCheck } from './caller-check.ts';
 import { forEachActor, levelsOf } from './for-each-actor.ts';
 import type { ActorFilter, ActorSummary, RetryActorOptions, RetryAllOptions, RetryCounts } from './types.ts';
 
@@ -39,13 +41,21 @@ export async function retryActor(
   checkOptions(OPTIONS, options);
   const { skip = false, ...wait } = options ?? {};
   const operation: Operation = { kind: 'retry', ...namesOf(key), isSkipping: skip };
+  client.accepted(operation, await submitRetry(client, reader, operation, wait));
+}
+
+/** Submits the retry of one actor, with the present state of its callees. */
+export async function submitRetry(
+  client: ActorClient,
+  reader: ActorFinder,
+  operation: Operation<'retry'>,
+  wait: WaitOptions,
+): Promise<Reply> {
   const limits = limitsOf(wait);
-  let reply = await client.submit({ ...operation, listsCallees: true }, limits);
-  if (reply?.kind === 'response') {
-    const checked = await checkCallees(reader, client.data.unpack(reply.data) as ActorKey[], wait);
-    reply = await client.submit({ ...operation, ...checked }, limits);
-  }
-  client.accepted(operation, reply);
+  const reply = await client.submit({ ...operation, listsCallees: true }, limits);
+  if (reply?.kind !== 'response') return reply;
+  const checked = await checkCallees(reader, client.data.unpack(reply.data) as ActorKey[], wait);
+  return client.submit({ ...operation, ...checked }, limits);
 }
 
 export async function retryActors(
@@ -59,7 +69,7 @@ export async function retryActors(
   checkOptions(ALL_OPTIONS, options);
   const { skip = false, onProgress, ...wait } = options ?? {};
   const limits = limitsOf(wait);
-  const counts = { retried: 0, failed: 0 };
+  const counts: { retried: number; failed: number; handled?: number } = { retried: 0, failed: 0 };
   const callers: Caller[] = [];
   const retry = async (actor: ActorSummary, callees?: readonly ActorKey[]): Promise<void> => {
     const check = callees ? await checkCallees(reader, callees, wait) : { listsCallees: true as const };
@@ -81,7 +91,13 @@ export async function retryActors(
     counts[error === undefined ? 'retried' : 'failed'] += 1;
     onProgress?.({ ...counts }, actor, error);
   };
-  await forEachActor(reader.list({ ...filter, status: 'error' }, wait), retry);
+  const callerCheck = new CallerCheck(reader, client.data, wait);
+  await forEachActor(reader.list({ ...filter, status: 'error' }, wait), async (actor) => {
+    const { handled } = await callerCheck.check(keyOf(actor));
+    if (handled === undefined) return retry(actor);
+    counts.handled = (counts.handled ?? 0) + 1;
+    onProgress?.({ ...counts }, actor, handled);
+  });
   // A caller would fail again if it were retried before its callee.
   const levels = levelsOf(
     callers,

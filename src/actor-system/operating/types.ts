@@ -259,6 +259,11 @@ export interface RetryCounts {
   readonly retried: number;
   /** The number of actors that failed again, or could not be resumed. */
   readonly failed: number;
+  /**
+   * The number of callees that were left out, because their caller has handled the failure, has finished, or is still
+   * running. Includes the failed descendants of those callees. Omitted if it is 0.
+   */
+  readonly handled?: number;
 }
 
 /** Options for `system.retry`. `timeoutMs` applies to each actor. */
@@ -338,6 +343,9 @@ export interface ActorOperations<Name extends string = string, Filter = ActorFil
   /**
    * Calls `retry` on each failed actor that matches a filter. An actor that fails again is counted, and does not
    * make the call reject. If the call is interrupted, it is safe to repeat it.
+   *
+   * A callee is left out and counted as `handled` unless its caller has failed without handling the failure, or the
+   * callee has a cancellation to clean up after. `actor.retry()` still retries such a callee.
    *
    * @example
    * const { retried, failed } = await system.retry({ machine: 'order' });

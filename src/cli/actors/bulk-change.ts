@@ -1,11 +1,11 @@
 import { isSynodError } from '../../../actors/support/errors.ts';
 import { uniqueName } from '../../../machines/actor-system/messages/addresses.ts';
 import { describeActor } from '../../actor-system/client/outcomes.ts';
-import { forEachActor } from '../../actor-system/operating/for-each-actor.ts';
+import { forEachActor, levelsOf } from '../../actor-system/operating/for-each-actor.ts';
 import type { ActorFilter } from '../../actor-system/operating/types.ts';
 import { EXIT_FAILED, EXIT_OK, UsageError } from '../../support/exit-status.ts';
 import { type ApiError, apiErrorOf } from '../../tools/inspector/api/errors.ts';
-import type { ActorName, Operator, SendResult } from '../../tools/inspector/api/operator.ts';
+import type { ActorName, Operator, RetryCandidate, SendResult } from '../../tools/inspector/api/operator.ts';
 import { LoggedProgress } from '../output/progress-bar.ts';
 import { withCommands } from './remedies.ts';
 import type { Run } from './subcommand.ts';
@@ -16,6 +16,7 @@ import { actorsText, nameText, stateText, statusText } from './wording.ts';
 
 const GROUPS_SHOWN = 10;
 const FAILURES_SHOWN = 20;
+const HANDLED_SHOWN = 3;
 
 /** Errors that say nothing about one actor, so that the remaining actors would meet them too. */
 const FATAL_CODES: readonly string[] = [
@@ -41,6 +42,8 @@ export interface Change {
     | 'erased';
   /** Narrows a filter to the actors for which the change is possible. */
   readonly only?: ActorFilter;
+  /** Lists the matching actors, if the change must leave out some, or keep an order. */
+  readonly list?: (run: Run, filter: ActorFilter) => AsyncIterable<RetryCandidate>;
   readonly question: (actors: string) => string;
   readonly apply: (operator: Operator, actor: ActorName) => Promise<SendResult> | Promise<void>;
 }
@@ -101,40 +104,60 @@ async function select({ operator, terminal, signal }: Run, filter: ActorFilter):
 async function applyToSelected(
   run: Run,
   filter: ActorFilter,
-  { outcome, apply }: Change,
+  { outcome, apply, list }: Change,
   selected: Set<string>,
 ): Promise<number> {
   const { operator, terminal, signal, isJson } = run;
   const total = selected.size;
   const failures: Failure[] = [];
   let [changed, failed, waiting] = [0, 0, 0];
+  const leftOut: Failure[] = [];
+  let handled = 0;
   let isComplete = false;
   try {
     using progress = new LoggedProgress();
+    const report = async (line: object): Promise<void> => {
+      const count = changed + failed + handled;
+      progress.update(count / total, `${count} of ${total} actors, ${failed} failed`);
+      if (isJson) await printJson(terminal, line);
+    };
     // Changes in flight are not aborted by a signal, so that the outcome of each is known.
-    await forEachActor(stillMatching(run, filter, selected), async (actor) => {
+    const change = async ({ machine, id }: ActorName): Promise<void> => {
       if (signal.aborted) return;
       let error: ApiError | undefined;
       let isPaused: true | undefined;
       try {
-        isPaused = (await apply(operator, actor))?.isPaused;
+        isPaused = (await apply(operator, { machine, id }))?.isPaused;
         if (isPaused) waiting += 1;
         changed += 1;
       } catch (thrown) {
         if (!isSynodError(thrown) || FATAL_CODES.includes(thrown.code)) throw thrown;
         error = withCommands(apiErrorOf(thrown));
-        if (++failed <= FAILURES_SHOWN) failures.push({ ...actor, error });
+        if (++failed <= FAILURES_SHOWN) failures.push({ machine, id, error });
       }
-      progress.update((changed + failed) / total, `${changed + failed} of ${total} actors, ${failed} failed`);
-      if (isJson)
-        await printJson(terminal, { ...actor, outcome: error ? 'failed' : outcome, isPaused, error });
+      await report({ machine, id, outcome: error ? 'failed' : outcome, isPaused, error });
+    };
+    const leaveOut = ({ machine, id }: ActorName, error: ApiError): Promise<void> => {
+      if (++handled <= HANDLED_SHOWN) leftOut.push({ machine, id, error });
+      return report({ machine, id, outcome: 'handled', error });
+    };
+    const callers: RetryCandidate[] = [];
+    await forEachActor(stillMatching(run, filter, selected, list), async (actor) => {
+      if (actor.handled !== undefined) await leaveOut(actor, actor.handled);
+      else if (actor.callees?.length) callers.push(actor);
+      else await change(actor);
     });
+    for (const level of levelsOf(callers, nameOf, ({ callees }) => callees!.map(nameOf)))
+      await forEachActor(level, change);
     isComplete = !signal.aborted;
   } finally {
-    const rest = total - changed - failed;
-    const remainder = rest === 0 ? '' : `, ${rest} ${isComplete ? 'no longer matched' : 'not completed'}`;
-    const summary = `${changed} ${outcomeText(outcome)}, ${failed} failed${remainder}`;
-    const isPrinted = !isJson && (await print(terminal, [...failureLines(failures, failed), summary]));
+    const rest = total - changed - failed - handled;
+    const counts = [`${changed} ${outcomeText(outcome)}`, `${failed} failed`];
+    if (handled > 0) counts.push(`${handled} handled by a caller`);
+    if (rest > 0) counts.push(`${rest} ${isComplete ? 'no longer matched' : 'not completed'}`);
+    const summary = counts.join(', ');
+    const lines = [...failureLines(leftOut, handled), ...failureLines(failures, failed), summary];
+    const isPrinted = !isJson && (await print(terminal, lines));
     if (!isPrinted) note(terminal, summary);
     if (waiting > 0) note(terminal, `Paused: ${actorsText(waiting)}. The event waits until each is resumed.`);
   }
@@ -146,15 +169,21 @@ async function applyToSelected(
  * other actors have come to match and selected ones have moved on.
  */
 async function* stillMatching(
-  { operator, signal }: Run,
+  run: Run,
   { limit: _, ...filter }: ActorFilter,
   selected: Set<string>,
-): AsyncGenerator<ActorName> {
+  list: Change['list'],
+): AsyncGenerator<RetryCandidate> {
+  const { operator, signal } = run;
   if (selected.size === 0) return;
-  for await (const { machine, id } of operator.list(filter, signal)) {
-    if (selected.delete(uniqueName([machine, id]))) yield { machine, id };
+  for await (const actor of list?.(run, filter) ?? operator.list(filter, signal)) {
+    if (selected.delete(nameOf(actor))) yield actor;
     if (selected.size === 0 || signal.aborted) return;
   }
+}
+
+function nameOf({ machine, id }: ActorName): string {
+  return uniqueName([machine, id]);
 }
 
 function failureLines(failures: readonly Failure[], count: number): string[] {

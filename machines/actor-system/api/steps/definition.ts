@@ -1,4 +1,5 @@
 import type { AnyMachineSnapshot, EventObject } from 'xstate';
+import { CANCEL, enteredStatesOf } from '../../../../actors/xstate/machines.ts';
 import type { StepKind, StepName, Steps, StepsImplementations } from './types.ts';
 
 /** One version of a durable function. */
@@ -93,4 +94,10 @@ export function labelOf({ name, id, number }: Omit<StepName, 'kind'>): string {
 /** Describes a call for a message, as in `step 'ship:book'`. */
 export function describeCall(call: CallName): string {
   return `${call.kind === 'patched' ? 'call of patched' : call.kind} '${labelOf(call)}'`;
+}
+
+/** Returns whether an actor is a statechart that has no transition for a cancellation in its current state. */
+export function ignoresCancel(snapshot: AnyMachineSnapshot): boolean {
+  if (snapshot.machine === undefined || functionOf(snapshot.machine)) return false;
+  return !enteredStatesOf(snapshot).some(({ transitions }) => transitions.has(CANCEL));
 }

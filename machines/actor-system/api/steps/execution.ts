@@ -66,6 +66,8 @@ export class Execution {
   readonly errors: Set<unknown> = new Set();
   /** The calls whose errors it has received since its last call. */
   failures: Call[] = [];
+  /** The calls whose errors it has received before that call. */
+  readonly handledFailures: Call[] = [];
   /** The last error that it has followed up with a call, that call, and its turn. */
   handled: { readonly failed: StepName; readonly later: StepName; readonly turn: number } | undefined;
   readonly #environment: Environment;
@@ -290,6 +292,7 @@ export class Execution {
     const { signal } = request.options ?? {};
     const step = this.#nameOf(request.kind, name, request.options);
     const key = keyOf(step);
+    this.handledFailures.push(...this.failures);
     if (this.failures.length > 0)
       this.handled = { failed: this.failures.splice(0).at(-1)!.step, later: step, turn: this.turn };
     const promise = new Promise((resolve, reject) => {

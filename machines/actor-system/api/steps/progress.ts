@@ -3,6 +3,7 @@ import { checkPath, isAdded } from './changes.ts';
 import { isWait } from './definition.ts';
 import { CaughtCancellationError, MixedPatchError, TooManyStepsError } from './errors.ts';
 import { Execution } from './execution.ts';
+import { HandledCallees } from './handled-failures.ts';
 import type { StepsHost } from './host.ts';
 import { isInserted } from './insertions.ts';
 import type { Room } from './room.ts';
@@ -46,6 +47,7 @@ export class Progress {
   readonly #host: StepsHost;
   readonly #log: StepLog;
   readonly #listener: ProgressListener;
+  #handledCallees: HandledCallees;
   /** Set until the function has caught up with its stored steps. */
   #needsCheck: boolean;
 
@@ -58,6 +60,7 @@ export class Progress {
       parts.log.retry = { isSkipping: parts.host.retry.isSkipping, order: parts.log.lastOrder };
     parts.log.thrownOrder = parts.log.at(parts.children.thrownAfter ?? -1)?.order;
     this.execution = this.#newExecution();
+    this.#handledCallees = new HandledCallees(this.execution, parts);
     this.#needsCheck = this.execution.isBehind;
   }
 
@@ -84,6 +87,7 @@ export class Progress {
         this.#host.warnOnce(`patched ${answer.name}`, () => new MixedPatchError(this.#name, answer.name));
     }
     if (!execution.isBehind) this.#noteCaughtUp();
+    yield* this.#handledCallees.update();
   }
 
   /** Runs the function once more without any effect, and returns how it differs. Returns undefined during a deploy. */
@@ -153,6 +157,7 @@ export class Progress {
       register: (call) => this.#register(call),
       restart: () => {
         this.execution = this.#newExecution();
+        this.#handledCallees = new HandledCallees(this.execution, this.#parts);
         return this.execution;
       },
     });

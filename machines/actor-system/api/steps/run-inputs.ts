@@ -117,6 +117,7 @@ export class RunInputs {
     const { status, retry, isInDoubt, interruptions }: Partial<Attempts> = child?.getSnapshot() ?? {};
     const hasFailed = result.status === 'error';
     if (hasFailed && !children.isInterrupted(step.child!)) callees.keep(key, execution.waiting.get(key));
+    if (!hasFailed) callees.noteRepaired(key);
     const keyed = hasFailed && retry && { idempotencyKey: step.idempotencyKey ?? idempotencyKey(child!) };
     const retried = retry && retry.attempt > 1 && { attempts: retry.attempt, lastError: retry.lastError! };
     const ending = { ...result, ...retried, ...keyed, ...(interruptions && { interruptions }) };

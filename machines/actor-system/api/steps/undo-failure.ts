@@ -3,7 +3,8 @@ import { uniqueName } from '../../messages/addresses.ts';
 import { type Call, isProtected } from './call.ts';
 import { isAdded } from './changes.ts';
 import { CalleeGoneError, UnrepeatableStepError } from './errors.ts';
-import { Execution } from './execution.ts';
+import type { Execution } from './execution.ts';
+import { compensatedAmong } from './handled-failures.ts';
 import type { StepsHost } from './host.ts';
 import { isInserted } from './insertions.ts';
 import { type StepLog, stateOf } from './step-log.ts';
@@ -144,19 +145,8 @@ function undoFailures(
   }
 }
 
-/**
- * Returns the failures that the function has received since its last call. While it compensates for a rejected `Promise.all`,
- * further members of that may fail. These count as handled, which shows in that the function throws without them too.
- */
-function* unhandledFailuresOf(
-  { failures, handled, waiting }: Execution,
-  { environment, log }: RunParts,
-): Generator<void, Call[]> {
-  const earlier = new Set(failures.filter(({ turn }) => turn < (handled?.turn ?? 0)).map(({ key }) => key));
-  if (earlier.size > 0) {
-    const without = new Execution(environment, log);
-    yield* without.catchUp(new Set([...earlier, ...waiting.keys()]));
-    if (without.end?.status !== 'error') earlier.clear();
-  }
-  return failures.filter(({ key }) => !earlier.has(key));
+/** Returns the failures that the function has received since its last call, and has not compensated for. */
+function* unhandledFailuresOf(execution: Execution, parts: RunParts): Generator<void, Call[]> {
+  const compensated = yield* compensatedAmong(execution.failures, execution, parts);
+  return execution.failures.filter(({ key }) => !compensated.has(key));
 }

@@ -10,7 +10,7 @@ import {
   UpgradePendingError,
 } from '../../api/errors.ts';
 import type { AttemptTrace } from '../../api/retry/attempt-host.ts';
-import { isCancellation, isCancelled } from '../../api/steps/definition.ts';
+import { ignoresCancel, isCancellation, isCancelled } from '../../api/steps/definition.ts';
 import type { Space } from '../../api/steps/host.ts';
 import type { SavedInstance, SavedMachine } from '../../data/saved-machine.ts';
 import type { StoredSnapshot } from '../../data/stored-snapshot.ts';
@@ -326,6 +326,7 @@ export class Activation extends InstanceServices implements InstanceOptions {
     const timer =
       this.#firing && withTrace(operationOfInput(this.key, this.#firing, this.host), this.macrostepTrace);
     const failedStart = this.#eventType === INIT ? this.#packer.packFailedStart(this.#instance) : undefined;
+    const isDeaf = this.#instance !== undefined && ignoresCancel(this.#instance.snapshot);
     this.#monitor.fail(error);
     this.stop();
     this.host.report({
@@ -336,6 +337,7 @@ export class Activation extends InstanceServices implements InstanceOptions {
       reservations,
       timer,
       failedStart,
+      ignoresCancel: isDeaf,
     });
   }
 

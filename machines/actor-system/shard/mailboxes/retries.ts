@@ -123,6 +123,8 @@ export function beginRetry(
   entry.childFloor = undefined;
   mailboxes.update(entry);
   watchers.reopenKeys(actor, repeated);
+  // The failure has added this link, unless an earlier release has stored it.
+  if (record.caller !== undefined) watchers.kept.keep(actor, record.caller);
   for (const response of heldResponses) {
     if (response === later) continue;
     if (isProvisional(actor, response)) watchers.waitAgain(response);

@@ -7,7 +7,9 @@ import {
   callerPath,
   invocationNumberOf,
   isInvocationPath,
+  isKeptPath,
   isKeyPath,
+  keyOf,
   namesOf,
   type Watcher,
 } from '../../messages/addresses.ts';
@@ -17,6 +19,7 @@ import type { TraceContext } from '../../messages/trace-context.ts';
 import type { Replies } from '../responses/replies.ts';
 import type { Directory } from '../state/directory.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
+import { isKeptLink, KeptCallees } from './kept-callees.ts';
 
 /**
  * The shard's part in `fromRequest`, `fromOutput` and `watch`. A waiting invocation is a watcher of its target, so it is
@@ -24,6 +27,7 @@ import type { ManagedActor } from '../state/managed-actor.ts';
  * `Watcher`) when the invocation's actor ends. The link is needed because that actor may not be loaded then.
  */
 export class Watchers {
+  readonly kept: KeptCallees;
   readonly #directory: Directory;
   readonly #replies: Replies;
   readonly #outgoing: Queue<Operation>;
@@ -33,6 +37,7 @@ export class Watchers {
     this.#replies = replies;
     this.#directory = directory;
     this.#outgoing = outgoing;
+    this.kept = new KeptCallees(directory, outgoing);
   }
 
   /** Passes on an operation that an actor has sent. */
@@ -106,9 +111,15 @@ export class Watchers {
     if (!isEvent(operation) || !isInvocationPath(operation.path)) return;
     const link = linkOf(caller, operation.path);
     if (link === undefined) return;
-    caller.removeWatcher(link);
+    this.#removeLink(caller, link);
     this.#directory.noteChanged(caller);
     this.#unlink(link, caller.key);
+  }
+
+  /** Removes the link of a `watch` or an invocation once its actor has processed the end of the watched actor. */
+  endWatch(actor: ManagedActor, operation: Operation): void {
+    if (isEnd(operation) && (operation.kind === 'done' || !isInvocationPath(operation.path)))
+      this.#removeLink(actor, { ...namesOf(operation.watched), path: operation.path, isLink: true });
   }
 
   /** Repeats the watch or the request that has led to a notification. */
@@ -149,22 +160,37 @@ export class Watchers {
     if (isInvocationPath(watcher.path)) actor.removeWatcher(watcher);
     record.watchers.push(kept);
     this.#directory.noteChanged(actor);
+    if (isKeptPath(watcher.path)) this.kept.release(actor, watcher);
+    else if (state === 'failed') this.#keepFor(actor, watcher);
   }
 
   announceEnd(actor: ManagedActor): void {
     for (const caller of this.#callersOf(actor)) this.#notifyOfEnd(actor, caller);
     const { watchers } = actor.record!;
     if (watchers.length === 0) return;
-    for (const watcher of actor.takeWatchers()) {
-      const kept = this.#notifyOfEnd(actor, watcher);
+    const notified = actor.takeWatchers();
+    for (const watcher of notified) {
+      const kept = isKeptLink(watcher) ? watcher : this.#notifyOfEnd(actor, watcher);
       if (kept !== undefined) watchers.push(kept);
     }
+    if (actor.record!.error !== undefined) for (const watcher of notified) this.#keepFor(actor, watcher);
     this.#directory.noteChanged(actor);
   }
 
   announceRemoval(actor: ManagedActor): void {
     for (const watcher of [...this.#callersOf(actor), ...actor.takeWatchers()])
       this.#notify(actor.key, watcher, 'done', undefined);
+  }
+
+  /** Keeps a failed actor for a `call` that has been notified of the failure, even if that has not created the actor. */
+  #keepFor(actor: ManagedActor, watcher: Watcher): void {
+    if (watcher.isCall && !watcher.isLink) this.kept.keep(actor, keyOf(watcher));
+  }
+
+  #removeLink(actor: ManagedActor, link: Watcher): Watcher | undefined {
+    const removed = actor.removeWatcher(link);
+    if (removed?.isCall) this.kept.release(actor, removed);
+    return removed;
   }
 
   /** Returns the clients that wait for a response. Their notifications follow the responses that the actor has sent. */
@@ -197,7 +223,7 @@ export class Watchers {
       caller.record.watchers.push(
         watcher.isCall ? { ...link, isCall: true, isProtected: watcher.isProtected } : link,
       );
-    else if (caller.removeWatcher(link)?.isCall && watcher.isCall !== false)
+    else if (this.#removeLink(caller, link)?.isCall && watcher.isCall !== false)
       this.#cancelCallee(link, caller.key);
     this.#directory.noteChanged(caller);
   }
@@ -224,7 +250,17 @@ export class Watchers {
   ): void {
     const { machine, id, path, isLink } = watcher;
     if (isLink) this.#unlink(watcher, key);
-    else this.#outgoing.push({ kind, machine, id, data, path, watched: key, isCancelled });
+    // A kept callee has no use for the output of its caller, which may be large.
+    else
+      this.#outgoing.push({
+        kind,
+        machine,
+        id,
+        data: isKeptPath(path) ? undefined : data,
+        path,
+        watched: key,
+        isCancelled,
+      });
   }
 
   /** Removes the watch to which a link of the actor `caller` refers. */
@@ -237,12 +273,6 @@ export class Watchers {
   #cancelCallee({ machine, id, path }: Watcher, caller: ActorKey): void {
     this.#outgoing.push({ kind: 'cancel', machine, id, caller: { ...namesOf(caller), path } });
   }
-}
-
-/** Removes the link of a `watch` or an invocation once its actor has processed the end of the watched actor. */
-export function endWatch(actor: ManagedActor, operation: Operation): void {
-  if (isEnd(operation) && (operation.kind === 'done' || !isInvocationPath(operation.path)))
-    actor.removeWatcher({ ...namesOf(operation.watched), path: operation.path, isLink: true });
 }
 
 /** Returns the link of the invocation with this path, if that invocation is waiting. */

@@ -1,9 +1,9 @@
 import { eventTypeOf } from '../../data/event-type.ts';
 import type { Caller } from '../../messages/addresses.ts';
-import { callerAt, keyAddressAt } from '../../messages/addresses.ts';
+import { callerAt, isKeptPath, keyAddressAt } from '../../messages/addresses.ts';
 import type { Result } from '../../messages/client-messages.ts';
 import type { EndOperation, EventOperation } from '../../messages/operations/event.ts';
-import { bytesOf, isEvent } from '../../messages/operations.ts';
+import { bytesOf, isEnd, isEvent } from '../../messages/operations.ts';
 import type { IntakeParts } from '../delivery/intake.ts';
 import { isRejected } from '../delivery/stored-operations.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
@@ -16,12 +16,13 @@ export const event: Handler<'send' | 'ask' | 'post' | 'done' | 'error'> = {
   needs: { actor: true, inbox: 'ifMissing', key: ({ path }) => keyAddressAt(path)?.hash },
   isPostponable: true,
 
-  /** A response to a caller or to an idempotency key ends here, and so does an event that could not be sent. */
-  intercept(operation, { caller }, { replies, keys, runner }) {
+  /** A response to a caller, an idempotency key or a kept callee ends here, and so does an event that could not be sent. */
+  intercept(operation, { caller }, { replies, keys, runner, watchers }) {
     if (caller !== undefined) return undefined;
     const [requester, address] = [callerAt(operation.path), keyAddressAt(operation.path)];
     if (requester !== undefined) replies.respond(requester, operation);
     else if (address !== undefined) keys.settle(address, operation);
+    else if (isEnd(operation) && isKeptPath(operation.path)) watchers.kept.noteReleased(operation);
     else if (isRejected(operation)) runner.reject(undefined, operation, 'rejected');
     else return undefined;
     return null;

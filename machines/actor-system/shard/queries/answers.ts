@@ -1,13 +1,14 @@
 import type { JournalView } from '../../../../actors/storage/journal.ts';
 import type { ActorRecord } from '../../data/actor-record.ts';
-import { eventTypeOf } from '../../data/event-type.ts';
+import { eventTypeOf, isCancel } from '../../data/event-type.ts';
 import { withStepEvent } from '../../data/step-event.ts';
 import { summaryOfStored } from '../../data/stored-snapshot.ts';
-import { type ActorKey, isInvocationPath, type Revision } from '../../messages/addresses.ts';
+import { type ActorKey, isInvocationPath, keyOf, type Revision } from '../../messages/addresses.ts';
 import { detailsOf } from '../../messages/history.ts';
 import type {
   ActorPage,
   DeadLetterPage,
+  FailedRelations,
   HistoryPage,
   Inquiries,
   InquiryResult,
@@ -70,16 +71,14 @@ export class Answers implements Inquiries {
     const record = isStored ? records?.actor(key)?.record : actor?.record;
     if (record === undefined) return null;
     const summary = actor === undefined ? records?.summary(key) : actor.summary;
-    return describeRecord(
-      isBrief && summary ? { ...record, snapshot: undefined, failedOperation: undefined } : record,
-      {
-        summary,
-        isStranded: this.#options.lists.isStranded(key),
-        mailboxDepth: directory.mailboxDepthOf(key),
-        ...this.#options.limiter.ticketsOf(key),
-        nowMs: timeMs(),
-      },
-    );
+    return describeRecord(record, {
+      isBrief,
+      summary,
+      isStranded: this.#options.lists.isStranded(key),
+      mailboxDepth: directory.mailboxDepthOf(key),
+      ...this.#options.limiter.ticketsOf(key),
+      nowMs: timeMs(),
+    });
   }
 
   history(key: ActorKey, from: Revision | undefined): HistoryPage | null {
@@ -105,14 +104,23 @@ interface DescriptionParts
   /** Undefined if the actor has not been indexed yet. */
   readonly summary: Summary | undefined;
   readonly nowMs: number;
+  /** Omits the snapshot and the failed event. */
+  readonly isBrief?: boolean;
 }
 
 export function describeRecord(
   record: ActorRecord,
-  { nowMs, summary = summaryOfStored(record, nowMs), isStranded, mailboxDepth, ...tickets }: DescriptionParts,
+  {
+    nowMs,
+    isBrief,
+    summary = summaryOfStored(record, nowMs),
+    isStranded,
+    mailboxDepth,
+    ...tickets
+  }: DescriptionParts,
 ): PackedDescription {
   const { snapshot, error, failedOperation, restartMs } = record;
-  const failed = failedOperation && withStepEvent(failedOperation, snapshot);
+  const failed = isBrief ? undefined : failedOperation && withStepEvent(failedOperation, snapshot);
   // The snapshot of an invocation names its target, but only its link says whether it awaits the output. A watcher is
   // undefined until its record has been loaded, and the inquiry is repeated then.
   const waits = record.watchers
@@ -120,7 +128,7 @@ export function describeRecord(
     .map(({ path, isForOutput }) => [path[0]!, isForOutput!] as const);
   return {
     summary,
-    snapshot: snapshot?.bytes,
+    snapshot: isBrief ? undefined : snapshot?.bytes,
     error,
     failedStep: failed && {
       atMs: summary.enteredAt,
@@ -134,5 +142,18 @@ export function describeRecord(
     ...tickets,
     ...(waits.length > 0 && { waits }),
     ...(record.caller && { caller: record.caller }),
+    ...(error && { relations: relationsOf(record) }),
   };
+}
+
+function relationsOf(record: ActorRecord): FailedRelations {
+  const callees = record.watchers.filter((watcher) => watcher?.isLink && watcher.isCall).map(keyOf);
+  return { own: record.incarnation, owner: record.owner, cancellation: cancellationOf(record), callees };
+}
+
+function cancellationOf(record: ActorRecord): FailedRelations['cancellation'] {
+  if (record.wasCancelled) return 'cleansUp';
+  const pending = [record.failedOperation, ...(record.heldResponses ?? [])];
+  if (!pending.some((operation) => operation !== undefined && isCancel(operation))) return undefined;
+  return record.ignoresCancel ? 'ignored' : 'cleansUp';
 }

@@ -1,4 +1,5 @@
 /* The routes that change all actors of a filter. */
+
 import { setMaxListeners } from 'node:events';
 import { setTimeout } from 'node:timers/promises';
 import {
@@ -10,6 +11,7 @@ import {
   required,
 } from '../../../../actors/support/options.ts';
 import type { ActorFinder } from '../../../actor-system/operating/actor-reader.ts';
+import { FailureHandledError } from '../../../actor-system/operating/caller-check.ts';
 import { changeAll } from '../../../actor-system/operating/pause.ts';
 import { retryActors } from '../../../actor-system/operating/retry.ts';
 import type {
@@ -67,6 +69,7 @@ export function changeInBulk(
   let latest: BulkProgress = {};
   const onProgress = (counts: BulkProgress, { machine, id }: ActorName, error?: Error): void => {
     latest = counts;
+    if (error instanceof FailureHandledError) return;
     if (error !== undefined && failures.length < FAILURES_MAX)
       failures.push({ machine, id, error: apiErrorOf(error) });
   };

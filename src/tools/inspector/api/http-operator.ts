@@ -14,6 +14,7 @@ import type {
   Operator,
   QueueAction,
   QueueName,
+  RetryCandidate,
   SendRequest,
   SendResult,
   ValueLimit,
@@ -40,6 +41,10 @@ export class HttpOperator implements Operator, Disposable {
 
   list(filter: ActorFilter, signal?: AbortSignal): AsyncIterable<ActorSummary> {
     return this.#lines(`list?${queryOf(filter)}`, signal);
+  }
+
+  listForRetry(filter: ActorFilter, signal?: AbortSignal): AsyncIterable<RetryCandidate> {
+    return this.#lines(`list?${queryOf({ ...filter, forRetry: true })}`, signal);
   }
 
   count(filter: ActorFilter, signal?: AbortSignal): Promise<GroupedCounts> {

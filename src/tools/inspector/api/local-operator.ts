@@ -13,6 +13,8 @@ import {
 import { ACTOR_ID } from '../../../../machines/actor-system/api/addressing.ts';
 import type { StepsContext } from '../../../../machines/actor-system/api/steps/types.ts';
 import type { ActorKey } from '../../../../machines/actor-system/messages/addresses.ts';
+import { namesOf } from '../../../../machines/actor-system/messages/addresses.ts';
+import type { Reply } from '../../../../machines/actor-system/messages/client-messages.ts';
 import type { Operation } from '../../../../machines/actor-system/messages/operations.ts';
 import type { QueueLimits } from '../../../../machines/actor-system/messages/queues.ts';
 import {
@@ -26,8 +28,11 @@ import { ActorFailedError } from '../../../actor-system/client/errors.ts';
 import { describeActor } from '../../../actor-system/client/outcomes.ts';
 import type { WaitOptions } from '../../../actor-system/client/types.ts';
 import type { ActorReader } from '../../../actor-system/operating/actor-reader.ts';
+import { CallerCheck } from '../../../actor-system/operating/caller-check.ts';
 import { cancelActor } from '../../../actor-system/operating/cancel.ts';
 import { countsOf } from '../../../actor-system/operating/counts.ts';
+import { inBatches } from '../../../actor-system/operating/for-each-actor.ts';
+import { submitRetry } from '../../../actor-system/operating/retry.ts';
 import type {
   ActorFilter,
   ActorSummary,
@@ -38,7 +43,7 @@ import type {
 import type { QueueOperations } from '../../../actor-system/queues/queue-reference.ts';
 import type { JobFilter, QueuedJob } from '../../../actor-system/queues/types.ts';
 import { eventCheck } from '../../../web/requests.ts';
-import { ReadOnlyError } from './errors.ts';
+import { apiErrorOf, ReadOnlyError } from './errors.ts';
 import { fromJson, type Json, type JsonObject, toJson } from './json-values.ts';
 import type {
   ActorName,
@@ -52,6 +57,7 @@ import type {
   Operator,
   QueueAction,
   QueueName,
+  RetryCandidate,
   SendRequest,
   SendResult,
   ValueLimit,
@@ -84,6 +90,16 @@ export class LocalOperator implements Operator {
 
   list(filter: ActorFilter, signal?: AbortSignal): AsyncIterable<ActorSummary> {
     return this.#actors.reader.list(filter, waitOf(signal));
+  }
+
+  async *listForRetry(filter: ActorFilter, signal?: AbortSignal): AsyncGenerator<RetryCandidate> {
+    const callerCheck = new CallerCheck(this.#actors.reader, this.#client.data, undefined);
+    const candidateOf = async (actor: ActorSummary): Promise<RetryCandidate> => {
+      const { handled, callees } = await callerCheck.check([actor.machine, actor.id]);
+      return { ...actor, handled: handled && apiErrorOf(handled), callees: callees.map(namesOf) };
+    };
+    for await (const batch of inBatches(this.list(filter, signal)))
+      yield* await Promise.all(batch.map(candidateOf));
   }
 
   async count(filter: ActorFilter, signal?: AbortSignal): Promise<GroupedCounts> {
@@ -180,12 +196,10 @@ export class LocalOperator implements Operator {
   async retry(request: ActorName & { readonly skip?: boolean }): Promise<void> {
     const client = this.#client;
     const key = keyOf(RETRY, request);
-    await call(client, {
-      kind: 'retry',
-      machine: request.machine,
-      id: request.id,
-      isSkipping: request.skip ?? false,
-    }).catch(this.#explain(key));
+    const operation: Operation = { kind: 'retry', ...namesOf(key), isSkipping: request.skip ?? false };
+    await submitRetry(client, this.#actors.reader, operation, {})
+      .then((reply) => checkReply(client, operation, reply))
+      .catch(this.#explain(key));
   }
 
   async cancel(request: ActorName): Promise<void> {
@@ -292,7 +306,10 @@ export function readOnlyFolder(): ReadOnlyError {
 
 /** Reports any error that a machine throws as a failure of the actor, so that it is not mistaken for a bad request. */
 async function call(client: ActorClient, operation: Operation): Promise<void> {
-  const reply = await client.submit(operation, limitsOf(undefined));
+  checkReply(client, operation, await client.submit(operation, limitsOf(undefined)));
+}
+
+function checkReply(client: ActorClient, operation: Operation, reply: Reply): void {
   const error = client.errorOf(operation, reply);
   if (error === undefined) return;
   const isThrown = reply?.kind === 'failed' && isSynodError(error) && !ACTOR_CODES.includes(error.code);

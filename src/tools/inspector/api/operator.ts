@@ -14,6 +14,7 @@ import type {
   TimerDescription,
 } from '../../../actor-system/operating/types.ts';
 import type { JobFilter, QueueDescription, QueuedJob } from '../../../actor-system/queues/types.ts';
+import type { ApiError } from './errors.ts';
 import type { Json, JsonObject } from './json-values.ts';
 
 export interface ActorName {
@@ -76,12 +77,21 @@ export interface SendResult {
   readonly isPaused?: true;
 }
 
+/** A failed actor, with what a client needs in order to retry many actors one by one. */
+export interface RetryCandidate extends ActorSummary {
+  /** Why a bulk retry leaves out the actor, if it does. */
+  readonly handled?: ApiError | undefined;
+  /** The actors to retry first. */
+  readonly callees?: readonly ActorName[];
+}
+
 /**
  * Operates actors by machine name and id, without their code. User data is in its JSON form, so results are the
  * same for a running system, the HTTP API and a data folder.
  */
 export interface Operator {
   list(filter: ActorFilter, signal?: AbortSignal): AsyncIterable<ActorSummary>;
+  listForRetry(filter: ActorFilter, signal?: AbortSignal): AsyncIterable<RetryCandidate>;
   count(filter: ActorFilter, signal?: AbortSignal): Promise<GroupedCounts>;
   show(request: ActorName & ValueLimit, signal?: AbortSignal): Promise<JsonDescription>;
   history(request: ActorName & ValueLimit, signal?: AbortSignal): AsyncIterable<JsonHistoryEntry>;

@@ -13,7 +13,8 @@ export function argumentsOf(query: string): object {
       if (name === 'matches') return [name, stateValueIn(text)];
       if (name === 'attributes') return [name, jsonIn(text)];
       if (name === 'isStranded' && text === 'true') return [name, true];
-      if (name === 'isPaused' && /^(true|false)$/.test(text)) return [name, text === 'true'];
+      if ((name === 'isPaused' || name === 'forRetry') && /^(true|false)$/.test(text))
+        return [name, text === 'true'];
       return [name, NUMBERS.includes(name) && /^-?\d+(\.\d+)?$/.test(text) ? Number(text) : text];
     }),
   );

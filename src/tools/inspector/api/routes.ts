@@ -1,7 +1,9 @@
 /* The server side of the HTTP API. See docs/reference/http-api.md. */
+
 import { types } from 'node:util';
 import { BadOptionError } from '../../../../actors/support/errors.ts';
-import { checkOptions, optionsOf } from '../../../../actors/support/options.ts';
+import { checkOption, checkOptions, flag, optionsOf } from '../../../../actors/support/options.ts';
+import type { ActorFilter } from '../../../actor-system/operating/types.ts';
 import type { Actors } from '../../../actor-system/references/actors.ts';
 import { BaseActorSystem } from '../../../actor-system/system/base-actor-system.ts';
 import type { Processes } from '../../../actor-system/system/processes.ts';
@@ -74,7 +76,10 @@ export class ApiRoutes {
         changeInBulk(actors, kind, request, signal);
     this.#reads = {
       machines: withoutArguments(() => machineChartsOf(actors.machines)),
-      list: operator.list.bind(operator),
+      list: ({ forRetry, ...filter }: ActorFilter & { readonly forRetry?: unknown }, signal) => {
+        checkOption(flag, forRetry, 'forRetry');
+        return forRetry ? operator.listForRetry(filter, signal) : operator.list(filter, signal);
+      },
       latest: (request, signal) => latestOf(actors.reader, request, signal),
       failures: (request, signal) => failuresOf(actors.reader, request, signal),
       count: operator.count.bind(operator),

@@ -2,13 +2,12 @@ import { createHash } from 'node:crypto';
 import type { AnyActorRef } from 'xstate';
 import { isSynodError } from '../../../../../actors/support/errors.ts';
 import { rootOf } from '../../../../../actors/xstate/actors.ts';
-import { CANCEL, enteredStatesOf } from '../../../../../actors/xstate/machines.ts';
 import { type ActorKey, keyOf as actorKeyOf, namesOf } from '../../../messages/addresses.ts';
 import { sendCommand } from '../../commands.ts';
 import { gates, idempotencyKey } from '../../gated-machine.ts';
 import type { Callee } from '../../remote-invocation.ts';
 import { type Call, isProtected } from '../call.ts';
-import { functionOf } from '../definition.ts';
+import { ignoresCancel } from '../definition.ts';
 import { isInserted } from '../insertions.ts';
 import { keyOf, type StepLog } from '../step-log.ts';
 import type { StepChildren } from './step-children.ts';
@@ -81,11 +80,16 @@ export class Callees {
     }
   }
 
-  /** Whether the actor is a statechart that has no transition for a cancellation in its current state. */
+  /** Removes the link to a repaired callee, whose output the function has received. */
+  noteRepaired(key: string): void {
+    if (this.#log.get(key)!.kept === undefined) return;
+    const { kept, ...step } = this.#log.get(key)!;
+    this.#log.set(key, step);
+    this.#send(step.callee!, 'synod.unwatch', false);
+  }
+
   get #isDeaf(): boolean {
-    const snapshot = rootOf(this.#self).getSnapshot();
-    if (snapshot.machine === undefined || functionOf(snapshot.machine)) return false;
-    return !enteredStatesOf(snapshot).some(({ transitions }) => transitions.has(CANCEL));
+    return ignoresCancel(rootOf(this.#self).getSnapshot());
   }
 
   #send(callee: ActorKey, type: 'synod.watch' | 'synod.unwatch', isCall: boolean, isProtected?: true): void {

@@ -17,7 +17,7 @@ const ACTIONS = {
     status: 'error',
     adjective: 'failed',
     effect:
-      'Each continues from where it has failed, and can fail again. Retry failed callees before their callers.',
+      'Each continues from where it has failed, and can fail again. Retry failed callees before their callers. A callee is left out if its caller has handled the failure, has finished or is still running.',
   },
   cancel: {
     verb: 'Cancel',
@@ -138,18 +138,20 @@ function Progress({
   cancelled = 0,
   failed = 0,
   unhandled = 0,
+  handled = 0,
   failures = [],
   isDone,
 }: BulkProgress & Pick<Asked, 'kind'> & { readonly count: number }) {
-  const handled = retried + cancelled + failed + unhandled;
+  const processed = retried + cancelled + failed + unhandled + handled;
   const others = {
     'failed again': failed,
+    'left out as handled by their callers': handled,
     'stranded or without a handler': unhandled,
-    'changed already': isDone ? count - handled : 0,
+    'changed already': isDone ? count - processed : 0,
   };
   return (
     <>
-      <progress aria-label="Progress" max={count} value={isDone ? count : handled} />
+      <progress aria-label="Progress" max={count} value={isDone ? count : processed} />
       <p role="status">
         {isDone && 'Done. '}
         {(retried + cancelled).toLocaleString()} of {count.toLocaleString()}{' '}

@@ -1,0 +1,55 @@
+import type { Call } from './call.ts';
+import { Execution } from './execution.ts';
+import type { RunParts } from './work/step-code.ts';
+
+/**
+ * Returns the keys of the calls for which a function has compensated before it threw. While it compensates for a rejected
+ * `Promise.all`, further members of that may fail. These count as handled, which shows in that the function throws without them too.
+ */
+export function* compensatedAmong(
+  calls: readonly Call[],
+  { handled, waiting }: Execution,
+  { environment, log }: RunParts,
+): Generator<void, ReadonlySet<string>> {
+  const earlier = new Set(calls.filter(({ turn }) => turn < (handled?.turn ?? 0)).map(({ key }) => key));
+  if (earlier.size === 0) return earlier;
+  const without = new Execution(environment, log);
+  yield* without.catchUp(new Set([...earlier, ...waiting.keys()]));
+  return without.end?.status === 'error' ? earlier : new Set();
+}
+
+/** Stores the failures of callees that one execution has handled, because a bulk retry cannot run the function to find out. */
+export class HandledCallees {
+  readonly #execution: Execution;
+  readonly #parts: RunParts;
+  /** How many of the execution's handled failures the log has. */
+  #count = 0;
+  #hasThrown = false;
+
+  constructor(execution: Execution, parts: RunParts) {
+    this.#execution = execution;
+    this.#parts = parts;
+  }
+
+  /** Call it whenever the function has continued. Yields whenever promise jobs must run. */
+  *update(): Generator<void, void> {
+    const { handledFailures, failures, waiting, end } = this.#execution;
+    for (; this.#count < handledFailures.length; this.#count++)
+      this.#mark(handledFailures[this.#count]!.key, true);
+    if (end?.status !== 'error' || this.#hasThrown) return;
+    this.#hasThrown = true;
+    const open = [...failures, ...waiting.values()];
+    if (!open.some(({ step }) => step.kind === 'call')) return;
+    const compensated = yield* compensatedAmong(open, this.#execution, this.#parts);
+    // This also withdraws the mark from before a retry, if the function has needed the callee after all.
+    for (const { key } of open) this.#mark(key, compensated.has(key));
+  }
+
+  #mark(key: string, isHandled: boolean): void {
+    const { log } = this.#parts;
+    const stored = log.get(key);
+    if (stored?.callee === undefined) return;
+    const { isHandled: wasHandled = false, ...step } = stored;
+    if (isHandled !== wasHandled) log.set(key, isHandled ? { ...step, isHandled } : step);
+  }
+}
