@@ -52,6 +52,7 @@ export function* applyRetry(failed: Execution, parts: RetryParts): Generator<voi
     else if (!(execution === failed && retry.isSkipping && skipEvent(execution, parts))) break;
     execution = parts.restart();
     yield* execution.catchUp();
+    withdrawAborts(failed, execution, log);
   } while (isCovered(execution));
   const { handled, end, errors } = execution;
   const isStuck = execution === failed || (end?.status === 'error' && errors.has(end.error));
@@ -80,6 +81,14 @@ function hasOldFailures({ failures }: Execution, log: StepLog, retry: Retry): bo
 function withdraw(key: string, { log, nowMs }: RunParts): void {
   log.end(key, { status: 'aborted', endedAt: nowMs() });
   log.withdrawn.add(key);
+}
+
+/** Starts the calls again that the function has aborted only because of a withdrawn failure, such as the deadline of a step. */
+function withdrawAborts(failed: Execution, repeated: Execution, log: StepLog): void {
+  for (const key of repeated.waiting.keys()) {
+    const wasAborted = log.get(key)?.status === 'aborted' && !failed.waiting.has(key);
+    if (wasAborted) log.withdrawn.add(key);
+  }
 }
 
 /** Withdraws the event on which a function has thrown. Returns false if there is none. */

@@ -1,4 +1,5 @@
 import { isObject } from '../../../../../actors/support/realms.ts';
+import { idempotencyKey } from '../../gated-machine.ts';
 import { type Call, isProtected } from '../call.ts';
 import type { Progress, ProgressOptions } from '../progress.ts';
 import type { RunInputs } from '../run-inputs.ts';
@@ -44,7 +45,7 @@ export class StepWork {
       else if (need === 'request') this.#request(call);
       else if (need === 'message') hasResult = !this.#send(call) || hasResult;
       else if (need === 'delay') this.#delayed.add(key);
-      else if (need === 'abort') log.end(key, { status: 'aborted', endedAt: this.#parts.nowMs() });
+      else if (need === 'abort') this.#abort(key);
     }
     changed.clear();
     // Postponed timers are all overdue, and fire in the order in which they start.
@@ -119,6 +120,16 @@ export class StepWork {
     };
     const child = children.get(log.get(call.key)!.child ?? '');
     (child as StepAttempts | undefined)?.run(codeOf(call, this.#parts, holds));
+  }
+
+  #abort(key: string): void {
+    const { log, children, nowMs } = this.#parts;
+    const step = log.get(key)!;
+    // A retry may withdraw the failure that has caused the abort, and then repeats the step.
+    const mayRepeat = step.kind === 'step' && this.#progress.execution.failures.length > 0;
+    const child = mayRepeat ? children.get(step.child!) : undefined;
+    const keyed = child && { idempotencyKey: step.idempotencyKey ?? idempotencyKey(child) };
+    log.end(key, { status: 'aborted', endedAt: nowMs(), ...keyed });
   }
 
   #request(call: Call): void {
