@@ -10,7 +10,7 @@ import { installPackage, packedFiles, packPackage } from './packed-package.ts';
 import { useFolderOnce } from './temporary-folder.ts';
 
 const root = fileURLToPath(ROOT);
-const BYTES_MAX = 9_000_000;
+const BYTES_MAX = 12_000_000;
 const FILES_MAX = 1500;
 
 const { exports } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));

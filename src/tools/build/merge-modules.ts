@@ -9,8 +9,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { posix, relative, resolve, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { type AstNode, type GetModuleInfo, type Plugin, rollup } from 'rollup';
-import { parseAst } from 'rollup/parseAst';
+import { type GetModuleInfo, type Plugin, rollup } from 'rollup';
 
 const DIST = resolve('dist');
 const FOLDERS = ['actors', 'machines', 'src'];
@@ -131,21 +130,6 @@ function importEverything(): Plugin {
   };
 }
 
-/** Returns the literal parts of the template strings in a syntax tree. */
-function templateElementsIn(node: unknown): AstNode[] {
-  if (typeof node !== 'object' || node === null) return [];
-  const isElement = 'type' in node && node.type === 'TemplateElement';
-  return isElement ? [node as AstNode] : Object.values(node).flatMap(templateElementsIn);
-}
-
-/** Restores the indentation of the sources. tsc doubles it, which would add 370 kB to the package. */
-function halveIndentation(code: string): string {
-  const elements = templateElementsIn(parseAst(code));
-  return code.replace(/^( +)\1/gm, (whole, half: string, index: number) =>
-    elements.some(({ start, end }) => start <= index && index < end) ? whole : half,
-  );
-}
-
 const files = FOLDERS.flatMap((folder) =>
   readdirSync(resolve(DIST, folder), { recursive: true, encoding: 'utf8' })
     .filter((name) => name.endsWith('.js'))
@@ -172,7 +156,7 @@ const build = await rollup({
       name: 'compiled-modules',
       load(file) {
         const code = readFileSync(file, 'utf8');
-        return hasMaps ? { code, map: readFileSync(`${file}.map`, 'utf8') } : halveIndentation(code);
+        return hasMaps ? { code, map: readFileSync(`${file}.map`, 'utf8') } : code;
       },
       resolveImportMeta(property, { chunkId, moduleId }) {
         if (property !== 'url') throw new Error(`${moduleId} may use import.meta only for its url.`);
