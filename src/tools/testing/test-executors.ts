@@ -36,7 +36,9 @@ export class TestExecutors {
     const { deployment, activity, services, run, takeTicks, warn, intercept } = this.#options;
     await this.#stopped;
     const settings = reference.options as ExecutorSettings;
-    const { caller, connection } = services ? connect(services, deployment.version.code, settings) : {};
+    const { caller, connection } = services
+      ? connectServices(services, deployment.version.code, settings)
+      : {};
     const { code, close } = await deployment.provide(caller?.services);
     for (const [name, machine] of code.machines) activity.observe(name, machine);
     // On a real thread, `soon` follows all `nextTick` callbacks, on which a function may depend between its steps.
@@ -74,9 +76,9 @@ export class TestExecutors {
 }
 
 /** Services run as part of the machine code that calls them, so they see virtual time, and can `interleave`. */
-function connect(
+export function connectServices(
   host: ServiceHost,
-  { codecs }: UserCode,
+  { codecs }: Pick<UserCode, 'codecs'>,
   settings: ExecutorSettings,
 ): { readonly caller?: CallerLink; readonly connection?: Connection } {
   let respond: (result: ServiceResult) => void;

@@ -27,6 +27,14 @@ describe('the channels to a shared worker', () => {
     expect(messages).to.deep.equal(['1:3 2:4 1:0', '2:5']);
   });
 
+  it('drop the frames of a closed channel', () => {
+    const { messages, first } = open();
+    first.close();
+    first.workers[0]!.post(new Uint8Array(3));
+    first.close();
+    expect(messages).to.deep.equal(['1:0']);
+  });
+
   it('begin a new message after a large frame', () => {
     const { messages, channels, first } = open();
     channels.bundle(() => {

@@ -1,24 +1,43 @@
 import { expect } from 'chai';
 import fc from '../../../fast-check.ts';
-import { seeds } from '../../../seeds.ts';
+import { hasTypicalSeeds, seeds } from '../../../seeds.ts';
+import { firstViolation } from '../../tools/simulation/support/seek-seeds.ts';
 import { deaf, filler, forwarding, job, sink } from './machines.ts';
-import { violationsOf } from './operator.ts';
+import { BUGS } from './planted-bugs.ts';
 import { scenarios } from './scenarios.ts';
+import { Tally } from './tally.ts';
+import { runScenario } from './trial.ts';
 import { useMachines } from './worlds.ts';
+
+/** How often each action must take effect, and each limit must be reached, on each storage. */
+const REACHED_MIN = 10;
+
+const oneOf = (seed: number) => ({ seed, numRuns: 1, unbiased: true });
 
 describe('trees of functions under random failures, retries, pauses, cancellations, deploys and restores', () => {
   useMachines({ filler, job, forwarding, deaf, sink });
 
   for (const [mode, storage, count] of [
     ['durable', 'a folder', 150],
-    ['postgres', 'PostgreSQL', 40],
+    ['postgres', 'PostgreSQL', 80],
+    ['raft', 'Raft', 80],
   ] as const)
     it(`keep the promises of the manual on ${storage}`, async () => {
-      for (const seed of seeds(count, 10 * count)) {
-        const property = fc.asyncProperty(scenarios, async (scenario) => {
-          expect((await violationsOf(scenario, mode, seed)).join('\n')).to.equal('');
-        });
-        await fc.assert(property, { seed, numRuns: 1, unbiased: true });
-      }
+      const tally = new Tally(mode);
+      for (const seed of seeds(count, 10 * count))
+        await fc.assert(
+          fc.asyncProperty(scenarios, (scenario) => runScenario(scenario, mode, seed, tally)),
+          oneOf(seed),
+        );
+      if (process.env.SYNOD_VERBOSE) console.log(tally.counts);
+      if (hasTypicalSeeds) expect(tally.below(REACHED_MIN)).to.deep.equal([]);
+    });
+
+  for (const { mode, ...bug } of BUGS)
+    it(`reveal the planted bug that ${bug.what}`, async () => {
+      const { violation } = await firstViolation({ suite: 'combinations', ...bug }, (seed) =>
+        runScenario(fc.sample(scenarios, oneOf(seed))[0]!, mode, seed),
+      );
+      expect(violation.invariant).to.equal(bug.invariant);
     });
 });

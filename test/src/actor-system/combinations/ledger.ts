@@ -1,16 +1,33 @@
 import type { Clock } from '../../../../actors/core/world.ts';
-import { pause } from '../../../../actors/core/world.ts';
 import type { StepContext } from '../../../../machines/actor-system/index.ts';
+import { type Attempt, Attempts } from './attempts.ts';
 import type { Machine } from './scenarios.ts';
+import type { Situation, Tally } from './tally.ts';
 
 /** The message of every injected error. */
 export const FAULT = 'an injected fault';
 
-export const QUEUE = { concurrencyMax: 1, total: { concurrencyMax: 3 }, perProcess: { concurrencyMax: 2 } };
+export function queueOf(isTotalLower: boolean) {
+  return {
+    concurrencyMax: 1,
+    total: { concurrencyMax: isTotalLower ? 2 : 3 },
+    perProcess: { concurrencyMax: isTotalLower ? 3 : 2 },
+  };
+}
 
 interface Permit {
-  readonly key: number;
+  /** The name of the call. */
+  readonly name: string;
+  readonly key: number | 'inline';
   readonly node: string;
+}
+
+interface LedgerOptions {
+  readonly clock: Clock;
+  readonly tally: Tally;
+  readonly queue: ReturnType<typeof queueOf>;
+  /** Whether the nodes are threads. */
+  readonly isOneProcess: boolean;
 }
 
 /** One call of a function. Its name is unique in the scenario, and is also the id of its callee. */
@@ -31,6 +48,8 @@ export interface Facts {
   readonly cancelled: Set<string>;
   /** The runs that have seen their cancellation, or were deleted before they returned. */
   readonly abandoned: Set<string>;
+  /** The callees for whose failure a fallback has started. */
+  readonly compensated: Set<string>;
   readonly states: Map<string, number>;
   /** While the queue is paused, how many of its jobs may still start. */
   startsLeft: number;
@@ -41,36 +60,43 @@ export class Ledger {
   /** The ledger of the running scenario. The simulated nodes import the machines into this thread. */
   static current: Ledger;
   readonly clock: Clock;
+  readonly tally: Tally;
+  readonly attempts = new Attempts();
   readonly violations = new Set<string>();
   readonly runs = new Map<string, { readonly machine: Machine; readonly call?: Call }>();
   readonly returnedRuns = new Set<string>();
   /** The runs that have made a call after a failure. */
   readonly reacted = new Set<string>();
+  /** The runs that the operator has tried to cancel or delete, and those that it has retried or skipped by their ids. */
+  readonly disturbed = new Set<string>();
+  readonly retried = new Set<string>();
+  readonly skipped = new Set<string>();
   /** The nodes that are stalled or cut off. */
   readonly isolated = new Set<string>();
-  /** The running jobs of the queue. */
+  /** The running attempts that have a limit. */
   readonly permits = new Set<Permit>();
-  /** Whether the nodes are threads. */
-  isOneProcess = false;
   isBroken = true;
-  /** Whether anything but an orderly move may have interrupted an attempt. */
-  mayRepeat = false;
   facts: Facts = {
     keys: new Map(),
     returned: new Set(),
     settled: new Set(),
     cancelled: new Set(),
     abandoned: new Set(),
+    compensated: new Set(),
     states: new Map(),
     startsLeft: Number.POSITIVE_INFINITY,
   };
   /** Whether each call was first made after the acknowledgement of a cancellation. */
   readonly #isLate = new Map<string, boolean>();
+  /** When each call was first made, and when a permit of each key was last returned. */
+  readonly #calledMs = new Map<string, number>();
+  readonly #freedMs = new Map<Permit['key'], number>();
+  readonly #options: LedgerOptions;
 
-  readonly #attempts = new Set<string>();
-
-  constructor(clock: Clock) {
-    this.clock = clock;
+  constructor(options: LedgerOptions) {
+    this.clock = options.clock;
+    this.tally = options.tally;
+    this.#options = options;
   }
 
   check(holds: boolean, promise: string, details: unknown): void {
@@ -80,11 +106,20 @@ export class Ledger {
   restore(facts: Facts): void {
     this.facts = structuredClone(facts);
     this.permits.clear();
+    this.attempts.hit(() => true);
     for (const name of this.#isLate.keys()) this.#isLate.set(name, false);
   }
 
   noteCall(call: Call): void {
-    if (!this.#isLate.has(call.name)) this.#isLate.set(call.name, this.#isCancelled(call));
+    if (this.#isLate.has(call.name)) return;
+    this.#isLate.set(call.name, this.#isCancelled(call));
+    this.#calledMs.set(call.name, this.clock.now());
+  }
+
+  /** Returns a run, followed by its callers. */
+  lineageOf(run: string): string[] {
+    const caller = this.runs.get(run)?.call?.run;
+    return caller === undefined ? [run] : [run, ...this.lineageOf(caller)];
   }
 
   /** Notes that a message has arrived, or that a callee runs. */
@@ -92,14 +127,24 @@ export class Ledger {
     this.check(!this.#isLate.get(name), 'a cancelled run starts no call or message', name);
   }
 
-  noteAttempt(call: Call, { idempotencyKey: key, attempt }: StepContext, node: string): void {
-    if (this.isolated.has(node)) return;
-    this.check(
-      this.mayRepeat || !this.#attempts.has(`${key} ${attempt}`),
-      'a move repeats no attempt',
-      call.name,
-    );
-    this.#attempts.add(`${key} ${attempt}`);
+  /** Runs the code of an attempt. */
+  async attempt(call: Call, context: StepContext, node: string, work: () => Promise<void>): Promise<void> {
+    const isHit = this.isolated.has(node);
+    const attempt: Attempt = { run: call.run, node, state: 'running', isHit };
+    if (!isHit) this.#checkAttempt(call, context, attempt);
+    try {
+      await work();
+    } finally {
+      attempt.state = 'ended';
+    }
+  }
+
+  #checkAttempt(call: Call, { idempotencyKey: key, attempt: number }: StepContext, attempt: Attempt): void {
+    const earlier = this.attempts.begin(`${key} ${number}`, attempt);
+    this.check(earlier?.isHit !== false, 'only a fault repeats an attempt', call.name);
+    this.tally.add(earlier === undefined ? 'an attempt' : 'a repetition after a fault');
+    if (call.isCancellable && this.facts.compensated.has(call.run))
+      this.check(this.retried.has(call.run), 'a callee does no work after its fallback', call.name);
     const [{ name }, { keys, settled }] = [call, this.facts];
     this.check(
       (keys.get(name) ?? key) === key,
@@ -111,25 +156,46 @@ export class Ledger {
     keys.set(name, key);
   }
 
-  /** Runs a job of the queue. */
-  async holdPermit(permit: Permit, ms: number, signal: AbortSignal): Promise<void> {
-    if (!this.isolated.has(permit.node)) {
-      const all = [...this.permits.add(permit)];
-      for (const [scope, { concurrencyMax }, { length }] of [
-        ['key', QUEUE, all.filter(({ key }) => key === permit.key)],
-        ['total', QUEUE.total, all],
-        ['process', QUEUE.perProcess, all.filter(({ node }) => this.isOneProcess || node === permit.node)],
-      ] as const)
-        this.check(length <= concurrencyMax, 'a queue keeps its limits', scope);
-      this.check(this.facts.startsLeft-- > 0, 'a paused queue grants no permit', permit.key);
-    }
-    signal.addEventListener('abort', () => this.permits.delete(permit));
-    await pause(this.clock, ms);
-    this.permits.delete(permit);
+  /** Runs an attempt that has a limit. */
+  async holdPermit(permit: Permit, signal: AbortSignal, work: () => Promise<void>): Promise<void> {
+    const release = (): void => {
+      if (this.permits.delete(permit)) this.#freedMs.set(permit.key, this.clock.now());
+    };
+    if (!this.isolated.has(permit.node)) this.#checkPermit(permit);
+    signal.addEventListener('abort', release);
+    await work().finally(release);
+  }
+
+  #checkPermit(permit: Permit): void {
+    const { queue, isOneProcess } = this.#options;
+    const all = [...this.permits.add(permit)];
+    const checkLimit = (
+      limit: Situation,
+      { length }: readonly Permit[],
+      max: number,
+      isReached = length === max,
+    ): void => {
+      this.check(length <= max, 'attempts keep their limits', limit);
+      if (isReached) this.tally.add(limit);
+    };
+    // Any attempt fills a limit of 1, so only one that has waited for another counts.
+    const hasWaited = this.#calledMs.get(permit.name)! < (this.#freedMs.get(permit.key) ?? 0);
+    const peers = all.filter(({ key }) => key === permit.key);
+    checkLimit(permit.key === 'inline' ? 'an inline limit' : 'the limit of a key', peers, 1, hasWaited);
+    if (permit.key === 'inline') return;
+    const queued = all.filter(({ key }) => key !== 'inline');
+    checkLimit('the total limit', queued, queue.total.concurrencyMax);
+    checkLimit(
+      'the limit of a process',
+      queued.filter(({ node }) => isOneProcess || node === permit.node),
+      queue.perProcess.concurrencyMax,
+    );
+    this.check(this.facts.startsLeft-- > 0, 'a paused queue grants no permit', permit.key);
   }
 
   /** The code of a simulated node does not notice its own death. */
   noteLost(node: string): void {
+    this.attempts.hit((attempt) => attempt.node === node && attempt.state !== 'stored');
     for (const permit of this.permits) if (permit.node === node) this.permits.delete(permit);
   }
 

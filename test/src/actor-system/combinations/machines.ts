@@ -1,8 +1,12 @@
 /* Interprets a plan as a durable function. The query of this module's URL selects the release. */
+
 import { createMachine, forwardTo } from 'xstate';
 import { pause } from '../../../../actors/core/world.ts';
 import { fromSteps, reply, type StepContext, type Steps } from '../../../../machines/actor-system/index.ts';
-import { type Call, FAULT, Ledger, QUEUE } from './ledger.ts';
+import { actorSettings } from '../../../../machines/actor-system/settings.ts';
+import { ServiceHost } from '../../../../src/actor-system/services/service-host.ts';
+import { connectServices } from '../../../../src/tools/testing/test-executors.ts';
+import { type Call, FAULT, Ledger, queueOf } from './ledger.ts';
 import type { Part, Plan, StepPart } from './scenarios.ts';
 
 const query = new URL(import.meta.url).searchParams;
@@ -11,6 +15,16 @@ const UNSTORABLE = {
   get receipt(): never {
     throw new Error(FAULT);
   },
+};
+
+const SERVICES = {
+  /** Unlike the code of the other steps, it ends early when it is aborted. */
+  work: (ms: number, signal: AbortSignal) =>
+    new Promise<void>((resolve, reject) => {
+      Ledger.current.tally.add('a call of a service');
+      Ledger.current.clock.after(ms, resolve);
+      signal.addEventListener('abort', () => reject(signal.reason));
+    }),
 };
 
 class Interpreter {
@@ -23,6 +37,16 @@ class Interpreter {
   }
 
   async run(): Promise<void> {
+    try {
+      await this.#workAndCleanUp();
+    } catch (error) {
+      // A retry or a restart repeats the steps that have failed, and those that were running.
+      this.#ledger.attempts.hit(({ run }) => run === this.#steps.self.id);
+      throw error;
+    }
+  }
+
+  async #workAndCleanUp(): Promise<void> {
     const { input, self, setState, signal } = this.#steps;
     this.#ledger.noteArrival(self.id);
     try {
@@ -54,11 +78,17 @@ class Interpreter {
       return await this.#call(part, call);
     } catch (error) {
       this.#hasFailure = true;
-      const { outcome } = Object(error);
-      if (part.kind === 'step') this.#ledger.noteOutcome(name, outcome);
-      if (part.kind !== 'step' || !part.hasFallback || outcome !== undefined) throw error;
+      const { outcome, code } = Object(error);
+      if (!('fallback' in part) || part.fallback === 'none' || outcome !== undefined) throw error;
       this.#ledger.reacted.add(self.id);
-      return this.#steps.step(`${name}.fallback`, () => void this.#ledger.facts.settled.add(name));
+      await this.#steps.step(`${name}.fallback`, () => {
+        const { facts, tally } = this.#ledger;
+        tally.add(`a fallback for a ${part.kind}`);
+        facts.settled.add(name);
+        if (code === 'SYNOD_ACTOR_FAILED') facts.compensated.add(name);
+      });
+      if (part.fallback === 'rethrows') throw error;
+      return undefined;
     }
   }
 
@@ -66,18 +96,10 @@ class Interpreter {
     const [steps, ledger, { name }] = [this.#steps, this.#ledger, call];
     const options = RELEASE >= (part.protectedFrom ?? Number.POSITIVE_INFINITY) ? { cancellable: false } : {};
     switch (part.kind) {
-      case 'step': {
-        const limit = part.isLimited
-          ? { limitName: 'shared', concurrencyMax: 1 }
-          : part.key !== undefined && { queue: 'work', key: part.key };
-        const retries = { attemptsMax: part.attemptsMax, backOffMs: part.isLimited ? () => 60 : 60 };
-        const code = (context: StepContext) => this.#attempt(part, call, context);
-        // A skip resolves the step with undefined, and may still be rolled back.
-        return (
-          (await steps.step(name, code, { ...options, ...limit, ...retries })) &&
-          ledger.facts.settled.add(name)
-        );
-      }
+      case 'step':
+        return part.deadlineMs !== undefined && limitOf(part)
+          ? this.#race(part, call, options)
+          : this.#step(part, call, options);
       case 'sleep':
         return steps.sleep(name, part.ms, options);
       case 'receive': {
@@ -103,6 +125,36 @@ class Interpreter {
     }
   }
 
+  async #step(part: StepPart, call: Call, options: object): Promise<void> {
+    const retries = { attemptsMax: part.attemptsMax, backOffMs: part.isLimited ? () => 60 : 60 };
+    const code = (context: StepContext) => this.#attempt(part, call, context);
+    try {
+      // A skip resolves the step with undefined, and may still be rolled back.
+      if (await this.#steps.step(call.name, code, { ...options, ...limitOf(part), ...retries }))
+        this.#ledger.facts.settled.add(call.name);
+    } catch (error) {
+      this.#ledger.noteOutcome(call.name, Object(error).outcome);
+      throw error;
+    }
+  }
+
+  async #race(part: StepPart, call: Call, given: object): Promise<void> {
+    const { name } = call;
+    const loser = new AbortController();
+    const options = { ...given, signal: loser.signal };
+    const isLate = await Promise.race([
+      this.#step(part, call, options).then(() => false),
+      this.#steps.sleep(`${name}.deadline`, part.deadlineMs!, options).then(() => true),
+    ]).finally(() => loser.abort());
+    if (this.#hasFailure) this.#ledger.reacted.add(call.run);
+    await this.#steps.step(`${name}.raced`, () => {
+      const { tally, facts } = this.#ledger;
+      if (!isLate) tally.add('a result before its deadline');
+      else if (!facts.keys.has(name)) tally.add('a deadline before a permit');
+    });
+    this.#ledger.facts.settled.add(name);
+  }
+
   #insert(method: 'step' | 'sleep' | 'receive', call: Call): Promise<unknown> {
     const [{ step, sleep, receive }, { name }, added] = [this.#steps, call, true];
     if (method === 'sleep') return sleep(name, 100, { added });
@@ -111,36 +163,61 @@ class Interpreter {
       return receive(name, { type: 'consent', added, timeoutMs: RELEASE > 2 ? 100 : undefined });
     // A cancelled run needs its result in order to reach its stored steps.
     const needed = { ...call, isCancellable: false };
-    return step(name, (context) => this.#ledger.noteAttempt(needed, context, NODE), { added });
+    return step(name, (context) => this.#ledger.attempt(needed, context, NODE, async () => {}), { added });
   }
 
-  async #attempt(
-    { ms, fault, key, isLimited }: StepPart,
-    call: Call,
-    context: StepContext,
-  ): Promise<unknown> {
-    const { clock, facts, isBroken } = this.#ledger;
-    this.#ledger.noteAttempt(call, context, NODE);
-    await (key === undefined || isLimited
-      ? pause(clock, ms)
-      : this.#ledger.holdPermit({ key, node: NODE }, ms, context.signal));
-    if (isBroken && fault === 'throws') throw new Error(FAULT);
+  async #attempt(part: StepPart, call: Call, context: StepContext): Promise<unknown> {
+    const { ms, fault, usesService, attemptsMax } = part;
+    const { clock, facts, isBroken, tally } = this.#ledger;
+    const { outside } = this.#steps.services as { outside: typeof SERVICES };
+    const work = async () => (usesService ? outside.work(ms, context.signal) : pause(clock, ms));
+    await runAttempt(call, context, part.isLimited ? 'inline' : part.key, work);
+    if (isBroken && fault === 'throws') {
+      if (attemptsMax > 1 && context.attempt === attemptsMax) tally.add('the last attempt');
+      throw new Error(FAULT);
+    }
     facts.returned.add(call.name);
     return isBroken && fault === 'unstorable' ? UNSTORABLE : true;
   }
 }
 
+function limitOf({ isLimited, key }: StepPart): object | undefined {
+  if (isLimited) return { limitName: 'shared', concurrencyMax: 1 };
+  return key === undefined ? undefined : { queue: 'work', key };
+}
+
+function runAttempt(
+  call: Call,
+  context: StepContext,
+  key: number | 'inline' | undefined,
+  work: () => Promise<void>,
+): Promise<void> {
+  const ledger = Ledger.current;
+  return ledger.attempt(call, context, NODE, () =>
+    key === undefined
+      ? work()
+      : ledger.holdPermit({ name: call.name, key, node: NODE }, context.signal, work),
+  );
+}
+
+/** A simulated executor has no channel to a calling thread, so it reaches the services as that of a test system does. */
+export function provide() {
+  const settings = { ...actorSettings({}), isDurable: true };
+  const host = ServiceHost.of({ ...settings, services: { outside: SERVICES } })!;
+  return { job: { services: connectServices(host, { codecs: undefined }, settings).caller!.services } };
+}
+
 export const strictDeploys = true;
 
-export const queues = { work: QUEUE };
+export const queues = { work: queueOf(query.get('isTotalLower') === 'true') };
 
 /** Fills the queue. Its id ends with its key. */
 export const filler = fromSteps(({ self, step }: Steps) => {
   const key = Number(self.id.at(-1));
-  return step('work', ({ signal }) => Ledger.current.holdPermit({ key, node: NODE }, 150, signal), {
-    queue: 'work',
-    key,
-  });
+  const call = { run: self.id, name: self.id, isCancellable: false };
+  const work = () => pause(Ledger.current.clock, 150);
+  Ledger.current.noteCall(call);
+  return step('work', (context) => runAttempt(call, context, key, work), { queue: 'work', key });
 });
 
 export const job = fromSteps(

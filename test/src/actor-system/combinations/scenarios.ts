@@ -20,9 +20,15 @@ export interface StepPart {
   readonly isLimited: boolean;
   /** Its key in the declared queue. An inline limit takes precedence. */
   readonly key: number | undefined;
-  /** Whether another step follows its failure. */
-  readonly hasFallback: boolean;
+  readonly fallback: Fallback;
+  /** Whether a service does the work. */
+  readonly usesService: boolean;
+  /** The time of a sleep that races the step, if the step has a limit. */
+  readonly deadlineMs: number | undefined;
 }
+
+/** Whether another step follows a failure, and what the function does afterwards. */
+type Fallback = 'none' | 'continues' | 'rethrows';
 
 export type Part = {
   /** The first release in which the call has `cancellable: false`. */
@@ -34,7 +40,7 @@ export type Part = {
   | { readonly kind: 'send' | 'request' }
   /** Release 2 inserts this call. */
   | { readonly kind: 'added'; readonly method: 'step' | 'sleep' | 'receive' }
-  | { readonly kind: 'call'; readonly plan: Plan }
+  | { readonly kind: 'call'; readonly plan: Plan; readonly fallback: Fallback }
   | { readonly kind: 'all' | 'allSettled'; readonly branches: readonly (readonly Part[])[] }
 );
 
@@ -83,26 +89,56 @@ const SEQUENCES = [
   ['enqueue', 'roll out'],
   ['enqueue', 'pause the queue', 'crash'],
   ['pause the queue', 'back up', 'resume the queue', 'restore', 'enqueue'],
+  ['subscribe'],
+  ['subscribe', 'deploy'],
+  ['wait for the end', 'go'],
+  ['wait for the end', 'subscribe', 'send a cancellation'],
+  ['cancel', 'await the output', 'crash'],
+  ['cancel', 'wait for the end', 'subscribe', 'crash'],
+  ['cancel', 'await the output', 'deploy'],
+  ['pause and cancel', 'resume'],
+  ['cancel all', 'crash an executor'],
+  ['settle', 'skip'],
+  ['settle', 'repair', 'retry all', 'break'],
+  ['settle', 'repair', 'retry', 'settle', 'crash', 'retry all'],
+  ['settle', 'delete', 'retry all'],
+  ['enqueue', 'stall'],
+  ['cut off', 'send a cancellation'],
+  ['crash an executor', 'skip'],
+  ['stall', 'pause and cancel'],
+  ['cancel all', 'cut off'],
+  ['enqueue', 'move', 'move back'],
+  ['pause the queue', 'enqueue', 'roll out', 'resume the queue'],
+  ['repair', 'skip', 'end a run'],
+  ['end a run', 'enqueue'],
+  ['enqueue', 'end a run', 'go'],
 ] as const;
 
 export type Action = (typeof SEQUENCES)[number][number];
+
+export const ACTIONS: readonly Action[] = [...new Set(SEQUENCES.flat())];
 
 const rarely = fc.integer({ min: 0, max: 3 }).map((number) => number === 3);
 const ms = fc.constantFrom(0, 5, 40, 200);
 const protectedFrom = fc.constantFrom(...Array<undefined>(7).fill(undefined), 1, 2);
 const kind = fc.constantFrom;
 
+const machine = kind('job', 'job', 'job', 'job', 'forwarding', 'deaf');
+const fallback = kind('none', 'none', 'none', 'continues', 'continues', 'rethrows');
+const step = fc.record({
+  kind: kind('step'),
+  ms,
+  fault: kind('none', 'none', 'none', 'throws', 'throws', 'unstorable'),
+  attemptsMax: kind(1, 2),
+  isLimited: rarely,
+  key: kind(undefined, undefined, undefined, 0, 1),
+  fallback: kind('none', 'none', 'none', 'continues'),
+  usesService: rarely,
+  deadlineMs: kind(undefined, undefined, 20, 250),
+  protectedFrom,
+});
+
 function partsOf(depth: number, maxLength: number): fc.Arbitrary<Part[]> {
-  const step = fc.record({
-    kind: kind('step'),
-    ms,
-    fault: kind('none', 'none', 'none', 'throws', 'throws', 'unstorable'),
-    attemptsMax: kind(1, 2),
-    isLimited: rarely,
-    key: kind(undefined, undefined, undefined, 0, 1),
-    hasFallback: rarely,
-    protectedFrom,
-  });
   const leaves = [
     { weight: 5, arbitrary: step },
     { weight: 2, arbitrary: fc.record({ kind: kind('receive'), throws: rarely }) },
@@ -111,7 +147,15 @@ function partsOf(depth: number, maxLength: number): fc.Arbitrary<Part[]> {
     fc.record({ kind: kind('added'), method: kind('step', 'sleep', 'receive') }),
   ];
   const trees = (): fc.WeightedArbitrary<Part>[] => [
-    { weight: 4, arbitrary: fc.record({ kind: kind('call'), plan: planOf(depth - 1), protectedFrom }) },
+    {
+      weight: 4,
+      arbitrary: fc.record({
+        kind: kind('call'),
+        plan: planOf(depth - 1),
+        fallback,
+        protectedFrom,
+      }),
+    },
     {
       weight: 3,
       arbitrary: fc.record({
@@ -125,20 +169,44 @@ function partsOf(depth: number, maxLength: number): fc.Arbitrary<Part[]> {
 
 function planOf(depth: number): fc.Arbitrary<Plan> {
   return fc.record({
-    machine: kind('job', 'job', 'job', 'job', 'forwarding', 'deaf'),
+    machine,
     work: partsOf(depth, 3),
     cleanup: fc.oneof(fc.constant([]), partsOf(Math.min(depth, 1), 1)),
   });
 }
 
+/** The runs that the operator starts if an action would otherwise have no target. */
+const spare = fc.record({ machine, fallback, step }).map(({ machine, fallback, step }) => {
+  const planFor = (part: Part): Plan => ({ machine, work: [part], cleanup: [] });
+  const callee = planFor({ ...step, fault: 'throws', fallback: 'none' });
+  const long: Part = { ...step, fault: 'none', ms: 200 };
+  return {
+    failing: planFor({ kind: 'call', plan: callee, fallback }),
+    waiting: planFor({ kind: 'all', branches: [[long], [{ kind: 'receive', throws: false }]] }),
+  };
+});
+
 export const scenarios = fc.record({
   plans: fc.array(planOf(2), { minLength: 1, maxLength: 3 }),
-  script: fc.array(fc.record({ afterMs: ms, actions: kind(...SEQUENCES), target: fc.nat(11) }), {
-    maxLength: 8,
-  }),
+  /** A blind operator chooses a target without looking at its state, and so does not wait for a recovery either. */
+  script: fc.array(
+    fc.record({
+      afterMs: ms,
+      actions: kind(...SEQUENCES),
+      target: fc.nat(11),
+      isBlind: fc.nat(5).map((number) => number === 5),
+      spare,
+    }),
+    {
+      maxLength: 14,
+      size: 'max',
+    },
+  ),
   idleMs: kind(10_000, 10),
   restartsMax: kind(0, 0, 1),
-  retention: rarely,
+  doneMs: kind(undefined, undefined, undefined, 0, 100),
+  /** Whether the total of the queue is lower than its limit for each process. */
+  isTotalLower: rarely,
 });
 
 export type Scenario = typeof scenarios extends fc.Arbitrary<infer Value> ? Value : never;

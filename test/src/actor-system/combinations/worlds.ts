@@ -10,8 +10,10 @@ import {
 } from '../../../../src/tools/simulation/protocols/actors/worlds/actor-world.ts';
 import { DurableWorld } from '../../../../src/tools/simulation/protocols/actors/worlds/durable-world.ts';
 import { PostgresWorld } from '../../../../src/tools/simulation/protocols/actors/worlds/postgres-world.ts';
+import { ReplicatedWorld } from '../../../../src/tools/simulation/protocols/actors/worlds/replicated-world.ts';
+import { raftLog } from '../../../../src/tools/simulation/protocols/raft/raft.ts';
 
-export type Mode = 'durable' | 'postgres';
+export type Mode = 'durable' | 'postgres' | 'raft';
 
 interface WorldOptions extends Partial<ActorExperimentSettings> {
   readonly mode: Mode;
@@ -25,7 +27,7 @@ interface WorldOptions extends Partial<ActorExperimentSettings> {
 /** Creates a world of the simulator that runs a test's own machines, and whose client has a process of its own. */
 export function worldOf({ mode, seed, nodes, machines, release, ...given }: WorldOptions): ActorWorld {
   const settings = {
-    ...settingsOf(seed, { mode }),
+    ...settingsOf(seed, { mode, partitioned: false }),
     ...{ mailboxMax: 1000, deploys: true, operator: false, liveRestores: false, actorTable: false },
     ...given,
   };
@@ -39,17 +41,15 @@ export function worldOf({ mode, seed, nodes, machines, release, ...given }: Worl
     instruments: [],
   };
   const rollout = {
-    codeOf: (node: string) => ({ machines: `${machines}?release=${release()}&node=${node}` }),
+    codeOf: (node: string) => ({
+      machines: `${machines}${machines.includes('?') ? '&' : '?'}release=${release()}&node=${node}`,
+    }),
     releaseOf: release,
     upgrade() {},
   } as unknown as Rollout;
-  const world =
-    mode === 'durable'
-      ? new DurableWorld(options, settings, rollout)
-      : new PostgresWorld(options, settings, [], rollout);
-  // That check expects a history entry for each change of state, but a function also advances when it is loaded.
-  world.checkDisk = () => {};
-  return world;
+  if (mode === 'durable') return new DurableWorld(options, settings, rollout);
+  if (mode === 'raft') return new ReplicatedWorld(options, settings, raftLog, rollout);
+  return new PostgresWorld(options, settings, [], rollout);
 }
 
 /** Gives the clients of these worlds some machines, for the enclosing suite. */

@@ -16,6 +16,13 @@ describe('the step lock of a process', () => {
     expect([second.takeAlone(), suspect.takeAlone()]).to.deep.equal([false, true]);
   });
 
+  it('cannot be held by a run that has ended', () => {
+    const [ended, batch] = threeShards();
+    ended.close();
+    ended.takeAlone();
+    expect(batch.share()).to.equal(true);
+  });
+
   it('serves a waiting batch before the next suspect', () => {
     const [batch, first, second] = threeShards();
     expect([first.takeAlone(), batch.share()]).to.deep.equal([true, false]);

@@ -140,7 +140,7 @@ describe('a retry of a function', () => {
     expect([ran, await value()]).to.deep.equal([['work'], 'done']);
   });
 
-  it('rejects if a callee has expired, and can skip its call', async () => {
+  it('rejects if a repaired callee was deleted, and can skip its call', async () => {
     const { ran, repair, machines } = outage();
     const { actor, system } = await started(({ call }) => call('part', 'part', { id: 'p' }), {
       machines,
@@ -154,6 +154,7 @@ describe('a retry of a function', () => {
       caller: { machine: 'run', id: '1' },
     });
     await system.advance(2 * DAY_MS);
+    await system.get('part', 'p').delete();
     const { code, message } = await rejectionOf(actor.retry());
     expect([code, message.includes('part/p')]).to.deep.equal(['SYNOD_CANNOT_RETRY', true]);
     await actor.retry({ skip: true });
@@ -238,7 +239,11 @@ describe('a failed callee', () => {
       if (end !== 'return') await actor[end]();
       await system.advance(2 * DAY_MS);
       repair();
-      expect(await system.retry({})).to.deep.equal({ retried: 2, failed: 0 });
+      const isHandled = expected[0] === 'work';
+      expect(await system.retry({})).to.deep.equal(
+        isHandled ? { retried: 0, failed: 0, handled: 2 } : { retried: 2, failed: 0 },
+      );
+      for (const id of isHandled ? ['p.', 'p'] : []) await system.get('part', id).retry();
       await system.advance(0);
       expect([ran, letters.filter(({ reason }) => reason !== 'threw')]).to.deep.equal([expected, []]);
     });

@@ -213,6 +213,26 @@ describe('encryption on PostgreSQL', () => {
     'swapped with another': (_plain, other) => other,
     'replaced by a plain one': (plain) => plain,
   };
+  it('warns and fails /health while a damaged record keeps stopping a shard', async () => {
+    const [id] = idsByShard('ledger') as [string];
+    const first = await deployment.open(using(FIRST));
+    await add(first, id);
+    await first.close();
+    const flipBit = () =>
+      sql('UPDATE synod.records SET value = set_byte(value, 40, get_byte(value, 40) # 1) WHERE key = $1', [
+        keyOf(id),
+      ]);
+    await flipBit();
+    const system = await deployment.open({ ...using(FIRST), listenMetrics: 0 });
+    const health = async () => (await fetch(`http://${system.metricsAddress}/health`)).text();
+    const entries = entriesOf(system, id);
+    await until(async () => (await health()).includes('shard 0 keeps failing to start'));
+    await until(() => deployment.warningCodes.includes('SYNOD_SHARD_DOWN'));
+    await flipBit();
+    expect(await entries).to.deep.equal([SECRET]);
+    await until(async () => JSON.parse(await health()).health);
+  });
+
   for (const [damage, replace] of Object.entries(DAMAGES))
     it(`detects a record that was ${damage}, keeps it, and serves the other shards`, async () => {
       const [id, other] = idsByShard('ledger') as [string, string];

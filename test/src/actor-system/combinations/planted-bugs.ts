@@ -1,0 +1,49 @@
+import { LOADED } from '../../../../machines/actor-system/messages/history.ts';
+import { KeptCallees } from '../../../../machines/actor-system/shard/mailboxes/kept-callees.ts';
+import { Directory } from '../../../../machines/actor-system/shard/state/directory.ts';
+import { SharedCommits } from '../../../../src/actor-system/backends/postgres/member/shared-commits.ts';
+import { CallerCheck } from '../../../../src/actor-system/operating/caller-check.ts';
+import { patch } from '../../tools/simulation/support/actor-bugs.ts';
+import type { SeedSearch } from '../../tools/simulation/support/seek-seeds.ts';
+import type { Mode } from './worlds.ts';
+
+export const BUGS: readonly (Omit<SeedSearch, 'suite'> & { readonly mode: Mode })[] = [
+  {
+    what: 'the journal of an ended run still makes requests',
+    mode: 'postgres',
+    invariant: 'Shards do not fail',
+    plant: () => patch(SharedCommits.prototype, { close() {} }),
+  },
+  {
+    what: 'a bulk retry does not look at callers',
+    mode: 'durable',
+    invariant: 'a callee does no work after its fallback',
+    plant: () => patch(CallerCheck.prototype, { check: async () => ({ handled: undefined, callees: [] }) }),
+  },
+  {
+    what: 'retention does not wait for a failed caller',
+    mode: 'durable',
+    invariant: 'a retry is refused for a reason',
+    plant: () => patch(KeptCallees.prototype, { keep() {} }),
+  },
+  {
+    what: 'a kept callee is never released',
+    mode: 'durable',
+    invariant: 'retention keeps a run only for its caller',
+    plant: () => patch(KeptCallees.prototype, { noteReleased() {} }),
+  },
+  {
+    what: 'a load keeps the revision of its actor',
+    mode: 'raft',
+    invariant: 'a wait ends with its run',
+    plant() {
+      const { addMacrostep } = Directory.prototype;
+      return patch(Directory.prototype, {
+        addMacrostep(this: Directory, actor, type, ...rest) {
+          if (type === LOADED) actor.record!.steps -= 1;
+          addMacrostep.call(this, actor, type, ...rest);
+        },
+      });
+    },
+  },
+];

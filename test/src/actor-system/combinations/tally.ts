@@ -1,0 +1,47 @@
+import { ACTIONS, type Action } from './scenarios.ts';
+import type { Mode } from './worlds.ts';
+
+const SITUATIONS = [
+  'the limit of a key',
+  'the limit of a process',
+  'the total limit',
+  'an inline limit',
+  'the last attempt',
+  'a fallback for a step',
+  'a fallback for a call',
+  'a callee that a bulk retry leaves out',
+  'a call of a service',
+  'a deadline before a permit',
+  'a result before its deadline',
+  'an attempt',
+  'a repetition after a fault',
+] as const;
+
+export type Situation = (typeof SITUATIONS)[number];
+
+/** The threads of a folder have no network and one release, and only PostgreSQL has several runs on one thread. */
+const LACKING: Readonly<Record<Mode, readonly Action[]>> = {
+  durable: ['stall', 'cut off', 'roll out', 'end a run'],
+  postgres: [],
+  raft: ['end a run'],
+};
+
+/** Counts the actions that have taken effect, and the situations that were reached. */
+export class Tally {
+  readonly counts: Map<Action | Situation, number>;
+
+  constructor(mode: Mode) {
+    const actions = ACTIONS.filter((action) => !LACKING[mode].includes(action));
+    this.counts = new Map([...actions, ...SITUATIONS].map((name) => [name, 0]));
+  }
+
+  add(name: Action | Situation): void {
+    if (this.counts.has(name)) this.counts.set(name, this.counts.get(name)! + 1);
+  }
+
+  below(countMin: number): string[] {
+    return [...this.counts]
+      .filter(([, count]) => count < countMin)
+      .map(([name, count]) => `${name}: ${count}`);
+  }
+}
