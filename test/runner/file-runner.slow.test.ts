@@ -5,6 +5,7 @@ import { expect } from 'chai';
 import { run } from '../doc-pages.ts';
 import { ROOT } from '../files.ts';
 import { runFile } from './file-runner.ts';
+import { REPEAT_PREFIX, repeatCommand } from './repeat-command.ts';
 
 const root = fileURLToPath(ROOT);
 /** Hides the settings of the run that contains these tests. */
@@ -61,6 +62,17 @@ describe('a test file in its own process', () => {
       skipped: 2,
       failed: 0,
     });
+  });
+});
+
+describe('the command that repeats a test', () => {
+  // The simulated nodes import the machines themselves, and must get the same modules as the test.
+  it('passes for a seed of the test of combinations', async () => {
+    const file = 'test/src/actor-system/combinations/combinations.slow.test.ts';
+    const line = repeatCommand(file, { SYNOD_SEED: '3', SYNOD_RUNS: '1' }, 'keep the promises of the manual');
+    const { printed, status } = await run('sh', ['-c', line.slice(REPEAT_PREFIX.length)], root, PLAIN);
+    expect(printed).to.include('on Raft (seed 3)').and.include('3 passing');
+    expect(status).to.equal(0);
   });
 });
 
