@@ -1,4 +1,5 @@
 import { SynodError } from '../../../actors/support/errors.ts';
+import { neededCallsOf } from '../../../machines/actor-system/api/steps/needed-calls.ts';
 import type { StepsContext, StoredStep } from '../../../machines/actor-system/api/steps/types.ts';
 import type { SavedMachine } from '../../../machines/actor-system/data/saved-machine.ts';
 import { functionsIn } from '../../../machines/actor-system/data/step-event.ts';
@@ -98,14 +99,16 @@ export class CallerCheck {
     const found = await this.#reader.find(key, this.#wait);
     if (found === null) return undefined;
     const { summary, caller, relations, snapshot } = found;
-    const steps = summary.status === 'error' && snapshot !== undefined ? this.#stepsIn(snapshot) : [];
-    const needed = new Set(steps.filter(needsCallee).map(({ callee }) => uniqueName(callee!)));
+    const calls = summary.status === 'error' && snapshot !== undefined ? this.#neededCallsIn(snapshot) : [];
+    const needed = new Set(calls.map(({ callee }) => uniqueName(callee!)));
     return { summary, needed, ...(caller && { caller }), ...(relations && { relations }) };
   }
 
-  #stepsIn(snapshot: Uint8Array): StoredStep[] {
+  #neededCallsIn(snapshot: Uint8Array): StoredStep[] {
     const root = fromStored(this.#data.unpack(snapshot, true)).snapshot as SavedMachine;
-    return [...functionsIn(root)].flatMap(({ saved }) => (saved.context as StepsContext).steps);
+    return [...functionsIn(root)].flatMap(({ saved }) =>
+      neededCallsOf((saved.context as StepsContext).steps),
+    );
   }
 }
 
@@ -122,11 +125,4 @@ function reasonOf(
   const owner = callee.relations?.owner;
   if (own && owner && own !== owner) return 'gone';
   return caller.needed.has(name) ? undefined : 'handled';
-}
-
-function needsCallee({ callee, status, kept, isHandled }: StoredStep): boolean {
-  if (callee === undefined || isHandled) return false;
-  // A retry has withdrawn the failure, but the function has not reached the call again.
-  if (status === 'aborted') return kept !== undefined;
-  return status === 'running' || status === 'error';
 }

@@ -54,6 +54,8 @@ export class Execution {
   hasStarted = false;
   /** How many results the function has received. */
   turn = 0;
+  /** The turn of its last call. */
+  callTurn = 0;
   /** The turn in which the function has seen its cancellation. */
   cancelledTurn: number = Number.POSITIVE_INFINITY;
   /** Whether the function has already run the code that follows its last result. */
@@ -292,6 +294,7 @@ export class Execution {
     const { signal } = request.options ?? {};
     const step = this.#nameOf(request.kind, name, request.options);
     const key = keyOf(step);
+    this.callTurn = this.turn;
     this.handledFailures.push(...this.failures);
     if (this.failures.length > 0)
       this.handled = { failed: this.failures.splice(0).at(-1)!.step, later: step, turn: this.turn };

@@ -33,7 +33,7 @@ export class HandledCallees {
 
   /** Call it whenever the function has continued. Yields whenever promise jobs must run. */
   *update(): Generator<void, void> {
-    const { handledFailures, failures, waiting, end } = this.#execution;
+    const { handledFailures, failures, waiting, end, callTurn } = this.#execution;
     for (; this.#count < handledFailures.length; this.#count++)
       this.#mark(handledFailures[this.#count]!.key, true);
     if (end?.status !== 'error' || this.#hasThrown) return;
@@ -42,14 +42,17 @@ export class HandledCallees {
     if (!open.some(({ step }) => step.kind === 'call')) return;
     const compensated = yield* compensatedAmong(open, this.#execution, this.#parts);
     // This also withdraws the mark from before a retry, if the function has needed the callee after all.
-    for (const { key } of open) this.#mark(key, compensated.has(key));
+    for (const { key, turn } of open) {
+      // An error of the function's own, as after a deadline, does not show whether its later calls have compensated.
+      const mayBeCompensated = failures.length === 0 && turn < callTurn;
+      this.#mark(key, mayBeCompensated || compensated.has(key));
+    }
   }
 
   #mark(key: string, isHandled: boolean): void {
     const { log } = this.#parts;
     const stored = log.get(key);
     if (stored?.callee === undefined) return;
-    const { isHandled: wasHandled = false, ...step } = stored;
-    if (isHandled !== wasHandled) log.set(key, isHandled ? { ...step, isHandled } : step);
+    if (stored.isHandled !== isHandled) log.set(key, { ...stored, isHandled });
   }
 }

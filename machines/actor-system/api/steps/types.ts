@@ -343,8 +343,8 @@ export interface StoredStep extends StepName {
   readonly callee?: readonly [machine: string, id: string];
   /** Set while the function owns the callee of a call that has failed. */
   readonly kept?: 'cancellable' | 'protected';
-  /** Set if the function has handled the failure of this `call`, so that a bulk retry leaves out its callee. */
-  readonly isHandled?: true;
+  /** Whether the function has compensated for this `call`. Set when it handles the failure, or throws. Earlier releases omit it. */
+  readonly isHandled?: boolean;
   /** Set if a cancellation has aborted the code or the callee of a `running` step with an `outcome`. */
   readonly isInterrupted?: true;
   /** Set if the step is `done` only because an operator has skipped its failure. */

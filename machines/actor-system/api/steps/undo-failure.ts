@@ -7,7 +7,8 @@ import type { Execution } from './execution.ts';
 import { compensatedAmong } from './handled-failures.ts';
 import type { StepsHost } from './host.ts';
 import { isInserted } from './insertions.ts';
-import { type StepLog, stateOf } from './step-log.ts';
+import { neededCallsOf } from './needed-calls.ts';
+import { keyOf, type StepLog, stateOf } from './step-log.ts';
 import type { StepsContext, StoredStep } from './types.ts';
 import type { Callees } from './work/callees.ts';
 import type { StepChildren } from './work/step-children.ts';
@@ -32,9 +33,10 @@ interface RetryParts extends RunParts {
  * @throws UnrepeatableStepError if the function has already reacted to the failure.
  * @throws CalleeGoneError if a call would have to start its callee again.
  */
-export function* applyRetry(failed: Execution, parts: RetryParts): Generator<void, void> {
+export function* applyRetry(loaded: Execution, parts: RetryParts): Generator<void, void> {
   const { log, request } = parts;
   const retry = log.retry!;
+  const failed = yield* withRepairedCallees(loaded, parts);
   if (mayThrowLater(failed, log, retry)) return;
   log.retry = undefined;
   const isCovered = (execution: Execution): boolean =>
@@ -63,6 +65,28 @@ export function* applyRetry(failed: Execution, parts: RetryParts): Generator<voi
   if (execution.ahead.size > 0) log.retry = retry;
   // The function had set its only state after the failure.
   if (failed.published && !execution.isBehind) execution.published ??= { state: undefined };
+}
+
+/**
+ * Keeps a function from compensating for a callee that has been repaired since its failure was stored, as it would after a
+ * deploy that adds a `catch`. Returns the execution with which the retry continues.
+ */
+function* withRepairedCallees(loaded: Execution, parts: RetryParts): Generator<void, Execution> {
+  const { log, host, request } = parts;
+  if (log.cancelledAt !== undefined || host.isCancelQueued) return loaded;
+  if (request === undefined || loaded.ahead.size > 0) return loaded;
+  const repaired = new Set(request.repairedCallees);
+  const outdated = neededCallsOf(log.steps).filter(
+    ({ callee, error }) => repaired.has(uniqueName(callee!)) && Object(error).code === 'SYNOD_ACTOR_FAILED',
+  );
+  const keys = new Set(outdated.map(keyOf));
+  const reacts = loaded.end?.status !== 'error' || loaded.handledFailures.some(({ key }) => keys.has(key));
+  if (keys.size === 0 || !reacts) return loaded;
+  for (const key of keys) withdraw(key, parts);
+  const execution = parts.restart();
+  yield* execution.catchUp();
+  withdrawAborts(loaded, execution, log);
+  return execution;
 }
 
 /** A function may throw its failures only after the event that is being repeated, or after an added step. */

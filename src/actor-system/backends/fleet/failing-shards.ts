@@ -5,6 +5,10 @@ import type { View } from './database.ts';
 const FAILURES_MIN = 3;
 /** A run that has committed, and has then lasted for this part of a lease, has started successfully. */
 const PROVEN_LEASE_PART = 0.5;
+/** A commit of the previous owner can lock a shard for a few seconds. The count is that of one lease, without an outage. */
+const BLOCKED = { claimsMin: 60, msMin: 5000 };
+const LOCKED =
+  'another transaction locks its row in the table of shards. Find that in pg_stat_activity, and end it';
 
 interface Failures {
   readonly count: number;
@@ -13,12 +17,13 @@ interface Failures {
   committedMs: number | undefined;
 }
 
-/** Finds the shards of a member whose runs keep ending at their start. */
+/** Finds the shards of a member whose runs keep ending at their start, or whose claims keep failing. */
 export class FailingShards {
   readonly #member: string;
   readonly #leaseMs: number;
   readonly #clock: Pick<Clock, 'now'>;
   readonly #failures = new Map<number, Failures>();
+  #claims = new Map<number, { readonly count: number; readonly sinceMs: number }>();
 
   constructor(member: string, leaseMs: number, clock: Pick<Clock, 'now'>) {
     this.#member = member;
@@ -29,6 +34,9 @@ export class FailingShards {
   /** One such shard, with the cause of its latest failure. */
   get first(): { readonly shard: number; readonly cause: unknown } | undefined {
     for (const [shard, { cause }] of this.#failures) if (this.has(shard)) return { shard, cause };
+    for (const [shard, { count, sinceMs }] of this.#claims)
+      if (count >= BLOCKED.claimsMin && this.#clock.now() - sinceMs >= BLOCKED.msMin)
+        return { shard, cause: LOCKED };
     return undefined;
   }
 
@@ -44,6 +52,16 @@ export class FailingShards {
   noteCommitted(shard: number): void {
     const failures = this.#failures.get(shard);
     if (failures !== undefined) failures.committedMs ??= this.#clock.now();
+  }
+
+  /** Notes the shards that the member still has to claim after a renewal. */
+  noteClaims(shards: readonly number[]): void {
+    const earlier = this.#claims;
+    this.#claims = new Map();
+    for (const shard of shards) {
+      const { count = 0, sinceMs = this.#clock.now() } = earlier.get(shard) ?? {};
+      this.#claims.set(shard, { count: count + 1, sinceMs });
+    }
   }
 
   /** Forgets the shards that have recovered, or that the member no longer owns. */

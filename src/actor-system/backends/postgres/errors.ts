@@ -64,14 +64,14 @@ export class ShardFailedError extends SynodError {
   }
 }
 
-/** Warns that several runs of a shard in a row have ended at their start. */
+/** Warns that several runs of a shard in a row have ended at their start, or that none can begin. */
 export class ShardDownError extends SynodError {
   constructor(shard: number, cause: unknown) {
     super(
       'SYNOD_SHARD_DOWN',
       `shard ${shard} keeps failing to start in this process, so its actors and the queues that need it are waiting: ` +
-        `${(cause as Error | undefined)?.message ?? cause}. Repair or restore a damaged record. Otherwise, check that ` +
-        "nothing else writes to Synod's tables, and restart the process",
+        `${(cause as Error | undefined)?.message ?? cause}. Check that nothing else changes or locks ` +
+        "Synod's tables, and restore any damaged record. The process keeps trying",
       { cause },
     );
   }

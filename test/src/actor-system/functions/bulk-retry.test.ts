@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import { createMachine, fromPromise } from 'xstate';
+import { neededCallsOf } from '../../../../machines/actor-system/api/steps/needed-calls.ts';
 import { fromSteps, type Steps } from '../../../../machines/actor-system/index.ts';
 import { type Any, type Body, fails, started } from './harness.ts';
 
@@ -129,6 +130,43 @@ describe('a bulk retry', () => {
       expect(await retry()).to.include({ handled: 8 });
       expect(ran).to.deep.equal(refundFails ? ['refund'] : []);
     });
+
+  it('leaves out a callee that fails after its caller has given up on it, refunded and thrown', async () => {
+    const late = fromSteps(({ sleep, step }: Steps) =>
+      sleep('wait', 500).then(() => step('ship', fails('down'), ONCE)),
+    );
+    const body: Body = async ({ call, sleep, step }) => {
+      await Promise.race([call('shipment', 'late'), sleep('deadline', 100)]);
+      await step('refund', () => {});
+      throw new Error('too late');
+    };
+    const { retry } = await afterOutage(body, { machines: { late } });
+    expect(await retry({ machine: 'late' })).to.deep.equal({ retried: 0, failed: 0, handled: 1 });
+  });
+
+  it('gives the caller the repaired result, although a deploy has added a fallback', async () => {
+    const { deploy, retry, output, ran } = await afterOutage(calls);
+    await deploy(refunding(() => 'refunded'));
+    expect(await retry()).to.deep.equal({ retried: 4, failed: 0 });
+    expect([ran, await output()]).to.deep.equal([['ship'], undefined]);
+  });
+
+  it('tells from the times of the steps what an earlier release has handled', () => {
+    const stepOf = (name: string, status: string, startedAt: number, endedAt?: number): Any => ({
+      kind: 'call',
+      name,
+      callee: ['ship', name],
+      status,
+      startedAt,
+      endedAt,
+    });
+    const needed = (...steps: Any[]) => neededCallsOf(steps).map(({ name }) => name);
+    const members = [stepOf('a', 'error', 0, 10), stepOf('b', 'error', 0, 15), stepOf('c', 'running', 0)];
+    const refund = stepOf('refund', 'done', 10, 20);
+    expect(needed(...members)).to.deep.equal(['a', 'b', 'c']);
+    expect(needed(...members, refund)).to.deep.equal([]);
+    expect(needed(...members, refund, stepOf('mail', 'error', 20, 20))).to.deep.equal(['mail']);
+  });
 
   it('repairs an unhandled failure beside a handled one', async () => {
     const { ran, retry, value } = await afterOutage((steps) =>

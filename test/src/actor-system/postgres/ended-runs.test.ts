@@ -57,3 +57,18 @@ describe('a shard whose runs end early', () => {
     expect(failing.first).to.equal(undefined);
   });
 });
+
+describe('a shard that cannot be claimed', () => {
+  it('is reported after many claims, but not after one outage, and only until a claim succeeds', () => {
+    const clock = { ms: 0, now: () => clock.ms };
+    const failing = new FailingShards('self', 1000, clock);
+    failing.noteClaims([3]);
+    clock.ms += 60_000;
+    failing.noteClaims([3]);
+    expect(failing.first).to.equal(undefined);
+    for (let claims = 0; claims < 60; claims++) failing.noteClaims([3]);
+    expect(failing.first).to.include({ shard: 3 });
+    failing.noteClaims([]);
+    expect(failing.first).to.equal(undefined);
+  });
+});

@@ -85,6 +85,11 @@ export class Lease {
     return this.#claims.length > 0;
   }
 
+  /** The shards that the next renewal claims. */
+  get claimed(): number[] {
+    return this.#claims.map(({ shard }) => shard);
+  }
+
   /** Whether a renewal is due or in flight. */
   get isRefreshing(): boolean {
     return this.#renewal.isDue || this.#mustRetry;

@@ -316,6 +316,7 @@ export class Member implements LeaseHolder {
     this.#commonLevel = commonLevelOf(view);
     this.#relays.noteView(view);
     this.#failing.noteView(view);
+    this.#failing.noteClaims(this.#lease.claimed);
     // An earlier release would not maintain the rows. It cannot join while the table is on.
     const actorTable = this.#commonLevel >= FEATURES.actorTable ? view.actorTable : undefined;
     for (const run of this.#runs.values()) run.noteActorTable(actorTable);
@@ -451,8 +452,9 @@ export class Member implements LeaseHolder {
 
   #noteFailure(shard: number, cause: unknown): void {
     const error = new ShardFailedError(shard, cause);
+    // Endless repetitions would bury the warning that the shard is down.
+    if (!this.#failing.has(shard)) this.#emit(warn(error));
     this.#failing.noteFailure(shard, cause);
-    this.#emit(warn(error));
     this.#report({ shard, code: error.code, message: error.message });
   }
 
