@@ -20,7 +20,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        lane: [quick, simulations, package, postgres, clusters]
+        lane: [quick, simulations, package, postgres, clusters, release]
     runs-on: ubuntu-latest
     # The lanes install Debian's packages, and create network namespaces and mounts.
     container:
@@ -33,9 +33,9 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - if: matrix.lane == 'quick' || matrix.lane == 'package'
+      - if: matrix.lane == 'quick' || matrix.lane == 'release'
         uses: mamba-org/setup-micromamba@v2
-      - if: matrix.lane == 'package'
+      - if: matrix.lane == 'release'
         run: apt-get update
       - if: inputs.long
         run: printf 'SYNOD_LONG=1\nSYNOD_SEED=%s\n' "$((GITHUB_RUN_ID % 1000000000))" >> "$GITHUB_ENV"

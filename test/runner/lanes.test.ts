@@ -28,6 +28,10 @@ describe('the lanes of CI', () => {
     expect(filesOf('clusters')).to.include('test/src/cluster/old-copy.slow.test.ts');
   });
 
+  it('all run by default, except for release', () => {
+    expect(read('.ci/run')).to.include(`lanes=(${LANES.filter((lane) => lane !== 'release').join(' ')})`);
+  });
+
   it('are all jobs of the GitHub workflow', () => {
     expect(read('.github/workflows/test.yml')).to.include(`lane: [${LANES.join(', ')}]`);
   });

@@ -4,8 +4,16 @@ import { posix } from 'node:path';
 import { filesUnder, ROOT } from '../files.ts';
 
 /** The slow lanes are in the order in which they start, so that no long file is left for the end. */
-export const LANES = ['quick', 'simulations', 'package', 'postgres', 'clusters'] as const;
+export const LANES = ['quick', 'simulations', 'package', 'postgres', 'clusters', 'release'] as const;
 export type Lane = (typeof LANES)[number];
+
+/** These check other runtimes, the docs site and benchmarks, but no guarantee. `.ci/run` runs them only on request. */
+const RELEASE_FILES: readonly string[] = [
+  'test/docs-site.slow.test.ts',
+  'test/peers.slow.test.ts',
+  'test/runtimes.slow.test.ts',
+  'test/src/cli/commands/bench-workloads.slow.test.ts',
+];
 
 /** For each program that `.ci/run` installs, the text by which a test or one of its helpers needs it. */
 const PROGRAMS: Readonly<Record<string, RegExp>> = {
@@ -72,6 +80,7 @@ export function dependsOnRuntime(file: string): boolean {
 
 function laneOf(file: string): Lane {
   if (!file.endsWith('.slow.test.ts')) return 'quick';
+  if (RELEASE_FILES.includes(file)) return 'release';
   if (/^test\/(?:src\/tools\/simulation\/|fixtures\/simulated)/.test(file)) return 'simulations';
   const programs = programsOf(file);
   if (programs.includes('chromium') || needsPackage(file)) return 'package';

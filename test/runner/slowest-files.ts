@@ -1,13 +1,14 @@
 /*
  * A Mocha plugin that prints the slowest files at the end, or all of them with SYNOD_VERBOSE. Each process runs one
- * file at a time, and appends its times to a log that the main process reads.
+ * file at a time, and appends its times to a log that the main process reads. SYNOD_SAVE_TIMES updates the committed times.
  */
-import { appendFileSync, existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { appendFileSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { sourceOf } from '../files.ts';
+import { ROOT, sourceOf } from '../files.ts';
 
 const FILES_SHOWN = process.env.SYNOD_VERBOSE ? Number.POSITIVE_INFINITY : 20;
+const SAVED = new URL('test/processor-times.tsv', ROOT);
 const TICKS_PER_SECOND = 100;
 
 interface FileTime {
@@ -51,11 +52,27 @@ export const mochaHooks: Mocha.RootHookObject = {
   },
 };
 
+/** Replaces the rows of these files. CI runs some files in two suites, which differ in their version of Node.js. */
+function saveTimes(times: readonly FileTime[]): void {
+  const [header, ...lines] = readFileSync(SAVED, 'utf8').trim().split('\n');
+  const major = Number.parseInt(process.versions.node, 10);
+  const rows = new Map<string, number>();
+  for (const [seconds, node, file] of lines.map((line) => line.split('\t')))
+    if (existsSync(new URL(file!, ROOT))) rows.set(`${node}\t${file}`, Number(seconds));
+  for (const { file, processorS } of times)
+    if (file.endsWith('.test.ts')) rows.set(`${major}\t${file}`, processorS);
+  const sorted = [...rows]
+    .sort(([, a], [, b]) => b - a)
+    .map(([row, seconds]) => `${seconds.toFixed(1)}\t${row}`);
+  writeFileSync(SAVED, `${[header, ...sorted].join('\n')}\n`);
+}
+
 export function printTimes(): void {
   const folder = process.env.SYNOD_TEST_TIMES!;
   const lines = existsSync(logIn(folder)) ? readFileSync(logIn(folder), 'utf8').trim().split('\n') : [];
   rmSync(folder, { recursive: true, force: true });
   const times = lines.map((line): FileTime => JSON.parse(line)).sort((a, b) => b.processorS - a.processorS);
+  if (process.env.SYNOD_SAVE_TIMES) saveTimes(times);
   const total: FileTime = {
     file: `the whole run of ${times.length} files`,
     elapsedS: process.uptime(),
