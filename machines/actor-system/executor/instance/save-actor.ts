@@ -24,7 +24,6 @@ import {
 } from '../../data/saved-machine.ts';
 import { isMachineSnapshot, isPromise, isTask } from '../definitions/logic-kinds.ts';
 import type { LogicLocator } from '../definitions/logic-locator.ts';
-import { orderOf } from '../definitions/state-order.ts';
 import { canBeActiveTogether } from '../definitions/state-tree.ts';
 import { providedGuards } from '../module/provided-guards.ts';
 import {
@@ -94,12 +93,10 @@ export function saveActor(
   if (isWrapped && wrapper === undefined) return saveOther(actor, childInfo);
   const { status, value, context, output, error, machine } = snapshot;
   const children = saveChildren(actor, listingOf(actor, snapshot), childInfo, last);
-  const order = orderOf(snapshot);
   const guards = providedGuards.get(machine);
   return Object.assign(
     { status, value, context, output, error, children, historyValue: saveHistory(snapshot) },
     childInfo.entriesOf(actor, snapshot),
-    order && { order },
     guards && { providedGuards: guards },
     functionOf(machine) && { isFunction: true, signature: (snapshot as FunctionSnapshot).signature },
     !isEmpty(wrapper) && { wrapper },

@@ -2,9 +2,13 @@ import type { AnyMachineSnapshot, AnyStateNode } from 'xstate';
 import { enteredStatesOf } from '../../../../actors/xstate/machines.ts';
 import type { SavedMachine, VersionLabel } from '../../data/saved-machine.ts';
 import { declaredBy, hasComputedDelay } from '../definitions/declarations.ts';
+import { orderOf } from '../definitions/state-order.ts';
 import { activeStatesOf } from '../definitions/state-tree.ts';
 
-export type SavedEntries = Pick<SavedMachine, 'entered' | 'declared' | 'changedContext' | keyof VersionLabel>;
+export type SavedEntries = Pick<
+  SavedMachine,
+  'entered' | 'declared' | 'order' | 'changedContext' | keyof VersionLabel
+>;
 
 /** Tracks when a running machine entered its states, and the version with which a child machine is saved. */
 export class StateEntries {
@@ -51,11 +55,13 @@ export class StateEntries {
       const states = activeStatesOf(machine.root, value);
       const entered = states.map(({ order }) => this.#enteredMs[order] ?? this.#createdMs);
       const declared = declaredBy(states);
+      const order = orderOf(snapshot);
       const { version, exportedAs } = this.#label ?? {};
       this.#saved = {
         entered,
         ...(declared && { declared }),
         ...(version !== undefined && { version, ...(exportedAs && { exportedAs }) }),
+        ...(order && { order }),
       };
       this.#savedFor = nodes;
     }
