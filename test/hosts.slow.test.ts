@@ -50,7 +50,9 @@ describe('the packed package', () => {
 
   // Node.js can require ES modules since 20.19 and 22.12. The machines module of the projects depends on that.
   before(function () {
-    needs(this, 'a Node.js that can require ES modules', process.features.require_module);
+    // `npx mocha` turns that off in this process.
+    const canRequire = run('current', '-p process.features.require_module').trim() === 'true';
+    needs(this, 'a Node.js that can require ES modules', canRequire);
   });
 
   it("runs in Jest's default mode with the preset", () => {

@@ -63,6 +63,8 @@ export class WorkloadRounds implements Disposable {
   readonly folder: string = mkdtempSync(join(tmpdir(), 'synod-test-'));
   /** Listeners, keyed by system name and round number. */
   readonly #listeners = new Map<string, Listener>();
+  /** Rounds are numbered across all calls of {@link run}, so that tests can share their systems. */
+  #rounds = 0;
 
   /**
    * Returns the callbacks for a system. They route each report to the history of the round that the actor
@@ -85,7 +87,7 @@ export class WorkloadRounds implements Disposable {
     const endMs = performance.now() + options.durationMs;
     const totals: Record<string, number> = {};
     for (let round = 0; round < 2 || performance.now() < endMs; round++) {
-      const counts = countSituations(await this.#runRound(round, options));
+      const counts = countSituations(await this.#runRound(this.#rounds++, options));
       for (const [name, count] of Object.entries(counts)) totals[name] = (totals[name] ?? 0) + count;
     }
     for (const name of ['processed', 'asks', 'eventsBetweenActors', 'timers', 'promises', 'updates'])

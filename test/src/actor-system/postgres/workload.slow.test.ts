@@ -62,28 +62,40 @@ describe("the simulator's actor workload on three processes that share PostgreSQ
     );
   };
 
-  it('keeps its guarantees when processes are killed with SIGKILL', async () => {
-    await using workload = await startWorkload(server());
-    await workload.run(workload.kill);
-  });
-
-  it('keeps its guarantees when a process joins and another closes', async () => {
-    await using workload = await startWorkload(server());
-    await workload.run(async () => {
-      workload.replicas.push(await workload.deployment.spawn(SYSTEM_OPTIONS));
-      expect(await workload.replicas.shift()!.close()).to.equal(0);
+  describe('in one deployment', () => {
+    let workload: Awaited<ReturnType<typeof startWorkload>>;
+    before(async () => {
+      workload = await startWorkload(server());
     });
-  });
+    after(() => workload?.[Symbol.asyncDispose]());
 
-  it('keeps its guarantees when a process is stopped until its shards are taken over', async () => {
-    await using workload = await startWorkload(server());
-    await workload.run(async (random) => {
-      const replica = workload.replicas[random.integer(0, 2)]!;
-      const id = await replica.joined;
-      await until(async () => (await workload.deployment.owners()).includes(id));
-      replica.signal('SIGSTOP');
-      await until(async () => !(await workload.deployment.owners()).includes(id));
-      replica.signal('SIGCONT');
+    it('keeps its guarantees when a process joins and another closes', async () => {
+      await workload.run(async () => {
+        workload.replicas.push(await workload.deployment.spawn(SYSTEM_OPTIONS));
+        expect(await workload.replicas.shift()!.close()).to.equal(0);
+      });
+    });
+
+    it('keeps its guarantees when the server crashes and restarts', async () => {
+      await workload.run(async () => {
+        await server().stop('immediate');
+        await server().start();
+      });
+    });
+
+    it('keeps its guarantees when a process is stopped until its shards are taken over', async () => {
+      await workload.run(async (random) => {
+        const replica = workload.replicas[random.integer(0, 2)]!;
+        const id = await replica.joined;
+        await until(async () => (await workload.deployment.owners()).includes(id));
+        replica.signal('SIGSTOP');
+        await until(async () => !(await workload.deployment.owners()).includes(id));
+        replica.signal('SIGCONT');
+      });
+    });
+
+    it('keeps its guarantees when processes are killed with SIGKILL', async () => {
+      await workload.run(workload.kill);
     });
   });
 
@@ -94,14 +106,6 @@ describe("the simulator's actor workload on three processes that share PostgreSQ
     await workload.run(async () => {
       if (round++ % 2 === 1) proxy.cutSilently();
       else for (let count = 0; count < 10; count++) await terminateConnections();
-    });
-  });
-
-  it('keeps its guarantees when the server crashes and restarts', async () => {
-    await using workload = await startWorkload(server());
-    await workload.run(async () => {
-      await server().stop('immediate');
-      await server().start();
     });
   });
 
