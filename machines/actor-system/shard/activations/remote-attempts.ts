@@ -62,6 +62,8 @@ interface Holder {
   readonly name: string;
   /** The attempts that have a record, by their number. */
   readonly attempts: Map<number, RemoteAttempt>;
+  /** Releases the permit of each unwanted attempt that the holder may not have aborted yet, by its number. */
+  readonly aborting: Map<number, Cancel>;
   /** From the last status that this run has applied. */
   address?: Address;
   sequence: number;
@@ -178,6 +180,7 @@ export class RemoteAttempts {
       if (!live.has(attempt.number) && holder.attempts.has(attempt.number)) this.#lose(attempt, actor);
     };
     this.#change(changed, change, () => {
+      this.#releaseAborted(holder, live);
       holder.address = from;
       holder.sequence = Math.max(holder.sequence, sequence);
       holder.message = message;
@@ -187,8 +190,8 @@ export class RemoteAttempts {
 
   /** Sends the verdicts with the next commit, which stores what they acknowledge. */
   send(): void {
-    for (const { name, address, sequence, message, attempts } of this.#due) {
-      if (attempts.size === 0) this.#holders.delete(name);
+    for (const { name, address, sequence, message, attempts, aborting } of this.#due) {
+      if (attempts.size + aborting.size === 0) this.#holders.delete(name);
       if (address === undefined) continue;
       const wanted = [...attempts.keys()];
       const interrupted = wanted.filter((number) => attempts.get(number)!.state === 'interrupted');
@@ -218,7 +221,7 @@ export class RemoteAttempts {
 
   #holderNamed(name: string): Holder {
     if (!this.#holders.has(name))
-      this.#holders.set(name, { name, attempts: new Map(), sequence: 0, message: 0 });
+      this.#holders.set(name, { name, attempts: new Map(), aborting: new Map(), sequence: 0, message: 0 });
     return this.#holders.get(name)!;
   }
 
@@ -226,8 +229,21 @@ export class RemoteAttempts {
     const { clock, handover } = this.#options;
     holder.cancelExpiry?.();
     holder.cancelExpiry = clock.after(handover.leaseMs, () =>
-      this.#change([...holder.attempts.values()], (attempt, actor) => this.#lose(attempt, actor)),
+      this.#change(
+        [...holder.attempts.values()],
+        (attempt, actor) => this.#lose(attempt, actor),
+        () => this.#releaseAborted(holder, new Set()),
+      ),
     );
+  }
+
+  #releaseAborted(holder: Holder, running: ReadonlySet<number>): void {
+    for (const [number, releasePermit] of holder.aborting) {
+      if (running.has(number)) continue;
+      holder.aborting.delete(number);
+      releasePermit();
+      this.#due.add(holder);
+    }
   }
 
   /** Calls `change` for those of some attempts that still have a record once their actors can be read. */
@@ -275,6 +291,7 @@ export class RemoteAttempts {
     const event = eventOfOperation(result);
     if (event !== undefined && !isLastResult(event)) totals.increment('attempt', machineOf(actor.key));
     mailboxes.store(actor, result);
+    this.#deleteRecord(attempt);
     this.#drop(attempt);
   }
 
@@ -298,8 +315,12 @@ export class RemoteAttempts {
     const attempts = this.#byActor.get(name)!;
     attempts.delete(attempt);
     if (attempts.size === 0) this.#byActor.delete(name);
+    const { holder, number, releasePermit } = attempt;
+    // The next job would otherwise start before the signal of this one is aborted.
+    if (releasePermit !== undefined && holder.attempts.has(number))
+      holder.aborting.set(number, releasePermit);
+    else releasePermit?.();
     this.#deleteRecord(attempt);
-    attempt.releasePermit?.();
   }
 
   #deleteRecord({ holder, number }: RemoteAttempt): void {

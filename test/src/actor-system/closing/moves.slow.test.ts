@@ -262,6 +262,18 @@ describe('running steps on simulated PostgreSQL', () => {
         expect(await collect(fleet.system.deadLetters())).to.have.length(type === 'fail' ? 1 : 0);
       }));
 
+  it('keep their permit until a slow process has learned of their abort', () =>
+    Fleet.run(async (fleet) => {
+      const actor = await fleet.start('a', ALONE);
+      await fleet.start('b', ALONE);
+      await fleet.replace();
+      fleet.world.host.pause('0', LEASE_MS / 3);
+      await actor.delete();
+      await fleet.wait(LEASE_MS);
+      const [aborted, next] = fleet.starts;
+      expect(next!.startMs - aborted!.abortMs!).to.be.within(0, SOON_MS);
+    }));
+
   for (const state of ['paused before the move', 'paused after the move', 'behind an added step', 'stranded'])
     it(`finish for an actor that is ${state}`, () =>
       Fleet.run(async (fleet) => {

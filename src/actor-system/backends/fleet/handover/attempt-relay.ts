@@ -104,6 +104,7 @@ export class AttemptRelay {
       pending.message = undefined;
     }
     postTask(this.#options, { kind: 'verdict', wanted, interrupted, isReceipt });
+    this.#confirmAborts(new Set(wanted));
   }
 
   /** Aborts the attempts that are still running. The results of the others are delivered as before. */
@@ -118,6 +119,15 @@ export class AttemptRelay {
     this.#pending = undefined;
     this.abandon(false);
     this.#deny();
+  }
+
+  /** The shard keeps the permits of unwanted attempts until a status omits them. */
+  #confirmAborts(wanted: ReadonlySet<number>): void {
+    const { sequence, running: before } = this.#confirmed;
+    const running = before.filter((number) => wanted.has(number));
+    if (running.length === before.length) return;
+    this.#confirmed = { sequence, running };
+    this.#send(sequence, { running, outputs: NO_OUTPUTS });
   }
 
   #deny(): void {
