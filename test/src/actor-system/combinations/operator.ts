@@ -212,7 +212,7 @@ export class Operator {
         return busyNodes.includes(node);
       case 'end a run':
         deployment.endRun(node, number);
-        // It is counted when it strikes.
+        // It is counted when the run ends.
         return false;
       case 'move back':
         await deployment.move(deployment.world.nodes.find((other) => other !== node)!);

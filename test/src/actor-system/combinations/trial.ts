@@ -124,8 +124,10 @@ class Trial {
     }
     const details = `${id}: ${refusal ?? error ?? 'waits'}`;
     const { code } = Object(error);
+    // Retention does not keep a cancelled callee, which has no result for a retry.
     const hasLostCallee = [...ledger.runs].some(
-      ([callee, { call }]) => call?.run === id && ledger.disturbed.has(callee),
+      ([callee, { call }]) =>
+        call?.run === id && (ledger.disturbed.has(callee) || ledger.facts.abandoned.has(callee)),
     );
     if (refusal?.code === 'SYNOD_CANNOT_RETRY')
       ledger.check(hasLostCallee, 'a retry is refused for a reason', details);

@@ -151,7 +151,7 @@ describe('a bulk retry', () => {
     expect([ran, await output()]).to.deep.equal([['ship'], undefined]);
   });
 
-  it('tells from the times of the steps what an earlier release has handled', () => {
+  it('infers from the times of the steps what an earlier release has handled', () => {
     const stepOf = (name: string, status: string, startedAt: number, endedAt?: number): Any => ({
       kind: 'call',
       name,

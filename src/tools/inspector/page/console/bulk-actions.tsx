@@ -145,7 +145,7 @@ function Progress({
   const processed = retried + cancelled + failed + unhandled + handled;
   const others = {
     'failed again': failed,
-    'left out as handled by their callers': handled,
+    'left out as handled by a caller': handled,
     'stranded or without a handler': unhandled,
     'changed already': isDone ? count - processed : 0,
   };
