@@ -151,7 +151,8 @@ export const POSTGRES_BUGS: readonly PostgresBug[] = [
   {
     what: 'a shard reads its inbox again before the deletion of the earlier rows is durable',
     faults: {},
-    invariants: [TRANSACTION, ACTIONS],
+    // The database rejects a commit that deletes a row again, which ends one run after another.
+    invariants: [TRANSACTION, ACTIONS, 'Shards do not fail'],
     plant() {
       const { accept } = StoredOperations.prototype;
       return patch(StoredOperations.prototype, {
