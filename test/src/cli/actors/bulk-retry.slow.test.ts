@@ -55,7 +55,7 @@ describe('synod actors retry with a filter', () => {
     expect(shipped).to.deep.equal(['open']);
   });
 
-  it('warns if the application runs a release that cannot tell', async () => {
+  it('warns if the application runs a release that cannot detect handled callees', async () => {
     const actor = { machine: 'order', id: '1', status: 'error', value: 'open' };
     const error = { code: 'SYNOD_BAD_OPTION', message: 'forRetry is unknown' };
     await using server = createServer(({ url }, response) => {
