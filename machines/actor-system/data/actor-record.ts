@@ -258,3 +258,9 @@ export function dueKey({ dueMs, key }: DuePosition): JournalKey {
 export function readDueKey([, dueMs, machine, id]: JournalKey): Required<DuePosition> {
   return { dueMs: Number(dueMs), key: [String(machine), String(id)] };
 }
+
+/** Returns the links to the actors that the calls of an actor's functions are waiting for, or that have failed. */
+export function calleesOf({ watchers }: ActorRecord): Watcher[] {
+  // A watcher is undefined until its record has been loaded.
+  return watchers.filter((watcher) => watcher?.isLink && watcher.isCall);
+}

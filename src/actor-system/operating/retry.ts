@@ -81,6 +81,7 @@ export async function retryActors(
       ...check,
     };
     const reply = await client.submit(operation, limits);
+    // A shard of 0.3.0 names the callees only in this response.
     if (reply?.kind === 'response') {
       callers.push({ actor, callees: client.data.unpack(reply.data) as ActorKey[] });
       return;
@@ -93,10 +94,15 @@ export async function retryActors(
   };
   const callerCheck = new CallerCheck(reader, client.data, wait);
   await forEachActor(reader.list({ ...filter, status: 'error' }, wait), async (actor) => {
-    const { handled } = await callerCheck.check(keyOf(actor));
-    if (handled === undefined) return retry(actor);
-    counts.handled = (counts.handled ?? 0) + 1;
-    onProgress?.({ ...counts }, actor, handled);
+    const { handled, callees } = await callerCheck.check(keyOf(actor));
+    if (handled !== undefined) {
+      counts.handled = (counts.handled ?? 0) + 1;
+      onProgress?.({ ...counts }, actor, handled);
+    } else if (callees.length > 0) {
+      callers.push({ actor, callees });
+    } else {
+      await retry(actor);
+    }
   });
   // A caller would fail again if it were retried before its callee.
   const levels = levelsOf(

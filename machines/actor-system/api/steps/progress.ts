@@ -56,8 +56,14 @@ export class Progress {
     this.#host = parts.host;
     this.#log = parts.log;
     this.#listener = listener;
-    if (parts.host.retry)
-      parts.log.retry = { isSkipping: parts.host.retry.isSkipping, order: parts.log.lastOrder };
+    if (parts.host.retry) {
+      const { isSkipping, repairedCallees = [] } = parts.host.retry;
+      parts.log.retry = {
+        isSkipping,
+        order: parts.log.lastOrder,
+        ...(repairedCallees.length > 0 && { repairedCallees }),
+      };
+    }
     parts.log.thrownOrder = parts.log.at(parts.children.thrownAfter ?? -1)?.order;
     this.execution = this.#newExecution();
     this.#handledCallees = new HandledCallees(this.execution, parts);

@@ -97,8 +97,15 @@ export class RunInputs {
     const { execution, isBehind } = this.#progress;
     if (execution.end !== undefined) return false;
     return isBehind
-      ? this.#passEvent() || this.#cancellation.advance()
-      : this.#cancellation.advance() || this.#passEvent();
+      ? this.#passEvent() || this.#passCancellation()
+      : this.#passCancellation() || this.#passEvent();
+  }
+
+  #passCancellation(): boolean {
+    const hasResults = this.#cancellation.advance();
+    // A load ends the steps that a crash has interrupted. Without these results, a retry would not find the failure.
+    if (hasResults && this.#cause === 'load') this.#cause = 'result';
+    return hasResults;
   }
 
   /** Completes the `receive` that matches the oldest event, if any. */

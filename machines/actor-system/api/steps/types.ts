@@ -388,7 +388,12 @@ export interface StepsContext<Input = unknown, State = unknown> {
   /** When the function has received its cancellation, if it has. */
   readonly cancelledAt?: number;
   /** An operator's retry, until the function has reached the failure. It concerns the results up to this `order`. */
-  readonly retry?: { readonly isSkipping: boolean; readonly order: number };
+  readonly retry?: {
+    readonly isSkipping: boolean;
+    readonly order: number;
+    /** The callees that had been repaired by then. */
+    readonly repairedCallees?: readonly string[];
+  };
 }
 
 /** What `provide` supplies for a durable function. */

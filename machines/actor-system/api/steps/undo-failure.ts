@@ -36,7 +36,7 @@ interface RetryParts extends RunParts {
 export function* applyRetry(loaded: Execution, parts: RetryParts): Generator<void, void> {
   const { log, request } = parts;
   const retry = log.retry!;
-  const failed = yield* withRepairedCallees(loaded, parts);
+  const failed = yield* withRepairedCallees(loaded, retry, parts);
   if (mayThrowLater(failed, log, retry)) return;
   log.retry = undefined;
   const isCovered = (execution: Execution): boolean =>
@@ -71,17 +71,23 @@ export function* applyRetry(loaded: Execution, parts: RetryParts): Generator<voi
  * Keeps a function from compensating for a callee that has been repaired since its failure was stored, as it would after a
  * deploy that adds a `catch`. Returns the execution with which the retry continues.
  */
-function* withRepairedCallees(loaded: Execution, parts: RetryParts): Generator<void, Execution> {
-  const { log, host, request } = parts;
+function* withRepairedCallees(
+  loaded: Execution,
+  retry: Retry,
+  parts: RetryParts,
+): Generator<void, Execution> {
+  const { log, host } = parts;
   if (log.cancelledAt !== undefined || host.isCancelQueued) return loaded;
-  if (request === undefined || loaded.ahead.size > 0) return loaded;
-  const repaired = new Set(request.repairedCallees);
-  const outdated = neededCallsOf(log.steps).filter(
-    ({ callee, error }) => repaired.has(uniqueName(callee!)) && Object(error).code === 'SYNOD_ACTOR_FAILED',
-  );
+  if (retry.repairedCallees === undefined) return loaded;
+  const repaired = new Set(retry.repairedCallees);
+  const outdated = neededCallsOf(log.steps)
+    .filter(({ callee, order = 0 }) => order <= retry.order && repaired.has(uniqueName(callee!)))
+    .filter(({ error }) => Object(error).code === 'SYNOD_ACTOR_FAILED');
   const keys = new Set(outdated.map(keyOf));
-  const reacts = loaded.end?.status !== 'error' || loaded.handledFailures.some(({ key }) => keys.has(key));
-  if (keys.size === 0 || !reacts) return loaded;
+  const isHandled = loaded.handledFailures.some(({ key }) => keys.has(key));
+  // An added step can keep the function from its stored failures. The retry then stays in the log.
+  const goesOn = loaded.ahead.size === 0 && loaded.end?.status !== 'error';
+  if (keys.size === 0 || !(isHandled || goesOn)) return loaded;
   for (const key of keys) withdraw(key, parts);
   const execution = parts.restart();
   yield* execution.catchUp();

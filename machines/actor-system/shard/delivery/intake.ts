@@ -49,7 +49,7 @@ export interface Acceptor<Op> {
   };
   /** Whether a crowded shard may queue the operation without calling `accept`, if another actor has sent it. */
   readonly isPostponable: boolean;
-  /** Returns a result if the operation does not concern its actor, which then stays out of memory. */
+  /** Returns a result if the operation bypasses the mailbox. Its actor has not been brought into memory. */
   intercept?(operation: Op, call: Call, parts: IntakeParts): Result | undefined;
   /** Queues the operation, or responds immediately. `actor` is undefined if the id has neither a record nor mail. */
   accept(operation: Op, actor: ManagedActor | undefined, call: Call, parts: IntakeParts): Result;

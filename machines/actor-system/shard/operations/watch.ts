@@ -1,9 +1,19 @@
-import { keyOf } from '../../messages/addresses.ts';
+import { isKeptPath, keyOf } from '../../messages/addresses.ts';
 import type { Handler } from './handler.ts';
 
 export const watch: Handler<'watch'> = {
   needs: { actor: true, inbox: 'ifMissing' },
   isPostponable: true,
+
+  // A kept callee only asks about the links of its caller, so it does not wait in a mailbox that may be blocked.
+  intercept(operation, _, { directory, watchers, runner }) {
+    if (!isKeptPath(operation.watcher.path)) return undefined;
+    const caller = directory.find(keyOf(operation));
+    if (caller?.record === undefined) return undefined;
+    watchers.watch(caller, operation.watcher);
+    runner.advance(caller);
+    return null;
+  },
 
   accept(operation, actor, _, { intake, watchers }) {
     if (actor !== undefined) return intake.enqueue(actor, operation, undefined);

@@ -1,5 +1,5 @@
 import type { JournalView } from '../../../../actors/storage/journal.ts';
-import type { ActorRecord } from '../../data/actor-record.ts';
+import { type ActorRecord, calleesOf } from '../../data/actor-record.ts';
 import { eventTypeOf, isCancel } from '../../data/event-type.ts';
 import { withStepEvent } from '../../data/step-event.ts';
 import { summaryOfStored } from '../../data/stored-snapshot.ts';
@@ -147,7 +147,7 @@ export function describeRecord(
 }
 
 function relationsOf(record: ActorRecord): FailedRelations {
-  const callees = record.watchers.filter((watcher) => watcher?.isLink && watcher.isCall).map(keyOf);
+  const callees = calleesOf(record).map(keyOf);
   return { own: record.incarnation, owner: record.owner, cancellation: cancellationOf(record), callees };
 }
 

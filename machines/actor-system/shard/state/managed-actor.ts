@@ -1,7 +1,13 @@
 import type { Cancel } from '../../../../actors/core/world.ts';
 import type { JournalWrite } from '../../../../actors/storage/journal.ts';
 import { Queue } from '../../../shared/queue.ts';
-import { type ActorRecord, actorWrite, dueKey, type FoundRecord } from '../../data/actor-record.ts';
+import {
+  type ActorRecord,
+  actorWrite,
+  calleesOf,
+  dueKey,
+  type FoundRecord,
+} from '../../data/actor-record.ts';
 import { isCancel } from '../../data/event-type.ts';
 import { put, putOrRemove, remove, TABLES } from '../../data/records.ts';
 import type { CollectOptions } from '../../data/snapshot-log.ts';
@@ -134,9 +140,8 @@ export class ManagedActor {
     return Boolean(this.#cancels?.size || (this.parked && this.record?.hasParkedCancel));
   }
 
-  /** The links to the actors that the calls of its functions are waiting for, or that have failed. */
   get callees(): Watcher[] {
-    return this.record?.watchers.filter(({ isLink, isCall }) => isLink && isCall) ?? [];
+    return this.record === undefined ? [] : calleesOf(this.record);
   }
 
   get hasSnapshot(): boolean {

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { createMachine, fromPromise } from 'xstate';
 import { neededCallsOf } from '../../../../machines/actor-system/api/steps/needed-calls.ts';
 import { fromSteps, type Steps } from '../../../../machines/actor-system/index.ts';
-import { type Any, type Body, fails, started } from './harness.ts';
+import { type Any, type Body, fails, never, started } from './harness.ts';
 
 const ONCE = { attemptsMax: 1 };
 
@@ -151,6 +151,19 @@ describe('a bulk retry', () => {
     expect([ran, await output()]).to.deep.equal([['ship'], undefined]);
   });
 
+  for (const [what, later] of [
+    ['a fallback', refunding(() => 'refunded')],
+    ['a catch that returns', (steps: Steps) => Promise.resolve(calls(steps)).catch(() => 'refunded')],
+  ] as const)
+    it(`gives the caller the repaired result, although a deploy has added an earlier step and ${what}`, async () => {
+      const { system, deploy, retry, output, ran } = await afterOutage(calls);
+      await deploy((steps) => steps.sleep('wait', 5000, { added: true }).then(() => later(steps)));
+      await retry();
+      await system.crash();
+      await system.advance(5000);
+      expect([ran, await output()]).to.deep.equal([['ship'], undefined]);
+    });
+
   it('infers from the times of the steps what an earlier release has handled', () => {
     const stepOf = (name: string, status: string, startedAt: number, endedAt?: number): Any => ({
       kind: 'call',
@@ -208,6 +221,22 @@ describe('a bulk retry', () => {
     });
   }
 
+  it('repeats a protected step whose failure a cancelled function has thrown during a load', async () => {
+    const { system, actor, ran, retry, value } = await afterOutage(async ({ step, services }) => {
+      const branches = [
+        step('ship', () => services.work(), { ...ONCE, cancellable: false }),
+        step('slow', never),
+      ];
+      await Promise.allSettled(branches);
+      await Promise.all(branches);
+    });
+    await actor.cancel();
+    await system.crash();
+    await system.advance(1000);
+    expect(await retry()).to.deep.equal({ retried: 1, failed: 0 });
+    expect([ran, await value()]).to.deep.equal([['ship'], 'cancelled']);
+  });
+
   it('restarts the calls that were aborted because of a failure, with their keys', async () => {
     const keys: string[] = [];
     const { retry, value } = await afterOutage(async ({ step, sleep, services }) => {
@@ -241,6 +270,19 @@ describe('the retention of a repaired callee', () => {
       expect(await countShips()).to.equal(1);
       await actor[end]();
       await system.advance(1000);
+      expect(await countShips()).to.equal(0);
+    });
+
+  for (const state of ['paused', 'stranded'])
+    it(`is not extended by a ${state} caller that has the result`, async () => {
+      const { system, actor, deploy, retry, countShips } = await afterOutage(callsAndWaits, {
+        retention: { doneMs: 10_000 },
+      });
+      await retry();
+      await (state === 'paused' ? actor.pause() : deploy(({ sleep }) => sleep('other', 1)));
+      await system.crash();
+      expect(await countShips()).to.equal(1);
+      await system.advance(11_000);
       expect(await countShips()).to.equal(0);
     });
 
