@@ -21,6 +21,7 @@ export class Deployment {
   readonly world: ActorWorld;
   readonly ledger: Ledger;
   readonly mode: Mode;
+  readonly doneMs: number;
   release = 1;
   readonly #moves = new Map<string, Promise<void>>();
   #recoveredMs = 0;
@@ -33,6 +34,7 @@ export class Deployment {
     tally: Tally,
   ) {
     this.mode = mode;
+    this.doneMs = doneMs ?? Number.POSITIVE_INFINITY;
     this.world = worldOf({
       mode,
       seed,

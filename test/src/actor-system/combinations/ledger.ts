@@ -71,6 +71,8 @@ export class Ledger {
   readonly disturbed = new Set<string>();
   readonly retried = new Set<string>();
   readonly skipped = new Set<string>();
+  /** The callees whose failure has reached a `catch` that a deploy has added. */
+  readonly lateFallbacks = new Set<string>();
   /** The nodes that are stalled or cut off. */
   readonly isolated = new Set<string>();
   /** The running attempts that have a limit. */

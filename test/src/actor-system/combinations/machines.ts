@@ -80,6 +80,7 @@ class Interpreter {
       this.#hasFailure = true;
       const { outcome, code } = Object(error);
       if (!('fallback' in part) || part.fallback === 'none' || outcome !== undefined) throw error;
+      if (part.fallback === 'deployed') return this.#catchSinceDeploy(part, name, error);
       this.#ledger.reacted.add(self.id);
       await this.#steps.step(`${name}.fallback`, () => {
         const { facts, tally } = this.#ledger;
@@ -92,13 +93,28 @@ class Interpreter {
     }
   }
 
+  async #catchSinceDeploy(part: Part, name: string, error: unknown): Promise<never> {
+    const { self, input, step } = this.#steps;
+    const ledger = this.#ledger;
+    // Within a branch or before a cleanup, the new step would be an undeclared change of the past.
+    const isLast =
+      input.work.includes(part) && !ledger.lineageOf(self.id).some((run) => ledger.disturbed.has(run));
+    if (RELEASE < 3 || !isLast || Object(error).code !== 'SYNOD_ACTOR_FAILED') throw error;
+    ledger.tally.add('a catch that a deploy has added');
+    await step(`${name}.fallback`, () => {
+      ledger.reacted.add(self.id);
+      ledger.lateFallbacks.add(name);
+    });
+    throw error;
+  }
+
   async #call(part: Part, call: Call): Promise<unknown> {
     const [steps, ledger, { name }] = [this.#steps, this.#ledger, call];
     const options = RELEASE >= (part.protectedFrom ?? Number.POSITIVE_INFINITY) ? { cancellable: false } : {};
     switch (part.kind) {
       case 'step':
         return part.deadlineMs !== undefined && limitOf(part)
-          ? this.#race(part, call, options)
+          ? this.#race(part.deadlineMs, call, options, (racing) => this.#step(part, call, racing))
           : this.#step(part, call, options);
       case 'sleep':
         return steps.sleep(name, part.ms, options);
@@ -114,9 +130,15 @@ class Interpreter {
         return steps[part.kind](name, steps.actorOf('sink', 'sink'), { type: 'note', name }, options);
       case 'added':
         return RELEASE > 1 && this.#insert(part.method, call);
-      case 'call':
+      case 'call': {
         ledger.runs.set(name, { machine: part.plan.machine, call });
-        return steps.call(name, part.plan.machine, { ...options, id: name, input: part.plan });
+        const start = (given: object) =>
+          steps.call(name, part.plan.machine, { ...given, id: name, input: part.plan });
+        if (part.deadlineMs === undefined) return start(options);
+        // The abort cancels the callee.
+        ledger.disturbed.add(name);
+        return this.#race(part.deadlineMs, call, options, start);
+      }
       default: {
         const branches = part.branches.map((parts, index) => this.#performAll(parts, `${name}.${index}`));
         if (part.kind === 'allSettled') await Promise.allSettled(branches);
@@ -138,18 +160,24 @@ class Interpreter {
     }
   }
 
-  async #race(part: StepPart, call: Call, given: object): Promise<void> {
+  async #race(
+    deadlineMs: number,
+    call: Call,
+    given: object,
+    start: (options: object) => Promise<unknown>,
+  ): Promise<void> {
     const { name } = call;
     const loser = new AbortController();
     const options = { ...given, signal: loser.signal };
     const isLate = await Promise.race([
-      this.#step(part, call, options).then(() => false),
-      this.#steps.sleep(`${name}.deadline`, part.deadlineMs!, options).then(() => true),
+      start(options).then(() => false),
+      this.#steps.sleep(`${name}.deadline`, deadlineMs, options).then(() => true),
     ]).finally(() => loser.abort());
     if (this.#hasFailure) this.#ledger.reacted.add(call.run);
     await this.#steps.step(`${name}.raced`, () => {
       const { tally, facts } = this.#ledger;
       if (!isLate) tally.add('a result before its deadline');
+      else if (this.#ledger.runs.has(name)) tally.add('a deadline before a callee');
       else if (!facts.keys.has(name)) tally.add('a deadline before a permit');
     });
     this.#ledger.facts.settled.add(name);

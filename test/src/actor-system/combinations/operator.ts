@@ -13,15 +13,20 @@ const REJECTIONS =
 /** Jobs that have just been enqueued are running after this time. */
 const START_MS = 30;
 
+type Condition = (run: ActorDescription, index: number, runs: readonly ActorDescription[]) => boolean;
+
 const isActive = ({ status }: ActorDescription): boolean => status === 'active';
 const hasFailed = ({ status }: ActorDescription): boolean => status === 'error';
+const isFailedCallee: Condition = (run, _, runs) =>
+  hasFailed(run) && runs.filter(hasFailed).some(({ id }) => id === run.caller?.id);
 
 /** The runs on which each action has an effect. */
-const TARGETS: Partial<Record<Action, (run: ActorDescription) => boolean>> = {
+const TARGETS: Partial<Record<Action, Condition>> = {
   cancel: isActive,
   'send a cancellation': isActive,
   'pause and cancel': isRunning,
   retry: hasFailed,
+  'retry a callee': isFailedCallee,
   skip: hasFailed,
   pause: isRunning,
   resume: ({ isPaused }) => isPaused,
@@ -134,12 +139,13 @@ export class Operator {
   }
 
   /** Returns the runs that satisfy a condition. If there is none, starts one that fails or waits. */
-  async #find(fits: (run: ActorDescription) => boolean, { spare }: Line): Promise<ActorDescription[]> {
+  async #find(fits: Condition, { spare }: Line): Promise<ActorDescription[]> {
     const found = (await this.#runs.describeAll()).filter(fits);
     if (found.length > 0) return found;
-    if (fits === hasFailed) await this.#count('break', { id: 'r0' });
-    await this.start(fits === hasFailed ? spare.failing : spare.waiting);
-    await (fits === hasFailed ? this.#runs.settle() : pause(this.#ledger.clock, START_MS));
+    const fails = fits === hasFailed || fits === isFailedCallee;
+    if (fails) await this.#count('break', { id: 'r0' });
+    await this.start(fails ? spare.failing : spare.waiting);
+    await (fails ? this.#runs.settle() : pause(this.#ledger.clock, START_MS));
     return (await this.#runs.describeAll()).filter(fits);
   }
 
@@ -240,7 +246,7 @@ export class Operator {
     const { id, run } = target;
     const actor = this.#runs.actor(id);
     const { facts, disturbed, retried, skipped, isBroken } = this.#ledger;
-    const fits = run !== undefined && TARGETS[action]!(run);
+    const fits = run !== undefined && [run].some(TARGETS[action]!);
     const wasCancelled = facts.cancelled.has(id);
     switch (action) {
       case 'cancel':
@@ -260,6 +266,7 @@ export class Operator {
           (result) => result === true,
         );
       case 'retry':
+      case 'retry a callee':
       case 'skip':
         retried.add(id);
         if (action === 'skip') skipped.add(id);

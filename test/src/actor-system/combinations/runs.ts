@@ -10,6 +10,7 @@ export const POLL_MS = 250;
 export class Runs {
   readonly #deployment: Deployment;
   readonly #ledger: Ledger;
+  readonly #kept = new Set<string>();
 
   constructor(deployment: Deployment) {
     this.#deployment = deployment;
@@ -49,11 +50,22 @@ export class Runs {
         attempts.noteSettled(ended);
         for (const node of world.nodes) world.checkDisk(node);
         this.#noteCancelledCallees(runs);
+        this.#countKeptCallees(runs);
         for (const run of runs.filter(({ id }) => this.#ledger.facts.cancelled.has(id)))
           this.#ledger.check(!ignoresCancellation(run), 'a cancellation does not wait for an event', run.id);
         return runs;
       }
       before = text;
+    }
+  }
+
+  /** A settled system has not changed for longer than the retention. */
+  #countKeptCallees(settled: readonly ActorDescription[]): void {
+    if (this.#deployment.doneMs > POLL_MS) return;
+    for (const { id, status, caller } of settled) {
+      if (status !== 'done' || caller === undefined || this.#kept.has(id)) continue;
+      this.#kept.add(id);
+      this.#ledger.tally.add('a callee that is kept for its caller');
     }
   }
 

@@ -27,8 +27,8 @@ export interface StepPart {
   readonly deadlineMs: number | undefined;
 }
 
-/** Whether another step follows a failure, and what the function does afterwards. */
-type Fallback = 'none' | 'continues' | 'rethrows';
+/** Whether another step follows a failure, and what the function does afterwards. Release 3 adds a `deployed` one. */
+type Fallback = 'none' | 'continues' | 'rethrows' | 'deployed';
 
 export type Part = {
   /** The first release in which the call has `cancellable: false`. */
@@ -40,7 +40,12 @@ export type Part = {
   | { readonly kind: 'send' | 'request' }
   /** Release 2 inserts this call. */
   | { readonly kind: 'added'; readonly method: 'step' | 'sleep' | 'receive' }
-  | { readonly kind: 'call'; readonly plan: Plan; readonly fallback: Fallback }
+  | {
+      readonly kind: 'call';
+      readonly plan: Plan;
+      readonly fallback: Fallback;
+      readonly deadlineMs?: number | undefined;
+    }
   | { readonly kind: 'all' | 'allSettled'; readonly branches: readonly (readonly Part[])[] }
 );
 
@@ -112,6 +117,14 @@ const SEQUENCES = [
   ['repair', 'skip', 'end a run'],
   ['end a run', 'enqueue'],
   ['enqueue', 'end a run', 'go'],
+  ['subscribe', 'roll out'],
+  ['repair', 'retry a callee', 'settle', 'retry all', 'break'],
+  ['repair', 'retry a callee', 'crash', 'settle', 'retry all'],
+  ['repair', 'retry a callee', 'back up', 'restore', 'settle'],
+  ['retry all', 'stall'],
+  ['repair', 'retry a callee', 'settle', 'cancel all'],
+  ['settle', 'repair', 'retry a callee', 'settle'],
+  ['repair', 'retry a callee', 'roll out', 'settle'],
 ] as const;
 
 export type Action = (typeof SEQUENCES)[number][number];
@@ -124,7 +137,7 @@ const protectedFrom = fc.constantFrom(...Array<undefined>(7).fill(undefined), 1,
 const kind = fc.constantFrom;
 
 const machine = kind('job', 'job', 'job', 'job', 'forwarding', 'deaf');
-const fallback = kind('none', 'none', 'none', 'continues', 'continues', 'rethrows');
+const fallback = kind('none', 'deployed', 'deployed', 'continues', 'continues', 'rethrows');
 const step = fc.record({
   kind: kind('step'),
   ms,
@@ -134,7 +147,7 @@ const step = fc.record({
   key: kind(undefined, undefined, undefined, 0, 1),
   fallback: kind('none', 'none', 'none', 'continues'),
   usesService: rarely,
-  deadlineMs: kind(undefined, undefined, 20, 250),
+  deadlineMs: kind(undefined, undefined, 20, 20, 250),
   protectedFrom,
 });
 
@@ -153,6 +166,7 @@ function partsOf(depth: number, maxLength: number): fc.Arbitrary<Part[]> {
         kind: kind('call'),
         plan: planOf(depth - 1),
         fallback,
+        deadlineMs: kind(undefined, undefined, undefined, undefined, 20, 250),
         protectedFrom,
       }),
     },
@@ -204,7 +218,7 @@ export const scenarios = fc.record({
   ),
   idleMs: kind(10_000, 10),
   restartsMax: kind(0, 0, 1),
-  doneMs: kind(undefined, undefined, undefined, 0, 100),
+  doneMs: kind(undefined, undefined, 0, 100),
   /** Whether the total of the queue is lower than its limit for each process. */
   isTotalLower: rarely,
 });

@@ -1,4 +1,5 @@
 import { pause } from '../../../../actors/core/world.ts';
+import { LOADED } from '../../../../machines/actor-system/messages/history.ts';
 import type { ActorDescription } from '../../../../src/index.ts';
 import { Violation } from '../../../../src/tools/simulation/violation.ts';
 import type { CodedError } from '../../../errors.ts';
@@ -51,12 +52,19 @@ class Trial {
     await deployment.system.start('sink', { id: 'sink' });
     for (const plan of plans) await this.#operator.start(plan);
     for (const line of script) await this.#operator.perform(line);
-    await this.#runs.settle();
+    const runs = await this.#runs.settle();
     await this.#operator.observers.check();
+    await this.#countChangingLoads(runs);
     await this.#repair();
     if (this.#operator.fillers > 0) await this.#checkFillers();
     await this.#operator.observers.check();
     if (doneMs !== undefined) await this.#checkRetention();
+  }
+
+  async #countChangingLoads(runs: readonly ActorDescription[]): Promise<void> {
+    for (const { id } of runs)
+      for await (const { event } of this.#runs.actor(id).history(WAIT))
+        if (event.type === LOADED) this.#ledger.tally.add('a load that changes a run');
   }
 
   async #checkFillers(): Promise<void> {
@@ -90,8 +98,11 @@ class Trial {
     await this.#refusalOf('resume the queue', 'r0');
     await deployment.system.resume({}, WAIT);
     const failed = (await this.#finish()).filter(({ status }) => status === 'error').map(({ id }) => id);
+    ledger.lateFallbacks.clear();
     const refusals = await this.#operator.retryAll();
     const runs = await this.#finish();
+    for (const { id, status } of runs.filter(({ id }) => ledger.lateFallbacks.has(id)))
+      ledger.check(status !== 'done', 'no fallback runs for a repaired callee', id);
     const mayHaveHandled = (caller: string): boolean =>
       !failed.includes(caller) || ledger.reacted.has(caller) || ledger.skipped.has(caller);
     for (const run of runs.filter(({ status }) => status !== 'done')) {
