@@ -3,6 +3,8 @@ import { isSynodError, type SynodError } from '../../../../actors/support/errors
 import type { Respond } from './database.ts';
 
 const RETRY_MS = { first: 20, max: 500 };
+/** A lane can still show its last error this long after the end of an outage. */
+export const STALE_ERROR_MS: number = RETRY_MS.max + 100;
 
 /** Allows one request to the database at a time, and pauses after an error. */
 export class Lane {

@@ -1,6 +1,7 @@
 import type { Clock } from '../../../../../actors/core/world.ts';
 import type { SynodError } from '../../../../../actors/support/errors.ts';
 import type { View } from '../database.ts';
+import { STALE_ERROR_MS } from '../lane.ts';
 import type { Problem } from '../link-messages.ts';
 import { isStaying } from './plan.ts';
 
@@ -68,7 +69,7 @@ export class Fitness {
     if (this.isFit && nowMs - this.#failedMs > 2 * ABSENCE_LEASES.max * this.#leaseMs)
       this.#absenceLeases = 0;
     this.#failedMs = nowMs;
-    if (this.isFit && nowMs - this.#failingSinceMs < this.#leaseMs) return;
+    if (this.isFit && nowMs - this.#failingSinceMs < Math.max(this.#leaseMs, STALE_ERROR_MS)) return;
     if (this.isFit)
       this.#absenceLeases = Math.min(2 * this.#absenceLeases || ABSENCE_LEASES.first, ABSENCE_LEASES.max);
     this.problem = error;
