@@ -21,7 +21,7 @@ export class UnreadableActorError extends SynodError {
       cause instanceof UndecodableError ||
       cause instanceof IncompleteSnapshotError ||
       cause instanceof RefusedLoadError ||
-      cause instanceof QueueRemovedError ||
+      cause instanceof QueueMissingError ||
       (cause instanceof NotExportedError && snapshot === undefined)
         ? `cannot be loaded: ${cause.message}`
         : cause instanceof NewerVersionError || cause instanceof NotExportedError
@@ -302,10 +302,12 @@ export class UpgradePendingError extends SynodError {
   }
 }
 
-/** The reason why an actor is unreadable if it waits in a queue that the code lacks. */
-export class QueueRemovedError extends Error {
+/** The reason why an actor is unreadable if it names a queue that the code lacks. */
+export class QueueMissingError extends Error {
   constructor(queue: string, problem: string) {
-    super(`it waits in the queue '${queue}', but ${problem}. Declare the queue until it is empty`);
+    super(
+      `it waits in the queue '${queue}', but ${problem}. It continues once a deploy declares the queue, or no longer names it`,
+    );
   }
 }
 

@@ -51,6 +51,7 @@ export class Reshard {
   readonly #sources: readonly MemoryJournal[];
   readonly #targets: readonly Target[];
   readonly #tooLong = new Set<string>();
+  #hasWaiters = false;
 
   constructor(sources: number, { shards, run }: Layout) {
     this.#run = run;
@@ -82,6 +83,7 @@ export class Reshard {
       } else {
         const actor = treatment === 'due' ? readDueKey(key).key : actorKeyIn(key);
         if (!this.#fits(actor)) continue;
+        this.#hasWaiters ||= treatment === 'due' && value.byteLength > 0;
         const { writes, index } = this.#targetOf(actor);
         if (treatment === 'summary') writes.push(...index.add(actor, readValue(value, SUMMARY)!));
         else writes.push({ key, value });
@@ -110,6 +112,8 @@ export class Reshard {
     const level = Math.max(...sources.map(readNeededLevel));
     for (const { writes, index } of this.#targets) {
       if (level > OPEN_LEVEL) writes.push(neededLevelWrite(level));
+      // A coordinator that has had an earlier run grants no permit until it knows the waiters of all shards.
+      if (this.#hasWaiters) writes.push(put([TABLES.quotaEpoch], 0));
       if (offsetFloor > 0) writes.push(put([TABLES.offsetFloor], offsetFloor));
       for (const [machine, record] of machines) writes.push(machineWrite(machine, record));
       for (const write of index.finish(indexes, sourceRun, this.#run)) writes.push(write);

@@ -40,6 +40,8 @@ export interface ActorPage {
   readonly next: ListCursor | undefined;
   /** Set if the filter is a search. A shard of an earlier release omits it, and has ignored the conditions. */
   readonly search?: SearchState;
+  /** Set if these are unstarted actors. The listing continues with `next` as `unstartedAfter`, and the index may repeat them. */
+  readonly unstarted?: { readonly next: number | undefined };
 }
 
 /** Whether a shard can evaluate a filter with attributes or `isStranded`. Unless it is `ready`, the page is empty. */
@@ -109,6 +111,10 @@ export type Inquiry =
       readonly filter: SummaryFilter;
       readonly from: ListCursor | undefined;
       readonly countMax: number;
+      /** Asks first for the unstarted actors after this sequence number, if there are any. See `UnstartedActors`. */
+      readonly unstartedAfter?: number | undefined;
+      /** Keeps the shard from waiting for such actors to start. */
+      readonly skipsStarts?: boolean | undefined;
     }
   | { readonly kind: 'groups'; readonly filter: SummaryFilter }
   /** With `isBrief`, the shard may omit the snapshot. */
@@ -116,7 +122,33 @@ export type Inquiry =
   | { readonly kind: 'history'; readonly actor: ActorKey; readonly from: Revision | undefined }
   | { readonly kind: 'deadLetters'; readonly from: number | undefined }
   | { readonly kind: 'queues' }
-  | JobsInquiry;
+  | JobsInquiry
+  | BacklogInquiry;
+
+/** Asks whether the starts that were accepted earlier have come far enough for a filter to find their actors. */
+export interface BacklogInquiry {
+  readonly kind: 'backlog';
+  readonly filter: SummaryFilter;
+  /** `transit`: in the inbox, or on their way to another shard. */
+  readonly place: 'transit' | 'mailboxes';
+  /** From the first result. Later starts do not count. */
+  readonly mark: BacklogMark | undefined;
+  readonly waitMs: number;
+}
+
+/** One moment, by the shard's clock, by its `Arrivals`, and by the sequence numbers of its mailboxes. */
+export interface BacklogMark {
+  readonly timeMs: number;
+  readonly arrivalMs: number;
+  readonly sequence: number;
+}
+
+export interface BacklogReport {
+  readonly mark: BacklogMark;
+  readonly isEmpty: boolean;
+  /** Changes whenever one of the starts has advanced. */
+  readonly progress: number;
+}
 
 export interface JobsInquiry {
   readonly kind: 'jobs';
@@ -141,8 +173,10 @@ interface InquiryResults {
   readonly history: HistoryPage | null;
   readonly deadLetters: DeadLetterPage;
   /** The result from an earlier release lacks the list. */
-  readonly queues: { readonly list?: readonly QueueReport[] };
+  readonly queues: { readonly list?: readonly QueueReport[]; readonly isIncomplete?: boolean };
   readonly jobs: { readonly list?: readonly ListedJob[] };
+  /** The result from an earlier release lacks the report. */
+  readonly backlog: { readonly report?: BacklogReport };
 }
 
 export type InquiryResult<Kind extends InquiryKind = InquiryKind> = InquiryResults[Kind];
@@ -172,6 +206,8 @@ export function resultOfInquiry(inquiry: Inquiry, inquiries: Inquiries): Inquiry
       return { list: inquiries.census!.reports() };
     case 'jobs':
       return { list: inquiries.census!.jobs(inquiry) };
+    case 'backlog':
+      throw new TypeError('only a running shard has a backlog');
     default:
       return inquiries.deadLetters(inquiry.from);
   }
@@ -210,13 +246,14 @@ const LISTED_ACTOR = tupleWithStatusOf<ListedActor>({
 });
 
 const VARIANTS = variantsOf<Inquiry | Measure>({
-  list: { filter: mapOf(), from: LIST_CURSOR, countMax: PLAIN },
+  list: { filter: mapOf(), from: LIST_CURSOR, countMax: PLAIN, unstartedAfter: PLAIN, skipsStarts: PLAIN },
   groups: { filter: mapOf() },
   describe: { actor: PLAIN, isBrief: PLAIN },
   history: { actor: PLAIN, from: REVISION },
   deadLetters: { from: PLAIN },
   queues: {},
   jobs: { name: PLAIN, phase: PLAIN, from: mapOf(), countMax: PLAIN },
+  backlog: { filter: mapOf(), place: PLAIN, mark: mapOf(), waitMs: PLAIN },
   measure: {},
 });
 
@@ -224,7 +261,9 @@ const VARIANTS = variantsOf<Inquiry | Measure>({
 export const INQUIRY: Format<Inquiry | Measure> = formatOf<Inquiry | Measure, unknown>(
   (inquiry) => {
     const data = VARIANTS.encode(inquiry);
-    return isAboutQueues(inquiry) ? ['deadLetters', Number.MAX_SAFE_INTEGER, data] : data;
+    return isAboutQueues(inquiry) || inquiry.kind === 'backlog'
+      ? ['deadLetters', Number.MAX_SAFE_INTEGER, data]
+      : data;
   },
   (data) => {
     const [kind, , later = data] = data as unknown[];
@@ -243,6 +282,7 @@ const RESULTS: { readonly [Kind in InquiryKind]: Format<NonNullable<InquiryResul
   deadLetters: mapOf<DeadLetterPage>({ deadLetters: listOf(NOTICE as Format<DeadLetterNotice>) }),
   queues: unconverted(),
   jobs: unconverted(),
+  backlog: unconverted(),
 };
 
 /** Returns the format of the result for a kind of inquiry. */

@@ -42,6 +42,8 @@ export type QuotaNote =
       readonly sinceMs?: number | undefined;
       /** The process in which an attempt of a declared queue runs. */
       readonly process?: string | undefined;
+      /** Makes a waiting ticket a placeholder. See `Quota`. Release 0.3.0 ignores this, and grants it a permit. */
+      readonly isMoving?: true;
     })
   | { readonly kind: 'granted'; readonly ticket: number; readonly hasRate?: boolean }
   | { readonly kind: 'started' | 'closed'; readonly ticket: number }

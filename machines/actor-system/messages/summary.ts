@@ -1,4 +1,5 @@
 import type { StateValue } from 'xstate';
+import { type ActorKey, idOf, machineOf } from './addresses.ts';
 import { type Format, PLAIN, tupleOf } from './format.ts';
 import type { Term } from './terms.ts';
 
@@ -68,6 +69,16 @@ export interface SummaryFilter {
 /** Returns whether a filter has conditions whose result depends on the deployed code. See `SearchState`. */
 export function isSearch({ terms, isStranded }: SummaryFilter): boolean {
   return terms !== undefined || isStranded === true;
+}
+
+/** Returns whether an actor must have started before it can match a filter. */
+export function needsState(filter: SummaryFilter): boolean {
+  return filter.matches !== undefined || isSearch(filter);
+}
+
+/** Returns whether an actor has the machine and the id that a filter asks for. */
+export function matchesKey({ machine, idPrefix = '' }: SummaryFilter, key: ActorKey): boolean {
+  return (machine === undefined || machine === machineOf(key)) && idOf(key).startsWith(idPrefix);
 }
 
 export function hasStatus(status: IndexStatus, { status: wanted, isPaused }: SummaryFilter): boolean {

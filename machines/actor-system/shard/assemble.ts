@@ -35,6 +35,7 @@ import { paceOf } from './pace.ts';
 import { Probation } from './probation/probation.ts';
 import { Suspects } from './probation/suspects.ts';
 import { Answers } from './queries/answers.ts';
+import { Backlog } from './queries/backlog.ts';
 import { BackupServer } from './queries/backup-server.ts';
 import { ClosingAttempts } from './queries/closing-attempts.ts';
 import { EventPages } from './queries/event-pages.ts';
@@ -43,6 +44,7 @@ import { InquiryServer } from './queries/inquiry-server.ts';
 import { Lists } from './queries/lists.ts';
 import { MemoryLists } from './queries/memory-lists.ts';
 import { Meter } from './queries/meter.ts';
+import { UnstartedActors } from './queries/unstarted-actors.ts';
 import { Reports } from './reports.ts';
 import { Notices } from './responses/notices.ts';
 import { Replies } from './responses/replies.ts';
@@ -67,7 +69,7 @@ import { ExecutorCrashes } from './supervision/executor-crashes.ts';
 import { StrandedActors } from './supervision/stranded-actors.ts';
 import { Supervisor } from './supervision/supervisor.ts';
 import { Eviction } from './timers/eviction.ts';
-import { startRetention } from './timers/retention.ts';
+import { KEPT_MS_MIN, Retention } from './timers/retention.ts';
 import { WakeUps } from './timers/wake-ups.ts';
 
 export interface ShardOptions
@@ -418,7 +420,22 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
     keysMs: settings.retention.keysMs,
   });
   const held = new HeldInputs(backend.inbox);
-  const intake = new Intake({
+  const retention = new Retention(
+    {
+      directory,
+      index,
+      runner,
+      kept: watchers.kept,
+      reads,
+      clock,
+      durability,
+      keptMsMin: settings.keptMsMin ?? KEPT_MS_MIN,
+      stop: ([machine, id]) => void intake.accept({ kind: 'stop', machine, id }),
+    },
+    settings.retention,
+  );
+  const intake: Intake = new Intake({
+    retention,
     limiter,
     handlers: HANDLERS,
     keys,
@@ -470,10 +487,6 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
   const eviction = isDurable
     ? new Eviction({ directory, loads, runner, limiter, wakeUps, records, transaction, clock, settings })
     : undefined;
-  startRetention(
-    { directory, index, runner, intake, kept: watchers.kept, reads, clock, durability },
-    settings.retention,
-  );
 
   // queries/
   const lists = new Lists({
@@ -486,7 +499,9 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
     memory: isDurable ? undefined : new MemoryLists(directory),
     fitsKey,
   });
+  const unstarted = new UnstartedActors({ entries, journal, index });
   const answers = new Answers({
+    unstarted,
     directory,
     index,
     lists,
@@ -519,7 +534,9 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
     answers,
     meter,
     directory,
-    entries,
+    intake,
+    unstarted,
+    backlog: new Backlog({ inbox: backend.inbox, outbox, entries, directory, runner, arrivals, clock }),
     runner,
     repair,
     transaction,

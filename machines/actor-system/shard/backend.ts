@@ -30,6 +30,8 @@ export interface Inbox {
   mark(): () => boolean;
   /** The shard has accepted all operations that were committed before this time. */
   readonly acceptedUntilMs: number;
+  /** The number of operations that this run of the shard has accepted. */
+  readonly acceptedCount: number;
 }
 
 /** What a shard knows about a table with a row for each actor, which applications query. See `ActorRows`. */

@@ -17,6 +17,8 @@ export interface Transit {
 export interface ShardSettings extends ResolvedSettings {
   /** How long a commit waits for the results of its operations. A test system, whose calls take no time, sets 0. */
   readonly resultsWaitMs?: number | undefined;
+  /** See `KEPT_MS_MIN`. A test system needs less, for the same reason. */
+  readonly keptMsMin?: number | undefined;
   readonly transit?: Transit | undefined;
   /** Turns on the `ReadCheck`, as simulations do. */
   readonly checksReads?: boolean | undefined;

@@ -249,7 +249,10 @@ export class Shard {
   readonly #evicted: EvictedActors = {
     load: this.#load,
     wake: (key, lane) => this.#parts.wakeUps.noteInterrupted(key, lane),
-    isInMemory: this.#isInMemory,
+    isUnloaded: (key) => {
+      const { state = 'evicted' } = this.#parts.directory.inMemory(key) ?? {};
+      return state === 'evicted' || state === 'loading';
+    },
   };
 
   #handleMessage(message: Received<ToShard>): void {

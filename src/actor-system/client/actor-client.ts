@@ -372,6 +372,7 @@ function savedOf(stored: object): SavedMachine {
 
 /** Adds the caller's trace context to an operation that runs a machine. */
 function traced(operation: Operation): Operation {
+  if (operation.trace !== undefined) return operation;
   return isForMachine(operation) || operation.kind === 'retry' || operation.kind === 'keyed'
     ? withTrace(operation, activeTrace())
     : operation;

@@ -57,6 +57,8 @@ const REPEAT = 'it may still take effect. It is safe to repeat it with the same 
 export interface CallTransit {
   /** Returns whether the test has taken over a call. `admit` passes it on, and throws as `submit` would. */
   holds(call: Submission, admit: () => void): boolean;
+  /** Announces the operations of one call. `arrive` is called just before the first is passed on. */
+  noteBatch(operations: readonly Operation[], arrive: () => void): void;
   /** Calls `run` once the calls that are held now have been passed on. */
   afterHeld(run: () => void): void;
 }

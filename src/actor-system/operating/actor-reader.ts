@@ -12,7 +12,6 @@ import type {
   ActorPage,
   Inquiry,
   InquiryResult,
-  ListCursor,
   ListedActor,
   PackedDescription,
 } from '../../../machines/actor-system/messages/inquiries.ts';
@@ -31,6 +30,7 @@ import { describeActor } from '../client/outcomes.ts';
 import type { WaitOptions } from '../client/types.ts';
 import { countsOf } from './counts.ts';
 import { deadLetterOf, descriptionOf, historyEntryOf, summaryOf } from './decoding.ts';
+import { awaitEarlierStarts } from './earlier-starts.ts';
 import { checkFilter, DEAD_LETTER_FILTER, declaresStates, summaryFilterOf } from './filters.ts';
 import { latestActors, type TimeReader } from './latest-actors.ts';
 import { firstPagesOf, hasOtherCode, SearchCheck, withoutRepeats } from './searches.ts';
@@ -49,6 +49,9 @@ const FIRST_PAGE_ACTORS_MAX = 100;
 const PAGE_ACTORS_MAX = 1000;
 const RESTART = Symbol('restart');
 
+/** Where the listing of a shard continues. */
+type Position = Pick<Extract<Inquiry, { kind: 'list' }>, 'from' | 'unstartedAfter' | 'skipsStarts'>;
+
 /** One shard of a running system or of a data folder. */
 export interface InquiredShard {
   inquire<Asked extends Inquiry>(limits: CallLimits, inquiry: Asked): Promise<InquiryResult<Asked['kind']>>;
@@ -66,7 +69,7 @@ export interface ActorReaderOptions {
 }
 
 /** Finds the actors to which a change applies. */
-export type ActorFinder = Pick<ActorReader, 'list' | 'find'>;
+export type ActorFinder = Pick<ActorReader, 'select' | 'find'>;
 
 /** Finds and explains actors across all shards. See `ActorOperations` for the behaviour of each method. */
 export class ActorReader {
@@ -80,10 +83,39 @@ export class ActorReader {
 
   async *list(filter?: ActorFilter, options?: WaitOptions): AsyncGenerator<ActorSummary> {
     const limits = limitsOf(options);
+    yield* this.#list(await this.#resolve(filter, limits), filter, limits);
+  }
+
+  /**
+   * Yields the actors for a bulk action: each that matches when the starts so far have arrived, if it still matches when
+   * its turn comes. The action therefore ends even if new actors come faster than it works.
+   */
+  async *select(filter: ActorFilter, options?: WaitOptions): AsyncGenerator<ActorSummary> {
+    const { shards, clock } = this.#options;
+    const limits = limitsOf(options);
     const wanted = await this.#resolve(filter, limits);
+    const skipsStarts = clock !== undefined && hasStatus('active', wanted);
+    if (skipsStarts) await awaitEarlierStarts({ shards, clock, warn: this.#warn }, wanted, limits);
+    const selected = new Set<string>();
+    for await (const actor of this.#list(wanted, filter, limits, skipsStarts))
+      selected.add(uniqueName(keyOf(actor)));
+    if (selected.size === 0) return;
+    const { limit, ...unlimited } = filter;
+    for await (const actor of this.#list(wanted, unlimited, limits, true)) {
+      if (selected.delete(uniqueName(keyOf(actor)))) yield actor;
+      if (selected.size === 0) return;
+    }
+  }
+
+  async *#list(
+    wanted: SummaryFilter,
+    filter: ActorFilter | undefined,
+    limits: CallLimits,
+    skipsStarts = false,
+  ): AsyncGenerator<ActorSummary> {
     // A search by attribute may restart, and must neither repeat an actor nor exceed its limit.
     const yielded = wanted.terms && new Set<string>();
-    for await (const page of this.#pages(wanted, filter ?? {}, limits))
+    for await (const page of this.#pages(wanted, filter ?? {}, limits, skipsStarts))
       for (const actor of page === RESTART ? [] : page) {
         if (yielded !== undefined && yielded.size === filter?.limit) return;
         if (yielded === undefined || addNew(yielded, actor.id)) yield summaryOf(actor);
@@ -196,39 +228,41 @@ export class ActorReader {
     filter: SummaryFilter,
     given: ActorFilter,
     limits: CallLimits,
+    skipsStarts = false,
   ): AsyncGenerator<readonly ListedActor[] | typeof RESTART> {
     const { shards, clock } = this.#options;
     let remaining = given.limit ?? Number.POSITIVE_INFINITY;
     const check = isSearch(filter) ? new SearchCheck(given, this.#warn) : undefined;
-    const ask = (shard: InquiredShard, from?: ListCursor): Promise<ActorPage> => {
-      const countMax = Math.min(remaining, from === undefined ? FIRST_PAGE_ACTORS_MAX : PAGE_ACTORS_MAX);
-      return shard.inquire(limits, { kind: 'list', filter, from, countMax });
+    const start: Position = { from: undefined, unstartedAfter: 0, skipsStarts };
+    const ask = (shard: InquiredShard, position = start): Promise<ActorPage> => {
+      const countMax = Math.min(remaining, position === start ? FIRST_PAGE_ACTORS_MAX : PAGE_ACTORS_MAX);
+      return shard.inquire(limits, { kind: 'list', filter, countMax, ...position });
     };
     const firstPages =
       filter.terms === undefined || remaining === 0
         ? undefined
         : await firstPagesOf(() => Promise.all(shards.map((shard) => ask(shard))), clock, limits.timeoutMs);
     for (const [index, shard] of shards.entries()) {
-      // In time order, an actor reappears if its state changes during the listing.
+      // An actor reappears if it starts during the listing, or in time order, if its state changes.
       const seen = new Set<string>();
-      let from: ListCursor | undefined;
-      do {
+      for (let position: Position | undefined = start; position !== undefined; ) {
         if (remaining === 0) return;
-        const result = (from === undefined && firstPages?.[index]) || (await ask(shard, from));
+        const result: ActorPage = (position === start && firstPages?.[index]) || (await ask(shard, position));
         if (firstPages !== undefined && hasOtherCode(firstPages[0]!, result)) {
           yield RESTART;
-          return yield* this.#pages(filter, given, limits);
+          return yield* this.#pages(filter, given, limits, skipsStarts);
         }
         check?.add(result);
-        const { actors, next } = result;
-        const mayRepeat = (from ?? next)?.kind === 'time';
+        const { actors, next, unstarted } = result;
+        const mayRepeat =
+          seen.size > 0 || unstarted !== undefined || (position.from ?? next)?.kind === 'time';
         const page = withStatus(actors, filter).filter(
           (actor) => !mayRepeat || addNew(seen, uniqueName(keyOf(actor))),
         );
         yield page.slice(0, remaining);
         remaining = Math.max(0, remaining - page.length);
-        from = next;
-      } while (from !== undefined);
+        position = positionAfter(result);
+      }
     }
     check?.finish();
   }
@@ -266,6 +300,11 @@ export class ActorReader {
       `one of the states '${[...states].join("', '")}', or a state within them`,
     );
   }
+}
+
+function positionAfter({ next, unstarted }: ActorPage): Position | undefined {
+  if (unstarted !== undefined) return { from: undefined, unstartedAfter: unstarted.next, skipsStarts: true };
+  return next && { from: next };
 }
 
 async function* deadLettersOf(

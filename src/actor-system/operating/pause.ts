@@ -86,7 +86,7 @@ export async function changeAll<Some extends keyof typeof COUNTS>(
     }
     onProgress?.(counts(), kind === 'cancel' ? actor : { ...actor, isPaused: !isPaused });
   };
-  await forEachActor(reader.list(active, wait), (actor) => change(actor, kind === 'cancel'));
+  await forEachActor(reader.select(active, wait), (actor) => change(actor, kind === 'cancel'));
   // A caller would fail if its callee were cancelled before it.
   for (const level of levelsOf(
     callees,

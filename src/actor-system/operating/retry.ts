@@ -93,7 +93,7 @@ export async function retryActors(
     onProgress?.({ ...counts }, actor, error);
   };
   const callerCheck = new CallerCheck(reader, client.data, wait);
-  await forEachActor(reader.list({ ...filter, status: 'error' }, wait), async (actor) => {
+  await forEachActor(reader.select({ ...filter, status: 'error' }, wait), async (actor) => {
     const { handled, callees } = await callerCheck.check(keyOf(actor));
     if (handled !== undefined) {
       counts.handled = (counts.handled ?? 0) + 1;

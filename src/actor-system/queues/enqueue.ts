@@ -12,6 +12,7 @@ import type { Arrivals } from '../../../machines/shared/arrivals.ts';
 import type { ActorClient } from '../client/actor-client.ts';
 import { type CallLimits, limitsOf, TRANSACTION_RULE, WAIT_RULES } from '../client/call-limits.ts';
 import { rejectionError } from '../client/outcomes.ts';
+import type { CallTransit } from '../client/shard-session.ts';
 import { forEachActor } from '../operating/for-each-actor.ts';
 import type { EnqueueOptions, Job } from './types.ts';
 
@@ -33,6 +34,7 @@ export interface EnqueueSettings {
   readonly makeId?: () => string;
   /** Set if the shards run in this process, and take their times from the same source. */
   readonly arrivals?: Arrivals;
+  readonly transit?: CallTransit | undefined;
   /** Set if the backend can store operations while no shard is running. */
   readonly writeToInbox?: (operations: readonly Operation[], limits: CallLimits) => Promise<void>;
 }
@@ -40,7 +42,7 @@ export interface EnqueueSettings {
 /** Starts an actor for each job, and returns their ids. If any job is invalid, none is started. */
 export async function enqueue(
   client: ActorClient,
-  { makeId = freshId, arrivals, writeToInbox }: EnqueueSettings,
+  { makeId = freshId, arrivals, transit, writeToInbox }: EnqueueSettings,
   machine: string,
   jobs: readonly Job<AnyStateMachine>[],
   options: EnqueueOptions | undefined,
@@ -49,20 +51,34 @@ export async function enqueue(
   checkOption(JOBS, jobs, 'jobs');
   if (jobs.length > BATCH.countMax) throw tooLarge();
   let bytes = 0;
-  const starts = Array.from(jobs, (job, index): StartOperation => {
+  const all = Array.from(jobs, (job, index): StartOperation => {
     checkOption(JOB, job, `jobs[${index}]`);
     const { id = makeId(), input } = job;
     const start = { kind: 'start', machine, id, data: client.pack([machine, id], 'input', input) } as const;
     if (!fitsJournal([machine, id], false)) throw rejectionError(start, 'tooLong', undefined);
     bytes += bytesOf(start);
     if (bytes > BATCH.bytesMax) throw tooLarge();
-    return withTrace(arrivals ? { ...start, acceptedMs: arrivals.nextMs() } : start, activeTrace());
+    return withTrace(start, activeTrace());
   });
-  if (starts.length === 0) return [];
+  if (all.length === 0) return [];
+  const starts = withoutRepeats(all);
+  const stamp = (): void => {
+    if (arrivals !== undefined)
+      for (const start of starts) Object.assign(start, { acceptedMs: arrivals.nextMs() });
+  };
+  if (transit === undefined) stamp();
+  else transit.noteBatch(starts, stamp);
   if (options?.transaction !== undefined) await client.writeIn(options.transaction, starts, limits.signal);
   else if (writeToInbox !== undefined) await writeToInbox(starts, limits);
   else await submitAll(client, starts, limits);
-  return starts.map(({ id }) => id);
+  return all.map(({ id }) => id);
+}
+
+/** The first job with an id may have ended and expired by the time that the second arrives. */
+function withoutRepeats(starts: readonly StartOperation[]): StartOperation[] {
+  const byId = new Map<string, StartOperation>();
+  for (const start of starts) if (!byId.has(start.id)) byId.set(start.id, start);
+  return [...byId.values()];
 }
 
 function submitAll(

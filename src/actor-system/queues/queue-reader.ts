@@ -30,7 +30,9 @@ export class QueueReader {
   async describeAll(options?: WaitOptions): Promise<QueueDescription[]> {
     const limits = limitsOf(options);
     const results = await Promise.all(this.#shards.map((shard) => shard.inquire(limits, { kind: 'queues' })));
-    return describeQueues(results.flatMap(listIn));
+    const queues = describeQueues(results.flatMap(listIn));
+    if (!results.some(({ isIncomplete }) => isIncomplete)) return queues;
+    return queues.map((queue) => ({ ...queue, isIncomplete: true }));
   }
 
   async describe(name: string, options?: WaitOptions): Promise<QueueDescription> {

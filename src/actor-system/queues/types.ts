@@ -20,6 +20,8 @@ export interface QueueDescription {
   readonly declared?: QueueLimits;
   /** Set if the attempts bring their own limits, which cannot be steered. */
   readonly isInline?: true;
+  /** Set while jobs that were accepted earlier have not reached their steps. Any of them may be for this queue. */
+  readonly isIncomplete?: true;
 }
 
 /** An attempt that waits in a queue, or runs with one of its permits. */

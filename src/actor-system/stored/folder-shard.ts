@@ -26,6 +26,7 @@ import {
   type SummaryFilter,
 } from '../../../machines/actor-system/messages/summary.ts';
 import { describeRecord } from '../../../machines/actor-system/shard/queries/answers.ts';
+import { UnstartedActors } from '../../../machines/actor-system/shard/queries/unstarted-actors.ts';
 import { readHistory } from '../../../machines/actor-system/shard/state/histories.ts';
 import {
   type Group,
@@ -70,6 +71,7 @@ export class FolderShard implements InquiredShard {
   readonly #isIndexed: boolean;
   readonly #handlers: Inquiries;
   readonly #fitsKey = (key: ActorKey): boolean => fitsJournal(key, this.#options.isReplicated);
+  #unstartedActors: UnstartedActors | undefined;
   #allGroups: readonly GroupCount[] | undefined;
 
   constructor(options: FolderShardOptions) {
@@ -87,7 +89,7 @@ export class FolderShard implements InquiredShard {
         const groups = this.#indexGroups(filter);
         return readPage({ journal, groups, fitsKey: this.#fitsKey }, filter, from, countMax);
       },
-      groups: (filter) => this.#groups(filter),
+      groups: (filter) => [...this.#groups(filter), ...(this.#unstarted?.groups(filter) ?? [])],
       describe: (key) => {
         const record = this.#record(key);
         if (record === undefined) return null;
@@ -115,7 +117,25 @@ export class FolderShard implements InquiredShard {
     // Reads are synchronous, so signals would otherwise not be handled during a long listing.
     await nextTurn();
     signal?.throwIfAborted();
-    return resultOfInquiry(inquiry, this.#handlers) as InquiryResult<Asked['kind']>;
+    return (this.#unstartedPage(inquiry) ?? resultOfInquiry(inquiry, this.#handlers)) as InquiryResult<
+      Asked['kind']
+    >;
+  }
+
+  get #unstarted(): UnstartedActors | undefined {
+    if (!this.#isIndexed) return undefined;
+    const { journal } = this.#options;
+    this.#unstartedActors ??= new UnstartedActors({
+      journal,
+      entries: { unloaded: new StoredMail().read(journal).unloaded, hasRecovered: true },
+      index: { groups: (filter) => this.#indexGroups(filter) },
+    });
+    return this.#unstartedActors;
+  }
+
+  #unstartedPage(inquiry: Inquiry): ActorPage | undefined {
+    if (inquiry.kind !== 'list' || inquiry.unstartedAfter === undefined) return undefined;
+    return this.#unstarted?.page(inquiry.filter, inquiry.unstartedAfter, inquiry.countMax);
   }
 
   #record(key: ActorKey): ActorRecord | undefined {

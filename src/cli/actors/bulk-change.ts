@@ -30,6 +30,12 @@ const FATAL_CODES: readonly string[] = [
   'SYNOD_UNSUPPORTED',
 ];
 
+/** What an application does if its release lacks a kind of listing. */
+const LACKS = {
+  listForChange: 'may miss jobs that have not started yet',
+  listForRetry: 'also retries callees whose failure was handled',
+} as const;
+
 export interface Change {
   readonly outcome:
     | 'sent'
@@ -43,7 +49,7 @@ export interface Change {
   /** Narrows a filter to the actors for which the change is possible. */
   readonly only?: ActorFilter;
   /** Lists the matching actors, if the change must leave out some, or keep an order. */
-  readonly list?: (run: Run, filter: ActorFilter) => AsyncIterable<RetryCandidate>;
+  readonly list?: 'listForRetry';
   readonly question: (actors: string) => string;
   readonly apply: (operator: Operator, actor: ActorName) => Promise<SendResult> | Promise<void>;
 }
@@ -81,10 +87,11 @@ export async function changeMatching(
 }
 
 /** Returns the unique names of the matching actors, and shows how many there are in each state. */
-async function select({ operator, terminal, signal }: Run, filter: ActorFilter): Promise<Set<string>> {
+async function select(run: Run, filter: ActorFilter): Promise<Set<string>> {
+  const { terminal } = run;
   const selected = new Set<string>();
   const groups = new Map<string, number>();
-  for await (const actor of operator.list(filter, signal)) {
+  for await (const actor of listWith('listForChange', run, filter)) {
     const { machine, id, value } = actor;
     selected.add(uniqueName([machine, id]));
     const group = JSON.stringify([nameText(machine), statusText(actor), stateText(value)]);
@@ -176,9 +183,25 @@ async function* stillMatching(
 ): AsyncGenerator<RetryCandidate> {
   const { operator, signal } = run;
   if (selected.size === 0) return;
-  for await (const actor of list?.(run, filter) ?? operator.list(filter, signal)) {
+  for await (const actor of list ? listWith(list, run, filter) : operator.list(filter, signal)) {
     if (selected.delete(nameOf(actor))) yield actor;
     if (selected.size === 0 || signal.aborted) return;
+  }
+}
+
+async function* listWith(
+  method: keyof typeof LACKS,
+  { operator, terminal, signal }: Run,
+  filter: ActorFilter,
+): AsyncGenerator<RetryCandidate> {
+  try {
+    yield* operator[method](filter, signal);
+  } catch (error) {
+    if (!isSynodError(error) || error.code !== 'SYNOD_BAD_OPTION') throw error;
+    // This rejects the filter too, unless only the new argument was unknown.
+    await operator.count({ ...filter, limit: 1 }, signal);
+    note(terminal, `Warning: the application runs an earlier release of Synod, which ${LACKS[method]}.`);
+    yield* operator.list(filter, signal);
   }
 }
 

@@ -1,20 +1,18 @@
 import { Command } from 'commander';
-import { isSynodError } from '../../../actors/support/errors.ts';
 import { checkOption } from '../../../actors/support/options.ts';
 import { IDEMPOTENCY_KEY_RULE } from '../../actor-system/client/call-limits.ts';
-import type { ActorFilter } from '../../actor-system/operating/types.ts';
 import { BadOptionError } from '../../errors.ts';
 import { EXIT_OK, UsageError } from '../../support/exit-status.ts';
 import { roundingProblemIn } from '../../support/json-text.ts';
 import { apiErrorOf } from '../../tools/inspector/api/errors.ts';
 import type { Json } from '../../tools/inspector/api/json-values.ts';
 import { eventFromJson, readOnlyFolder } from '../../tools/inspector/api/local-operator.ts';
-import type { ActorName, JsonEvent, RetryCandidate } from '../../tools/inspector/api/operator.ts';
+import type { ActorName, JsonEvent } from '../../tools/inspector/api/operator.ts';
 import { type Change, changeMatching, outcomeText } from './bulk-change.ts';
 import { type FilterArguments, filterOf, withFilterOptions } from './filter-arguments.ts';
 import { withCommands } from './remedies.ts';
-import { addSubcommand, type CommandGroup, type CommonArguments, type Run, type Work } from './subcommand.ts';
-import { note, print, printJson } from './terminal.ts';
+import { addSubcommand, type CommandGroup, type CommonArguments, type Work } from './subcommand.ts';
+import { print, printJson } from './terminal.ts';
 import { checkingMachine } from './unknown-names.ts';
 import { actorText, nameText, stateText } from './wording.ts';
 
@@ -57,7 +55,7 @@ export function addChangeCommands(group: CommandGroup): void {
     return workOf(options, operands, {
       outcome: skip ? 'skipped' : 'retried',
       only: { status },
-      list: listForRetry,
+      list: 'listForRetry',
       question: (actors) => `Retry ${actors}${skip ? ' and drop the events that failed' : ''}?`,
       apply: (operator, actor) => operator.retry({ ...actor, skip }),
     });
@@ -143,23 +141,6 @@ function workOf(options: ChangeArguments & CommonArguments, names: readonly stri
   if (!isFiltered) return changeOne({ machine: names[0]!, id: names[1]! }, change);
   const selection = { ...filter, ...change.only };
   return (run) => changeMatching(run, selection, change, options.yes === true);
-}
-
-async function* listForRetry(
-  { operator, terminal, signal }: Run,
-  filter: ActorFilter,
-): AsyncGenerator<RetryCandidate> {
-  try {
-    yield* operator.listForRetry(filter, signal);
-  } catch (error) {
-    // The same filter has just been accepted without the new argument.
-    if (!isSynodError(error) || error.code !== 'SYNOD_BAD_OPTION') throw error;
-    note(
-      terminal,
-      'Warning: the application runs an earlier release of Synod, which also retries callees whose failure was handled.',
-    );
-    yield* operator.list(filter, signal);
-  }
 }
 
 function changeOne(actor: ActorName, { outcome, apply }: Change): Work {

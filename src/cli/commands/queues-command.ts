@@ -2,8 +2,8 @@ import { Command, Option } from 'commander';
 import { JOB_PHASES } from '../../../machines/actor-system/messages/queues.ts';
 import type { JobFilter } from '../../actor-system/queues/types.ts';
 import { EXIT_OK, UsageError } from '../../support/exit-status.ts';
-import { limitsOfQueue } from '../../tools/inspector/api/limits-text.ts';
-import type { QueueAction, QueueName } from '../../tools/inspector/api/operator.ts';
+import { INCOMPLETE_TEXT, limitsOfQueue } from '../../tools/inspector/api/limits-text.ts';
+import type { JsonQueue, QueueAction, QueueName } from '../../tools/inspector/api/operator.ts';
 import type { Json } from '../../web/json.ts';
 import { printItems } from '../actors/read-commands.ts';
 import { addSubcommand, type Work } from '../actors/subcommand.ts';
@@ -63,7 +63,14 @@ export function queuesCommand(
 function list(request: Partial<QueueName>): Work {
   return async (run) => {
     const heading = ['QUEUE', 'STATUS', 'WAITING', 'RUNNING', 'OLDEST', 'LIMITS'];
-    const printed = await printItems(run, heading, run.operator.queues(request, run.signal), (queue) => [
+    let isIncomplete = false;
+    async function* queues(): AsyncGenerator<JsonQueue> {
+      for await (const queue of run.operator.queues(request, run.signal)) {
+        isIncomplete ||= queue.isIncomplete === true;
+        yield queue;
+      }
+    }
+    const printed = await printItems(run, heading, queues(), (queue) => [
       nameText(queue.name),
       queue.isInline ? 'inline' : queue.isPaused ? 'paused' : 'active',
       String(queue.waiting),
@@ -74,12 +81,15 @@ function list(request: Partial<QueueName>): Work {
         .join(', ') || 'none',
     ]);
     if (printed === 0) note(run.terminal, 'No queue is declared, and no inline limit has jobs.');
+    if (isIncomplete) note(run.terminal, INCOMPLETE_TEXT);
     return EXIT_OK;
   };
 }
 
 function jobs(request: QueueName & JobFilter): Work {
   return async (run) => {
+    for await (const { isIncomplete } of run.operator.queues({ queue: request.queue }, run.signal))
+      if (isIncomplete) note(run.terminal, INCOMPLETE_TEXT);
     const heading = ['MACHINE', 'ID', 'STEP', 'PHASE', 'KEY', 'PRIORITY', 'SINCE', 'AGE'];
     const printed = await printItems(run, heading, run.operator.jobs(request, run.signal), (job) => [
       ...[job.machine, job.id, job.step, job.phase ?? request.phase!, job.key ?? '-'].map(nameText),

@@ -52,7 +52,7 @@ export class DeadlockError extends SynodError {
 
 /** The `cause` of a {@link RaceFoundError} if the test and the actors wait, and nothing is left to end any wait. */
 export class RunStuckError extends SynodError {
-  /** A sentence for each call of the test and for each actor, which says what it waits for. */
+  /** A sentence for each paused queue that has jobs, and for what each call of the test and each actor waits for. */
   readonly waits: readonly string[];
 
   constructor(waits: readonly string[]) {

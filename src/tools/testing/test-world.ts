@@ -355,7 +355,7 @@ function programOf(
 ): ProgramReference {
   const { threads, replicate } = options;
   // No executor imports the module, so its URL is irrelevant.
-  const settings = { machines: '', ...actorSettings(options), resultsWaitMs: 0 };
+  const settings = { machines: '', ...actorSettings(options), resultsWaitMs: 0, keptMsMin: 1 };
   if (replicate === undefined)
     return actorSystemProgram({ ...settings, isDurable: true, arrivalMemory: memory });
   const applications = [replicatedSystem({ ...settings, threads, partitions: replicate.partitions })];

@@ -63,9 +63,10 @@ export interface AttemptHost {
   /**
    * Calls `start` once the limits of the actor's logic and key allow it, but never before it has returned. The
    * returned function releases the permit, or withdraws the request.
-   * @throws BadOptionError if the queue is not declared.
    */
   acquire(actor: AnyActorRef, request: PermitRequest): Cancel;
+  /** Strands the actor if a queue is missing or invalid. No further attempt starts then. */
+  checkQueue?(queue: string): void;
   /** Notes an attempt that has a `limitName`, but no limits. */
   noteUnlimited?(request: PermitRequest): void;
   /** Holds an attempt without limits back while its actor is about to move. Returns undefined if it may start now. */

@@ -9,7 +9,17 @@ interface TotalLimits extends Limits {
 /** The limits of a key, and of all keys together. */
 export interface QuotaLimits extends Limits {
   readonly total?: TotalLimits | undefined;
+  /** Stops the total, whose numbers still decide whether the keys are serial. */
+  readonly isPaused?: boolean;
 }
+
+/** Returns whether the attempts of a key run one at a time. Users then rely on their order. */
+export function isSerial({ concurrencyMax, total }: QuotaLimits): boolean {
+  return concurrencyMax === 1 || total?.concurrencyMax === 1;
+}
+
+/** The distance between two positions in the rotation. It is less than the microsecond between two arrivals. */
+const TURN_MS = 2 ** -11;
 
 interface Waiter {
   readonly priority?: number | undefined;
@@ -28,11 +38,14 @@ type ByProcess<Item> = Map<Waiter['process'], PriorityQueue<Item>>;
  *
  * With a total, the quota of a key grants nothing itself. While its limits allow its next attempt, it waits for its turn in
  * the quota of the total. It does so once for each process, so that a full process blocks no other.
+ *
+ * A *placeholder* is a waiter that cannot use a permit, because its actor is moving. In a serial key, no later waiter overtakes it.
  */
 export class Quota<Ticket extends Waiter> {
   readonly #limitsOf: (ticket: Ticket) => QuotaLimits;
   readonly #total: Quota<Ticket> | undefined;
   readonly #waiting: ByProcess<Ticket> = new Map();
+  #placeholders: PriorityQueue<Ticket> | undefined;
   readonly #holding = new Set<Ticket>();
   /** The holders that have a rate, and may start at any time. They count against every window until then. */
   readonly #unstarted = new Set<Ticket>();
@@ -40,8 +53,13 @@ export class Quota<Ticket extends Waiter> {
   #offers: ByProcess<Quota<Ticket>> | undefined;
   #running: Map<Waiter['process'], number> | undefined;
   #waitersOfKeys = 0;
-  /** For a key, its position in the rotation. For a total, the last position. */
-  #turn = 0;
+  /**
+   * For a key, its position in the rotation. Until it has been served, that is the place of its waiter, which does not depend
+   * on the order in which a restart finds the keys.
+   */
+  #turn: number | undefined;
+  /** For a total, the last position. */
+  #lastTurn = 0;
   #window: RateWindow | undefined;
 
   constructor(limitsOf: (ticket: Ticket) => QuotaLimits, total?: Quota<Ticket>) {
@@ -50,11 +68,12 @@ export class Quota<Ticket extends Waiter> {
     if (total === undefined) return;
     total.#offers ??= new Map();
     total.#running ??= new Map();
-    this.#turn = ++total.#turn;
   }
 
   get isEmpty(): boolean {
-    return this.#waiting.size + this.#waitersOfKeys + this.#holding.size === 0;
+    return (
+      this.#waiting.size + (this.#placeholders?.size ?? 0) + this.#waitersOfKeys + this.#holding.size === 0
+    );
   }
 
   /** The next waiter. For a key with waiters in several processes, that of any of them. */
@@ -73,6 +92,18 @@ export class Quota<Ticket extends Waiter> {
   enqueue(ticket: Ticket): void {
     this.withdraw();
     add(this.#waiting, ticket, ticket, ticket.sinceMs);
+    const total = this.#total;
+    if (total === undefined) return;
+    total.#waitersOfKeys += 1;
+    if (ticket.sinceMs === undefined) this.#turn ??= total.#nextTurn();
+    else total.#lastTurn = Math.max(total.#lastTurn, ticket.sinceMs);
+  }
+
+  /** Makes a new or a waiting ticket a placeholder, until it is removed. */
+  reserve(ticket: Ticket): void {
+    this.#dequeue(ticket);
+    this.#placeholders ??= new PriorityQueue();
+    this.#placeholders.add(ticket, ticket.priority ?? 0, ticket.sinceMs);
     if (this.#total !== undefined) this.#total.#waitersOfKeys += 1;
   }
 
@@ -124,10 +155,11 @@ export class Quota<Ticket extends Waiter> {
     if (this.#total !== undefined) return this.#offer(nowMs);
     for (let next = this.#next(); next !== undefined; next = this.#next()) {
       const { key, ticket } = next;
+      if (this.#limitsOf(ticket).isPaused || this.#followsPlaceholder(ticket)) return undefined;
       if (!this.#allows(ticket, nowMs)) return this.#dueMsOf(ticket);
       key.hold(ticket);
       if (key !== this) {
-        key.#turn = ++this.#turn;
+        key.#turn = this.#nextTurn();
         key.#offer(nowMs);
       }
       granted(ticket);
@@ -143,10 +175,25 @@ export class Quota<Ticket extends Waiter> {
       const ticket = key.#waiting.get(process)!.first!;
       const { perProcessMax = Number.POSITIVE_INFINITY } = this.#ownLimitsOf(ticket);
       if ((this.#running!.get(process) ?? 0) >= perProcessMax) continue;
-      const candidate = { key, ticket, turn: key.#turn };
+      const candidate = { key, ticket, turn: key.#turnOf(ticket) };
       if (best === undefined || isBefore(candidate, best)) best = candidate;
     }
     return best;
+  }
+
+  #turnOf(ticket: Ticket): number {
+    return this.#turn ?? ticket.sinceMs!;
+  }
+
+  #nextTurn(): number {
+    this.#lastTurn += TURN_MS;
+    return this.#lastTurn;
+  }
+
+  #followsPlaceholder(ticket: Ticket): boolean {
+    const placeholder = this.#placeholders?.first;
+    if (placeholder === undefined || !isSerial(this.#limitsOf(ticket))) return false;
+    return !isBefore({ ticket, turn: 0 }, { ticket: placeholder, turn: 0 });
   }
 
   #ownLimitsOf(ticket: Ticket): TotalLimits {
@@ -175,14 +222,15 @@ export class Quota<Ticket extends Waiter> {
     if (ticket === undefined) return undefined;
     if (!this.#allows(ticket, nowMs)) return this.#dueMsOf(ticket);
     for (const { first } of this.#waiting.values())
-      add<Quota<Ticket>>(this.#total!.#offers!, first!, this, this.#turn);
+      if (!this.#followsPlaceholder(first!))
+        add<Quota<Ticket>>(this.#total!.#offers!, first!, this, this.#turnOf(first!));
     return undefined;
   }
 
   #dequeue(ticket: Ticket): void {
     this.withdraw();
-    if (remove(this.#waiting, ticket.process, ticket) && this.#total !== undefined)
-      this.#total.#waitersOfKeys -= 1;
+    const wasQueued = remove(this.#waiting, ticket.process, ticket) || this.#placeholders?.delete(ticket);
+    if (wasQueued && this.#total !== undefined) this.#total.#waitersOfKeys -= 1;
   }
 
   #countRunning({ process }: Ticket, change: number): void {
@@ -198,7 +246,9 @@ interface Candidate<Ticket extends Waiter> {
   readonly turn: number;
 }
 
-function isBefore<Ticket extends Waiter>(a: Candidate<Ticket>, b: Candidate<Ticket>): boolean {
+type Position = Omit<Candidate<Waiter>, 'key'>;
+
+function isBefore(a: Position, b: Position): boolean {
   const byPriority = (a.ticket.priority ?? 0) - (b.ticket.priority ?? 0);
   return (byPriority || a.turn - b.turn || a.ticket.sinceMs! - b.ticket.sinceMs!) < 0;
 }

@@ -108,6 +108,8 @@ function retryingLogic(create: PromiseCreator, policy: RetryPolicy): AnyActorLog
   const retrying = {
     /** Identifies inline logic after a deploy, with or without the wrapper. */
     config: create,
+    /** Lets a load find a missing queue before any child starts. */
+    queue: policy.queue,
     getInitialSnapshot: (_scope: AnyActorScope, input: unknown): Attempts => ({ ...NO_ATTEMPTS, input }),
     getPersistedSnapshot: (snapshot: Attempts): Attempts => snapshot,
     // The snapshot has no progress if it was saved before the promise was wrapped.

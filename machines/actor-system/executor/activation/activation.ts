@@ -1,6 +1,7 @@
 import type { AnyActorRef, AnyMachineSnapshot, EventObject } from 'xstate';
 import { isSynodError, type SynodError } from '../../../../actors/support/errors.ts';
 import { CANCEL } from '../../../../actors/xstate/machines.ts';
+import { Queue } from '../../../shared/queue.ts';
 import {
   DelayLostError,
   ListenerLostError,
@@ -47,6 +48,12 @@ interface Loading {
   readonly isChanged: boolean;
 }
 
+interface UnusedPermit {
+  readonly ticket: string;
+  readonly hasRate: boolean;
+  readonly haveTimersFired: () => boolean;
+}
+
 /**
  * An actor that is loaded on an executor. Runs tasks as macrosteps of the actor's instance, and reports the
  * results.
@@ -64,6 +71,7 @@ export class Activation extends InstanceServices implements InstanceOptions {
   #instance: Instance | undefined;
   /** Inputs that were reported to the shard. The shard delivers them back in the same order. */
   #arrived: Input[] | undefined;
+  #permits: Queue<UnusedPermit> | undefined;
   #eventType = INIT;
   /** The overdue timer whose macrostep is running or has thrown. */
   #firing: Input | undefined;
@@ -248,10 +256,33 @@ export class Activation extends InstanceServices implements InstanceOptions {
     else this.host.tracing.run(undefined, start);
   }
 
-  /** Starts the attempt that was waiting for this permit. */
-  grant(ticket: string, hasRate = false): void {
-    if (this.#isPaused || !this.#instance?.attempts?.grant(ticket)) return;
-    if (hasRate) this.host.report({ kind: 'started', activation: this.number, ticket });
+  get hasUnusedPermits(): boolean {
+    return Boolean(this.#permits?.length);
+  }
+
+  /** Keeps a permit for {@link usePermits}. */
+  addPermit(ticket: string, hasRate = false): void {
+    if (this.#isPaused || this.#instance === undefined) return;
+    this.#permits ??= new Queue();
+    this.#permits.push({ ticket, hasRate, haveTimersFired: this.#instance.markDueTimers() });
+  }
+
+  /** Starts the attempts that have permits, once the timers that were due first have passed through the mailbox. */
+  usePermits(): void {
+    while (this.#permits?.at(0)?.haveTimersFired()) {
+      const { ticket, hasRate } = this.#permits.shift()!;
+      const hasStarted = this.#instance?.attempts?.grant(ticket);
+      if (hasStarted && hasRate) this.host.report({ kind: 'started', activation: this.number, ticket });
+    }
+  }
+
+  /** Starts what has outlasted the cancellation for which it was held. */
+  releaseCancelHold(): void {
+    const { cancelHold } = this;
+    if (this.isCancelQueued || this.#isOver) return;
+    this.cancelHold = undefined;
+    cancelHold?.release();
+    if (!this.holdsAttempts) this.startHeldAttempts();
   }
 
   startHeldAttempts(): void {
@@ -289,6 +320,8 @@ export class Activation extends InstanceServices implements InstanceOptions {
 
   setPaused(isPaused: boolean): void {
     this.#isPaused = isPaused;
+    // The shard takes them back.
+    this.#permits = undefined;
     this.#reportPause();
   }
 

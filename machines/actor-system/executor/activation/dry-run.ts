@@ -5,6 +5,7 @@ import { isMachine } from '../../../../actors/xstate/machines.ts';
 import { preventStart } from '../../../../actors/xstate/overrides.ts';
 import { RefusedLoadError } from '../../api/errors.ts';
 import type { Change } from '../../api/steps/host.ts';
+import type { SavedMachine } from '../../data/saved-machine.ts';
 import type { StoredSnapshot } from '../../data/stored-snapshot.ts';
 import { UserData } from '../../data/user-data.ts';
 import type { ActorKey } from '../../messages/addresses.ts';
@@ -83,7 +84,9 @@ export class DryRun {
       if (refusal !== undefined) throw beginAdapting();
     };
     const { saved, changes, hasFunctions } = snapshots.reconcile(stored, { beforeAdapting });
-    if (changes.length === 0 && !hasFunctions) return { changes, isUndecided: false };
+    // A child with `withRetry` may name a missing queue.
+    const hasChildren = Object.keys((saved.snapshot as SavedMachine).children ?? {}).length > 0;
+    if (changes.length === 0 && !hasFunctions && !hasChildren) return { changes, isUndecided: false };
     const machine = code.machines.get(machineOf(key))!;
     const functions = {
       data,
@@ -93,7 +96,7 @@ export class DryRun {
       exportNameOf: (child: AnyStateMachine) => versions.nameOf(child),
     };
     const instance = new Instance(
-      { ...WITHOUT_EFFECTS, ...functions, key, incarnation, machine, logic, timeMs },
+      { ...WITHOUT_EFFECTS, ...functions, key, incarnation, machine, logic, timeMs, queues: code.queues },
       { saved },
     );
     previous.push(...(instance.functions?.previous ?? []));

@@ -17,6 +17,7 @@ import type { DeadLetterReason } from '../../messages/dead-letters.ts';
 import type { Load } from '../../messages/executor-messages.ts';
 import { STORED_FEATURES, type StoredFeature } from '../../messages/features.ts';
 import type { LogicLocator } from '../definitions/logic-locator.ts';
+import { CancelHold } from '../instance/cancel-hold.ts';
 import type { Instance } from '../instance/instance.ts';
 import type { InstanceFunctions } from '../instance/instance-functions.ts';
 import type { Interception } from '../instance/interception.ts';
@@ -38,6 +39,7 @@ export class InstanceServices {
   isAcknowledged = false;
   /** See `Load.isCancelQueued`. */
   isCancelQueued: boolean;
+  cancelHold: CancelHold | undefined;
   /** See `DeliverTask.isRepeat`. Any load may be one. */
   isRepeat = true;
   /** See `InstanceAttemptsOptions`. */
@@ -57,6 +59,8 @@ export class InstanceServices {
     this.eventsMax = load.mailboxMax ?? Number.POSITIVE_INFINITY;
     this.#refusal = load.refusal;
     this.isCancelQueued = load.isCancelQueued === true;
+    const beginsWork = load.retry !== undefined || load.snapshot === undefined;
+    if (this.isCancelQueued && beginsWork) this.cancelHold = new CancelHold();
     this.unstarted = load.unstarted && new Set(load.unstarted);
     this.remote = load.remote;
     this.acceptedMs = load.sinceMs;
@@ -105,7 +109,7 @@ export class InstanceServices {
   }
 
   get holdsAttempts(): boolean {
-    return this.host.holdsAttempts(this.number);
+    return this.cancelHold !== undefined || this.host.holdsAttempts(this.number);
   }
 
   attemptInterrupted(): void {

@@ -1,4 +1,3 @@
-import { QueueRemovedError } from '../../api/errors.ts';
 import type { Space } from '../../api/steps/host.ts';
 import { PATCHED_BYTES_MIN } from '../../data/patches/patch.ts';
 import { PatchWriter } from '../../data/patches/patch-writer.ts';
@@ -79,9 +78,6 @@ export class Snapshots implements Space {
   ): Reconciled {
     const [name] = this.#key;
     const { code, versions, logic, timeMs, deployedMs } = this.#services;
-    for (const { queue } of stored.places ?? [])
-      if (queue !== undefined && !code.queues.has(queue))
-        throw new QueueRemovedError(queue, code.queues.problemOf(queue));
     const reconciled = reconcile(stored, {
       name,
       code,

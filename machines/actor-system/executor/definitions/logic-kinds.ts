@@ -8,7 +8,7 @@ import type { StepAttempts } from '../../api/steps/work/step-attempts.ts';
 
 // XState does not label its kinds of logic, so these functions infer them.
 
-type Logic = Partial<AnyActorLogic> & { isIdle?(self: AnyActorRef): boolean };
+type Logic = Partial<AnyActorLogic> & { readonly queue?: string; isIdle?(self: AnyActorRef): boolean };
 
 function partsOf(actor: AnyActorRef): Logic {
   return logicOf(actor) ?? {};
@@ -52,6 +52,12 @@ export function isPendingPromise(child: AnyActorRef): boolean {
 /** Returns whether an active child is a step or has `withRetry`, and has started an attempt. */
 export function runsAttempt(child: AnyActorRef): boolean {
   return partsOf(child).isIdle?.(child) === false;
+}
+
+/** Returns the queue that a child with `withRetry` names. */
+export function queueOf(child: AnyActorRef): string | undefined {
+  const { isIdle, queue } = partsOf(child);
+  return isIdle && queue;
 }
 
 /** Returns the attempts of a child that is a step of a function. */

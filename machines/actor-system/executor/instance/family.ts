@@ -8,6 +8,7 @@ import { gateMachine } from '../../api/gated-machine.ts';
 import { type Outgoing, RemoteActor } from '../../api/remote-actor.ts';
 import { waitingAddressOf } from '../../api/responses.ts';
 import { isLastResult, outcomeOfAttempt } from '../../api/retry/attempt.ts';
+import type { PromiseCreator } from '../../api/retry/attempt-host.ts';
 import { ATTEMPT_ENDED } from '../../api/retry/attempt-host.ts';
 import { scope } from '../../api/scope.ts';
 import { hasReferences } from '../../data/codec/data-codec.ts';
@@ -38,6 +39,7 @@ import {
   stepOf,
 } from '../definitions/logic-kinds.ts';
 import { Addresses } from './addresses.ts';
+import type { CancelHold } from './cancel-hold.ts';
 import { ChildNumbers } from './child-numbers.ts';
 import { ChildTable } from './child-table.ts';
 import {
@@ -101,6 +103,7 @@ export interface FamilyOptions {
   /** Undefined unless the system keeps emitted events. */
   readonly recorder?: EmitRecorder | undefined;
   readonly interception?: Interception | undefined;
+  readonly cancelHold?: CancelHold | undefined;
   /**
    * Called with an input that occurs between macrosteps. The instance ignores the input until it is passed to
    * `deliver`.
@@ -378,9 +381,12 @@ export class Family implements ActorHost {
     const snapshot = child.getSnapshot();
     if (isMachineSnapshot(snapshot)) gateMachine(snapshot.machine);
     this.#children.noteStart(child);
-    const { key, interception } = this.#options;
-    if (interception !== undefined && isPromise(child) && !hasStarted(child))
-      routePromise(child, (create, args) => interception.runPromise(key, create, args));
+    const { key, interception, cancelHold } = this.#options;
+    if ((interception ?? cancelHold) === undefined || !isPromise(child) || hasStarted(child)) return;
+    routePromise(child, (create, args) => {
+      const run: PromiseCreator = interception ? () => interception.runPromise(key, create, args) : create;
+      return (cancelHold?.wrap(run) ?? run)(args);
+    });
   }
 
   running(actor: AnyActorRef): void {

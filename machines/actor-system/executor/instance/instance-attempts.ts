@@ -1,7 +1,7 @@
 import type { AnyActorRef, EventObject } from 'xstate';
 import type { Alarm, Cancel } from '../../../../actors/core/world.ts';
-import { BadOptionError } from '../../../../actors/support/errors.ts';
 import { logicOf, scheduledEventsOf } from '../../../../actors/xstate/actors.ts';
+import { QueueMissingError } from '../../api/errors.ts';
 import type {
   AttemptHost,
   AttemptTrace,
@@ -73,6 +73,7 @@ export class InstanceAttempts implements AttemptHost {
   /** The ids of the remote attempts by their tickets. */
   readonly #remoteIds: ReadonlyMap<string, string> | undefined;
   #held: Set<() => void> | undefined;
+  #lacksQueue = false;
 
   constructor(options: InstanceAttemptsOptions, family: Family, refuse: (error: unknown) => void) {
     this.#refuse = refuse;
@@ -102,7 +103,8 @@ export class InstanceAttempts implements AttemptHost {
   }
 
   hold(start: () => void): Cancel | undefined {
-    if (!this.#options.holdsAttempts) return undefined;
+    // An attempt of an actor that is being stranded would be aborted, and repeated by each load.
+    if (!this.#options.holdsAttempts && !this.#lacksQueue) return undefined;
     this.#held = (this.#held ?? new Set()).add(start);
     return () => void this.#held!.delete(start);
   }
@@ -193,6 +195,13 @@ export class InstanceAttempts implements AttemptHost {
     };
   }
 
+  checkQueue(queue: string): void {
+    const { queues } = this.#options;
+    if (queues?.has(queue) !== false) return;
+    this.#lacksQueue = true;
+    this.#refuse(new QueueMissingError(queue, queues.problemOf(queue)));
+  }
+
   noteUnlimited(request: PermitRequest): void {
     this.#options.compareLimits?.(request);
   }
@@ -228,16 +237,12 @@ export class InstanceAttempts implements AttemptHost {
     return ticket === ticketOf(childOfTicket(ticket), attempt);
   }
 
-  /** Returns false, and strands the actor, if it must wait for an upgrade. */
+  /**
+   * Returns false, and strands the actor, if it must wait for an upgrade. A missing queue strands it too, but is still claimed,
+   * so that the shard stores the place.
+   */
   #useQueue(queue: string): boolean {
-    const { queues } = this.#options;
-    if (queues?.has(queue) === false)
-      throw new BadOptionError(
-        'queue',
-        queue,
-        '',
-        `queue: cannot use '${queue}', because ${queues.problemOf(queue)}`,
-      );
+    this.checkQueue(queue);
     try {
       this.#options.useFeature?.('queues');
       return true;

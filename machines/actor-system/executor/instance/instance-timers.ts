@@ -8,6 +8,7 @@ import {
   scheduleTimer,
 } from '../../../../actors/xstate/actors.ts';
 import { BadDelayError } from '../../api/errors.ts';
+import { FAILURE } from '../../api/steps/definition.ts';
 import type { SavedTimer } from '../../data/saved-machine.ts';
 import type { ActorKey } from '../../messages/addresses.ts';
 import type { Addresses } from './addresses.ts';
@@ -39,6 +40,8 @@ export class InstanceTimers {
   /** The stored timer that is currently being rescheduled with XState. */
   #resuming: SavedTimer | undefined;
   #last: number;
+  /** No timer is due before this time. It saves a search for each permit of an actor that has many deadlines. */
+  #earliestMs = Number.POSITIVE_INFINITY;
 
   /** @param last The number of the last timer started before a restart. */
   constructor(options: InstanceTimersOptions, addresses: Addresses, last: number) {
@@ -68,6 +71,7 @@ export class InstanceTimers {
     const timer: Timer = { scheduled, dueMs, number, fire };
     this.#timers.set(scheduled, timer);
     this.#byNumber.set(number, timer);
+    this.#earliestMs = Math.min(this.#earliestMs, dueMs);
     if (this.#resuming === undefined) {
       interception?.noteTimer(key, number);
       this.#arm(timer);
@@ -100,6 +104,25 @@ export class InstanceTimers {
   dueBefore(timeMs: number): Input[] {
     const due = [...this.#timers.values()].filter(({ dueMs }) => dueMs < timeMs);
     return due.sort((a, b) => a.dueMs - b.dueMs || a.number - b.number).map((timer) => this.#inputOf(timer));
+  }
+
+  /**
+   * Returns a function that checks whether the timers that are due now have fired or were cancelled. If one of them makes a
+   * function throw, it also waits for the timer that fails this function.
+   */
+  markDue(): () => boolean {
+    const markMs = this.#options.timeMs();
+    const last = this.#last;
+    return () => {
+      if (this.#options.timeMs() < this.#earliestMs) return true;
+      let earliestMs = Number.POSITIVE_INFINITY;
+      for (const { dueMs, number, scheduled } of this.#timers.values()) {
+        if ((number <= last && dueMs <= markMs) || scheduled.id === FAILURE) return false;
+        earliestMs = Math.min(earliestMs, dueMs);
+      }
+      this.#earliestMs = earliestMs;
+      return true;
+    };
   }
 
   /** The pending events, which may refer to children. */

@@ -15,7 +15,7 @@ import type { ChildPath } from '../../messages/addresses.ts';
 import { idOf } from '../../messages/addresses.ts';
 import type { Claim, Reservation } from '../../messages/executor-messages.ts';
 import { timerCause } from '../../messages/executor-messages.ts';
-import { isPendingPromise, runsAttempt } from '../definitions/logic-kinds.ts';
+import { isPendingPromise, queueOf, runsAttempt } from '../definitions/logic-kinds.ts';
 import type { CatchUp } from '../reconcile/plan.ts';
 import { catchUp } from './catch-up.ts';
 import { descendantsOf, hasEnded, someRunning, stopDescendantsOf } from './children.ts';
@@ -60,7 +60,7 @@ export class Instance {
 
   /**
    * Starts a machine, or resumes a saved one that `reconcile` has fitted to the machine.
-   * @throws Error if the saved state cannot be restored or a catch-up throws. Nothing has started by then.
+   * @throws Error if the saved state cannot be restored, a catch-up throws or a queue is missing. Nothing has started by then.
    */
   constructor(options: InstanceOptions, source: InstanceStart, mode: MacrostepMode = 'normal') {
     this.#options = options;
@@ -103,6 +103,7 @@ export class Instance {
     });
     this.#macrostep(mode, () => {
       for (const step of saved?.catchUps ?? []) catchUp(step, this.#family.addresses);
+      if (saved !== undefined) this.#checkQueues();
       this.#root.start();
     });
   }
@@ -264,6 +265,11 @@ export class Instance {
     return this.#timers?.dueBefore(timeMs) ?? [];
   }
 
+  /** See {@link InstanceTimers.markDue}. */
+  markDueTimers(): () => boolean {
+    return this.#timers?.markDue() ?? (() => true);
+  }
+
   /**
    * Runs one macrostep. Returns false if the receiver no longer exists, or if the child or timer that produced the
    * input was cancelled.
@@ -335,6 +341,15 @@ export class Instance {
 
   get runningClaims(): Claim[] | undefined {
     return this.#gate.attempts.runningClaims;
+  }
+
+  #checkQueues(): void {
+    for (const child of descendantsOf(this.#root)) {
+      const queue = queueOf(child);
+      if (queue !== undefined && !hasEnded(child) && !this.hasResult(child))
+        this.#gate.attempts.checkQueue(queue);
+    }
+    if (this.functions?.refusal !== undefined) throw this.functions.refusal.error;
   }
 
   get #ownTimers(): InstanceTimers {

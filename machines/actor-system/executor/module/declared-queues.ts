@@ -13,10 +13,13 @@ import { describeType, isPlainObject } from './config.ts';
  */
 export type Queues = Readonly<Record<string, QueueLimits>>;
 
-/** Warns of a declaration with a mistake, before the first job fails for it. */
+/** Warns of a declaration with a mistake, before the first job is stranded by it. */
 class BadQueuesError extends SynodError {
   constructor(problem: string) {
-    super('SYNOD_BAD_QUEUES', `the jobs of an invalid queue will fail: ${problem} (docs/actors/jobs.md)`);
+    super(
+      'SYNOD_BAD_QUEUES',
+      `the jobs of an invalid queue are stranded until it is corrected: ${problem} (docs/actors/jobs.md)`,
+    );
   }
 }
 

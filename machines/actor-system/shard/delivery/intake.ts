@@ -55,11 +55,19 @@ export interface Acceptor<Op> {
   accept(operation: Op, actor: ManagedActor | undefined, call: Call, parts: IntakeParts): Result;
 }
 
+/** The ended actors whose retention has passed, but that no sweep has deleted yet. Needs the reads of `Directory.probe`. */
+export interface ExpiredActors {
+  hasExpired(key: ActorKey): boolean;
+  /** Deletes an actor now if it has expired. */
+  free(key: ActorKey): void;
+}
+
 export type IntakeParts = IntakeOptions & { readonly intake: Intake };
 
 interface IntakeOptions {
   readonly handlers: Readonly<Record<Kind, Acceptor<Operation>>>;
   readonly keys: CallKeys;
+  readonly retention: ExpiredActors;
   readonly directory: Directory;
   readonly records: ActorRecords;
   readonly inbox: ShardBackend['inbox'];
@@ -111,13 +119,18 @@ export class Intake {
 
   /** Returns whether an operation must wait for the inbox. Needs the reads of {@link probe}. */
   needsInbox(operations: readonly Operation[]): boolean {
-    const { handlers, directory, fitsKey } = this.#options;
+    const { handlers } = this.#options;
     const isNeeded = operations.some((operation) => {
       const { inbox } = handlers[operation.kind].needs;
-      const key = keyOf(operation);
-      return inbox === 'always' || (inbox === 'ifMissing' && fitsKey(key) && !directory.has(key));
+      return inbox === 'always' || (inbox === 'ifMissing' && this.isFree(keyOf(operation)));
     });
     return isNeeded || this.followsHeldTimer(operations);
+  }
+
+  /** Returns whether a start, such as one in the inbox, would create an actor. Needs the reads of {@link probe}. */
+  isFree(key: ActorKey): boolean {
+    const { directory, retention, fitsKey } = this.#options;
+    return fitsKey(key) && (!directory.has(key) || retention.hasExpired(key));
   }
 
   /** Returns whether an operation follows a timer that must wait for the inbox. Needs the reads of {@link probe}. */

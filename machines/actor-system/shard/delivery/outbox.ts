@@ -83,6 +83,15 @@ export class Outbox {
     return this.#destinations.get(node)!.operations.length === 0;
   }
 
+  /** Returns how many of the unacknowledged operations satisfy a condition, for each shard that has any. */
+  countsOf(isWanted: (operation: Operation) => boolean): Map<string, number> {
+    const counts = new Map<string, number>();
+    for (const { node, operations } of this.#destinations.values())
+      for (const operation of operations)
+        if (isWanted(operation)) counts.set(node, (counts.get(node) ?? 0) + 1);
+    return counts;
+  }
+
   /** Returns a function that checks whether a shard has acknowledged all operations so far. */
   mark(node: string): () => boolean {
     const destination = this.#destinations.get(node)!;

@@ -93,7 +93,8 @@ export class Census {
     const { jobs } = listing;
     const page: ListedJob[] = [];
     for (let index = indexAfter(jobs, from); index < jobs.length && page.length < countMax; index++) {
-      const { request, ...cursor } = jobs[index]!;
+      const { request: sorted, ...cursor } = jobs[index]!;
+      const request = latestOf(sorted);
       const { label, grantedMs } = request;
       if (!isInPhase(request, phase)) continue;
       page.push({ ...cursor, step: label.step, key: label.key, grantedMs });
@@ -120,6 +121,10 @@ export class Census {
     }
     return { jobs: jobs.sort(compareJobs) };
   }
+}
+
+function latestOf(request: PermitRequest): PermitRequest {
+  return request.successor === undefined ? request : latestOf(request.successor);
 }
 
 function isInPhase({ state }: PermitRequest, phase: JobsInquiry['phase']): boolean {

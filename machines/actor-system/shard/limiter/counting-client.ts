@@ -46,6 +46,8 @@ export class CountingClient implements PermitClient {
   }
 
   acquire(request: PermitRequest): void {
+    // This protocol has no order among shards, and so no placeholders.
+    if (request.isMoving) return;
     const semaphore = this.#semaphoreNamed(request.semaphore);
     semaphore.limit = request.limits.concurrencyMax;
     semaphore.waiters.add(request, 0, request.sinceMs);
@@ -53,6 +55,7 @@ export class CountingClient implements PermitClient {
   }
 
   release(request: PermitRequest): void {
+    if (request.isMoving) return;
     const semaphore = this.#semaphoreNamed(request.semaphore);
     if (!semaphore.waiters.delete(request)) semaphore.held -= 1;
     this.#changed.add(semaphore);

@@ -103,7 +103,8 @@ export class FifoClient implements PermitClient {
 
   /** An attempt that has not started does not count against the rate. */
   release(request: PermitRequest): void {
-    const ticket = this.#byRequest.get(request)!;
+    const ticket = this.#byRequest.get(request);
+    if (ticket === undefined) return;
     this.#byNumber.delete(ticket.number);
     this.#byRequest.delete(request);
     this.#granted.delete(ticket);
@@ -163,7 +164,7 @@ export class FifoClient implements PermitClient {
   }
 
   #announce({ number, request, coordinator, state }: Ticket): void {
-    const { semaphore: pool, limits, sinceMs, process } = request;
+    const { semaphore: pool, limits, sinceMs, process, isMoving } = request;
     this.#send(coordinator, {
       kind: 'opened',
       ticket: number,
@@ -172,6 +173,7 @@ export class FifoClient implements PermitClient {
       ...limits,
       sinceMs,
       ...(process !== undefined && { process }),
+      ...(isMoving && { isMoving }),
     });
   }
 
@@ -184,6 +186,11 @@ export class FifoClient implements PermitClient {
     if (note.kind === 'granted') {
       const ticket = this.#byNumber.get(note.ticket);
       if (ticket === undefined) return;
+      if (ticket.request.isMoving) {
+        // The coordinator runs an earlier release, which has no placeholders.
+        this.release(ticket.request);
+        return;
+      }
       ticket.request.hasRate = note.hasRate ?? hasRate(ticket.request.limits);
       ticket.state = ticket.request.hasRate ? 'granted' : 'started';
       this.#granted.add(ticket);

@@ -1,8 +1,8 @@
 import type { Cancel } from '../../../../actors/core/world.ts';
-import { Quota, type QuotaLimits } from '../../api/retry/quota.ts';
+import { isSerial, Quota, type QuotaLimits } from '../../api/retry/quota.ts';
 import { poolOfQueue, queueOfPool } from '../../messages/queues.ts';
 import type { Demand, QuotaNote } from '../../messages/quota-messages.ts';
-import { hasRate, type Limits } from '../../messages/quota-messages.ts';
+import { hasRate } from '../../messages/quota-messages.ts';
 import type { ProtocolOptions } from './protocol.ts';
 import type { QueueRecords } from './queue-records.ts';
 import type { RateRecords, StoredWindow } from './rate-records.ts';
@@ -46,7 +46,7 @@ export class FifoCoordinator {
   readonly #semaphores = new Map<string, Semaphore>();
   /** By shard and number. */
   readonly #tickets = new Map<string, Map<number, Ticket>>();
-  /** By shard, the permits of its earlier runs. Their attempts may have outlived those runs. */
+  /** By shard, the placeholders and the permits of its earlier runs. Attempts may have outlived those runs. */
   readonly #inherited = new Map<string, Ticket[]>();
   readonly #changed = new Set<Semaphore>();
   /** The semaphores whose windows are being loaded. */
@@ -103,14 +103,14 @@ export class FifoCoordinator {
     }
   }
 
-  /** Removes the waiters of a shard that has restarted. It may have used each permit, and keeps them until it has listed its tickets. */
+  /** Notes that a shard has restarted. It may have used each permit, and keeps its permits and places until it has listed its tickets. */
   forget(node: string): void {
     const inherited = this.#inherited.get(node) ?? [];
     this.#inherited.set(node, inherited);
     for (const ticket of this.#tickets.get(node)?.values() ?? []) {
       this.#noteStart(ticket);
-      if (ticket.semaphore.quota.isHeldBy(ticket)) inherited.push(ticket);
-      else this.#close(ticket);
+      if (!ticket.semaphore.quota.isHeldBy(ticket)) ticket.semaphore.quota.reserve(ticket);
+      inherited.push(ticket);
     }
     this.#tickets.delete(node);
   }
@@ -152,7 +152,8 @@ export class FifoCoordinator {
   #followQueues(): void {
     if (this.#queueChanges === this.#queues.changes) return;
     this.#queueChanges = this.#queues.changes;
-    const ofKeys = ({ concurrencyMax, rate }: Limits): string => JSON.stringify([concurrencyMax, rate]);
+    const ofKeys = (limits: QuotaLimits): string =>
+      JSON.stringify([limits.concurrencyMax, limits.rate, isSerial(limits)]);
     for (const total of this.#totals) {
       const declared = total.declared!;
       const before = declared.limits;
@@ -185,7 +186,8 @@ export class FifoCoordinator {
     semaphore.declared?.keys.add(semaphore);
     const ticket = { node, number, semaphore, concurrencyMax, rate, priority, total, sinceMs, process };
     this.#tickets.set(node, (this.#tickets.get(node) ?? new Map()).set(number, ticket));
-    if (state === 'waiting') semaphore.quota.enqueue(ticket);
+    if (note.isMoving) semaphore.quota.reserve(ticket);
+    else if (state === 'waiting') semaphore.quota.enqueue(ticket);
     else semaphore.quota.hold(ticket, queue !== undefined);
     // The stored windows have this start already, at least as a pending one.
     if (state === 'started') for (const { quota } of semaphoresOf(ticket)) quota.noteStart(ticket);

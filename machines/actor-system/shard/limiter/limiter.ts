@@ -18,20 +18,11 @@ import { FifoClient } from './fifo-client.ts';
 import type { PermitClient, PermitRequest, ProtocolOptions } from './protocol.ts';
 import { QueueRecords, type QueueRecordsOptions } from './queue-records.ts';
 import { RateRecords } from './rate-records.ts';
-import {
-  encodeWaiter,
-  type StoredRequest,
-  type StoredWaiter,
-  StoredWaiters,
-  termsOf,
-} from './stored-waiters.ts';
-
-/** What is stored with the due time of a waiting actor must not grow with the number of its claims. */
-const STORED_CLAIMS_MAX = 4;
+import { laneOf, type StoredRequest, type StoredWaiter, StoredWaiters, termsOf } from './stored-waiters.ts';
 
 /** An actor that has claims. Unlike its `ManagedActor`, this entry stays in memory when it is evicted. */
 interface Claimant {
-  readonly requests: readonly PermitRequest[];
+  requests: readonly PermitRequest[];
   /** The due time of the actor's next timer. */
   readonly timerMs: number | undefined;
   /** Set if the requests are from a `StoredWaiter`, until the actor has been loaded. */
@@ -51,7 +42,8 @@ export interface EvictedActors {
   load(key: ActorKey): ManagedActor | undefined;
   /** Loads an actor when there is room. */
   wake(key: ActorKey, lane?: string): void;
-  isInMemory(key: ActorKey): boolean;
+  /** Returns whether an actor is evicted or loading, and so has yet to report its claims. */
+  isUnloaded(key: ActorKey): boolean;
 }
 
 interface LimiterOptions extends Omit<ProtocolOptions, 'persist'>, QueueRecordsOptions {
@@ -174,7 +166,7 @@ export class Limiter {
       .map(({ ticket }) => ticket);
   }
 
-  /** Returns whether the limiter is going to find an overdue actor with a `StoredWaiter`. If not, it must be loaded. */
+  /** Returns whether the limiter is going to find an overdue actor that has a lane. If not, it must be loaded. */
   takesStoredWaiter(due: DuePosition): boolean {
     this.#needsStoredWaiters = true;
     return !this.#fifo.hasAllWaiters && !this.#stored.hasPassed(due);
@@ -221,11 +213,12 @@ export class Limiter {
     dueMs: number | undefined,
   ): number | undefined {
     this.#followRoutes();
+    this.#stored.noteLoaded(actor.name);
     const { requests: earlier = [], isStored } = this.#claimants.get(actor.name) ?? {};
     const added = new Map(claims?.map((claim) => [claim.ticket, claim]));
     const isCurrent = (request: PermitRequest): boolean => {
       const claim = added.get(request.ticket);
-      if (claim === undefined) return false;
+      if (claim === undefined || claim.quota?.queue !== request.limits.queue) return false;
       if (!isStored) return true;
       request.label = claim.label;
       return termsOf([request]) === termsOf([requestedBy(claim)]);
@@ -244,7 +237,9 @@ export class Limiter {
       );
     }
     this.#claimants.set(actor.name, { requests, timerMs: dueMs });
-    actor.lane = dueMs === ALWAYS_DUE ? undefined : this.#laneOf({ requests, timerMs: dueMs });
+    const queued = requests.filter(({ client }) => client === this.#fifo);
+    // Only a load makes the other requests again.
+    actor.lane = laneOf({ requests: queued, timerMs: queued.length < requests.length ? ALWAYS_DUE : dueMs });
     for (const request of requests) if (request.state === 'granted') this.#send(actor, request);
     const nowMs = Math.max(ALWAYS_DUE + 1, Math.floor(this.#options.clock.timeMs()));
     return Math.min(dueMs ?? nowMs, actor.record!.dueMs || nowMs, nowMs);
@@ -267,12 +262,15 @@ export class Limiter {
   noteState(actor: ManagedActor): void {
     const { state } = actor;
     if (state === 'loading' || state === 'running' || state === 'stopping') return;
-    // An actor that is evicted, or has lost its executor, keeps its position in the queue.
-    this.#retain(actor, (request) => {
+    if (state !== 'evicted') this.#stored.noteLoaded(actor.name);
+    // An actor that is evicted, or has lost its executor, keeps its places.
+    const kept = this.#retain(actor, (request) => {
       // The executor may have exited before it could report the start.
       if (request.state === 'sent') request.client.noteStarted?.(request);
-      return state === 'evicted' && isWaiting(request);
+      return state === 'evicted' && request.state !== 'released';
     });
+    if (!kept.every(isWaiting))
+      this.#claimants.get(actor.name)!.requests = kept.map((request) => this.#requeue(request));
   }
 
   /**
@@ -313,7 +311,7 @@ export class Limiter {
     for (const requests of this.#adopted.values()) yield* requests.values();
   }
 
-  /** Loads the waiters whose inline limits may have changed, and those of removed queues, which strands them. */
+  /** Loads the waiters whose inline limits may have changed, and those of removed queues, which their code may still name. */
   #checkStored(actors: EvictedActors): void {
     const [{ own }, { toLoad }] = [this.queues, this.#stored];
     if (own !== this.#checked) {
@@ -333,38 +331,52 @@ export class Limiter {
     const { executors } = this.#options;
     if (this.#routeChanges === executors.routeChanges) return;
     this.#routeChanges = executors.routeChanges;
-    for (const request of this.#requests()) {
-      if (!isWaiting(request) && request.state !== 'granted') continue;
-      const route = this.#routeOf(request.key, request.limits);
-      if (request.isWithdrawn === route.isWithdrawn && request.process === route.process) continue;
-      this.#release(request);
-      Object.assign(request, { state: 'waiting', grantedMs: undefined }, route);
-      if (!request.isWithdrawn) request.client.acquire(request);
-    }
+    const follow = (request: PermitRequest): PermitRequest => {
+      if (!isWaiting(request) && request.state !== 'granted') return request;
+      const { isMoving, process } = this.#routeOf(request.key, request.limits);
+      return request.isMoving === isMoving && request.process === process ? request : this.#requeue(request);
+    };
+    for (const claimant of this.#claimants.values()) claimant.requests = claimant.requests.map(follow);
   }
 
-  /** The waiters of a held executor leave their queues, so that other processes get the permits. */
-  #routeOf(key: ActorKey, { queue }: Demand): Required<Pick<PermitRequest, 'process' | 'isWithdrawn'>> {
+  /** Replaces a request with a waiting one. That comes first, so that the coordinator never sees the place empty. */
+  #requeue(request: PermitRequest): PermitRequest {
+    const { key, client, isRepeat, state } = request;
+    const waiting = this.#acquire(key, request, client, isRepeat || state === 'sent');
+    this.#release(request);
+    request.successor = waiting;
+    return waiting;
+  }
+
+  /** The waiters of a held executor only keep their places, so that other processes get the permits. */
+  #routeOf(key: ActorKey, { queue }: Demand): Required<Pick<PermitRequest, 'process' | 'isMoving'>> {
     const { executors } = this.#options;
-    if (queue === undefined) return { process: undefined, isWithdrawn: executors.isHeld(key) };
+    if (queue === undefined) return { process: undefined, isMoving: executors.isHeld(key) };
     const process = executors.partitionOf(key).link?.process;
-    return { process, isWithdrawn: process === undefined || executors.isHeld(key) };
+    return { process, isMoving: process === undefined || executors.isHeld(key) };
   }
 
-  #restore(key: ActorKey, { requests: stored, timerMs }: StoredWaiter, actors: EvictedActors): void {
+  #restore(key: ActorKey, waiter: StoredWaiter | undefined, actors: EvictedActors): void {
     const name = uniqueName(key);
+    if (!actors.isUnloaded(key) || this.hasClaims(key)) return;
+    if (waiter === undefined) {
+      this.#stored.awaitLoad(name);
+      actors.wake(key);
+      return;
+    }
+    const unheld = waiter.requests.filter(({ ticket }) => !this.#adopted.get(name)?.has(ticket));
     // An actor with a remote attempt is loaded anyway.
-    if (actors.isInMemory(key) || this.hasClaims(key) || this.#adopted.has(name)) return;
+    if (unheld.length === 0) return;
     // An attempt may have had its permit when the earlier run ended.
-    const requests = stored.map((request) => this.#acquire(key, request, this.#fifo, true));
-    this.#claimants.set(name, { requests, timerMs, isStored: true });
+    const requests = unheld.map((request) => this.#acquire(key, request, this.#fifo, true));
+    this.#claimants.set(name, { requests, timerMs: waiter.timerMs, isStored: true });
     this.park({ key, name }, actors.wake);
     this.#stored.check(key, requests);
   }
 
   #acquire(key: ActorKey, stored: StoredRequest, client: PermitClient, isRepeat: boolean): PermitRequest {
     const { ticket, semaphore, limits, sinceMs, label } = stored;
-    const { process, isWithdrawn } = this.#routeOf(key, limits);
+    const { process, isMoving } = this.#routeOf(key, limits);
     const request: PermitRequest = {
       key,
       ticket,
@@ -374,25 +386,14 @@ export class Limiter {
       label,
       client,
       process,
-      isWithdrawn,
+      isMoving,
       isRepeat,
       state: 'waiting',
       grantedMs: undefined,
       hasRate: false,
     };
-    if (!request.isWithdrawn) client.acquire(request);
+    client.acquire(request);
     return request;
-  }
-
-  /** Returns what to store with the due time. A restarted shard loads from all lanes in turn, so no key starves another. */
-  #laneOf(claimant: Claimant): string | undefined {
-    const { requests } = claimant;
-    const queued = requests.filter(({ client }) => client === this.#fifo);
-    if (queued.length === requests.length && requests.length <= STORED_CLAIMS_MAX)
-      return encodeWaiter(claimant);
-    return (
-      [...new Set(queued.map(({ semaphore }) => semaphore))].slice(0, STORED_CLAIMS_MAX).join() || undefined
-    );
   }
 
   #send(actor: ManagedActor, request: PermitRequest): void {
@@ -427,9 +428,9 @@ export class Limiter {
   }
 
   #release(request: PermitRequest): void {
-    const { state, grantedMs, isWithdrawn } = request;
+    const { state, grantedMs } = request;
     if (state === 'sent' && grantedMs !== undefined) this.census.observe('queueRun', request, grantedMs);
-    if (state !== 'released' && !isWithdrawn) request.client.release(request);
+    if (state !== 'released') request.client.release(request);
     request.state = 'released';
   }
 }

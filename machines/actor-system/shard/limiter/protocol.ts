@@ -42,12 +42,14 @@ export interface PermitRequest {
   readonly sinceMs: number;
   label: JobLabel;
   /** Where an attempt of a declared queue runs. */
-  process: string | undefined;
+  readonly process: string | undefined;
   /** When the permit has arrived, and whether a rate must learn of its use. */
   grantedMs: number | undefined;
   hasRate: boolean;
-  /** Set while the request waits outside of its queue, because its actor is about to move. */
-  isWithdrawn?: boolean;
+  /** Set if the request only keeps a place, because its actor is about to move. */
+  readonly isMoving?: boolean;
+  /** The request that has taken the place of this one. */
+  successor?: PermitRequest;
   /** See `Claim`. */
   readonly isRepeat: boolean;
   readonly client: PermitClient;

@@ -88,8 +88,7 @@ export class QueueRecords {
     const { isPaused, overrides } = this.steeringOf(name);
     const limits = withOverrides(declared?.limits ?? {}, overrides);
     const total = { ...limitsOf(limits.total), perProcessMax: limits.perProcess?.concurrencyMax };
-    if (isPaused || declared === undefined) total.concurrencyMax = 0;
-    return { ...limitsOf(limits), total };
+    return { ...limitsOf(limits), total, isPaused: isPaused || declared === undefined };
   }
 
   /** Applies an operation, and stores the result with the next commit. Returns false if the queue is unknown. */

@@ -1,3 +1,4 @@
+import type { Cancel } from '../../../../actors/core/world.ts';
 import { encodeKey } from '../../../../actors/encoding/key-bytes.ts';
 import { Queue } from '../../../shared/queue.ts';
 import { type DuePosition, dueKey } from '../../data/actor-record.ts';
@@ -10,6 +11,11 @@ import type { PermitRequest, ProtocolOptions } from './protocol.ts';
 /** All shards together load this many waiters for their terms in each period, so that the checks delay no permit. */
 const CHECKS = { count: 256, perMs: 1000 };
 
+/** Each save writes the stored requests of its actor, so an actor with more is loaded instead. */
+const STORED_REQUESTS_MAX = 16;
+/** The permits stop waiting for such loads once none has ended for this long, as when probation holds an actor back. */
+const LOADS_STALL_MS = 10_000;
+
 export type StoredRequest = Pick<PermitRequest, 'ticket' | 'semaphore' | 'limits' | 'sinceMs' | 'label'>;
 
 /** What is stored with the due time of a waiting actor, so that a restarted shard can queue it without loading it. */
@@ -19,8 +25,12 @@ export interface StoredWaiter {
   readonly timerMs?: number | undefined;
 }
 
-/** Earlier releases read any string as the name of a lane, and no such name starts with a brace. */
-export function encodeWaiter({ requests, timerMs }: StoredWaiter): string {
+/**
+ * Returns what to store with the due time: the waiter, or else the name of a semaphore. Earlier releases read any string as
+ * the name of a lane, and no such name starts with a brace.
+ */
+export function laneOf({ requests, timerMs }: StoredWaiter): string | undefined {
+  if (requests.length === 0 || requests.length > STORED_REQUESTS_MAX) return requests[0]?.semaphore;
   return JSON.stringify({
     requests: requests.map(({ ticket, semaphore, limits, sinceMs, label }) => [
       ticket,
@@ -33,11 +43,8 @@ export function encodeWaiter({ requests, timerMs }: StoredWaiter): string {
   });
 }
 
-export function isWaiter(lane: string | undefined): lane is string {
-  return lane?.startsWith('{') === true;
-}
-
-function decodeWaiter(lane: string): StoredWaiter {
+function decodeWaiter(lane: string): StoredWaiter | undefined {
+  if (!lane.startsWith('{')) return undefined;
   const { requests, timerMs } = JSON.parse(lane);
   const decode = ([ticket, semaphore, limits, sinceMs, label = labelOfSemaphore(semaphore)]: [
     string,
@@ -65,6 +72,8 @@ export function termsOf(requests: readonly Pick<StoredRequest, 'semaphore' | 'li
   return JSON.stringify(requests.map(({ semaphore, limits }) => [semaphore, limits]));
 }
 
+type Found = (key: ActorKey, waiter: StoredWaiter | undefined) => void;
+
 /**
  * Finds the waiters of a shard's earlier runs. A deploy may have changed their inline limits, which only their code knows, so
  * each of those waiters is loaded once. That happens slowly, unless the terms of a similar waiter have turned out to differ.
@@ -77,6 +86,10 @@ export class StoredWaiters {
   readonly #unchecked = new Map<string, Queue<ActorKey>>();
   #isResting = false;
   #from: DuePosition = { dueMs: 0 };
+  #isScanned = false;
+  /** The unique names of the waiters whose requests only a load can show. */
+  readonly #loading = new Set<string>();
+  #cancelStall: Cancel | undefined;
 
   constructor(options: ProtocolOptions) {
     this.#options = options;
@@ -84,17 +97,37 @@ export class StoredWaiters {
 
   /** A burst gives many waiters the same time, so their keys count too. */
   hasPassed(due: DuePosition): boolean {
-    return encodeKey(dueKey(due)) <= encodeKey(dueKey(this.#from));
+    return this.#isScanned || encodeKey(dueKey(due)) <= encodeKey(dueKey(this.#from));
   }
 
-  /** Continues the search, and returns whether it has ended. */
-  scan(found: (key: ActorKey, waiter: StoredWaiter) => void): boolean {
+  /** Continues the search, and returns whether all requests are known. `found` gets no waiter if those are not stored. */
+  scan(found: Found): boolean {
+    this.#isScanned ||= this.#scanPage(found);
+    return this.#isScanned && this.#loading.size === 0;
+  }
+
+  awaitLoad(name: string): void {
+    if (this.#loading.add(name).size === 1) this.#options.clock.requestTurn();
+    this.#noteProgress();
+  }
+
+  noteLoaded(name: string): void {
+    if (this.#loading.delete(name)) this.#noteProgress();
+  }
+
+  #noteProgress(): void {
+    this.#cancelStall?.();
+    if (this.#loading.size > 0)
+      this.#cancelStall = this.#options.clock.after(LOADS_STALL_MS, () => this.#loading.clear());
+  }
+
+  #scanPage(found: Found): boolean {
     const { pace, reads, records, clock } = this.#options;
     for (const due of reads.scan(records.due(this.#from), 2 * pace(), () => clock.requestTurn())) {
       if (due === undefined) return false;
       if (due.dueMs > clock.timeMs()) break;
       this.#from = due;
-      if (isWaiter(due.lane)) found(due.key, decodeWaiter(due.lane));
+      if (due.lane !== undefined) found(due.key, decodeWaiter(due.lane));
     }
     return true;
   }

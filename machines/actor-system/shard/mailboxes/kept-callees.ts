@@ -16,7 +16,7 @@ import type { ManagedActor } from '../state/managed-actor.ts';
  * Keeps a repaired callee for the callers that have seen its failure, because their retries ask it for its result.
  *
  * 1. The callee stores a link to each of these callers.
- * 2. When its retention has passed, it watches them.
+ * 2. When it has finished, it watches them.
  * 3. The shard of a caller ends that watch once the caller has no link to the callee.
  *
  * These are ordinary links and watches with a path of their own. A shard of an earlier release therefore ends the watch too,

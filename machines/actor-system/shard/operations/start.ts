@@ -6,7 +6,11 @@ export const start: Handler<'start'> = {
   needs: { actor: true, inbox: 'always' },
   isPostponable: true,
 
-  intercept: (operation, _, { fitsKey }) => (fitsKey(keyOf(operation)) ? undefined : 'tooLong'),
+  intercept(operation, _, { fitsKey, retention }) {
+    if (!fitsKey(keyOf(operation))) return 'tooLong';
+    retention.free(keyOf(operation));
+    return undefined;
+  },
 
   accept(operation, actor, { caller, source }, { intake, activations, directory, durability }) {
     if (actor?.exists) return null;

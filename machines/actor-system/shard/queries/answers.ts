@@ -26,11 +26,13 @@ import type { Directory } from '../state/directory.ts';
 import { readHistory } from '../state/histories.ts';
 import type { ActorRecords } from '../storage/actor-records.ts';
 import type { Lists } from './lists.ts';
+import type { UnstartedActors } from './unstarted-actors.ts';
 
 interface AnswersOptions {
   readonly directory: Directory;
   readonly index: ActorIndex;
   readonly lists: Lists;
+  readonly unstarted: UnstartedActors;
   readonly notices: Notices;
   readonly limiter: Limiter;
   /** Undefined for an in-memory shard. */
@@ -58,6 +60,11 @@ export class Answers implements Inquiries {
   }
 
   groups(filter: SummaryFilter): GroupCount[] {
+    return [...this.indexedGroups(filter), ...this.#options.unstarted.groups(filter)];
+  }
+
+  /** Unlike {@link groups}, it reads no record. */
+  indexedGroups(filter: SummaryFilter): GroupCount[] {
     return this.#options.index
       .groups(filter)
       .filter(({ count }) => count > 0)

@@ -5,6 +5,7 @@ import {
   bytesOfEmit,
   EVENT_PAGE,
   EVENT_READ,
+  type EventPage,
   type EventRead,
   type EventsRead,
   type ReadEvents,
@@ -93,8 +94,7 @@ export class EventServer {
       const { read, client, isInboxRead } = waiting;
       const page = reads.isReady(() => pages.pageFor(read)) ? pages.pageFor(read) : 'missing';
       if (page === 'undecided') continue;
-      // The inbox may hold the start of the actor.
-      if (typeof page === 'object' && page.kind === 'absent' && isInboxRead?.() === false) continue;
+      if (typeof page === 'object' && mayPrecedeStart(read, page) && isInboxRead?.() === false) continue;
       count += 1;
       if (page === 'unchanged') this.#due.delete(waiting);
       if (typeof page === 'string') continue;
@@ -129,4 +129,10 @@ export class EventServer {
     waiting.client.waiting.delete(id);
     this.#due.delete(waiting);
   }
+}
+
+/** Returns whether the inbox may hold the start of the wanted actor. An ended one may be a namesake that has expired. */
+function mayPrecedeStart({ writer }: EventRead, page: EventPage): boolean {
+  if (page.kind === 'absent') return true;
+  return writer === undefined && page.kind === 'events' && page.status !== 'active';
 }

@@ -17,17 +17,19 @@ import { MEASUREMENT } from '../../messages/measurements.ts';
 import type { Activations } from '../activations/activations.ts';
 import type { ShardBackend } from '../backend.ts';
 import type { ShardClock } from '../clock.ts';
+import type { Intake } from '../delivery/intake.ts';
 import type { Durability } from '../durability.ts';
 import type { Runner } from '../lifecycle/runner.ts';
 import type { Limiter } from '../limiter/limiter.ts';
+import type { Work } from '../state/background.ts';
 import type { Directory } from '../state/directory.ts';
 import type { IndexRepair } from '../state/legacy/index-repair.ts';
-import type { MailboxEntries } from '../state/mailbox-entries.ts';
-import type { ManagedActor } from '../state/managed-actor.ts';
 import type { Reads } from '../storage/reads.ts';
 import type { Transaction } from '../storage/transaction.ts';
 import type { Answers } from './answers.ts';
+import type { Backlog } from './backlog.ts';
 import type { Meter } from './meter.ts';
+import type { UnstartedActors } from './unstarted-actors.ts';
 
 /** How long an inquiry waits for earlier operations. An operator needs a response most when actors are stuck. */
 const CATCH_UP_MS = 1000;
@@ -42,7 +44,9 @@ interface InquiryServerOptions {
   readonly meter: Meter;
   readonly limiter: Limiter;
   readonly directory: Directory;
-  readonly entries: MailboxEntries;
+  readonly intake: Intake;
+  readonly backlog: Backlog;
+  readonly unstarted: UnstartedActors;
   readonly runner: Runner;
   readonly repair: IndexRepair;
   readonly reads: Reads;
@@ -54,13 +58,9 @@ interface InquiryServerOptions {
 interface Waiting {
   readonly inquiry: Inquiry;
   readonly respond: (result: InquiryResult | undefined) => void;
-  /** The sequence number of the last operation that was accepted before the inquiry. */
-  after: number;
-  /** Set until the shard has accepted the rows that the inbox had at that time. */
-  isInboxRead: (() => boolean) | undefined;
+  /** Ends when the shard has processed the earlier operations. */
+  readonly work: Work;
   readonly cancelTimeout: Cancel;
-  /** The actors that may still have such operations. Undefined until all unloaded mailboxes are loaded. */
-  busy?: ManagedActor[];
 }
 
 /** Responds to inquiries once the actors have processed the operations that were accepted earlier. */
@@ -78,7 +78,7 @@ export class InquiryServer {
       this.#measure(from, id);
       return;
     }
-    const { inbox, reads, directory, fitsKey } = this.#options;
+    const { inbox, reads, directory, intake, fitsKey } = this.#options;
     const wait = (): void => this.#wait(inquiry, (result) => this.#send(from, id, inquiry, result));
     if (inbox === undefined || !('actor' in inquiry) || !fitsKey(inquiry.actor)) {
       wait();
@@ -88,9 +88,9 @@ export class InquiryServer {
     const [{ actor }, isInboxRead] = [inquiry, inbox.mark()];
     reads.when(
       inquiry,
-      () => directory.has(actor),
+      () => directory.probe(actor),
       wait,
-      () => directory.has(actor) || isInboxRead(),
+      () => !intake.isFree(actor) || isInboxRead(),
     );
   }
 
@@ -103,27 +103,20 @@ export class InquiryServer {
 
   /** Responds to the inquiries that no longer have to wait. Called on every turn. */
   advance(): void {
-    for (const waiting of this.#waiting) if (this.#hasCaughtUp(waiting)) this.#finish(waiting);
+    for (const waiting of this.#waiting) if (waiting.work.next().done) this.#finish(waiting, true);
   }
 
   #measure(to: Address, id: number): void {
     const { answers, meter, repair, transaction } = this.#options;
-    const measurement = meter.measure(repair.isBuilt ? answers.groups({}) : undefined);
+    const measurement = meter.measure(repair.isBuilt ? answers.indexedGroups({}) : undefined);
     transaction.send<Measured>(to, { type: 'measured', id, measurement: MEASUREMENT.encode(measurement) });
   }
 
-  #wait(inquiry: Inquiry, respond: Waiting['respond']): void {
-    const { entries, clock, inbox } = this.#options;
-    const cancelTimeout = clock.after(isAboutQueues(inquiry) ? QUEUE_CATCH_UP_MS : CATCH_UP_MS, () =>
-      this.#finish(waiting),
-    );
-    const waiting: Waiting = {
-      inquiry,
-      respond,
-      cancelTimeout,
-      after: isContinued(inquiry) ? 0 : entries.last,
-      isInboxRead: isContinued(inquiry) || 'actor' in inquiry ? undefined : inbox?.mark(),
-    };
+  #wait(given: Inquiry, respond: Waiting['respond']): void {
+    const { clock, backlog } = this.#options;
+    const inquiry = given.kind === 'backlog' ? { ...given, mark: given.mark ?? backlog.mark() } : given;
+    const cancelTimeout = clock.after(waitMsOf(inquiry), () => this.#finish(waiting, false));
+    const waiting: Waiting = { inquiry, respond, cancelTimeout, work: this.#catchUp(inquiry) };
     this.#waiting.add(waiting);
     if (inquiry.kind === 'describe' || inquiry.kind === 'history') this.#hurry(inquiry.actor);
   }
@@ -142,26 +135,18 @@ export class InquiryServer {
     if (hasMail()) reads.when(key, () => directory.probe(key), advance);
   }
 
-  #hasCaughtUp(waiting: Waiting): boolean {
-    const { directory, runner, entries } = this.#options;
-    if (waiting.isInboxRead !== undefined) {
-      if (!waiting.isInboxRead()) return false;
-      Object.assign(waiting, { isInboxRead: undefined, after: entries.last });
-    }
-    const { inquiry, after } = waiting;
-    if (this.#lacksIndex(inquiry)) return false;
-    if (after === 0) return true;
-    const isBehind = (actor: ManagedActor | undefined): boolean =>
-      actor !== undefined && runner.busy.has(actor) && (actor.mailbox.at(0)?.sequence ?? Infinity) <= after;
-    if (inquiry.kind === 'describe' || inquiry.kind === 'history')
-      return (
-        !directory.unloaded.has(uniqueName(inquiry.actor)) && !isBehind(directory.inMemory(inquiry.actor))
-      );
-    if (directory.unloaded.size > 0) return false;
-    waiting.busy ??= [...runner.busy];
-    const { busy } = waiting;
-    while (busy.length > 0 && !isBehind(busy.at(-1))) busy.pop();
-    return busy.length === 0;
+  *#catchUp(inquiry: Inquiry): Work {
+    const { backlog } = this.#options;
+    const filter = 'filter' in inquiry ? inquiry.filter : {};
+    while (this.#lacksIndex(inquiry)) yield;
+    if (isContinued(inquiry)) return;
+    if ('actor' in inquiry) return yield* backlog.untilProcessedBy(inquiry.actor);
+    if (inquiry.kind === 'backlog' && inquiry.place === 'mailboxes')
+      return yield* backlog.untilProcessed(filter);
+    const skipsStarts = inquiry.kind === 'list' && inquiry.skipsStarts === true;
+    if (!skipsStarts) yield* backlog.untilInboxRead();
+    if (inquiry.kind === 'backlog' || inquiry.kind === 'queues') yield* backlog.untilForwarded(filter);
+    if (inquiry.kind !== 'backlog') yield* backlog.untilProcessed(filter, skipsStarts);
   }
 
   #lacksIndex(inquiry: Inquiry): boolean {
@@ -170,17 +155,49 @@ export class InquiryServer {
     return (kind === 'list' || kind === 'groups') && !this.#options.repair.isBuilt;
   }
 
-  #finish(waiting: Waiting): void {
-    const { answers, reads, durability } = this.#options;
+  #finish(waiting: Waiting, hasCaughtUp: boolean): void {
+    const { answers, backlog } = this.#options;
     const { inquiry, respond, cancelTimeout } = waiting;
     this.#waiting.delete(waiting);
     cancelTimeout();
-    const { kind } = inquiry;
-    const answer = () => (this.#lacksIndex(inquiry) ? undefined : resultOfInquiry(inquiry, answers));
+    if (this.#lacksIndex(inquiry)) {
+      respond(undefined);
+    } else if (inquiry.kind === 'backlog') {
+      const mark = inquiry.mark!;
+      respond({ report: hasCaughtUp ? { mark, isEmpty: true, progress: 0 } : backlog.report(inquiry, mark) });
+    } else if (isAboutQueues(inquiry)) {
+      respond({
+        ...(resultOfInquiry(inquiry, answers) as InquiryResult<'queues'>),
+        isIncomplete: !hasCaughtUp,
+      });
+    } else if (inquiry.kind === 'list' && inquiry.unstartedAfter !== undefined) {
+      this.#listUnstarted(waiting, inquiry);
+    } else {
+      this.#read(waiting);
+    }
+  }
+
+  /** An actor that is not among the unstarted ones now is in the index by the time that {@link #read} reads it. */
+  #listUnstarted(
+    waiting: Waiting,
+    { filter, unstartedAfter, countMax }: Extract<Inquiry, { kind: 'list' }>,
+  ): void {
+    const { reads, unstarted } = this.#options;
+    const respond = (): void => {
+      const page = unstarted.page(filter, unstartedAfter!, countMax);
+      if (page === undefined) this.#read(waiting);
+      else waiting.respond(page);
+    };
+    reads.when(waiting, () => unstarted.probe(filter), respond);
+  }
+
+  #read(waiting: Waiting): void {
+    const { answers, reads, durability } = this.#options;
+    const { inquiry, respond } = waiting;
+    const answer = (): InquiryResult => resultOfInquiry(inquiry, answers);
     const run = (): void => reads.when(waiting, answer, () => respond(answer()));
     // These two read the journal, which must first have all changes so far.
-    if (kind === 'list' || kind === 'history') durability.afterStored(run);
-    else if (isAboutQueues(inquiry)) respond(answer());
+    if (inquiry.kind === 'list' || inquiry.kind === 'history') durability.afterStored(run);
     else run();
   }
 
@@ -199,5 +216,11 @@ export class InquiryServer {
 
 /** Returns whether an inquiry asks for a page other than the first. */
 function isContinued(inquiry: Inquiry): boolean {
+  if (inquiry.kind === 'list' && inquiry.unstartedAfter) return true;
   return 'from' in inquiry && inquiry.from !== undefined;
+}
+
+function waitMsOf(inquiry: Inquiry): number {
+  if (inquiry.kind === 'backlog') return inquiry.waitMs;
+  return isAboutQueues(inquiry) ? QUEUE_CATCH_UP_MS : CATCH_UP_MS;
 }

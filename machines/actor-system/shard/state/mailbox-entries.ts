@@ -47,7 +47,7 @@ const CHILDREN_PER_MS = 1000;
  * entry is never written.
  */
 export class MailboxEntries {
-  /** The mailboxes that were found at startup or postponed, by the unique name of their actor, until it enters memory. */
+  /** The mailboxes that were found at startup or postponed, by the unique name of their actor, until it enters memory. The oldest is first. */
   readonly unloaded: Map<string, UnloadedMailbox>;
   readonly #journal: ShardJournal;
   readonly #run: ShardRun;
@@ -112,6 +112,12 @@ export class MailboxEntries {
     if (upTo <= this.#confirmed) return false;
     this.#confirmed = upTo;
     return true;
+  }
+
+  /** Whether a mailbox of an earlier run has yet to be loaded. */
+  get hasRecovered(): boolean {
+    const [oldest] = this.unloaded.values();
+    return oldest !== undefined && oldest.sequences[0]! <= this.#recovered;
   }
 
   /** The highest sequence number so far. */

@@ -90,10 +90,7 @@ export class ManagedActor {
   hasLosses = false;
   /** Whether the actor has running promises. Known only if it was loaded on probation. */
   hasPromises = false;
-  /**
-   * Names the quotas that the actor is waiting for. When many such actors must be loaded, their lanes take turns. It
-   * is stored with the due time, and an outdated value only affects that order.
-   */
+  /** Describes the permits that the actor holds or is waiting for. It is stored with the due time. See `laneOf`. */
   lane: string | undefined;
   #storedLane: string | undefined;
   /** Describes the auxiliary records that the journal holds for this actor. */

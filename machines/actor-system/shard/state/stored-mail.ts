@@ -8,6 +8,8 @@ import { isBarrier } from '../../messages/operations.ts';
 export interface UnloadedMailbox {
   readonly key: ActorKey;
   readonly sequences: number[];
+  /** When the first entry was accepted, if that is a `start`. */
+  readonly startMs: number | undefined;
   /** Whether the last `start` or `stop` in the mailbox is a `stop`. */
   isStopped: boolean;
   /** Whether all entries can stay on disk for as long as the actor is paused. */
@@ -49,7 +51,7 @@ export class StoredMail {
 
 export function addUnloaded(
   unloaded: Map<string, UnloadedMailbox>,
-  { operation, caller }: StoredEntry,
+  { operation, caller, acceptedMs = 0 }: StoredEntry,
   sequence: number,
 ): void {
   const { kind } = operation;
@@ -59,7 +61,13 @@ export function addUnloaded(
   const mailbox = unloaded.get(name);
   // An array that has grown by `push` reserves room for 16 more elements.
   if (mailbox === undefined)
-    unloaded.set(name, { key, sequences: [sequence], isStopped: kind === 'stop', canWait });
+    unloaded.set(name, {
+      key,
+      sequences: [sequence],
+      startMs: kind === 'start' ? acceptedMs : undefined,
+      isStopped: kind === 'stop',
+      canWait,
+    });
   else {
     mailbox.sequences.push(sequence);
     mailbox.canWait &&= canWait;

@@ -1,14 +1,17 @@
-import { type ActorKey, keyOf, machineOf, namesOf, uniqueName } from '../../messages/addresses.ts';
-import type { ActorStatus } from '../../messages/summary.ts';
+import { type ActorKey, keyOf, machineOf, uniqueName } from '../../messages/addresses.ts';
+import type { ActorStatus, IndexStatus } from '../../messages/summary.ts';
 import type { RetentionSettings } from '../../settings.ts';
-import type { Intake } from '../delivery/intake.ts';
+import type { ExpiredActors } from '../delivery/intake.ts';
 import type { Runner } from '../lifecycle/runner.ts';
-import type { KeptCallees } from '../mailboxes/kept-callees.ts';
+import { isKeptLink, type KeptCallees } from '../mailboxes/kept-callees.ts';
 import type { ActorIndex } from '../state/actor-index.ts';
 import type { Directory } from '../state/directory.ts';
 import { byTime } from '../state/index-scans.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
 import { type Expiring, Sweeper, type SweeperOptions } from '../storage/sweeper.ts';
+
+/** Gives `output()` the time to arrive, although a short job may have finished before its `start` has resolved. */
+export const KEPT_MS_MIN = 250;
 
 interface Ended extends Expiring {
   readonly key: ActorKey;
@@ -18,30 +21,74 @@ interface RetentionOptions extends SweeperOptions {
   readonly directory: Directory;
   readonly index: ActorIndex;
   readonly runner: Runner;
-  readonly intake: Intake;
+  /** Queues the deletion of an actor. */
+  readonly stop: (key: ActorKey) => void;
   readonly kept: KeptCallees;
+  /** Only a start deletes an actor sooner than this after its end. */
+  readonly keptMsMin: number;
 }
 
-/** Starts removing finished and failed actors, as far as the settings ask for it. */
-export function startRetention(options: RetentionOptions, settings: RetentionSettings): void {
+/** Deletes finished and failed actors, as far as the settings ask for it. */
+export class Retention implements ExpiredActors {
+  readonly #options: RetentionOptions;
+  readonly #done: ExpiryOf;
+  readonly #failed: ExpiryOf;
+
+  constructor(options: RetentionOptions, settings: RetentionSettings) {
+    const { index, directory, kept, clock } = options;
+    this.#options = options;
+    this.#done = startExpiries(options, settings, 'done');
+    this.#failed = startExpiries(options, settings, 'error');
+    index.onEnded = (key, { status, enteredAt }) => {
+      const expiry = this.#expiryOf(key, status);
+      if (expiry === undefined) return;
+      expiry.note({ key, sinceMs: enteredAt });
+      const actor = directory.inMemory(key);
+      // Asking only at the expiry would keep the id from a start, although the callers have long had the result.
+      if (status === 'done' && actor !== undefined) kept.askCallers(actor);
+    };
+    kept.onReleased = (callee) => this.#done(callee.key)?.removeIfExpired(callee, clock.timeMs());
+  }
+
+  hasExpired(key: ActorKey): boolean {
+    const { directory, clock } = this.#options;
+    if ((this.#done(key) ?? this.#failed(key)) === undefined) return false;
+    const summary = directory.summaryOf(key);
+    if (summary === undefined) return false;
+    if (!this.#expiryOf(key, summary.status)?.hasPassed(summary.enteredAt, clock.timeMs())) return false;
+    return summary.status !== 'done' || !directory.recordOf(key)!.watchers.some(isKeptLink);
+  }
+
+  free(key: ActorKey): void {
+    if (!this.hasExpired(key)) return;
+    const { directory, clock } = this.#options;
+    const actor = directory.find(key)!;
+    this.#expiryOf(key, actor.summary!.status)!.removeIfExpired(actor, clock.timeMs());
+  }
+
+  #expiryOf(key: ActorKey, status: IndexStatus): Expiry | undefined {
+    if (status === 'done') return this.#done(key);
+    return status === 'error' ? this.#failed(key) : undefined;
+  }
+}
+
+/** Returns undefined if the actor is kept forever. */
+type ExpiryOf = (key: ActorKey) => Expiry | undefined;
+
+function startExpiries(
+  options: RetentionOptions,
+  settings: RetentionSettings,
+  status: 'done' | 'error',
+): ExpiryOf {
+  const field = status === 'done' ? 'doneMs' : 'failedMs';
   const own = new Map(Object.entries(settings.machines ?? {}));
-  const start = (
-    status: ActorStatus,
-    field: 'doneMs' | 'failedMs',
-  ): ((key: ActorKey) => Expiry | undefined) => {
-    const keptMsOf = (machine: string): number => own.get(machine)?.[field] ?? settings[field];
-    const expiries = new Map<number, Expiry>();
-    for (const keptMs of new Set(
-      [settings[field], ...Array.from(own.keys(), keptMsOf)].filter(Number.isFinite),
-    ))
-      expiries.set(keptMs, new Expiry(options, status, keptMs, (machine) => keptMsOf(machine) === keptMs));
-    return (key) => expiries.get(keptMsOf(machineOf(key)));
-  };
-  const done = start('done', 'doneMs');
-  const failed = start('error', 'failedMs');
-  options.index.onEnded = (key, { status, enteredAt }) =>
-    (status === 'done' ? done : failed)(key)?.note({ key, sinceMs: enteredAt });
-  options.kept.onReleased = (callee) => done(callee.key)?.removeIfExpired(callee, options.clock.timeMs());
+  const keptMsOf = (machine: string): number => own.get(machine)?.[field] ?? settings[field];
+  const expiries = new Map<number, Expiry>();
+  for (const keptMs of new Set(
+    [settings[field], ...Array.from(own.keys(), keptMsOf)].filter(Number.isFinite),
+  ))
+    expiries.set(keptMs, new Expiry(options, status, keptMs, (machine) => keptMsOf(machine) === keptMs));
+  return (key) => expiries.get(keptMsOf(machineOf(key)));
 }
 
 /** Stops the actors that have had a status for a certain time, which deletes their data. */
@@ -64,12 +111,15 @@ class Expiry {
     this.#status = status;
     this.#keptMs = keptMs;
     this.#sweeper = new Sweeper<Ended>(options, {
-      keptMs,
+      keptMs: Math.max(keptMs, options.keptMsMin),
       stored: (fromMs) => this.#stored(fromMs, isSwept),
       probe: ({ key }) => directory.probe(key),
-      remove: ({ key }, nowMs) => {
+      remove: ({ key, sinceMs }, nowMs) => {
         const actor = directory.find(key);
-        if (actor !== undefined) this.removeIfExpired(actor, nowMs);
+        if (actor === undefined) return;
+        // A later actor may have the id by now, and its stored work must go on.
+        if (actor.summary?.enteredAt === sinceMs) this.removeIfExpired(actor, nowMs);
+        else if (actor.mailbox.length > 0) options.runner.advance(actor);
       },
     });
     this.#sweeper.sweep();
@@ -80,15 +130,20 @@ class Expiry {
     this.#sweeper.note(ended);
   }
 
+  hasPassed(endMs: number, nowMs: number): boolean {
+    // The actor may have ended on a host whose clock is ahead.
+    return Math.max(0, nowMs - endMs) >= this.#keptMs;
+  }
+
   removeIfExpired(actor: ManagedActor, nowMs: number): void {
-    const { runner, intake, kept } = this.#options;
+    const { runner, stop, kept } = this.#options;
     // An unloaded mailbox may hold a `retry` or a `stop`.
     if (actor.mailbox.length > 0) runner.advance(actor);
     const { summary, stops } = actor;
     if (summary?.status !== this.#status || stops > 0) return;
-    if (summary.enteredAt + this.#keptMs > nowMs) return;
+    if (!this.hasPassed(summary.enteredAt, nowMs)) return;
     if (this.#status === 'done' && kept.askCallers(actor)) this.#pass(actor.name, summary.enteredAt);
-    else intake.accept({ kind: 'stop', ...namesOf(actor.key) });
+    else stop(actor.key);
   }
 
   #pass(name: string, sinceMs: number): void {

@@ -8,7 +8,6 @@ import type { HeldInputs } from '../delivery/held-inputs.ts';
 import type { Executors, Partition } from '../executors/executors.ts';
 import type { Runner } from '../lifecycle/runner.ts';
 import type { Limiter } from '../limiter/limiter.ts';
-import { isWaiter } from '../limiter/stored-waiters.ts';
 import type { Directory } from '../state/directory.ts';
 import type { ActorRecords } from '../storage/actor-records.ts';
 import type { Reads } from '../storage/reads.ts';
@@ -219,8 +218,7 @@ export class WakeUps {
         return;
       }
       if (directory.inMemory(key) !== undefined || limiter.hasClaims(key)) continue;
-      if (lane !== undefined && !(isWaiter(lane) && limiter.takesStoredWaiter(due)))
-        this.noteInterrupted(key, lane);
+      if (lane !== undefined && !limiter.takesStoredWaiter(due)) this.noteInterrupted(key, lane);
       yield lane === undefined ? key : undefined;
     }
     this.#isDue = false;

@@ -63,7 +63,7 @@ export function changeInBulk(
   const { filter, skip = false } = request;
   const selection: ActorFinder = {
     find: reader.find.bind(reader),
-    list: (narrowed, wait) => selected(reader.list(narrowed, wait), request),
+    select: (narrowed, wait) => selected(reader.select(narrowed, wait), request),
   };
   const failures: NonNullable<BulkProgress['failures']>[number][] = [];
   let latest: BulkProgress = {};

@@ -43,6 +43,10 @@ export class HttpOperator implements Operator, Disposable {
     return this.#lines(`list?${queryOf(filter)}`, signal);
   }
 
+  listForChange(filter: ActorFilter, signal?: AbortSignal): AsyncIterable<ActorSummary> {
+    return this.#lines(`list?${queryOf({ ...filter, forChange: true })}`, signal);
+  }
+
   listForRetry(filter: ActorFilter, signal?: AbortSignal): AsyncIterable<RetryCandidate> {
     return this.#lines(`list?${queryOf({ ...filter, forRetry: true })}`, signal);
   }

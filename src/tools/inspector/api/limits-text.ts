@@ -40,3 +40,7 @@ export function limitsOfQueue({ limits, overrides = {}, declared = limits }: Jso
 function valueText(limit: QueueLimits['concurrencyMax' | 'rate']): string {
   return typeof limit === 'object' ? `${limit.count} in ${limit.perMs} ms` : `${limit ?? 'unlimited'}`;
 }
+
+/** Explains `isIncomplete` to an operator. */
+export const INCOMPLETE_TEXT =
+  'This is incomplete: some jobs that were accepted have not reached their steps yet.';

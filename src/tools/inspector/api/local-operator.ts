@@ -92,6 +92,10 @@ export class LocalOperator implements Operator {
     return this.#actors.reader.list(filter, waitOf(signal));
   }
 
+  listForChange(filter: ActorFilter, signal?: AbortSignal): AsyncIterable<ActorSummary> {
+    return this.#actors.reader.select(filter, waitOf(signal));
+  }
+
   async *listForRetry(filter: ActorFilter, signal?: AbortSignal): AsyncGenerator<RetryCandidate> {
     const callerCheck = new CallerCheck(this.#actors.reader, this.#client.data, undefined);
     const candidateOf = async (actor: ActorSummary): Promise<RetryCandidate> => {

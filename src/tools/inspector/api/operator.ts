@@ -91,6 +91,8 @@ export interface RetryCandidate extends ActorSummary {
  */
 export interface Operator {
   list(filter: ActorFilter, signal?: AbortSignal): AsyncIterable<ActorSummary>;
+  /** Like {@link list}, but waits until it finds all actors whose starts have been accepted. */
+  listForChange(filter: ActorFilter, signal?: AbortSignal): AsyncIterable<ActorSummary>;
   listForRetry(filter: ActorFilter, signal?: AbortSignal): AsyncIterable<RetryCandidate>;
   count(filter: ActorFilter, signal?: AbortSignal): Promise<GroupedCounts>;
   show(request: ActorName & ValueLimit, signal?: AbortSignal): Promise<JsonDescription>;

@@ -3,6 +3,8 @@ import { BadOptionError } from '../../../errors.ts';
 import { roundingProblemIn } from '../../../support/json-text.ts';
 import { NUMBERS } from './query-text.ts';
 
+const FLAGS: readonly string[] = ['isPaused', 'forChange', 'forRetry'];
+
 /** Leaves values that it cannot convert as strings, so that validation rejects them by name. */
 export function argumentsOf(query: string): object {
   const parameters = new URLSearchParams(query);
@@ -13,8 +15,7 @@ export function argumentsOf(query: string): object {
       if (name === 'matches') return [name, stateValueIn(text)];
       if (name === 'attributes') return [name, jsonIn(text)];
       if (name === 'isStranded' && text === 'true') return [name, true];
-      if ((name === 'isPaused' || name === 'forRetry') && /^(true|false)$/.test(text))
-        return [name, text === 'true'];
+      if (FLAGS.includes(name) && /^(true|false)$/.test(text)) return [name, text === 'true'];
       return [name, NUMBERS.includes(name) && /^-?\d+(\.\d+)?$/.test(text) ? Number(text) : text];
     }),
   );

@@ -76,9 +76,14 @@ export class ApiRoutes {
         changeInBulk(actors, kind, request, signal);
     this.#reads = {
       machines: withoutArguments(() => machineChartsOf(actors.machines)),
-      list: ({ forRetry, ...filter }: ActorFilter & { readonly forRetry?: unknown }, signal) => {
+      list: (
+        { forChange, forRetry, ...filter }: ActorFilter & Partial<Record<'forChange' | 'forRetry', unknown>>,
+        signal,
+      ) => {
         checkOption(flag, forRetry, 'forRetry');
-        return forRetry ? operator.listForRetry(filter, signal) : operator.list(filter, signal);
+        checkOption(flag, forChange, 'forChange');
+        if (forRetry) return operator.listForRetry(filter, signal);
+        return forChange ? operator.listForChange(filter, signal) : operator.list(filter, signal);
       },
       latest: (request, signal) => latestOf(actors.reader, request, signal),
       failures: (request, signal) => failuresOf(actors.reader, request, signal),

@@ -34,6 +34,12 @@ export interface Unanswered {
   timeout?: { readonly error: unknown; readonly atMs: number };
 }
 
+interface Batch {
+  readonly caller: string;
+  /** Undefined once it has been called. */
+  arrive: (() => void) | undefined;
+}
+
 /** Makes a scheduler decide when the calls of a test arrive, and when they settle. */
 export class HeldCalls implements CallTransit {
   /** The calls that have not settled, or have timed out. */
@@ -44,14 +50,21 @@ export class HeldCalls implements CallTransit {
   readonly #pending = new Set<Promise<void>>();
   /** The caller whose method is running synchronously. */
   #caller = TEST;
+  readonly #batches = new WeakMap<Operation, Batch>();
 
   constructor(scheduler: Scheduler, hold: HoldCall) {
     this.#scheduler = scheduler;
     this.#hold = hold;
   }
 
+  noteBatch(operations: readonly Operation[], arrive: () => void): void {
+    const batch = { caller: this.#caller, arrive };
+    for (const operation of operations) this.#batches.set(operation, batch);
+  }
+
   holds({ operation, timeoutMs, reject }: Submission, admit: () => void): boolean {
     const { clock } = this.#scheduler.world.host;
+    const batch = this.#batches.get(operation);
     const sentMs = clock.now();
     let noteReleased!: () => void;
     const released = new Promise<void>((resolve) => {
@@ -61,13 +74,17 @@ export class HeldCalls implements CallTransit {
       if (clock.now() === sentMs) cancelTimeout();
       this.#pending.delete(released);
       noteReleased();
+      noteArrival(batch);
       try {
         admit();
       } catch (error) {
         reject(error as Error);
       }
     };
-    if (!this.#hold(operation, this.#caller, release)) return false;
+    if (!this.#hold(operation, batch?.caller ?? this.#caller, release)) {
+      noteArrival(batch);
+      return false;
+    }
     this.#pending.add(released);
     // The session counts from the release. That suits the default timeout, but not one that the test has chosen.
     const timeOut = (): void => reject(new TimeoutError(describeOperation(operation), timeoutMs));
@@ -126,4 +143,10 @@ export class HeldCalls implements CallTransit {
     const timeoutMs = CALL_MS + 2 * DELAYS_PER_RUN * this.#scheduler.delayMsMax;
     return Object.assign([...values], { [index]: { ...given, timeoutMs } });
   }
+}
+
+function noteArrival(batch: Batch | undefined): void {
+  if (batch?.arrive === undefined) return;
+  batch.arrive();
+  batch.arrive = undefined;
 }

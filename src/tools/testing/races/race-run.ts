@@ -3,6 +3,7 @@ import type { Cancel } from '../../../../actors/core/world.ts';
 import { realClock } from '../../../../actors/platform/real-time.ts';
 import { BadOptionError } from '../../../../actors/support/errors.ts';
 import { describeThrown } from '../../../../machines/actor-system/api/thrown.ts';
+import type { QueueOperations } from '../../../actor-system/queues/queue-reference.ts';
 import { TimeoutError } from '../../../errors.ts';
 import { DeadlockError, RunStuckError } from '../errors.ts';
 import { runIn } from '../machine-scope.ts';
@@ -16,6 +17,7 @@ import { Interceptor } from './interceptor.ts';
 import { type Change, ObservedActors } from './observed-actors.ts';
 import { type HeldInput, Scheduler, type Step, type Strategy } from './scheduler.ts';
 import type { RaceOptions } from './types.ts';
+import { pausedQueuesOf } from './waits.ts';
 
 export type AnyRaceOptions = RaceOptions<unknown>;
 
@@ -136,7 +138,7 @@ export class RaceRun {
     this.#end(failure);
     let record = this.#record!;
     if (waits !== undefined && (await this.#staysAtRest())) {
-      const cause = new RunStuckError(waits);
+      const cause = new RunStuckError([...(await pausedQueuesOf(system as QueueOperations)), ...waits]);
       const steps = record.steps.filter(({ input }) => input.data !== failure?.cause);
       record = { ...record, steps, failure: { kind: 'stuck', problem: cause.message, cause } };
     }

@@ -1,4 +1,5 @@
 /* Works out what an actor waits for. */
+
 import type { AnyActorRef, AnyMachineSnapshot } from 'xstate';
 import { logicOf, scheduledEventsOf } from '../../../../actors/xstate/actors.ts';
 import { enteredStatesOf } from '../../../../actors/xstate/machines.ts';
@@ -10,6 +11,7 @@ import {
   isPromise,
 } from '../../../../machines/actor-system/executor/definitions/logic-kinds.ts';
 import { descendantsOf, hasEnded } from '../../../../machines/actor-system/executor/instance/children.ts';
+import type { QueueOperations } from '../../../actor-system/queues/queue-reference.ts';
 import { shortened } from '../../../support/text.ts';
 import { nameOf } from '../activity.ts';
 
@@ -40,6 +42,18 @@ export function waitOf(root: AnyActorRef): string | undefined {
   }
   const kept = new Set((snapshot.context as StepsContext).events.map(({ type }) => type));
   return kept.size === 0 ? wait : `${wait}, and has not received the event ${[...kept].join(', ')}`;
+}
+
+/** Returns a sentence for each paused queue in which jobs are waiting. */
+export async function pausedQueuesOf(system: QueueOperations): Promise<string[]> {
+  // The test may have left a node down.
+  const queues = await system.queues().catch(() => []);
+  return queues
+    .filter(({ isPaused, waiting }) => isPaused && waiting > 0)
+    .map(
+      ({ name, waiting }) =>
+        `the queue '${name}' is paused, with ${waiting} waiting ${waiting === 1 ? 'job' : 'jobs'}`,
+    );
 }
 
 function awaitedBy(actor: AnyActorRef): string[] {

@@ -65,6 +65,12 @@ export class StepAttempts extends ChildReference<Attempts> {
     return attempt;
   }
 
+  /** Strands the actor if a further attempt needs a queue that is missing. */
+  checkQueue({ host, policy: { queue }, holds }: StepCode): void {
+    if (queue === undefined || this.#isInterrupted || this.getSnapshot().status !== 'active') return;
+    if (!this.#expectsResult && !holds()) host.checkQueue?.(queue);
+  }
+
   /** Begins what is due. Later attempts follow by themselves, unless they are held. */
   run(code: StepCode): void {
     const [self, { status, retry }] = [this.ref, this.getSnapshot()];

@@ -54,10 +54,7 @@ export class StepWork {
       .sort((one, other) => one.dueAt! - other.dueAt!))
       children.schedule(child!, dueAt!);
     host.noteHeld(scope.self, this.#isHolding && this.#delayed.size > 0);
-    const begin = (): void => {
-      for (const call of attempts) this.#attempt(call);
-    };
-    return { begin, hasResult };
+    return { begin: () => this.#attempt(attempts), hasResult };
   }
 
   /** Ends all steps of a function that has returned. It still sends the messages that it has not awaited. */
@@ -110,16 +107,21 @@ export class StepWork {
     return call.step.kind === 'call' ? this.#parts.callees.inputOf(call) : call.request.input?.(call.message);
   }
 
-  #attempt(call: Call): void {
-    const { log, children, host, scope } = this.#parts;
-    const holds = (): boolean => {
-      if (!this.#holds(call)) return false;
-      this.#delayed.add(call.key);
-      host.noteHeld(scope.self, true);
-      return true;
-    };
-    const child = children.get(log.get(call.key)!.child ?? '');
-    (child as StepAttempts | undefined)?.run(codeOf(call, this.#parts, holds));
+  #attempt(calls: readonly Call[]): void {
+    const { log, children } = this.#parts;
+    const steps = calls.flatMap((call) => {
+      const step = children.get(log.get(call.key)!.child ?? '') as StepAttempts | undefined;
+      return step === undefined ? [] : { step, code: codeOf(call, this.#parts, () => this.#delays(call)) };
+    });
+    for (const { step, code } of steps) step.checkQueue(code);
+    for (const { step, code } of steps) step.run(code);
+  }
+
+  #delays(call: Call): boolean {
+    if (!this.#holds(call)) return false;
+    this.#delayed.add(call.key);
+    this.#parts.host.noteHeld(this.#parts.scope.self, true);
+    return true;
   }
 
   #abort(key: string): void {

@@ -28,6 +28,7 @@ interface Read {
 
 /** Passes the rows of a shard's inbox to the shard. The reads are numbered in the order in which they begin. */
 export class ShardInbox implements Inbox {
+  acceptedCount = 0;
   readonly #shard: number;
   readonly #timeMs: () => number;
   readonly #requestRead: () => void;
@@ -107,6 +108,7 @@ export class ShardInbox implements Inbox {
 
   #noteAccepted(read: Read, { rows, hasMore, lastId }: InboxPage): void {
     const partial = this.#partial;
+    this.acceptedCount += rows.length;
     partial.push({ ...read, lastId: lastId ?? Number.POSITIVE_INFINITY });
     const reachedId = hasMore ? (rows.at(-1)?.id ?? Number.NEGATIVE_INFINITY) : Number.POSITIVE_INFINITY;
     while (partial.length > 0 && partial.at(0)!.lastId <= reachedId) this.#accepted = partial.shift()!;

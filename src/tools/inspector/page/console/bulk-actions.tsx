@@ -91,7 +91,13 @@ function BulkDialog({
   useEffect(() => {
     if (group === undefined)
       void run(async () => {
-        setActors(await readOnce<ActorSummary>('list', { ...filter, limit: CONFIRMED_MAX }, stopper.signal));
+        setActors(
+          await readOnce<ActorSummary>(
+            'list',
+            { ...filter, limit: CONFIRMED_MAX, forChange: true },
+            stopper.signal,
+          ),
+        );
         return '';
       });
     return () => stopper.abort();

@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks';
 import type { JobPhase } from '../../../../../../machines/actor-system/messages/queues.ts';
 import type { QueuedJob } from '../../../../../actor-system/queues/types.ts';
-import { limitsOfQueue } from '../../../api/limits-text.ts';
+import { INCOMPLETE_TEXT, limitsOfQueue } from '../../../api/limits-text.ts';
 import type { JsonQueue, QueueAction } from '../../../api/operator.ts';
 import { features } from '../../features.ts';
 import { linkTo, route } from '../../route.ts';
@@ -75,6 +75,11 @@ export function QueueList() {
             );
           })}
         </Table>
+        {queues?.some(({ isIncomplete }) => isIncomplete) ? (
+          <p class="notice" role="status">
+            {INCOMPLETE_TEXT}
+          </p>
+        ) : null}
       </section>
       {chosen && (
         <div class="pair">
