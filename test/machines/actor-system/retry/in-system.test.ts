@@ -274,14 +274,14 @@ describe('concurrencyMax in an actor system', () => {
       expect(world.calls[0]!.signal.aborted).to.equal(how !== 'back-off');
     });
 
-  it('frees the permits of an executor that crashed', async () => {
+  it('frees the permits of an executor that crashed, and keeps the places of its attempts', async () => {
     await using world = await open();
     for (const id of 'ab') await world.start('limited', id);
     world.host.crashWorker('0', 0);
     await world.pass();
     world.calls[1]!.resolve('receipt');
     await world.pass();
-    expect(world.inputs()).to.deep.equal(['a', 'b', 'a']);
+    expect(world.inputs()).to.deep.equal(['a', 'a', 'b']);
   });
 
   for (const [shard, name] of [

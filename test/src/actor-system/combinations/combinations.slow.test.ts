@@ -1,7 +1,9 @@
 import { expect } from 'chai';
 import fc from '../../../fast-check.ts';
+import { isLong } from '../../../long.ts';
 import { hasTypicalSeeds, seeds } from '../../../seeds.ts';
 import { firstViolation } from '../../tools/simulation/support/seek-seeds.ts';
+import * as jobMachines from './job-machines.ts';
 import { deaf, filler, forwarding, job, sink } from './machines.ts';
 import { BUGS } from './planted-bugs.ts';
 import { scenarios } from './scenarios.ts';
@@ -15,7 +17,7 @@ const REACHED_MIN = 10;
 const oneOf = (seed: number) => ({ seed, numRuns: 1, unbiased: true });
 
 describe('trees of functions under random failures, retries, pauses, cancellations, deploys and restores', () => {
-  useMachines({ filler, job, forwarding, deaf, sink });
+  useMachines({ filler, job, forwarding, deaf, sink, ...jobMachines });
 
   for (const [mode, storage, count] of [
     ['durable', 'a folder', 150],
@@ -24,11 +26,17 @@ describe('trees of functions under random failures, retries, pauses, cancellatio
   ] as const)
     it(`keep the promises of the manual on ${storage}`, async () => {
       const tally = new Tally(mode);
-      for (const seed of seeds(count, 10 * count))
-        await fc.assert(
+      const check = (seed: number) =>
+        fc.assert(
           fc.asyncProperty(scenarios, (scenario) => runScenario(scenario, mode, seed, tally)),
           oneOf(seed),
         );
+      for (const seed of seeds(count, 10 * count)) await check(seed);
+      // Any change to the scenarios or to the timing shifts the counts of the rare situations.
+      for (const seed of hasTypicalSeeds && !isLong ? seeds(1.5 * count) : []) {
+        if (tally.below(REACHED_MIN).length === 0) break;
+        if (seed > count) await check(seed);
+      }
       if (process.env.SYNOD_VERBOSE) console.log(tally.counts);
       if (hasTypicalSeeds) expect(tally.below(REACHED_MIN)).to.deep.equal([]);
     });

@@ -28,7 +28,7 @@ export class Deployment {
   #backup: { readonly data: Backup; readonly facts: Facts } | undefined;
 
   constructor(
-    { idleMs, restartsMax, doneMs, isTotalLower }: Scenario,
+    { idleMs, restartsMax, doneMs, isTotalLower, jobs }: Scenario,
     mode: Mode,
     seed: number,
     tally: Tally,
@@ -41,12 +41,14 @@ export class Deployment {
       nodes: mode === 'raft' ? ['0', '1', '2'] : ['0', '1'],
       idleMs,
       restartsMax,
+      ...(jobs.kind === 'backlog' && { inMemoryMax: 2 }),
       restores: true,
       retention: doneMs !== undefined,
       doneMs: doneMs ?? 0,
       failedMs: Number.POSITIVE_INFINITY,
       machines: `${moduleBeside('./machines', import.meta.url)}?isTotalLower=${isTotalLower}`,
       release: () => this.release,
+      query: () => `isMisdeclared=${this.ledger?.isMisdeclared === true}`,
     });
     this.ledger = new Ledger({
       clock: this.world.host.clock,
@@ -141,6 +143,13 @@ export class Deployment {
     whileDown?.();
     await Promise.all(nodes.map((node) => this.world.restart(node)));
     this.#noteDisruption();
+  }
+
+  async declareQueues(isMisdeclared: boolean): Promise<void> {
+    await this.restart(this.world.nodes, () => {
+      this.ledger.isMisdeclared = isMisdeclared;
+    });
+    if (isMisdeclared) await this.recovered();
   }
 
   async backUp(): Promise<void> {

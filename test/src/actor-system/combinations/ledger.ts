@@ -67,9 +67,10 @@ export class Ledger {
   readonly returnedRuns = new Set<string>();
   /** The runs that have made a call after a failure. */
   readonly reacted = new Set<string>();
-  /** The runs that the operator has tried to cancel or delete, and those that it has retried or skipped by their ids. */
+  /** The runs that the operator has tried to cancel or delete, and those that it has retried by their ids. */
   readonly disturbed = new Set<string>();
   readonly retried = new Set<string>();
+  /** The runs that have continued without a result, after a skip or the deadline of a call. */
   readonly skipped = new Set<string>();
   /** The callees whose failure has reached a `catch` that a deploy has added. */
   readonly lateFallbacks = new Set<string>();
@@ -77,7 +78,11 @@ export class Ledger {
   readonly isolated = new Set<string>();
   /** The running attempts that have a limit. */
   readonly permits = new Set<Permit>();
+  /** The steps of the jobs in `job-machines.ts`, in the order of their first starts. */
+  readonly jobSteps = new Set<string>();
   isBroken = true;
+  /** Whether the deployed queues have a mistake. Stranding an actor aborts its other attempts. */
+  isMisdeclared = false;
   facts: Facts = {
     keys: new Map(),
     returned: new Set(),
@@ -132,7 +137,7 @@ export class Ledger {
   /** Runs the code of an attempt. */
   async attempt(call: Call, context: StepContext, node: string, work: () => Promise<void>): Promise<void> {
     const isHit = this.isolated.has(node);
-    const attempt: Attempt = { run: call.run, node, state: 'running', isHit };
+    const attempt: Attempt = { run: call.run, node, state: 'running', isHit: isHit || this.isMisdeclared };
     if (!isHit) this.#checkAttempt(call, context, attempt);
     try {
       await work();

@@ -155,6 +155,11 @@ class Interpreter {
       if (await this.#steps.step(call.name, code, { ...options, ...limitOf(part), ...retries }))
         this.#ledger.facts.settled.add(call.name);
     } catch (error) {
+      this.#ledger.check(
+        Object(error).code !== 'SYNOD_BAD_OPTION',
+        'a mistake in queues reaches no job',
+        call.name,
+      );
       this.#ledger.noteOutcome(call.name, Object(error).outcome);
       throw error;
     }
@@ -173,6 +178,7 @@ class Interpreter {
       start(options).then(() => false),
       this.#steps.sleep(`${name}.deadline`, deadlineMs, options).then(() => true),
     ]).finally(() => loser.abort());
+    if (isLate && this.#ledger.runs.has(name)) this.#ledger.skipped.add(call.run);
     if (this.#hasFailure) this.#ledger.reacted.add(call.run);
     await this.#steps.step(`${name}.raced`, () => {
       const { tally, facts } = this.#ledger;
@@ -237,7 +243,15 @@ export function provide() {
 
 export const strictDeploys = true;
 
-export const queues = { work: queueOf(query.get('isTotalLower') === 'true') };
+const QUEUES = {
+  work: queueOf(query.get('isTotalLower') === 'true'),
+  line: { total: { concurrencyMax: 1 } },
+};
+
+/** With the mistake, one queue is invalid and the other is missing. */
+export const queues = query.get('isMisdeclared') === 'true' ? { work: { concurrencyMax: '1' } } : QUEUES;
+
+export { campaign, echo, entry, mail, offer } from './job-machines.ts';
 
 /** Fills the queue. Its id ends with its key. */
 export const filler = fromSteps(({ self, step }: Steps) => {
@@ -245,7 +259,9 @@ export const filler = fromSteps(({ self, step }: Steps) => {
   const call = { run: self.id, name: self.id, isCancellable: false };
   const work = () => pause(Ledger.current.clock, 150);
   Ledger.current.noteCall(call);
-  return step('work', (context) => runAttempt(call, context, key, work), { queue: 'work', key });
+  return step('work', (context) => runAttempt(call, context, key, work), { queue: 'work', key }).catch(() =>
+    Ledger.current.check(false, 'a mistake in queues reaches no job', self.id),
+  );
 });
 
 export const job = fromSteps(

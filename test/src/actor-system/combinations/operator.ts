@@ -89,6 +89,13 @@ export class Operator {
     }
   }
 
+  /** Performs actions that need no run. */
+  async disrupt(actions: readonly Action[]): Promise<void> {
+    const { nodes } = this.#deployment.world;
+    const node = nodes[this.#ledger.runs.size % nodes.length];
+    for (const action of actions) await this.#count(action, { id: 'r0', node });
+  }
+
   /** Returns whether an action has taken effect, or the error with which the system has rejected it. */
   async attempt(action: Action, target: Target): Promise<CodedError | boolean> {
     try {
@@ -229,6 +236,10 @@ export class Operator {
       case 'deploy':
         await this.#deploy();
         return isFirstRelease;
+      case 'misdeclare the queues':
+      case 'correct the queues':
+        await deployment.declareQueues(action === 'misdeclare the queues');
+        return true;
       case 'settle':
         await this.#runs.settle();
         return true;

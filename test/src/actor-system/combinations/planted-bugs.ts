@@ -1,6 +1,11 @@
+import { Quota } from '../../../../machines/actor-system/api/retry/quota.ts';
+import { InstanceTimers } from '../../../../machines/actor-system/executor/instance/instance-timers.ts';
 import { LOADED } from '../../../../machines/actor-system/messages/history.ts';
+import { StoredWaiters } from '../../../../machines/actor-system/shard/limiter/stored-waiters.ts';
 import { KeptCallees } from '../../../../machines/actor-system/shard/mailboxes/kept-callees.ts';
+import { UnstartedActors } from '../../../../machines/actor-system/shard/queries/unstarted-actors.ts';
 import { Directory } from '../../../../machines/actor-system/shard/state/directory.ts';
+import { Retention } from '../../../../machines/actor-system/shard/timers/retention.ts';
 import { SharedCommits } from '../../../../src/actor-system/backends/postgres/member/shared-commits.ts';
 import { CallerCheck } from '../../../../src/actor-system/operating/caller-check.ts';
 import { patch } from '../../tools/simulation/support/actor-bugs.ts';
@@ -45,5 +50,35 @@ export const BUGS: readonly (Omit<SeedSearch, 'suite'> & { readonly mode: Mode }
         },
       });
     },
+  },
+  {
+    what: 'a listing lacks the unstarted actors',
+    mode: 'durable',
+    invariant: 'a bulk action covers all accepted jobs',
+    plant: () => patch(UnstartedActors.prototype, { page: () => undefined }),
+  },
+  {
+    what: 'the waiters of a moving shard leave their queue',
+    mode: 'postgres',
+    invariant: 'a job keeps its place',
+    plant: () => patch(Quota.prototype, { reserve: Quota.prototype.remove }),
+  },
+  {
+    what: 'a restart does not wait for a wide function',
+    mode: 'postgres',
+    invariant: 'a job keeps its place',
+    plant: () => patch(StoredWaiters.prototype, { awaitLoad() {} }),
+  },
+  {
+    what: 'a permit overtakes an overdue timer',
+    mode: 'postgres',
+    invariant: 'a deadline precedes a later permit',
+    plant: () => patch(InstanceTimers.prototype, { markDue: () => () => true }),
+  },
+  {
+    what: 'only a sweep frees an id',
+    mode: 'durable',
+    invariant: 'an expired id is free',
+    plant: () => patch(Retention.prototype, { free() {} }),
   },
 ];

@@ -122,6 +122,10 @@ const SEQUENCES = [
   ['repair', 'retry a callee', 'crash', 'settle', 'retry all'],
   ['repair', 'retry a callee', 'back up', 'restore', 'settle'],
   ['retry all', 'stall'],
+  ['send a cancellation', 'delete'],
+  ['pause the queue', 'delete', 'resume the queue'],
+  ['enqueue', 'misdeclare the queues', 'send a cancellation', 'correct the queues'],
+  ['misdeclare the queues', 'enqueue', 'go', 'retry all', 'correct the queues'],
   ['repair', 'retry a callee', 'settle', 'cancel all'],
   ['settle', 'repair', 'retry a callee', 'settle'],
   ['repair', 'retry a callee', 'roll out', 'settle'],
@@ -137,7 +141,16 @@ const protectedFrom = fc.constantFrom(...Array<undefined>(7).fill(undefined), 1,
 const kind = fc.constantFrom;
 
 const machine = kind('job', 'job', 'job', 'job', 'forwarding', 'deaf');
-const fallback = kind('none', 'deployed', 'deployed', 'continues', 'continues', 'rethrows');
+const fallback = kind(
+  'deployed',
+  'deployed',
+  'deployed',
+  'deployed',
+  'none',
+  'continues',
+  'continues',
+  'rethrows',
+);
 const step = fc.record({
   kind: kind('step'),
   ms,
@@ -200,6 +213,27 @@ const spare = fc.record({ machine, fallback, step }).map(({ machine, fallback, s
   };
 });
 
+/** What may happen to waiting jobs without changing their order. */
+const disruption = kind<readonly Action[]>(
+  ['crash'],
+  ['crash an executor'],
+  ['move'],
+  ['move', 'move back'],
+  ['roll out'],
+  ['deploy'],
+  ['back up', 'restore'],
+  ['misdeclare the queues', 'correct the queues'],
+);
+
+const jobScript = fc.record({
+  kind: kind('backlog', 'one key', 'many keys', 'deadline'),
+  whileWaiting: disruption,
+  whileServed: disruption,
+  isHasty: fc.boolean(),
+});
+
+export type JobScript = typeof jobScript extends fc.Arbitrary<infer Value> ? Value : never;
+
 export const scenarios = fc.record({
   plans: fc.array(planOf(2), { minLength: 1, maxLength: 3 }),
   /** A blind operator chooses a target without looking at its state, and so does not wait for a recovery either. */
@@ -221,6 +255,7 @@ export const scenarios = fc.record({
   doneMs: kind(undefined, undefined, 0, 100),
   /** Whether the total of the queue is lower than its limit for each process. */
   isTotalLower: rarely,
+  jobs: jobScript,
 });
 
 export type Scenario = typeof scenarios extends fc.Arbitrary<infer Value> ? Value : never;

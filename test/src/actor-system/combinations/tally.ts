@@ -17,6 +17,11 @@ const SITUATIONS = [
   'a call of a service',
   'a deadline before a permit',
   'a result before its deadline',
+  'a backlog larger than memory',
+  'a line with one key',
+  'a line with a key for each job',
+  'a deadline during a pause',
+  'a reused id',
   'an attempt',
   'a repetition after a fault',
 ] as const;

@@ -4,6 +4,7 @@ import type { ActorDescription } from '../../../../src/index.ts';
 import { Violation } from '../../../../src/tools/simulation/violation.ts';
 import type { CodedError } from '../../../errors.ts';
 import { Deployment, WAIT } from './deployment.ts';
+import { Jobs } from './jobs.ts';
 import { FAULT, type Ledger } from './ledger.ts';
 import { isHandled, Operator } from './operator.ts';
 import { isReceiving, isRunning, POLL_MS, Runs } from './runs.ts';
@@ -46,12 +47,13 @@ class Trial {
     this.#operator = new Operator(deployment, this.#runs);
   }
 
-  async run({ plans, script, doneMs }: Scenario): Promise<void> {
+  async run({ plans, script, doneMs, jobs }: Scenario): Promise<void> {
     const deployment = this.#deployment;
     await deployment.world.start();
     await deployment.system.start('sink', { id: 'sink' });
     for (const plan of plans) await this.#operator.start(plan);
     for (const line of script) await this.#operator.perform(line);
+    await new Jobs(deployment, (actions) => this.#operator.disrupt(actions)).run(jobs);
     const runs = await this.#runs.settle();
     await this.#operator.observers.check();
     await this.#countChangingLoads(runs);

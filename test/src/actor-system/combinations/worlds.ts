@@ -22,10 +22,12 @@ interface WorldOptions extends Partial<ActorExperimentSettings> {
   /** The URL of the machines module. A node imports it with its release and its name in the query. */
   readonly machines: string;
   readonly release: () => number;
+  /** Returns further parameters for that query. */
+  readonly query?: () => string;
 }
 
 /** Creates a world of the simulator that runs a test's own machines, and whose client has a process of its own. */
-export function worldOf({ mode, seed, nodes, machines, release, ...given }: WorldOptions): ActorWorld {
+export function worldOf({ mode, seed, nodes, machines, release, query, ...given }: WorldOptions): ActorWorld {
   const settings = {
     ...settingsOf(seed, { mode, partitioned: false }),
     ...{ mailboxMax: 1000, deploys: true, operator: false, liveRestores: false, actorTable: false },
@@ -42,7 +44,7 @@ export function worldOf({ mode, seed, nodes, machines, release, ...given }: Worl
   };
   const rollout = {
     codeOf: (node: string) => ({
-      machines: `${machines}${machines.includes('?') ? '&' : '?'}release=${release()}&node=${node}`,
+      machines: `${machines}${machines.includes('?') ? '&' : '?'}release=${release()}&node=${node}&${query?.() ?? ''}`,
     }),
     releaseOf: release,
     upgrade() {},

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { createMachine, fromPromise } from 'xstate';
 import { neededCallsOf } from '../../../../machines/actor-system/api/steps/needed-calls.ts';
-import { fromSteps, type Steps } from '../../../../machines/actor-system/index.ts';
+import { fromSteps, type Steps, withRetry } from '../../../../machines/actor-system/index.ts';
 import { type Any, type Body, fails, never, started } from './harness.ts';
 
 const ONCE = { attemptsMax: 1 };
@@ -220,6 +220,32 @@ describe('a bulk retry', () => {
       expect(await retry()).to.deep.equal({ retried: 0, failed: 0, handled: 1 });
     });
   }
+
+  for (const kind of ['a promise', 'withRetry'])
+    it(`lets a cancelled statechart clean up without repeating ${kind} that has failed`, async () => {
+      const calls: string[] = [];
+      const logicOf = (name: string) => {
+        const logic = fromPromise(async () => calls.push(name) === 1 && fails('down')());
+        return kind === 'withRetry' ? withRetry(logic, ONCE) : logic;
+      };
+      const shipping = createMachine({
+        initial: 'shipping',
+        states: {
+          shipping: { invoke: { src: logicOf('ship') }, on: { 'synod.cancel': 'undoing' } },
+          undoing: { invoke: { src: logicOf('undo'), onDone: 'ended' } },
+          ended: { type: 'final' },
+        },
+      });
+      const body = refunding(({ receive }) => receive('end', { type: 'end' }), 'shipping');
+      const { system, actor, retry } = await afterOutage(body, { machines: { shipping } });
+      await actor.delete();
+      await system.advance(0);
+      expect(await retry()).to.deep.equal({ retried: 1, failed: 0 });
+      expect([calls, (await system.get('shipping', 's').describe()).value]).to.deep.equal([
+        ['ship', 'undo'],
+        'ended',
+      ]);
+    });
 
   it('repeats a protected step whose failure a cancelled function has thrown during a load', async () => {
     const { system, actor, ran, retry, value } = await afterOutage(async ({ step, services }) => {

@@ -245,7 +245,7 @@ describe('a declared queue', () => {
     }
   });
 
-  it('rejects unknown names, invalid declarations and numbers beside it, but only when they are used', async () => {
+  it('rejects numbers beside it, and cannot be steered while it is invalid', async () => {
     await using world = await open({ concurrency: 1 });
     const errorOf = async (id: string, input: Input) => {
       const [job] = await world.add(id, input);
@@ -253,8 +253,6 @@ describe('a declared queue', () => {
       const { code, message } = Object((await job!.describe()).error);
       return `${code} ${message}`;
     };
-    expect(await errorOf('a', {})).to.match(/^SYNOD_BAD_OPTION .*queues\.work\.concurrency/);
-    expect(await errorOf('b', { queue: 'other' })).to.match(/^SYNOD_BAD_OPTION queue: .*'other'/);
     for (const [name, value] of Object.entries({
       concurrencyMax: 1,
       rate: HOURLY,

@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { fromSteps, type Steps } from 'synod/actor';
 
 const DAILY = { rate: { count: 1, perMs: 86_400_000 }, total: { concurrencyMax: 5 } };
@@ -12,3 +13,10 @@ export const digest = fromSteps(({ input: key, step }: Steps<string>) =>
     step('inline', () => {}, { ...DAILY, key }),
   ]),
 );
+
+/** Stays in memory until it is cancelled, which keeps a backlog from starting. */
+export const report = fromSteps(({ step }: Steps) =>
+  step('render', ({ signal }) => once(signal, 'abort').then(() => {})),
+);
+
+export const echo = fromSteps(({ input, step }: Steps<number>) => step('echo', () => input));

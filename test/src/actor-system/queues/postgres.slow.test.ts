@@ -64,6 +64,27 @@ describe('queues with real threads', () => {
     for (const queue of ['daily', 'digest.inline']) await untilWaiting(restored, queue, digests.length);
   });
 
+  it('let the command line cancel a backlog that has not started, and free an id at once', async () => {
+    await using deployment = new Deployment(server());
+    const options = { machines, inMemoryMax: 12, retention: { machines: { echo: { doneMs: 0 } } } };
+    const system = (await deployment.open(options)) as unknown as ActorSystem;
+    await using inspector = await openInspector(system);
+    const url = ['--url', inspector.url];
+    await system.enqueue('report', Array(400).fill({}), PATIENT);
+    for (const args of [['list'], ['jobs', 'mail']])
+      expect((await runActors([...args, ...url], { command: queuesCommand })).stderr).to.include(
+        'This is incomplete',
+      );
+    await system.enqueue('report', Array(100).fill({}), PATIENT);
+    const { stdout } = await runActors(['cancel', '--machine', 'report', '--yes', ...url]);
+    expect(stdout).to.equal('500 cancelled, 0 failed\n');
+    await until(async () => (await system.count({ status: 'done' }, PATIENT)).total === 500);
+    for (const input of [1, 2, 3]) {
+      const [job] = await system.enqueue('echo', [{ id: 'a', input }], PATIENT);
+      expect(await job!.output(PATIENT)).to.equal(input);
+    }
+  });
+
   it('are shown and steered by the command line through the HTTP API, also in memory', async () => {
     await using system = await createActorSystem<typeof import('./machines.ts')>({ machines, threads: 1 });
     await using inspector = await openInspector(system);

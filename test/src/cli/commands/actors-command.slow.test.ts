@@ -76,6 +76,39 @@ describe('synod actors check', () => {
     expect([status, stderr.match(/SYNOD_\w+/g)]).to.deep.equal([0, codes]);
   });
 
+  it('fails for the jobs whose code names an invalid queue, but not for a renamed one', async () => {
+    using workplace = new Workplace();
+    const dataDir = join(workplace.path, 'data');
+    const write = (name: string, queue: string, concurrencyMax: unknown): string => {
+      const file = join(workplace.path, `${name}.mjs`);
+      writeFileSync(
+        file,
+        `import { createMachine, fromPromise } from '${import.meta.resolve('xstate')}';
+        import { fromSteps, withRetry } from '${import.meta.resolve('synod/actor')}';
+        const queue = '${queue}';
+        export const job = fromSteps(({ step }) => step('send', () => {}, { queue }));
+        export const chart = createMachine({ invoke: { id: 'send', src: withRetry(fromPromise(async () => {}), { queue }) } });
+        export const queues = { [queue]: ${JSON.stringify({ concurrencyMax })} };`,
+      );
+      return file;
+    };
+    {
+      await using system = await createActorSystem({
+        machines: write('first', 'mail', 5),
+        dataDir,
+        threads: 1,
+      });
+      await system.queue('mail').pause(PATIENT);
+      for (const machine of ['job', 'chart'])
+        await (await system.start(machine, { id: 'a', ...PATIENT })).getSnapshot(PATIENT);
+    }
+    const check = (machines: string) =>
+      workplace.run(['actors', 'check', '--machines', machines, '--data', dataDir]);
+    const { status, stdout } = await check(write('invalid', 'mail', '5'));
+    expect([status, stdout.match(/waits in the queue 'mail'/g)?.length]).to.deep.equal([1, 2]);
+    expect((await check(write('renamed', 'email', 5))).status).to.equal(0);
+  });
+
   it('lists stranded and migrated actors with inert ids, and changes nothing', async () => {
     using workplace = new Workplace();
     const dataDir = join(workplace.path, 'data');

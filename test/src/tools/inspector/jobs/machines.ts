@@ -72,3 +72,8 @@ export const ticket = createMachine({
     closed: { type: 'final' },
   },
 });
+
+/** Blocks its thread before its first step, until a file exists. */
+export const blocking = fromSteps(async ({ input }: Steps<string>) => {
+  while (!existsSync(input)) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 20);
+});

@@ -172,6 +172,16 @@ describe('the console in an Express application, with two workers on PostgreSQL'
     await untilCount({ status: 'done' }, JOBS);
   });
 
+  it('says when the numbers of the queues are incomplete', async () => {
+    const flag = newPath();
+    await web.enqueue('blocking', [{ id: 'b', input: flag }], PATIENT);
+    await press(link('Queues'));
+    await shows(page, 'This is incomplete');
+    writeFileSync(flag, '');
+    await page.getByText('This is incomplete').waitFor({ state: 'detached' });
+    await web.get('blocking', 'b').delete(PATIENT);
+  });
+
   it('follows a cancelled caller to its callees, and back', async () => {
     await web.start('publish', { id: 'v-7', ...PATIENT });
     await untilCount({ machine: 'encode', matches: 'encode' }, 2);

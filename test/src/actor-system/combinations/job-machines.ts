@@ -1,0 +1,49 @@
+/* The jobs that `Jobs` enqueues beside the trees. They are the same in all releases. */
+
+import { once } from 'node:events';
+import { createMachine } from 'xstate';
+import { pause } from '../../../../actors/core/world.ts';
+import { fromSteps, type Steps, startActor } from '../../../../machines/actor-system/index.ts';
+import { Ledger } from './ledger.ts';
+
+const ENTRY_MS = 15;
+
+/** Stays in memory until it is cancelled, so that the later ones of a campaign cannot start. */
+export const mail = fromSteps(({ self, step }: Steps) =>
+  step('render', async ({ signal }) => {
+    Ledger.current.jobSteps.add(self.id);
+    await once(signal, 'abort');
+  }),
+);
+
+export const campaign = createMachine({
+  entry: ({ self, event }) => {
+    for (const id of event.input) startActor(self, 'mail', { id });
+  },
+});
+
+export interface EntryInput {
+  readonly key: string;
+  readonly names: readonly string[];
+}
+
+export const entry = fromSteps(({ input: { key, names }, step }: Steps<EntryInput>) => {
+  const { jobSteps, clock } = Ledger.current;
+  const book = (name: string) => () => {
+    jobSteps.add(name);
+    return pause(clock, ENTRY_MS);
+  };
+  return Promise.all(names.map((name) => step(name, book(name), { queue: 'line', key })));
+});
+
+export const offer = fromSteps(({ input, self, step, sleep }: Steps<number>) => {
+  const send = () => Ledger.current.check(false, 'a deadline precedes a later permit', self.id);
+  return Promise.race([step('send', send, { queue: 'line' }), sleep('deadline', input)]);
+});
+
+export const echo = fromSteps(({ input, step }: Steps<string>) =>
+  step('echo', () => {
+    Ledger.current.jobSteps.add(input);
+    return input;
+  }),
+);

@@ -1,0 +1,165 @@
+import { pause } from '../../../../actors/core/world.ts';
+import { placeAmong } from '../../../../machines/actor-system/messages/placement.ts';
+import { SimulatedTransaction } from '../../../../src/tools/simulation/protocols/actors/postgres/simulated-transaction.ts';
+import { collect } from '../../../../src/tools/simulation/protocols/actors/worlds/collect.ts';
+import { PostgresWorld } from '../../../../src/tools/simulation/protocols/actors/worlds/postgres-world.ts';
+import { type Deployment, WAIT } from './deployment.ts';
+import type { EntryInput } from './job-machines.ts';
+import type { Ledger } from './ledger.ts';
+import { POLL_MS } from './runs.ts';
+import type { Action, JobScript } from './scenarios.ts';
+
+/** More than a full shard starts at once. All are on the first of up to six shards. */
+const MAIL_IDS = Array.from({ length: 4000 }, (_, number) => `mail-${number}`)
+  .filter((id) => placeAmong(['mail', id], 60) === 0)
+  .slice(0, 40);
+const LAST_MAILS = [...'abcd'].map((id) => ({ id }));
+/** More steps than are stored with a due time. */
+const WIDE_STEPS = 18;
+const OFFER_MS = 300;
+
+/** Checks the promises about waiting jobs, while the trees of a scenario are in any state. */
+export class Jobs {
+  readonly #deployment: Deployment;
+  readonly #ledger: Ledger;
+  readonly #perform: (actions: readonly Action[]) => Promise<void>;
+
+  constructor(deployment: Deployment, perform: (actions: readonly Action[]) => Promise<void>) {
+    this.#deployment = deployment;
+    this.#ledger = deployment.ledger;
+    this.#perform = perform;
+  }
+
+  async run(script: JobScript): Promise<void> {
+    await this.#deployment.recovered();
+    if (script.kind === 'backlog') await this.#cancelBacklog(script);
+    else if (script.kind === 'deadline') await this.#missDeadline(script);
+    else await this.#serveLine(script);
+    if (Number.isFinite(this.#deployment.doneMs)) await this.#reuseId();
+  }
+
+  /** A restore replaces the system. */
+  get #system() {
+    return this.#deployment.system;
+  }
+
+  async #cancelBacklog({ whileWaiting, isHasty }: JobScript): Promise<void> {
+    const ledger = this.#ledger;
+    const filter = { machine: 'mail' };
+    const campaign = await this.#system.start('campaign', { ...WAIT, id: 'campaign', input: MAIL_IDS });
+    await campaign.getSnapshot(WAIT);
+    if (!isHasty) {
+      await this.#perform(whileWaiting);
+      await this.#deployment.recovered();
+      await pause(ledger.clock, POLL_MS);
+      await this.#findBacklog();
+    }
+    await this.#enqueue('mail', LAST_MAILS);
+    const { cancelled } = await this.#system.cancel(filter, WAIT);
+    ledger.check(
+      cancelled === MAIL_IDS.length + LAST_MAILS.length,
+      'a bulk action covers all accepted jobs',
+      cancelled,
+    );
+    await this.#finish('mail');
+    if (MAIL_IDS.some((id) => !ledger.jobSteps.has(id))) ledger.tally.add('a backlog larger than memory');
+  }
+
+  async #findBacklog(): Promise<void> {
+    const ledger = this.#ledger;
+    const { isIncomplete = false } = await this.#system.queue('line').describe(WAIT);
+    const { total } = await this.#system.count({ machine: 'mail' }, WAIT);
+    const listed = await collect(this.#system.list({ machine: 'mail' }, WAIT));
+    const ids = listed.map(({ id }) => id).sort();
+    const isComplete = total === MAIL_IDS.length && `${ids}` === `${MAIL_IDS.toSorted()}`;
+    ledger.check(isComplete, 'an accepted job can be found', `${total} counted, ${ids.length} listed`);
+    if (listed.some(({ value }) => value === undefined))
+      ledger.check(isIncomplete, 'a queue admits that it is incomplete', total);
+  }
+
+  async #serveLine({ kind, whileWaiting, whileServed, isHasty }: JobScript): Promise<void> {
+    const ledger = this.#ledger;
+    const isOneKey = kind === 'one key';
+    const inputs = [...'hgfedcba'].map(
+      (id, index): EntryInput => ({
+        key: isOneKey ? 'key' : id,
+        names: Array.from({ length: isOneKey && index === 3 ? WIDE_STEPS : 1 }, (_, part) => `${id}${part}`),
+      }),
+    );
+    const names = inputs.flatMap((input) => input.names);
+    await this.#system.queue('line').pause(WAIT);
+    for (const input of inputs) await this.#enqueue('entry', [{ id: input.names[0]!, input }]);
+    await this.#untilWaiting(names.length);
+    await this.#system.get('entry', names[1]!).pause(WAIT);
+    await this.#perform(whileWaiting);
+    await this.#system.get('entry', names[1]!).resume(WAIT);
+    await this.#untilWaiting(names.length);
+    // During a move, the other keys continue.
+    if (!isOneKey) await this.#deployment.recovered();
+    await pause(ledger.clock, POLL_MS);
+    await this.#system.queue('line').resume(WAIT);
+    await pause(ledger.clock, isHasty ? 10 : 100);
+    if (isOneKey) await this.#perform(whileServed);
+    await this.#finish('entry');
+    ledger.check(`${[...ledger.jobSteps]}` === `${names}`, 'a job keeps its place', [...ledger.jobSteps]);
+    ledger.tally.add(isOneKey ? 'a line with one key' : 'a line with a key for each job');
+  }
+
+  async #missDeadline({ whileWaiting }: JobScript): Promise<void> {
+    await this.#system.queue('line').pause(WAIT);
+    await this.#enqueue('offer', [{ id: 'offer', input: OFFER_MS }]);
+    const { paused } = await this.#system.pause({ machine: 'offer' }, WAIT);
+    await this.#system.queue('line').resume(WAIT);
+    await this.#perform(whileWaiting);
+    await pause(this.#ledger.clock, OFFER_MS);
+    await this.#system.resume({ machine: 'offer' }, WAIT);
+    await this.#finish('offer');
+    if (paused === 1) this.#ledger.tally.add('a deadline during a pause');
+  }
+
+  async #reuseId(): Promise<void> {
+    const ledger = this.#ledger;
+    await this.#deployment.recovered();
+    for (const input of ['first', 'second', 'third']) {
+      await this.#enqueue(
+        'echo',
+        [input, 'repeated'].map((input) => ({ id: 'echo', input })),
+      );
+      const output = await this.#system.get('echo', 'echo').output(WAIT).catch(String);
+      ledger.check(output === input, 'an expired id is free', `the ${input} job has the output ${output}`);
+      await pause(ledger.clock, this.#deployment.doneMs);
+    }
+    ledger.check(!ledger.jobSteps.has('repeated'), 'a repeated id starts nothing', 'echo');
+    ledger.tally.add('a reused id');
+  }
+
+  /** On PostgreSQL, the jobs pass through the inbox. */
+  async #enqueue(machine: string, jobs: readonly { id: string; input?: unknown }[]): Promise<void> {
+    const { world } = this.#deployment;
+    const transaction = world instanceof PostgresWorld ? new SimulatedTransaction(world.server) : undefined;
+    await this.#system.enqueue(machine, jobs, { ...WAIT, ...(transaction && { transaction }) });
+    transaction?.commit();
+    await pause(this.#ledger.clock, 2);
+  }
+
+  #untilWaiting(count: number): Promise<void> {
+    return this.#until(
+      `${count} waiting steps`,
+      async () => (await this.#system.queue('line').describe(WAIT)).waiting === count,
+    );
+  }
+
+  #finish(machine: string): Promise<void> {
+    return this.#until(
+      `the end of each ${machine}`,
+      async () => (await this.#system.count({ machine, status: 'active' }, WAIT)).total === 0,
+    );
+  }
+
+  async #until(what: string, holds: () => Promise<boolean>): Promise<void> {
+    const { clock } = this.#ledger;
+    for (const untilMs = clock.now() + WAIT.timeoutMs; clock.now() < untilMs; await pause(clock, POLL_MS))
+      if (await holds()) return;
+    this.#ledger.check(false, 'jobs make progress', what);
+  }
+}

@@ -1,0 +1,100 @@
+import { expect } from 'chai';
+import { createMachine, fromPromise } from 'xstate';
+import { fromSteps, type Steps, withRetry } from '../../../../machines/actor-system/index.ts';
+import { createTestSystem } from '../../../../src/tools/testing/index.ts';
+import { rejectionOf } from '../../../errors.ts';
+import { type Any, recorder } from '../functions/harness.ts';
+
+const SINGLE = { total: { concurrencyMax: 1 } };
+
+async function open(queues: object) {
+  const { ran, does } = recorder();
+  const warnings: string[] = [];
+  const build = (declared: object, queue?: string) => {
+    const src = withRetry(
+      fromPromise(async ({ input }) => ran.push(String(input))),
+      { queue },
+    );
+    const invoke = {
+      id: 'ship',
+      src,
+      input: ({ self }: Any) => self.id,
+      onError: { actions: does('refund') },
+    };
+    return {
+      queues: declared,
+      strictDeploys: true,
+      function: fromSteps(({ self, step }: Steps) =>
+        step('ship', does(self.id), { queue }).catch(does('refund')),
+      ),
+      statechart: createMachine({ invoke }),
+      parallel: fromSteps(({ step }: Steps) =>
+        Promise.all([step('mail', does('mail')), step('ship', does('ship'), { queue })]),
+      ),
+      siblings: createMachine({ invoke: [{ src: fromPromise(async () => ran.push('mail')) }, invoke] }),
+    };
+  };
+  const system: Any = await createTestSystem({
+    machines: build(queues, 'work'),
+    threads: 3,
+    onWarning: ({ code }) => warnings.push(code),
+  });
+  async function deploy(declared: object, queue?: string): Promise<void> {
+    await system.deploy({ machines: build(declared, queue) });
+    await system.advance(1000);
+  }
+  return { system, ran, warnings, deploy, [Symbol.asyncDispose]: () => system.close() };
+}
+
+describe('a missing or invalid queue', () => {
+  for (const machine of ['function', 'statechart']) {
+    for (const [mistake, queues, cause] of [
+      ['invalid', { work: { concurrencyMax: '5' } }, 'queues.work.concurrencyMax'],
+      ['missing', { wrok: SINGLE }, "has only 'wrok'"],
+    ] as const)
+      it(`strands a ${machine} while it is ${mistake}, and keeps the order of the jobs`, async () => {
+        await using world = await open(queues);
+        const { system, ran, warnings, deploy } = world;
+        const [job] = await system.enqueue(
+          machine,
+          [...'fedcba'].map((id) => ({ id })),
+        );
+        await system.advance(1000);
+        expect(warnings).to.include('SYNOD_ACTOR_UNREADABLE');
+        await deploy(queues, 'work');
+        expect([ran, (await system.count({ isStranded: true })).total]).to.deep.equal([[], 6]);
+        expect((await rejectionOf(job.getSnapshot())).message).to.include(cause);
+        await deploy({ work: SINGLE }, 'work');
+        expect(ran.join('')).to.equal('fedcba');
+        expect((await system.count({ isStranded: true })).total).to.equal(0);
+      });
+
+    for (const queue of [undefined, 'renamed'])
+      it(`lets a ${machine} continue once its code names ${queue ? 'another' : 'no'} queue`, async () => {
+        await using world = await open({ work: SINGLE });
+        await world.system.queue('work').pause();
+        await world.system.enqueue(
+          machine,
+          [...'fedcba'].map((id) => ({ id })),
+        );
+        await world.deploy({ renamed: SINGLE }, queue);
+        expect(world.ran).to.have.members([...'fedcba']);
+        expect(world.warnings).to.deep.equal([]);
+      });
+  }
+
+  it('does not run a parallel step before the deploy that declares it', async () => {
+    await using world = await open({});
+    await world.system.start('parallel', { id: 'a' });
+    await world.deploy({}, 'work');
+    await world.deploy({ work: SINGLE }, 'work');
+    expect(world.ran).to.deep.equal(['mail', 'ship']);
+  });
+
+  it('does not repeat the other promises of a statechart with each load', async () => {
+    await using world = await open({});
+    await world.system.start('siblings', { id: 'a' });
+    await world.deploy({}, 'work');
+    expect(world.ran).to.deep.equal(['mail']);
+  });
+});
