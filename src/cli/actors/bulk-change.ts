@@ -1,3 +1,4 @@
+import { realClock } from '../../../actors/platform/real-time.ts';
 import { isSynodError } from '../../../actors/support/errors.ts';
 import { uniqueName } from '../../../machines/actor-system/messages/addresses.ts';
 import { describeActor } from '../../actor-system/client/outcomes.ts';
@@ -17,6 +18,8 @@ import { actorsText, nameText, stateText, statusText } from './wording.ts';
 const GROUPS_SHOWN = 10;
 const FAILURES_SHOWN = 20;
 const HANDLED_SHOWN = 3;
+/** The selection waits for the jobs that were just enqueued. */
+const SELECTION_NOTE_MS = 5000;
 
 /** Errors that say nothing about one actor, so that the remaining actors would meet them too. */
 const FATAL_CODES: readonly string[] = [
@@ -69,7 +72,10 @@ export async function changeMatching(
   isConfirmed: boolean,
 ): Promise<number> {
   const { terminal, signal } = run;
-  const selected = await select(run, filter);
+  const cancelNote = realClock.after(SELECTION_NOTE_MS, () =>
+    note(terminal, 'Still finding the matching actors. Nothing has been changed yet.'),
+  );
+  const selected = await select(run, filter).finally(cancelNote);
   if (selected.size === 0) {
     const unknown = await unknownMachine(run, filter.machine);
     if (unknown !== undefined) throw new UsageError(`nothing was changed, because ${unknown}`);

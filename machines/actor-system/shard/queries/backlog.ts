@@ -56,7 +56,10 @@ export class Backlog {
       if (!matchesKey(filter, mailbox.key) || (skipsStarts && mailbox.startMs !== undefined)) continue;
       while (unloaded.get(name) === mailbox) yield;
     }
-    for (const actor of [...runner.busy]) while (this.#isBehind(actor, last)) yield;
+    const isStarting = ({ mailbox }: ManagedActor): boolean =>
+      mailbox.length === 1 && mailbox.at(0)!.operation.kind === 'start';
+    const busy = [...runner.busy].filter((actor) => !(skipsStarts && isStarting(actor)));
+    for (const actor of busy) while (this.#isBehind(actor, last)) yield;
   }
 
   *untilProcessedBy(key: ActorKey): Work {
