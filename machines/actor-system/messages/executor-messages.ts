@@ -72,6 +72,8 @@ export interface Load {
   readonly savesEachStep?: boolean;
   /** Whether the mailbox holds a cancellation. A function starts no step until that has been delivered. */
   readonly isCancelQueued?: boolean;
+  /** Set if a pause or a deletion follows the `start`. No attempt starts then, unless the actor is resumed. */
+  readonly haltsAfterStart?: boolean;
   /** Limits the events that a function has not received. */
   readonly mailboxMax?: number;
   readonly refusal?: Refusal | undefined;

@@ -24,6 +24,7 @@ import { type MachineOperation, withTrace } from '../../messages/operations.ts';
 import { stateTextOf } from '../../messages/summary.ts';
 import type { TraceContext } from '../../messages/trace-context.ts';
 import { isPendingPromise, stepOf } from '../definitions/logic-kinds.ts';
+import { CancelHold } from '../instance/cancel-hold.ts';
 import { someRunning } from '../instance/children.ts';
 import { EmitRecorder } from '../instance/emit-recorder.ts';
 import type { Delivery, Input, MacrostepMode } from '../instance/family.ts';
@@ -262,7 +263,7 @@ export class Activation extends InstanceServices implements InstanceOptions {
 
   /** Keeps a permit for {@link usePermits}. */
   addPermit(ticket: string, hasRate = false): void {
-    if (this.#isPaused || this.#instance === undefined) return;
+    if (this.#isPaused || this.haltsAfterStart || this.#instance === undefined) return;
     this.#permits ??= new Queue();
     this.#permits.push({ ticket, hasRate, haveTimersFired: this.#instance.markDueTimers() });
   }
@@ -322,6 +323,11 @@ export class Activation extends InstanceServices implements InstanceOptions {
     this.#isPaused = isPaused;
     // The shard takes them back.
     this.#permits = undefined;
+    if (!isPaused && this.haltsAfterStart) {
+      this.haltsAfterStart = false;
+      // The executor releases it after this task, or after a cancellation that is queued.
+      this.cancelHold ??= new CancelHold();
+    }
     this.#reportPause();
   }
 

@@ -40,6 +40,8 @@ export class InstanceServices {
   /** See `Load.isCancelQueued`. */
   isCancelQueued: boolean;
   cancelHold: CancelHold | undefined;
+  /** See `Load.haltsAfterStart`. */
+  protected haltsAfterStart: boolean;
   /** See `DeliverTask.isRepeat`. Any load may be one. */
   isRepeat = true;
   /** See `InstanceAttemptsOptions`. */
@@ -61,6 +63,7 @@ export class InstanceServices {
     this.isCancelQueued = load.isCancelQueued === true;
     const beginsWork = load.retry !== undefined || load.snapshot === undefined;
     if (this.isCancelQueued && beginsWork) this.cancelHold = new CancelHold();
+    this.haltsAfterStart = load.haltsAfterStart === true;
     this.unstarted = load.unstarted && new Set(load.unstarted);
     this.remote = load.remote;
     this.acceptedMs = load.sinceMs;
@@ -109,7 +112,7 @@ export class InstanceServices {
   }
 
   get holdsAttempts(): boolean {
-    return this.cancelHold !== undefined || this.host.holdsAttempts(this.number);
+    return this.haltsAfterStart || this.cancelHold !== undefined || this.host.holdsAttempts(this.number);
   }
 
   attemptInterrupted(): void {

@@ -103,6 +103,7 @@ export class Activations {
       isObserved,
       mailboxMax: this.#options.mailboxMax,
       ...(actor.isCancelQueued && { isCancelQueued: true }),
+      ...(actor.haltsAfterStart && { haltsAfterStart: true }),
       ...(remote && { remote }),
       ...(refusal && { refusal }),
       ...(actor.savesEachStep && { savesEachStep: true }),

@@ -137,6 +137,12 @@ export class ManagedActor {
     return Boolean(this.#cancels?.size || (this.parked && this.record?.hasParkedCancel));
   }
 
+  /** Whether a pause or a deletion has reached the actor before it has started, as in a backlog. */
+  get haltsAfterStart(): boolean {
+    if (this.hasSnapshot || this.stops + this.controls === 0) return false;
+    return this.mailbox.slice(0).some(({ operation: { kind } }) => kind === 'pause' || kind === 'stop');
+  }
+
   get callees(): Watcher[] {
     return this.record === undefined ? [] : calleesOf(this.record);
   }

@@ -65,6 +65,20 @@ describe('jobs that wait for room to start', () => {
     expect(rendered.size).to.be.below(75);
   });
 
+  it('are paused or deleted without running, and run once they are resumed', async () => {
+    await using world = await withBacklog();
+    const { system, rendered } = world;
+    const last = system.get('mail', IDS.at(-1));
+    await Promise.all([last.pause(), last.resume(), system.get('mail', IDS.at(-2)).delete()]);
+    await system.advance(0);
+    expect(IDS.slice(-2).map((id) => rendered.has(id))).to.deep.equal([false, true]);
+    expect(await system.pause({ machine: 'mail' })).to.deep.equal({ paused: 149 });
+    expect(rendered.size).to.be.below(75);
+    await system.resume({});
+    await system.advance(0);
+    expect(rendered.size).to.equal(149);
+  });
+
   it('make a queue incomplete until they have started', async () => {
     await using world = await withBacklog(500);
     const queue = world.system.queue('work');
