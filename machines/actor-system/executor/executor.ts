@@ -343,7 +343,9 @@ export class Executor implements WorkerProgram, ActivationHost {
       }
       this.#queues.finish(queue);
       const activation = this.#activationOf(task);
-      this.#startDue(activation, queue);
+      // A queued cancellation goes first, so that it finds its steps unstarted.
+      if (activation?.hasDeferred && queue.cancel === undefined)
+        this.#runAs(activation, NO_ENTRY, () => activation.startDeferred());
       activation?.instance?.functions?.releaseHeld();
       this.#drain.update(activation);
     }
@@ -464,14 +466,6 @@ export class Executor implements WorkerProgram, ActivationHost {
     this.#runAs(activation, NO_ENTRY, () => (task.kind === 'stop' ? activation.stop() : activation.unload()));
     if (task.kind === 'stop') this.report({ kind: 'stopped', activation: number });
     return true;
-  }
-
-  /** Starts the code that has waited for a task. A queued cancellation goes first, so that it finds its steps unstarted. */
-  #startDue(activation: Activation | undefined, queue: TaskQueue<Suspended>): void {
-    if (activation === undefined || queue.cancel !== undefined) return;
-    if (activation.cancelHold !== undefined)
-      this.#runAs(activation, NO_ENTRY, () => activation.releaseCancelHold());
-    if (activation.hasUnusedPermits) this.#runAs(activation, NO_ENTRY, () => activation.usePermits());
   }
 
   /** Runs user code on behalf of an activation. If the code throws, only that actor fails. */

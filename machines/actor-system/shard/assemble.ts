@@ -187,11 +187,9 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
     const probe = (): void => {
       for (const report of pending) {
         if (report.kind === 'arrived') directory.probe(keyOf(report.operation));
-        if (report.kind !== 'emitted' && report.kind !== 'unreadable') continue;
+        if (report.kind !== 'emitted') continue;
         const actor = activations.actorOf(report.activation);
-        if (actor === undefined) continue;
-        if (report.kind === 'emitted') logs.probe(actor.key, actor);
-        else stranded.probe(actor);
+        if (actor !== undefined) logs.probe(actor.key, actor);
       }
     };
     clock.defer(() => reads.when(executors, probe, run));
@@ -315,7 +313,7 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
     durability,
     mailboxMax,
   });
-  const stranded = new StrandedActors({ records, transaction, clock, nonce, place });
+  const stranded = new StrandedActors({ transaction, clock, nonce, place });
   index.onRemoved = (key) => {
     stranded.noteRemoved(key);
     settings.transit?.noteRemoved(key);
@@ -344,6 +342,7 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
     timeMs,
   });
   const reports = new Reports({
+    stranded,
     remote,
     level,
     directory,

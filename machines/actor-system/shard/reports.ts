@@ -26,6 +26,7 @@ import type { Entry } from './state/mailbox-entries.ts';
 import type { ManagedActor } from './state/managed-actor.ts';
 import type { DataLevel } from './storage/data-level.ts';
 import type { Transaction } from './storage/transaction.ts';
+import type { StrandedActors } from './supervision/stranded-actors.ts';
 import type { Supervisor } from './supervision/supervisor.ts';
 
 type ActorReport = Extract<Report, { readonly activation: number }>;
@@ -36,6 +37,7 @@ export interface ReportsOptions {
   readonly runner: Runner;
   readonly reindex: Reindex;
   readonly supervisor: Supervisor;
+  readonly stranded: StrandedActors;
   readonly watchers: Watchers;
   readonly limiter: Limiter;
   readonly remote: RemoteAttempts | undefined;
@@ -205,6 +207,7 @@ export class Reports {
     );
     const operation = kind === 'stepped' ? (actor.mailbox.at(0)!.operation as MachineOperation) : undefined;
     if (kind === 'loaded') {
+      this.#options.stranded.noteLoaded(actor.key);
       // A migration that renames a state keeps its entry time, so the actor still shows up as stuck.
       const isAdapted = value !== actor.summary?.state && status === actor.summary?.status;
       directory.setStatus(

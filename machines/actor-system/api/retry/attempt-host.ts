@@ -69,8 +69,8 @@ export interface AttemptHost {
   checkQueue?(queue: string): void;
   /** Notes an attempt that has a `limitName`, but no limits. */
   noteUnlimited?(request: PermitRequest): void;
-  /** Holds an attempt without limits back while its actor is about to move. Returns undefined if it may start now. */
-  hold?(start: () => void): Cancel | undefined;
+  /** Holds an attempt without limits back, as while its actor is about to move. Returns undefined if it may start now. */
+  hold?(actor: AnyActorRef, attempt: number, start: () => void): Cancel | undefined;
   /** Returns the id of a restored attempt that still runs where its actor was before. */
   remoteIdOf?(actor: AnyActorRef, attempt: number): string | undefined;
   /** Notes that the attempt of a step is going to run again. */

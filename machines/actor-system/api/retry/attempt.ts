@@ -114,7 +114,8 @@ export class Attempt {
     } catch {
       // Without a limit, an invalid key has no effect.
     }
-    this.#release = this.#options.host.hold?.(() => this.#run());
+    const { host, scope, number } = this.#options;
+    this.#release = host.hold?.(scope.self, number, () => this.#run());
     if (this.#release === undefined) this.#run();
   }
 

@@ -24,7 +24,6 @@ import { type MachineOperation, withTrace } from '../../messages/operations.ts';
 import { stateTextOf } from '../../messages/summary.ts';
 import type { TraceContext } from '../../messages/trace-context.ts';
 import { isPendingPromise, stepOf } from '../definitions/logic-kinds.ts';
-import { CancelHold } from '../instance/cancel-hold.ts';
 import { someRunning } from '../instance/children.ts';
 import { EmitRecorder } from '../instance/emit-recorder.ts';
 import type { Delivery, Input, MacrostepMode } from '../instance/family.ts';
@@ -73,6 +72,8 @@ export class Activation extends InstanceServices implements InstanceOptions {
   /** Inputs that were reported to the shard. The shard delivers them back in the same order. */
   #arrived: Input[] | undefined;
   #permits: Queue<UnusedPermit> | undefined;
+  /** Checks the timers that precede the held attempts. */
+  #mayStartHeld: (() => boolean) | undefined;
   #eventType = INIT;
   /** The overdue timer whose macrostep is running or has thrown. */
   #firing: Input | undefined;
@@ -257,19 +258,35 @@ export class Activation extends InstanceServices implements InstanceOptions {
     else this.host.tracing.run(undefined, start);
   }
 
-  get hasUnusedPermits(): boolean {
-    return Boolean(this.#permits?.length);
+  /** Whether any attempt or promise waits for {@link startDeferred}. */
+  get hasDeferred(): boolean {
+    if (this.#instance === undefined) return false;
+    return Boolean(this.cancelHold || this.#permits?.length || this.#instance.attempts?.hasHeld);
   }
 
-  /** Keeps a permit for {@link usePermits}. */
+  /** Keeps a permit for {@link startDeferred}. */
   addPermit(ticket: string, hasRate = false): void {
     if (this.#isPaused || this.haltsAfterStart || this.#instance === undefined) return;
     this.#permits ??= new Queue();
     this.#permits.push({ ticket, hasRate, haveTimersFired: this.#instance.markDueTimers() });
   }
 
-  /** Starts the attempts that have permits, once the timers that were due first have passed through the mailbox. */
-  usePermits(): void {
+  /**
+   * Starts the attempts and promises that no longer have to wait. The timers that were due first must have passed through
+   * the mailbox. Call it between macrosteps.
+   */
+  startDeferred(): void {
+    this.#releaseCancelHold();
+    if (this.#isOver) return;
+    this.#usePermits();
+    if (this.holdsAttempts || !this.#instance!.attempts?.hasHeld) return;
+    this.#mayStartHeld ??= this.#instance!.markDueTimers();
+    if (!this.#mayStartHeld()) return;
+    this.#mayStartHeld = undefined;
+    this.startHeldAttempts();
+  }
+
+  #usePermits(): void {
     while (this.#permits?.at(0)?.haveTimersFired()) {
       const { ticket, hasRate } = this.#permits.shift()!;
       const hasStarted = this.#instance?.attempts?.grant(ticket);
@@ -277,13 +294,13 @@ export class Activation extends InstanceServices implements InstanceOptions {
     }
   }
 
-  /** Starts what has outlasted the cancellation for which it was held. */
-  releaseCancelHold(): void {
+  #releaseCancelHold(): void {
     const { cancelHold } = this;
-    if (this.isCancelQueued || this.#isOver) return;
+    if (cancelHold === undefined || this.isCancelQueued) return;
     this.cancelHold = undefined;
-    cancelHold?.release();
-    if (!this.holdsAttempts) this.startHeldAttempts();
+    this.#instance!.attempts?.checkClaims();
+    if (this.#instance!.functions?.refusal === undefined) cancelHold.release();
+    else this.strandAfterMacrostep();
   }
 
   startHeldAttempts(): void {
@@ -323,11 +340,7 @@ export class Activation extends InstanceServices implements InstanceOptions {
     this.#isPaused = isPaused;
     // The shard takes them back.
     this.#permits = undefined;
-    if (!isPaused && this.haltsAfterStart) {
-      this.haltsAfterStart = false;
-      // The executor releases it after this task, or after a cancellation that is queued.
-      this.cancelHold ??= new CancelHold();
-    }
+    if (!isPaused) this.haltsAfterStart = false;
     this.#reportPause();
   }
 

@@ -61,8 +61,7 @@ export class InstanceServices {
     this.eventsMax = load.mailboxMax ?? Number.POSITIVE_INFINITY;
     this.#refusal = load.refusal;
     this.isCancelQueued = load.isCancelQueued === true;
-    const beginsWork = load.retry !== undefined || load.snapshot === undefined;
-    if (this.isCancelQueued && beginsWork) this.cancelHold = new CancelHold();
+    if (load.retry !== undefined || load.snapshot === undefined) this.holdForCancel();
     this.haltsAfterStart = load.haltsAfterStart === true;
     this.unstarted = load.unstarted && new Set(load.unstarted);
     this.remote = load.remote;
@@ -113,6 +112,11 @@ export class InstanceServices {
 
   get holdsAttempts(): boolean {
     return this.haltsAfterStart || this.cancelHold !== undefined || this.host.holdsAttempts(this.number);
+  }
+
+  holdForCancel(): boolean {
+    if (this.isCancelQueued) this.cancelHold ??= new CancelHold();
+    return this.isCancelQueued;
   }
 
   attemptInterrupted(): void {

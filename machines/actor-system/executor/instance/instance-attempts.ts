@@ -40,8 +40,10 @@ export interface InstanceAttemptsOptions extends Partial<Pick<StepsHost, 'useFea
   readonly isRepeat?: boolean;
   readonly unstarted?: ReadonlySet<string> | undefined;
   readonly remote?: Load['remote'];
-  /** Whether attempts without limits must wait, because the actor is about to move. */
+  /** Whether attempts without limits must wait, as when the actor is about to move. */
   readonly holdsAttempts?: boolean;
+  /** Holds back all attempts and promises, and returns true, if a cancellation is queued. */
+  holdForCancel?(): boolean;
   attemptInterrupted?(): void;
   arrived(input: Input): void;
   /** When the event of the current macrostep was accepted, and if it is from a timer, when that was due. */
@@ -95,16 +97,23 @@ export class InstanceAttempts implements AttemptHost {
 
   /** Whether an attempt is held or remote. The actor must then be stored as due, or nothing might start that attempt. */
   get hasPending(): boolean {
-    return Boolean(this.#held?.size || this.remote?.length);
+    return this.hasHeld || Boolean(this.remote?.length);
   }
 
   remoteIdOf(child: AnyActorRef, attempt: number): string | undefined {
     return this.#remoteIds?.get(ticketOf(this.#family.numberOf(child), attempt));
   }
 
-  hold(start: () => void): Cancel | undefined {
+  get hasHeld(): boolean {
+    return Boolean(this.#held?.size);
+  }
+
+  hold(child: AnyActorRef, attempt: number, start: () => void): Cancel | undefined {
+    // A deploy has removed the limit of a waiter, whose deadline may have passed.
+    const hasWaited =
+      this.#places.size > 0 && this.#places.has(ticketOf(this.#family.numberOf(child), attempt));
     // An attempt of an actor that is being stranded would be aborted, and repeated by each load.
-    if (!this.#options.holdsAttempts && !this.#lacksQueue) return undefined;
+    if (!(this.#options.holdsAttempts || hasWaited || this.#lacksQueue)) return undefined;
     this.#held = (this.#held ?? new Set()).add(start);
     return () => void this.#held!.delete(start);
   }
@@ -198,8 +207,15 @@ export class InstanceAttempts implements AttemptHost {
   checkQueue(queue: string): void {
     const { queues } = this.#options;
     if (queues?.has(queue) !== false) return;
+    // The cancellation may end the wait. Otherwise, `checkClaims` follows.
+    if (this.#options.holdForCancel?.()) return;
     this.#lacksQueue = true;
     this.#refuse(new QueueMissingError(queue, queues.problemOf(queue)));
+  }
+
+  checkClaims(): void {
+    for (const { claim } of this.#requests.values())
+      if (claim.quota?.queue !== undefined) this.checkQueue(claim.quota.queue);
   }
 
   noteUnlimited(request: PermitRequest): void {

@@ -8,15 +8,19 @@ import {
   scheduleTimer,
 } from '../../../../actors/xstate/actors.ts';
 import { BadDelayError } from '../../api/errors.ts';
-import { FAILURE } from '../../api/steps/definition.ts';
 import type { SavedTimer } from '../../data/saved-machine.ts';
 import type { ActorKey } from '../../messages/addresses.ts';
 import type { Addresses } from './addresses.ts';
 import type { Input } from './family.ts';
 import type { Interception } from './interception.ts';
 
+/** Keeps a loop of timers without a delay from holding back an attempt forever. */
+const FOLLOWERS_MAX = 100;
+
 interface Timer extends Pick<SavedTimer, 'dueMs' | 'number'> {
   readonly scheduled: ScheduledEvent;
+  /** Whether the timer was due at its start. */
+  readonly isImmediate: boolean;
   /** Delivers the event. */
   readonly fire: () => void;
   cancelAlarm?: Cancel;
@@ -68,7 +72,7 @@ export class InstanceTimers {
       this.#remove(timer);
       run();
     };
-    const timer: Timer = { scheduled, dueMs, number, fire };
+    const timer: Timer = { scheduled, dueMs, number, fire, isImmediate: ms <= 0 };
     this.#timers.set(scheduled, timer);
     this.#byNumber.set(number, timer);
     this.#earliestMs = Math.min(this.#earliestMs, dueMs);
@@ -107,17 +111,17 @@ export class InstanceTimers {
   }
 
   /**
-   * Returns a function that checks whether the timers that are due now have fired or were cancelled. If one of them makes a
-   * function throw, it also waits for the timer that fails this function.
+   * Returns a function that checks whether the timers that are due now have fired or were cancelled. It also waits for those that
+   * follow without a delay, such as a sleep until another past date, or the timer that fails a function.
    */
   markDue(): () => boolean {
     const markMs = this.#options.timeMs();
-    const last = this.#last;
+    const last = this.#last + this.#timers.size + FOLLOWERS_MAX;
     return () => {
       if (this.#options.timeMs() < this.#earliestMs) return true;
       let earliestMs = Number.POSITIVE_INFINITY;
-      for (const { dueMs, number, scheduled } of this.#timers.values()) {
-        if ((number <= last && dueMs <= markMs) || scheduled.id === FAILURE) return false;
+      for (const { dueMs, number, isImmediate } of this.#timers.values()) {
+        if (number <= last && (isImmediate || dueMs <= markMs)) return false;
         earliestMs = Math.min(earliestMs, dueMs);
       }
       this.#earliestMs = earliestMs;

@@ -16,7 +16,7 @@ export const cancel: Handler<'cancel'> = {
     { machine, id, trace, caller: invocation, isAwaited, sparesCallee },
     actor,
     { caller },
-    { intake, watchers },
+    { intake, watchers, runner },
   ) {
     // A waiting invocation has been notified of a failure.
     const requester = isAwaited && actor?.state !== 'failed' ? invocation : undefined;
@@ -48,8 +48,10 @@ export const cancel: Handler<'cancel'> = {
       const data = new DataCodec().pack([incarnation, owner, wasCancelled] satisfies Lineage);
       return intake.reply(caller!, actor, { kind: 'response', data });
     }
-    if (caller !== undefined && (state === 'failed' || (state === 'unreadable' && !actor.awaitsUpgrade)))
-      return intake.reply(caller, actor, { kind: 'failed', error: actor.record?.error ?? actor.result });
+    if (caller !== undefined && state === 'failed')
+      return intake.reply(caller, actor, { kind: 'failed', error: actor.record!.error });
+    // An actor that only lacks its queue can be loaded for a cancellation. Any other load rejects the caller.
+    if (state === 'unreadable' && !actor.awaitsUpgrade) runner.change(actor, 'evict');
     // Only its macrostep shows whether a statechart handles the event, but that of a paused actor may never come.
     return caller === undefined || (state !== undefined && actor.isBlocked)
       ? intake.enqueue(actor, event, undefined)

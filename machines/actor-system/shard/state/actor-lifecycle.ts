@@ -112,7 +112,10 @@ export const actorLifecycle: Statechart<
      * The snapshot is incompatible with the machine. Stored events are kept until a compatible version is
      * deployed.
      */
-    unreadable: { entry: 'deactivate', on: { load: 'loading', pause: 'paused', stop: REMOVE } },
+    unreadable: {
+      entry: 'deactivate',
+      on: { load: 'loading', evict: 'evicted', pause: 'paused', stop: REMOVE },
+    },
     absent: { entry: 'deactivate', on: { load: 'loading' } },
   },
 });

@@ -7,7 +7,6 @@ import { put, remove, TABLES, type Writes } from '../../data/records.ts';
 import { type ActorKey, idOf, machineOf } from '../../messages/addresses.ts';
 import type { ShardClock } from '../clock.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
-import type { ActorRecords } from '../storage/actor-records.ts';
 import type { Transaction } from '../storage/transaction.ts';
 
 /** This many actors of each machine get a warning of their own. The others are only counted. */
@@ -23,7 +22,6 @@ interface Tally {
 }
 
 interface StrandedActorsOptions {
-  readonly records: ActorRecords;
   readonly transaction: Transaction;
   readonly clock: ShardClock;
   /** Unique across all runs of the shard. */
@@ -54,8 +52,8 @@ export class StrandedActors {
 
   /** Handles an actor that has just turned out to be unreadable. */
   add({ key, result }: ManagedActor): void {
-    const { records, transaction, nonce } = this.#options;
-    if (records.strandedIn(key) === nonce) return;
+    const { transaction } = this.#options;
+    if (this.#isMarked(key)) return;
     this.mark(key);
     const [machine] = key;
     const tally = this.#tallies.get(machine) ?? {
@@ -76,9 +74,8 @@ export class StrandedActors {
     this.#write(put([TABLES.stranded, ...key], this.#options.nonce));
   }
 
-  /** Makes the reads of {@link add}. See `Reads`. */
-  probe({ key }: ManagedActor): void {
-    this.#options.records.strandedIn(key);
+  noteLoaded(key: ActorKey): void {
+    if (this.#isMarked(key)) this.remove(key);
   }
 
   /** Removes the mark of an actor that has been loaded or no longer exists. */
@@ -96,6 +93,10 @@ export class StrandedActors {
     if (this.#writes.length === 0) return;
     for (const write of this.#writes) writes?.push(write);
     this.#writes = [];
+  }
+
+  #isMarked(key: ActorKey): boolean {
+    return this.#marked.get(machineOf(key))?.has(idOf(key)) === true;
   }
 
   #write(write: JournalWrite): void {

@@ -83,7 +83,7 @@ export class Jobs {
     const inputs = [...'hgfedcba'].map(
       (id, index): EntryInput => ({
         key: isOneKey ? 'key' : id,
-        names: Array.from({ length: isOneKey && index === 3 ? WIDE_STEPS : 1 }, (_, part) => `${id}${part}`),
+        names: Array.from({ length: isOneKey && index === 6 ? WIDE_STEPS : 1 }, (_, part) => `${id}${part}`),
       }),
     );
     const names = inputs.flatMap((input) => input.names);
@@ -99,7 +99,7 @@ export class Jobs {
     await pause(ledger.clock, POLL_MS);
     await this.#system.queue('line').resume(WAIT);
     await pause(ledger.clock, isHasty ? 10 : 100);
-    if (isOneKey) await this.#perform(whileServed);
+    if (isOneKey) await this.#perform(isHasty ? ['move', ...whileServed] : whileServed);
     await this.#finish('entry');
     ledger.check(`${[...ledger.jobSteps]}` === `${names}`, 'a job keeps its place', [...ledger.jobSteps]);
     ledger.tally.add(isOneKey ? 'a line with one key' : 'a line with a key for each job');

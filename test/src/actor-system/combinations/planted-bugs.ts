@@ -28,7 +28,7 @@ export const BUGS: readonly (Omit<SeedSearch, 'suite'> & { readonly mode: Mode }
   {
     what: 'retention does not wait for a failed caller',
     mode: 'durable',
-    invariant: 'a retry is refused for a reason',
+    invariant: 'a failed caller keeps its callee',
     plant: () => patch(KeptCallees.prototype, { keep() {} }),
   },
   {

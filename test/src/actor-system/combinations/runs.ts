@@ -50,12 +50,25 @@ export class Runs {
         attempts.noteSettled(ended);
         for (const node of world.nodes) world.checkDisk(node);
         this.#noteCancelledCallees(runs);
+        this.#checkKeptCallees(runs);
         this.#countKeptCallees(runs);
         for (const run of runs.filter(({ id }) => this.#ledger.facts.cancelled.has(id)))
           this.#ledger.check(!ignoresCancellation(run), 'a cancellation does not wait for an event', run.id);
         return runs;
       }
       before = text;
+    }
+  }
+
+  #checkKeptCallees(settled: readonly ActorDescription[]): void {
+    const ledger = this.#ledger;
+    const existing = new Set(settled.map(({ id }) => id));
+    const steps = settled.filter(({ status }) => status === 'error').flatMap((run) => run.steps ?? []);
+    for (const { name } of steps.filter(({ kind, status }) => kind === 'call' && status === 'error')) {
+      const isWanted = !ledger
+        .lineageOf(name)
+        .some((run) => ledger.disturbed.has(run) || ledger.facts.abandoned.has(run));
+      if (isWanted) ledger.check(existing.has(name), 'a failed caller keeps its callee', name);
     }
   }
 

@@ -6,40 +6,46 @@ import { type Any, fails, recorder } from '../functions/harness.ts';
 
 describe('a deadline that has passed during a pause', () => {
   const { ran, does } = recorder();
-  const racing = (expire: () => unknown) =>
-    fromSteps(({ step, sleep }: Steps) =>
-      Promise.race([step('send', does('send'), { queue: 'work' }), sleep('deadline', 1000).then(expire)]),
+  const racing = (expire: (steps: Steps) => unknown) => (queue?: string) =>
+    fromSteps((steps: Steps) =>
+      Promise.race([
+        steps.step('send', does('send'), { queue }),
+        steps.sleep('deadline', 1000).then(() => expire(steps)),
+      ]),
     );
-  const src = withRetry(
-    fromPromise(async () => ran.push('send')),
-    { queue: 'work' },
-  );
   const jobs = {
     'a function that returns': racing(() => {}),
     'a function that throws': racing(fails('expired')),
-    'a statechart': createMachine({
-      initial: 'sending',
-      states: { sending: { invoke: { src }, after: { 1000: 'expired' } }, expired: { type: 'final' } },
-    }),
+    'a function with a second past date': racing(({ sleep }) => sleep('last', new Date(0))),
+    'a statechart': (queue?: string) => {
+      const src = withRetry(
+        fromPromise(async () => ran.push('send')),
+        { queue },
+      );
+      return createMachine({
+        initial: 'sending',
+        states: { sending: { invoke: { src }, after: { 1000: 'expired' } }, expired: { type: 'final' } },
+      });
+    },
   };
 
-  for (const [what, job] of Object.entries(jobs))
-    it(`precedes the permit of ${what}`, async () => {
-      await using system: Any = await createTestSystem({
-        machines: { job, queues: { work: {} }, strictDeploys: true },
-        onActorFailed() {},
+  for (const [what, jobOf] of Object.entries(jobs))
+    for (const queue of ['work', undefined])
+      it(`precedes the attempt of ${what}, which ${queue ? 'has a permit' : 'no longer names a queue'}`, async () => {
+        const machines = { job: jobOf('work'), queues: { work: {} }, strictDeploys: true };
+        await using system: Any = await createTestSystem({ machines, onActorFailed() {} });
+        await system.queue('work').pause();
+        const actor = await system.start('job', { id: 'a' });
+        await actor.pause();
+        await system.queue('work').resume();
+        await system.deploy({ machines: { ...machines, job: jobOf(queue) } });
+        await system.advance(2000);
+        await actor.resume();
+        await system.advance(0);
+        expect(ran.splice(0)).to.deep.equal([]);
+        expect((await actor.describe()).status).to.not.equal('active');
+        expect(await system.queue('work').describe()).to.include({ waiting: 0, running: 0 });
       });
-      await system.queue('work').pause();
-      const actor = await system.start('job', { id: 'a' });
-      await actor.pause();
-      await system.queue('work').resume();
-      await system.advance(2000);
-      await actor.resume();
-      await system.advance(0);
-      expect(ran.splice(0)).to.deep.equal([]);
-      expect((await actor.describe()).status).to.not.equal('active');
-      expect(await system.queue('work').describe()).to.include({ waiting: 0, running: 0 });
-    });
 });
 
 describe('the id of an ended job', () => {

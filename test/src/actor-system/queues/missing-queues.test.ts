@@ -27,7 +27,10 @@ async function open(queues: object) {
       function: fromSteps(({ self, step }: Steps) =>
         step('ship', does(self.id), { queue }).catch(does('refund')),
       ),
-      statechart: createMachine({ invoke }),
+      statechart: createMachine({
+        initial: 'open',
+        states: { open: { invoke, on: { 'synod.cancel': 'ended' } }, ended: { type: 'final' } },
+      }),
       parallel: fromSteps(({ step }: Steps) =>
         Promise.all([step('mail', does('mail')), step('ship', does('ship'), { queue })]),
       ),
@@ -69,6 +72,18 @@ describe('a missing or invalid queue', () => {
         expect((await system.count({ isStranded: true })).total).to.equal(0);
       });
 
+    it(`does not keep a ${machine} from being cancelled`, async () => {
+      await using world = await open({});
+      const { system } = world;
+      await system.enqueue(machine, [{}, {}]);
+      await system.advance(0);
+      expect(await system.cancel({})).to.deep.equal({ cancelled: 2, unhandled: 0 });
+      await system.advance(60_000);
+      expect((await system.count({ isStranded: true })).total).to.equal(0);
+      await world.deploy({ work: SINGLE }, 'work');
+      expect(world.ran.filter((name) => name !== 'refund')).to.deep.equal([]);
+    });
+
     for (const queue of [undefined, 'renamed'])
       it(`lets a ${machine} continue once its code names ${queue ? 'another' : 'no'} queue`, async () => {
         await using world = await open({ work: SINGLE });
@@ -95,6 +110,8 @@ describe('a missing or invalid queue', () => {
     await using world = await open({});
     await world.system.start('siblings', { id: 'a' });
     await world.deploy({}, 'work');
+    expect(await world.system.cancel({})).to.deep.equal({ cancelled: 0, unhandled: 1 });
+    expect((await world.system.count({ isStranded: true })).total).to.equal(1);
     expect(world.ran).to.deep.equal(['mail']);
   });
 });
