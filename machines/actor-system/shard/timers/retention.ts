@@ -117,7 +117,7 @@ class Expiry {
       remove: ({ key, sinceMs }, nowMs) => {
         const actor = directory.find(key);
         if (actor === undefined) return;
-        // A later actor may have the id by now, and its stored work must go on.
+        // A later actor may have the id by now, and its stored work must continue.
         if (actor.summary?.enteredAt === sinceMs) this.removeIfExpired(actor, nowMs);
         else if (actor.mailbox.length > 0) options.runner.advance(actor);
       },

@@ -41,11 +41,12 @@ describe('trees of functions under random failures, retries, pauses, cancellatio
       if (hasTypicalSeeds) expect(tally.below(REACHED_MIN)).to.deep.equal([]);
     });
 
-  for (const { mode, ...bug } of BUGS)
+  for (const { mode, jobs, ...bug } of BUGS)
     it(`reveal the planted bug that ${bug.what}`, async () => {
-      const { violation } = await firstViolation({ suite: 'combinations', ...bug }, (seed) =>
-        runScenario(fc.sample(scenarios, oneOf(seed))[0]!, mode, seed),
-      );
+      const { violation } = await firstViolation({ suite: 'combinations', ...bug }, (seed) => {
+        const scenario = fc.sample(scenarios, oneOf(seed))[0]!;
+        return runScenario({ ...scenario, jobs: { ...scenario.jobs, ...jobs } }, mode, seed);
+      });
       expect(violation.invariant).to.equal(bug.invariant);
     });
 });

@@ -9,7 +9,7 @@ import type { Ledger } from './ledger.ts';
 import { POLL_MS } from './runs.ts';
 import type { Action, JobScript } from './scenarios.ts';
 
-/** More than a full shard starts at once. All are on the first of up to six shards. */
+/** More than a full shard starts together. All are on the first of up to six shards. */
 const MAIL_IDS = Array.from({ length: 4000 }, (_, number) => `mail-${number}`)
   .filter((id) => placeAmong(['mail', id], 60) === 0)
   .slice(0, 40);
@@ -83,7 +83,7 @@ export class Jobs {
     const inputs = [...'hgfedcba'].map(
       (id, index): EntryInput => ({
         key: isOneKey ? 'key' : id,
-        names: Array.from({ length: isOneKey && index === 6 ? WIDE_STEPS : 1 }, (_, part) => `${id}${part}`),
+        names: Array.from({ length: isOneKey && index === 4 ? WIDE_STEPS : 1 }, (_, part) => `${id}${part}`),
       }),
     );
     const names = inputs.flatMap((input) => input.names);

@@ -10,9 +10,16 @@ import { SharedCommits } from '../../../../src/actor-system/backends/postgres/me
 import { CallerCheck } from '../../../../src/actor-system/operating/caller-check.ts';
 import { patch } from '../../tools/simulation/support/actor-bugs.ts';
 import type { SeedSearch } from '../../tools/simulation/support/seek-seeds.ts';
+import type { JobScript } from './scenarios.ts';
 import type { Mode } from './worlds.ts';
 
-export const BUGS: readonly (Omit<SeedSearch, 'suite'> & { readonly mode: Mode })[] = [
+interface Bug extends Omit<SeedSearch, 'suite'> {
+  readonly mode: Mode;
+  /** Narrows the scenarios, which shortens the search for a new pin. */
+  readonly jobs?: Partial<JobScript>;
+}
+
+export const BUGS: readonly Bug[] = [
   {
     what: 'the journal of an ended run still makes requests',
     mode: 'postgres',
@@ -59,12 +66,14 @@ export const BUGS: readonly (Omit<SeedSearch, 'suite'> & { readonly mode: Mode }
   },
   {
     what: 'the waiters of a moving shard leave their queue',
+    jobs: { kind: 'one key', whileServed: ['move', 'move back'] },
     mode: 'postgres',
     invariant: 'a job keeps its place',
     plant: () => patch(Quota.prototype, { reserve: Quota.prototype.remove }),
   },
   {
     what: 'a restart does not wait for a wide function',
+    jobs: { kind: 'one key', whileServed: ['deploy'], isHasty: false },
     mode: 'postgres',
     invariant: 'a job keeps its place',
     plant: () => patch(StoredWaiters.prototype, { awaitLoad() {} }),

@@ -64,7 +64,7 @@ describe('queues with real threads', () => {
     for (const queue of ['daily', 'digest.inline']) await untilWaiting(restored, queue, digests.length);
   });
 
-  it('let the command line cancel a backlog that has not started, and free an id at once', async () => {
+  it('let the command line cancel a backlog that has not started, and free an expired id', async () => {
     await using deployment = new Deployment(server());
     const options = { machines, inMemoryMax: 12, retention: { machines: { echo: { doneMs: 0 } } } };
     const system = (await deployment.open(options)) as unknown as ActorSystem;

@@ -30,9 +30,9 @@ describe('the simulation of queues', () => {
     await firstViolation({ suite: 'queues', what: 'a reversed queue', invariant, plant }, run);
   });
 
-  for (const [what, invariant, total] of [
-    ['an ignored pause', 'A paused queue starts no job', { concurrencyMax: 1 }],
-    ['unlimited processes', 'Limits hold for each process', { perProcessMax: undefined }],
+  for (const [what, invariant, changes, total] of [
+    ['an ignored pause', 'A paused queue starts no job', { isPaused: false }, {}],
+    ['unlimited processes', 'Limits hold for each process', {}, { perProcessMax: undefined }],
   ] as const)
     it(`finds the planted bug: ${what}`, async () => {
       const records = await prototypeOf<QueueRecords>('shard/limiter/queue-records', 'QueueRecords');
@@ -41,7 +41,7 @@ describe('the simulation of queues', () => {
         patch(records, {
           limitsOf(this: QueueRecords, name) {
             const limits = limitsOf.call(this, name);
-            return { ...limits, total: { ...limits.total!, ...total } };
+            return { ...limits, ...changes, total: { ...limits.total!, ...total } };
           },
         });
       await firstViolation({ suite: 'queues', what, invariant, plant }, run);
