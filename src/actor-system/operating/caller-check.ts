@@ -19,6 +19,7 @@ const REASONS = {
   done: 'has finished',
   active: 'has not failed, and may compensate for the failure',
   handled: 'has handled the failure',
+  cancelled: 'was cancelled',
 } as const;
 
 /** Explains why a bulk retry has left out a failed callee. */
@@ -124,5 +125,8 @@ function reasonOf(
   const own = caller.relations?.own;
   const owner = callee.relations?.owner;
   if (own && owner && own !== owner) return 'gone';
+  // The callee would finish its work while the caller cleans up.
+  if (callee.relations?.cancellation === 'ignored' && caller.relations?.cancellation === 'cleansUp')
+    return 'cancelled';
   return caller.needed.has(name) ? undefined : 'handled';
 }

@@ -106,7 +106,10 @@ class Trial {
     for (const { id, status } of runs.filter(({ id }) => ledger.lateFallbacks.has(id)))
       ledger.check(status !== 'done', 'no fallback runs for a repaired callee', id);
     const mayHaveHandled = (caller: string): boolean =>
-      !failed.includes(caller) || ledger.reacted.has(caller) || ledger.skipped.has(caller);
+      !failed.includes(caller) ||
+      [ledger.reacted, ledger.skipped, ledger.facts.abandoned, ledger.facts.cancelled].some((runs) =>
+        runs.has(caller),
+      );
     for (const run of runs.filter(({ status }) => status !== 'done')) {
       const refusal = refusals.get(run.id);
       if (isHandled(refusal))

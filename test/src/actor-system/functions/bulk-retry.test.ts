@@ -221,6 +221,19 @@ describe('a bulk retry', () => {
     });
   }
 
+  it('leaves out a statechart that would ignore the stored cancellation of its failed caller', async () => {
+    const stopper = fromSteps(({ send, actorOf }: Steps) =>
+      send('stop', actorOf('run', '1'), { type: 'synod.cancel' }),
+    );
+    const { system, ran, retry } = await afterOutage(({ call }) => call('shipment', 'chart'), {
+      machines: { stopper },
+    });
+    await system.start('stopper', { id: 's' });
+    await system.advance(0);
+    expect(await retry()).to.deep.equal({ retried: 1, failed: 0, handled: 1 });
+    expect(ran).to.deep.equal([]);
+  });
+
   for (const kind of ['a promise', 'withRetry'])
     it(`lets a cancelled statechart clean up without repeating ${kind} that has failed`, async () => {
       const calls: string[] = [];
