@@ -36,6 +36,11 @@ export interface Standstill {
 
 function ignore(): void {}
 
+/** Returns whether a cancellation in an added call keeps the function from the stored steps that have set its state. */
+function wasCutShort(log: StepLog): boolean {
+  return log.cancelledAt !== undefined && log.steps.some(({ isDetached }) => isDetached);
+}
+
 /**
  * One call of a durable function. It starts nothing: it only notes what the function asks for, and passes it the results
  * in the log, one at a time and in their original order. The function then makes the same choices in every execution.
@@ -97,7 +102,7 @@ export class Execution {
     this.#onStray = onStray;
     this.#scope = { key: environment.key, part: 'body', execution: this };
     this.isReplaying = log.size > 0;
-    this.#hasNewPath = environment.isRetried;
+    this.#hasNewPath = environment.isRetried && !wasCutShort(log);
     this.ahead = log.requiredKeys();
     this.insertions = new Insertions(log, this.ahead, environment.isStrict);
   }

@@ -90,6 +90,7 @@ export class Deployment {
   async rollOut(): Promise<void> {
     const { nodes } = this.world;
     await this.#moved();
+    if (this.release === 1) this.ledger.noteNewCode();
     this.release = 2;
     if (this.mode === 'postgres') await Promise.all(nodes.map((node) => this.move(node)));
     else for (const node of nodes) await this.move(node);

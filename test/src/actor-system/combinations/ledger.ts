@@ -7,6 +7,9 @@ import type { Situation, Tally } from './tally.ts';
 /** The message of every injected error. */
 export const FAULT = 'an injected fault';
 
+/** A step is stored within this time after its code has started. */
+const STORE_MS = 30;
+
 export function queueOf(isTotalLower: boolean) {
   return {
     concurrencyMax: 1,
@@ -98,6 +101,9 @@ export class Ledger {
   /** When each call was first made, and when a permit of each key was last returned. */
   readonly #calledMs = new Map<string, number>();
   readonly #freedMs = new Map<Permit['key'], number>();
+  readonly #firstStarts = new Map<string, { readonly node: string; readonly atMs: number }>();
+  /** The steps that a kill may have kept from being stored, until they run again. */
+  readonly #unstored = new Set<string>();
   readonly #options: LedgerOptions;
 
   constructor(options: LedgerOptions) {
@@ -160,6 +166,8 @@ export class Ledger {
     );
     this.check(!settled.has(name), 'no result or handled failure is repeated', name);
     this.check(!this.#isCancelled(call), 'a cancelled run starts no step', name);
+    if (!keys.has(name)) this.#firstStarts.set(name, { node: attempt.node, atMs: this.clock.now() });
+    this.#unstored.delete(name);
     keys.set(name, key);
   }
 
@@ -204,6 +212,13 @@ export class Ledger {
   noteLost(node: string): void {
     this.attempts.hit((attempt) => attempt.node === node && attempt.state !== 'stored');
     for (const permit of this.permits) if (permit.node === node) this.permits.delete(permit);
+    for (const [name, start] of this.#firstStarts)
+      if (start.node === node && this.clock.now() - start.atMs < STORE_MS) this.#unstored.add(name);
+  }
+
+  /** The manual promises no key to such a step if it runs again with other code. */
+  noteNewCode(): void {
+    for (const name of this.#unstored) this.facts.keys.delete(name);
   }
 
   noteOutcome(name: string, outcome: unknown): void {

@@ -260,6 +260,28 @@ describe('a bulk retry', () => {
       ]);
     });
 
+  it('keeps the state of a function that was cancelled in an added call, and whose cleanup has failed', async () => {
+    let undos = 0;
+    const bodyOf =
+      (isAdded: boolean): Body =>
+      async ({ setState, receive, step }) => {
+        try {
+          setState('first');
+          if (isAdded) await receive('consent', { type: 'consent', added: true });
+          setState('second');
+          await receive('end', { type: 'end' });
+        } finally {
+          await step('undo', () => undos++ === 0 && fails('down')(), ONCE);
+        }
+      };
+    const { system, actor, deploy, retry } = await afterOutage(bodyOf(false));
+    await deploy(bodyOf(true));
+    await actor.cancel();
+    await system.advance(0);
+    expect(await retry()).to.deep.equal({ retried: 1, failed: 0 });
+    expect((await actor.getSnapshot()).context.state).to.equal('second');
+  });
+
   it('repeats a protected step whose failure a cancelled function has thrown during a load', async () => {
     const { system, actor, ran, retry, value } = await afterOutage(async ({ step, services }) => {
       const branches = [

@@ -6,6 +6,7 @@ import { Loads } from '../../../../machines/actor-system/shard/activations/loads
 import { Executors } from '../../../../machines/actor-system/shard/executors/executors.ts';
 import { WakeUps } from '../../../../machines/actor-system/shard/timers/wake-ups.ts';
 import type { ActorSystem } from '../../../../src/index.ts';
+import { collect } from '../../../../src/tools/simulation/protocols/actors/worlds/collect.ts';
 import type { CodedError } from '../../../errors.ts';
 import { moduleBeside } from '../../../files.ts';
 import { patch } from '../../tools/simulation/support/actor-bugs.ts';
@@ -159,7 +160,9 @@ for (const mode of ['durable', 'postgres'] as const)
         using _ = patch(WakeUps.prototype, { wake() {} });
         await system().start('starter', { id: 'starter', input: 5 * COUNT });
         await wait(2000);
-        expect((await system().count({ machine: 'tally' })).total).to.be.below(5 * COUNT);
+        const listed = await collect(system().list({ machine: 'tally' }));
+        expect(listed).to.have.length(5 * COUNT + 1);
+        expect(listed.filter(({ value }) => value !== undefined).length).to.be.below(5 * COUNT);
         const startMs = world.host.clock.now();
         for (const id of ['idle', `${5 * COUNT - 1}`])
           expect((await system().get('tally', id).describe()).context).to.deep.equal({ count: 0 });
