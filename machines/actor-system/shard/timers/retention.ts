@@ -24,7 +24,7 @@ interface RetentionOptions extends SweeperOptions {
   /** Queues the deletion of an actor. */
   readonly stop: (key: ActorKey) => void;
   readonly kept: KeptCallees;
-  /** Only a start deletes an actor sooner than this after its end. */
+  /** No sweep deletes an actor sooner than this after its end. A start, or the release of a kept callee, may. */
   readonly keptMsMin: number;
 }
 
