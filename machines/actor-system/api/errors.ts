@@ -311,6 +311,28 @@ export class QueueMissingError extends Error {
   }
 }
 
+/** Warns of a missing queue while the other steps of the actor are still running, which may take long. */
+export class StrandingAheadError extends SynodError {
+  constructor(actor: string, cause: QueueMissingError) {
+    super(
+      'SYNOD_ACTOR_UNREADABLE',
+      `${actor} will be stranded once its running steps and promises have finished: ${cause.message}`,
+    );
+  }
+}
+
+/** Warns that queues continue without the waiting steps of some actors. */
+export class OrderUnknownError extends SynodError {
+  constructor(actor: string, count: number, waitedMs: number) {
+    const others = count > 1 ? ` and ${count - 1} more` : '';
+    super(
+      'SYNOD_ORDER_UNKNOWN',
+      `later jobs may overtake the waiting steps of ${actor}${others}, which could not be loaded within ${waitedMs} ms. ` +
+        'Look for a blocked thread, or for the warning SYNOD_ACTOR_SUSPECTED',
+    );
+  }
+}
+
 /** A warning that attempts share the name of an inline limit, but not its numbers. */
 export class LimitsDifferError extends SynodError {
   constructor(name: string, one: string, other: string) {

@@ -15,10 +15,12 @@ export function mergeMachines(
       records.every((record) => record.fingerprint === fingerprint && record.reload === undefined);
     const history = records.map((record) => record.history).reduce(mergeHistories);
     const attributes = mergeAttributes(shards.map((shard) => shard.get(machine)?.attributes));
+    const queues = [...new Set(records.flatMap((record) => record.queues ?? []))];
     merged.set(machine, {
       history,
       fingerprint,
       reload: isReloaded ? undefined : {},
+      ...(queues.length > 0 && { queues }),
       ...(attributes && { attributes }),
     });
   }

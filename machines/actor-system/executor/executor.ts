@@ -25,6 +25,7 @@ import type { ActivationHost, MachineEntry } from './activation/activation-host.
 import { checkActorKey, reportOfSent } from './activation/conversions.ts';
 import { HeldEmits } from './activation/held-emits.ts';
 import { SentReports, traced } from './activation/sent-reports.ts';
+import { lacksQueue } from './activation/stored-queues.ts';
 import { storedTermsOf } from './activation/stored-terms.ts';
 import type { BackgroundTurns } from './background-turns.ts';
 import type { CallerLink } from './caller/caller-link.ts';
@@ -411,8 +412,7 @@ export class Executor implements WorkerProgram, ActivationHost {
       });
     }
     if (task.kind === 'index') {
-      const values = this.adapt(number, () => storedTermsOf(task.key, task.snapshot, this.attributes, this));
-      this.report({ kind: 'indexed', activation: number, terms: undefined, ...values });
+      this.#index(task);
       return true;
     }
     const activation = this.#activations.get(number);
@@ -466,6 +466,20 @@ export class Executor implements WorkerProgram, ActivationHost {
     this.#runAs(activation, NO_ENTRY, () => (task.kind === 'stop' ? activation.stop() : activation.unload()));
     if (task.kind === 'stop') this.report({ kind: 'stopped', activation: number });
     return true;
+  }
+
+  #index({ activation, key, snapshot, checksQueues }: Extract<QueuedTask, { readonly kind: 'index' }>): void {
+    const values = this.adapt(activation, () => storedTermsOf(key, snapshot, this.attributes, this));
+    const respond = (fits: boolean): void =>
+      this.report({ kind: 'indexed', activation, terms: undefined, ...(fits && values) });
+    const check = lacksQueue(key, snapshot, this);
+    const advance = (): void => {
+      const { done, value } = this.adapt(activation, () => check.next());
+      if (done) respond(!value);
+      else this.clock.soon(advance);
+    };
+    if (checksQueues && values !== undefined) advance();
+    else respond(true);
   }
 
   /** Runs user code on behalf of an activation. If the code throws, only that actor fails. */

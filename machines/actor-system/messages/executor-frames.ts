@@ -60,7 +60,7 @@ const TASKS = listOf(
       rank: PLAIN,
       acceptedMs: PLAIN,
     },
-    index: { ...FOR_ACTOR, key: PLAIN, snapshot: PLAIN },
+    index: { ...FOR_ACTOR, key: PLAIN, snapshot: PLAIN, checksQueues: PLAIN },
     stop: FOR_ACTOR,
     unload: FOR_ACTOR,
     pause: FOR_ACTOR,

@@ -199,7 +199,13 @@ export type Task =
   | (WorkTask & { readonly kind: 'load'; readonly load: Load })
   | DeliverTask
   /** Computes the attributes of a stored actor, under a number that no activation has. The response is `indexed`. */
-  | (ActorTask & { readonly kind: 'index'; readonly key: ActorKey; readonly snapshot: Uint8Array })
+  | (ActorTask & {
+      readonly kind: 'index';
+      readonly key: ActorKey;
+      readonly snapshot: Uint8Array;
+      /** Whether a missing queue counts as a snapshot that does not fit. */
+      readonly checksQueues?: boolean | undefined;
+    })
   | (ActorTask & { readonly kind: 'stop' | 'unload' })
   /** Makes the actor ignore permits, or use them again. The executor responds with a {@link PauseReport}. */
   | (ActorTask & { readonly kind: 'pause' })

@@ -415,7 +415,7 @@ export class Shard {
         const { queues = [] } = report;
         // Only the leader's own machines count as deployed.
         if (balancer?.noteMachines(link, report.machines, queues) === false) return;
-        deploys.noteMachines(report.machines);
+        deploys.noteMachines(report.machines, queues);
         this.#parts.limiter.declare(queues);
         return;
       }

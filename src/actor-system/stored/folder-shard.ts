@@ -72,6 +72,7 @@ export class FolderShard implements InquiredShard {
   readonly #handlers: Inquiries;
   readonly #fitsKey = (key: ActorKey): boolean => fitsJournal(key, this.#options.isReplicated);
   #unstartedActors: UnstartedActors | undefined;
+  #storedMail: StoredMail | undefined;
   #allGroups: readonly GroupCount[] | undefined;
 
   constructor(options: FolderShardOptions) {
@@ -97,8 +98,7 @@ export class FolderShard implements InquiredShard {
           summary: this.#isIndexed ? this.#records.summary(key) : this.#derivedSummary(record, onMissingTime),
           isStranded: this.#records.strandedIn(key) !== undefined,
           mailboxDepth:
-            new StoredMail().read(journal).unloaded.get(uniqueName(key))?.sequences.length ??
-            mailboxDepthInFormat4(journal, key),
+            this.#mail.get(uniqueName(key))?.sequences.length ?? mailboxDepthInFormat4(journal, key),
           nowMs,
         });
       },
@@ -122,12 +122,17 @@ export class FolderShard implements InquiredShard {
     >;
   }
 
+  get #mail(): StoredMail['unloaded'] {
+    this.#storedMail ??= new StoredMail().read(this.#options.journal);
+    return this.#storedMail.unloaded;
+  }
+
   get #unstarted(): UnstartedActors | undefined {
     if (!this.#isIndexed) return undefined;
     const { journal } = this.#options;
     this.#unstartedActors ??= new UnstartedActors({
       journal,
-      entries: { unloaded: new StoredMail().read(journal).unloaded, hasRecovered: true },
+      entries: { unloaded: this.#mail, hasRecovered: true },
       index: { groups: (filter) => this.#indexGroups(filter) },
     });
     return this.#unstartedActors;

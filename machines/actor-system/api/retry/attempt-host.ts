@@ -65,8 +65,8 @@ export interface AttemptHost {
    * returned function releases the permit, or withdraws the request.
    */
   acquire(actor: AnyActorRef, request: PermitRequest): Cancel;
-  /** Strands the actor if a queue is missing or invalid. No further attempt starts then. */
-  checkQueue?(queue: string): void;
+  /** If a queue is missing or invalid, strands the actor once its running promises have finished. */
+  checkQueue?(actor: AnyActorRef, queue: string): void;
   /** Notes an attempt that has a `limitName`, but no limits. */
   noteUnlimited?(request: PermitRequest): void;
   /** Holds an attempt without limits back, as while its actor is about to move. Returns undefined if it may start now. */

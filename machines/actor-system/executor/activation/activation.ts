@@ -5,6 +5,8 @@ import { Queue } from '../../../shared/queue.ts';
 import {
   DelayLostError,
   ListenerLostError,
+  QueueMissingError,
+  StrandingAheadError,
   UncaughtError,
   UnhandledRejectionError,
   UnreadableActorError,
@@ -24,6 +26,7 @@ import { type MachineOperation, withTrace } from '../../messages/operations.ts';
 import { stateTextOf } from '../../messages/summary.ts';
 import type { TraceContext } from '../../messages/trace-context.ts';
 import { isPendingPromise, stepOf } from '../definitions/logic-kinds.ts';
+import type { CancelHold } from '../instance/cancel-hold.ts';
 import { someRunning } from '../instance/children.ts';
 import { EmitRecorder } from '../instance/emit-recorder.ts';
 import type { Delivery, Input, MacrostepMode } from '../instance/family.ts';
@@ -298,9 +301,23 @@ export class Activation extends InstanceServices implements InstanceOptions {
     const { cancelHold } = this;
     if (cancelHold === undefined || this.isCancelQueued) return;
     this.cancelHold = undefined;
-    this.#instance!.attempts?.checkClaims();
-    if (this.#instance!.functions?.refusal === undefined) cancelHold.release();
-    else this.strandAfterMacrostep();
+    const obstacle = this.#instance!.attempts?.obstacle;
+    if (obstacle !== undefined && !this.#hasStartedPromises(cancelHold)) this.#strand(obstacle);
+    else cancelHold.release();
+  }
+
+  #hasStartedPromises(hold: CancelHold): boolean {
+    return someRunning(this.#instance!.root, (child) => isPendingPromise(child) && !hold.has(child));
+  }
+
+  /** Stranding aborts the running promises, which would then run twice, so it waits for their results. */
+  #checkObstacle(instance: Instance): void {
+    const obstacle = instance.attempts?.obstacle;
+    if (obstacle === undefined || this.cancelHold !== undefined) return;
+    if (instance.snapshot.status !== 'active') return;
+    if (!instance.hasRunningPromises) instance.refuse(obstacle);
+    else if (obstacle instanceof QueueMissingError)
+      this.warnOnce('obstacle', () => new StrandingAheadError(this.key.join('/'), obstacle));
   }
 
   startHeldAttempts(): void {
@@ -601,7 +618,10 @@ export class Activation extends InstanceServices implements InstanceOptions {
         this.#reportState(kind, hasChanged || instance.hasChanged, load);
       };
       this.#open = { kind, resume };
-    } else if (kind === 'stepped' && this.#mayJoin(instance)) {
+      return;
+    }
+    this.#checkObstacle(instance);
+    if (kind === 'stepped' && this.#mayJoin(instance)) {
       const { value } = instance.snapshot;
       if (this.unsavedMacrosteps === undefined) this.host.saveLater(this, this.#joined.waitMs);
       this.#joined.unsaved.push({

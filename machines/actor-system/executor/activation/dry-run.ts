@@ -1,8 +1,4 @@
-import type { AnyActorRef, AnyStateMachine, InspectionEvent } from 'xstate';
 import { jobsAndTicks } from '../../../../actors/platform/real-time.ts';
-import { interceptActions, logicOf } from '../../../../actors/xstate/actors.ts';
-import { isMachine } from '../../../../actors/xstate/machines.ts';
-import { preventStart } from '../../../../actors/xstate/overrides.ts';
 import { RefusedLoadError } from '../../api/errors.ts';
 import type { Change } from '../../api/steps/host.ts';
 import type { SavedMachine } from '../../data/saved-machine.ts';
@@ -13,27 +9,14 @@ import { machineOf } from '../../messages/addresses.ts';
 import type { Refusal } from '../../messages/executor-messages.ts';
 import { DeployedVersions } from '../definitions/deployed-versions.ts';
 import { LogicLocator } from '../definitions/logic-locator.ts';
-import { Instance } from '../instance/instance.ts';
 import type { InstanceFunctions } from '../instance/instance-functions.ts';
 import type { AttributeFunctions } from '../module/attributes.ts';
 import type { UserCode } from '../module/machines-module.ts';
+import { dryInstance } from './dry-instance.ts';
 import { type SnapshotServices, Snapshots } from './snapshots.ts';
 import { storedTermsOf } from './stored-terms.ts';
 
 function ignore(): void {}
-
-const NOWHERE = { sent: ignore };
-const WITHOUT_EFFECTS = {
-  inspect: disableActions,
-  noteChild: (child: AnyActorRef) => isMachine(logicOf(child)) || preventStart(child),
-  outgoing: NOWHERE,
-  alarm: () => ignore,
-  arrived: ignore,
-  observed: ignore,
-  failed: ignore,
-  emitted: ignore,
-  logged: ignore,
-};
 
 export interface DryLoad {
   readonly changes: readonly string[];
@@ -46,7 +29,7 @@ export class DryRun {
   readonly #services: SnapshotServices;
 
   constructor(code: UserCode, histories: Parameters<DeployedVersions['resume']>[0], nowMs: number) {
-    const data = new UserData({ codecs: code.codecs, outgoing: NOWHERE, warn: ignore });
+    const data = new UserData({ codecs: code.codecs, outgoing: { sent: ignore }, warn: ignore });
     const logic = new LogicLocator(code.exported);
     const versions = new DeployedVersions(code);
     versions.resume(histories);
@@ -64,9 +47,7 @@ export class DryRun {
   }
 
   /**
-   * Computes the macrostep with which an actor resumes, and describes its changes. Machines take part with
-   * only XState's built-in actions, and durable functions without their steps. Timers never fire, and nothing
-   * is sent.
+   * Computes the macrostep with which an actor resumes, and describes its changes.
    * @param previous Receives the functions that keep the code of an earlier version, even if the load then fails.
    * @throws The error that would strand the actor.
    */
@@ -77,7 +58,6 @@ export class DryRun {
     refusal: Refusal | undefined,
     previous: InstanceFunctions['previous'],
   ): Promise<DryLoad> {
-    const { code, logic, data, versions, timeMs } = this.#services;
     const snapshots = new Snapshots(key, this.#services);
     const beginAdapting = (): Error | undefined => refusal && new RefusedLoadError(refusal);
     const beforeAdapting = (): void => {
@@ -87,18 +67,7 @@ export class DryRun {
     // A child with `withRetry` may name a missing queue.
     const hasChildren = Object.keys((saved.snapshot as SavedMachine).children ?? {}).length > 0;
     if (changes.length === 0 && !hasFunctions && !hasChildren) return { changes, isUndecided: false };
-    const machine = code.machines.get(machineOf(key))!;
-    const functions = {
-      data,
-      beginAdapting,
-      services: code.services,
-      strictDeploys: code.strictDeploys === true,
-      exportNameOf: (child: AnyStateMachine) => versions.nameOf(child),
-    };
-    const instance = new Instance(
-      { ...WITHOUT_EFFECTS, ...functions, key, incarnation, machine, logic, timeMs, queues: code.queues },
-      { saved },
-    );
+    const instance = dryInstance({ key, incarnation, saved, beginAdapting }, this.#services);
     previous.push(...(instance.functions?.previous ?? []));
     while (instance.isMacrostepOpen) {
       await jobsAndTicks();
@@ -107,6 +76,8 @@ export class DryRun {
     const { refusal: refused, changes: ofFunctions = [] } = instance.functions ?? {};
     const { status, error } = instance.snapshot;
     if (refused !== undefined || status === 'error') throw refused === undefined ? error : refused.error;
+    const obstacle = instance.attempts?.obstacle;
+    if (obstacle !== undefined) throw obstacle;
     // A migration or the macrostep may have added a value that cannot be stored.
     snapshots.pack(instance.save());
     const texts = ofFunctions.map(({ kind, name, isRoot, text }) => {
@@ -122,13 +93,4 @@ export class DryRun {
 
 function isUndecided(kind: Change['kind']): boolean {
   return kind !== 'added' && kind !== 'removed';
-}
-
-/** XState announces each actor before it computes the actor's initial snapshot. */
-function disableActions({ type, actorRef }: InspectionEvent): void {
-  if (type !== '@xstate.actor') return;
-  const actor = actorRef as AnyActorRef;
-  interceptActions(actor, (action, execute) => {
-    if (action.type.startsWith('xstate.')) execute(action);
-  });
 }

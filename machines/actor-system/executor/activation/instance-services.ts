@@ -114,9 +114,8 @@ export class InstanceServices {
     return this.haltsAfterStart || this.cancelHold !== undefined || this.host.holdsAttempts(this.number);
   }
 
-  holdForCancel(): boolean {
+  holdForCancel(): void {
     if (this.isCancelQueued) this.cancelHold ??= new CancelHold();
-    return this.isCancelQueued;
   }
 
   attemptInterrupted(): void {

@@ -1,3 +1,4 @@
+import type { AnyActorRef } from 'xstate';
 import type { PromiseCreator } from '../../api/retry/attempt-host.ts';
 import { resolveIn, scope } from '../../api/scope.ts';
 
@@ -6,20 +7,24 @@ import { resolveIn, scope } from '../../api/scope.ts';
  * from a backlog, would otherwise begin the work that the cancellation is about to abort.
  */
 export class CancelHold {
-  readonly #held: (() => void)[] = [];
+  readonly #held = new Map<AnyActorRef, () => void>();
+
+  has(child: AnyActorRef): boolean {
+    return this.#held.has(child);
+  }
 
   /** Returns a function that calls `create` at the {@link release}, unless its promise has been aborted by then. */
   wrap(create: PromiseCreator): PromiseCreator {
     return (args) =>
       new Promise((resolve) => {
         const store = scope.getStore()!;
-        this.#held.push(() => {
+        this.#held.set(args.self, () => {
           if (!args.signal.aborted) resolve(resolveIn(store, async () => create(args)));
         });
       });
   }
 
   release(): void {
-    for (const run of this.#held.splice(0)) run();
+    for (const run of this.#held.values()) run();
   }
 }

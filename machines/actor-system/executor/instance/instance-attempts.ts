@@ -42,8 +42,8 @@ export interface InstanceAttemptsOptions extends Partial<Pick<StepsHost, 'useFea
   readonly remote?: Load['remote'];
   /** Whether attempts without limits must wait, as when the actor is about to move. */
   readonly holdsAttempts?: boolean;
-  /** Holds back all attempts and promises, and returns true, if a cancellation is queued. */
-  holdForCancel?(): boolean;
+  /** Holds back all attempts and promises if a cancellation is queued. */
+  holdForCancel?(): void;
   attemptInterrupted?(): void;
   arrived(input: Input): void;
   /** When the event of the current macrostep was accepted, and if it is from a timer, when that was due. */
@@ -71,19 +71,27 @@ export class InstanceAttempts implements AttemptHost {
   readonly #family: Family;
   readonly #requests = new Map<string, Request>();
   readonly #places = new Map<string, SavedPlace>();
-  readonly #refuse: (error: unknown) => void;
   /** The ids of the remote attempts by their tickets. */
   readonly #remoteIds: ReadonlyMap<string, string> | undefined;
   #held: Set<() => void> | undefined;
-  #lacksQueue = false;
+  /** The children that cannot start their attempt before a deploy, each with the reason. */
+  #blocked: Map<AnyActorRef, Error> | undefined;
 
-  constructor(options: InstanceAttemptsOptions, family: Family, refuse: (error: unknown) => void) {
-    this.#refuse = refuse;
+  constructor(options: InstanceAttemptsOptions, family: Family) {
     this.#options = options;
     this.#family = family;
     this.#remoteIds =
       options.remote &&
       new Map(options.remote.map(({ id, child, attempt }) => [ticketOf(child, attempt), id]));
+  }
+
+  /** Why an attempt cannot start before a deploy. The actor is stranded for this once none of its promises is running. */
+  get obstacle(): Error | undefined {
+    for (const [child, reason] of this.#blocked ?? []) {
+      if (!hasEnded(child)) return reason;
+      this.#blocked!.delete(child);
+    }
+    return undefined;
   }
 
   /** The remote attempts for which a step is still waiting. */
@@ -112,13 +120,13 @@ export class InstanceAttempts implements AttemptHost {
     // A deploy has removed the limit of a waiter, whose deadline may have passed.
     const hasWaited =
       this.#places.size > 0 && this.#places.has(ticketOf(this.#family.numberOf(child), attempt));
-    // An attempt of an actor that is being stranded would be aborted, and repeated by each load.
-    if (!(this.#options.holdsAttempts || hasWaited || this.#lacksQueue)) return undefined;
+    if (!(this.#options.holdsAttempts || hasWaited || this.obstacle)) return undefined;
     this.#held = (this.#held ?? new Set()).add(start);
     return () => void this.#held!.delete(start);
   }
 
   startHeld(): void {
+    if (this.obstacle !== undefined) return;
     for (const start of this.#held ?? []) if (this.#held!.delete(start)) start();
   }
 
@@ -189,7 +197,7 @@ export class InstanceAttempts implements AttemptHost {
   acquire(child: AnyActorRef, request: PermitRequest): Cancel {
     const { acceptedMs = this.#options.timeMs(), timerMs = acceptedMs } = this.#options;
     const { attempt, queue, start } = request;
-    const mayClaim = queue === undefined || this.#useQueue(queue);
+    const mayClaim = queue === undefined || this.#useQueue(child, queue);
     this.#options.compareLimits?.(request);
     const ticket = ticketOf(this.#family.numberOf(child), attempt);
     // A retry joins the end, even if its back-off was due earlier.
@@ -204,18 +212,12 @@ export class InstanceAttempts implements AttemptHost {
     };
   }
 
-  checkQueue(queue: string): void {
+  checkQueue(child: AnyActorRef, queue: string): void {
     const { queues } = this.#options;
     if (queues?.has(queue) !== false) return;
-    // The cancellation may end the wait. Otherwise, `checkClaims` follows.
-    if (this.#options.holdForCancel?.()) return;
-    this.#lacksQueue = true;
-    this.#refuse(new QueueMissingError(queue, queues.problemOf(queue)));
-  }
-
-  checkClaims(): void {
-    for (const { claim } of this.#requests.values())
-      if (claim.quota?.queue !== undefined) this.checkQueue(claim.quota.queue);
+    // A queued cancellation may end the wait.
+    this.#options.holdForCancel?.();
+    this.#block(child, new QueueMissingError(queue, queues.problemOf(queue)));
   }
 
   noteUnlimited(request: PermitRequest): void {
@@ -253,17 +255,18 @@ export class InstanceAttempts implements AttemptHost {
     return ticket === ticketOf(childOfTicket(ticket), attempt);
   }
 
-  /**
-   * Returns false, and strands the actor, if it must wait for an upgrade. A missing queue strands it too, but is still claimed,
-   * so that the shard stores the place.
-   */
-  #useQueue(queue: string): boolean {
-    this.checkQueue(queue);
+  #block(child: AnyActorRef, reason: Error): void {
+    this.#blocked = (this.#blocked ?? new Map()).set(child, reason);
+  }
+
+  /** Returns false if the child must wait for an upgrade. A missing queue is still claimed, so that the shard stores the place. */
+  #useQueue(child: AnyActorRef, queue: string): boolean {
+    this.checkQueue(child, queue);
     try {
       this.#options.useFeature?.('queues');
       return true;
     } catch (error) {
-      this.#refuse(error);
+      this.#block(child, error as Error);
       return false;
     }
   }

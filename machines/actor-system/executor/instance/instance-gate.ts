@@ -36,9 +36,7 @@ export class InstanceGate implements EventGate {
   }
 
   get attempts(): InstanceAttempts {
-    this.#attempts ??= new InstanceAttempts(this.#options, this.#family, (error) =>
-      this.functions.refuse(error),
-    );
+    this.#attempts ??= new InstanceAttempts(this.#options, this.#family);
     return this.#attempts;
   }
 

@@ -343,13 +343,19 @@ export class Instance {
     return this.#gate.attempts.runningClaims;
   }
 
+  /** Notes why the actor has to be stranded at the end of the current macrostep. */
+  refuse(error: unknown): void {
+    this.#gate.functions.refuse(error);
+  }
+
   #checkQueues(): void {
     for (const child of descendantsOf(this.#root)) {
       const queue = queueOf(child);
       if (queue !== undefined && !hasEnded(child) && !this.hasResult(child))
-        this.#gate.attempts.checkQueue(queue);
+        this.#gate.attempts.checkQueue(child, queue);
     }
-    if (this.functions?.refusal !== undefined) throw this.functions.refusal.error;
+    const obstacle = this.attempts?.obstacle;
+    if (obstacle !== undefined && this.#options.cancelHold === undefined) throw obstacle;
   }
 
   get #ownTimers(): InstanceTimers {

@@ -2,6 +2,7 @@ import { MachineMissingError } from '../../api/errors.ts';
 import { TABLES } from '../../data/records.ts';
 import { type ActorKey, idOf } from '../../messages/addresses.ts';
 import type { MachineSummary } from '../../messages/executor-messages.ts';
+import type { QueueList } from '../../messages/queues.ts';
 import type { Loads } from '../activations/loads.ts';
 import type { Durability } from '../durability.ts';
 import type { ExecutorLink, Executors } from '../executors/executors.ts';
@@ -84,12 +85,14 @@ export class Deploys {
     for (const link of this.#options.executors.links) this.introduce(link);
   }
 
-  noteMachines(summaries: readonly MachineSummary[]): void {
+  noteMachines(summaries: readonly MachineSummary[], queues: QueueList): void {
     const { machines, reindex, durability } = this.#options;
     const isFirst = this.#deployed === undefined;
     this.#deployed = new Map(summaries.map((summary) => [summary.machine, summary]));
     if (!durability.stores) return;
     const changed = summaries.filter((summary) => machines.noteDeployed(summary));
+    const names = queues.map(([name]) => name);
+    changed.push(...summaries.filter(({ machine }) => machines.noteQueues(machine, names)));
     const hasLostJobs = reindex.noteMachines(summaries);
     if (isFirst || changed.length > 0 || hasLostJobs) this.repeat();
   }

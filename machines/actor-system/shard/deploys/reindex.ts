@@ -30,6 +30,7 @@ interface Job {
   readonly key: ActorKey;
   readonly incarnation: string;
   readonly snapshot: Uint8Array | undefined;
+  readonly checksQueues?: boolean;
   /** Undefined unless an executor has computed them. */
   values: IndexedValues | undefined;
 }
@@ -108,6 +109,7 @@ export class Reindex {
           key,
           incarnation,
           snapshot: snapshot?.bytes,
+          checksQueues: true,
           values: snapshot ? undefined : NO_ATTRIBUTES,
         });
         this.#send(jobs.at(-1)!);
@@ -262,12 +264,12 @@ export class Reindex {
 
   #send(job: Job): void {
     const { executors, probation } = this.#options;
-    const { key, snapshot } = job;
+    const { key, snapshot, checksQueues } = job;
     if (snapshot === undefined || (this.#culprits.get(machineOf(key)) ?? 0) >= CULPRITS_MAX) return;
     const activation = executors.nextActivation();
     this.#sent.set(activation, job);
     const start = (): void =>
-      executors.assign(key, { kind: 'index', activation, sequence: NO_ENTRY, key, snapshot });
+      executors.assign(key, { kind: 'index', activation, sequence: NO_ENTRY, key, snapshot, checksQueues });
     const isPending = (): boolean => this.#sent.has(activation);
     if (probation === undefined) start();
     else probation.admitRead(key, { start, isPending, giveUp: () => this.#sent.delete(activation) });

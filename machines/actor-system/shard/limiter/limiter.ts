@@ -360,7 +360,7 @@ export class Limiter {
     const name = uniqueName(key);
     if (!actors.isUnloaded(key) || this.hasClaims(key)) return;
     if (waiter === undefined) {
-      this.#stored.awaitLoad(name);
+      this.#stored.awaitLoad(key);
       actors.wake(key);
       return;
     }

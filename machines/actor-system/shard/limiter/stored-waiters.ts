@@ -1,8 +1,9 @@
 import type { Cancel } from '../../../../actors/core/world.ts';
 import { encodeKey } from '../../../../actors/encoding/key-bytes.ts';
 import { Queue } from '../../../shared/queue.ts';
+import { OrderUnknownError } from '../../api/errors.ts';
 import { type DuePosition, dueKey } from '../../data/actor-record.ts';
-import type { ActorKey } from '../../messages/addresses.ts';
+import { type ActorKey, uniqueName } from '../../messages/addresses.ts';
 import { labelOfSemaphore } from '../../messages/legacy/semaphore-names.ts';
 import type { JobLabel } from '../../messages/queues.ts';
 import type { Demand, Limits } from '../../messages/quota-messages.ts';
@@ -87,8 +88,8 @@ export class StoredWaiters {
   #isResting = false;
   #from: DuePosition = { dueMs: 0 };
   #isScanned = false;
-  /** The unique names of the waiters whose requests only a load can show. */
-  readonly #loading = new Set<string>();
+  /** The waiters whose requests only a load can show, by their unique names. */
+  readonly #loading = new Map<string, ActorKey>();
   #cancelStall: Cancel | undefined;
 
   constructor(options: ProtocolOptions) {
@@ -106,8 +107,8 @@ export class StoredWaiters {
     return this.#isScanned && this.#loading.size === 0;
   }
 
-  awaitLoad(name: string): void {
-    if (this.#loading.add(name).size === 1) this.#options.clock.requestTurn();
+  awaitLoad(key: ActorKey): void {
+    if (this.#loading.set(uniqueName(key), key).size === 1) this.#options.clock.requestTurn();
     this.#noteProgress();
   }
 
@@ -118,7 +119,15 @@ export class StoredWaiters {
   #noteProgress(): void {
     this.#cancelStall?.();
     if (this.#loading.size > 0)
-      this.#cancelStall = this.#options.clock.after(LOADS_STALL_MS, () => this.#loading.clear());
+      this.#cancelStall = this.#options.clock.after(LOADS_STALL_MS, () => this.#giveUp());
+  }
+
+  #giveUp(): void {
+    const [first] = this.#loading.values();
+    this.#options.transaction.warn(
+      new OrderUnknownError(first!.join('/'), this.#loading.size, LOADS_STALL_MS),
+    );
+    this.#loading.clear();
   }
 
   #scanPage(found: Found): boolean {

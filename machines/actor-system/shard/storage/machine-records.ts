@@ -13,6 +13,8 @@ export interface MachineRecord {
   readonly history: VersionHistory;
   /** The fingerprint of the code that ran last. */
   readonly fingerprint: string;
+  /** The names of the queues that this code has declared, if any. */
+  readonly queues?: readonly string[] | undefined;
   /** Set while that code has not loaded all actors of the machine. */
   readonly reload: Reload | undefined;
   /** Undefined if the index has no attributes of the machine's actors, and needs none. */
@@ -56,11 +58,11 @@ const STORED_MACHINE = mapOf<StoredMachine>({
 });
 
 export function machineWrite(machine: string, record: MachineRecord): JournalWrite {
-  const { history, fingerprint, reload, attributes } = record;
+  const { history, fingerprint, reload, attributes, queues } = record;
   const added = attributes && { fingerprint: HAS_ATTRIBUTES + fingerprint, attributes };
   return put(
     [TABLES.machine, machine],
-    { history, fingerprint, reloadAfter: reload, ...added },
+    { history, fingerprint, reloadAfter: reload, ...added, ...(queues?.length && { queues }) },
     STORED_MACHINE,
   );
 }
@@ -111,6 +113,21 @@ export class MachineRecords {
       attributes: known?.attributes,
     });
     return true;
+  }
+
+  /**
+   * Like {@link noteDeployed}, which must precede it, for the declared queues. Only a removal counts as a difference,
+   * because no queue knows the paused actors that wait in it.
+   */
+  noteQueues(machine: string, queues: readonly string[]): boolean {
+    const known = this.#records.get(machine);
+    if (known === undefined) return false;
+    const { queues: earlier = [] } = known;
+    const declared = new Set(queues);
+    const hasLostQueue = earlier.some((name) => !declared.has(name));
+    if (hasLostQueue) this.#set(machine, { ...known, queues, reload: {} });
+    else if (queues.length > earlier.length) this.#set(machine, { ...known, queues });
+    return hasLostQueue;
   }
 
   attributesOf(machine: string): IndexedAttributes | undefined {

@@ -24,7 +24,7 @@ interface RetentionOptions extends SweeperOptions {
   /** Queues the deletion of an actor. */
   readonly stop: (key: ActorKey) => void;
   readonly kept: KeptCallees;
-  /** No sweep deletes an actor sooner than this after its end. A start, or the release of a kept callee, may. */
+  /** Only a start deletes an actor sooner than this after its end. */
   readonly keptMsMin: number;
 }
 
@@ -47,7 +47,7 @@ export class Retention implements ExpiredActors {
       // Asking only at the expiry would keep the id from a start, although the callers have long had the result.
       if (status === 'done' && actor !== undefined) kept.askCallers(actor);
     };
-    kept.onReleased = (callee) => this.#done(callee.key)?.removeIfExpired(callee, clock.timeMs());
+    kept.onReleased = (callee) => this.#done(callee.key)?.noteReleased(callee, clock.timeMs());
   }
 
   hasExpired(key: ActorKey): boolean {
@@ -133,6 +133,11 @@ class Expiry {
   hasPassed(endMs: number, nowMs: number): boolean {
     // The actor may have ended on a host whose clock is ahead.
     return Math.max(0, nowMs - endMs) >= this.#keptMs;
+  }
+
+  noteReleased(callee: ManagedActor, nowMs: number): void {
+    // Otherwise, its sweep is still to come.
+    if (nowMs - callee.summary!.enteredAt >= this.#options.keptMsMin) this.removeIfExpired(callee, nowMs);
   }
 
   removeIfExpired(actor: ManagedActor, nowMs: number): void {

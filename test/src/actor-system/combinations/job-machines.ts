@@ -1,24 +1,41 @@
 /* The jobs that `Jobs` enqueues beside the trees. They are the same in all releases. */
 
 import { once } from 'node:events';
-import { createMachine } from 'xstate';
+import { createMachine, fromPromise } from 'xstate';
 import { pause } from '../../../../actors/core/world.ts';
 import { fromSteps, type Steps, startActor } from '../../../../machines/actor-system/index.ts';
 import { Ledger } from './ledger.ts';
 
 const ENTRY_MS = 15;
 
+function noteWork(id: string): void {
+  const ledger = Ledger.current;
+  ledger.check(!ledger.haltedJobs.has(id), 'a job that is halted before its start does no work', id);
+  ledger.jobSteps.add(id);
+}
+
+export const letter = createMachine({
+  initial: 'printing',
+  states: {
+    printing: {
+      invoke: { src: fromPromise(async ({ input }) => noteWork(input)), input: ({ self }) => self.id },
+      on: { 'synod.cancel': 'cancelled' },
+    },
+    cancelled: { type: 'final' },
+  },
+});
+
 /** Stays in memory until it is cancelled, so that the later ones of a campaign cannot start. */
 export const mail = fromSteps(({ self, step }: Steps) =>
   step('render', async ({ signal }) => {
-    Ledger.current.jobSteps.add(self.id);
+    noteWork(self.id);
     await once(signal, 'abort');
   }),
 );
 
 export const campaign = createMachine({
   entry: ({ self, event }) => {
-    for (const id of event.input) startActor(self, 'mail', { id });
+    for (const id of event.input) startActor(self, id.split('-')[0], { id });
   },
 });
 

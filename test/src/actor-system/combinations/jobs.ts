@@ -9,10 +9,16 @@ import type { Ledger } from './ledger.ts';
 import { POLL_MS } from './runs.ts';
 import type { Action, JobScript } from './scenarios.ts';
 
-/** More than a full shard starts together. All are on the first of up to six shards. */
-const MAIL_IDS = Array.from({ length: 4000 }, (_, number) => `mail-${number}`)
-  .filter((id) => placeAmong(['mail', id], 60) === 0)
-  .slice(0, 40);
+/** Returns ids that are on the first of up to six shards. */
+function idsFor(machine: string, count: number): string[] {
+  return Array.from({ length: 8000 }, (_, number) => `${machine}-${number}`)
+    .filter((id) => placeAmong([machine, id], 60) === 0)
+    .slice(0, count);
+}
+
+/** More than a full shard starts together. */
+const MAIL_IDS = idsFor('mail', 40);
+const LATER_IDS = [...idsFor('mail', 80).slice(MAIL_IDS.length), ...idsFor('letter', 1)];
 const LAST_MAILS = [...'abcd'].map((id) => ({ id }));
 /** More steps than are stored with a due time. */
 const WIDE_STEPS = 18;
@@ -35,6 +41,7 @@ export class Jobs {
     if (script.kind === 'backlog') await this.#cancelBacklog(script);
     else if (script.kind === 'deadline') await this.#missDeadline(script);
     else await this.#serveLine(script);
+    if (script.kind === 'backlog') await this.#haltUnstarted();
     if (Number.isFinite(this.#deployment.doneMs)) await this.#reuseId();
   }
 
@@ -46,7 +53,11 @@ export class Jobs {
   async #cancelBacklog({ whileWaiting, isHasty }: JobScript): Promise<void> {
     const ledger = this.#ledger;
     const filter = { machine: 'mail' };
-    const campaign = await this.#system.start('campaign', { ...WAIT, id: 'campaign', input: MAIL_IDS });
+    const campaign = await this.#system.start('campaign', {
+      ...WAIT,
+      id: 'campaign',
+      input: MAIL_IDS,
+    });
     await campaign.getSnapshot(WAIT);
     if (!isHasty) {
       await this.#perform(whileWaiting);
@@ -63,6 +74,21 @@ export class Jobs {
     );
     await this.#finish('mail');
     if (MAIL_IDS.some((id) => !ledger.jobSteps.has(id))) ledger.tally.add('a backlog larger than memory');
+  }
+
+  async #haltUnstarted(): Promise<void> {
+    const { haltedJobs, tally, clock } = this.#ledger;
+    await this.#system.start('campaign', { ...WAIT, id: 'later', input: LATER_IDS });
+    await pause(clock, POLL_MS);
+    const ids = LATER_IDS.slice(-3);
+    for await (const { id, value } of this.#system.list({ status: 'active' }, WAIT))
+      if (ids.includes(id) && value === undefined) haltedJobs.add(id);
+    if (haltedJobs.size === ids.length) tally.add('jobs that are halted before their start');
+    await this.#system.get('mail', ids[0]!).pause(WAIT);
+    await this.#system.get('mail', ids[1]!).delete(WAIT);
+    for (const machine of ['letter', 'mail']) await this.#system.cancel({ machine }, WAIT);
+    await this.#system.resume({ machine: 'mail' }, WAIT);
+    await this.#finish('mail');
   }
 
   async #findBacklog(): Promise<void> {

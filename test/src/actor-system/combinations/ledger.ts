@@ -83,8 +83,10 @@ export class Ledger {
   readonly permits = new Set<Permit>();
   /** The steps of the jobs in `job-machines.ts`, in the order of their first starts. */
   readonly jobSteps = new Set<string>();
+  /** The jobs that have not started, and that the operator has paused, deleted or cancelled. */
+  readonly haltedJobs = new Set<string>();
   isBroken = true;
-  /** Whether the deployed queues have a mistake. Stranding an actor aborts its other attempts. */
+  /** Whether the deployed queues have a mistake. */
   isMisdeclared = false;
   facts: Facts = {
     keys: new Map(),
@@ -143,7 +145,7 @@ export class Ledger {
   /** Runs the code of an attempt. */
   async attempt(call: Call, context: StepContext, node: string, work: () => Promise<void>): Promise<void> {
     const isHit = this.isolated.has(node);
-    const attempt: Attempt = { run: call.run, node, state: 'running', isHit: isHit || this.isMisdeclared };
+    const attempt: Attempt = { run: call.run, node, state: 'running', isHit };
     if (!isHit) this.#checkAttempt(call, context, attempt);
     try {
       await work();

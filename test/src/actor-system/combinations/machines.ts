@@ -251,7 +251,7 @@ const QUEUES = {
 /** With the mistake, one queue is invalid and the other is missing. */
 export const queues = query.get('isMisdeclared') === 'true' ? { work: { concurrencyMax: '1' } } : QUEUES;
 
-export { campaign, echo, entry, mail, offer } from './job-machines.ts';
+export { campaign, echo, entry, letter, mail, offer } from './job-machines.ts';
 
 /** Fills the queue. Its id ends with its key. */
 export const filler = fromSteps(({ self, step }: Steps) => {

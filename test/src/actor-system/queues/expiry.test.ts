@@ -104,6 +104,15 @@ describe('the id of an ended job', () => {
     expect([jobs.length, world.ran]).to.deep.equal([600, [0]]);
   });
 
+  it('leaves the output of a callee readable for a moment after its caller has received it', async () => {
+    await using world = await open({ machines: { job: { doneMs: 0 } } });
+    await (await world.system.start('caller', { id: 'c' })).output();
+    await world.system.advance(0);
+    expect(await world.system.get('job', 'a').output()).to.equal('called');
+    await world.system.advance(1000);
+    expect((await world.system.count({ machine: 'job' })).total).to.equal(0);
+  });
+
   it('stays in use while a repaired callee is kept for its caller', async () => {
     await using world = await open({ machines: { job: { doneMs: 0 } } });
     const { system } = world;

@@ -1,5 +1,6 @@
 import { once } from 'node:events';
-import { fromSteps, type Steps } from 'synod/actor';
+import { fromSteps, type Steps, startActor } from 'synod/actor';
+import { createMachine } from 'xstate';
 
 const DAILY = { rate: { count: 1, perMs: 86_400_000 }, total: { concurrencyMax: 5 } };
 
@@ -18,5 +19,11 @@ export const digest = fromSteps(({ input: key, step }: Steps<string>) =>
 export const report = fromSteps(({ step }: Steps) =>
   step('render', ({ signal }) => once(signal, 'abort').then(() => {})),
 );
+
+export const reports = createMachine({
+  entry: ({ self, event }) => {
+    for (const id of event.input) startActor(self, 'report', { id });
+  },
+});
 
 export const echo = fromSteps(({ input, step }: Steps<number>) => step('echo', () => input));

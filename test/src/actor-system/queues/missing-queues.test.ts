@@ -10,6 +10,10 @@ const SINGLE = { total: { concurrencyMax: 1 } };
 async function open(queues: object) {
   const { ran, does } = recorder();
   const warnings: string[] = [];
+  let finish!: () => void;
+  const rendered = new Promise<void>((resolve) => {
+    finish = resolve;
+  });
   const build = (declared: object, queue?: string) => {
     const src = withRetry(
       fromPromise(async ({ input }) => ran.push(String(input))),
@@ -34,6 +38,12 @@ async function open(queues: object) {
       parallel: fromSteps(({ step }: Steps) =>
         Promise.all([step('mail', does('mail')), step('ship', does('ship'), { queue })]),
       ),
+      late: fromSteps(({ step, sleep }: Steps) =>
+        Promise.all([
+          step('render', () => ran.push('render') && rendered),
+          sleep('wait', 100).then(() => step('ship', does('ship'), { queue })),
+        ]),
+      ),
       siblings: createMachine({ invoke: [{ src: fromPromise(async () => ran.push('mail')) }, invoke] }),
     };
   };
@@ -46,7 +56,7 @@ async function open(queues: object) {
     await system.deploy({ machines: build(declared, queue) });
     await system.advance(1000);
   }
-  return { system, ran, warnings, deploy, [Symbol.asyncDispose]: () => system.close() };
+  return { system, ran, warnings, deploy, finish, [Symbol.asyncDispose]: () => system.close() };
 }
 
 describe('a missing or invalid queue', () => {
@@ -84,6 +94,21 @@ describe('a missing or invalid queue', () => {
       expect(world.ran.filter((name) => name !== 'refund')).to.deep.equal([]);
     });
 
+    it(`lists a paused ${machine} as stranded only while its code names that queue`, async () => {
+      await using world = await open({ work: SINGLE });
+      const { system } = world;
+      await system.queue('work').pause();
+      await (await system.start(machine, { id: 'a' })).pause();
+      for (const [queue, total] of [
+        ['work', 1],
+        ['renamed', 0],
+      ] as const) {
+        await world.deploy({ renamed: SINGLE }, queue);
+        expect((await system.count({ isStranded: true })).total, queue).to.equal(total);
+      }
+      expect(world.ran).to.deep.equal([]);
+    });
+
     for (const queue of [undefined, 'renamed'])
       it(`lets a ${machine} continue once its code names ${queue ? 'another' : 'no'} queue`, async () => {
         await using world = await open({ work: SINGLE });
@@ -112,6 +137,19 @@ describe('a missing or invalid queue', () => {
     await world.deploy({}, 'work');
     expect(await world.system.cancel({})).to.deep.equal({ cancelled: 0, unhandled: 1 });
     expect((await world.system.count({ isStranded: true })).total).to.equal(1);
-    expect(world.ran).to.deep.equal(['mail']);
+    await world.deploy({ work: SINGLE }, 'work');
+    expect(world.ran).to.deep.equal(['mail', 'a']);
+  });
+
+  it('warns immediately, but lets a running step finish before it strands the actor', async () => {
+    await using world = await open({});
+    await world.system.start('late', { id: 'a' });
+    await world.system.advance(1000);
+    expect(world.warnings).to.deep.equal(['SYNOD_ACTOR_UNREADABLE']);
+    world.finish();
+    await world.system.advance(1000);
+    expect((await world.system.count({ isStranded: true })).total).to.equal(1);
+    await world.deploy({ work: SINGLE }, 'work');
+    expect(world.ran).to.deep.equal(['render', 'ship']);
   });
 });

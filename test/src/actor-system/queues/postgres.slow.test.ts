@@ -20,6 +20,26 @@ describe('queues with real threads', () => {
   const server = usePostgres();
   const newPath = temporaryPaths();
 
+  it('list the unstarted jobs of a closed data folder', async () => {
+    const dataDir = newPath();
+    const ids = Array.from({ length: 200 }, (_, number) => `r-${number}`);
+    {
+      await using system = await createActorSystem({
+        machines,
+        dataDir,
+        threads: 1,
+        inMemoryMax: 10,
+        onWarning() {},
+      });
+      await (await system.start('reports', { id: 'all', input: ids, ...PATIENT })).getSnapshot(PATIENT);
+    }
+    const listed = jsonLines(
+      (await runActors(['list', '--machine', 'report', '--json', '--data', dataDir])).stdout,
+    );
+    expect(listed.map(({ id }) => id)).to.have.members(ids);
+    expect(listed.filter(({ value }) => !value).length).to.be.above(100);
+  });
+
   it('accept jobs on PostgreSQL without a worker, and keep their order, steering and windows in a restore', async () => {
     await using deployment = new Deployment(server());
     const first = await deployment.open({ machines });

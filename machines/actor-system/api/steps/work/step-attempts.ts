@@ -68,7 +68,7 @@ export class StepAttempts extends ChildReference<Attempts> {
   /** Strands the actor if a further attempt needs a queue that is missing. */
   checkQueue({ host, policy: { queue } }: StepCode): void {
     if (queue === undefined || this.#isInterrupted || this.getSnapshot().status !== 'active') return;
-    if (!this.#expectsResult) host.checkQueue?.(queue);
+    if (!this.#expectsResult) host.checkQueue?.(this.ref, queue);
   }
 
   /** Begins what is due. Later attempts follow by themselves, unless they are held. */
