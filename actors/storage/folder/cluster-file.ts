@@ -19,7 +19,7 @@ const FORMAT_VERSION = 8;
  * The further versions that this release reads. A folder gets one only when an actor system stores data that earlier
  * releases would misread, and it is the feature level of that data.
  */
-export const RAISED_FORMATS: readonly number[] = [11, 12, 14];
+export const RAISED_FORMATS: readonly number[] = [11, 12, 14, 15];
 
 const FILE = 'cluster.json';
 

@@ -229,6 +229,32 @@ export class AttemptTimeoutError extends SynodError {
   }
 }
 
+/** Fails an actor whose step or `withRetry` has exceeded its `interruptionsMax`. */
+export class TooManyInterruptionsError extends SynodError {
+  constructor(actor: string, step: string, count: number, max: number) {
+    const advice =
+      max === 0
+        ? 'Check whether it has'
+        : 'Look for code that kills its process, as by using too much memory. That may also be another job of the process';
+    super(
+      'SYNOD_TOO_MANY_INTERRUPTIONS',
+      `'${step}' of ${actor} was interrupted ${count === 1 ? 'once' : `${count} times`} with an interruptionsMax of ${max}, and may have taken effect. ` +
+        `${advice}. Then retry the actor to run it again with the same idempotency key, or skip it (docs/actors/shutdown.md)`,
+    );
+  }
+}
+
+/** Warns of a step or `withRetry` that keeps being interrupted, and has no bound. */
+export class RepeatedInterruptionsError extends SynodError {
+  constructor(actor: string, step: string, count: number) {
+    super(
+      'SYNOD_REPEATED_INTERRUPTIONS',
+      `'${step}' of ${actor} starts again after ${count} unplanned interruptions. Its code, or another job, may be killing ` +
+        'the process. Set the option `interruptionsMax` to fail such a job instead of repeating it forever (docs/actors/shutdown.md)',
+    );
+  }
+}
+
 /** A delay is not a number. The actor fails with this error. */
 export class BadDelayError extends SynodError {
   constructor(event: string, delay: unknown) {

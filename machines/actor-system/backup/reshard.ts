@@ -9,7 +9,9 @@ import { KEY_RECORD, keyWrites, placementOf } from '../data/key-record.ts';
 import { neededLevelWrite, readNeededLevel } from '../data/needed-level.ts';
 import { fitsJournal, put, readTable, readValue, TABLES } from '../data/records.ts';
 import { entryWrite, readEntry } from '../data/stored-entry.ts';
+import { STORED_START } from '../data/stored-starts.ts';
 import { type ActorKey, keyOf } from '../messages/addresses.ts';
+import { excused } from '../messages/attempt-starts.ts';
 import { actorOfNotice, isDeadLetter, NOTICE, type Notice } from '../messages/dead-letters.ts';
 import { OPEN_LEVEL } from '../messages/features.ts';
 import { OPERATION } from '../messages/operations.ts';
@@ -86,6 +88,8 @@ export class Reshard {
         this.#hasWaiters ||= treatment === 'due' && value.byteLength > 0;
         const { writes, index } = this.#targetOf(actor);
         if (treatment === 'summary') writes.push(...index.add(actor, readValue(value, SUMMARY)!));
+        else if (treatment === 'start')
+          writes.push(put(key, excused(readValue(value, STORED_START)!), STORED_START));
         else writes.push({ key, value });
       }
     }

@@ -5,12 +5,23 @@ import { TABLES } from './records.ts';
  * What a restore does with the records of a table.
  *
  * - `actor`, `due`, `summary`, `key`, `mailbox`: each record moves to the shard of its actor, as soon as it is read.
+ * - `start`: the same, and the repetition of the attempt becomes a planned one.
  * - `rate`: each record moves to its coordinator.
  * - `rebuilt`: the records are derived from others, but release 0.2.0 needs them in a backup.
  * - `shard`: the records describe the shard as a whole. They are held in memory, and merged at the end.
  * - `dropped`: the records are derived from others, or concern clients, which do not survive a restore.
  */
-type Treatment = 'actor' | 'due' | 'summary' | 'key' | 'mailbox' | 'rate' | 'rebuilt' | 'shard' | 'dropped';
+type Treatment =
+  | 'actor'
+  | 'due'
+  | 'summary'
+  | 'key'
+  | 'mailbox'
+  | 'start'
+  | 'rate'
+  | 'rebuilt'
+  | 'shard'
+  | 'dropped';
 
 const BY_NAME: Readonly<Record<keyof typeof TABLES, Treatment>> = {
   actor: 'actor',
@@ -46,6 +57,7 @@ const BY_NAME: Readonly<Record<keyof typeof TABLES, Treatment>> = {
   rateDue: 'rebuilt',
   queue: 'actor',
   remoteAttempt: 'dropped',
+  attemptStart: 'start',
   runs: 'dropped',
   suspect: 'dropped',
   partitions: 'dropped',

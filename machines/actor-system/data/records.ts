@@ -77,6 +77,8 @@ export const TABLES = {
   queue: 'queue',
   /** `[holder, number]`: an attempt that an executor of an earlier run still runs. See `RemoteAttempts`. */
   remoteAttempt: 'remote',
+  /** `[machine, id, child]`: the `StoredStart` of an attempt that is long or bounded, or has been interrupted. */
+  attemptStart: 'try',
   /** `[]`: how the recent runs of the shard have ended. See `Probation`. */
   runs: 'runs',
   /** `[machine, id]`: the marker of an actor on probation, and the deaths of processes under its earlier markers. */

@@ -243,6 +243,10 @@ export class Executor implements WorkerProgram, ActivationHost {
     this.#schedule();
   }
 
+  reportNow(report: Report): void {
+    if (!this.#isFenced) this.#context.post(packReports({ epoch: this.#epoch, reports: [report] }));
+  }
+
   /**
    * Reports an outgoing event to the shard.
    * @throws TypeError if the value is not an event, since it would make the receiver fail.
@@ -457,6 +461,10 @@ export class Executor implements WorkerProgram, ActivationHost {
       activation.setPaused(task.kind === 'pause');
       return true;
     }
+    if (task.kind === 'start') {
+      this.#runAs(activation, NO_ENTRY, () => activation.noteStartStored(task.child));
+      return true;
+    }
     if (task.kind === 'permit') {
       activation.addPermit(task.ticket, task.hasRate);
       return true;
@@ -635,6 +643,7 @@ export class Executor implements WorkerProgram, ActivationHost {
     const isReleased = (key: ActorKey): boolean => released.has(placeAmong(key, count));
     this.#queues.drop((task) => task.kind === 'load' && isReleased(task.load.key));
     const activations = [...this.#activations.values()].filter(({ key }) => isReleased(key));
+    for (const activation of activations) activation.noteStopping(activation.instance?.runningAttempts ?? []);
     this.#shutDown(activations);
     this.report({ kind: 'released', partitions });
   }
@@ -647,7 +656,7 @@ export class Executor implements WorkerProgram, ActivationHost {
 
 /** Returns whether a task can run before the earlier macrosteps of its activation are saved. */
 function mayJoin(task: QueuedTask, activation: Activation): boolean {
-  if (task.kind !== 'deliver') return task.kind === 'permit';
+  if (task.kind !== 'deliver') return task.kind === 'permit' || task.kind === 'start';
   const { operation, afterTimersMs } = task;
   // After that failure, the joined macrosteps would be repeated with a save for each.
   if (operation.kind === 'timer' && activation.instance?.timerIdOf(operation.timer) === FAILURE) return false;

@@ -1,4 +1,5 @@
 import { pack, unpack } from '../../../actors/encoding/codec.ts';
+import { START_RECORD } from './attempt-starts.ts';
 import { PACKED_EMIT } from './emitted-events.ts';
 import {
   CAPACITY,
@@ -30,7 +31,7 @@ import { DEPLOYED_VERSION, VERSION_HISTORY } from './versions.ts';
  * The version of these frames. With partitions, they pass between hosts, so raise it with every change that
  * the other side cannot ignore. A leader then leaves out the executors of other releases.
  */
-export const FRAME_VERSION = 10;
+export const FRAME_VERSION = 11;
 
 const FOR_ACTOR = { activation: PLAIN, sequence: PLAIN } as const;
 const FOR_NO_ACTOR = { unused1: { filler: 0 }, unused2: { filler: 0 } } as const;
@@ -44,6 +45,7 @@ const LOAD = mapOf<Load>({
     repairedCallees: PLAIN,
   }),
   trace: TRACE_CONTEXT,
+  starts: listOf(START_RECORD),
 });
 const TASKS = listOf(
   variantsOf<Task>({
@@ -66,6 +68,7 @@ const TASKS = listOf(
     pause: FOR_ACTOR,
     resume: { ...FOR_ACTOR, isCancelQueued: PLAIN },
     receipt: FOR_ACTOR,
+    start: { ...FOR_ACTOR, child: PLAIN },
     permit: { ...FOR_ACTOR, ticket: PLAIN, rank: PLAIN, hasRate: PLAIN },
     release: { ...FOR_NO_ACTOR, count: PLAIN, partitions: PLAIN },
     exempt: FOR_ACTOR,
@@ -110,6 +113,7 @@ const STATE = tupleOf<State>({
   isFull: PLAIN,
   isCancelled: PLAIN,
   remote: listOf(mapOf()),
+  ended: PLAIN,
 });
 const OF_ACTOR = { activation: PLAIN } as const;
 const WITH_STATE = { ...OF_ACTOR, state: STATE } as const;
@@ -123,6 +127,7 @@ const FAILURE = {
   timer: operationFormat<InputOperation>(),
   failedStart: PLAIN,
   ignoresCancel: PLAIN,
+  exhausted: operationFormat<InputOperation>(),
 } as const;
 const MACHINE_SUMMARY = tupleOf<MachineSummary>({
   machine: PLAIN,
@@ -146,7 +151,7 @@ const REPORT_FRAME = tupleOf<ReportFrame>({
       feature: { ...OF_ACTOR, feature: PLAIN, isWithheld: PLAIN },
       emitted: { ...OF_ACTOR, dropped: PLAIN, events: listOf(PACKED_EMIT), wantsReceipt: PLAIN },
       started: { ...OF_ACTOR, ticket: PLAIN },
-      saved: { ...OF_ACTOR, snapshot: PLAIN },
+      attempt: { ...OF_ACTOR, change: PLAIN, record: START_RECORD },
       detached: { ...OF_ACTOR, number: PLAIN, path: PLAIN, child: PLAIN, attempt: PLAIN },
       holderStatus: { status: mapOf() },
       paused: PAUSE,

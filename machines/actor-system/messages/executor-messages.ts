@@ -1,5 +1,6 @@
 import type { WorkerEnd } from '../../../actors/core/worker.ts';
 import type { ActorKey, ChildPath } from './addresses.ts';
+import type { StartChange, StartRecord } from './attempt-starts.ts';
 import type { DeadLetterReason } from './dead-letters.ts';
 import type { EmitBatch, Recording } from './emitted-events.ts';
 import type { StoredFeature } from './features.ts';
@@ -59,6 +60,7 @@ export interface Load {
   readonly settled?: readonly StoredResult[] | undefined;
   /** The tickets of the waiting attempts that are known never to have started. */
   readonly unstarted?: readonly string[] | undefined;
+  readonly starts?: readonly StartRecord[] | undefined;
   /** The place of the attempts that have no stored one. */
   readonly sinceMs?: number | undefined;
   /** The attempts that still run where the actor was before. See `RemoteAttempts`. */
@@ -216,6 +218,8 @@ export type Task =
   | (ActorTask & { readonly kind: 'promote' })
   /** Confirms that an `EmitBatch` is durable. */
   | (ActorTask & { readonly kind: 'receipt' })
+  /** Confirms that the `starting` record of a child is durable. */
+  | (ActorTask & { readonly kind: 'start'; readonly child: number })
   /** Grants the permit for the {@link Claim} with this ticket. If a rate counts it, the executor responds with `started`. */
   | (WorkTask & { readonly kind: 'permit'; readonly ticket: string; readonly hasRate?: boolean | undefined })
   /**
@@ -336,6 +340,8 @@ export interface State {
   readonly isCancelled?: boolean | undefined;
   /** Those of {@link Load.remote} for which the actor is still waiting. */
   readonly remote?: readonly { readonly id: string; readonly isInterrupted: boolean }[] | undefined;
+  /** The tickets of the attempts whose `StartRecord` is no longer needed. */
+  readonly ended?: readonly string[] | undefined;
 }
 
 /** A macrostep that shares the snapshot of a later one, whose {@link StateReport} follows in the same frame. */
@@ -370,6 +376,8 @@ interface FailureReport extends ForActivation {
   readonly failedStart: Uint8Array | undefined;
   /** See `ActorRecord.ignoresCancel`. An executor of an earlier release omits it. */
   readonly ignoresCancel?: boolean;
+  /** Set if a child was interrupted too often. It stands for that child's result, so that a retry can skip it. */
+  readonly exhausted?: InputOperation | undefined;
 }
 
 export interface IndexedReport extends ForActivation {
@@ -387,6 +395,13 @@ export interface DetachedReport extends ForActivation {
   readonly path: ChildPath;
   readonly child: number;
   readonly attempt: number;
+}
+
+/** A `running` or an `interrupted` report overtakes the others, because the code that follows may block the thread. */
+export interface AttemptReport extends ForActivation {
+  readonly kind: 'attempt';
+  readonly change: StartChange;
+  readonly record: StartRecord;
 }
 
 export interface SentReport {
@@ -424,8 +439,7 @@ export type Report =
   | (ForActivation & EmitBatch & { readonly kind: 'emitted' })
   /** The attempt of a {@link Claim} with a rate has started. */
   | (ForActivation & { readonly kind: 'started'; readonly ticket: string })
-  /** The actor is about to stop. This snapshot differs from the last in the attempts that have started since. */
-  | (ForActivation & { readonly kind: 'saved'; readonly snapshot: Uint8Array })
+  | AttemptReport
   | DetachedReport
   | { readonly kind: 'holderStatus'; readonly status: HolderStatus }
   | PauseReport

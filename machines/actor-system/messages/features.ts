@@ -18,6 +18,8 @@ export const FEATURES = {
   /** Attempts that outlive the move of their shard. An earlier release would repeat them, and free their permits. */
   remoteAttempts: 13,
   queues: 14,
+  /** An earlier release would repeat an attempt without counting that. */
+  interruptionsMax: 15,
 } as const;
 
 export type Feature = keyof typeof FEATURES;
@@ -36,6 +38,7 @@ export const STORED_FEATURES = {
   call: 'uses `call`',
   cancel: 'is cancelled',
   queues: 'uses `queue`',
+  interruptionsMax: 'uses `interruptionsMax`',
 } as const satisfies Partial<Record<Feature, string>>;
 
 export type StoredFeature = keyof typeof STORED_FEATURES;

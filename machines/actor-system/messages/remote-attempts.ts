@@ -23,6 +23,8 @@ export interface AttemptOutput {
   readonly sent: readonly SentEvent[];
   readonly emitted: EmitBatch | undefined;
   readonly result: ChildOperation | undefined;
+  /** Set if the holder has aborted the attempt because it is closing. */
+  readonly isStopped?: boolean | undefined;
 }
 
 export interface HolderStatus {
@@ -57,6 +59,7 @@ export const ATTEMPT_OUTPUTS: Format<readonly AttemptOutput[]> = listOf(
     sent: listOf(tupleOf<SentEvent>({ kind: PLAIN, operation: OPERATION })),
     emitted: mapOf<EmitBatch>({ events: listOf(PACKED_EMIT) }),
     result: operationFormat<ChildOperation>(),
+    isStopped: PLAIN,
   }),
 );
 

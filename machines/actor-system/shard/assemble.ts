@@ -10,6 +10,7 @@ import { placeActor } from '../messages/placement.ts';
 import { Activations } from './activations/activations.ts';
 import { recordingsOf } from './activations/recordings.ts';
 import { RemoteAttempts } from './activations/remote-attempts.ts';
+import { StartRecords } from './activations/start-records.ts';
 import type { ShardBackend } from './backend.ts';
 import { ShardClock } from './clock.ts';
 import { CallKeys } from './delivery/call-keys.ts';
@@ -251,9 +252,18 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
         runner.advance(actor);
       },
     });
+  const starts = new StartRecords({
+    directory,
+    executors,
+    totals: monitor.totals,
+    reads,
+    transaction,
+    clock,
+  });
   const remote: RemoteAttempts | undefined =
     backend.handover &&
     new RemoteAttempts({
+      starts,
       handover: backend.handover,
       directory,
       mailboxes,
@@ -269,6 +279,7 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
       isServing: listener.isServing,
     });
   const activations = new Activations({
+    starts,
     arrivals,
     rankOf,
     pace,
@@ -500,6 +511,7 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
   });
   const unstarted = new UnstartedActors({ entries, journal, index });
   const answers = new Answers({
+    starts,
     unstarted,
     directory,
     index,
@@ -582,6 +594,7 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
     outbox,
     limiter,
     remote,
+    starts,
     machines,
     level,
     stranded,

@@ -28,6 +28,7 @@ const RECOVERED_TABLES = [
   TABLES.discarded,
   TABLES.suspect,
   TABLES.remoteAttempt,
+  TABLES.attemptStart,
   TABLES.queue,
 ];
 const RECOVERED_KEYS: readonly JournalKey[] = [

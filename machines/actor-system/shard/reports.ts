@@ -76,6 +76,8 @@ export class Reports {
     } else if (report.kind === 'feature') {
       if (!report.isWithheld) this.#options.level.noteUsed(report.feature);
       else if (actor !== undefined) actor.awaitedFeature = report.feature;
+    } else if (report.kind === 'attempt') {
+      if (actor?.state === 'loading' || actor?.state === 'running') activations.starts.apply(actor, report);
     } else if (report.kind === 'started') {
       if (actor !== undefined) this.#options.limiter.noteStarted(actor, report.ticket);
     } else if (actor?.state === 'loading' || actor?.state === 'running') {
@@ -111,8 +113,6 @@ export class Reports {
       this.#applyPause(actor, report);
     } else if (report.kind === 'detached') {
       this.#options.remote!.add(actor, report);
-    } else if (report.kind === 'saved') {
-      this.#applySnapshot(actor, report.snapshot);
     } else if (report.kind === 'pinned') {
       actor.record!.dueMs = ALWAYS_DUE;
       directory.noteChanged(actor);
@@ -126,26 +126,15 @@ export class Reports {
       if (report.reservations !== undefined)
         record.reservations = report.reservations.length > 0 ? report.reservations : undefined;
       if (record.caller !== undefined) record.ignoresCancel = report.ignoresCancel === true;
+      const input = report.exhausted ?? report.timer;
       supervisor.fail(actor, new Uint8Array(report.error), {
-        kind: report.kind,
-        timer: report.timer && detached(report.timer),
+        kind: report.exhausted === undefined ? report.kind : 'exhausted',
+        input: input && detached(input),
       });
     } else if (report.kind === 'unreadable') {
       supervisor.strand(actor, new Uint8Array(report.error));
       if (actor.awaitsUpgrade) this.#options.level.noteAwaited(actor.awaitedFeature!);
     }
-  }
-
-  /** Leaves the due time as it is, because that keeps the place of an aborted attempt in its queue. */
-  #applySnapshot(actor: ManagedActor, snapshot: Uint8Array): void {
-    const { directory, streams } = this.#options;
-    const published = updateSnapshot(
-      actor.record!,
-      { snapshot, notifications: [] },
-      streams.formsFor(actor.name),
-    );
-    if (published?.patched.length) streams.publishMacrostep(actor.name, revisionOf(actor.record!), published);
-    directory.noteChanged(actor);
   }
 
   #applySkip(actor: ManagedActor): void {
@@ -193,6 +182,7 @@ export class Reports {
     const before = monitor.tracedState(actor);
     const dueMs = limiter.update(actor, claims, nextMs);
     this.#options.remote?.update(actor, state.remote);
+    if (state.ended !== undefined) this.#options.activations.starts.noteEnded(actor, state.ended);
     if (snapshot !== undefined || dueMs !== record.dueMs) directory.noteChanged(actor);
     record.dueMs = dueMs;
     actor.hasLosses = hasLosses;

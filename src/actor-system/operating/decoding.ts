@@ -77,7 +77,12 @@ export function descriptionOf(
   const stored = snapshot && fromStored(data.unpack(snapshot, true));
   const saved = stored?.snapshot as SavedMachine | undefined;
   const isDone = summary.status === 'done';
-  const facts = { waits: new Map(packed.waits), permits: permitsOf(stored, packed), isForTimeline };
+  const facts = {
+    waits: new Map(packed.waits),
+    permits: permitsOf(stored, packed),
+    interruptions: interruptionsOf(stored, packed),
+    isForTimeline,
+  };
   const delays = saved && stored!.timers.length > 0 ? namedDelaysOf(saved) : undefined;
   const callees = saved === undefined ? [] : calleesOf(saved).map(namesOf);
   return {
@@ -121,6 +126,8 @@ interface ChildFacts {
   readonly waits: Waits;
   /** By the snapshot of a child that needs a permit: `waiting`, or the time at which it has received one. */
   readonly permits: ReadonlyMap<object, 'waiting' | number | undefined>;
+  /** By the snapshot of a running child. */
+  readonly interruptions: ReadonlyMap<object, number | undefined>;
   readonly isForTimeline: boolean;
 }
 
@@ -135,13 +142,36 @@ function permitsOf(
     ...running,
   ]);
   if (stored === undefined || byTicket.size === 0) return new Map();
+  return mapChildren(stored, (child, { retry }) => byTicket.get(ticketOf(child, retry?.attempt ?? 1)));
+}
+
+function interruptionsOf(
+  stored: SavedInstance | undefined,
+  packed: PackedDescription,
+): ChildFacts['interruptions'] {
+  if (stored === undefined || packed.interruptions === undefined) return new Map();
+  const counts = new Map(packed.interruptions);
+  return mapChildren(stored, (child) => counts.get(child));
+}
+
+/** Returns a value for the snapshot of each running child. */
+function mapChildren<Value>(
+  stored: SavedInstance,
+  valueFor: (child: number, snapshot: Partial<Attempts>) => Value,
+): Map<object, Value> {
   const numbers = new Map(stored.children?.map(([path, number]) => [JSON.stringify(path), number]));
   return new Map(
-    Array.from(runningChildrenOf(stored.snapshot as SavedMachine), ({ child, path }) => {
-      const { attempt = 1 } = (child.snapshot as Partial<Attempts>).retry ?? {};
-      return [child.snapshot, byTicket.get(ticketOf(numbers.get(JSON.stringify(path)) ?? 0, attempt))];
-    }),
+    Array.from(runningChildrenOf(stored.snapshot as SavedMachine), ({ child: { snapshot }, path }) => [
+      snapshot,
+      valueFor(numbers.get(JSON.stringify(path)) ?? 0, snapshot as Partial<Attempts>),
+    ]),
   );
+}
+
+function interruptionsIn(snapshot: object, facts: ChildFacts): { interruptions: number } | undefined {
+  const { interruptions: saved = 0 } = snapshot as Partial<Attempts>;
+  const interruptions = Math.max(saved, facts.interruptions.get(snapshot) ?? 0);
+  return interruptions === 0 ? undefined : { interruptions };
 }
 
 function waitsForOf(snapshot: object, waits: Waits): { waitsFor: AwaitedActor } | undefined {
@@ -160,10 +190,8 @@ function functionOf(
   return { steps: stepsOf(saved, facts), ...(version !== undefined && { version }) };
 }
 
-function stepsOf(
-  { context, children = {} }: SavedMachine,
-  { waits, permits, isForTimeline }: ChildFacts,
-): TimelineStep[] {
+function stepsOf({ context, children = {} }: SavedMachine, facts: ChildFacts): TimelineStep[] {
+  const { waits, permits, isForTimeline } = facts;
   return (context as StepsContext).steps.map(
     ({
       child,
@@ -187,13 +215,13 @@ function stepsOf(
           ...(isForTimeline && callee && { callee: namesOf(callee) }),
         };
       const permit = permits.get(snapshot);
-      const { retry, interruptions } = snapshot as Partial<Attempts>;
+      const { retry } = snapshot as Partial<Attempts>;
       const phase = retry?.isBackingOff ? 'backingOff' : permit === 'waiting' ? 'waiting' : 'running';
       return {
         attempts: retry?.attempt ?? 1,
         ...(step.status === 'running' && { phase }),
         ...(isForTimeline && typeof permit === 'number' && { permittedAt: Math.floor(permit) }),
-        ...(interruptions && { interruptions }),
+        ...interruptionsIn(snapshot, facts),
         ...(retry?.lastError && { lastError: retry.lastError }),
         ...step,
       };
@@ -237,6 +265,7 @@ function* invocationsOf(stored: SavedInstance, facts: ChildFacts): Iterable<Invo
       src: typeof src === 'string' ? src : undefined,
       attempt,
       isBackingOff,
+      ...interruptionsIn(snapshot, facts),
       ...(facts.permits.get(snapshot) === 'waiting' && { isWaitingForPermit: true }),
       ...waitsForOf(snapshot, facts.waits),
       lastError,

@@ -143,6 +143,8 @@ export interface InvocationDescription {
   readonly attempt: number;
   /** Whether `withRetry` is waiting before the next attempt. */
   readonly isBackingOff: boolean;
+  /** How often an attempt of `withRetry` has left no result, as after a crash. Absent instead of 0. */
+  readonly interruptions?: number;
   /** Set while `concurrencyMax` or `rate` keeps the attempt from starting. */
   readonly isWaitingForPermit?: true;
   readonly waitsFor?: AwaitedActor;

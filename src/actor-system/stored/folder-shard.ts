@@ -4,6 +4,7 @@ import { type ActorRecord, actorKeyIn } from '../../../machines/actor-system/dat
 import { mailboxDepthInFormat4 } from '../../../machines/actor-system/data/legacy/format-4.ts';
 import { fitsJournal, readTable, readValue, TABLES } from '../../../machines/actor-system/data/records.ts';
 import { summaryOfStored } from '../../../machines/actor-system/data/stored-snapshot.ts';
+import { readStarts } from '../../../machines/actor-system/data/stored-starts.ts';
 import { type ActorKey, keyOf, uniqueName } from '../../../machines/actor-system/messages/addresses.ts';
 import type { Notice } from '../../../machines/actor-system/messages/dead-letters.ts';
 import { isDeadLetter, NOTICE } from '../../../machines/actor-system/messages/dead-letters.ts';
@@ -99,6 +100,7 @@ export class FolderShard implements InquiredShard {
           isStranded: this.#records.strandedIn(key) !== undefined,
           mailboxDepth:
             this.#mail.get(uniqueName(key))?.sequences.length ?? mailboxDepthInFormat4(journal, key),
+          starts: readStarts(journal, key, record.incarnation),
           nowMs,
         });
       },

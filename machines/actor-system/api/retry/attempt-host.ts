@@ -44,6 +44,18 @@ export interface PermitRequest extends Limits {
   readonly start: () => void;
 }
 
+/** An attempt that is about to begin. */
+export interface DueAttempt {
+  /** The name of the step, or the id of the invocation. */
+  readonly step: string;
+  readonly attempt: number;
+  readonly interruptionsMax: number;
+  /** What the snapshot of a step says. It also covers short attempts, and those of earlier releases. */
+  readonly saved?: { readonly interruptions: number; readonly hasStarted: boolean };
+  /** Set if the attempt was remote, and is lost. See `StartRecord.state`. */
+  readonly lost?: 'started' | 'stopped' | undefined;
+}
+
 /** The third argument of `onAttemptFailed`. */
 export interface FailedAttempt {
   /** The name of the step, or the id of the `withRetry` invocation. */
@@ -73,8 +85,15 @@ export interface AttemptHost {
   hold?(actor: AnyActorRef, attempt: number, start: () => void): Cancel | undefined;
   /** Returns the id of a restored attempt that still runs where its actor was before. */
   remoteIdOf?(actor: AnyActorRef, attempt: number): string | undefined;
-  /** Notes that the attempt of a step is going to run again. */
-  noteInterruption?(): void;
+  /**
+   * Counts the interruption of an attempt that has started before, and returns the number of all so far. Beyond the bound,
+   * the host lets the attempt wait, and fails the actor.
+   */
+  countInterruptions?(actor: AnyActorRef, attempt: DueAttempt): number;
+  /** Notes that the code of an attempt runs now. */
+  noteStart?(actor: AnyActorRef, attempt: number): void;
+  /** Calls `start` once the attempt is stored as started. The returned function takes that back, unless it is too late. */
+  storeStart?(actor: AnyActorRef, attempt: number, start: () => void): Cancel | undefined;
   /** Restarts the back-off of a restored actor by calling `schedule`, or ends it by sending `due`. */
   resumeBackOff(actor: AnyActorRef, schedule: () => void, due: EventObject): void;
   /** Returns whether the result of the actor's current attempt is stored, but has not been delivered. */

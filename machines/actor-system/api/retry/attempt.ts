@@ -86,6 +86,8 @@ export class Attempt {
   /** Undefined while the attempt is waiting for a permit. */
   #controller: AbortController | undefined;
   #release: Cancel | undefined;
+  /** Set while the host is storing the start. */
+  #cancelStart: Cancel | undefined;
   #cancelTimeout: Cancel | undefined;
   #trace: AttemptTrace | undefined;
   /** Receives the result instead of the actor. */
@@ -101,7 +103,7 @@ export class Attempt {
   }
 
   get hasStarted(): boolean {
-    return this.#controller !== undefined;
+    return this.#controller !== undefined || this.#cancelStart !== undefined;
   }
 
   begin(): void {
@@ -127,12 +129,14 @@ export class Attempt {
   /** Aborts the promise, but still posts its result. */
   interrupt(reason: unknown): void {
     this.#isLast = true;
+    this.#withdrawStart();
     if (!this.#hasEnded) this.#controller?.abort(reason);
   }
 
   /** Aborts the promise if it is still running, and releases the permit. */
   dispose(): void {
     this.#isDisposed = true;
+    this.#withdrawStart();
     if (this.#end()) this.#controller?.abort();
     this.#trace?.end();
     this.#release?.();
@@ -161,7 +165,21 @@ export class Attempt {
   }
 
   #run(): void {
+    const { host, scope, number, policy } = this.#options;
+    if (Number.isFinite(policy.interruptionsMax))
+      this.#cancelStart = host.storeStart?.(scope.self, number, () => this.#start());
+    else host.noteStart?.(scope.self, number);
+    if (this.#cancelStart === undefined) this.#start();
+  }
+
+  #withdrawStart(): void {
+    this.#cancelStart?.();
+    this.#cancelStart = undefined;
+  }
+
+  #start(): void {
     const { host, scope, number, onStart } = this.#options;
+    this.#cancelStart = undefined;
     onStart?.();
     this.#trace = host.traceAttempt?.(scope.self, number);
     if (this.#trace === undefined) this.#call();

@@ -38,6 +38,13 @@ export interface RetryOptions<Input = unknown> {
    */
   readonly timeoutMs?: number | undefined;
   /**
+   * How many crashes and other unplanned interruptions the attempts may have. After one more, the actor fails with
+   * `SYNOD_TOO_MANY_INTERRUPTIONS`, which no `catch`, `onError` or supervision handles. With 0, a close or a move counts too,
+   * so an attempt starts at most once, except after a `retry` or a restore. With a bound, each attempt waits until its start
+   * is stored. Defaults to `Infinity`. Under plain XState, it has no effect.
+   */
+  readonly interruptionsMax?: number | undefined;
+  /**
    * Returns whether to try again after an attempt has failed or timed out. It can be asynchronous. If it throws
    * or rejects, the invocation fails with that error. By default, every error is retried.
    */
@@ -94,6 +101,7 @@ const DEFAULTS: RetryPolicy = {
   backOffMs: 1000,
   backOffMsMax: 60_000,
   timeoutMs: Number.POSITIVE_INFINITY,
+  interruptionsMax: Number.POSITIVE_INFINITY,
   retryIf: () => true,
   concurrencyMax: Number.POSITIVE_INFINITY,
 };
@@ -114,6 +122,7 @@ export const RETRY_RULES: Readonly<Record<keyof RetryOptions, Rule>> = {
   },
   backOffMsMax: DELAY,
   timeoutMs: milliseconds(1, Number.POSITIVE_INFINITY),
+  interruptionsMax: countMax(0),
   retryIf: callback,
   ...LIMIT_RULES,
   total: optionsOf<Limits>(LIMIT_RULES),

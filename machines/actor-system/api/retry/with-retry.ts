@@ -91,6 +91,8 @@ function retryingLogic(create: PromiseCreator, policy: RetryPolicy): AnyActorLog
   const beginAttempt = (snapshot: Attempts, scope: AnyActorScope): void => {
     const [{ self }, { input }, number] = [scope, snapshot, snapshot.retry.attempt];
     const isRepeat = mayHaveRun(self, number, restored.has(snapshot));
+    const { interruptionsMax } = policy;
+    hostOf(scope).countInterruptions?.(self, { step: self.id, attempt: number, interruptionsMax });
     const attempt = new Attempt({
       name: self.id,
       create,

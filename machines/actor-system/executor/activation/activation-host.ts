@@ -43,6 +43,8 @@ export interface ActivationHost extends Outgoing, MonitorHost, SnapshotServices 
   /** Calls `Activation.save` after a delay, and after the tasks that have arrived by then. */
   saveLater(activation: { readonly number: number; readonly isOver: boolean }, delayMs: number): void;
   report(report: Report): void;
+  /** See `StartReporter`. */
+  reportNow(report: Report): void;
   /** Reports an event that the current macrostep has dropped. Has no effect between macrosteps. */
   dropped(key: ActorKey, path: ChildPath, event: EventObject, reason: DeadLetterReason): void;
   warn(warning: SynodError): void;

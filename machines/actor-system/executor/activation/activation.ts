@@ -1,7 +1,6 @@
 import type { AnyActorRef, AnyMachineSnapshot, EventObject } from 'xstate';
 import { isSynodError, type SynodError } from '../../../../actors/support/errors.ts';
 import { CANCEL } from '../../../../actors/xstate/machines.ts';
-import { Queue } from '../../../shared/queue.ts';
 import {
   DelayLostError,
   ListenerLostError,
@@ -20,6 +19,7 @@ import type { StoredSnapshot } from '../../data/stored-snapshot.ts';
 import { uniqueName } from '../../messages/addresses.ts';
 import { INIT, isOutcome } from '../../messages/child-events.ts';
 import type { Load, Origin, Report, State, StateReport } from '../../messages/executor-messages.ts';
+import { childOfTicket } from '../../messages/executor-messages.ts';
 import { LOADED } from '../../messages/history.ts';
 import type { InputOperation } from '../../messages/operations/input.ts';
 import { type MachineOperation, withTrace } from '../../messages/operations.ts';
@@ -36,6 +36,7 @@ import { ActivationMonitor } from '../monitoring/activation-monitor.ts';
 import type { Reconciled } from '../reconcile/reconcile.ts';
 import type { ActivationHost } from './activation-host.ts';
 import { deliveryOf, operationOfInput } from './conversions.ts';
+import { DeferredStarts } from './deferred-starts.ts';
 import { InstanceServices } from './instance-services.ts';
 import { JoinedMacrosteps } from './joined-macrosteps.ts';
 import { hasAdvanced, prepareLoad, releaseAbandonedWatches } from './loading.ts';
@@ -49,12 +50,6 @@ interface Loading {
   readonly isAdapted: boolean;
   /** Whether a deploy has changed the actor. Converting an earlier format adapts it without changing it. */
   readonly isChanged: boolean;
-}
-
-interface UnusedPermit {
-  readonly ticket: string;
-  readonly hasRate: boolean;
-  readonly haveTimersFired: () => boolean;
 }
 
 /**
@@ -74,9 +69,7 @@ export class Activation extends InstanceServices implements InstanceOptions {
   #instance: Instance | undefined;
   /** Inputs that were reported to the shard. The shard delivers them back in the same order. */
   #arrived: Input[] | undefined;
-  #permits: Queue<UnusedPermit> | undefined;
-  /** Checks the timers that precede the held attempts. */
-  #mayStartHeld: (() => boolean) | undefined;
+  #deferred: DeferredStarts | undefined;
   #eventType = INIT;
   /** The overdue timer whose macrostep is running or has thrown. */
   #firing: Input | undefined;
@@ -132,6 +125,7 @@ export class Activation extends InstanceServices implements InstanceOptions {
   isBusy(ignoresSteps: boolean): boolean {
     const instance = this.#instance;
     if (instance === undefined) return false;
+    if (this.usedStarts?.hasStarting) return true;
     if (!this.#isPaused && this.#arrived?.some((input) => 'event' in input && isOutcome(input.event)))
       return true;
     const isAwaited = (child: AnyActorRef): boolean =>
@@ -264,37 +258,47 @@ export class Activation extends InstanceServices implements InstanceOptions {
   /** Whether any attempt or promise waits for {@link startDeferred}. */
   get hasDeferred(): boolean {
     if (this.#instance === undefined) return false;
-    return Boolean(this.cancelHold || this.#permits?.length || this.#instance.attempts?.hasHeld);
+    if (this.cancelHold || this.#deferred?.hasPermits || this.usedStarts?.hasStarting) return true;
+    const { attempts } = this.#instance;
+    return attempts !== undefined && (attempts.hasHeld || attempts.isExhausted);
   }
 
   /** Keeps a permit for {@link startDeferred}. */
   addPermit(ticket: string, hasRate = false): void {
     if (this.#isPaused || this.haltsAfterStart || this.#instance === undefined) return;
-    this.#permits ??= new Queue();
-    this.#permits.push({ ticket, hasRate, haveTimersFired: this.#instance.markDueTimers() });
+    const report = (): void => this.host.report({ kind: 'started', activation: this.number, ticket });
+    const onStart = (): void => this.starts.afterStart(childOfTicket(ticket), report);
+    this.#deferred ??= new DeferredStarts(this.#instance);
+    this.#deferred.addPermit(ticket, hasRate ? onStart : undefined);
   }
 
-  /**
-   * Starts the attempts and promises that no longer have to wait. The timers that were due first must have passed through
-   * the mailbox. Call it between macrosteps.
-   */
+  /** Starts the attempts and promises that no longer have to wait. Call it between macrosteps. */
   startDeferred(): void {
     this.#releaseCancelHold();
-    if (this.#isOver) return;
-    this.#usePermits();
-    if (this.holdsAttempts || !this.#instance!.attempts?.hasHeld) return;
-    this.#mayStartHeld ??= this.#instance!.markDueTimers();
-    if (!this.#mayStartHeld()) return;
-    this.#mayStartHeld = undefined;
-    this.startHeldAttempts();
+    const instance = this.#instance;
+    if (instance?.attempts === undefined) return;
+    if (instance.attempts.isExhausted) {
+      this.#failIfSettled(instance);
+    } else {
+      this.#deferred ??= new DeferredStarts(instance);
+      this.#deferred.usePermits();
+      const mayStart = !this.holdsAttempts && !this.#isPaused && !this.isCancelQueued;
+      if (mayStart && instance.attempts.hasHeld) this.#deferred.startHeld();
+    }
+    if (this.unsavedMacrosteps === undefined) this.usedStarts?.reportStarting();
   }
 
-  #usePermits(): void {
-    while (this.#permits?.at(0)?.haveTimersFired()) {
-      const { ticket, hasRate } = this.#permits.shift()!;
-      const hasStarted = this.#instance?.attempts?.grant(ticket);
-      if (hasStarted && hasRate) this.host.report({ kind: 'started', activation: this.number, ticket });
-    }
+  /** A failure would discard the stored results of other steps, and a cancellation may still end the interrupted one. */
+  #failIfSettled(instance: Instance): void {
+    if (this.isCancelQueued || this.unsavedMacrosteps !== undefined || instance.hasQueuedResults) return;
+    const { error, result } = instance.attempts!.exhaustion();
+    this.fail('failed', error, operationOfInput(this.key, result, this.host));
+  }
+
+  /** Runs the attempt whose start the shard has stored. */
+  noteStartStored(child: number): void {
+    this.starts.noteStored(child);
+    if (this.#isPaused) this.#reportPause();
   }
 
   #releaseCancelHold(): void {
@@ -320,21 +324,9 @@ export class Activation extends InstanceServices implements InstanceOptions {
       this.warnOnce('obstacle', () => new StrandingAheadError(this.key.join('/'), obstacle));
   }
 
-  startHeldAttempts(): void {
-    if (!this.#isPaused && !this.isCancelQueued) this.#instance?.attempts?.startHeld();
-  }
-
-  /**
-   * Stores which attempts have started between macrosteps, as on a permit, so that their repetitions can be
-   * counted.
-   */
-  saveStarts(): void {
-    try {
-      const snapshot = this.#snapshots.pack(this.#monitor.tracer.save(this.#instance!.save()));
-      this.host.report({ kind: 'saved', activation: this.number, snapshot });
-    } catch {
-      // Asynchronous code has made the context unstorable, and the last snapshot is still valid.
-    }
+  /** Stores that a close or a move is about to abort the attempts of some children. */
+  noteStopping(children: readonly AnyActorRef[]): void {
+    for (const child of children) this.starts.noteStopping(this.#instance!.knownNumberOf(child)!);
   }
 
   /** Ends the spans of the children, which continue elsewhere. */
@@ -355,8 +347,8 @@ export class Activation extends InstanceServices implements InstanceOptions {
 
   setPaused(isPaused: boolean): void {
     this.#isPaused = isPaused;
-    // The shard takes them back.
-    this.#permits = undefined;
+    // The shard takes the permits back.
+    this.#deferred = undefined;
     if (!isPaused) this.haltsAfterStart = false;
     this.#reportPause();
   }
@@ -381,7 +373,7 @@ export class Activation extends InstanceServices implements InstanceOptions {
   }
 
   /** Stops the actor and reports the error. `kind` is `threw` if the error occurred during a delivery. */
-  fail(kind: 'threw' | 'failed', error: unknown): void {
+  fail(kind: 'threw' | 'failed', error: unknown, exhausted?: InputOperation): void {
     if (this.unsavedMacrosteps !== undefined) {
       // The repetition may not lead to an error of asynchronous code again.
       if (kind === 'failed') this.host.warn(new UncaughtError(error));
@@ -407,6 +399,7 @@ export class Activation extends InstanceServices implements InstanceOptions {
       timer,
       failedStart,
       ignoresCancel: isDeaf,
+      exhausted,
     });
   }
 
@@ -414,6 +407,7 @@ export class Activation extends InstanceServices implements InstanceOptions {
   stop(): void {
     const instance = this.#instance;
     this.#instance = undefined;
+    this.#deferred = undefined;
     this.#packer.reset();
     this.#isOver = true;
     this.recorder?.stop();
@@ -576,6 +570,8 @@ export class Activation extends InstanceServices implements InstanceOptions {
   #reportPause(): void {
     const instance = this.#instance;
     if (instance === undefined) return;
+    // No code may start once the pause is confirmed.
+    if (this.#isPaused && this.usedStarts?.hasStarting) return;
     const [kind, claims] = this.#isPaused
       ? (['paused', instance.runningClaims] as const)
       : (['resumed', instance.claims] as const);
@@ -693,6 +689,8 @@ export class Activation extends InstanceServices implements InstanceOptions {
     if (capacity !== undefined) state = { ...state, capacity, isFull: this.isFull };
     if (isCancelled(instance.snapshot)) state = { ...state, isCancelled: true };
     if (this.remote !== undefined) state = { ...state, remote: instance.attempts!.remote };
+    const ended = this.usedStarts?.takeEnded((child) => instance.attemptOf(child));
+    if (ended?.length) state = { ...state, ended };
     if (kind !== 'loaded') instance.endMacrostep();
     this.isAdapting = false;
     this.isFull = false;

@@ -17,6 +17,7 @@ import type { DeadLetterReason } from '../../messages/dead-letters.ts';
 import type { Load } from '../../messages/executor-messages.ts';
 import { STORED_FEATURES, type StoredFeature } from '../../messages/features.ts';
 import type { LogicLocator } from '../definitions/logic-locator.ts';
+import { AttemptStarts } from '../instance/attempt-starts.ts';
 import { CancelHold } from '../instance/cancel-hold.ts';
 import type { Instance } from '../instance/instance.ts';
 import type { InstanceFunctions } from '../instance/instance-functions.ts';
@@ -49,6 +50,8 @@ export class InstanceServices {
   timerMs: number | undefined;
   readonly unstarted: ReadonlySet<string> | undefined;
   readonly remote: Load['remote'];
+  /** Undefined until the actor has had an attempt. */
+  protected usedStarts: AttemptStarts | undefined;
   readonly #refusal: Load['refusal'];
   /** Whether the current macrostep tries new code on a function, and whether a function had no room for its event. */
   protected isAdapting = false;
@@ -64,6 +67,7 @@ export class InstanceServices {
     if (load.retry !== undefined || load.snapshot === undefined) this.holdForCancel();
     this.haltsAfterStart = load.haltsAfterStart === true;
     this.unstarted = load.unstarted && new Set(load.unstarted);
+    this.usedStarts = load.starts && new AttemptStarts(key, number, host, load.starts);
     this.remote = load.remote;
     this.acceptedMs = load.sinceMs;
     this.number = number;
@@ -118,8 +122,9 @@ export class InstanceServices {
     if (this.isCancelQueued) this.cancelHold ??= new CancelHold();
   }
 
-  attemptInterrupted(): void {
-    this.host.totals.increment('interruption', machineOf(this.key));
+  get starts(): AttemptStarts {
+    this.usedStarts ??= new AttemptStarts(this.key, this.number, this.host);
+    return this.usedStarts;
   }
 
   attemptFailed(error: unknown, attempt: FailedAttempt): void {

@@ -34,6 +34,8 @@ interface Detached {
   readonly sent: Queue<SentEvent>;
   readonly emitted: { take(): EmitBatch | undefined } | undefined;
   result?: ChildOperation;
+  /** See `AttemptOutput`. */
+  isStopped?: boolean;
 }
 
 /** Runs the attempts that have outlived their actors on this executor, and keeps their output until the shard can take it. */
@@ -99,11 +101,15 @@ export class DetachedAttempts {
     return count;
   }
 
-  /** Aborts the unfinished attempts of an activation, or of all, so that they run again elsewhere. Returns their number. */
-  abandon(owner?: number): number {
-    return this.#abort(
-      ({ result, activation }) => !result && (owner ?? activation.number) === activation.number,
-    );
+  /** Aborts the unfinished attempts of an activation, so that they run again elsewhere. */
+  abandon(owner: number): void {
+    this.#abort(({ result, activation }) => !result && activation.number === owner);
+  }
+
+  /** Aborts all unfinished attempts, and returns their number. */
+  abandonAll(isClosing: boolean): number {
+    for (const detached of this.#all.values()) detached.isStopped = isClosing && !detached.result;
+    return this.#abort(({ result }) => !result);
   }
 
   #abort(isAborted: (detached: Detached) => boolean): number {
@@ -135,7 +141,7 @@ export class DetachedAttempts {
       }
       const isComplete = detached.sent.length === 0;
       const [emitted, result] = [detached.emitted?.take(), isComplete ? detached.result : undefined];
-      outputs.push({ number: detached.number, sent, emitted, result });
+      outputs.push({ number: detached.number, sent, emitted, result, isStopped: detached.isStopped });
       for (const event of emitted?.events ?? []) bytes += bytesOfEmit(event);
       this.#changed.delete(detached);
       if (!isComplete) this.#changed.add(detached);

@@ -42,7 +42,6 @@ export class ExecutorDrain {
   /** Lets an actor start its attempts again, and waits for those too. */
   exempt(activation: Activation): void {
     this.#exempt?.add(activation.number);
-    this.#host.runFor(activation, () => activation.startHeldAttempts());
     this.#busy?.add(activation);
   }
 
@@ -126,7 +125,7 @@ export class ExecutorDrain {
   }
 
   #abandon(isClosing: boolean): void {
-    const count = this.detached.abandon();
+    const count = this.detached.abandonAll(isClosing);
     if (isClosing) this.abortedAttempts += count;
     this.hasCleanups ||= count > 0;
   }
@@ -138,13 +137,12 @@ export class ExecutorDrain {
   #prepareStop(activation: Activation): void {
     const attempts = activation.instance?.runningAttempts ?? [];
     const steps = attempts.flatMap((child) => stepOf(child) ?? []);
-    // Without a `drain` task, no shard reads the reports.
-    if (steps.length > 0 && this.#cancelLimits.length > 0 && !this.#isInMacrostep(activation))
-      this.#host.runFor(activation, () => activation.saveStarts());
     const kept = this.#detaches ? steps : [];
     for (const step of kept) this.detached.add(activation, step);
     if (kept.length > 0) activation.suspendTraces();
-    this.abortedAttempts += attempts.length - kept.length;
+    const aborted = attempts.filter((child) => !(this.#detaches && stepOf(child)));
+    activation.noteStopping(aborted);
+    this.abortedAttempts += aborted.length;
     this.hasCleanups ||= activation.instance?.hasRunningCode === true;
   }
 }

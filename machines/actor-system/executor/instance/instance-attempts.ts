@@ -1,15 +1,19 @@
 import type { AnyActorRef, EventObject } from 'xstate';
 import type { Alarm, Cancel } from '../../../../actors/core/world.ts';
 import { logicOf, scheduledEventsOf } from '../../../../actors/xstate/actors.ts';
-import { QueueMissingError } from '../../api/errors.ts';
+import { QueueMissingError, TooManyInterruptionsError, UpgradePendingError } from '../../api/errors.ts';
+import { idempotencyKey } from '../../api/gated-machine.ts';
+import { type AttemptEnded, describeError } from '../../api/retry/attempt.ts';
 import type {
   AttemptHost,
   AttemptTrace,
+  DueAttempt,
   FailedAttempt,
   PermitRequest,
   PromiseCreator,
 } from '../../api/retry/attempt-host.ts';
-import type { Attempts } from '../../api/retry/progress.ts';
+import { ATTEMPT_ENDED } from '../../api/retry/attempt-host.ts';
+import { attemptOf } from '../../api/retry/with-retry.ts';
 import { resolveIn, type Scope } from '../../api/scope.ts';
 import type { StepsHost } from '../../api/steps/host.ts';
 import type { SavedPlace } from '../../data/saved-machine.ts';
@@ -22,9 +26,11 @@ import {
   type State,
   ticketOf,
 } from '../../messages/executor-messages.ts';
+import type { StoredFeature } from '../../messages/features.ts';
 import { isPendingPromise, stepOf } from '../definitions/logic-kinds.ts';
 import type { LogicLocator } from '../definitions/logic-locator.ts';
 import type { DeclaredQueues } from '../module/declared-queues.ts';
+import type { AttemptStarts } from './attempt-starts.ts';
 import { hasEnded, staticPathOf } from './children.ts';
 import { claimOf, placeOf } from './claims.ts';
 import type { Family, Input } from './family.ts';
@@ -44,7 +50,8 @@ export interface InstanceAttemptsOptions extends Partial<Pick<StepsHost, 'useFea
   readonly holdsAttempts?: boolean;
   /** Holds back all attempts and promises if a cancellation is queued. */
   holdForCancel?(): void;
-  attemptInterrupted?(): void;
+  /** Absent where no attempt runs. */
+  readonly starts?: AttemptStarts;
   arrived(input: Input): void;
   /** When the event of the current macrostep was accepted, and if it is from a timer, when that was due. */
   readonly acceptedMs?: number | undefined;
@@ -76,6 +83,8 @@ export class InstanceAttempts implements AttemptHost {
   #held: Set<() => void> | undefined;
   /** The children that cannot start their attempt before a deploy, each with the reason. */
   #blocked: Map<AnyActorRef, Error> | undefined;
+  /** The same for the children that have exceeded their `interruptionsMax`. */
+  #exhausted: Map<AnyActorRef, Error> | undefined;
 
   constructor(options: InstanceAttemptsOptions, family: Family) {
     this.#options = options;
@@ -87,11 +96,28 @@ export class InstanceAttempts implements AttemptHost {
 
   /** Why an attempt cannot start before a deploy. The actor is stranded for this once none of its promises is running. */
   get obstacle(): Error | undefined {
-    for (const [child, reason] of this.#blocked ?? []) {
-      if (!hasEnded(child)) return reason;
-      this.#blocked!.delete(child);
-    }
-    return undefined;
+    return firstActiveIn(this.#blocked)?.[1];
+  }
+
+  get isExhausted(): boolean {
+    return firstActiveIn(this.#exhausted) !== undefined;
+  }
+
+  /** Returns the error with which an actor fails if it {@link isExhausted}, and the result that a retry can skip. */
+  exhaustion(): { readonly error: Error; readonly result: Input } {
+    const [child, error] = firstActiveIn(this.#exhausted)!;
+    const lastError = describeError(error);
+    const event: AttemptEnded = {
+      type: ATTEMPT_ENDED,
+      key: idempotencyKey(child),
+      attempt: attemptOf(child),
+      result: { kind: 'error', lastError, error },
+    };
+    return { error, result: this.#family.inputOf(child, event, undefined) };
+  }
+
+  get #isEnding(): boolean {
+    return this.obstacle !== undefined || this.isExhausted;
   }
 
   /** The remote attempts for which a step is still waiting. */
@@ -103,9 +129,9 @@ export class InstanceAttempts implements AttemptHost {
     });
   }
 
-  /** Whether an attempt is held or remote. The actor must then be stored as due, or nothing might start that attempt. */
+  /** Whether an attempt is held, remote or about to fail the actor. The actor must then be stored as due, or nothing might start that attempt. */
   get hasPending(): boolean {
-    return this.hasHeld || Boolean(this.remote?.length);
+    return this.hasHeld || this.isExhausted || Boolean(this.remote?.length);
   }
 
   remoteIdOf(child: AnyActorRef, attempt: number): string | undefined {
@@ -120,19 +146,35 @@ export class InstanceAttempts implements AttemptHost {
     // A deploy has removed the limit of a waiter, whose deadline may have passed.
     const hasWaited =
       this.#places.size > 0 && this.#places.has(ticketOf(this.#family.numberOf(child), attempt));
-    if (!(this.#options.holdsAttempts || hasWaited || this.obstacle)) return undefined;
+    if (!(this.#options.holdsAttempts || hasWaited || this.#isEnding)) return undefined;
     this.#held = (this.#held ?? new Set()).add(start);
     return () => void this.#held!.delete(start);
   }
 
   startHeld(): void {
-    if (this.obstacle !== undefined) return;
+    if (this.#isEnding) return;
     for (const start of this.#held ?? []) if (this.#held!.delete(start)) start();
   }
 
-  noteInterruption(): void {
-    this.#family.hasChanged = true;
-    this.#options.attemptInterrupted?.();
+  countInterruptions(child: AnyActorRef, due: DueAttempt): number {
+    const { key, starts } = this.#options;
+    const { step, interruptionsMax, saved } = due;
+    if (Number.isFinite(interruptionsMax)) this.#useFeature(child, 'interruptionsMax');
+    const { interruptions = 0, charged = 0 } = starts?.count(this.#family.numberOf(child), due) ?? {};
+    if (saved !== undefined && interruptions > saved.interruptions) this.#family.hasChanged = true;
+    if (charged > interruptionsMax) {
+      const error = new TooManyInterruptionsError(key.join('/'), step, charged, interruptionsMax);
+      this.#exhausted = (this.#exhausted ?? new Map()).set(child, error);
+    }
+    return interruptions;
+  }
+
+  noteStart(child: AnyActorRef, attempt: number): void {
+    this.#options.starts?.noteStart(this.#family.numberOf(child), attempt);
+  }
+
+  storeStart(child: AnyActorRef, attempt: number, start: () => void): Cancel | undefined {
+    return this.#options.starts?.storeStart(this.#family.numberOf(child), attempt, start);
   }
 
   /** The attempts that hold a permit or are waiting for one, or undefined if there are none. */
@@ -197,7 +239,13 @@ export class InstanceAttempts implements AttemptHost {
   acquire(child: AnyActorRef, request: PermitRequest): Cancel {
     const { acceptedMs = this.#options.timeMs(), timerMs = acceptedMs } = this.#options;
     const { attempt, queue, start } = request;
-    const mayClaim = queue === undefined || this.#useQueue(child, queue);
+    if (queue !== undefined) {
+      this.checkQueue(child, queue);
+      this.#useFeature(child, 'queues');
+    }
+    // A missing queue is still claimed, so that the shard stores the place.
+    const mayClaim =
+      !this.#exhausted?.has(child) && !(this.#blocked?.get(child) instanceof UpgradePendingError);
     this.#options.compareLimits?.(request);
     const ticket = ticketOf(this.#family.numberOf(child), attempt);
     // A retry joins the end, even if its back-off was due earlier.
@@ -214,7 +262,7 @@ export class InstanceAttempts implements AttemptHost {
 
   checkQueue(child: AnyActorRef, queue: string): void {
     const { queues } = this.#options;
-    if (queues?.has(queue) !== false) return;
+    if (queues?.has(queue) !== false || this.#blocked?.has(child)) return;
     // A queued cancellation may end the wait.
     this.#options.holdForCancel?.();
     this.#block(child, new QueueMissingError(queue, queues.problemOf(queue)));
@@ -251,23 +299,18 @@ export class InstanceAttempts implements AttemptHost {
   #isPending(ticket: string): boolean {
     const child = this.#family.childNumbered(childOfTicket(ticket));
     if (child === undefined || hasEnded(child) || isPendingPromise(child)) return false;
-    const { attempt = 1 } = (child.getSnapshot() as Partial<Attempts>).retry ?? {};
-    return ticket === ticketOf(childOfTicket(ticket), attempt);
+    return ticket === ticketOf(childOfTicket(ticket), attemptOf(child));
   }
 
   #block(child: AnyActorRef, reason: Error): void {
     this.#blocked = (this.#blocked ?? new Map()).set(child, reason);
   }
 
-  /** Returns false if the child must wait for an upgrade. A missing queue is still claimed, so that the shard stores the place. */
-  #useQueue(child: AnyActorRef, queue: string): boolean {
-    this.checkQueue(child, queue);
+  #useFeature(child: AnyActorRef, feature: StoredFeature): void {
     try {
-      this.#options.useFeature?.('queues');
-      return true;
+      this.#options.useFeature?.(feature);
     } catch (error) {
       this.#block(child, error as Error);
-      return false;
     }
   }
 
@@ -279,4 +322,13 @@ export class InstanceAttempts implements AttemptHost {
     const { key, logic } = this.#options;
     return logic.locationOf(logicOf(child)!).place || ['', machineOf(key), ...staticPathOf(child)].join('/');
   }
+}
+
+/** Returns the first entry whose child has not ended, and deletes those before it. */
+function firstActiveIn(reasons: Map<AnyActorRef, Error> | undefined): [AnyActorRef, Error] | undefined {
+  for (const entry of reasons ?? []) {
+    if (!hasEnded(entry[0])) return entry;
+    reasons!.delete(entry[0]);
+  }
+  return undefined;
 }

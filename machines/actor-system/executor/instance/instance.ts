@@ -10,6 +10,7 @@ import type { Cancel } from '../../../../actors/core/world.ts';
 import { resumeTimersWith } from '../../../../actors/xstate/actors.ts';
 import { listenAsHost, subscribeAsHost } from '../../../../actors/xstate/host.ts';
 import { createGated } from '../../api/gated-machine.ts';
+import { attemptOf } from '../../api/retry/with-retry.ts';
 import type { SavedInstance, SavedMachine } from '../../data/saved-machine.ts';
 import type { ChildPath } from '../../messages/addresses.ts';
 import { idOf } from '../../messages/addresses.ts';
@@ -138,11 +139,24 @@ export class Instance {
     return this.#gate.usedAttempts;
   }
 
-  /** The children whose attempt has started, and has no result yet. */
+  /** The children whose attempt is running its code, and has no result yet. */
   get runningAttempts(): AnyActorRef[] {
-    return [...descendantsOf(this.#root)].filter(
-      (child) => !hasEnded(child) && runsAttempt(child) && !this.hasResult(child),
-    );
+    return [...descendantsOf(this.#root)]
+      .filter((child) => !hasEnded(child) && runsAttempt(child) && !this.hasResult(child))
+      .filter((child) => !this.#options.starts?.isStarting(this.#family.numberOf(child)));
+  }
+
+  /** Returns the current attempt of the child with a number, or undefined if that has ended. */
+  attemptOf(number: number): number | undefined {
+    // The macrostep that creates the child may have yet to be repeated.
+    if (number > this.lastChild) return 1;
+    const child = this.#family.childNumbered(number);
+    return child === undefined || hasEnded(child) ? undefined : attemptOf(child);
+  }
+
+  /** Whether the mailbox has the result of a child. */
+  get hasQueuedResults(): boolean {
+    return someRunning(this.#root, (child) => this.hasResult(child));
   }
 
   hasResult(child: AnyActorRef): boolean {

@@ -21,6 +21,7 @@ import { Loads } from './loads.ts';
 import { sendersIn, settledIn } from './queued-inputs.ts';
 import type { RecordingFor } from './recordings.ts';
 import type { RemoteAttempts } from './remote-attempts.ts';
+import type { StartRecords } from './start-records.ts';
 
 const THROTTLE_CHECK_MS = 100;
 
@@ -32,6 +33,7 @@ interface ActivationsOptions {
   readonly rankOf: RankOf;
   readonly limiter: Limiter;
   readonly remote: RemoteAttempts | undefined;
+  readonly starts: StartRecords;
   readonly replies: Replies;
   readonly streams: Streams;
   readonly probation: Probation | undefined;
@@ -47,6 +49,7 @@ interface ActivationsOptions {
 export class Activations {
   readonly #options: ActivationsOptions;
   readonly loads: Loads;
+  readonly starts: StartRecords;
   readonly hazards: LoadHazards = new LoadHazards();
   readonly #byActivation = new Map<number, ManagedActor>();
   /** Actors whose next `ask` or read is waiting for its caller to receive earlier replies. */
@@ -55,6 +58,7 @@ export class Activations {
 
   constructor(options: ActivationsOptions) {
     this.#options = options;
+    this.starts = options.starts;
     this.loads = new Loads(options.executors, options.shards, options.pace);
   }
 
@@ -65,6 +69,7 @@ export class Activations {
   /** Releases what an actor no longer needs in the lifecycle state that it has entered. */
   noteState(actor: ManagedActor): void {
     this.loads.delete(actor);
+    this.starts.noteState(actor);
     this.#options.limiter.noteState(actor);
     this.#options.remote?.noteState(actor);
   }
@@ -88,6 +93,7 @@ export class Activations {
     const isObserved = streams.isObserved(name);
     const refusal = this.hazards.refusalFor(actor);
     const remote = this.#options.remote?.forLoad(actor);
+    const starts = this.starts.recordsOf(name, incarnation);
     const load = {
       key,
       incarnation,
@@ -104,6 +110,7 @@ export class Activations {
       mailboxMax: this.#options.mailboxMax,
       ...(actor.isCancelQueued && { isCancelQueued: true }),
       ...(actor.haltsAfterStart && { haltsAfterStart: true }),
+      ...(starts && { starts }),
       ...(remote && { remote }),
       ...(refusal && { refusal }),
       ...(actor.savesEachStep && { savesEachStep: true }),

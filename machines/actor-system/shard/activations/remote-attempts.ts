@@ -30,6 +30,7 @@ import type { EventLogs } from '../state/event-logs.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
 import type { Reads } from '../storage/reads.ts';
 import type { Transaction } from '../storage/transaction.ts';
+import type { StartRecords } from './start-records.ts';
 
 interface AttemptRecord extends Pick<DetachedReport, 'path' | 'child' | 'attempt'> {
   readonly key: ActorKey;
@@ -77,6 +78,7 @@ interface RemoteAttemptsOptions {
   readonly mailboxes: Mailboxes;
   /** Undefined unless the shard keeps emitted events. */
   readonly logs: EventLogs | undefined;
+  readonly starts: StartRecords;
   readonly limiter: Limiter;
   readonly executors: Executors;
   readonly totals: Totals;
@@ -133,6 +135,7 @@ export class RemoteAttempts {
     const permit = limiter.permitOf(actor, ticketOf(child, attempt));
     const record = { key, incarnation, path, child, attempt, permit, sequence: 0 };
     this.#write(holderOf(executors.run, thread), number, record);
+    this.#options.starts.noteRemote(actor, child, 'started');
     handover.noteDetached(thread, number);
   }
 
@@ -177,7 +180,8 @@ export class RemoteAttempts {
     const change = (attempt: RemoteAttempt, actor: ManagedActor): void => {
       const output = byNumber.get(attempt.number);
       if (output !== undefined && sequence > attempt.sequence) this.#store(attempt, actor, output, sequence);
-      if (!live.has(attempt.number) && holder.attempts.has(attempt.number)) this.#lose(attempt, actor);
+      if (!live.has(attempt.number) && holder.attempts.has(attempt.number))
+        this.#lose(attempt, actor, output?.isStopped);
     };
     this.#change(changed, change, () => {
       this.#releaseAborted(holder, live);
@@ -295,9 +299,10 @@ export class RemoteAttempts {
     this.#drop(attempt);
   }
 
-  #lose(attempt: RemoteAttempt, actor: ManagedActor): void {
+  #lose(attempt: RemoteAttempt, actor: ManagedActor, isStopped = false): void {
     const { id, key, path, child: receiver } = attempt;
-    const data = new DataCodec().pack({ type: ATTEMPT_LOST, id });
+    const data = new DataCodec().pack({ type: ATTEMPT_LOST, id, ...(isStopped && { isStopped }) });
+    if (isStopped) this.#options.starts.noteRemote(actor, receiver, 'stopped');
     this.#options.mailboxes.store(actor, {
       kind: 'outcome',
       ...namesOf(key),

@@ -207,7 +207,10 @@ export class Intake {
           operation.kind === 'outcome' && operation.parties.sender === undefined
             ? operation.parties.receiver
             : undefined;
-        if (child !== undefined) limiter.noteResult(actor, child);
+        if (child !== undefined) {
+          limiter.noteResult(actor, child);
+          activations.starts.noteResult(actor, child);
+        }
       }
       runner.advance(actor);
     });

@@ -20,7 +20,12 @@ export const retry: Handler<'retry'> = {
 
   process(operation, actor, parts) {
     const rejection = beginRetry(parts, actor, operation);
-    if (rejection === undefined) parts.runner.change(actor, 'retry');
-    else parts.runner.complete(actor, rejection);
+    if (rejection !== undefined) {
+      parts.runner.complete(actor, rejection);
+      return;
+    }
+    // A skip concerns one result, and must not repeat the other interrupted attempts beyond their bound.
+    if (!operation.isSkipping) parts.activations.starts.noteRetry(actor);
+    parts.runner.change(actor, 'retry');
   },
 };

@@ -3,7 +3,14 @@ import { type ActorRecord, calleesOf } from '../../data/actor-record.ts';
 import { eventTypeOf, isCancel } from '../../data/event-type.ts';
 import { withStepEvent } from '../../data/step-event.ts';
 import { summaryOfStored } from '../../data/stored-snapshot.ts';
-import { type ActorKey, isInvocationPath, keyOf, type Revision } from '../../messages/addresses.ts';
+import {
+  type ActorKey,
+  isInvocationPath,
+  keyOf,
+  type Revision,
+  uniqueName,
+} from '../../messages/addresses.ts';
+import type { StartRecord } from '../../messages/attempt-starts.ts';
 import { detailsOf } from '../../messages/history.ts';
 import type {
   ActorPage,
@@ -17,6 +24,7 @@ import type {
 } from '../../messages/inquiries.ts';
 import type { GroupCount, Summary, SummaryFilter } from '../../messages/summary.ts';
 import type { HistorySettings } from '../../settings.ts';
+import type { StartRecords } from '../activations/start-records.ts';
 import type { ShardBackend } from '../backend.ts';
 import type { Census } from '../limiter/census.ts';
 import type { Limiter } from '../limiter/limiter.ts';
@@ -34,6 +42,7 @@ interface AnswersOptions {
   readonly lists: Lists;
   readonly unstarted: UnstartedActors;
   readonly notices: Notices;
+  readonly starts: StartRecords;
   readonly limiter: Limiter;
   /** Undefined for an in-memory shard. */
   readonly records: ActorRecords | undefined;
@@ -84,6 +93,7 @@ export class Answers implements Inquiries {
       isStranded: this.#options.lists.isStranded(key),
       mailboxDepth: directory.mailboxDepthOf(key),
       ...this.#options.limiter.ticketsOf(key),
+      starts: this.#options.starts.recordsOf(uniqueName(key), record.incarnation),
       nowMs: timeMs(),
     });
   }
@@ -110,6 +120,7 @@ interface DescriptionParts
   extends Pick<PackedDescription, 'isStranded' | 'mailboxDepth' | 'waiting' | 'running'> {
   /** Undefined if the actor has not been indexed yet. */
   readonly summary: Summary | undefined;
+  readonly starts: readonly StartRecord[] | undefined;
   readonly nowMs: number;
   /** Omits the snapshot and the failed event. */
   readonly isBrief?: boolean;
@@ -123,6 +134,7 @@ export function describeRecord(
     summary = summaryOfStored(record, nowMs),
     isStranded,
     mailboxDepth,
+    starts = [],
     ...tickets
   }: DescriptionParts,
 ): PackedDescription {
@@ -133,6 +145,9 @@ export function describeRecord(
   const waits = record.watchers
     .filter((watcher) => typeof watcher?.isForOutput === 'boolean' && isInvocationPath(watcher.path))
     .map(({ path, isForOutput }) => [path[0]!, isForOutput!] as const);
+  const interruptions = starts
+    .filter((start) => start.interruptions > 0)
+    .map((start) => [start.child, start.interruptions] as const);
   return {
     summary,
     snapshot: isBrief ? undefined : snapshot?.bytes,
@@ -147,6 +162,7 @@ export function describeRecord(
     restartAt: error === undefined && restartMs > nowMs ? restartMs : undefined,
     mailboxDepth,
     ...tickets,
+    ...(interruptions.length > 0 && { interruptions }),
     ...(waits.length > 0 && { waits }),
     ...(record.caller && { caller: record.caller }),
     ...(error && { relations: relationsOf(record) }),

@@ -24,8 +24,10 @@ import type { StrandedActors } from './stranded-actors.ts';
 type FailureCause =
   /** The machine threw while it processed the first mailbox entry. */
   | { readonly kind: 'threw' }
-  /** The machine threw at any other time. `timer` is set if an overdue timer was firing. */
-  | { readonly kind: 'failed'; readonly timer: InputOperation | undefined }
+  /** The machine threw at any other time. `input` is set if an overdue timer was firing. */
+  | { readonly kind: 'failed'; readonly input: InputOperation | undefined }
+  /** A child has exceeded its `interruptionsMax`. `input` stands for its result. */
+  | { readonly kind: 'exhausted'; readonly input: InputOperation | undefined }
   /** The first mailbox entry, or asynchronous code, keeps ending its thread. A restart would only repeat that. */
   | { readonly kind: 'poisonedEntry' | 'poisonedCode' };
 
@@ -62,10 +64,10 @@ export class Supervisor {
     const isRetry = head?.retry !== undefined;
     const isCausedByEntry = cause.kind === 'threw' || cause.kind === 'poisonedEntry';
     const mayRestart = cause.kind === 'threw' || cause.kind === 'failed';
-    const timer = cause.kind === 'failed' ? cause.timer : undefined;
+    const input = cause.kind === 'failed' || cause.kind === 'exhausted' ? cause.input : undefined;
     // Whatever the cause, a later retry needs the input of an actor that has no snapshot.
     const endsEntry = isCausedByEntry || isRetry || (kind === 'start' && record.snapshot === undefined);
-    const failed = endsEntry ? failedOperationOf(head!) : timer;
+    const failed = endsEntry ? failedOperationOf(head!) : input;
     noteFailure(record, failed, nowMs);
     // A restart would drop a retried event, which the operator may want to try again after another fix.
     const restarts = mayRestart && !isRetry && record.restarts < restartsMax;

@@ -4,7 +4,7 @@ import { ChildReference } from '../../../../../actors/xstate/child-reference.ts'
 import { CancelledError, type StepOutcome } from '../../actor-errors.ts';
 import { gates } from '../../gated-machine.ts';
 import { Attempt, type AttemptEnded } from '../../retry/attempt.ts';
-import { ATTEMPT_LOST } from '../../retry/attempt-host.ts';
+import { ATTEMPT_LOST, type DueAttempt } from '../../retry/attempt-host.ts';
 import {
   type Attempts,
   attemptsAfter,
@@ -33,8 +33,10 @@ export class StepAttempts extends ChildReference<Attempts> {
   /** Whether the due attempt may have run before. That depends on the event that has made it due. */
   #isRepeat: boolean | undefined;
   #isInterrupted = false;
-  /** Whether the restored attempt was remote, and has turned out to have no result. */
-  #isLost = false;
+  /** Set if the restored attempt was remote, and has turned out to have no result. */
+  #lost: DueAttempt['lost'];
+  /** The last attempt for which the interruptions were counted. */
+  #counted = 0;
 
   constructor(parent: AnyActorRef, id: string, restored?: Attempts) {
     super(parent, id, 'step', ATTEMPTS_LOGIC, restored ?? NO_ATTEMPTS);
@@ -53,7 +55,7 @@ export class StepAttempts extends ChildReference<Attempts> {
   /** Set while the step waits for an attempt that still runs where its actor was before. */
   get remoteId(): string | undefined {
     const { status, retry } = this.getSnapshot();
-    if (this.#state !== 'restored' || this.#isLost || status !== 'active') return undefined;
+    if (this.#state !== 'restored' || this.#lost || status !== 'active') return undefined;
     return gates.get(this.system)?.attempts.remoteIdOf?.(this.ref, retry.attempt);
   }
 
@@ -65,10 +67,13 @@ export class StepAttempts extends ChildReference<Attempts> {
     return attempt;
   }
 
-  /** Strands the actor if a further attempt needs a queue that is missing. */
-  checkQueue({ host, policy: { queue } }: StepCode): void {
-    if (queue === undefined || this.#isInterrupted || this.getSnapshot().status !== 'active') return;
-    if (!this.#expectsResult) host.checkQueue?.(this.ref, queue);
+  /** Lets the host find what keeps the actor from continuing, before any of its steps starts. */
+  prepare(code: StepCode): void {
+    const { status, retry } = this.getSnapshot();
+    if (this.#isInterrupted || status !== 'active' || this.#expectsResult) return;
+    const { queue } = code.policy;
+    if (queue !== undefined) code.host.checkQueue?.(this.ref, queue);
+    if (this.#state !== 'begun' && !retry.isBackingOff && !code.holds()) this.#countInterruptions(code);
   }
 
   /** Begins what is due. Later attempts follow by themselves, unless they are held. */
@@ -85,7 +90,7 @@ export class StepAttempts extends ChildReference<Attempts> {
       else backOff();
       return;
     }
-    if (wasRestored) this.#countInterruption(code);
+    this.#countInterruptions(code);
     const scope = { self, system: this.system, emit: (event: EventObject) => this.emit(event) };
     this.#attempt = new Attempt({
       ...code,
@@ -110,7 +115,7 @@ export class StepAttempts extends ChildReference<Attempts> {
 
   protected receive(event: EventObject): void {
     if (event.type === ATTEMPT_LOST) {
-      if (Reflect.get(event, 'id') === this.remoteId) this.#noteLost();
+      if (Reflect.get(event, 'id') === this.remoteId) this.#noteLost('isStopped' in event);
       return;
     }
     const before = this.getSnapshot();
@@ -120,24 +125,29 @@ export class StepAttempts extends ChildReference<Attempts> {
     this.#attempt?.dispose();
     this.#attempt = undefined;
     this.#state = 'due';
+    this.#lost = undefined;
     this.#isRepeat = mayHaveRun(this.ref, after.retry.attempt, false);
     this.update(after);
     if (this.#code !== undefined) this.run(this.#code);
   }
 
-  #noteLost(): void {
-    this.#isLost = true;
+  #noteLost(isStopped: boolean): void {
+    this.#lost = isStopped ? 'stopped' : 'started';
     const error = new CancelledError('the function');
     if (this.#isInterrupted)
       this.update({ ...this.getSnapshot(), status: 'error', output: undefined, error, isInDoubt: true });
     else if (this.#code !== undefined) this.run(this.#code);
   }
 
-  #countInterruption({ host }: StepCode): void {
-    const { started, retry, interruptions = 0 } = this.getSnapshot();
-    if (started !== retry.attempt && !this.#isLost) return;
-    this.amend({ started: undefined, interruptions: interruptions + 1 });
-    host.noteInterruption?.();
+  #countInterruptions({ name, host, policy }: StepCode): void {
+    const { started, retry, interruptions: before = 0 } = this.getSnapshot();
+    const { attempt } = retry;
+    if (this.#counted === attempt) return;
+    this.#counted = attempt;
+    const saved = { interruptions: before, hasStarted: started === attempt };
+    const due = { step: name, attempt, interruptionsMax: policy.interruptionsMax, saved, lost: this.#lost };
+    const interruptions = host.countInterruptions?.(this.ref, due) ?? before + Number(saved.hasStarted);
+    if (interruptions > before) this.amend({ started: undefined, interruptions });
   }
 
   get #expectsResult(): boolean {

@@ -113,7 +113,7 @@ export class StepWork {
       const step = children.get(log.get(call.key)!.child ?? '') as StepAttempts | undefined;
       return step === undefined ? [] : { step, code: codeOf(call, this.#parts, () => this.#delays(call)) };
     });
-    for (const { step, code } of steps) step.checkQueue(code);
+    for (const { step, code } of steps) step.prepare(code);
     for (const { step, code } of steps) step.run(code);
   }
 
