@@ -9,11 +9,8 @@ import {
   postgresSettings,
   SCHEMA_RULE,
 } from '../../actor-system/backends/postgres/options.ts';
-import {
-  connectionFor,
-  findSchema,
-  noSchemaError,
-} from '../../actor-system/backends/postgres/sql/open-schema.ts';
+import { connectionFor } from '../../actor-system/backends/postgres/sql/connections.ts';
+import { findSchema, noSchemaError } from '../../actor-system/backends/postgres/sql/open-schema.ts';
 import { migrationSql, schemaSql } from '../../actor-system/backends/postgres/sql/schema.ts';
 import { EXIT_OK, interruptible, UsageError } from '../../support/exit-status.ts';
 import { LoggedProgress } from '../output/progress-bar.ts';

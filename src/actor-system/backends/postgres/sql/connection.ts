@@ -6,13 +6,15 @@ import { realClock } from '../../../../../actors/platform/real-time.ts';
 import { BadOptionError } from '../../../../../actors/support/errors.ts';
 import { PostgresError, STATEMENT_TIMEOUT } from '../errors.ts';
 import type { PostgresSettings } from '../options.ts';
-import { explain, isOrdinary } from './explain.ts';
+import { explain, isOrdinary, isRejection } from './explain.ts';
 import { TYPES } from './parsers.ts';
 
 /** Loading through a constant hides the optional package from bundlers. */
 const DRIVER = 'pg';
 const CONNECT_MS = 5000;
 const CLOSE_MS = 1000;
+/** A firewall or a failover may have cut a connection without a notice if it has been idle for this long. */
+const IDLE_MS = 100;
 /** A statement that has timed out may just be slow, so each further attempt gets twice the time, up to this factor. */
 const PATIENCE_MAX = 64;
 /** A statement that the server has cancelled this often cannot be made smaller, and runs without `statement_timeout`. */
@@ -45,6 +47,13 @@ export interface ConnectionOptions {
   /** Called when the connection has ended, even between statements. */
   readonly ended?: () => void;
   readonly noticed?: (notice: Notice) => void;
+}
+
+const WITHOUT_EFFECT = new WeakSet<object>();
+
+/** Returns whether the statement that has failed with an error was never sent, or was rolled back. */
+export function hadNoEffect(error: unknown): boolean {
+  return WITHOUT_EFFECT.has(Object(error));
 }
 
 function loadDriver(): typeof import('pg') {
@@ -85,6 +94,7 @@ export class Connection implements AsyncDisposable {
   readonly #cancellations = new Map<string, { readonly count: number; readonly extraMs: number }>();
   /** Undefined behind a pooler, which would pass the settings of the session on to other clients. */
   #session: { hasStatementTimeout: boolean } | undefined;
+  #usedMs = 0;
   #isRunning = false;
   #isClosed = false;
   /** Set if the server has stopped waiting for its synchronous standbys, which it reports as a success. */
@@ -98,7 +108,7 @@ export class Connection implements AsyncDisposable {
   /**
    * Runs a statement, or several in one transaction if there are no values. Returns the rows of the last one.
    * @param extraMs Extends the timeout, in proportion to the size of the values.
-   * @throws PostgresError if it fails or times out. It may still take effect.
+   * @throws PostgresError if it fails or times out. It may still take effect, unless {@link hadNoEffect}.
    */
   async query<Row>(text: string, values?: unknown[], extraMs = 0): Promise<Row[]> {
     const isNew = this.#client === undefined;
@@ -127,11 +137,25 @@ export class Connection implements AsyncDisposable {
       if (!(this.#isRunning && this.#options.isLasting && isOrdinary(error))) this.#drop(client);
       const explained = explain(error, `PostgreSQL at ${client.host}:${client.port}`, client.password);
       if (explained.code === STATEMENT_TIMEOUT) this.#cancellations.set(text, { count: count + 1, extraMs });
+      if (!this.#isRunning || isRejection(error)) WITHOUT_EFFECT.add(explained);
       throw explained;
     } finally {
       this.#isRunning = false;
+      this.#usedMs = realClock.now();
       cancel();
     }
+  }
+
+  /**
+   * Connects, or tests a connection that has been idle and replaces it if necessary. A statement that goes into a dead
+   * connection has an unknown result.
+   * @throws PostgresError if the server cannot be reached.
+   */
+  async probe(): Promise<void> {
+    // A failure drops the connection.
+    if (this.#client !== undefined && realClock.now() - this.#usedMs > IDLE_MS)
+      await this.query('SELECT').catch(() => {});
+    if (this.#client === undefined) await this.query('SELECT');
   }
 
   /** Ends the connection if a statement is running, which then fails. */

@@ -74,6 +74,21 @@ export function isOrdinary(error: unknown): boolean {
   return !/^(08|25|28|53300|57P|58)/.test(sqlStateOf(error) ?? '08');
 }
 
+/** Returns whether the server has rolled a statement back. An error that ends the session may follow the commit. */
+export function isRejection(error: unknown): boolean {
+  const { severity } = Object(error) as { readonly severity?: string };
+  if (severity === 'FATAL' || severity === 'PANIC') return false;
+  return isOrdinary(error) || sqlStateOf(error) === '25006';
+}
+
+/**
+ * Returns whether an error from {@link explain} may pass by itself: the server cannot be reached, is a standby, has a
+ * conflict or a lock, lacks resources, or has cancelled the statement.
+ */
+export function isTransient({ code, sqlState = '08' }: ReturnType<typeof explain>): boolean {
+  return code !== AUTHENTICATION[0] && /^(08|25|40|53|55P03|57|58)/.test(sqlState);
+}
+
 /** Returns whether {@link explain} knows a remedy for an error. */
 export function hasRemedy(error: unknown): boolean {
   return (sqlStateOf(error) ?? '') in EXPLANATIONS;

@@ -1,18 +1,26 @@
+import { pause } from '../../../../../actors/core/world.ts';
 import { realClock } from '../../../../../actors/platform/real-time.ts';
 import { bytesOf, type Operation } from '../../../../../machines/actor-system/messages/operations.ts';
-import { GivenUpError, TimeoutError } from '../../../../errors.ts';
+import { ClosedError, GivenUpError, TimeoutError } from '../../../../errors.ts';
 import type { CallLimits } from '../../../client/call-limits.ts';
 import type { ProcessDescription } from '../../../system/processes.ts';
+import { PostgresError } from '../errors.ts';
 import type { PostgresSettings } from '../options.ts';
-import type { Connection } from './connection.ts';
-import { connectionFor } from './open-schema.ts';
+import { type Connection, hadNoEffect } from './connection.ts';
+import { connectionFor } from './connections.ts';
+import { isTransient } from './explain.ts';
 import { quoted } from './schema.ts';
 import { ownInboxWriter } from './transactions.ts';
 
 /** Calls share a statement until it has this size. */
 const SHARED_BYTES_MAX = 1024 * 1024;
 const ENQUEUE = 'the request to enqueue jobs';
-const UNKNOWN = 'all or none of the jobs may still be started. Repeat the call only with the same ids';
+const UNKNOWN = 'the jobs may be stored, all or none of them. Repeat the call only with the same ids';
+const NOT_STORED = 'no job was stored, so you can repeat the call';
+/** The pause before a statement is repeated. */
+const REPEAT_MS = 200;
+/** Counting a large inbox takes a while, but the writes wait meanwhile. */
+const READ_EXTRA_MS = 2000;
 
 interface Write {
   readonly operations: readonly Operation[];
@@ -25,13 +33,18 @@ export class InboxConnection {
   readonly #connection: Connection;
   readonly #schema: string;
   readonly #write: ReturnType<typeof ownInboxWriter>;
-  /** The calls that wait for the connection. */
+  /** The calls that have not ended, oldest first, and those of them that the running statement has. */
   readonly #waiting = new Set<Write>();
+  readonly #sent = new Set<Write>();
+  /** Why the waiting calls could not be written so far. */
+  #outage: PostgresError | undefined;
+  #isWriting = false;
+  #isClosed = false;
   #idle: Promise<unknown> = Promise.resolve();
   #counting: Promise<ReadonlyMap<number, number>> | undefined;
 
   constructor(settings: PostgresSettings) {
-    this.#connection = connectionFor(settings);
+    this.#connection = connectionFor(settings, 'calls');
     this.#schema = quoted(settings.schema);
     this.#write = ownInboxWriter(this.#connection, settings);
   }
@@ -44,6 +57,8 @@ export class InboxConnection {
     return new Promise((resolve, reject) => {
       const settle = (error?: unknown): void => {
         this.#waiting.delete(write);
+        // Later calls must not wait behind a statement that may never get a response.
+        if (this.#sent.delete(write) && this.#sent.size === 0) this.#connection.abort();
         cancelTimeout();
         signal?.removeEventListener('abort', abort);
         if (error === undefined) resolve();
@@ -52,13 +67,11 @@ export class InboxConnection {
       const write = { operations, keyName, settle };
       const abort = (): void =>
         settle(new GivenUpError(ENQUEUE, 'its signal was aborted', `If it was already sent, ${UNKNOWN}`));
-      const cancelTimeout = realClock.after(timeoutMs, () =>
-        settle(new TimeoutError(ENQUEUE, timeoutMs, UNKNOWN)),
-      );
+      const cancelTimeout = realClock.after(timeoutMs, () => settle(this.#timeoutOf(write, timeoutMs)));
       if (signal?.aborted) return abort();
       signal?.addEventListener('abort', abort);
       this.#waiting.add(write);
-      void this.#whenIdle(() => this.#writeWaiting());
+      if (!this.#isWriting) void this.#writeAll();
     });
   }
 
@@ -66,7 +79,7 @@ export class InboxConnection {
   count(): Promise<ReadonlyMap<number, number>> {
     this.#counting ??= this.#whenIdle(async () => {
       this.#counting = undefined;
-      const rows = await this.#connection.query<{ shard: number; count: number }>(
+      const rows = await this.#read<{ shard: number; count: number }>(
         `SELECT shard, count(*)::float8 AS count FROM ${this.#schema}.inbox GROUP BY shard`,
       );
       return new Map(rows.map(({ shard, count }) => [shard, count]));
@@ -77,7 +90,7 @@ export class InboxConnection {
   /** Resolves with what the processes have stored about themselves. Earlier releases have stored less. */
   async processes(): Promise<Pick<ProcessDescription, 'id' | 'host' | 'pid' | 'version'>[]> {
     const rows = await this.#whenIdle(() =>
-      this.#connection.query<{
+      this.#read<{
         id: string;
         host: string | null;
         pid: number | null;
@@ -93,6 +106,7 @@ export class InboxConnection {
   }
 
   close(): Promise<void> {
+    this.#isClosed = true;
     return this.#connection.close();
   }
 
@@ -102,18 +116,64 @@ export class InboxConnection {
     return result;
   }
 
-  async #writeWaiting(): Promise<void> {
-    const writes: Write[] = [];
+  async #read<Row>(text: string): Promise<Row[]> {
+    await this.#connection.probe();
+    return this.#connection.query(text, undefined, READ_EXTRA_MS);
+  }
+
+  #timeoutOf(write: Write, timeoutMs: number): Error {
+    if (this.#sent.has(write)) return new TimeoutError(ENQUEUE, timeoutMs, UNKNOWN);
+    const timeout = new TimeoutError(ENQUEUE, timeoutMs, NOT_STORED);
+    return this.#outage === undefined ? timeout : explained(timeout.message, this.#outage);
+  }
+
+  async #writeAll(): Promise<void> {
+    this.#isWriting = true;
+    while (this.#waiting.size > 0 && !this.#isClosed) {
+      await this.#whenIdle(() => this.#writeOldest());
+      if (this.#outage !== undefined) await pause(realClock, REPEAT_MS);
+    }
+    for (const { settle } of this.#waiting) settle(new ClosedError(ENQUEUE));
+    this.#outage = undefined;
+    this.#isWriting = false;
+  }
+
+  /** Runs one statement. Its calls stay in the queue if they can safely be repeated. */
+  async #writeOldest(): Promise<void> {
+    let writes: Write[] | undefined;
+    try {
+      await this.#connection.probe();
+      writes = this.#takeOldest();
+      const all = writes.flatMap(({ operations }) => operations);
+      if (writes.length > 0) await this.#write(all, writes.at(-1)!.keyName);
+      this.#end(writes, undefined);
+    } catch (error) {
+      if (!(error instanceof PostgresError)) this.#end(writes, error);
+      else if (writes !== undefined && !hadNoEffect(error))
+        this.#end(writes, explained(`${ENQUEUE} got no result; ${UNKNOWN}`, error));
+      else if (isTransient(error)) this.#outage = error;
+      else this.#end(writes, error);
+    }
+    this.#sent.clear();
+  }
+
+  #takeOldest(): Write[] {
     let bytes = 0;
     for (const write of this.#waiting) {
       if (bytes > SHARED_BYTES_MAX) break;
       for (const operation of write.operations) bytes += bytesOf(operation);
-      this.#waiting.delete(write);
-      writes.push(write);
+      this.#sent.add(write);
     }
-    if (writes.length === 0) return;
-    const all = writes.flatMap(({ operations }) => operations);
-    const error = await this.#write(all, writes.at(-1)!.keyName).catch((thrown: unknown) => thrown);
-    for (const { settle } of writes) settle(error);
+    return [...this.#sent];
   }
+
+  /** Ends the calls of a statement, or all calls if the error has come before any statement. */
+  #end(writes: readonly Write[] | undefined, error: unknown): void {
+    this.#outage = undefined;
+    for (const { settle } of writes ?? this.#waiting) settle(error);
+  }
+}
+
+function explained(outcome: string, { code, message }: PostgresError): PostgresError {
+  return new PostgresError(code as `SYNOD_${string}`, `${outcome}. ${message}`);
 }

@@ -4,20 +4,14 @@ import { enableActorTable } from '../actor-table/switch.ts';
 import { assertKeysFit, keySql } from '../encryption/needed-keys.ts';
 import { PostgresError } from '../errors.ts';
 import { DEFAULT_SHARDS, type PostgresSettings } from '../options.ts';
-import { Connection } from './connection.ts';
+import type { Connection } from './connection.ts';
+import { connectionFor } from './connections.ts';
 import { explain } from './explain.ts';
 import { reviseSchema } from './revise-schema.ts';
 import { quoted, SCHEMA_VERSION, schemaSql, versionSql } from './schema.ts';
 
-/** The default timeout of a statement outside a member. */
-export const STATEMENT_MS = 30_000;
 /** The SQLSTATEs with which creating the schema fails if another process has been faster. */
 export const DUPLICATES = ['23505', '42P06', '42P07', '42710', '42723'];
-
-/** Opens a connection for work outside a member. */
-export function connectionFor({ client }: PostgresSettings): Connection {
-  return new Connection(client, { timeoutMs: STATEMENT_MS });
-}
 
 /**
  * Checks that a process can run on the schema, and returns its number of shards.

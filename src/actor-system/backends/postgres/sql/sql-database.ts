@@ -25,13 +25,12 @@ import { warnOfRejectedRows } from '../actor-table/rejected-rows.ts';
 import { findRemainingRows } from '../actor-table/remaining-rows.ts';
 import type { PostgresSettings } from '../options.ts';
 import { byteaArray } from './bytea-array.ts';
-import { Connection } from './connection.ts';
+import type { Connection } from './connection.ts';
+import { connectionFor } from './connections.ts';
 import { reviseSchema } from './revise-schema.ts';
 import { INBOX, levelSql, quoted } from './schema.ts';
 import { decodable, ENCODING_ERRORS, findUndecodable, IS_UNDECODABLE } from './undecodable-rows.ts';
 
-/** Longer than the routines wait for a lock. */
-const STATEMENT_MS = 3000;
 const LIMIT_MAX = 2 ** 31 - 1;
 /** The owner of shard 0 looks for rows of no shard in one of this many reads of its inbox. */
 const READS_PER_SWEEP = 25;
@@ -84,16 +83,10 @@ export class SqlDatabase implements Database {
     this.#warn = warn;
     this.#revise = () => reviseSchema(this.#exchanges, schema);
     this.#schema = quoted(schema);
-    // A renewal that gets no response must leave time for another. With the default lease, it outwaits a lock.
-    this.#renewals = new Connection(client, { timeoutMs: 0.4 * leaseMs, isLasting: true });
-    this.#journals = new Connection(client, {
-      timeoutMs: STATEMENT_MS,
-      isLasting: true,
-      noticed: warnOfRejectedRows(warn),
-    });
-    this.#exchanges = new Connection(client, {
-      timeoutMs: STATEMENT_MS,
-      isLasting: true,
+    const settings = { client, leaseMs };
+    this.#renewals = connectionFor(settings, 'renewals');
+    this.#journals = connectionFor(settings, 'calls', { noticed: warnOfRejectedRows(warn) });
+    this.#exchanges = connectionFor(settings, 'calls', {
       opened: (opened, isDirect) => this.#listenOn(opened, isDirect),
       ended: () => {
         this.isListening = false;

@@ -18,6 +18,7 @@ import { SchemaCipher } from '../encryption/schema-cipher.ts';
 import { PostgresError } from '../errors.ts';
 import type { PostgresSettings } from '../options.ts';
 import type { Connection } from './connection.ts';
+import { LONG_STATEMENT_MS } from './connections.ts';
 import { explain, hasRemedy, sqlStateOf } from './explain.ts';
 import { levelSql, quoted } from './schema.ts';
 
@@ -129,7 +130,11 @@ export function ownInboxWriter(
   const cipher = new SchemaCipher(encryption);
   return async (operations, keyName) => {
     const { textOf, values } = statementOf(schema, cipher, operations, keyName);
-    await connection.query(textOf(`(SELECT 0 FROM ${quoted(schema)}.configure(true))`), values);
+    await connection.query(
+      textOf(`(SELECT 0 FROM ${quoted(schema)}.configure(true))`),
+      values,
+      LONG_STATEMENT_MS,
+    );
   };
 }
 

@@ -1,7 +1,7 @@
 import { PostgresError } from '../errors.ts';
 import type { PostgresSettings } from '../options.ts';
-import { Connection } from '../sql/connection.ts';
-import { STATEMENT_MS } from '../sql/open-schema.ts';
+import type { Connection } from '../sql/connection.ts';
+import { connectionFor } from '../sql/connections.ts';
 import { quoted } from '../sql/schema.ts';
 
 export interface TransactionLimits {
@@ -20,11 +20,11 @@ export class Transaction implements AsyncDisposable, Pick<Connection, 'query'> {
   #hasEnded = false;
 
   /** @param mode The options of `BEGIN`, which is sent with the first statement. */
-  constructor({ schema, client }: PostgresSettings, mode: string, limits: TransactionLimits) {
-    this.schema = quoted(schema);
+  constructor(settings: PostgresSettings, mode: string, limits: TransactionLimits) {
+    this.schema = quoted(settings.schema);
     this.#signal = limits.signal;
-    this.#connection = new Connection(client, {
-      timeoutMs: limits.timeoutMs ?? STATEMENT_MS,
+    this.#connection = connectionFor(settings, 'maintenance', {
+      ...(limits.timeoutMs !== undefined && { timeoutMs: limits.timeoutMs }),
       // `timeoutMs` takes the place of the server's limit, which a page of large records may exceed at every attempt.
       opened: async (opened) => void (await opened.query(`BEGIN ${mode}; SET LOCAL statement_timeout = 0`)),
       ended: () => {

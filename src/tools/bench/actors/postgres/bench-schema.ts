@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { ActorSettings } from '../../../../../machines/actor-system/settings.ts';
 import { postgresSettings } from '../../../../actor-system/backends/postgres/options.ts';
 import type { Connection } from '../../../../actor-system/backends/postgres/sql/connection.ts';
-import { connectionFor } from '../../../../actor-system/backends/postgres/sql/open-schema.ts';
+import { connectionFor } from '../../../../actor-system/backends/postgres/sql/connections.ts';
 import type { PostgresActorSystem } from '../../../../actor-system/backends/postgres/start-postgres.ts';
 import { connectActorSystem } from '../../../../actor-system/connect-actor-system.ts';
 import { createActorSystem } from '../../../../actor-system/create-actor-system.ts';
