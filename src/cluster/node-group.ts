@@ -127,19 +127,27 @@ export abstract class NodeGroup implements AsyncDisposable {
       restored: () => this.noteRestored(),
       warn: (error) => {
         const warning = asWarning(error);
-        if (warning.code === 'SYNOD_ATTEMPTS_ABORTED')
-          this.#abortedAttempts += Number.parseInt(warning.message, 10);
+        // The executors of a closing process share one warning.
+        const count = warning.code === 'SYNOD_ATTEMPTS_ABORTED' && Number.parseInt(warning.message, 10);
+        if (count && NodeGroup.isClosing(this)) this.#abortedAttempts += count;
         else events.onWarning?.(warning);
       },
     });
   }
 
-  /** Not for direct use. Resolves when the nodes of this process have finished their running work, or after `drainMs`. */
-  static async quiesce(group: NodeGroup, drainMs: number): Promise<void> {
+  /**
+   * Not for direct use. Resolves when the nodes of this process have finished their running work, or after `drainMs`.
+   * @param extend Receives the promise of the nodes, and returns the one to wait for. Only the first call uses it.
+   */
+  static async quiesce(
+    group: NodeGroup,
+    drainMs: number,
+    extend: (quiesced: Promise<void>) => Promise<void>,
+  ): Promise<void> {
     if (group.isClosed) return;
     const { host, gateway } = group;
     gateway.hold();
-    group.#quiesced ??= host.quiesce?.();
+    if (host.quiesce !== undefined) group.#quiesced ??= extend(host.quiesce());
     let cancel: Cancel | undefined;
     const overdue = new Promise<void>((resolve) => {
       if (Number.isFinite(drainMs)) cancel = host.clock.after(drainMs, resolve);

@@ -369,15 +369,27 @@ export class LimitsDifferError extends SynodError {
   }
 }
 
-/** A warning that closing has aborted attempts. Only its message passes between threads, so that starts with their number. */
+/** A warning that a close or a move has aborted attempts. Only its message passes between threads, so that starts with their number. */
 export class AttemptsAbortedError extends SynodError {
   constructor(count: number) {
     super(
       'SYNOD_ATTEMPTS_ABORTED',
-      `${count} running ${count === 1 ? 'attempt was' : 'attempts were'} aborted by closing. A durable system repeats ` +
+      `${count} running ${count === 1 ? 'attempt was' : 'attempts were'} aborted by a close or a move. A durable system repeats ` +
         'an aborted attempt with its idempotency key. To let attempts finish, set `drainMs` to the duration of your ' +
         'longest step (docs/actors/shutdown.md). On PostgreSQL, a move to another process aborts the promises of ' +
         'statecharts despite `drainMs`, and also steps while a process runs 0.2.0',
+    );
+  }
+}
+
+/** A warning that a close or a move could not wait for the attempts of a thread that does not respond. */
+export class AttemptsGivenUpError extends SynodError {
+  constructor(count: number) {
+    super(
+      'SYNOD_ATTEMPTS_ABORTED',
+      `a close or a move has given up ${count} running ${count === 1 ? 'attempt' : 'attempts'} on a thread that was blocked or has ` +
+        'ended. A durable system repeats such an attempt with its idempotency key. Move long synchronous work to a child ' +
+        'process, or raise `drainMs` and `hungMs` (docs/actors/shutdown.md)',
     );
   }
 }

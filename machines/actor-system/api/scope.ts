@@ -1,4 +1,5 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
+import type { AnyActorRef } from 'xstate';
 import type { ActorKey } from '../messages/addresses.ts';
 
 /** Says for whom the running code works. Promises, timers and I/O inherit it. */
@@ -11,6 +12,10 @@ export interface Scope {
   readonly part?: 'body' | 'step' | undefined;
   /** Set in the body of a function. */
   readonly execution?: { readonly isReplaying: boolean; readonly isCancelled: boolean };
+  /** The step or the promise, on its executor. */
+  readonly child?: AnyActorRef;
+  /** Set in a service. Says that the call waits for something that a drain holds back. */
+  readonly noteHeld?: () => void;
   /** Identifies the attempt. */
   readonly owner?: object;
   /** Set in an attempt, which fails if it ends without having noticed one of them. */

@@ -141,6 +141,7 @@ export class Executor implements WorkerProgram, ActivationHost {
     this.#drain = new ExecutorDrain({
       clock: context.clock,
       activations: this.#activations,
+      caller: settings.caller,
       report: (report) => this.report(report),
       runFor: (activation, run) => this.#runAs(activation, NO_ENTRY, run),
       isSuspended: ({ number }) => this.#queues.progressOf(number) !== undefined,
@@ -203,6 +204,8 @@ export class Executor implements WorkerProgram, ActivationHost {
   /** Stops the actors that still run, and ignores all later frames, even if the node becomes the leader. */
   stop(): void {
     this.interception?.noteStopping();
+    // The attempts that are aborted here belong to a close, which `finish` reports, or to a lost lease.
+    this.#warnOfAborts();
     this.#drain.abort();
     // An open port would keep this executor in memory, on a thread that continues to serve other shards.
     if (!this.#isStopped) this.#stopAnnouncing?.();
@@ -212,9 +215,9 @@ export class Executor implements WorkerProgram, ActivationHost {
   /** Stops like {@link stop}, and resolves when the children that were aborted have cleaned up. */
   async finish(): Promise<void> {
     this.stop();
-    const { abortedAttempts, detached, hasCleanups } = this.#drain;
-    const count = abortedAttempts + detached.count;
-    if (count > 0) this.#context.warn?.(new AttemptsAbortedError(count));
+    const { detached, hasCleanups } = this.#drain;
+    this.#drain.abortedAttempts += detached.count;
+    this.#warnOfAborts();
     // Wait only if children were aborted, because an open connection pool would keep the thread busy indefinitely.
     if (hasCleanups) await new Promise<void>((resolve) => this.#context.whenIdle(resolve));
   }
@@ -292,6 +295,12 @@ export class Executor implements WorkerProgram, ActivationHost {
 
   warn({ code, message }: SynodError): void {
     this.report({ kind: 'warning', code: code as `SYNOD_${string}`, message });
+  }
+
+  #warnOfAborts(): void {
+    const count = this.#drain.abortedAttempts;
+    this.#drain.abortedAttempts = 0;
+    if (count > 0) this.#context.warn?.(new AttemptsAbortedError(count));
   }
 
   #runAs<Result>({ number, key }: Activation, sequence: number, run: () => Result): Result {
@@ -377,7 +386,7 @@ export class Executor implements WorkerProgram, ActivationHost {
     if (task.kind === 'describe') {
       // The executor serves a new leader, so the last drain was not for its own host.
       this.#drain.hasCleanups = false;
-      this.#drain.abortedAttempts = 0;
+      this.#warnOfAborts();
       for (const warning of checkExports(this.code)) this.warn(warning);
       if (this.isDurable) this.attributes.restart();
       this.report({
@@ -643,7 +652,9 @@ export class Executor implements WorkerProgram, ActivationHost {
     const isReleased = (key: ActorKey): boolean => released.has(placeAmong(key, count));
     this.#queues.drop((task) => task.kind === 'load' && isReleased(task.load.key));
     const activations = [...this.#activations.values()].filter(({ key }) => isReleased(key));
-    for (const activation of activations) activation.noteStopping(activation.instance?.runningAttempts ?? []);
+    for (const activation of activations)
+      this.#drain.noteAborted(activation, activation.instance?.runningAttempts ?? []);
+    this.#warnOfAborts();
     this.#shutDown(activations);
     this.report({ kind: 'released', partitions });
   }

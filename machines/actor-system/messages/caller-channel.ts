@@ -60,6 +60,14 @@ export interface ServiceResult {
   readonly data: Uint8Array;
 }
 
+/** Says that a call cannot finish while its system drains. It is repeated for as long as that is so. */
+export interface CallHeld {
+  readonly number: number;
+  readonly isHeld: true;
+}
+
+export type FromCaller = ServiceResult | CallHeld;
+
 /** The first message of an executor thread. It names the channel that only this thread and the calling thread use. */
 export interface Greeting {
   /** See `WorkerContext.name`. */
@@ -70,7 +78,7 @@ export interface Greeting {
 /** An executor's end of its connection to the calling thread. */
 export interface CallerPort {
   post(message: ToCaller): void;
-  listen(listener: (result: ServiceResult) => void): void;
+  listen(listener: (message: FromCaller) => void): void;
   /** Makes the thread count as busy, so that closing waits for the calls of a cleanup. */
   setBusy?(isBusy: boolean): void;
 }
@@ -86,7 +94,7 @@ export async function connectToCaller({ name }: CallerChannel, worker: string): 
   return {
     post: (message) => port.postMessage(message),
     listen(listener) {
-      port.onmessage = (event) => listener((event as { readonly data: ServiceResult }).data);
+      port.onmessage = (event) => listener((event as { readonly data: FromCaller }).data);
       port.unref();
     },
     setBusy: (isBusy) => void (isBusy ? port.ref() : port.unref()),

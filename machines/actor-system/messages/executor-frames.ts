@@ -146,6 +146,7 @@ const REPORT_FRAME = tupleOf<ReportFrame>({
       interrupted: OF_ACTOR,
       skipped: OF_ACTOR,
       stopped: OF_ACTOR,
+      serviceHeld: OF_ACTOR,
       pinned: OF_ACTOR,
       adapting: OF_ACTOR,
       feature: { ...OF_ACTOR, feature: PLAIN, isWithheld: PLAIN },

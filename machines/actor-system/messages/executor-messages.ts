@@ -427,6 +427,8 @@ export type Report =
   | (ForActivation & { readonly kind: 'skipped' | 'stopped' })
   /** The actor has acquired something between macrosteps that an eviction would lose. */
   | (ForActivation & { readonly kind: 'pinned' })
+  /** A child of the actor waits for a service that cannot finish during the drain. */
+  | (ForActivation & { readonly kind: 'serviceHeld' })
   /** Until its next report, the actor runs code that counts as `ADAPTING`, also in promise jobs. */
   | (ForActivation & { readonly kind: 'adapting' })
   /** The actor's next state uses a feature. If that is withheld, the actor is reported as `unreadable` instead. */

@@ -88,6 +88,19 @@ export interface PackedDescription {
   readonly caller?: ActorKey;
   /** Set if the actor has failed. A shard of an earlier release omits it. */
   readonly relations?: FailedRelations;
+  /** The response to `isAwaited`. A shard of an earlier release omits it. */
+  readonly progress?: AwaitedProgress;
+}
+
+/** What a draining process must know about an actor for whose result it is waiting. */
+export interface AwaitedProgress {
+  /**
+   * - `working`: the actor processes an event, or is a function that runs a step without a limit.
+   * - `held`: a drain keeps it from continuing.
+   * - `waiting`: it waits for anything else, or runs under a permit.
+   */
+  readonly activity: 'working' | 'held' | 'waiting';
+  readonly callees: readonly ActorKey[];
 }
 
 /** What a bulk retry must know about a failed actor. */
@@ -119,8 +132,13 @@ export type Inquiry =
       readonly skipsStarts?: boolean | undefined;
     }
   | { readonly kind: 'groups'; readonly filter: SummaryFilter }
-  /** With `isBrief`, the shard may omit the snapshot. */
-  | { readonly kind: 'describe'; readonly actor: ActorKey; readonly isBrief?: true | undefined }
+  /** With `isBrief`, the shard may omit the snapshot. With `isAwaited`, a drain lets the actor continue. */
+  | {
+      readonly kind: 'describe';
+      readonly actor: ActorKey;
+      readonly isBrief?: true | undefined;
+      readonly isAwaited?: true | undefined;
+    }
   | { readonly kind: 'history'; readonly actor: ActorKey; readonly from: Revision | undefined }
   | { readonly kind: 'deadLetters'; readonly from: number | undefined }
   | { readonly kind: 'queues' }
@@ -250,7 +268,7 @@ const LISTED_ACTOR = tupleWithStatusOf<ListedActor>({
 const VARIANTS = variantsOf<Inquiry | Measure>({
   list: { filter: mapOf(), from: LIST_CURSOR, countMax: PLAIN, unstartedAfter: PLAIN, skipsStarts: PLAIN },
   groups: { filter: mapOf() },
-  describe: { actor: PLAIN, isBrief: PLAIN },
+  describe: { actor: PLAIN, isBrief: PLAIN, isAwaited: PLAIN },
   history: { actor: PLAIN, from: REVISION },
   deadLetters: { from: PLAIN },
   queues: {},

@@ -36,6 +36,7 @@ import { paceOf } from './pace.ts';
 import { Probation } from './probation/probation.ts';
 import { Suspects } from './probation/suspects.ts';
 import { Answers } from './queries/answers.ts';
+import { AwaitedActors } from './queries/awaited-actors.ts';
 import { Backlog } from './queries/backlog.ts';
 import { BackupServer } from './queries/backup-server.ts';
 import { ClosingAttempts } from './queries/closing-attempts.ts';
@@ -538,6 +539,7 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
     timeMs,
   });
   const inquiries = new InquiryServer({
+    awaited: new AwaitedActors({ directory, activations, executors, limiter }),
     limiter,
     inbox: backend.inbox,
     fitsKey,

@@ -54,10 +54,12 @@ export interface Handover {
   readonly rewoundRun: number;
   /** The latest time, by the monotonic clock, at which a drain aborts promises. */
   abortAtMs: number;
-  /** Set by the shard, and called when that time or the next answer has changed. */
+  /** Set by the shard, and called when that time or one of the next two answers has changed. */
   onChange?: () => void;
   /** Returns whether the process is going to keep running, and all others understand remote attempts. */
   mayDetach(): boolean;
+  /** Returns how long the move waits for a blocked executor, whose attempts would otherwise run again. */
+  patienceMs(): number;
   /** Called for each attempt that the last commit of this run records. */
   noteDetached(thread: number, number: number): void;
 }

@@ -73,6 +73,8 @@ export class Reports {
       runner.advance(actor);
     } else if (report.kind === 'adapting') {
       if (actor !== undefined) actor.isAdapting = true;
+    } else if (report.kind === 'serviceHeld') {
+      if (actor !== undefined) actor.hasHeldService = true;
     } else if (report.kind === 'feature') {
       if (!report.isWithheld) this.#options.level.noteUsed(report.feature);
       else if (actor !== undefined) actor.awaitedFeature = report.feature;

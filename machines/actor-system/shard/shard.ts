@@ -6,6 +6,7 @@ import type { WorkerEnd } from '../../../actors/core/worker.ts';
 import type { Cancel } from '../../../actors/core/world.ts';
 import type { JournalWrite } from '../../../actors/storage/journal.ts';
 import { SynodError } from '../../../actors/support/errors.ts';
+import { AttemptsGivenUpError } from '../api/errors.ts';
 import { type ActorKey, keyOf } from '../messages/addresses.ts';
 import type { Count, Counted, ToShard } from '../messages/client-messages.ts';
 import { unpackReports } from '../messages/executor-frames.ts';
@@ -184,7 +185,7 @@ export class Shard {
 
   /** Starts no further attempt, and calls `done` once the running promises have finished. The shard keeps serving. */
   quiesce(done: () => void): void {
-    const { clock, executors } = this.#parts;
+    const { clock, executors, directory, streams, activations } = this.#parts;
     if (executors.closing !== undefined) return;
     executors.closing = 'quiescing';
     const graceMs = Number.POSITIVE_INFINITY;
@@ -195,6 +196,7 @@ export class Shard {
       hasCallers: true,
       ready: () => done(),
     });
+    for (const actor of directory.all) if (streams.isOutputAwaited(actor.name)) activations.exempt(actor);
   }
 
   /**
@@ -214,6 +216,7 @@ export class Shard {
       hasCallers: hasSuccessor,
       handover,
       ready: ready && ((stop) => ready(() => clock.defer(stop))),
+      gaveUp: (link) => this.#giveUp(link, 'stopped'),
       done() {
         probation?.close();
         transaction.afterDurable(done);
@@ -460,6 +463,7 @@ export class Shard {
   #handleEnd(end: WorkerEnd, link: ExecutorLink): void {
     const { crashes, wakeUps, balancer, deploys } = this.#parts;
     if (!this.isServing) {
+      this.#giveUp(link, 'started');
       this.#noteDrained(link);
       return;
     }
@@ -468,6 +472,13 @@ export class Shard {
     for (const { key, lane } of crashes.executorEnded(end, link)) wakeUps.noteInterrupted(key, lane);
     this.#parts.reindex.interrupt(end);
     this.#noteSettled(link);
+  }
+
+  /** Handles the running attempts of an executor that is blocked or has ended, and so cannot report them. */
+  #giveUp(link: ExecutorLink, state: 'started' | 'stopped'): void {
+    const { activations, transaction } = this.#parts;
+    const count = activations.starts.giveUp(link, state);
+    if (count > 0) transaction.warn(new AttemptsGivenUpError(count));
   }
 
   #noteSettled(link: ExecutorLink): void {

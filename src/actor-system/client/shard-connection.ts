@@ -82,8 +82,8 @@ export class ShardConnection implements GatewayUser {
     return unsubscribe;
   }
 
-  renewWaitsOfSteps(): void {
-    this.#subscriptions.renewWaitsOfSteps();
+  get waits(): Subscriptions['waits'] {
+    return this.#subscriptions.waits;
   }
 
   flush(): void {

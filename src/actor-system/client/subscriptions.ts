@@ -38,12 +38,16 @@ export interface ActorObserver {
   closed?(): void;
 }
 
-interface Subscription {
-  readonly id: number;
+/** A subscription for which a drain lets its actor continue: one for an output, or one that a step is waiting for. */
+export interface Wait {
   readonly key: ActorKey;
+  /** Set if a service has subscribed. See `Scope.noteHeld`. */
+  readonly noteHeld: (() => void) | undefined;
+}
+
+interface Subscription extends Wait {
+  readonly id: number;
   readonly observer: ActorObserver;
-  /** Whether a service has subscribed for a step or a promise. */
-  readonly isForStep: boolean;
   /** The most recent `subscribe` operation for this subscription. */
   request: { readonly sends: number } | undefined;
   /**
@@ -102,7 +106,7 @@ export class Subscriptions {
       id,
       key,
       observer,
-      isForStep: scope.getStore()?.step !== undefined,
+      noteHeld: scope.getStore()?.noteHeld,
       request,
       revision: undefined,
       snapshot: undefined,
@@ -120,10 +124,10 @@ export class Subscriptions {
     };
   }
 
-  /** Repeats the requests for which steps are waiting. That has no effect, except that a draining shard lets those actors continue. */
-  renewWaitsOfSteps(): void {
-    for (const { id, key, observer, isForStep } of this.#subscriptions.values())
-      if (isForStep) this.#host.submit(subscribeOperation(key, id, observer));
+  get waits(): Wait[] {
+    return [...this.#subscriptions.values()].filter(
+      ({ observer, noteHeld }) => observer.skipsActive || noteHeld,
+    );
   }
 
   /** Starts a new stream and resubscribes on it. Called when the current stream is lost. */

@@ -2,16 +2,23 @@
  * Closes the systems of a framework's server when the process receives a signal. A server that shuts down gracefully
  * would otherwise wait for the open streams and for Synod's threads, and never exit.
  */
+
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import { once } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { realClock } from '../../../actors/platform/real-time.ts';
+import { microtask } from '../../../actors/platform/real-timers.ts';
 import { delayExitUntil } from '../../support/temporary-folder.ts';
+import type { CloseOptions } from '../system/closing.ts';
 import { type AnySystem, afterClose } from './after-close.ts';
 
 const SIGNALS = ['SIGINT', 'SIGTERM'] as const;
 const REQUEST_STARTED = 'http.server.request.start';
 /** How long the requests in flight may still use the systems. */
 const DRAIN_MS = 10_000;
+
+/** A second SIGINT within this time is a copy of the first, and not an impatient user. */
+const REPEAT_MS = 1000;
 
 const systems = new Set<AnySystem>();
 const requests = new Set<Promise<void>>();
@@ -42,12 +49,31 @@ function track(message: unknown): void {
   void finished.then(() => requests.delete(finished));
 }
 
-function onSignal(): void {
-  delayExitUntil(closeAll());
+function onSignal(first: NodeJS.Signals): void {
+  const cut = new AbortController();
+  let interruptedMs = first === 'SIGINT' ? realClock.now() : undefined;
+  // Without a listener, a further signal would end the process. npm passes on a signal that its child has received too.
+  const onRepeat = (signal: NodeJS.Signals): void => {
+    if (signal !== 'SIGINT') return;
+    interruptedMs ??= realClock.now();
+    if (realClock.now() - interruptedMs >= REPEAT_MS) cut.abort();
+  };
+  for (const signal of SIGNALS) {
+    process.off(signal, onSignal);
+    // The other listeners of this signal must not count it.
+    microtask(() => process.on(signal, onRepeat));
+  }
+  const stopListening = (): void => {
+    for (const signal of SIGNALS) process.off(signal, onRepeat);
+  };
+  delayExitUntil(closeAll(once(cut.signal, 'abort')).finally(stopListening));
 }
 
-async function closeAll(): Promise<void> {
+/** @param cut Ends the wait for the requests and for the running steps. */
+async function closeAll(cut: Promise<unknown>): Promise<void> {
+  const close = (options?: CloseOptions) =>
+    Promise.allSettled([...systems].map((system) => system.close(options)));
   const deadline = new Promise<void>((resolve) => realClock.after(DRAIN_MS, resolve, false));
-  await Promise.race([Promise.all(requests), deadline]);
-  await Promise.allSettled([...systems].map((system) => system.close()));
+  await Promise.race([Promise.all(requests), deadline, cut]);
+  await Promise.race([close(), cut.then(() => close({ drainMs: 0 }))]);
 }

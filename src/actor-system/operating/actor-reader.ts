@@ -175,6 +175,12 @@ export class ActorReader {
     });
   }
 
+  /** Lets an actor continue during a drain, and resolves with what it is doing. */
+  async continueAwaited(key: ActorKey): Promise<PackedDescription['progress']> {
+    const inquiry = { kind: 'describe', actor: key, isBrief: true, isAwaited: true } as const;
+    return (await placeActor(key, this.#options.shards).inquire(limitsOf(undefined), inquiry))?.progress;
+  }
+
   /** Resolves with what is wrong with an actor, without transferring its snapshot. It has an `error` only if it has failed. */
   async problemsOf(
     key: ActorKey,

@@ -1,3 +1,4 @@
+import { realClock } from '../../../actors/platform/real-time.ts';
 import type { SynodError } from '../../../actors/support/errors.ts';
 import { resolveIn, type Scope, scope } from '../../../machines/actor-system/api/scope.ts';
 import { BadServiceCallError } from '../../../machines/actor-system/api/services.ts';
@@ -6,10 +7,12 @@ import type { ServiceData } from '../../../machines/actor-system/executor/caller
 import { isLive } from '../../../machines/actor-system/executor/caller/service-losses.ts';
 import { describeType } from '../../../machines/actor-system/executor/module/config.ts';
 import { inTrace } from '../../../machines/actor-system/executor/monitoring/tracing/open-telemetry.ts';
-import type { ServiceCall, ServiceResult } from '../../../machines/actor-system/messages/caller-channel.ts';
+import type { FromCaller, ServiceCall } from '../../../machines/actor-system/messages/caller-channel.ts';
 
 /** A call to a draining system times out if it waits for a job that only the next process starts. */
 const INTERRUPTIONS = ['SYNOD_CLOSED', 'SYNOD_TIMEOUT'] as const;
+
+const HELD_REPEAT_MS = 500;
 
 /** The state of a system, which matters because its services may call it. */
 export interface SystemState {
@@ -30,15 +33,10 @@ export class ServiceCalls {
   readonly #services: object;
   readonly #system: SystemState;
   readonly #data: ServiceData;
-  readonly #post: (result: ServiceResult) => void;
+  readonly #post: (message: FromCaller) => void;
   readonly #running = new Map<number, RunningCall>();
 
-  constructor(
-    services: object,
-    system: SystemState,
-    data: ServiceData,
-    post: (result: ServiceResult) => void,
-  ) {
+  constructor(services: object, system: SystemState, data: ServiceData, post: (message: FromCaller) => void) {
     this.#services = services;
     this.#system = system;
     this.#data = data;
@@ -48,7 +46,7 @@ export class ServiceCalls {
   /** Never rejects. */
   async run({ number, path, data, reasons, key, step, attempt, trace }: ServiceCall): Promise<void> {
     const call: RunningCall = {
-      caller: { key, step, attempt },
+      caller: { key, step, attempt, noteHeld: () => void this.#noteHeld(number) },
       controllers: reasons.map(() => new AbortController()),
     };
     const signals = call.controllers.map(({ signal }) => signal);
@@ -70,7 +68,20 @@ export class ServiceCalls {
       // Closing must not use up an attempt, so this one remains unfinished, and runs again at the next start.
       const isInterrupted = this.#system.isClosing() && INTERRUPTIONS.some((code) => isCausedBy(error, code));
       if (!isInterrupted || signals.some(({ aborted }) => aborted)) call.release();
+      else this.#keepHeld(number);
     }
+  }
+
+  /** Returns false if the call has ended, or if only another system is draining. */
+  #noteHeld(number: number): boolean {
+    if (!this.#running.has(number) || !this.#system.isClosing()) return false;
+    this.#post({ number, isHeld: true });
+    return true;
+  }
+
+  /** The executor may not have learned of the drain yet, and its shard may still move. */
+  #keepHeld(number: number): void {
+    if (this.#noteHeld(number)) realClock.after(HELD_REPEAT_MS, () => this.#keepHeld(number), false);
   }
 
   abort(number: number, signal: number, reason: Uint8Array): void {

@@ -10,9 +10,9 @@ import { ServiceData } from '../../../machines/actor-system/executor/caller/serv
 import {
   type AttemptReport,
   type CallerChannel,
+  type FromCaller,
   type Greeting,
   REPORT_CELLS,
-  type ServiceResult,
   type ToCaller,
 } from '../../../machines/actor-system/messages/caller-channel.ts';
 import type { CallerSettings } from '../../../machines/actor-system/settings.ts';
@@ -61,7 +61,7 @@ export class ServiceHost {
 
   connect(
     codecs: Codecs | undefined,
-    post: (result: ServiceResult) => void,
+    post: (message: FromCaller) => void,
     system: SystemState = { opened: undefined, isClosing: () => false },
   ): Connection {
     const data = new ServiceData({ codecs, settings: this.#options, warn: this.warn });

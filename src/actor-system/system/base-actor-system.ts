@@ -84,7 +84,7 @@ export abstract class BaseActorSystem<Module, Status>
   protected constructor(backend: Backend<Status>, actors: Actors<Module>) {
     this.#backend = backend;
     this.#actors = actors;
-    this.#closing = new Closing(backend.group, actors.client);
+    this.#closing = new Closing(backend.group, actors);
     this.#metrics = new SystemMetrics(actors, NodeGroup.monitoringOf(backend.group));
   }
 
@@ -263,7 +263,7 @@ export abstract class BaseActorSystem<Module, Status>
    * @throws BadOptionError if an option is invalid. The system then stays open.
    *
    * @example
-   * process.on('SIGTERM', () => system.close({ drainMs: 600_000 }));
+   * for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => system.close({ drainMs: 600_000 }));
    */
   close(options: CloseOptions | undefined): Promise<void>;
   /** Closes the system with its own `drainMs`. */

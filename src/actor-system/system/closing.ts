@@ -1,7 +1,9 @@
+import { realClock } from '../../../actors/platform/real-time.ts';
 import { checkOptions, milliseconds, optionsOf, type Rules } from '../../../actors/support/options.ts';
 import { isObject, isObjectLiteral } from '../../../actors/support/realms.ts';
 import { NodeGroup } from '../../cluster/node-group.ts';
-import type { ActorClient } from '../client/actor-client.ts';
+import type { Actors } from '../references/actors.ts';
+import { DrainedWaits } from './drained-waits.ts';
 
 /** Options for `system.close()`. The same options of the system are their defaults. */
 export interface CloseOptions {
@@ -19,11 +21,11 @@ const OPTIONS = optionsOf<CloseOptions>(CLOSE_RULES);
 export class Closing {
   defaultDrainMs = 0;
   readonly #group: NodeGroup;
-  readonly #client: ActorClient;
+  readonly #actors: Pick<Actors, 'client' | 'reader'>;
   #drained: Promise<void> | undefined;
 
-  constructor(group: NodeGroup, client: ActorClient) {
-    this.#client = client;
+  constructor(group: NodeGroup, actors: Pick<Actors, 'client' | 'reader'>) {
+    this.#actors = actors;
     this.#group = group;
   }
 
@@ -34,11 +36,16 @@ export class Closing {
     checkOptions(OPTIONS, options);
     const { drainMs = this.#drained === undefined ? this.defaultDrainMs : undefined } = options;
     if (drainMs !== undefined)
-      this.#drained = drainMs === 0 ? undefined : NodeGroup.quiesce(this.#group, drainMs);
+      this.#drained = drainMs === 0 ? undefined : NodeGroup.quiesce(this.#group, drainMs, this.#followWaits);
     // Without a drain, calls must be rejected from this tick on.
     if (this.#drained === undefined) return this.#group.close();
-    for (const connection of this.#client.connections) connection.renewWaitsOfSteps();
     await this.#drained;
     return this.#group.close();
   }
+
+  readonly #followWaits = (quiesced: Promise<void>): Promise<void> => {
+    const { client, reader } = this.#actors;
+    const pending = () => client.connections.flatMap(({ waits }) => waits);
+    return new DrainedWaits({ reader, pending, clock: realClock }).follow(quiesced);
+  };
 }

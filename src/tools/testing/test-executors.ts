@@ -3,7 +3,7 @@ import { CallerLink } from '../../../machines/actor-system/executor/caller/calle
 import { Executor, type ExecutorSettings } from '../../../machines/actor-system/executor/executor.ts';
 import type { Interception } from '../../../machines/actor-system/executor/instance/interception.ts';
 import type { UserCode } from '../../../machines/actor-system/executor/module/machines-module.ts';
-import type { CallerPort, ServiceResult } from '../../../machines/actor-system/messages/caller-channel.ts';
+import type { CallerPort, FromCaller } from '../../../machines/actor-system/messages/caller-channel.ts';
 import type { Connection, ServiceHost } from '../../actor-system/services/service-host.ts';
 import type { Activity } from './activity.ts';
 import type { Deployment } from './deployment.ts';
@@ -81,7 +81,7 @@ export function connectServices(
   { codecs }: Pick<UserCode, 'codecs'>,
   settings: ExecutorSettings,
 ): { readonly caller?: CallerLink; readonly connection?: Connection } {
-  let respond: (result: ServiceResult) => void;
+  let respond: (result: FromCaller) => void;
   const connection = host.connect(codecs, (result) => respond(result));
   const port: CallerPort = {
     post: connection.receive,

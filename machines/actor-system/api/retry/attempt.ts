@@ -216,7 +216,7 @@ export class Attempt {
       resolve(
         host.call === undefined
           ? create(args)
-          : host.call(create, args, { step: name, attempt: number, owner: this, refusals }),
+          : host.call(create, args, { step: name, attempt: number, child: self, owner: this, refusals }),
       ),
     ).then(
       (output) => {

@@ -25,7 +25,7 @@ import type { InputOperation } from '../../messages/operations/input.ts';
 import { type MachineOperation, withTrace } from '../../messages/operations.ts';
 import { stateTextOf } from '../../messages/summary.ts';
 import type { TraceContext } from '../../messages/trace-context.ts';
-import { isPendingPromise, stepOf } from '../definitions/logic-kinds.ts';
+import { isPendingPromise } from '../definitions/logic-kinds.ts';
 import type { CancelHold } from '../instance/cancel-hold.ts';
 import { someRunning } from '../instance/children.ts';
 import { EmitRecorder } from '../instance/emit-recorder.ts';
@@ -122,14 +122,14 @@ export class Activation extends InstanceServices implements InstanceOptions {
   }
 
   /** Returns whether a promise is pending anywhere in the actor, or its outcome is about to be processed. */
-  isBusy(ignoresSteps: boolean): boolean {
+  isBusy(isIgnored: (child: AnyActorRef) => boolean): boolean {
     const instance = this.#instance;
     if (instance === undefined) return false;
     if (this.usedStarts?.hasStarting) return true;
     if (!this.#isPaused && this.#arrived?.some((input) => 'event' in input && isOutcome(input.event)))
       return true;
     const isAwaited = (child: AnyActorRef): boolean =>
-      instance.hasResult(child) ? !this.#isPaused : !(ignoresSteps && stepOf(child));
+      instance.hasResult(child) ? !this.#isPaused : !isIgnored(child);
     return someRunning(instance.root, (child) => isPendingPromise(child) && isAwaited(child));
   }
 

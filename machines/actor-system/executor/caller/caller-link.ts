@@ -1,4 +1,6 @@
 import { setMaxListeners } from 'node:events';
+import type { AnyActorRef } from 'xstate';
+import type { Cancel } from '../../../../actors/core/world.ts';
 import { SynodError } from '../../../../actors/support/errors.ts';
 import type { FailedAttempt } from '../../api/retry/attempt-host.ts';
 import { scope } from '../../api/scope.ts';
@@ -6,6 +8,7 @@ import type { ActorKey } from '../../messages/addresses.ts';
 import {
   type CallerChannel,
   type CallerPort,
+  type FromCaller,
   REPORT_CELLS,
   type ServiceResult,
 } from '../../messages/caller-channel.ts';
@@ -25,7 +28,8 @@ export class CallerLink {
   readonly #reports: Int32Array | undefined;
   readonly #port: CallerPort;
   readonly #data: ServiceData;
-  readonly #pending = new Map<number, (result: ServiceResult) => void>();
+  readonly #pending = new Map<number, (message: FromCaller) => void>();
+  readonly #heldListeners = new Set<(child: AnyActorRef) => void>();
   readonly #warn: ServiceDataOptions['warn'];
   #calls = 0;
 
@@ -42,6 +46,12 @@ export class CallerLink {
     this.services =
       services && Object.fromEntries(services.map((name) => [name, serviceProxy([name], call, known)]));
     port.listen((result) => this.#pending.get(result.number)?.(result));
+  }
+
+  /** Calls `listener` with each step or promise for whose call a `CallHeld` arrives. */
+  onHeld(listener: (child: AnyActorRef) => void): Cancel {
+    this.#heldListeners.add(listener);
+    return () => void this.#heldListeners.delete(listener);
   }
 
   /** Drops the report while `onAttemptFailed` lags too far behind. */
@@ -75,7 +85,7 @@ export class CallerLink {
   }
 
   async #send(path: readonly string[], data: Uint8Array, signals: readonly AbortSignal[]): Promise<unknown> {
-    const { key, step, attempt } = scope.getStore() ?? {};
+    const { key, step, attempt, child } = scope.getStore() ?? {};
     const number = ++this.#calls;
     const reasonOf = ({ reason }: AbortSignal): Uint8Array => this.#data.packThrown(reason);
     const reasons = signals.map((signal) => (signal.aborted ? reasonOf(signal) : undefined));
@@ -85,7 +95,11 @@ export class CallerLink {
       ),
     );
     const result = await new Promise<ServiceResult>((resolve) => {
-      if (this.#pending.set(number, resolve).size === 1) this.#port.setBusy?.(true);
+      const receive = (message: FromCaller): void => {
+        if (!('isHeld' in message)) resolve(message);
+        else if (child !== undefined) for (const listener of this.#heldListeners) listener(child);
+      };
+      if (this.#pending.set(number, receive).size === 1) this.#port.setBusy?.(true);
       this.#port.post({
         kind: 'call',
         number,

@@ -1,3 +1,4 @@
+import type { AnyActorRef } from 'xstate';
 import type { Clock } from '../../../../actors/core/world.ts';
 import { Queue } from '../../../shared/queue.ts';
 import { CancelledError } from '../../api/actor-errors.ts';
@@ -30,6 +31,7 @@ interface Detached {
   readonly number: number;
   /** Has stopped, but still owns the code of the attempt. */
   readonly activation: Activation;
+  readonly child: AnyActorRef;
   readonly attempt: Attempt;
   readonly sent: Queue<SentEvent>;
   readonly emitted: { take(): EmitBatch | undefined } | undefined;
@@ -65,6 +67,7 @@ export class DetachedAttempts {
     const detached: Detached = {
       number: ++this.#lastNumber,
       activation,
+      child: ref,
       sent: new Queue(),
       emitted: activation.recorder?.detach(ref, () => this.#noteChanged(detached)),
       attempt: step.detach((event) => {
@@ -104,6 +107,14 @@ export class DetachedAttempts {
   /** Aborts the unfinished attempts of an activation, so that they run again elsewhere. */
   abandon(owner: number): void {
     this.#abort(({ result, activation }) => !result && activation.number === owner);
+  }
+
+  /** Aborts the unfinished attempt of a child for a close. Returns 1, or 0 if there is none. */
+  stop(child: AnyActorRef): number {
+    const found = [...this.#all.values()].find((detached) => detached.child === child && !detached.result);
+    if (found === undefined) return 0;
+    found.isStopped = true;
+    return this.#abort((detached) => detached === found);
   }
 
   /** Aborts all unfinished attempts, and returns their number. */

@@ -1,11 +1,14 @@
+import type { AnyActorRef } from 'xstate';
 import type { Cancel } from '../../../../actors/core/world.ts';
 import type { HandoverTask } from '../../messages/executor-messages.ts';
 import type { Activation } from '../activation/activation.ts';
+import type { CallerLink } from '../caller/caller-link.ts';
 import { stepOf } from '../definitions/logic-kinds.ts';
 import { DetachedAttempts, type DetachedHost } from './detached-attempts.ts';
 
 interface DrainHost extends DetachedHost {
   readonly activations: ReadonlyMap<number, Activation>;
+  readonly caller: CallerLink | undefined;
   /** Returns whether a task of the actor has begun, and is waiting. */
   isSuspended(activation: Activation): boolean;
   shutDown(activation: Activation): void;
@@ -26,6 +29,9 @@ export class ExecutorDrain {
   /** After a `settle` or `drain` task, the actors whose promises have been running ever since. */
   #busy: Set<Activation> | undefined;
   #detaches = false;
+  /** The children that wait for a service which cannot finish during the drain. */
+  readonly #stuck = new WeakSet<AnyActorRef>();
+  #stopListening: Cancel | undefined;
   /** Cancels the time limits of the `drain` tasks that have arrived. */
   readonly #cancelLimits: Cancel[] = [];
 
@@ -41,6 +47,7 @@ export class ExecutorDrain {
 
   /** Lets an actor start its attempts again, and waits for those too. */
   exempt(activation: Activation): void {
+    if (this.phase !== 'serving') return;
     this.#exempt?.add(activation.number);
     this.#busy?.add(activation);
   }
@@ -57,6 +64,7 @@ export class ExecutorDrain {
   run(task: HandoverTask): void {
     if (task.kind === 'hold') {
       this.#exempt = new Set();
+      this.#stopListening ??= this.#host.caller?.onHeld((child) => this.#noteStuck(child));
     } else if (task.kind === 'listAttempts') {
       const attempts = [...this.#host.activations.values()].flatMap(({ key, instance }) =>
         (instance?.runningAttempts ?? []).map((child) => [key, instance!.pathOf(child)] as const),
@@ -78,7 +86,7 @@ export class ExecutorDrain {
   update(activation: Activation | undefined): boolean {
     if (activation === undefined || !this.#busy?.has(activation)) return false;
     // A suspended task may hold the result of a promise.
-    if (this.#isInMacrostep(activation) || activation.isBusy(this.#detaches)) return true;
+    if (this.#isInMacrostep(activation) || activation.isBusy(this.#isIgnored)) return true;
     this.#busy.delete(activation);
     if (this.phase !== 'draining') return false;
     this.#prepareStop(activation);
@@ -105,6 +113,7 @@ export class ExecutorDrain {
 
   /** Stops all actors, and all attempts that have outlived theirs. */
   abort(): void {
+    this.#stopListening?.();
     this.#detaches = false;
     if (this.phase !== 'drained') this.end();
     this.#abandon(true);
@@ -115,6 +124,24 @@ export class ExecutorDrain {
     for (const { instance } of this.#exempt === undefined ? [] : this.#host.activations.values())
       this.abortedAttempts += instance?.runningAttempts.length ?? 0;
     this.#reset('serving');
+  }
+
+  /** Call it before a close or a move aborts the attempts of some children. */
+  noteAborted(activation: Activation, children: readonly AnyActorRef[]): void {
+    activation.noteStopping(children);
+    this.abortedAttempts += children.length;
+  }
+
+  readonly #isIgnored = (child: AnyActorRef): boolean =>
+    this.#stuck.has(child) || (this.#detaches && stepOf(child) !== undefined);
+
+  #noteStuck(child: AnyActorRef): void {
+    this.abortedAttempts += this.detached.stop(child);
+    if (this.#exempt === undefined || this.#stuck.has(child)) return;
+    this.#stuck.add(child);
+    for (const { number, instance } of this.#host.activations.values())
+      if (instance?.root.system === child.system)
+        this.#host.report({ kind: 'serviceHeld', activation: number });
   }
 
   #reset(phase: ExecutorDrain['phase']): void {
@@ -141,8 +168,7 @@ export class ExecutorDrain {
     for (const step of kept) this.detached.add(activation, step);
     if (kept.length > 0) activation.suspendTraces();
     const aborted = attempts.filter((child) => !(this.#detaches && stepOf(child)));
-    activation.noteStopping(aborted);
-    this.abortedAttempts += aborted.length;
+    this.noteAborted(activation, aborted);
     this.hasCleanups ||= activation.instance?.hasRunningCode === true;
   }
 }

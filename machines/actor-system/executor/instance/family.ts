@@ -365,7 +365,9 @@ export class Family implements ActorHost {
     const logic = logicOf(child);
     if (isMachine(logic)) gateMachine(logic);
     else if (isPromise(child))
-      wrapStart(child, (start) => scope.run({ key: this.#options.key, step: child.id, attempt: 1 }, start));
+      wrapStart(child, (start) =>
+        scope.run({ key: this.#options.key, step: child.id, attempt: 1, child }, start),
+      );
     if (this.#isRestoring) return;
     // XState takes both ids from a counter of the thread, so they would change when a macrostep is repeated.
     if (id === sessionId) setIds(child, { id: this.#sessionIdOf(this.numberOf(child)) });

@@ -86,6 +86,7 @@ export class Activations {
     actor.dispatched = 0;
     actor.executorPause = undefined;
     actor.isAdapting = false;
+    actor.hasHeldService = false;
     actor.awaitedFeature = undefined;
     const isBackground = actor.isBackgroundAt(this.#options.clock.now());
     // A suspect may be held back for a long time, during which others must still be woken.
@@ -156,10 +157,14 @@ export class Activations {
   }
 
   /** Notes that a caller waits for the result of an actor. That caller may be a step for which a closing process is waiting. */
-  noteAwaited({ key, activation }: ManagedActor): void {
-    const { executors } = this.#options;
-    if (executors.closing === 'quiescing' && activation !== undefined)
-      executors.assign(key, { kind: 'exempt', activation, sequence: NO_ENTRY });
+  noteAwaited(actor: ManagedActor): void {
+    if (this.#options.executors.closing === 'quiescing') this.exempt(actor);
+  }
+
+  /** Lets a loaded actor start attempts without limits, although its executor is held. */
+  exempt({ key, activation }: ManagedActor): void {
+    if (activation !== undefined)
+      this.#options.executors.assign(key, { kind: 'exempt', activation, sequence: NO_ENTRY });
   }
 
   sendReceipt({ key }: ManagedActor, activation: number): void {

@@ -6,7 +6,7 @@ import { excused, type StartRecord } from '../../messages/attempt-starts.ts';
 import { type AttemptReport, childOfTicket, NO_ENTRY, ticketOf } from '../../messages/executor-messages.ts';
 import type { Totals } from '../../messages/measurements.ts';
 import type { ShardClock } from '../clock.ts';
-import type { Executors } from '../executors/executors.ts';
+import type { ExecutorLink, Executors } from '../executors/executors.ts';
 import type { Directory } from '../state/directory.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
 import type { Reads } from '../storage/reads.ts';
@@ -24,6 +24,8 @@ interface Entry {
   record: StoredStart;
   /** Whether the journal has a record of this child, or the next commit writes one. */
   isStored: boolean;
+  /** Set while this activation is running the attempt. */
+  activation?: number | undefined;
 }
 
 interface StartRecordsOptions {
@@ -71,6 +73,7 @@ export class StartRecords {
   apply(actor: ManagedActor, { activation, change, record }: AttemptReport): void {
     const { executors, totals, transaction, clock } = this.#options;
     const entry = this.#set(actor, { ...record, incarnation: actor.record!.incarnation });
+    entry.activation = record.state === 'started' ? activation : undefined;
     if (change === 'running') {
       this.#dueMs.set(entry, clock.now() + STORE_MS);
       this.#schedule(STORE_MS);
@@ -88,16 +91,30 @@ export class StartRecords {
   /** Stores the state of a remote attempt, for which no activation reports. */
   noteRemote({ name }: ManagedActor, child: number, state: 'started' | 'stopped'): void {
     const entry = this.#entries.get(name)?.get(child);
-    if (entry === undefined) return;
-    entry.record = { ...entry.record, state };
-    this.#store(entry);
+    if (entry !== undefined) this.#storeAs(entry, state);
+  }
+
+  /** Stores a state for the attempts that an executor is running, and returns their number. */
+  giveUp(link: ExecutorLink, state: 'started' | 'stopped'): number {
+    const { directory, executors } = this.#options;
+    const running = [...this.#entries.values()]
+      .flatMap((entries) => [...entries.values()])
+      .filter(
+        ({ key, activation }) =>
+          activation !== undefined && activation === directory.inMemory(key)?.activation,
+      )
+      .filter(({ key }) => executors.partitionOf(key).link === link);
+    for (const entry of running) this.#storeAs(entry, state);
+    return running.length;
   }
 
   /** Saves the write for a short attempt whose result has to wait in the mailbox. */
   noteResult({ name }: ManagedActor, child: number): void {
     const entry = this.#entries.get(name)?.get(child);
-    if (entry?.isStored === false) this.#delete(name, entry);
-    else if (entry !== undefined) this.#dueMs.delete(entry);
+    if (entry === undefined) return;
+    entry.activation = undefined;
+    if (entry.isStored) this.#dueMs.delete(entry);
+    else this.#delete(name, entry);
   }
 
   noteEnded({ name }: ManagedActor, tickets: readonly string[]): void {
@@ -136,6 +153,12 @@ export class StartRecords {
     this.#entries.set(name, entries.set(record.child, entry));
     this.#dueMs.delete(entry);
     return entry;
+  }
+
+  #storeAs(entry: Entry, state: StartRecord['state']): void {
+    entry.record = { ...entry.record, state };
+    entry.activation = undefined;
+    this.#store(entry);
   }
 
   #store(entry: Entry): void {

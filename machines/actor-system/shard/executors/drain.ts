@@ -26,6 +26,8 @@ interface DrainOptions {
   readonly handover?: Handover | undefined;
   /** Decides when `stopping` begins. By default, it begins as soon as the executors have settled. */
   readonly ready?: ReadyToStop | undefined;
+  /** Called for each executor that has not stopped its actors in time. */
+  readonly gaveUp?: (link: ExecutorLink) => void;
   /** Called when the executors have reported their last results, or callers have waited too long for that. */
   readonly done?: () => void;
 }
@@ -80,9 +82,16 @@ export class Drain {
       this.#limit(this.#abortAtMs - this.#marginMs, () => this.#noteReady());
     } else if (this.#phase === 'stopping' && hasCallers) {
       // A step may block its executor for a while, and would run twice without that executor's report.
-      const patienceMs = this.#detaches ? handover!.leaseMs : this.#marginMs;
+      const patienceMs = this.#detaches ? handover!.patienceMs() : this.#marginMs;
       this.#limit(this.#abortAtMs + patienceMs, () => this.#finish());
+    } else if (this.#phase === 'stopping') {
+      // The host ends this drain, and a late result is still stored until then.
+      this.#limit(this.#abortAtMs + this.#options.graceMs / 4, () => this.#giveUp());
     }
+  }
+
+  #giveUp(): void {
+    for (const link of this.#running) this.#options.gaveUp?.(link);
   }
 
   get #detaches(): boolean {
@@ -123,6 +132,7 @@ export class Drain {
   }
 
   #finish(): void {
+    this.#giveUp();
     this.#phase = 'done';
     this.#cancelLimit?.();
     this.#options.done?.();

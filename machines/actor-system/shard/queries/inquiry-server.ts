@@ -10,6 +10,7 @@ import type {
   Inquiry,
   InquiryResult,
   Measured,
+  PackedDescription,
 } from '../../messages/inquiries.ts';
 import { INQUIRY, isAboutQueues, resultFormat, resultOfInquiry } from '../../messages/inquiries.ts';
 import { inquiryFor, listedFrom } from '../../messages/legacy/key-lists.ts';
@@ -27,6 +28,7 @@ import type { IndexRepair } from '../state/legacy/index-repair.ts';
 import type { Reads } from '../storage/reads.ts';
 import type { Transaction } from '../storage/transaction.ts';
 import type { Answers } from './answers.ts';
+import type { AwaitedActors } from './awaited-actors.ts';
 import type { Backlog } from './backlog.ts';
 import type { Meter } from './meter.ts';
 import type { UnstartedActors } from './unstarted-actors.ts';
@@ -40,6 +42,7 @@ interface InquiryServerOptions {
   readonly inbox: ShardBackend['inbox'];
   readonly fitsKey: ShardBackend['fitsKey'];
   readonly activations: Activations;
+  readonly awaited: AwaitedActors;
   readonly answers: Answers;
   readonly meter: Meter;
   readonly limiter: Limiter;
@@ -195,10 +198,15 @@ export class InquiryServer {
     const { answers, reads, durability } = this.#options;
     const { inquiry, respond } = waiting;
     const answer = (): InquiryResult => resultOfInquiry(inquiry, answers);
-    const run = (): void => reads.when(waiting, answer, () => respond(answer()));
+    const run = (): void => reads.when(waiting, answer, () => respond(this.#withProgress(inquiry, answer())));
     // These two read the journal, which must first have all changes so far.
     if (inquiry.kind === 'list' || inquiry.kind === 'history') durability.afterStored(run);
     else run();
+  }
+
+  #withProgress(inquiry: Inquiry, result: InquiryResult): InquiryResult {
+    if (inquiry.kind !== 'describe' || !inquiry.isAwaited || result === null) return result;
+    return { ...(result as PackedDescription), progress: this.#options.awaited.continue(inquiry.actor) };
   }
 
   #send(to: Address, id: number, { kind }: Inquiry, result: InquiryResult | undefined): void {

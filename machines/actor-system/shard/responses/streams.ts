@@ -71,6 +71,10 @@ export class Streams {
     return false;
   }
 
+  isOutputAwaited(actor: string): boolean {
+    return this.#toEnd.has(actor);
+  }
+
   hasSubscribers(actor: string): boolean {
     return this.#toEnd.has(actor) || this.isObserved(actor);
   }

@@ -61,6 +61,8 @@ export class ManagedActor {
   bytes = 0;
   /** Whether the executor has reported that it is trying new code on the actor. */
   isAdapting = false;
+  /** See the report `serviceHeld`. */
+  hasHeldService = false;
   /** See `Load.savesEachStep`. */
   savesEachStep = false;
   /** Set if the current activation has needed a feature that is withheld. */

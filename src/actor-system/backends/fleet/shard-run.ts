@@ -28,7 +28,7 @@ export interface ShardRunOptions
   readonly countShardsHere: () => number;
   readonly arrivals: Arrivals;
   readonly process: NonNullable<ShardBackend['process']>;
-  readonly handover: Pick<Handover, 'leaseMs' | 'rewoundRun' | 'mayDetach'>;
+  readonly handover: Pick<Handover, 'leaseMs' | 'rewoundRun' | 'mayDetach' | 'patienceMs'>;
 }
 
 /** One ownership of a shard, from its acquisition until it stops. */
@@ -99,6 +99,7 @@ export class ShardRun {
   }
 
   quiesce(): void {
+    this.#handover.onChange?.();
     if (this.state !== 'serving') return;
     this.state = 'settling';
     this.node.quiesce(() => {

@@ -1,7 +1,7 @@
 import type { NodeWorker } from '../../../../../actors/core/worker.ts';
 import type { Clock } from '../../../../../actors/core/world.ts';
 import { SynodError } from '../../../../../actors/support/errors.ts';
-import { ExecutorEndedError } from '../../../../../machines/actor-system/api/errors.ts';
+import { AttemptsGivenUpError, ExecutorEndedError } from '../../../../../machines/actor-system/api/errors.ts';
 import { packTasks, unpackReports } from '../../../../../machines/actor-system/messages/executor-frames.ts';
 import type {
   HandoverTask,
@@ -111,6 +111,12 @@ export class AttemptRelay {
   abandon(isClosing: boolean): void {
     if (!this.#isAbandoned) postTask(this.#options, { kind: 'abandon', isClosing });
     this.#isAbandoned = true;
+  }
+
+  /** Warns of the attempts whose end the executor has not reported since {@link abandon}, because its thread is blocked. */
+  giveUp(): void {
+    const { length } = this.#confirmed.running;
+    if (length > 0 && this.#pending === undefined) this.#options.warn(new AttemptsGivenUpError(length));
   }
 
   /** Aborts all attempts, and denies them from now on, whether or not they have finished. */

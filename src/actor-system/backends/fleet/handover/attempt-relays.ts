@@ -115,6 +115,11 @@ export class AttemptRelays {
     for (const { relay } of this.#entries.values()) relay.abandon(isClosing);
   }
 
+  /** See {@link AttemptRelay.giveUp}. */
+  giveUp(): void {
+    for (const { relay } of this.#entries.values()) relay.giveUp();
+  }
+
   /** See {@link AttemptRelay.discard}. */
   discard(): void {
     for (const { relay } of this.#entries.values()) relay.discard();

@@ -74,6 +74,7 @@ export class Departure {
     if (!relays.isEmpty && !this.#passed.has('denials')) return;
     if (this.phase === 'closing' && (isIdle || this.#passed.has('settling'))) {
       this.phase = 'stopping';
+      relays.giveUp();
       for (const run of [...runs.values()]) {
         run.hurry(this.#abortAtMs);
         handOver(run.shard);

@@ -256,6 +256,7 @@ export class Member implements LeaseHolder {
         leaseMs: this.#options.leaseMs,
         rewoundRun: this.#viewBeforeRewind?.shards[shard]?.run ?? 0,
         mayDetach: () => this.#mayDetach,
+        patienceMs: () => this.#patienceMs,
       },
     });
     runs.set(shard, started);
@@ -334,6 +335,12 @@ export class Member implements LeaseHolder {
 
   get #mayDetach(): boolean {
     return this.#commonLevel >= FEATURES.remoteAttempts && this.#departure.phase !== 'stopping';
+  }
+
+  /** A thread that stays blocked for `hungMs` is replaced. The end of the drain cuts the wait short. */
+  get #patienceMs(): number {
+    const { leaseMs, actors } = this.#options;
+    return this.#departure.phase === 'staying' ? leaseMs : Math.max(leaseMs, actors!.settings.hungMs);
   }
 
   #runShards(): void {
