@@ -118,7 +118,7 @@ const STATE = tupleOf<State>({
 const OF_ACTOR = { activation: PLAIN } as const;
 const WITH_STATE = { ...OF_ACTOR, state: STATE } as const;
 const SENT = { operation: OPERATION, reason: PLAIN } as const;
-const PAUSE = { ...OF_ACTOR, claims: CLAIMS, mayUnload: PLAIN } as const;
+const PAUSE = { ...OF_ACTOR, claims: CLAIMS, mayUnload: PLAIN, hasObstacle: PLAIN } as const;
 const FAILURE = {
   ...OF_ACTOR,
   error: PLAIN,

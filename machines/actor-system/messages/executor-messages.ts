@@ -362,6 +362,8 @@ export interface PauseReport extends ForActivation {
   readonly claims: readonly Claim[] | undefined;
   /** Whether no promise is running, and the snapshot has all that the actor needs. */
   readonly mayUnload: boolean;
+  /** Whether the actor would be stranded once its promises have finished. */
+  readonly hasObstacle: boolean;
 }
 
 interface FailureReport extends ForActivation {

@@ -277,17 +277,25 @@ const VARIANTS = variantsOf<Inquiry | Measure>({
   measure: {},
 });
 
-/** Release 0.2.0 fails on a kind that it does not know, so a later kind follows a request for no dead letters. */
+const NO_DEAD_LETTERS = ['deadLetters', Number.MAX_SAFE_INTEGER];
+/** The kinds that release 0.2.0 reads. Never add one. */
+const PLAIN_KINDS: readonly string[] = ['list', 'groups', 'describe', 'history', 'deadLetters', 'measure'];
+
+/**
+ * A shard of release 0.2.0 or 0.3.0 fails on a kind that it does not know, so a later kind follows a request for no dead
+ * letters. Release 0.3.0 reads the first item after that request, so only its own kinds may be there.
+ */
 export const INQUIRY: Format<Inquiry | Measure> = formatOf<Inquiry | Measure, unknown>(
   (inquiry) => {
     const data = VARIANTS.encode(inquiry);
-    return isAboutQueues(inquiry) || inquiry.kind === 'backlog'
-      ? ['deadLetters', Number.MAX_SAFE_INTEGER, data]
-      : data;
+    if (PLAIN_KINDS.includes(inquiry.kind)) return data;
+    return isAboutQueues(inquiry) ? [...NO_DEAD_LETTERS, data] : [...NO_DEAD_LETTERS, NO_DEAD_LETTERS, data];
   },
   (data) => {
-    const [kind, , later = data] = data as unknown[];
-    return VARIANTS.decode((kind === 'deadLetters' ? later : data) as Encoded<Inquiry>);
+    const [kind, , ...appended] = data as unknown[];
+    const isKnown = (later: unknown): boolean => Object.hasOwn(RESULTS, (later as string[])[0]!);
+    const later = kind === 'deadLetters' ? appended.findLast(isKnown) : undefined;
+    return VARIANTS.decode((later ?? data) as Encoded<Inquiry>);
   },
 );
 

@@ -153,7 +153,7 @@ export class Reports {
     }
   }
 
-  #applyPause(actor: ManagedActor, { kind, claims, mayUnload }: PauseReport): void {
+  #applyPause(actor: ManagedActor, { kind, claims, mayUnload, hasObstacle }: PauseReport): void {
     const { runner, limiter, durability } = this.#options;
     // A later task has made the report obsolete.
     if ((kind === 'paused') !== (actor.executorPause !== undefined)) return;
@@ -161,8 +161,9 @@ export class Reports {
     if (kind === 'resumed') return;
     actor.executorPause = 'confirmed';
     runner.advance(actor);
-    if (mayUnload && durability.evicts && actor.isPaused && actor.state === 'running')
-      runner.change(actor, 'pause');
+    if (!(mayUnload && durability.evicts && actor.isPaused && actor.state === 'running')) return;
+    runner.change(actor, 'pause');
+    if (hasObstacle) this.#options.stranded.mark(actor.key);
   }
 
   #noteMacrostep(

@@ -576,7 +576,8 @@ export class Activation extends InstanceServices implements InstanceOptions {
       ? (['paused', instance.runningClaims] as const)
       : (['resumed', instance.claims] as const);
     const mayUnload = !instance.hasUnfinishedPromises && !this.#snapshots.hasLosses && !instance.unsaved;
-    this.host.report({ kind, activation: this.number, claims, mayUnload });
+    const hasObstacle = instance.attempts?.obstacle !== undefined;
+    this.host.report({ kind, activation: this.number, claims, mayUnload, hasObstacle });
   }
 
   #reportUnreadable(stored: Pick<StoredSnapshot, 'snapshot' | 'version'>, cause: unknown): void {

@@ -141,6 +141,16 @@ describe('a missing or invalid queue', () => {
     expect(world.ran).to.deep.equal(['mail', 'a']);
   });
 
+  it('lists a job as stranded whose running step finishes during a pause', async () => {
+    await using world = await open({});
+    const actor = await world.system.start('late', { id: 'a' });
+    await world.system.advance(1000);
+    await actor.pause();
+    world.finish();
+    await world.system.advance(1000);
+    expect(await actor.describe()).to.include({ isStranded: true, isPaused: true });
+  });
+
   it('warns immediately, but lets a running step finish before it strands the actor', async () => {
     await using world = await open({});
     await world.system.start('late', { id: 'a' });
