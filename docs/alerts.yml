@@ -100,6 +100,26 @@ groups:
   # docs/reference/monitoring.md explains these metrics.
   - name: synod-actors
     rules:
+      - alert: SynodProcessDown
+        # A dead process reports nothing, so this looks at what it has reported before. SynodNodeDown covers cluster members.
+        expr: >-
+          up == 0 and on (job, instance) last_over_time(synod_actor_system_up[1d])
+          unless on (job, instance) last_over_time(synod_serving[1d])
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: A worker or a client cannot be scraped. Check that its process is running.
+
+      - alert: SynodAllProcessesDown
+        # Also fires if service discovery has removed the targets, which leaves no series `up`.
+        expr: count by (job) (last_over_time(synod_actor_system_up[1d])) unless count by (job) (synod_actor_system_up)
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: No process of this job reports an actor system any longer. Check that the workers are running.
+
       - alert: SynodActorsFailed
         expr: sum by (job, machine) (synod_actors{status="error"}) > 0
         for: 5m

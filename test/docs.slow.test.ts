@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 import { expect } from 'chai';
 import { FAULT_NAMES } from 'synod/simulation';
 import { freeAddress } from '../actors/hosts/processes/free-address.ts';
@@ -188,6 +188,25 @@ describe('the code blocks of the docs', () => {
     for (const service of [web, replacement]) expect(await service.end('SIGTERM')).to.deep.equal([0, null]);
   });
 
+  it('keep the worker of the shutdown guide running until it receives a signal', async () => {
+    const variables = { DATA_DIR: join(folder, 'draining-data') };
+    await using worker = await startService('draining-worker', folder, variables);
+    const second = await runNode([join(folder, 'compiled', 'draining-worker.js')], folder, variables);
+    expect(second.printed).to.include('in use');
+    expect(await worker.end('SIGINT')).to.deep.equal([0, null]);
+  });
+
+  it('read seconds and dates from Retry-After', async () => {
+    const { waitMsOf } = await import(pathToFileURL(join(folder, 'compiled', 'retries.js')).href);
+    expect(['120', '', 'soon', new Date(0).toUTCString()].map(waitMsOf)).to.deep.equal([
+      120_000,
+      undefined,
+      undefined,
+      undefined,
+    ]);
+    expect(waitMsOf(new Date(Date.now() + 3_600_000).toUTCString())).to.be.within(3_000_000, 3_600_000);
+  });
+
   for (const block of [...programs, ...sessions]) {
     it(`${titleOf(block)} prints the documented output`, async () => {
       const [actual, expected] = await runBlock(block, folder, postgres());
@@ -213,6 +232,14 @@ describe('the pages of the docs', () => {
       ...wrong,
       'start \\\n  --colour',
     ]);
+  });
+
+  it('never let the adapter for node:http replace the global Response', () => {
+    const mounts = PAGES.flatMap(
+      (page) => textOf(page).match(/(?:getRequestListener\(|serve\(\{ fetch).*/g) ?? [],
+    );
+    expect(mounts).not.to.be.empty;
+    for (const mount of mounts) expect(mount).to.include('overrideGlobalObjects: false');
   });
 
   it('name only npm scripts that exist', () => {

@@ -77,7 +77,12 @@ for (const [path, end, type] of [
   app.get(path, ({ body }) => body(text, 200, { 'Content-Type': `${type}; charset=utf-8` }));
 }
 
-const server = serve({ fetch: app.fetch, hostname: '127.0.0.1', port: Number(PORT) });
+const server = serve({
+  fetch: app.fetch,
+  hostname: '127.0.0.1',
+  port: Number(PORT),
+  overrideGlobalObjects: false,
+});
 await once(server, 'listening');
 console.log(`http://127.0.0.1:${(server.address() as AddressInfo).port}`);
 

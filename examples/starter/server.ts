@@ -44,8 +44,9 @@ app.onError((error, c) => {
   return c.text('internal error\n', 500);
 });
 
-const server = serve({ fetch: app.fetch, hostname: HOST, port: Number(PORT) }, ({ port }) =>
-  console.log(`process ${process.pid} listens on http://${HOST}:${port}`),
+const server = serve(
+  { fetch: app.fetch, hostname: HOST, port: Number(PORT), overrideGlobalObjects: false },
+  ({ port }) => console.log(`process ${process.pid} listens on http://${HOST}:${port}`),
 );
 
 // The listeners stay, because Ctrl-C can arrive twice: from the terminal, and from npm.

@@ -13,9 +13,9 @@ export type { Implementations, Provide, ProvideContext, Provided } from './api/p
 export type { RemoteActor } from './api/remote-actor.ts';
 export { fromOutput, fromRequest, type OutputLogic, type RequestLogic } from './api/remote-invocation.ts';
 export { type Reply, type ReplyOf, reply, replyWithError } from './api/responses.ts';
+export { attemptOf } from './api/retry/attempt-number.ts';
 export type { RetryOptions } from './api/retry/policy.ts';
 export {
-  attemptOf,
   type RetryActorLogic,
   type RetryProgress,
   type RetrySnapshot,

@@ -11,7 +11,7 @@ import { fitsJournal, put, readTable, readValue, TABLES } from '../data/records.
 import { entryWrite, readEntry } from '../data/stored-entry.ts';
 import { STORED_START } from '../data/stored-starts.ts';
 import { type ActorKey, keyOf } from '../messages/addresses.ts';
-import { excused } from '../messages/attempt-starts.ts';
+import { excused } from '../messages/attempts/attempt-starts.ts';
 import { actorOfNotice, isDeadLetter, NOTICE, type Notice } from '../messages/dead-letters.ts';
 import { OPEN_LEVEL } from '../messages/features.ts';
 import { OPERATION } from '../messages/operations.ts';

@@ -58,6 +58,7 @@ const BY_NAME: Readonly<Record<keyof typeof TABLES, Treatment>> = {
   queue: 'actor',
   remoteAttempt: 'dropped',
   attemptStart: 'start',
+  unmeasured: 'dropped',
   runs: 'dropped',
   suspect: 'dropped',
   partitions: 'dropped',

@@ -79,6 +79,8 @@ export const TABLES = {
   remoteAttempt: 'remote',
   /** `[machine, id, child]`: the `StoredStart` of an attempt that is long or bounded, or has been interrupted. */
   attemptStart: 'try',
+  /** `[]`: for each machine, the number of interruptions that no scrape has read. */
+  unmeasured: 'unmeasured',
   /** `[]`: how the recent runs of the shard have ended. See `Probation`. */
   runs: 'runs',
   /** `[machine, id]`: the marker of an actor on probation, and the deaths of processes under its earlier markers. */

@@ -1,6 +1,6 @@
 import type { JournalView, JournalWrite } from '../../../actors/storage/journal.ts';
 import type { ActorKey } from '../messages/addresses.ts';
-import { START_FIELDS, type StartRecord } from '../messages/attempt-starts.ts';
+import { START_FIELDS, type StartRecord } from '../messages/attempts/attempt-starts.ts';
 import { type Format, PLAIN, tupleOf } from '../messages/format.ts';
 import { putOrRemove, readTable, TABLES } from './records.ts';
 

@@ -212,6 +212,12 @@ export class Executor implements WorkerProgram, ActivationHost {
     this.#isStopped = true;
   }
 
+  /** Stores that the running attempts are about to be interrupted as planned. A test system deploys without a drain. */
+  announceStop(): void {
+    for (const activation of this.#activations.values())
+      activation.noteStopping(activation.instance?.runningAttempts ?? []);
+  }
+
   /** Stops like {@link stop}, and resolves when the children that were aborted have cleaned up. */
   async finish(): Promise<void> {
     this.stop();

@@ -1,6 +1,7 @@
 import { addressOf } from '../../../actors/core/address.ts';
 import { CLIENTS } from '../../../actors/core/host.ts';
 import { type ActorKey, REVISION, type Revision } from './addresses.ts';
+import type { AttemptStatus, ClosingAttempt } from './attempts/remote-attempts.ts';
 import type { BackupRequest, BackupResponse } from './backup-messages.ts';
 import type { Notice } from './dead-letters.ts';
 import type { EventsRead, ReadEvents, ReadsLost } from './emitted-events.ts';
@@ -8,7 +9,6 @@ import { type Encoded, type Format, formatOf, listOf, PLAIN, tupleOf, variantsOf
 import type { Inquire, Inquired } from './inquiries.ts';
 import type { Operation } from './operations.ts';
 import type { QuotaNotes } from './quota-messages.ts';
-import type { AttemptStatus, ClosingAttempt } from './remote-attempts.ts';
 
 // Messages between clients and shards, and between shards. Any of them may be lost, duplicated or reordered.
 

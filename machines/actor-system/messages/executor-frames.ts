@@ -1,5 +1,5 @@
 import { pack, unpack } from '../../../actors/encoding/codec.ts';
-import { START_RECORD } from './attempt-starts.ts';
+import { START_RECORD } from './attempts/attempt-starts.ts';
 import { PACKED_EMIT } from './emitted-events.ts';
 import {
   CAPACITY,

@@ -1,6 +1,7 @@
 import type { WorkerEnd } from '../../../actors/core/worker.ts';
 import type { ActorKey, ChildPath } from './addresses.ts';
-import type { StartChange, StartRecord } from './attempt-starts.ts';
+import type { StartChange, StartRecord } from './attempts/attempt-starts.ts';
+import type { ClosingAttempt, HolderStatus, Verdict } from './attempts/remote-attempts.ts';
 import type { DeadLetterReason } from './dead-letters.ts';
 import type { EmitBatch, Recording } from './emitted-events.ts';
 import type { StoredFeature } from './features.ts';
@@ -10,7 +11,6 @@ import type { InputOperation } from './operations/input.ts';
 import type { MachineOperation, Operation } from './operations.ts';
 import type { JobLabel, QueueList } from './queues.ts';
 import type { Demand } from './quota-messages.ts';
-import type { ClosingAttempt, HolderStatus, Verdict } from './remote-attempts.ts';
 import type { StateText } from './summary.ts';
 import type { Term } from './terms.ts';
 import type { TraceContext } from './trace-context.ts';

@@ -63,6 +63,7 @@ import { MailboxEntries } from './state/mailbox-entries.ts';
 import type { StoredMail } from './state/stored-mail.ts';
 import { ActorRecords } from './storage/actor-records.ts';
 import { DataLevel } from './storage/data-level.ts';
+import { InterruptionTotals } from './storage/interruption-totals.ts';
 import { KeyRecords, keysInMemory } from './storage/key-records.ts';
 import { MachineRecords } from './storage/machine-records.ts';
 import type { Reads, ShardJournal } from './storage/reads.ts';
@@ -253,10 +254,11 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
         runner.advance(actor);
       },
     });
+  const interruptions = new InterruptionTotals(journal, transaction, monitor.totals);
   const starts = new StartRecords({
     directory,
     executors,
-    totals: monitor.totals,
+    totals: interruptions,
     reads,
     transaction,
     clock,
@@ -539,6 +541,7 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
     timeMs,
   });
   const inquiries = new InquiryServer({
+    interruptions,
     awaited: new AwaitedActors({ directory, activations, executors, limiter }),
     limiter,
     inbox: backend.inbox,
@@ -597,6 +600,7 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
     limiter,
     remote,
     starts,
+    interruptions,
     machines,
     level,
     stranded,

@@ -39,6 +39,7 @@ const RECOVERED_KEYS: readonly JournalKey[] = [
   [TABLES.partitions],
   [TABLES.offsetFloor],
   [TABLES.runs],
+  [TABLES.unmeasured],
   [TABLES.sessionCounters, 'client'],
   [TABLES.sessionCounters, 'shard'],
 ];

@@ -9,6 +9,7 @@ import { RefusedWithResponse } from '../../web/handler/failures.ts';
 import { MOUNT_RULES, normalizedBasePath } from '../../web/handler/options.ts';
 import { isOwnOrigin } from '../../web/handler/origins.ts';
 import { BadRequestError, requestBodyOf, STALL_MS } from '../../web/requests.ts';
+import { END_HEADER } from './api/end-marker.ts';
 import { type ApiAction, apiErrorReply, apiRoutesOf } from './api/routes.ts';
 import { type HttpReply, jsonReply } from './http.ts';
 import type { Features } from './messages.ts';
@@ -104,6 +105,7 @@ export function createConsoleHandler(
         keys: key === null ? undefined : [key],
         body,
         signal,
+        wantsEndMarker: headers.has(END_HEADER),
         isReadOnly: readOnly,
       });
     }

@@ -16,6 +16,7 @@ import {
 import { isError } from '../../../actors/support/realms.ts';
 import { BadRequestError, bodyOf } from '../../web/requests.ts';
 import { Access } from './access.ts';
+import { END_HEADER } from './api/end-marker.ts';
 import { ReadOnlyError, readOnlyInspector } from './api/errors.ts';
 import { type ApiRoutes, apiErrorReply } from './api/routes.ts';
 import { HEADERS, jsonReply, sendReply, signalOf } from './http.ts';
@@ -138,6 +139,7 @@ export class InspectorServer implements AsyncDisposable {
         keys: request.headersDistinct['idempotency-key'],
         body: (bytesMax) => bodyOf(request, bytesMax),
         signal: signalOf(response),
+        wantsEndMarker: END_HEADER in request.headers,
         isReadOnly: this.#isReadOnly,
       });
       return sendReply(response, reply);

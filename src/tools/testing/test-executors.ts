@@ -26,6 +26,7 @@ export class TestExecutors {
   readonly #options: TestExecutorsOptions;
   /** The functions that stop the executors of each node. */
   readonly #stops = new Map<string, (() => Promise<void>)[]>();
+  readonly #running = new Set<Executor>();
   #stopped: Promise<unknown> = Promise.resolve();
 
   constructor(options: TestExecutorsOptions) {
@@ -50,13 +51,20 @@ export class TestExecutors {
     };
     const interception = intercept(code, deployment.version.code.provide !== undefined);
     const executor = new Executor(scoped, code, { ...settings, interception, caller });
+    this.#running.add(executor);
     const stop = async (): Promise<void> => {
+      this.#running.delete(executor);
       executor.stop();
       connection?.close();
       await close();
     };
     this.#stops.set(node, [...(this.#stops.get(node) ?? []), () => stop().catch(warn)]);
     return executor;
+  }
+
+  /** See {@link Executor.announceStop}. */
+  announceStop(): void {
+    for (const executor of this.#running) executor.announceStop();
   }
 
   /**

@@ -303,6 +303,8 @@ export class TestWorld {
     const version = versionOf(code);
     // Unlike a crash, a deploy lets the actors finish their work first.
     await this.advance(0);
+    this.#executors.announceStop();
+    await this.advance(0);
     await this.#driver.call(
       this.#calls.run('deploying', () => this.#restart(() => this.#deployment.change(version))),
       'restart',

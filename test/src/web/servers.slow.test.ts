@@ -10,6 +10,7 @@ import express from 'express';
 import createFastify from 'fastify';
 import { Hono } from 'hono';
 import { connectActor } from 'synod/browser';
+import { createConsoleHandler } from 'synod/inspector';
 import { waitFor } from 'xstate';
 import { codeOf } from '../../errors.ts';
 import { ROOT } from '../../files.ts';
@@ -27,14 +28,15 @@ const SERVERS: Record<string, (handler: Handler) => RequestListener | Promise<Re
     const hono = new Hono().all('/api/actors/*', (context) => handler(context.req.raw));
     return adapt(async (request) => hono.fetch(request));
   },
-  Express: (handler) => express().all('/api/actors/*path', adapt(handler)).use(express.json()),
+  Express: (handler) => express().all('/api/actors{/*path}', adapt(handler)).use(express.json()),
   async Fastify(handler) {
     const [fastify, listener] = [createFastify(), adapt(handler)];
-    fastify.all(
-      '/api/actors/*',
-      { onRequest: (request, reply) => void listener(request.raw, reply.hijack().raw) },
-      () => {},
-    );
+    for (const path of ['/api/actors', '/api/actors/*'])
+      fastify.all(
+        path,
+        { onRequest: (request, reply) => void listener(request.raw, reply.hijack().raw) },
+        () => {},
+      );
     await fastify.ready();
     return fastify.routing;
   },
@@ -67,6 +69,12 @@ for (const [name, mount] of Object.entries(SERVERS))
         const response = await open();
         return response.ok && reopened.push(response) === 2;
       });
+    });
+
+    it('is mounted in a way that also serves the console without a trailing slash', async () => {
+      const handler = createConsoleHandler(system(), { basePath: '/api/actors', authorize: () => true });
+      using server = await listening(await mount(handler as Handler));
+      expect(await (await fetch(`${server.url}/api/actors`)).text()).to.include('./actors/page.js');
     });
 
     it('passes on HEAD, OPTIONS, a trailing slash and a multiplexed stream', async () => {

@@ -5,16 +5,16 @@ import { CancelledError } from '../../api/actor-errors.ts';
 import type { Attempt } from '../../api/retry/attempt.ts';
 import { scope } from '../../api/scope.ts';
 import type { StepAttempts } from '../../api/steps/work/step-attempts.ts';
-import { bytesOfEmit, type EmitBatch } from '../../messages/emitted-events.ts';
-import type { Report } from '../../messages/executor-messages.ts';
-import type { ChildOperation } from '../../messages/operations/input.ts';
-import { bytesOf } from '../../messages/operations.ts';
 import {
   ATTEMPT_OUTPUTS,
   type AttemptOutput,
   type SentEvent,
   type Verdict,
-} from '../../messages/remote-attempts.ts';
+} from '../../messages/attempts/remote-attempts.ts';
+import { bytesOfEmit, type EmitBatch } from '../../messages/emitted-events.ts';
+import type { Report } from '../../messages/executor-messages.ts';
+import type { ChildOperation } from '../../messages/operations/input.ts';
+import { bytesOf } from '../../messages/operations.ts';
 import type { Activation } from '../activation/activation.ts';
 
 /** A status takes no further output once it has this size. */

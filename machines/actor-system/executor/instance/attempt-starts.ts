@@ -2,7 +2,7 @@ import type { Cancel } from '../../../../actors/core/world.ts';
 import { RepeatedInterruptionsError } from '../../api/errors.ts';
 import type { DueAttempt } from '../../api/retry/attempt-host.ts';
 import type { ActorKey } from '../../messages/addresses.ts';
-import type { StartChange, StartRecord } from '../../messages/attempt-starts.ts';
+import type { StartChange, StartRecord } from '../../messages/attempts/attempt-starts.ts';
 import { type Report, ticketOf } from '../../messages/executor-messages.ts';
 
 /** An attempt without a bound causes a warning at this number of unplanned interruptions. */

@@ -13,7 +13,7 @@ import type {
   PromiseCreator,
 } from '../../api/retry/attempt-host.ts';
 import { ATTEMPT_ENDED } from '../../api/retry/attempt-host.ts';
-import { attemptOf } from '../../api/retry/with-retry.ts';
+import { attemptOf } from '../../api/retry/attempt-number.ts';
 import { resolveIn, type Scope } from '../../api/scope.ts';
 import type { StepsHost } from '../../api/steps/host.ts';
 import type { SavedPlace } from '../../data/saved-machine.ts';

@@ -10,7 +10,7 @@ import type { Cancel } from '../../../../actors/core/world.ts';
 import { resumeTimersWith } from '../../../../actors/xstate/actors.ts';
 import { listenAsHost, subscribeAsHost } from '../../../../actors/xstate/host.ts';
 import { createGated } from '../../api/gated-machine.ts';
-import { attemptOf } from '../../api/retry/with-retry.ts';
+import { attemptOf } from '../../api/retry/attempt-number.ts';
 import type { SavedInstance, SavedMachine } from '../../data/saved-machine.ts';
 import type { ChildPath } from '../../messages/addresses.ts';
 import { idOf } from '../../messages/addresses.ts';

@@ -7,9 +7,6 @@ import { DataCodec } from '../../data/codec/data-codec.ts';
 import { eventOfOperation } from '../../data/event-type.ts';
 import { putOrRemove, readValue, TABLES, type Writes } from '../../data/records.ts';
 import { type ActorKey, machineOf, namesOf, uniqueName } from '../../messages/addresses.ts';
-import { type DetachedReport, type Load, type State, ticketOf } from '../../messages/executor-messages.ts';
-import { mapOf, PLAIN, tupleOf } from '../../messages/format.ts';
-import type { Totals } from '../../messages/measurements.ts';
 import {
   ATTEMPT_OUTPUTS,
   type AttemptOutput,
@@ -19,7 +16,10 @@ import {
   holderOf,
   runOfHolder,
   type SentEvent,
-} from '../../messages/remote-attempts.ts';
+} from '../../messages/attempts/remote-attempts.ts';
+import { type DetachedReport, type Load, type State, ticketOf } from '../../messages/executor-messages.ts';
+import { mapOf, PLAIN, tupleOf } from '../../messages/format.ts';
+import type { Totals } from '../../messages/measurements.ts';
 import type { Handover } from '../backend.ts';
 import type { ShardClock } from '../clock.ts';
 import type { Executors } from '../executors/executors.ts';

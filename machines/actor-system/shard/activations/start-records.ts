@@ -2,13 +2,13 @@ import { actorKeyIn } from '../../data/actor-record.ts';
 import { readValue, TABLES, type Writes } from '../../data/records.ts';
 import { STORED_START, type StoredStart, startWrite } from '../../data/stored-starts.ts';
 import { type ActorKey, machineOf, uniqueName } from '../../messages/addresses.ts';
-import { excused, type StartRecord } from '../../messages/attempt-starts.ts';
+import { excused, type StartRecord } from '../../messages/attempts/attempt-starts.ts';
 import { type AttemptReport, childOfTicket, NO_ENTRY, ticketOf } from '../../messages/executor-messages.ts';
-import type { Totals } from '../../messages/measurements.ts';
 import type { ShardClock } from '../clock.ts';
 import type { ExecutorLink, Executors } from '../executors/executors.ts';
 import type { Directory } from '../state/directory.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
+import type { InterruptionTotals } from '../storage/interruption-totals.ts';
 import type { Reads } from '../storage/reads.ts';
 import type { Transaction } from '../storage/transaction.ts';
 
@@ -31,7 +31,7 @@ interface Entry {
 interface StartRecordsOptions {
   readonly directory: Directory;
   readonly executors: Executors;
-  readonly totals: Totals;
+  readonly totals: InterruptionTotals;
   readonly reads: Reads;
   readonly transaction: Transaction;
   readonly clock: ShardClock;
@@ -80,7 +80,7 @@ export class StartRecords {
       return;
     }
     this.#store(entry);
-    if (change === 'interrupted') totals.increment('interruption', machineOf(actor.key));
+    if (change === 'interrupted') totals.increment(machineOf(actor.key));
     if (change !== 'starting') return;
     transaction.afterDurable(() =>
       executors.assign(actor.key, { kind: 'start', activation, sequence: NO_ENTRY, child: record.child }),

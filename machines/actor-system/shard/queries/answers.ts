@@ -10,7 +10,7 @@ import {
   type Revision,
   uniqueName,
 } from '../../messages/addresses.ts';
-import type { StartRecord } from '../../messages/attempt-starts.ts';
+import type { StartRecord } from '../../messages/attempts/attempt-starts.ts';
 import { detailsOf } from '../../messages/history.ts';
 import type {
   ActorPage,

@@ -1,4 +1,4 @@
-import type { ClosingAttempt } from '../../messages/remote-attempts.ts';
+import type { ClosingAttempt } from '../../messages/attempts/remote-attempts.ts';
 import type { RemoteAttempts } from '../activations/remote-attempts.ts';
 import type { ShardClock } from '../clock.ts';
 import type { ExecutorLink, Executors } from '../executors/executors.ts';

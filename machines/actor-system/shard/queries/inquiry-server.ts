@@ -25,6 +25,7 @@ import type { Limiter } from '../limiter/limiter.ts';
 import type { Work } from '../state/background.ts';
 import type { Directory } from '../state/directory.ts';
 import type { IndexRepair } from '../state/legacy/index-repair.ts';
+import type { InterruptionTotals } from '../storage/interruption-totals.ts';
 import type { Reads } from '../storage/reads.ts';
 import type { Transaction } from '../storage/transaction.ts';
 import type { Answers } from './answers.ts';
@@ -44,6 +45,7 @@ interface InquiryServerOptions {
   readonly activations: Activations;
   readonly awaited: AwaitedActors;
   readonly answers: Answers;
+  readonly interruptions: InterruptionTotals;
   readonly meter: Meter;
   readonly limiter: Limiter;
   readonly directory: Directory;
@@ -112,6 +114,7 @@ export class InquiryServer {
   #measure(to: Address, id: number): void {
     const { answers, meter, repair, transaction } = this.#options;
     const measurement = meter.measure(repair.isBuilt ? answers.indexedGroups({}) : undefined);
+    this.#options.interruptions.noteMeasured();
     transaction.send<Measured>(to, { type: 'measured', id, measurement: MEASUREMENT.encode(measurement) });
   }
 

@@ -4,6 +4,7 @@ import { text } from 'node:stream/consumers';
 import { isSynodError, NotReachedError, SynodError } from '../../../../actors/support/errors.ts';
 import type { ActorFilter, ActorSummary, DeadLetterFilter } from '../../../actor-system/operating/types.ts';
 import type { JobFilter, QueuedJob } from '../../../actor-system/queues/types.ts';
+import { END_HEADER, END_HEADERS, END_LINE } from './end-marker.ts';
 import type {
   ActorName,
   GroupedCounts,
@@ -122,17 +123,20 @@ export class HttpOperator implements Operator, Disposable {
   async *#lines<Item>(target: string, signal: AbortSignal | undefined): AsyncGenerator<Item> {
     try {
       let rest = '';
-      for await (const chunk of (await this.#request(target, undefined, signal)).setEncoding('utf8')) {
+      const response = await this.#request(target, undefined, signal);
+      let isComplete = !(END_HEADER in response.headers);
+      for await (const chunk of response.setEncoding('utf8')) {
         const lines = (chunk as string).split('\n');
         lines[0] = rest + lines[0];
         rest = lines.pop()!;
         for (const line of lines) {
           const item = JSON.parse(line) as object;
           if ('error' in item && Object.keys(item).length === 1) throw errorIn(item);
-          yield item as Item;
+          if (line === END_LINE) isComplete = true;
+          else yield item as Item;
         }
       }
-      if (rest !== '') throw new Error('the response ends within a line');
+      if (rest !== '' || !isComplete) throw new Error('the response was cut before its end');
     } catch (error) {
       throw this.#errorOf(error, false);
     }
@@ -146,7 +150,9 @@ export class HttpOperator implements Operator, Disposable {
     const options: http.RequestOptions = {
       agent: this.#agent,
       signal,
-      ...(body && { method: 'POST', headers: { 'content-type': 'application/json' } }),
+      headers: END_HEADERS,
+      // The application's parsers would consume JSON or plain text before the console can read it.
+      ...(body && { method: 'POST', headers: { 'content-type': 'application/x-ndjson' } }),
     };
     const response = await new Promise<http.IncomingMessage>((resolve, reject) => {
       const request = this.#protocol.request(new URL(`api/${target}`, this.#url), options, resolve);

@@ -10,6 +10,7 @@ import type { Processes } from '../../../actor-system/system/processes.ts';
 import { BadRequestError, BODY_BYTES_MAX, keyInHeader, statusOf } from '../../../web/requests.ts';
 import { HEADERS, type HttpReply, jsonLine, jsonReply } from '../http.ts';
 import { type BulkKind, changeInBulk } from './bulk-changes.ts';
+import { END_HEADERS, END_LINE } from './end-marker.ts';
 import { apiErrorOf, readOnlyInspector } from './errors.ts';
 import { failuresOf, latestOf } from './latest.ts';
 import { LocalOperator } from './local-operator.ts';
@@ -47,6 +48,7 @@ export interface ApiRequest {
   readonly body: (bytesMax: number) => Promise<unknown>;
   readonly signal: AbortSignal;
   readonly isReadOnly: boolean;
+  readonly wantsEndMarker: boolean;
 }
 
 /** The arguments are unchecked input, which each handler validates. */
@@ -120,7 +122,15 @@ export class ApiRoutes {
     return { action: name as ApiAction, isChange: !Object.hasOwn(this.#reads, name) };
   }
 
-  async handle({ target, method, keys, body, signal, isReadOnly }: ApiRequest): Promise<HttpReply> {
+  async handle({
+    target,
+    method,
+    keys,
+    body,
+    signal,
+    isReadOnly,
+    wantsEndMarker,
+  }: ApiRequest): Promise<HttpReply> {
     const [, name = '', query = ''] = /^([^?]*)\??(.*)$/s.exec(target) ?? [];
     const { action, isChange } = this.actionOf(name) ?? {};
     if (action === undefined)
@@ -138,7 +148,9 @@ export class ApiRoutes {
     const bytesMax = name.endsWith('-all') ? BULK_BYTES_MAX : BODY_BYTES_MAX;
     const input = isChange ? withKeyHeader(await body(bytesMax), keys) : argumentsOf(query);
     const result = this.#handlers[action](input as never, signal);
-    return Symbol.asyncIterator in result ? linesReply(result) : jsonReply((await result) ?? {});
+    return Symbol.asyncIterator in result
+      ? linesReply(result, wantsEndMarker)
+      : jsonReply((await result) ?? {});
   }
 }
 
@@ -171,11 +183,12 @@ function withKeyHeader(body: unknown, headers: ApiRequest['keys']): unknown {
 }
 
 /** Waits for the first item, so that an earlier error gets its own status. A later one is the last line. */
-async function linesReply(iterable: AsyncIterable<unknown>): Promise<HttpReply> {
+async function linesReply(iterable: AsyncIterable<unknown>, hasEndMarker: boolean): Promise<HttpReply> {
   const items = iterable[Symbol.asyncIterator]();
   async function* lines(next: IteratorResult<unknown>): AsyncGenerator<string> {
     try {
       for (; !next.done; next = await items.next()) yield jsonLine(next.value);
+      if (hasEndMarker) yield `${END_LINE}\n`;
     } catch (error) {
       yield jsonLine({ error: apiErrorOf(error) });
     } finally {
@@ -183,6 +196,11 @@ async function linesReply(iterable: AsyncIterable<unknown>): Promise<HttpReply> 
     }
   }
   // nginx would hold back the progress of a change.
-  const headers = { ...HEADERS, 'content-type': 'application/x-ndjson', 'x-accel-buffering': 'no' };
+  const headers = {
+    ...HEADERS,
+    'content-type': 'application/x-ndjson',
+    'x-accel-buffering': 'no',
+    ...(hasEndMarker && END_HEADERS),
+  };
   return { status: 200, headers, body: lines(await items.next()) };
 }

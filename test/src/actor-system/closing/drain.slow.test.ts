@@ -1,3 +1,5 @@
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'chai';
 import { type ActorSystem, createActorSystem } from 'synod';
 import { type CodedError, codeOf } from '../../../errors.ts';
@@ -118,11 +120,72 @@ describe('a drain', () => {
       await first.system.get('job', 'inner').ask({ type: 'any' }, PATIENT);
       seen.push('closing');
       await until(() => seen.includes('ended'));
-      await (isQueued ? first.system.close({ drainMs: 0 }) : closed);
+      await closed;
       await using second = await open({ dataDir, threads: 1 });
       await second.system.get('job', outer.id).output(PATIENT);
       expect(second.started.includes('outer first')).to.equal(isQueued);
     });
+
+  for (const name of ['a folder', 'PostgreSQL'] as const) {
+    it(`on ${name} does not wait for a step whose service waits for a held job without a timeout`, async () => {
+      const steps: string[] = [];
+      const work = async (step: string): Promise<unknown> => {
+        steps.push(step);
+        await until(() => steps.includes('closing'));
+        return (await only.start('inner', ALONE)).output({ timeoutMs: Number.POSITIVE_INFINITY });
+      };
+      await using only = await open({ ...storages[name](), threads: 1, services: { work } });
+      const output = codeOf((await only.start('outer')).output({ timeoutMs: Number.POSITIVE_INFINITY }));
+      await until(() => steps.length > 0);
+      steps.push('closing');
+      await only.system.close(FOREVER);
+      expect([await output, steps]).to.deep.equal(['SYNOD_CLOSED', ['outer first', 'closing']]);
+      expect(only.warnings).not.to.be.empty;
+    });
+
+    it(`on ${name} warns of an attempt that blocks its thread beyond the close`, async () => {
+      const input = newPath();
+      writeFileSync(input, '');
+      await using only = await open({ ...storages[name](), threads: 1, closeGraceMs: 4000 });
+      await only.system.start('busy', { id: 'a', input, ...PATIENT });
+      await until(() => existsSync(`${input}.starts`));
+      await only.system.close({ drainMs: 10 });
+      expect(only.warnings[0]?.message).to.include('given up 1 running attempt');
+    });
+  }
+
+  for (const [name, storageOf] of Object.entries(storages))
+    it(`on ${name} continues a function whose earlier output is pending, with its callee, but not under a limit`, async () => {
+      await using only = await open(storageOf());
+      const output = (await only.system.start('caller', { id: 'slow', ...PATIENT })).output(PATIENT);
+      const limited = codeOf((await only.start('slow and limited', ALONE)).output(PATIENT));
+      await until(() => only.started.length === 2);
+      const closed = only.system.close(FOREVER);
+      await only.system.count({}, PATIENT);
+      only.finish();
+      await Promise.all([output, closed]);
+      expect([await limited, only.started.slice(2)]).to.deep.equal(['SYNOD_CLOSED', ['slow second']]);
+    });
+
+  it('waits beyond the lease for a busy thread, and for an awaited function that has moved', async () => {
+    const [input, leaseMs] = [newPath(), 4000];
+    const storage = { postgres: { ...storages.PostgreSQL().postgres, shards: 1, leaseMs }, threads: 1 };
+    writeFileSync(input, '');
+    await using first = await open({ ...storage, hungMs: 600_000 });
+    await using second = await open({ ...storage, services: { work: () => sleep(1000) } });
+    const output = (await first.start('slow')).output(PATIENT);
+    await until(() => first.started.length === 1);
+    await first.system.start('busy', { id: 'a', input, ...PATIENT });
+    await until(() => existsSync(`${input}.starts`));
+    const closed = first.system.close(FOREVER);
+    // Any other move gives up within this time.
+    await sleep(leaseMs + 2000);
+    rmSync(input);
+    await second.system.get('busy', 'a').output(PATIENT);
+    first.finish();
+    await Promise.all([output, closed]);
+    expect([readFileSync(`${input}.starts`, 'utf8'), first.warnings]).to.deep.equal(['start\n', []]);
+  });
 
   it('lets in-memory functions run to their end, and rejects an invalid option without closing', async () => {
     await using only = await open({ threads: 1, closeGraceMs: 0 });

@@ -330,6 +330,17 @@ describe('running steps on simulated PostgreSQL', () => {
         ]);
       }));
 
+  it('do not count against a bound if the close of their process aborts them', () =>
+    Fleet.run(async (fleet) => {
+      const actor = await fleet.start('a', { ...LONG, options: { interruptionsMax: 1 } });
+      for (const node of [0, 1]) {
+        await fleet.join(String(node + 1));
+        await fleet.close(String(node), 500);
+        await fleet.wait(SOON_MS);
+      }
+      expect([await actor.output(), await interruptionsOf(fleet, 'a')]).to.deep.equal([2, 2]);
+    }));
+
   it('are aborted and run again if the database goes back in time', () =>
     Fleet.run(async (fleet) => {
       const actor = await fleet.start('a', LONG);

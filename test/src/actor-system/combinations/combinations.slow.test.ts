@@ -4,7 +4,7 @@ import { isLong } from '../../../long.ts';
 import { hasTypicalSeeds, seeds } from '../../../seeds.ts';
 import { firstViolation } from '../../tools/simulation/support/seek-seeds.ts';
 import * as jobMachines from './job-machines.ts';
-import { deaf, filler, forwarding, job, sink } from './machines.ts';
+import { deaf, filler, forwarding, job, payout, sink, transfer } from './machines.ts';
 import { BUGS } from './planted-bugs.ts';
 import { scenarios } from './scenarios.ts';
 import { Tally } from './tally.ts';
@@ -17,7 +17,7 @@ const REACHED_MIN = 10;
 const oneOf = (seed: number) => ({ seed, numRuns: 1, unbiased: true });
 
 describe('trees of functions under random failures, retries, pauses, cancellations, deploys and restores', () => {
-  useMachines({ filler, job, forwarding, deaf, sink, ...jobMachines });
+  useMachines({ filler, job, forwarding, deaf, sink, transfer, payout, ...jobMachines });
 
   for (const [mode, storage, count] of [
     ['durable', 'a folder', 150],
@@ -41,11 +41,15 @@ describe('trees of functions under random failures, retries, pauses, cancellatio
       if (hasTypicalSeeds) expect(tally.below(REACHED_MIN)).to.deep.equal([]);
     });
 
-  for (const { mode, jobs, ...bug } of BUGS)
+  for (const { mode, jobs, bounds, ...bug } of BUGS)
     it(`reveal the planted bug that ${bug.what}`, async () => {
       const { violation } = await firstViolation({ suite: 'combinations', ...bug }, (seed) => {
         const scenario = fc.sample(scenarios, oneOf(seed))[0]!;
-        return runScenario({ ...scenario, jobs: { ...scenario.jobs, ...jobs } }, mode, seed);
+        return runScenario(
+          { ...scenario, jobs: { ...scenario.jobs, ...jobs }, bounds: { ...scenario.bounds, ...bounds } },
+          mode,
+          seed,
+        );
       });
       expect(violation.invariant).to.equal(bug.invariant);
     });

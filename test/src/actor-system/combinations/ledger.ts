@@ -85,6 +85,8 @@ export class Ledger {
   readonly jobSteps = new Set<string>();
   /** The jobs that have not started, and that the operator has paused, deleted or cancelled. */
   readonly haltedJobs = new Set<string>();
+  /** Each start of the jobs in `bounded-machines.ts`. */
+  readonly longStarts: { id: string; key: string; node: string; atMs: number }[] = [];
   isBroken = true;
   /** Whether the deployed queues have a mistake. */
   isMisdeclared = false;

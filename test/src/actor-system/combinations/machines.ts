@@ -6,6 +6,7 @@ import { fromSteps, reply, type StepContext, type Steps } from '../../../../mach
 import { actorSettings } from '../../../../machines/actor-system/settings.ts';
 import { ServiceHost } from '../../../../src/actor-system/services/service-host.ts';
 import { connectServices } from '../../../../src/tools/testing/test-executors.ts';
+import { boundedMachines } from './bounded-machines.ts';
 import { type Call, FAULT, Ledger, queueOf } from './ledger.ts';
 import type { Part, Plan, StepPart } from './scenarios.ts';
 
@@ -148,7 +149,12 @@ class Interpreter {
   }
 
   async #step(part: StepPart, call: Call, options: object): Promise<void> {
-    const retries = { attemptsMax: part.attemptsMax, backOffMs: part.isLimited ? () => 60 : 60 };
+    const retries = {
+      attemptsMax: part.attemptsMax,
+      backOffMs: part.isLimited ? () => 60 : 60,
+      // No scenario reaches this bound, but the attempts wait until their starts are stored.
+      interruptionsMax: part.ms === 40 ? 1000 : undefined,
+    };
     const code = (context: StepContext) => this.#attempt(part, call, context);
     try {
       // A skip resolves the step with undefined, and may still be rolled back.
@@ -252,6 +258,8 @@ const QUEUES = {
 export const queues = query.get('isMisdeclared') === 'true' ? { work: { concurrencyMax: '1' } } : QUEUES;
 
 export { campaign, echo, entry, letter, mail, offer } from './job-machines.ts';
+
+export const { transfer, payout } = boundedMachines(NODE);
 
 /** Fills the queue. Its id ends with its key. */
 export const filler = fromSteps(({ self, step }: Steps) => {

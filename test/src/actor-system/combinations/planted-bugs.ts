@@ -1,6 +1,8 @@
 import { Quota } from '../../../../machines/actor-system/api/retry/quota.ts';
+import { AttemptStarts } from '../../../../machines/actor-system/executor/instance/attempt-starts.ts';
 import { InstanceTimers } from '../../../../machines/actor-system/executor/instance/instance-timers.ts';
 import { LOADED } from '../../../../machines/actor-system/messages/history.ts';
+import { StartRecords } from '../../../../machines/actor-system/shard/activations/start-records.ts';
 import { StoredWaiters } from '../../../../machines/actor-system/shard/limiter/stored-waiters.ts';
 import { KeptCallees } from '../../../../machines/actor-system/shard/mailboxes/kept-callees.ts';
 import { UnstartedActors } from '../../../../machines/actor-system/shard/queries/unstarted-actors.ts';
@@ -10,13 +12,14 @@ import { SharedCommits } from '../../../../src/actor-system/backends/postgres/me
 import { CallerCheck } from '../../../../src/actor-system/operating/caller-check.ts';
 import { patch } from '../../tools/simulation/support/actor-bugs.ts';
 import type { SeedSearch } from '../../tools/simulation/support/seek-seeds.ts';
-import type { JobScript } from './scenarios.ts';
+import type { BoundScript, JobScript } from './scenarios.ts';
 import type { Mode } from './worlds.ts';
 
 interface Bug extends Omit<SeedSearch, 'suite'> {
   readonly mode: Mode;
   /** Narrows the scenarios, which shortens the search for a new pin. */
   readonly jobs?: Partial<JobScript>;
+  readonly bounds?: Partial<BoundScript>;
 }
 
 export const BUGS: readonly Bug[] = [
@@ -83,6 +86,32 @@ export const BUGS: readonly Bug[] = [
     mode: 'postgres',
     invariant: 'a deadline precedes a later permit',
     plant: () => patch(InstanceTimers.prototype, { markDue: () => () => true }),
+  },
+  {
+    what: 'a bounded attempt runs before its start is stored',
+    mode: 'postgres',
+    invariant: 'a bound of 0 allows one start',
+    bounds: { kind: 'disrupted', afterMs: 12, actions: ['deploy'] },
+    plant: () =>
+      patch(AttemptStarts.prototype, {
+        storeStart(this: AttemptStarts, child, attempt) {
+          return this.noteStart(child, attempt) as never;
+        },
+      }),
+  },
+  {
+    what: 'the start of a long attempt is not stored',
+    mode: 'raft',
+    invariant: 'a stored start is counted',
+    bounds: { kind: 'disrupted', afterMs: 1300, actions: ['deploy'] },
+    plant: () => patch(AttemptStarts.prototype, { noteStart() {} }),
+  },
+  {
+    what: 'a load forgets the earlier interruptions',
+    mode: 'durable',
+    invariant: 'a killer fails at its bound',
+    bounds: { kind: 'killer' },
+    plant: () => patch(StartRecords.prototype, { recordsOf: () => undefined }),
   },
   {
     what: 'only a sweep frees an id',

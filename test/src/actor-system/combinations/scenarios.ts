@@ -234,6 +234,19 @@ const jobScript = fc.record({
 
 export type JobScript = typeof jobScript extends fc.Arbitrary<infer Value> ? Value : never;
 
+const boundScript = fc.record({
+  kind: kind('none', 'killer', 'disrupted', 'disrupted', 'disrupted'),
+  /** Hits the attempts while their starts are being stored, or afterwards. */
+  afterMs: kind(0, 4, 12, 1300, 1300, 1300),
+  actions: fc.oneof(
+    disruption,
+    kind<readonly Action[]>(['deploy'], ['stall'], ['cut off'], ['back up', 'restore']),
+  ),
+  isPaused: rarely,
+});
+
+export type BoundScript = typeof boundScript extends fc.Arbitrary<infer Value> ? Value : never;
+
 export const scenarios = fc.record({
   plans: fc.array(planOf(2), { minLength: 1, maxLength: 3 }),
   /** A blind operator chooses a target without looking at its state, and so does not wait for a recovery either. */
@@ -256,6 +269,7 @@ export const scenarios = fc.record({
   /** Whether the total of the queue is lower than its limit for each process. */
   isTotalLower: rarely,
   jobs: jobScript,
+  bounds: boundScript,
 });
 
 export type Scenario = typeof scenarios extends fc.Arbitrary<infer Value> ? Value : never;

@@ -23,6 +23,9 @@ const SITUATIONS = [
   'a line with a key for each job',
   'a deadline during a pause',
   'a reused id',
+  'a killer at its bound',
+  'an interruption with a bound of 0',
+  'a repetition after a stored start',
   'an attempt',
   'a repetition after a fault',
 ] as const;

@@ -3,6 +3,7 @@ import { LOADED } from '../../../../machines/actor-system/messages/history.ts';
 import type { ActorDescription } from '../../../../src/index.ts';
 import { Violation } from '../../../../src/tools/simulation/violation.ts';
 import type { CodedError } from '../../../errors.ts';
+import { Bounds } from './bounds.ts';
 import { Deployment, WAIT } from './deployment.ts';
 import { Jobs } from './jobs.ts';
 import { FAULT, type Ledger } from './ledger.ts';
@@ -47,13 +48,14 @@ class Trial {
     this.#operator = new Operator(deployment, this.#runs);
   }
 
-  async run({ plans, script, doneMs, jobs }: Scenario): Promise<void> {
+  async run({ plans, script, doneMs, jobs, bounds }: Scenario): Promise<void> {
     const deployment = this.#deployment;
     await deployment.world.start();
     await deployment.system.start('sink', { id: 'sink' });
     for (const plan of plans) await this.#operator.start(plan);
     for (const line of script) await this.#operator.perform(line);
     await new Jobs(deployment, (actions) => this.#operator.disrupt(actions)).run(jobs);
+    await new Bounds(deployment, (actions) => this.#operator.disrupt(actions)).run(bounds);
     const runs = await this.#runs.settle();
     await this.#operator.observers.check();
     await this.#countChangingLoads(runs);

@@ -6,9 +6,10 @@ const machines = new URL(`./rollback-machines${extname(import.meta.url)}`, impor
 const PATIENT = { timeoutMs: 120_000 };
 let system: ActorSystem;
 
+const onWarning = ({ code }: Error & { code?: string }) => void process.send!({ warning: code });
+
 const commands = {
   async open(options: object) {
-    const onWarning = ({ code }: Error & { code?: string }) => void process.send!({ warning: code });
     system = await createActorSystem({
       ...options,
       machines,
@@ -17,7 +18,7 @@ const commands = {
     });
   },
   async connect(options: object) {
-    system = (await connectActorSystem({ ...options, machines } as never)) as never;
+    system = (await connectActorSystem({ ...options, machines, onWarning } as never)) as never;
   },
   close: () => system.close(),
   start: async (machine: string, id: string) => void (await system.start(machine, { id, ...PATIENT })),
@@ -25,6 +26,8 @@ const commands = {
   queue: (method: 'pause' | 'describe') => system.queue('work')[method](PATIENT),
   send: (machine: string, id: string, event: object) => system.get(machine, id).send(event as never, PATIENT),
   cancel: (machine: string, id: string) => system.get(machine, id).cancel(PATIENT),
+  inBulk: (method: 'pause' | 'resume' | 'cancel' | 'retry' | 'count', filter: object) =>
+    system[method](filter, PATIENT),
   retry: (machine: string, id: string) => system.get(machine, id).retry(PATIENT),
   describe: (machine: string, id: string) => system.get(machine, id).describe(PATIENT),
   state: async (machine: string, id: string) => (await system.get(machine, id).getSnapshot(PATIENT)).value,

@@ -9,7 +9,10 @@ import { needs } from '../../../requirements.ts';
 import { temporaryPaths } from '../harness.ts';
 import type { Commands } from './release-process.ts';
 
-/** The release to which a deployment of this one can be rolled back. */
+/** Release 0.3.0. */
+export const LATEST = 'dd82d683';
+
+/** Release 0.2.0, to which a deployment without declared queues can be rolled back. */
 export const PREVIOUS = '33d0a70e';
 
 /** The last release that lacks features whose data it would misread. */

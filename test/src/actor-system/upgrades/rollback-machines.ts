@@ -76,6 +76,8 @@ export const queues = { work: {} };
 
 export const declared = fromSteps(({ step }: Steps) => step('work', () => 'served', { queue: 'work' }));
 
+export const bounded = fromSteps(({ step }: Steps) => step('work', () => 'served', { interruptionsMax: 0 }));
+
 const serve = fromPromise(async () => {});
 export const declaring = createMachine({
   initial: 'waiting',

@@ -2,17 +2,17 @@ import type { NodeWorker } from '../../../../../actors/core/worker.ts';
 import type { Clock } from '../../../../../actors/core/world.ts';
 import { SynodError } from '../../../../../actors/support/errors.ts';
 import { AttemptsGivenUpError, ExecutorEndedError } from '../../../../../machines/actor-system/api/errors.ts';
-import { packTasks, unpackReports } from '../../../../../machines/actor-system/messages/executor-frames.ts';
-import type {
-  HandoverTask,
-  Report,
-} from '../../../../../machines/actor-system/messages/executor-messages.ts';
 import {
   ATTEMPT_OUTPUTS,
   type AttemptStatus,
   type AttemptVerdict,
   type HolderStatus,
-} from '../../../../../machines/actor-system/messages/remote-attempts.ts';
+} from '../../../../../machines/actor-system/messages/attempts/remote-attempts.ts';
+import { packTasks, unpackReports } from '../../../../../machines/actor-system/messages/executor-frames.ts';
+import type {
+  HandoverTask,
+  Report,
+} from '../../../../../machines/actor-system/messages/executor-messages.ts';
 
 const NO_OUTPUTS = ATTEMPT_OUTPUTS.encode([]);
 /** An owner that has died keeps its shards for one lease, which must not end the attempts. */

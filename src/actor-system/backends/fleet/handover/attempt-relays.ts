@@ -2,12 +2,12 @@ import { type Address, addressOf } from '../../../../../actors/core/address.ts';
 import type { Clock } from '../../../../../actors/core/world.ts';
 import { packFrame, unpackFrame } from '../../../../../actors/encoding/codec.ts';
 import type { WorkerChannel } from '../../../../../actors/hosts/hosted/worker-channels.ts';
-import { SHARD } from '../../../../../machines/actor-system/messages/client-messages.ts';
-import { FEATURES } from '../../../../../machines/actor-system/messages/features.ts';
 import {
   type AttemptVerdict,
   holderOf,
-} from '../../../../../machines/actor-system/messages/remote-attempts.ts';
+} from '../../../../../machines/actor-system/messages/attempts/remote-attempts.ts';
+import { SHARD } from '../../../../../machines/actor-system/messages/client-messages.ts';
+import { FEATURES } from '../../../../../machines/actor-system/messages/features.ts';
 import type { View } from '../database.ts';
 import { levelOf } from '../leases/plan.ts';
 import { HOLDERS } from '../link-messages.ts';

@@ -123,8 +123,11 @@ export class InboxConnection {
 
   #timeoutOf(write: Write, timeoutMs: number): Error {
     if (this.#sent.has(write)) return new TimeoutError(ENQUEUE, timeoutMs, UNKNOWN);
-    const timeout = new TimeoutError(ENQUEUE, timeoutMs, NOT_STORED);
-    return this.#outage === undefined ? timeout : explained(timeout.message, this.#outage);
+    return new TimeoutError(
+      ENQUEUE,
+      timeoutMs,
+      this.#outage ? `${NOT_STORED}. ${this.#outage.message}` : NOT_STORED,
+    );
   }
 
   async #writeAll(): Promise<void> {
@@ -149,8 +152,7 @@ export class InboxConnection {
       this.#end(writes, undefined);
     } catch (error) {
       if (!(error instanceof PostgresError)) this.#end(writes, error);
-      else if (writes !== undefined && !hadNoEffect(error))
-        this.#end(writes, explained(`${ENQUEUE} got no result; ${UNKNOWN}`, error));
+      else if (writes !== undefined && !hadNoEffect(error)) this.#end(writes, unknownResultError(error));
       else if (isTransient(error)) this.#outage = error;
       else this.#end(writes, error);
     }
@@ -174,6 +176,6 @@ export class InboxConnection {
   }
 }
 
-function explained(outcome: string, { code, message }: PostgresError): PostgresError {
-  return new PostgresError(code as `SYNOD_${string}`, `${outcome}. ${message}`);
+function unknownResultError({ code, message }: PostgresError): PostgresError {
+  return new PostgresError(code as `SYNOD_${string}`, `${ENQUEUE} got no result; ${UNKNOWN}. ${message}`);
 }

@@ -1,6 +1,8 @@
 /* The console's client of the HTTP API. See docs/reference/http-api.md. */
+
 import { signal } from '@preact/signals';
 import { useEffect, useState } from 'preact/hooks';
+import { END_HEADER, END_HEADERS, END_LINE } from '../../api/end-marker.ts';
 import { queryOf } from '../../api/query-text.ts';
 import { loadFeatures, serverUrl } from '../features.ts';
 
@@ -175,7 +177,7 @@ async function request<Line>(
   let response: Response;
   let text: string;
   try {
-    response = await fetch(serverUrl(url), { ...init, signal, redirect: 'manual' });
+    response = await fetch(serverUrl(url), { ...init, signal, headers: END_HEADERS, redirect: 'manual' });
     text = await (onLine && response.ok ? followLines(response, onLine) : response.text());
     const isJson = response.headers.get('content-type')?.includes('json');
     if (response.status === 413 && !isJson) throw new ApiFailure(TOO_LARGE);
@@ -184,10 +186,14 @@ async function request<Line>(
       throw response.type === 'opaqueredirect' || [401, 403].includes(response.status)
         ? new ApiFailure(REFUSED)
         : new Error(response.statusText);
+    if (response.ok) text = withoutEnd(text, response.headers);
   } catch (cause) {
     if (cause instanceof ApiFailure) throw cause;
     if (!init.signal?.aborted) isConnectionLost.value = true;
-    throw new Error('The inspector did not respond. The request may still have taken effect.', { cause });
+    throw new Error(
+      'The inspector did not respond, or its response was cut. The request may still have taken effect.',
+      { cause },
+    );
   }
   noteServerTime(response);
   if (isConnectionLost.value) {
@@ -209,16 +215,28 @@ function scheduleRefresh(): void {
   }, INTERVAL_MS);
 }
 
+/** @throws Error if the response was cut, or ApiFailure if it ends with an error. */
+function withoutEnd(text: string, headers: Headers): string {
+  const end = `${END_LINE}\n`;
+  if (`\n${text}`.endsWith(`\n${end}`)) return text.slice(0, -end.length);
+  const isEmpty = linesOf(text).length === 0;
+  const isStream = headers.get('content-type')!.includes('ndjson');
+  if (isStream ? headers.has(END_HEADER) : isEmpty) throw new Error('the response was cut');
+  return text;
+}
+
+/** Resolves with the last line, followed by the end marker if that has arrived. */
 async function followLines<Line>({ body }: Response, onLine: (line: Line) => void): Promise<string> {
   const reader = body!.pipeThrough(new TextDecoderStream()).getReader();
-  let [last, rest] = ['', ''];
+  let [last, rest, end] = ['', '', ''];
   for (let chunk = await reader.read(); !chunk.done; chunk = await reader.read()) {
     const lines = (rest + chunk.value).split('\n');
     rest = lines.pop()!;
+    if (lines.at(-1) === END_LINE) end = `${lines.pop()}\n`;
     last = lines.at(-1) ?? last;
     if (lines.length > 0) onLine(linesOf(last)[0] as Line);
   }
-  return last;
+  return `${last}\n${end}`;
 }
 
 /** The header has only seconds, so the browser's clock is better unless it is wrong. */

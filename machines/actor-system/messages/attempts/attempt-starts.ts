@@ -1,4 +1,4 @@
-import { type Format, PLAIN, tupleOf } from './format.ts';
+import { type Format, PLAIN, tupleOf } from '../format.ts';
 
 /**
  * The latest start of a step or of `withRetry`, and the interruptions of all its attempts. It is stored apart from the

@@ -4,11 +4,11 @@
  * pass between releases, so only ever append fields.
  */
 
-import type { ActorKey } from './addresses.ts';
-import { type EmitBatch, PACKED_EMIT } from './emitted-events.ts';
-import { type Encoded, type Format, listOf, mapOf, PLAIN, tupleOf } from './format.ts';
-import type { ChildOperation } from './operations/input.ts';
-import { OPERATION, type Operation, operationFormat } from './operations.ts';
+import type { ActorKey } from '../addresses.ts';
+import { type EmitBatch, PACKED_EMIT } from '../emitted-events.ts';
+import { type Encoded, type Format, listOf, mapOf, PLAIN, tupleOf } from '../format.ts';
+import type { ChildOperation } from '../operations/input.ts';
+import { OPERATION, type Operation, operationFormat } from '../operations.ts';
 
 /** An event that the code of an attempt has sent, or has failed to send. See `SentReport`. */
 export interface SentEvent {

@@ -1,0 +1,75 @@
+import { existsSync, readFileSync } from 'node:fs';
+import { expect } from 'chai';
+import { rejectionOf } from '../../../errors.ts';
+import { usePostgres } from '../../../postgres-server.ts';
+import { until } from '../../../until.ts';
+import { temporaryPaths } from '../harness.ts';
+import { CURRENT, LATEST, type Release, useProcesses, useRelease } from './releases.ts';
+
+const PENDING = 'SYNOD_UPGRADE_PENDING';
+
+describe(`this release beside ${LATEST}`, () => {
+  const [latest, server, spawn, newPath] = [
+    useRelease(LATEST),
+    usePostgres(),
+    useProcesses(),
+    temporaryPaths(),
+  ];
+  const newSchema = () => ({
+    postgres: { connectionString: server().url, schema: server().newSchema(), shards: 1, leaseMs: 60_000 },
+  });
+
+  async function open(release: Release, options: object, env?: Record<string, string>) {
+    const started = spawn(release, env);
+    await started.call('open', { threads: 1, ...options });
+    return started;
+  }
+
+  it('warns in a bulk action, and does not disturb the shard of that release', async () => {
+    const [options, KEYS] = [newSchema(), newPath()];
+    const old = await open(latest(), options, { KEYS, BROKEN: '1' });
+    const client = spawn(CURRENT);
+    await client.call('connect', options);
+    await client.call('start', 'lengthy', '1');
+    await client.call('start', 'approval', 'a');
+    await until(() => existsSync(KEYS));
+    for (const [method, counted] of [
+      ['count', 'total'],
+      ['pause', 'paused'],
+      ['resume', 'resumed'],
+      ['cancel', 'cancelled'],
+    ] as const)
+      expect(await client.call('inBulk', method, { machine: 'approval' })).to.include({ [counted]: 1 });
+    expect([old.warnings, client.warnings]).to.deep.equal([[], [PENDING]]);
+    expect(readFileSync(KEYS, 'utf8').match(/start/g)).to.have.length(1);
+  });
+
+  it('can be rolled back with stored starts, and upgraded again', async () => {
+    const [options, KEYS] = [{ dataDir: newPath() }, newPath()];
+    for (const [earlier, release] of [CURRENT, latest()].entries()) {
+      const worker = await open(release, options, { KEYS, BROKEN: '1' });
+      await worker.call('start', 'lengthy', '1');
+      await until(
+        () => existsSync(KEYS) && readFileSync(KEYS, 'utf8').match(/start/g)?.length === earlier + 1,
+      );
+      await worker.close();
+    }
+    const last = await open(CURRENT, options, { KEYS });
+    await last.call('output', 'lengthy', '1');
+    expect((await last.call('describe', 'lengthy', '1')).steps![0]!.interruptions).to.be.at.least(1);
+  });
+
+  it('holds an attempt with interruptionsMax back until that release has exited, and then keeps it out', async () => {
+    const options = newSchema();
+    await (await open(CURRENT, options)).close();
+    const oldClient = spawn(latest());
+    await oldClient.call('connect', options);
+    const current = await open(CURRENT, options);
+    await current.call('start', 'bounded', 'a');
+    await until(() => current.warnings.includes(PENDING));
+    expect(await current.call('state', 'bounded', 'a')).to.equal('work');
+    await oldClient.close();
+    expect(await current.call('output', 'bounded', 'a')).to.equal('served');
+    expect((await rejectionOf(open(latest(), options))).message).to.include('has version 15');
+  });
+});
