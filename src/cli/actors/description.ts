@@ -2,7 +2,12 @@ import { labelOf } from '../../../machines/actor-system/api/steps/definition.ts'
 import type { AwaitedActor, InvocationDescription } from '../../actor-system/operating/types.ts';
 import type { Json } from '../../tools/inspector/api/json-values.ts';
 import type { JsonDescription, JsonStep } from '../../tools/inspector/api/operator.ts';
-import { stepText, waitText, withoutInternals } from '../../tools/inspector/api/step-text.ts';
+import {
+  interruptionsText,
+  stepText,
+  waitText,
+  withoutInternals,
+} from '../../tools/inspector/api/step-text.ts';
 import { aligned } from './table.ts';
 import { actorText, errorLines, eventText, nameText, stateText, statusText, timeText } from './wording.ts';
 
@@ -27,12 +32,12 @@ export function descriptionLines(described: JsonDescription, lastError?: Json): 
     eventText(event, child, delay),
   ]);
   const invocations = actor.invocations.map(
-    ({ path, src, attempt, isBackingOff, isWaitingForPermit, waitsFor, lastError, value }) => [
+    ({ path, src, attempt, isBackingOff, isWaitingForPermit, waitsFor, lastError, value, ...counts }) => [
       path.map(nameText).join('/'),
       nameText(src ?? '-'),
       value === undefined
         ? (awaitedText(waitsFor) ??
-          `${isBackingOff ? 'waiting for ' : ''}attempt ${attempt}${isWaitingForPermit ? ', waiting for a permit' : ''}`)
+          `${isBackingOff ? 'waiting for ' : ''}attempt ${attempt}${isWaitingForPermit ? ', waiting for a permit' : ''}${interruptionsText(counts)}`)
         : stateText(value),
       lastError === undefined ? '' : `last error: ${lastError.message}`,
     ],

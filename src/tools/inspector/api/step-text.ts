@@ -84,6 +84,12 @@ function isSuspendedIn(actor: JsonDescription, { status, phase }: JsonStep): boo
   return actor.isPaused && phase === 'waiting';
 }
 
+/** Returns a text to append to the status of a step or an invocation. */
+export function interruptionsText({ interruptions }: { readonly interruptions?: number }): string {
+  if (interruptions === undefined) return '';
+  return interruptions === 1 ? ', interrupted once' : `, interrupted ${interruptions} times`;
+}
+
 /** Returns what the console and the command line say about a step of a durable function, apart from its times. */
 export function stepText(step: ShownStep): { name: string; status: string; problem: string } {
   const { kind, status, outcome, attempts = 1, error, lastError, isDetached } = step;
@@ -91,7 +97,7 @@ export function stepText(step: ShownStep): { name: string; status: string; probl
   const progress = status === 'running' ? `attempt ${attempts}` : `${attempts} attempts`;
   return {
     name: `${kind} ${labelOf(step)}`,
-    status: `${statusText(step)}${outcome && kind !== 'sleep' && kind !== 'receive' ? ` (${outcome})` : ''}${attempts > 1 ? `, ${progress}` : ''}${isDetached ? ', not in the code' : ''}`,
+    status: `${statusText(step)}${outcome && kind !== 'sleep' && kind !== 'receive' ? ` (${outcome})` : ''}${attempts > 1 ? `, ${progress}` : ''}${interruptionsText(step)}${isDetached ? ', not in the code' : ''}`,
     problem: status === 'error' ? `error: ${message}` : lastError ? `last error: ${lastError.message}` : '',
   };
 }

@@ -12,10 +12,11 @@ import { NodeMetrics } from '../../../../src/cluster/metrics/node-metrics.ts';
 import { loadPrometheus } from '../../../../src/cluster/metrics/prometheus.ts';
 import { certificatePath, credentialsOf, writeCredentials } from '../../../certificate-files.ts';
 import { moduleBeside, ROOT } from '../../../files.ts';
-import { STEADY_LEASE, usePostgres } from '../../../postgres-server.ts';
+import { usePostgres } from '../../../postgres-server.ts';
 import { isInstalled, needs } from '../../../requirements.ts';
 import { PATIENT } from '../../../timeouts.ts';
 import { until } from '../../../until.ts';
+import { STEADY_LEASE } from '../../actor-system/harness.ts';
 
 const RULES = fileURLToPath(new URL('docs/alerts.yml', ROOT));
 const rules = readFileSync(RULES, 'utf8');
