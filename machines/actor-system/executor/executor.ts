@@ -139,6 +139,7 @@ export class Executor implements WorkerProgram, ActivationHost {
     this.clock = context.clock;
     this.heldEmits = new HeldEmits(context.clock, (report) => this.report(report));
     this.#drain = new ExecutorDrain({
+      warnOfAborts: () => this.#warnOfAborts(),
       clock: context.clock,
       activations: this.#activations,
       caller: settings.caller,
@@ -392,7 +393,6 @@ export class Executor implements WorkerProgram, ActivationHost {
     if (task.kind === 'describe') {
       // The executor serves a new leader, so the last drain was not for its own host.
       this.#drain.hasCleanups = false;
-      this.#warnOfAborts();
       for (const warning of checkExports(this.code)) this.warn(warning);
       if (this.isDurable) this.attributes.restart();
       this.report({

@@ -331,6 +331,7 @@ export interface State {
   readonly terms?: readonly Term[] | undefined;
   /** Accompanies `terms`. See `IndexedValues`. */
   readonly json?: string | undefined;
+  /** Whether a promise is running, or an attempt is about to. Unless the load has asked for it, a function omits it. */
   readonly hasPromises?: boolean | undefined;
   /** Set if the actor is a function. */
   readonly capacity?: Capacity | undefined;

@@ -216,7 +216,11 @@ export class Shard {
       hasCallers: hasSuccessor,
       handover,
       ready: ready && ((stop) => ready(() => clock.defer(stop))),
-      gaveUp: (link) => this.#giveUp(link, 'stopped'),
+      gaveUp: (link) => {
+        this.#giveUp(link, 'stopped');
+        // The executor may stay blocked until the host ends it, which must not look like a crash.
+        probation?.close();
+      },
       done() {
         probation?.close();
         transaction.afterDurable(done);

@@ -49,7 +49,8 @@ export interface DueAttempt {
   /** The name of the step, or the id of the invocation. */
   readonly step: string;
   readonly attempt: number;
-  readonly interruptionsMax: number;
+  /** Undefined if a cancellation has ended the attempt, which is then only counted. */
+  readonly interruptionsMax: number | undefined;
   /** What the snapshot of a step says. It also covers short attempts, and those of earlier releases. */
   readonly saved?: { readonly interruptions: number; readonly hasStarted: boolean };
   /** Set if the attempt was remote, and is lost. See `StartRecord.state`. */

@@ -135,8 +135,9 @@ export class Cancellation {
 
   #note(key: string, step: StoredStep, seen: StepOutcome): void {
     const { log, children } = this.#parts;
+    const { retry, interruptions } = children.get(step.child!)?.getSnapshot() ?? {};
     // A step that is waiting for its next attempt has no other error.
-    const lastError = children.get(step.child!)?.getSnapshot().retry?.lastError;
+    const lastError = retry?.lastError;
     const cause = seen !== 'succeeded' && step.error === undefined && lastError && { error: lastError };
     // The log does not say how far a step had come before an operator's retry.
     const isRetried =
@@ -144,6 +145,7 @@ export class Cancellation {
     const outcome = isRetried && seen !== 'succeeded' ? 'unknown' : seen;
     log.set(key, {
       ...step,
+      ...(interruptions && { interruptions }),
       ...cause,
       outcome,
       ...(children.isInterrupted(step.child!) && { isInterrupted: true }),

@@ -14,6 +14,7 @@ import {
 import type { AttemptTrace } from '../../api/retry/attempt-host.ts';
 import { ignoresCancel, isCancellation, isCancelled } from '../../api/steps/definition.ts';
 import type { Space } from '../../api/steps/host.ts';
+import { ALWAYS_DUE } from '../../data/actor-record.ts';
 import type { SavedInstance, SavedMachine } from '../../data/saved-machine.ts';
 import type { StoredSnapshot } from '../../data/stored-snapshot.ts';
 import { uniqueName } from '../../messages/addresses.ts';
@@ -685,8 +686,13 @@ export class Activation extends InstanceServices implements InstanceOptions {
     }
     const attributes = this.#changedTerms?.(instance.snapshot);
     if (attributes !== undefined) state = { ...state, ...attributes };
-    if (this.#reportsPromises) state = { ...state, hasPromises: instance.hasRunningPromises };
     const capacity = instance.functions?.root?.capacity;
+    const isPinnedChart = capacity === undefined && state.dueMs === ALWAYS_DUE;
+    if (this.#reportsPromises || isPinnedChart)
+      state = {
+        ...state,
+        hasPromises: instance.hasRunningPromises || instance.attempts?.hasPending === true,
+      };
     if (capacity !== undefined) state = { ...state, capacity, isFull: this.isFull };
     if (isCancelled(instance.snapshot)) state = { ...state, isCancelled: true };
     if (this.remote !== undefined) state = { ...state, remote: instance.attempts!.remote };

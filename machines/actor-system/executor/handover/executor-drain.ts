@@ -12,6 +12,8 @@ interface DrainHost extends DetachedHost {
   /** Returns whether a task of the actor has begun, and is waiting. */
   isSuspended(activation: Activation): boolean;
   shutDown(activation: Activation): void;
+  /** Warns of {@link ExecutorDrain.abortedAttempts}, and resets that number. */
+  warnOfAborts(): void;
   /** Posts the reports so far, drops all tasks, and stops all actors. */
   stopAll(): void;
 }
@@ -74,6 +76,7 @@ export class ExecutorDrain {
       if (this.detached.apply(task, task.isReceipt) > 0) this.hasCleanups = true;
     } else if (task.kind === 'abandon') {
       this.#abandon(task.isClosing);
+      this.#host.warnOfAborts();
     } else {
       if (task.kind === 'drain') this.phase = 'draining';
       this.#detaches = task.detaches;
@@ -104,8 +107,10 @@ export class ExecutorDrain {
   }
 
   /** Stops all actors now. */
-  end(): void {
+  end(isPlanned = true): void {
     for (const activation of this.#host.activations.values()) this.#prepareStop(activation);
+    // The host may end this thread before the actors have stopped, or before the drain is complete.
+    if (isPlanned) this.#host.warnOfAborts();
     this.#reset('drained');
     this.#host.stopAll();
     this.#host.report({ kind: 'drained' });
@@ -115,14 +120,15 @@ export class ExecutorDrain {
   abort(): void {
     this.#stopListening?.();
     this.#detaches = false;
-    if (this.phase !== 'drained') this.end();
+    if (this.phase !== 'drained') this.end(false);
     this.#abandon(true);
   }
 
-  /** Call it before the actors stop for a new epoch. A leader that drains may have lost its majority. */
+  /** Call it before the actors stop for a new epoch. They then move, or their whole cluster is closing. */
   noteFenced(): void {
-    for (const { instance } of this.#exempt === undefined ? [] : this.#host.activations.values())
+    for (const { instance } of this.#host.activations.values())
       this.abortedAttempts += instance?.runningAttempts.length ?? 0;
+    this.#host.warnOfAborts();
     this.#reset('serving');
   }
 

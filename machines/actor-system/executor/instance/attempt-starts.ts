@@ -67,7 +67,7 @@ export class AttemptStarts {
     this.#reporter.reportNow(
       this.#change('interrupted', { child, attempt, state: 'unstarted', interruptions, charged }),
     );
-    if (isCharged && charged === WARNED_INTERRUPTIONS && !Number.isFinite(interruptionsMax)) {
+    if (isCharged && charged === WARNED_INTERRUPTIONS && interruptionsMax === Number.POSITIVE_INFINITY) {
       const { code, message } = new RepeatedInterruptionsError(this.#key.join('/'), step, charged);
       this.#reporter.reportNow({ kind: 'warning', code: code as `SYNOD_${string}`, message });
     }

@@ -158,7 +158,7 @@ export class InstanceAttempts implements AttemptHost {
 
   countInterruptions(child: AnyActorRef, due: DueAttempt): number {
     const { key, starts } = this.#options;
-    const { step, interruptionsMax, saved } = due;
+    const { step, interruptionsMax = Number.POSITIVE_INFINITY, saved } = due;
     if (Number.isFinite(interruptionsMax)) this.#useFeature(child, 'interruptionsMax');
     const { interruptions = 0, charged = 0 } = starts?.count(this.#family.numberOf(child), due) ?? {};
     if (saved !== undefined && interruptions > saved.interruptions) this.#family.hasChanged = true;

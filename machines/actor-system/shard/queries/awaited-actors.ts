@@ -44,7 +44,8 @@ export class AwaitedActors {
     const { waiting = [], running = [] } = limiter.ticketsOf(key);
     if (running.length > 0) return 'waiting';
     // Only a function has a capacity. The callback of a statechart may never end.
-    if (capacity !== undefined && dueMs === ALWAYS_DUE) return 'working';
+    const mayEnd = capacity !== undefined || actor?.hasPromises !== false;
+    if (mayEnd && dueMs === ALWAYS_DUE) return 'working';
     return isHeld && waiting.length > 0 ? 'held' : 'waiting';
   }
 }

@@ -90,7 +90,7 @@ export class ManagedActor {
   wasAddressed = false;
   /** Whether the stored snapshot lacks values that the executor has, such as functions or class instances. */
   hasLosses = false;
-  /** Whether the actor has running promises. Known only if it was loaded on probation. */
+  /** Whether the actor has running promises. Known only for a statechart, or if it was loaded on probation. */
   hasPromises = false;
   /** Describes the permits that the actor holds or is waiting for. It is stored with the due time. See `laneOf`. */
   lane: string | undefined;

@@ -167,6 +167,48 @@ describe('a drain', () => {
       expect([await limited, only.started.slice(2)]).to.deep.equal(['SYNOD_CLOSED', ['slow second']]);
     });
 
+  for (const [name, storageOf] of Object.entries(storages))
+    it(`on ${name} waits for the promises of an awaited function's statechart, but not for a callback`, async () => {
+      await using only = await open(storageOf());
+      const outputOf = async (input: string) =>
+        (await only.system.start('chartCaller', { id: input, input, ...PATIENT })).output({
+          timeoutMs: Number.POSITIVE_INFINITY,
+        });
+      const outputs = Promise.all([outputOf('chart'), codeOf(outputOf('listener'))]);
+      await until(() => only.started.length === 2);
+      const closed = only.system.close(FOREVER);
+      await only.system.count({}, PATIENT);
+      only.finish();
+      expect(await outputs).to.deep.equal(['finished', 'SYNOD_CLOSED']);
+      await closed;
+    });
+
+  it('warns of an attempt although its thread never finishes aborting it', async () => {
+    await using only = await open({ ...storages.PostgreSQL(), threads: 1, closeGraceMs: 4000 });
+    await only.system.start('stubborn', { id: 'a', ...PATIENT });
+    await until(() => only.started.length === 1);
+    await only.system.close();
+    expect(only.warnings.join()).to.include('1 running attempt was aborted');
+  });
+
+  it('does not look like a crash if it gives up a blocked thread', async () => {
+    const [input, codes] = [newPath(), new Set<string>()];
+    const options = {
+      dataDir: newPath(),
+      threads: 1,
+      closeGraceMs: 4000,
+      onWarning: ({ code }: CodedError) => codes.add(code),
+    };
+    writeFileSync(input, '');
+    for (let run = 0; run < 3; run++) {
+      await using only = await open(options);
+      if (run === 0) await only.system.start('busy', { id: 'a', input, ...PATIENT });
+      await until(() => existsSync(`${input}.starts`));
+      rmSync(`${input}.starts`);
+    }
+    expect([...codes]).to.deep.equal(['SYNOD_ATTEMPTS_ABORTED']);
+  });
+
   it('waits beyond the lease for a busy thread, and for an awaited function that has moved', async () => {
     const [input, leaseMs] = [newPath(), 4000];
     const storage = { postgres: { ...storages.PostgreSQL().postgres, shards: 1, leaseMs }, threads: 1 };

@@ -191,7 +191,7 @@ describe('interruptionsMax', () => {
     await world.actor.cancel();
     await world.interrupt('crash');
     await world.actor.resume();
-    expect([(await world.state()).slice(0, 2), world.handled]).to.deep.equal([['done', 1], ['unknown']]);
+    expect([await world.state(), world.handled]).to.deep.equal([['done', 1, 1], ['unknown']]);
   });
 
   it('does not count a job that was only waiting', async () => {

@@ -143,12 +143,12 @@ describe('running steps on simulated PostgreSQL', () => {
         await Promise.all([scaleAndReplace(fleet), fault(fleet, '0')]);
       }));
 
-  it('cause no write while they run, before or after a move', () =>
+  it('cause one write for their start, and no other before or after a move', () =>
     Fleet.run(async (fleet) => {
       await fleet.start('a', { ...ALONE, ms: 10 * LEASE_MS });
       const changes = watchChanges(fleet);
       await fleet.wait(2 * LEASE_MS);
-      expect(changes).to.deep.equal([]);
+      expect(changes.splice(0)).to.have.length(1);
       await fleet.replace();
       await fleet.wait(LEASE_MS);
       expect(changes.splice(0)).to.not.deep.equal([]);

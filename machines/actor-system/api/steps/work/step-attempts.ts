@@ -109,6 +109,7 @@ export class StepAttempts extends ChildReference<Attempts> {
     this.#isInterrupted = true;
     this.#attempt?.interrupt(new CancelledError('the function'));
     if (this.isRunning || this.#expectsResult) return undefined;
+    if (!retry.isBackingOff) this.#countLastInterruption();
     if (isInDoubt || (!retry.isBackingOff && this.#mayHaveRun)) return 'unknown';
     return retry.attempt > 1 ? 'failed' : 'notStarted';
   }
@@ -133,6 +134,7 @@ export class StepAttempts extends ChildReference<Attempts> {
 
   #noteLost(isStopped: boolean): void {
     this.#lost = isStopped ? 'stopped' : 'started';
+    if (this.#isInterrupted) this.#countLastInterruption();
     const error = new CancelledError('the function');
     if (this.#isInterrupted)
       this.update({ ...this.getSnapshot(), status: 'error', output: undefined, error, isInDoubt: true });
@@ -140,12 +142,22 @@ export class StepAttempts extends ChildReference<Attempts> {
   }
 
   #countInterruptions({ name, host, policy }: StepCode): void {
+    this.#count(host, name, policy.interruptionsMax);
+  }
+
+  /** A cancelled step is not repeated, so it has no bound to exceed. */
+  #countLastInterruption(): void {
+    const host = this.#state === 'restored' ? gates.get(this.system)?.attempts : undefined;
+    if (host !== undefined) this.#count(host, this.id, undefined);
+  }
+
+  #count(host: StepCode['host'], name: string, interruptionsMax: number | undefined): void {
     const { started, retry, interruptions: before = 0 } = this.getSnapshot();
     const { attempt } = retry;
     if (this.#counted === attempt) return;
     this.#counted = attempt;
     const saved = { interruptions: before, hasStarted: started === attempt };
-    const due = { step: name, attempt, interruptionsMax: policy.interruptionsMax, saved, lost: this.#lost };
+    const due = { step: name, attempt, interruptionsMax, saved, lost: this.#lost };
     const interruptions = host.countInterruptions?.(this.ref, due) ?? before + Number(saved.hasStarted);
     if (interruptions > before) this.amend({ started: undefined, interruptions });
   }
