@@ -20,6 +20,8 @@ export interface ActionSink {
   /** Schedules a delayed event, which `cancelTimer(id)` cancels. */
   startTimer(id: string | undefined, delayMs: number, event: EventObject): void;
   cancelTimer(id: string): void;
+  /** Called after each microstep that may have changed the state value. */
+  moved?(snapshot: AnyMachineSnapshot): void;
   /** Reports an executed action to the inspector. */
   action?(type: string, params: unknown): void;
   /** Reports a microstep to the inspector. */
@@ -58,6 +60,7 @@ export class Interpreter {
       rejectChild: () => this.#reject('spawn'),
       microstep: (event, snapshot, transitions) => {
         this.#afterMicrostep?.();
+        this.#sink?.moved?.(snapshot);
         this.#sink?.microstep?.(event, snapshot, transitions);
       },
     });

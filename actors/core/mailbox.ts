@@ -21,6 +21,10 @@ export class Mailbox {
     return this.#next === this.#frames.length;
   }
 
+  get frames(): Uint8Array[] {
+    return this.#frames.slice(this.#next).map(({ frame }) => frame);
+  }
+
   /** Queues a frame. Returns false, without queueing it, if the mailbox is full. */
   add(frame: Uint8Array, from: string): boolean {
     if (this.#frames.length - this.#next >= this.#settings.mailboxFramesMax) return false;

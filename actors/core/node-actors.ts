@@ -1,7 +1,7 @@
 import type { AnyMachineSnapshot, EventObject } from 'xstate';
 import { BadOptionError, RoleFailedError, RoleUnsupportedError } from '../support/errors.ts';
 import { isObject } from '../support/realms.ts';
-import { type Address, addressOf } from './address.ts';
+import { type Address, addressOf, roleOf } from './address.ts';
 import type { Effect } from './effects.ts';
 import { ActorReports } from './inspection/actor-reports.ts';
 import { type ActionSink, Interpreter } from './interpreter.ts';
@@ -45,6 +45,8 @@ export class NodeActors {
   readonly #interpreter = new Interpreter();
   readonly #timers = new Timers();
   readonly #actors = new Map<Address, Actor>();
+  /** See {@link finished}. */
+  readonly #finished = new Map<Address, AnyMachineSnapshot>();
   /** Children spawned by the current macrostep. They start after the macrostep completes. */
   readonly #spawned: Actor[] = [];
   /** The events that actors have sent through `self`. */
@@ -98,6 +100,13 @@ export class NodeActors {
     return [...this.#actors.values()];
   }
 
+  /** The actors that `World.keepsDone` has kept, until their address is reused. Sorted, so that equal sets look equal. */
+  get finished(): { readonly address: Address; readonly snapshot: AnyMachineSnapshot }[] {
+    return [...this.#finished.keys()]
+      .sort()
+      .map((address) => ({ address, snapshot: this.#finished.get(address)! }));
+  }
+
   /** The timers of all actors, in the order in which they were started. */
   get timers(): readonly Timer[] {
     return this.#timers.all;
@@ -121,7 +130,9 @@ export class NodeActors {
    * Removes and returns the most overdue of the first `started` timers, or undefined if none of them is due.
    */
   takeDue(nowMs: number, started: number): Timer | undefined {
-    return this.#timers.takeDue(nowMs, started, this.#program?.timeouts);
+    const timer = this.#timers.takeDue(nowMs, started, this.#program?.timeouts);
+    if (timer !== undefined) this.#world.coverage?.timerFired(roleOf(timer.address), timer.event);
+    return timer;
   }
 
   /** Announces the running actors to a newly attached inspector. */
@@ -172,6 +183,7 @@ export class NodeActors {
       snapshot: undefined,
     };
     this.#actors.set(address, actor);
+    this.#finished.delete(address);
     if (parent !== undefined) this.#actors.get(parent)?.children.add(actor);
     return actor;
   }
@@ -198,8 +210,11 @@ export class NodeActors {
       this.#isStepping = false;
     }
     this.#reports.stepped(actor, event, before);
+    if (before === undefined) this.#world.coverage?.started(actor.role, actor.snapshot);
     if (actor.snapshot.status === 'done') {
       const output: unknown = actor.snapshot.output;
+      if (this.#world.keepsDone?.(actor.role, actor.parent !== undefined))
+        this.#finished.set(actor.address, actor.snapshot);
       this.#remove(actor);
       if (actor.parent !== undefined) this.#listener.done(actor.address, actor.parent, output);
     }
@@ -210,12 +225,16 @@ export class NodeActors {
   }
 
   #sinkOf(actor: Actor): ActionSink {
+    const { coverage } = this.#world;
     const sink: ActionSink = {
       effect: (effect) => this.#apply(actor, effect),
-      startTimer: (id, delayMs, event) =>
-        this.#timers.start(actor.timers, actor.address, id, this.#dueMs(delayMs), event),
+      startTimer: (id, delayMs, event) => {
+        coverage?.timerStarted(actor.role, event);
+        this.#timers.start(actor.timers, actor.address, id, this.#dueMs(delayMs), event);
+      },
       cancelTimer: (id) => this.#timers.cancel(actor.timers, id),
     };
+    if (coverage !== undefined) sink.moved = (snapshot) => coverage.moved(actor.role, snapshot);
     const steps = this.#reports.stepsOf(actor);
     return steps === undefined ? sink : { ...sink, ...steps };
   }

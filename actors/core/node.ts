@@ -1,5 +1,5 @@
 import type { AnyMachineSnapshot } from 'xstate';
-import { packFrames, unpackFrame } from '../encoding/codec.ts';
+import { isReserved, packFrames, unpackFrame } from '../encoding/codec.ts';
 import { estimateBytes } from '../encoding/plain-data.ts';
 import type { Journal, JournalWrite } from '../storage/journal.ts';
 import type { Envelope, Message, Received } from './address.ts';
@@ -263,7 +263,22 @@ export class Node {
     const actors = this.#actors.all.flatMap(({ address, snapshot }) =>
       snapshot === undefined ? [] : [{ address, snapshot }],
     );
-    return { actors, timers: this.#actors.timers };
+    return { actors: actors.concat(this.#actors.finished), timers: this.#actors.timers };
+  }
+
+  /**
+   * Copies of the messages that wait in this node, either to leave or to be processed, as their recipients will see
+   * them. Read it only between turns.
+   */
+  get waitingMessages(): Envelope[] {
+    const local = this.#local.filter(
+      ({ message }) => !isReserved(message.type) && message.type !== 'peerDown',
+    );
+    const leaving = this.#releases.unsent.flatMap((envelope) => packFrames([envelope]));
+    return [
+      ...structuredClone(local),
+      ...[...this.#mailbox.frames, ...leaving].flatMap((frame) => unpackFrame(frame)),
+    ];
   }
 
   /**

@@ -45,6 +45,14 @@ export class Releases {
     this.#linger = linger;
   }
 
+  /** The envelopes that wait for a flush or for a frame. */
+  get unsent(): Envelope[] {
+    return [
+      ...this.#lingering.values(),
+      ...this.#held.flatMap(({ durable, lazy }) => [durable, lazy]),
+    ].flat();
+  }
+
   /** The number of held turns. */
   get waiting(): number {
     return this.#held.length;

@@ -1,6 +1,7 @@
 import { uniformFloat64 } from 'pure-rand/distribution/uniformFloat64';
 import { uniformInt } from 'pure-rand/distribution/uniformInt';
 import { xoroshiro128plus } from 'pure-rand/generator/xoroshiro128plus';
+import type { AnyMachineSnapshot, EventObject } from 'xstate';
 import type { Journal } from '../storage/journal.ts';
 import type { InspectionEvent } from './inspection/inspection.ts';
 import type { NodeTraffic } from './inspection/tally.ts';
@@ -52,8 +53,24 @@ export interface World {
   readonly inspect: ((event: InspectionEvent) => void) | undefined;
   /** The listener for actor state changes. Undefined while tracing is off, so that it has no overhead. */
   readonly traceState?: ((change: StateChange) => void) | undefined;
+  /** Lets a test keep actors that have reached a final state in `Node.state`. */
+  readonly keepsDone?: KeepsDone | undefined;
+  /** Defined only while a test measures which parts of the roles run. */
+  readonly coverage?: CoverageListener | undefined;
   /** Connection statistics, if the node has peers in other processes. */
   readonly connections?: Omit<NodeTraffic, 'answers'>;
+}
+
+/** Returns whether to keep the last snapshot of an actor that has just reached a final state. */
+export type KeepsDone = (role: string, isSpawned: boolean) => boolean;
+
+/** Is told which parts of the roles run. */
+export interface CoverageListener {
+  started(role: string, snapshot: AnyMachineSnapshot): void;
+  /** Called after each microstep, and therefore also in transient states. */
+  moved(role: string, snapshot: AnyMachineSnapshot): void;
+  timerStarted(role: string, event: EventObject): void;
+  timerFired(role: string, event: EventObject): void;
 }
 
 /** Cancels a scheduled callback. Has no effect once the callback has run or been cancelled. */

@@ -11,6 +11,8 @@ interface NetworkOptions {
   readonly clock: VirtualClock;
   readonly random: Random;
   readonly settings: Partial<NetworkSettings>;
+  /** See `SimulatedHostOptions.ordersDuplicates`. */
+  readonly ordersDuplicates?: boolean | undefined;
   /** Returns whether a receiver is running. */
   readonly isUp: (name: string) => boolean;
   readonly deliver: (from: string, to: string, frame: Uint8Array<ArrayBuffer>) => void;
@@ -76,6 +78,7 @@ export class SimulatedNetwork {
   readonly #lastArrival = new Map<string, number>();
   readonly #removals = new Map<string, number>();
   readonly #late: LateFrame[] = [];
+  readonly #flights = new Set<Flight>();
   /** The traced frames in flight, by trace id. */
   readonly #inFlight = new Map<string, TracedFlight>();
   /** A frame that was in flight at one of these times is dropped if it arrives much later. */
@@ -86,6 +89,11 @@ export class SimulatedNetwork {
   constructor(options: NetworkOptions) {
     this.#options = options;
     this.#settings = withDefaults(CALM_NETWORK, options.settings);
+  }
+
+  /** The frames in flight, in the order in which they were sent. */
+  get frames(): Uint8Array[] {
+    return Array.from(this.#flights, ({ frame }) => frame);
   }
 
   /** Changes the settings for frames sent from now on. */
@@ -131,8 +139,10 @@ export class SimulatedNetwork {
   /** Drops a traced in-flight frame. Returns false if the frame is not in flight. */
   lose(id: string): boolean {
     const found = this.#takeInFlight(id);
-    if (found !== undefined) this.#trace(found.flight, { event: 'drop', reason: 'lost' });
-    return found !== undefined;
+    if (found === undefined) return false;
+    this.#flights.delete(found.flight);
+    this.#trace(found.flight, { event: 'drop', reason: 'lost' });
+    return true;
   }
 
   /** Drops every in-flight frame that will not arrive within 100 ms. */
@@ -227,8 +237,9 @@ export class SimulatedNetwork {
     }
     if (this.#happens(duplicateProbability)) {
       this.#trace(flight, { event: 'duplicate' });
+      const earliest = this.#options.ordersDuplicates ? (this.#lastArrival.get(`${from} ${to}`) ?? 0) : 0;
+      const arrival = Math.max(earliest, this.#drawArrival(flight, this.#settings.reorderMsMax));
       // Decoded binaries are views into the frame, so each copy needs its own bytes.
-      const arrival = this.#drawArrival(flight, this.#settings.reorderMsMax);
       this.#arriveAt(arrival, { ...flight, frame: frame.slice() });
     }
   }
@@ -236,7 +247,9 @@ export class SimulatedNetwork {
   #arriveAt(microseconds: number, flight: Flight): void {
     const { clock, isUp, deliver } = this.#options;
     const id = flight.traced?.id;
+    this.#flights.add(flight);
     const arrive = () => {
+      this.#flights.delete(flight);
       if (id !== undefined) this.#inFlight.delete(id);
       if (this.isCut(flight)) {
         this.#trace(flight, { event: 'drop', reason: 'cut' });

@@ -1,6 +1,7 @@
 import { HOST_RULES, type HostOptions } from '../../core/host.ts';
 import type { LifeEvent, TraceRecord } from '../../core/inspection/trace.ts';
 import type { WorkerContext, WorkerProgram, WorkerReference } from '../../core/worker.ts';
+import type { KeepsDone } from '../../core/world.ts';
 import { JOURNAL_KINDS, type JournalKind } from '../../storage/memory.ts';
 import {
   callback,
@@ -44,6 +45,10 @@ export interface SimulatedHostOptions extends HostOptions {
    * `trace`, this has no overhead.
    */
   readonly onLife?: (event: LifeEvent, error?: unknown) => void;
+  /** Whether a duplicate never arrives before its original, so that it overtakes no earlier frame. Defaults to false. */
+  readonly ordersDuplicates?: boolean;
+  /** Selects the actors that `stateOf` still lists after they have reached a final state. Defaults to none. */
+  readonly keepsDone?: KeepsDone;
   /** Called after every turn. */
   readonly onTurn?: (node: string) => void;
   /** Called whenever an event is scheduled, so that a caller can run the host on demand. */
@@ -85,6 +90,8 @@ export const SIMULATED_HOST_RULES = required(
     ...HOST_RULES,
     ...WORLD_RULES,
     onLife: callback,
+    ordersDuplicates: flag,
+    keepsDone: callback,
     onTurn: callback,
     onSchedule: callback,
     sharedOptions: object,

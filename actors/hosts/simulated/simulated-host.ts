@@ -117,6 +117,7 @@ export class SimulatedHost implements Host {
       clock,
       random: derivedRandom(seed, 'network'),
       settings: options.network ?? {},
+      ordersDuplicates: options.ordersDuplicates,
       isUp: (name) => this.#isUp(name),
       faulted: (link, fault) => idleSkip?.noteFrameFault(link, fault),
       deliver: (from, to, frame) => {
@@ -403,6 +404,14 @@ export class SimulatedHost implements Host {
     return incarnation?.isRunning === true ? incarnation.node.state : undefined;
   }
 
+  /** The messages that were sent, and are neither processed nor lost yet, for checking invariants. */
+  get pendingMessages(): Envelope[] {
+    return [
+      ...this.running.flatMap((name) => this.#table.of(name).incarnation?.node.waitingMessages ?? []),
+      ...this.#network.frames.flatMap((frame) => unpackFrame(frame)),
+    ];
+  }
+
   /** Returns the disk of a node's journal as a crash would leave it, for checking invariants. */
   diskOf(node: string): MemoryDisk {
     return this.#table.of(node).disk;
@@ -629,6 +638,7 @@ export class SimulatedHost implements Host {
       inspector: () => this.#inspector,
       reportLifecycle: (event, error) => this.#reportLifecycle(event, error),
       onTurn: this.#options.onTurn,
+      keepsDone: this.#options.keepsDone,
       loadWorker: (reference, context) => (this.#options.loadWorker ?? loadWorker)(reference, context, name),
       tracer: () => this.#trace,
     });

@@ -3,7 +3,7 @@ import type { InspectionEvent } from '../../core/inspection/inspection.ts';
 import type { DiskName, EndReason, LifeEvent, StateChange, TraceEvent } from '../../core/inspection/trace.ts';
 import { Node } from '../../core/node.ts';
 import type { NodeWorker, WorkerReference } from '../../core/worker.ts';
-import type { Alarm, Cancel, Clock, Random, TurnStep, World } from '../../core/world.ts';
+import type { Alarm, Cancel, Clock, KeepsDone, Random, TurnStep, World } from '../../core/world.ts';
 import { type MemoryDisk, MemoryJournal } from '../../storage/memory-journal.ts';
 import { Interruption } from './errors.ts';
 import type { EventLoop } from './event-loop.ts';
@@ -42,6 +42,7 @@ interface SimulatedNodeOptions {
   readonly inspector: () => ((event: InspectionEvent) => void) | undefined;
   readonly reportLifecycle: (event: LifeEvent, error?: unknown) => void;
   readonly onTurn: ((node: string) => void) | undefined;
+  readonly keepsDone: KeepsDone | undefined;
   readonly loadWorker: SimulatedWorkerHome['loadWorker'];
   /** Returns the trace listener, or undefined while tracing is off. */
   readonly tracer: () => ((event: TraceEvent) => void) | undefined;
@@ -107,6 +108,10 @@ export class SimulatedNode implements World {
 
   get inspect(): ((event: InspectionEvent) => void) | undefined {
     return this.#options.inspector();
+  }
+
+  get keepsDone(): KeepsDone | undefined {
+    return this.#options.keepsDone;
   }
 
   get traceState(): ((change: StateChange) => void) | undefined {

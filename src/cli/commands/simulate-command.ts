@@ -131,6 +131,7 @@ async function simulate(options: SimulateArguments, signal: AbortSignal): Promis
   });
   bar[Symbol.dispose]();
   if (seed === undefined) print(showTally(tally, json));
+  if (!json) for (const note of tally.notes) print(`note: ${note}`);
   if (trace !== undefined) await record(trace, { ...settings, seed: recorded, signal });
   return tally.violated === 0 ? EXIT_OK : EXIT_FAILED;
 }

@@ -6,6 +6,7 @@ import { showRecord } from '../../traces/show-record.ts';
 /** Running totals for the seeds that have finished. */
 export class Tally {
   readonly protocol: string;
+  readonly notes = new Set<string>();
   readonly #startedMs = performance.now();
   #seeds = 0;
   #violated = 0;
@@ -18,6 +19,7 @@ export class Tally {
 
   add({ result }: Verdict): void {
     this.#seeds += 1;
+    for (const note of result?.notes ?? []) this.notes.add(note);
     if (result === undefined) this.#violated += 1;
     this.#virtualMs += result?.endMs ?? 0;
     this.#injectedFaults += result?.struck ?? 0;
@@ -117,6 +119,7 @@ export function showTally(tally: Tally, json: boolean): string {
       seedsPerSecond: Number(perSecond.toFixed(2)),
       virtualMs: Math.round(virtualMs),
       struck,
+      ...(tally.notes.size > 0 && { notes: [...tally.notes] }),
     });
   }
   const virtualMinutes = (virtualMs / 60_000).toFixed(1);

@@ -1,4 +1,4 @@
-import { BadOptionError } from '../../../actors/support/errors.ts';
+import { BadOptionError, SynodError } from '../../../actors/support/errors.ts';
 import { moduleUrlOf } from '../../../actors/support/module-files.ts';
 import { checkOption, checkOptions, optionsOf, whole } from '../../../actors/support/options.ts';
 import { MODULE } from '../../cluster/programs/start-program.ts';
@@ -27,7 +27,8 @@ const CHECK_OPTIONS = optionsOf<CheckProtocolOptions>({
 });
 
 /**
- * Runs the experiments of `synod simulate` on this thread, for use in any test runner.
+ * Runs the experiments of `synod simulate` on this thread, for use in any test runner. Each note is a process
+ * warning with the code `SYNOD_PROTOCOL_NOTE`.
  *
  * @param module The URL or path of a module that exports `protocol`.
  * @throws Violation for the first seed that fails. Its message has a command that opens the run in the
@@ -47,9 +48,11 @@ export async function checkProtocol(module: URL | string, options: CheckProtocol
   const protocol = await loadProtocol(url);
   const size = nodes === undefined ? {} : { nodes };
   let calls = 0;
+  const allNotes = new Set<string>();
   for (let seed = seedFrom; seed < seedFrom + seeds; seed++) {
     try {
-      const { counts } = await experiment({ protocol, seed, ...size });
+      const { counts, notes = [] } = await experiment({ protocol, seed, ...size });
+      for (const note of notes) allNotes.add(note);
       calls += counts.calls ?? 0;
     } catch (cause) {
       if (isMistake(cause)) throw cause;
@@ -61,6 +64,8 @@ export async function checkProtocol(module: URL | string, options: CheckProtocol
       });
     }
   }
+  for (const note of allNotes)
+    process.emitWarning(new SynodError('SYNOD_PROTOCOL_NOTE', `${protocol.name}: ${note}`));
   const model = isDefinedProtocol(protocol) ? protocol.definition.model : undefined;
   if (model !== undefined && calls === 0)
     throw new BadOptionError(

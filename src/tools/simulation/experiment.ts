@@ -110,6 +110,8 @@ export interface ExperimentResult {
   /** The virtual time at which the experiment finished, in ms. */
   readonly endMs: number;
   readonly counts: Readonly<Record<string, number>>;
+  /** What the checks could not see, if anything. */
+  readonly notes?: readonly string[];
 }
 
 export const STORM_MS = 1000;
@@ -207,6 +209,7 @@ async function runExperiment(options: ExperimentOptions): Promise<ExperimentResu
     runner,
     random: derivedRandom(seed, 'storm'),
     faults,
+    crashStop: protocol.crashStop,
     steps: protocol.steps,
     orders: protocol.orders ?? [],
     markedForCrash,
@@ -218,7 +221,17 @@ async function runExperiment(options: ExperimentOptions): Promise<ExperimentResu
     const recoveryMs = await runPhases({ options, system, runner, injector, faults, calmMsMax });
     const { struck } = injector;
     const endMs = system.host.clock.now();
-    return { seed, nodes: nodes.length, faults, struck, recoveryMs, endMs, counts: system.counts };
+    const { counts, notes = [] } = system;
+    return {
+      seed,
+      nodes: nodes.length,
+      faults,
+      struck,
+      recoveryMs,
+      endMs,
+      counts,
+      ...(notes.length > 0 && { notes }),
+    };
   } catch (error) {
     if (error instanceof Violation) system.diagnose?.(error);
     throw error;
@@ -253,13 +266,15 @@ async function runPhases({ options, system, runner, injector, faults, calmMsMax 
   const inTime: InTime = (promise, goal) => within(runner, promise, protocol.recoveryMsMax, goal);
   await inTime(system.finish(), 'all requests to complete');
   const recoveryMs = clock.now() - healedMs;
+  // The restarts and requests that follow could repair what the faults have left behind.
+  await settle(system, runner);
   const idleContent = () => inTime(system.atRest(), 'the idle system to respond');
   await idleContent();
   if (system.exercise !== undefined) await inTime(system.exercise(), 'the fault-free checks to complete');
   const before = await idleContent();
   if (system.checkIdle !== undefined) await inTime(system.checkIdle(), 'the idle check to complete');
   const recovered = () => inTime(system.recovered(), 'the restarted nodes to recover');
-  if (protocol.faults.some((name) => RESTARTING_FAULTS.includes(name))) {
+  if (protocol.crashStop === undefined && protocol.faults.some((name) => RESTARTING_FAULTS.includes(name))) {
     // Restart a single node while nothing is being written, so that it cannot learn the earlier state from new
     // writes.
     await injector.perform('restart', async () => {
@@ -273,8 +288,13 @@ async function runPhases({ options, system, runner, injector, faults, calmMsMax 
   } else await recovered();
   if ((await idleContent()) !== before)
     throw new Violation('nothing is lost', 'the content changed after all nodes restarted');
+  await settle(system, runner);
   await inTime(system.judge(), 'the history check to complete');
   return recoveryMs;
+}
+
+async function settle(system: System, runner: Runner): Promise<void> {
+  if (system.settle !== undefined) await runner.runWhile(system.settle(), Number.POSITIVE_INFINITY);
 }
 
 /** Waits for a promise, for at most the recovery time limit of the protocol. */

@@ -64,6 +64,7 @@ export async function exploreProtocol(
     violation!.message = [
       violation!.message,
       ...lines.map((line) => `  ${line}`),
+      ...explored.caveats.map((caveat) => `note: ${caveat}`),
       ...(lines.length === 0 ? [] : [`inspect: ${command}`]),
     ].join('\n');
     throw violation;

@@ -20,6 +20,8 @@ export interface FaultInjectorOptions {
   readonly runner: Runner;
   readonly random: Random;
   readonly faults: Strengths;
+  /** If set, at most this many nodes crash, and none restarts. */
+  readonly crashStop?: number | undefined;
   /** The message types that advance the protocol. A node may crash after sending any of them. */
   readonly steps: readonly string[];
   /** The message types that administrators send. */
@@ -183,8 +185,8 @@ export class FaultInjector implements Injector {
   }
 
   async restart(name: string): Promise<void> {
-    const { system, runner } = this.#options;
-    if (!this.nodes.includes(name)) return;
+    const { system, runner, crashStop } = this.#options;
+    if (!this.nodes.includes(name) || crashStop !== undefined) return;
     if (!this.host.running.includes(name) && this.host.memoryOf(name) === 'lost')
       await this.#restartRecovered();
     const restarted = system.restart(name).catch((error: unknown) => {
@@ -240,6 +242,11 @@ export class FaultInjector implements Injector {
 
   /** Returns whether a node may crash. For an in-memory node, a crash is equivalent to losing its files. */
   #mayCrash(name: string): boolean {
+    const { crashStop, markedForCrash } = this.#options;
+    if (crashStop !== undefined) {
+      const down = this.nodes.filter((node) => !this.host.running.includes(node));
+      if (new Set([name, ...down, ...markedForCrash]).size > crashStop) return false;
+    }
     return !this.#isVolatile || this.#mayLoseFiles(name);
   }
 

@@ -13,6 +13,8 @@ export interface SimulatedProtocol {
   readonly name: string;
   /** The faults that the protocol tolerates. No other faults are injected. */
   readonly faults: readonly FaultName[];
+  /** If set, at most this many nodes crash, and none restarts. */
+  readonly crashStop?: number | undefined;
   /** The message types that advance the protocol. A node may crash after sending any of them. */
   readonly steps: readonly string[];
   /** The message types that administrators send. These messages may be delayed or duplicated. */
@@ -132,6 +134,11 @@ export interface System extends LegacyNames, AsyncDisposable {
    * across restarts.
    */
   atRest(): Promise<string>;
+  /**
+   * Waits without any request, and then checks what must eventually hold. It is called after {@link finish}, and again
+   * before {@link judge}, and must limit its own duration.
+   */
+  settle?(): Promise<void>;
   /** Runs operations that must always succeed in the absence of faults. */
   exercise?(): Promise<void>;
   /**
@@ -151,6 +158,8 @@ export interface System extends LegacyNames, AsyncDisposable {
    * @throws An error to report instead, if the violation only results from a mistake in the test.
    */
   diagnose?(violation: Violation): void;
+  /** What the checks could not see. */
+  readonly notes?: readonly string[];
   /** Counters that show what an experiment has covered. */
   readonly counts: Readonly<Record<string, number>>;
   /** The same as `[Symbol.asyncDispose]()`. The built-in systems have it; other systems may omit it. */

@@ -12,20 +12,19 @@ import {
   whole,
 } from '../../../../actors/support/options.ts';
 import { PROGRAM_RULES } from '../../../cluster/programs/start-program.ts';
-import { FAULT_NAMES } from '../faults/index.ts';
-import { FILE_LOSSES, RECOVERY_MS_MAX } from '../protocols/experiment-defaults.ts';
+import { RECOVERY_MS_MAX } from '../protocols/experiment-defaults.ts';
 import type { SimulatedProtocol, SystemOptions } from '../system.ts';
-import type { ProtocolDefinition } from './definition.ts';
-import { INVARIANTS } from './invariant-checker.ts';
+import { faultsOf, SUPPORTED_FAULTS } from './assumptions.ts';
+import type { Assumptions, ProtocolDefinition } from './definition.ts';
 import { ProgramSystem } from './program-system.ts';
+import { INVARIANTS } from './properties.ts';
 
 /** The result of {@link defineProtocol}. */
 export interface DefinedProtocol extends SimulatedProtocol {
   readonly definition: ProtocolDefinition;
 }
 
-/** The other faults need to know when a protocol can afford to lose a node's files, or how it changes members. */
-const FAULTS = FAULT_NAMES.filter((name) => name !== 'members' && !FILE_LOSSES.includes(name));
+const PREDICATES: Rule = { expected: 'an object that maps names to functions', accepts: INVARIANTS.accepts };
 
 /** The injector waits for up to 600 ms and 12 events, and the clients cause an event at least every 40 ms. */
 const INJECTION_GAP_MS_MAX = 1200;
@@ -52,13 +51,16 @@ const DEFINITION = required(
       expected: 'an array of operations, or a function that returns one',
       accepts: (value) => callback.accepts(value) || Array.isArray(value),
     },
-    sometimes: { expected: 'an object that maps names to functions', accepts: INVARIANTS.accepts },
+    sometimes: PREDICATES,
+    eventually: PREDICATES,
+    keepsDone: listOf('roles', text.accepts),
+    assumes: optionsOf<Assumptions>({ timelyMessages: flag, crashStop: whole(0) }),
     deadlockFree: flag,
     times: listOf('field names', text.accepts),
     model: oneOf(['register', 'kv']),
     sizes: nonEmptyListOf('positive integers', whole(1).accepts),
     clients: whole(1),
-    faults: listOf(`the faults ${FAULTS.join(', ')}`, oneOf(FAULTS).accepts),
+    faults: listOf(`the faults ${SUPPORTED_FAULTS.join(', ')}`, oneOf(SUPPORTED_FAULTS).accepts),
     recoveryMsMax: milliseconds(1),
   }),
 );
@@ -83,10 +85,11 @@ const DEFINITION = required(
  */
 export function defineProtocol(definition: ProtocolDefinition): DefinedProtocol {
   checkOptions(DEFINITION, definition);
-  const { name, messages, sizes = [3], faults = FAULTS, recoveryMsMax = RECOVERY_MS_MAX } = definition;
+  const { name, messages, sizes = [3], assumes, recoveryMsMax = RECOVERY_MS_MAX } = definition;
   return {
     name,
-    faults,
+    faults: faultsOf(definition),
+    crashStop: assumes?.crashStop,
     steps: messages,
     recoveryMsMax,
     injectionGapMsMax: INJECTION_GAP_MS_MAX,

@@ -20,7 +20,13 @@ export interface ProtocolDefinition extends ProgramOptions {
    */
   readonly invariants?: Invariants | (() => Invariants);
   /** Situations by name that a complete exploration must reach, so that it cannot pass because nothing happened. */
-  readonly sometimes?: Readonly<Record<string, (cluster: ClusterState) => boolean>>;
+  readonly sometimes?: Predicates;
+  /** Conditions by name that must become true, and stay true, once faults and new requests stop. */
+  readonly eventually?: Predicates;
+  /** The roles whose spawned actors stay in `actors(role)` after they have reached a final state. */
+  readonly keepsDone?: readonly string[];
+  /** What the protocol relies on. Neither the simulator nor the model checker violates these assumptions. */
+  readonly assumes?: Assumptions;
   /** Makes the model checker report a deadlock as a violation instead of in a note. Defaults to false. */
   readonly deadlockFree?: boolean;
   /** The operations that the workload records with `invoke` must be linearizable under this model. */
@@ -44,6 +50,17 @@ export interface ProtocolDefinition extends ProgramOptions {
   readonly recoveryMsMax?: number;
 }
 
+/** The assumptions of a protocol about its environment. */
+export interface Assumptions {
+  /** Whether every message that is not lost is processed before any timeout that waits for it. Defaults to false. */
+  readonly timelyMessages?: boolean;
+  /** At most this many nodes crash, and none restarts. By default, any node may crash, and restarts later. */
+  readonly crashStop?: number;
+}
+
+/** Conditions by name. */
+export type Predicates = Readonly<Record<string, (cluster: ClusterState) => boolean>>;
+
 /** A request that a client of the model checker sends. */
 export interface ClientOperation {
   /** An address, or only a role, in which case every node is tried. */
@@ -53,10 +70,7 @@ export interface ClientOperation {
   /** The operation for the `model`, as for {@link WorkloadClient.invoke}, or null if the request is none. */
   readonly call?: Omit<Call, 'process'> | null;
   /** Interprets the response. Reads and `cas` require it. The `outcome` defaults to `ok`. */
-  readonly result?: (
-    // biome-ignore lint/suspicious/noExplicitAny: only the author knows the fields of a response.
-    response: Message & Readonly<Record<string, any>>,
-  ) => Ending & { readonly outcome?: Outcome };
+  readonly result?: (response: AnyMessage) => Ending & { readonly outcome?: Outcome };
 }
 
 /** A simulated client. A workload must not use any other source of time, randomness or I/O. */
@@ -78,8 +92,37 @@ export type Invariants = Readonly<Record<string, (cluster: ClusterState) => bool
 
 /** The state of a simulated cluster between two turns. */
 export interface ClusterState {
-  /** Returns the actors of a role on all running nodes, in node order. Do not modify their contexts. */
-  readonly actors: <Context = unknown>(role: string) => RoleActor<Context>[];
+  /**
+   * Returns the actors of a role in node order. Do not modify their contexts. With `{ nodes: 'up' }`, lists only
+   * running nodes. Otherwise, the model checker also lists a node that is down, as it would be after a restart.
+   */
+  readonly actors: <Context = unknown>(
+    role: string,
+    options?: { readonly nodes?: 'up' },
+  ) => RoleActor<Context>[];
+  /** Returns the messages that roles have sent, and that are neither processed nor lost yet, in no particular order. */
+  readonly messages: () => PendingMessage[];
+  /** Returns the requests of all clients so far with their responses, in the order in which they started. */
+  readonly responses: () => ClientExchange[];
+}
+
+/** A message with any further fields. */
+// biome-ignore lint/suspicious/noExplicitAny: only the author knows the fields of a message.
+export type AnyMessage = Message & Readonly<Record<string, any>>;
+
+/** A message on its way. */
+export interface PendingMessage {
+  readonly from: Address;
+  readonly to: Address;
+  readonly message: AnyMessage;
+}
+
+/** A client's request, which is listed once however often it is repeated. */
+export interface ClientExchange {
+  readonly to: Address;
+  readonly request: AnyMessage;
+  /** The first response that has reached the client, if any. */
+  readonly response: AnyMessage | undefined;
 }
 
 /** An actor of a role, as an invariant sees it. */

@@ -1,6 +1,8 @@
 import type { Explanation } from './counterexamples/explanation.ts';
+import type { Coverage, RolePart } from './nodes/coverage.ts';
 import { BRANCHING } from './nodes/draws.ts';
 import type { Passes } from './search/passes.ts';
+import { LONG_PASS } from './search/passes.ts';
 import type { SmallWorld } from './small-world.ts';
 
 const ADDITIONS =
@@ -11,7 +13,7 @@ const FIXED_DRAWS =
 
 /** Returns what a finished exploration cannot vouch for, beyond its bounds. */
 export function caveatsOf(
-  { protocol: { own }, nodes: { used }, operations, names }: SmallWorld,
+  { protocol: { own }, nodes: { used }, operations, names, liveness, coverage }: SmallWorld,
   passes: Passes,
   deadlock: Explanation | undefined,
 ): string[] {
@@ -33,20 +35,49 @@ export function caveatsOf(
   if (space.surprises !== undefined && space.surprises < 2)
     caveats.push(`${ADDITIONS} cost 2 surprises, and were not explored`);
   if (!isWhole) for (const name of own?.unreached ?? []) caveats.push(`no run so far reaches "${name}"`);
-  caveats.push(...(own?.caveats() ?? []));
+  caveats.push(
+    ...(own?.caveats() ?? []),
+    ...(own?.doubts() ?? []),
+    ...liveness.notes,
+    ...omissionsOf(coverage, passes),
+  );
   if (
-    !space.reorders &&
+    !(space.reorders && own?.faults.overtakes !== false) &&
     operations.length > 1 &&
     new Set(operations.flatMap(({ of = names }) => of)).size > 1
   )
     caveats.push(
-      'requests to different nodes can overtake each other without a fault, but only `reorders` explores that. Otherwise, explore `operations` in other orders too',
+      'requests to different nodes can overtake each other without a fault, but only `reorders` explores that, and not for `duplication` alone. Otherwise, explore `operations` in other orders too',
     );
-  if (!space.hasOwnClocks && used.timersMax > 0)
+  if (own?.assumes.crashStop && space.crashes === 0)
+    caveats.push('no node crashed despite crashStop, because `faults` or the bounds allow no crash');
+  if (own?.assumes.timelyMessages)
+    caveats.push(
+      'the protocol assumes timelyMessages, so races between messages and timers were not explored',
+    );
+  else if (!space.hasOwnClocks && used.timersMax > 0)
     caveats.push(
       'the clocks advanced together, no timer was late, and messages arrived only at a timer or just before it',
     );
   if (space.hasOwnClocks && used.timersMax > 2)
     caveats.push('a node had more than two timers at once, and some of their orders may be missing');
   return caveats;
+}
+
+/** Names the parts of the roles that no run has reached. */
+function omissionsOf(coverage: Coverage, { long }: Passes): string[] {
+  const notesOn = (kind: RolePart['kind'], omission: string): string[] =>
+    Object.entries(coverage.unreached(kind)).map(
+      ([role, names]) => `${role} ${omission}: ${names.join(', ')}`,
+    );
+  const notes = [...notesOn('state', 'never entered'), ...notesOn('delay', 'has delays that never fired')];
+  if (long !== undefined) {
+    const extent = long.isWhole
+      ? 'the basic runs'
+      : `only ${long.states.toLocaleString('en-US')} states of the basic runs`;
+    notes.push(
+      `some delay had not fired within the bound on timers, so ${extent} were also explored with ${LONG_PASS.timers} timers. To explore more, set \`timers\``,
+    );
+  }
+  return notes;
 }

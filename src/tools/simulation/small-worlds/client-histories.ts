@@ -20,9 +20,17 @@ type Progress =
       readonly action: Action;
     };
 
+/** A request and its response, as the numbers of frames that hold only them. */
+interface Exchange {
+  readonly request: number;
+  readonly response?: number;
+}
+
 export interface ClientHistory {
   readonly number: number;
   readonly operations: readonly Progress[];
+  /** The messages of each operation that has started, if they are tracked. */
+  readonly exchanges: readonly Exchange[];
   /** The logical time of the history, which is the number of invocations and completions so far. */
   readonly moments: number;
   readonly isLinearizable: boolean;
@@ -37,14 +45,17 @@ export class ClientHistories {
   readonly #frames: Frames;
   /** Memoizes the histories after a frame, by the numbers of both. */
   readonly #received = new Map<string, ClientHistory>();
+  readonly #tracksExchanges: boolean;
   readonly first: ClientHistory;
 
-  constructor(operations: readonly SmallOperation[], frames: Frames) {
+  constructor(operations: readonly SmallOperation[], frames: Frames, tracksExchanges: boolean) {
+    this.#tracksExchanges = tracksExchanges;
     this.#frames = frames;
     this.#operations = operations;
     this.first = this.#intern(
       operations.map(() => ({ kind: 'ahead' })),
       0,
+      [],
     );
   }
 
@@ -66,11 +77,15 @@ export class ClientHistories {
     return next === -1 ? undefined : next;
   }
 
-  ask({ operations, moments }: ClientHistory, operation: number): ClientHistory {
+  ask({ operations, moments, exchanges }: ClientHistory, operation: number, request: number): ClientHistory {
     const before = operations[operation]!;
     if ('invoked' in before)
-      return this.#intern(operations.with(operation, { ...before, kind: 'asked' }), moments);
-    return this.#intern(operations.with(operation, { kind: 'asked', invoked: moments }), moments + 1);
+      return this.#intern(operations.with(operation, { ...before, kind: 'asked' }), moments, exchanges);
+    return this.#intern(
+      operations.with(operation, { kind: 'asked', invoked: moments }),
+      moments + 1,
+      this.#tracksExchanges ? [...exchanges, { request }] : exchanges,
+    );
   }
 
   /** Returns the history after these frames have reached the clients, except for those of the operations in `heldUp`. */
@@ -93,16 +108,29 @@ export class ClientHistories {
       const action = operation.outcomeOf(response);
       if (action === undefined || heldUp.includes(index)) continue;
       const { invoked } = before;
+      const exchanges = this.#withResponse(history.exchanges, index, response);
       if (action === 'again' || action === 'unknown') {
         const kind = action === 'again' ? 'refused' : action;
-        return this.#intern(history.operations.with(index, { kind, invoked }), history.moments);
+        return this.#intern(history.operations.with(index, { kind, invoked }), history.moments, exchanges);
       }
       if (action === 'nothing')
-        return this.#intern(history.operations.with(index, { kind: 'failed' }), history.moments);
+        return this.#intern(history.operations.with(index, { kind: 'failed' }), history.moments, exchanges);
       const after: Progress = { kind: 'answered', invoked, completed: history.moments, action };
-      return this.#intern(history.operations.with(index, after), history.moments + 1);
+      return this.#intern(history.operations.with(index, after), history.moments + 1, exchanges);
     }
     return history;
+  }
+
+  #withResponse(
+    exchanges: readonly Exchange[],
+    index: number,
+    { to, from, message }: Envelope,
+  ): readonly Exchange[] {
+    if (!this.#tracksExchanges) return exchanges;
+    return exchanges.with(index, {
+      ...exchanges[index]!,
+      response: this.#frames.numberOfMessage(to, from, message),
+    });
   }
 
   /** Returns whether the history is still linearizable if the action `last` follows all other operations. */
@@ -111,15 +139,15 @@ export class ClientHistories {
     return searchOrder(calls, () => false) !== 'none';
   }
 
-  #intern(operations: readonly Progress[], moments: number): ClientHistory {
+  #intern(operations: readonly Progress[], moments: number, exchanges: readonly Exchange[]): ClientHistory {
     const create = (number: number): ClientHistory => {
       const isLinearizable = [...new Set(this.#operations.map(({ key }) => key))].every(
         (key) => searchOrder(this.#callsOn(operations, key), () => false) !== 'none',
       );
       const isRefused = operations.some(({ kind }) => kind === 'refused');
-      return { number, operations, moments, isLinearizable, isRefused };
+      return { number, operations, exchanges, moments, isLinearizable, isRefused };
     };
-    return this.at(this.#all.numberOf(JSON.stringify(operations), create));
+    return this.at(this.#all.numberOf(JSON.stringify([operations, exchanges]), create));
   }
 
   #callsOn(operations: readonly Progress[], key?: string): Call[] {

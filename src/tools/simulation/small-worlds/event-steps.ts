@@ -56,6 +56,7 @@ export class EventSteps {
       elapsedMs: crash.elapsedMs,
       failure: crash.failure ?? restart.failure,
       draws: [...crash.draws, ...restart.draws],
+      reached: [...crash.reached, ...restart.reached],
       sent: [...crash.sent, ...restart.sent],
       answers: [...crash.answers, ...restart.answers],
       facts: [...crash.facts, ...restart.facts],

@@ -21,6 +21,7 @@ import { caveatsOf } from './caveats.ts';
 import { type EventTrace, traceEvents } from './counterexamples/event-trace.ts';
 import { type Explanation, explain } from './counterexamples/explanation.ts';
 import { shorten } from './counterexamples/shorten.ts';
+import type { NamesByRole } from './nodes/coverage.ts';
 import { defaultBoundsOf, smallProtocolOf } from './own/small-protocol-of.ts';
 import { SMALL_PROTOCOL_NAMES, SMALL_PROTOCOLS, type SmallProtocolName } from './protocols/index.ts';
 import type { Bounds, LeftOut, Space } from './search/bounds.ts';
@@ -28,6 +29,8 @@ import { Passes } from './search/passes.ts';
 import type { Finding, SearchProgress, Trail } from './search/search.ts';
 import type { PossibleFaults, SmallProtocol } from './small-protocol.ts';
 import { createSmallWorld, type SmallWorld } from './small-world.ts';
+import type { Tracked } from './state-checks.ts';
+import { UntrackedError } from './state-checks.ts';
 import { LATE_NODES_MAX, type WorldEvent } from './world-events.ts';
 import { COUNTS, NO_COUNTS } from './world-state.ts';
 
@@ -112,6 +115,10 @@ export interface Explored extends SearchProgress {
   readonly passes: readonly ExploredPass[];
   /** The names in `sometimes` that no state has satisfied. */
   readonly unreached: readonly string[];
+  /** For each role, the states that no run has entered, not even transiently. */
+  readonly neverEntered: NamesByRole;
+  /** For each role, the delays that have fired in no run. */
+  readonly neverFired: NamesByRole;
   /** The size of the cluster and the bounds that applied, including the defaults. */
   readonly bounds: WorldBounds;
   /** What the protocol uses that was not explored, and any deadlock that is no violation. */
@@ -151,6 +158,7 @@ export const DEFAULT_BOUNDS = {
 const STATES_MAX = 2_000_000;
 const ALL_FAULTS: PossibleFaults = {
   duplicates: true,
+  overtakes: true,
   losesResponses: true,
   keepsUnflushed: true,
   stopsSending: true,
@@ -168,19 +176,28 @@ const ALL_FAULTS: PossibleFaults = {
  */
 export async function exploreSmallWorld(options: ExploreOptions): Promise<Explored> {
   checkOptions(EXPLORE_OPTIONS, options);
+  return withSmallWorld(options, false, (small) => explore(small, options));
+}
+
+async function explore(small: SmallWorld | Violation, options: ExploreOptions): Promise<Explored> {
   const bounds = boundsOf(options);
-  const small = await smallWorldOf(options, false);
   if (small instanceof Violation) return foundAtStart(small, bounds);
   const { own } = small.protocol;
   const { surprises, alternates = false, statesMax = STATES_MAX, isOver = () => false } = options;
-  const passes = new Passes(small, { ...bounds, surprises }, alternates, {
-    faults: {
-      ...(own?.faults ?? ALL_FAULTS),
-      ...(options.retries !== undefined && { losesResponses: true }),
+  const passes = new Passes(
+    small,
+    { ...bounds, surprises },
+    {
+      alternates,
+      mayAddTimers: own !== undefined && options.timers === undefined,
+      faults: {
+        ...(own?.faults ?? ALL_FAULTS),
+        ...(options.retries !== undefined && { losesResponses: true }),
+      },
+      // An invariant that remembers can tell the orders of independent events apart.
+      reduces: (options.reduces ?? true) && !own?.remembers,
     },
-    // An invariant that remembers can tell the orders of independent events apart.
-    reduces: (options.reduces ?? true) && !own?.remembers,
-  });
+  );
   const progress = (): SearchProgress => {
     const { main, results } = passes;
     const total = (count: 'states' | 'events'): number =>
@@ -201,13 +218,16 @@ export async function exploreSmallWorld(options: ExploreOptions): Promise<Explor
   const deadlock = await explained(
     finding ? undefined : passes.results.find((each) => each.deadlock)?.deadlock,
   );
+  const counterexample = await explained(finding);
   const within = (limits: Space): WorldBounds => withBounds(bounds, limits);
   return {
     ...progress(),
     isWhole,
     leftOut,
     unreached,
-    bounds: finding && alternates ? within(space) : bounds,
+    neverEntered: small.coverage.unreached('state'),
+    neverFired: small.coverage.unreached('delay'),
+    bounds: finding && (alternates || space.timers > bounds.timers) ? within(space) : bounds,
     areBasicRunsWhole: passes.areBasicRunsWhole,
     passes: passes.summary.map(({ space, states, bySurprises, isWhole }) => ({
       anyOrder: space.surprises === undefined,
@@ -217,10 +237,10 @@ export async function exploreSmallWorld(options: ExploreOptions): Promise<Explor
       bySurprises,
       isWhole,
     })),
-    caveats: caveatsOf(small, passes, deadlock?.story),
+    caveats: [...caveatsOf(small, passes, deadlock?.story), ...(counterexample?.story.notes ?? [])],
     nodeStates: small.nodes.size,
     nodeSteps: small.nodes.steps,
-    found: isWhole ? missedGoals(unreached) : await explained(finding),
+    found: isWhole ? missedGoals(unreached) : counterexample,
   };
 }
 
@@ -260,8 +280,9 @@ export async function replaySmallWorld(
   events: readonly WorldEvent[],
 ): Promise<Explanation> {
   checkOptions(EXPLORE_OPTIONS, settings);
-  const small = await smallWorldOf(settings, true);
-  return small instanceof Violation ? { violation: small, lines: [] } : explain(small, events);
+  return withSmallWorld(settings, true, async (small) =>
+    small instanceof Violation ? { violation: small, lines: [] } : explain(small, events),
+  );
 }
 
 /**
@@ -272,9 +293,10 @@ export async function traceSmallWorld(
   settings: SmallWorldSettings,
   events: readonly WorldEvent[],
 ): Promise<EventTrace> {
-  const small = await smallWorldOf(settings, true);
-  if (small instanceof Violation) throw small;
-  return traceEvents(small, events);
+  return withSmallWorld(settings, true, (small) => {
+    if (small instanceof Violation) throw small;
+    return traceEvents(small, events);
+  });
 }
 
 function definitionOf({ protocol }: SmallWorldSettings): ProtocolDefinition | undefined {
@@ -290,7 +312,7 @@ function boundsOf(settings: SmallWorldSettings): WorldBounds {
   };
   const bounds = withBounds(defaults, settings);
   checkOption(BOUND_RULES.nodes, bounds.nodes, 'nodes');
-  return bounds;
+  return { ...bounds, crashes: Math.min(bounds.crashes, definition?.assumes?.crashStop ?? bounds.crashes) };
 }
 
 /** Returns the bounds in `given`, without its other properties. */
@@ -301,10 +323,28 @@ function withBounds(defaults: WorldBounds, given: Partial<WorldBounds>): WorldBo
   ) as unknown as WorldBounds;
 }
 
+/** Calls `use` with a new world, and again with another one whenever a property needs more of the state. */
+async function withSmallWorld<Result>(
+  settings: SmallWorldSettings,
+  isTraced: boolean,
+  use: (small: SmallWorld | Violation) => Promise<Result>,
+): Promise<Result> {
+  let tracked: Tracked = { messages: false, responses: false };
+  for (;;) {
+    try {
+      return await use(await smallWorldOf(settings, isTraced, tracked));
+    } catch (error) {
+      if (!(error instanceof UntrackedError)) throw error;
+      tracked = { ...tracked, [error.part]: true };
+    }
+  }
+}
+
 /** Creates the world in which an exploration starts. Returns the violation if one occurs during setup. */
 async function smallWorldOf(
   settings: SmallWorldSettings,
   isTraced: boolean,
+  tracked: Tracked,
 ): Promise<SmallWorld | Violation> {
   const { protocol, instruments = [], after = [] } = settings;
   const { nodes, operations } = boundsOf(settings);
@@ -315,7 +355,15 @@ async function smallWorldOf(
         ? smallProtocolOf(protocol.definition, nodes, instruments)
         : protocol;
   try {
-    return await createSmallWorld({ protocol: description, nodes, operations, instruments, after, isTraced });
+    return await createSmallWorld({
+      protocol: description,
+      nodes,
+      operations,
+      instruments,
+      after,
+      isTraced,
+      tracked,
+    });
   } catch (error) {
     if (error instanceof Violation) return error;
     throw error;
@@ -335,6 +383,8 @@ function foundAtStart(violation: Violation, bounds: WorldBounds): Explored {
     areBasicRunsWhole: false,
     passes: [],
     unreached: [],
+    neverEntered: {},
+    neverFired: {},
     nodeStates: 0,
     nodeSteps: 0,
     found: { story: { violation, lines: [] }, events: [] },

@@ -8,6 +8,7 @@
  *               ├─────▶ Variations     the other ways in which an event can unfold
  *               │
  *               └─────▶ World          the state after each event, and all invariants: claims, facts, client-histories
+ *                         ├─▶ Liveness one fair run from a state, which must reach a goal
  *                         │
  *                      NodeStates      the memoized behavior of individual nodes: identity, frames
  *                         │
@@ -25,6 +26,8 @@ export {
   type SmallWorldSettings,
   type WorldBounds,
 } from './explore.ts';
+export type { FairEvents } from './liveness/liveness-check.ts';
+export type { NamesByRole } from './nodes/coverage.ts';
 export { SMALL_PROTOCOL_NAMES, SMALL_PROTOCOLS, type SmallProtocolName } from './protocols/index.ts';
 export type { Asked, SmallOperation, SmallProtocol } from './small-protocol.ts';
 export type { WorldEvent } from './world-events.ts';

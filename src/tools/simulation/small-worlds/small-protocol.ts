@@ -2,8 +2,12 @@ import { type Address, addressOf, type Envelope, type Message } from '../../../.
 import { CLIENTS } from '../../../../actors/core/host.ts';
 import type { NodeState } from '../../../../actors/core/node.ts';
 import type { Program, ProgramContext, ProgramReference } from '../../../../actors/core/program.ts';
+import type { KeepsDone } from '../../../../actors/core/world.ts';
 import type { Call } from '../../checks/linearizability/calls.ts';
 import type { Action } from '../../checks/linearizability/sequential-models.ts';
+import type { ClusterSource } from '../own-protocol/cluster-states.ts';
+import type { Assumptions } from '../own-protocol/definition.ts';
+import type { Violation } from '../violation.ts';
 import type { DiskListener } from '../watch/disk-watch.ts';
 import type { Instrument } from '../watch/instrumented-program.ts';
 import type { MakeClaim } from './claims.ts';
@@ -51,6 +55,8 @@ export interface SmallProtocol extends StateDescription {
 export interface PossibleFaults {
   /** Whether a frame may arrive twice. */
   readonly duplicates: boolean;
+  /** Whether a frame may arrive for the first time after a later frame. */
+  readonly overtakes: boolean;
   /** Whether frames between clients and nodes may be lost. */
   readonly losesResponses: boolean;
   /** Whether it matters which node's response reaches a client first. A loss covers that too. */
@@ -90,6 +96,10 @@ export interface OwnProtocol {
   readonly faults: PossibleFaults;
   /** Whether the search includes all operations. If not, a client may be waiting for one that was left out. */
   readonly hasAllOperations: boolean;
+  readonly assumes: Assumptions;
+  readonly keepsDone: KeepsDone;
+  /** Whether the protocol has any predicate in `eventually`. */
+  readonly hasEventually: boolean;
   /** Whether a deadlock is a violation. */
   readonly deadlockFree: boolean;
   /** The names in `sometimes` that no state has satisfied so far. */
@@ -97,10 +107,14 @@ export interface OwnProtocol {
   /** Describes the fields that differ between two views of a node. */
   changes(before: unknown, after: unknown, elapsedMs: number): string[];
   /**
-   * Checks the invariants against successive states, each of which has the views of all nodes.
+   * Checks the invariants against successive states.
    * @throws Violation if an invariant does not hold.
    */
-  check(states: readonly (readonly unknown[])[]): void;
+  check(states: readonly ClusterSource[]): void;
+  /** Returns the violation of `eventually` that it would be to return to this state forever, if any. */
+  unmetIn(state: ClusterSource): Violation | undefined;
+  /** Returns what may have misled the properties, in either direction. */
+  doubts(): readonly string[];
   /** Shows a history that is not linearizable. `calls` has the call of each operation that may have had an effect. */
   draw(calls: readonly (Call | undefined)[]): string;
   /** Returns the limits of a finished exploration that its bounds do not show. */

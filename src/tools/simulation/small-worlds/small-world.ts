@@ -9,11 +9,16 @@ import {
   changedStart,
   type Instrument,
 } from '../watch/instrumented-program.ts';
-import { ClaimCollector } from './claims.ts';
+import { ClaimCollector, ClaimSets } from './claims.ts';
+import { ClientHistories } from './client-histories.ts';
 import { FactSets } from './facts.ts';
 import { Frames } from './frames.ts';
+import { Liveness } from './liveness/liveness.ts';
+import { Coverage } from './nodes/coverage.ts';
 import { NodeStates } from './nodes/node-states.ts';
 import type { LoadNode, SmallOperation, SmallProtocol } from './small-protocol.ts';
+import type { Tracked } from './state-checks.ts';
+import { StateChecks } from './state-checks.ts';
 import { type Next, World } from './world.ts';
 import type { WorldEvent } from './world-events.ts';
 import type { WorldState } from './world-state.ts';
@@ -28,6 +33,7 @@ export interface SmallWorldOptions {
   readonly after: readonly WorldEvent[];
   /** Whether steps record the changes of state values. */
   readonly isTraced: boolean;
+  readonly tracked: Tracked;
 }
 
 /** The maximum number of frames to deliver in one step of the setup. */
@@ -41,6 +47,8 @@ export interface SmallWorld {
   readonly frames: Frames;
   readonly nodes: NodeStates;
   readonly world: World;
+  readonly liveness: Liveness;
+  readonly coverage: Coverage;
   readonly start: WorldState;
   /** Whether nothing has happened since the nodes have started, so that the search can vary their start too. */
   readonly isFresh: boolean;
@@ -51,17 +59,37 @@ export interface SmallWorld {
  * @throws Violation if an invariant is violated during the setup.
  */
 export async function createSmallWorld(options: SmallWorldOptions): Promise<SmallWorld> {
-  const { protocol, instruments, isTraced } = options;
-  const { own, settle } = protocol;
+  const { protocol, instruments, isTraced, tracked } = options;
+  const { own } = protocol;
   const names = Array.from({ length: options.nodes }, (_, node) => String(node));
   const operations = protocol.operations(options.operations, names);
   const claims = new ClaimCollector();
   const frames = new Frames();
-  const load =
+  const coverage = new Coverage();
+  const loadNode =
     own?.load ?? nodeLoader(protocol.program(names), [...instruments, ...protocol.claims(claims.claim)]);
+  const load: LoadNode = async (context) => {
+    const program = await loadNode(context);
+    coverage.declare(program?.roles);
+    return program;
+  };
   const facts = new FactSets(() => protocol.judging?.judge(names));
-  const nodes = new NodeStates({ nodes: names, load, frames, claims, facts, protocol, isTraced });
-  const world = new World({ names, operations, frames, nodes, facts, settle, own });
+  const nodes = new NodeStates({
+    nodes: names,
+    load,
+    frames,
+    claims,
+    facts,
+    protocol,
+    coverage,
+    tracksMessages: tracked.messages,
+    isTraced,
+  });
+  const clients = new ClientHistories(operations, frames, tracked.responses);
+  const shared = { names, operations, frames, nodes, facts, clients, claims: new ClaimSets(), own };
+  const checks = own && new StateChecks(own, frames, tracked);
+  const liveness = new Liveness(new World(shared), nodes, protocol, checks);
+  const world = new World({ ...shared, checks, liveness, coverage, assumes: own?.assumes });
   let start = stateOrThrow((await world.start())!);
   if (own === undefined) start = await settled(world, start);
   for (const { role, client, message } of protocol.prepare(options.operations)) {
@@ -73,7 +101,7 @@ export async function createSmallWorld(options: SmallWorldOptions): Promise<Smal
   // Setup events do not count toward the bounds.
   start = { ...start, ...NO_COUNTS, hasOtherFaults: hasFaults(start) };
   const isFresh = own !== undefined && options.after.length === 0;
-  return { protocol, names, operations, frames, nodes, world, start, isFresh };
+  return { protocol, names, operations, frames, nodes, world, liveness, coverage, start, isFresh };
 }
 
 /**

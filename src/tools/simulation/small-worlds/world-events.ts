@@ -40,6 +40,14 @@ export interface RequestEvent {
   readonly fate?: 'held' | 'lost';
 }
 
+/**
+ * Follows a fair run, without changing the state. `rest` checks that all nodes settle or, for a user's protocol, that
+ * all requests are answered. `eventually` checks the predicates of that name.
+ */
+export interface CheckEvent {
+  readonly kind: 'rest' | 'eventually';
+}
+
 /** An event that the model checker can apply to a small world. */
 export type WorldEvent = Variation & Cause;
 
@@ -66,15 +74,14 @@ type Cause =
   | { readonly kind: 'isolate' | 'rejoin' | 'cutOff'; readonly node: number }
   /** Time advances at all nodes until a timer has an effect. */
   | { readonly kind: 'pass' }
-  /** Time advances at all nodes until just before the next timer, or by an hour if there is none. */
-  | { readonly kind: 'idle' }
+  /** Time advances at all nodes until just before the next timer or, if there is none, by `ms` or an hour. */
+  | { readonly kind: 'idle'; readonly ms?: number }
   /** Time advances at a single node until a timer has an effect. */
   | { readonly kind: 'time'; readonly node: number }
   /** A node crashes and restarts from its disks. */
   | { readonly kind: 'crash'; readonly node: number }
   | RequestEvent
-  /** Checks that all nodes settle once faults stop or, for a user's protocol, for a deadlock. This event does not change the state. */
-  | { readonly kind: 'rest' }
+  | CheckEvent
   /** Clients wait before their next operation. */
   | { readonly kind: 'wait' };
 
@@ -104,4 +111,8 @@ export function bitOfNode(node: number, nodes: number): Late {
 export function isLate(late: Late, link: Link, nodes: number): boolean {
   const bits = bitOfLink(link, nodes) | bitOfNode(link.from, nodes) | bitOfNode(link.to, nodes);
   return (late & bits) !== 0;
+}
+
+export function advancesTime({ kind }: WorldEvent): boolean {
+  return kind === 'pass' || kind === 'time' || kind === 'idle';
 }

@@ -131,3 +131,20 @@ export function busyLinks({ links, nodes: { length } }: Pick<WorldState, 'links'
 export function nextTimerMsOf({ nodes }: WorldState): number {
   return nodes.reduce((first, { nextTimerMs }) => Math.min(first, nextTimerMs), Number.POSITIVE_INFINITY);
 }
+
+/** Returns the frames on all links, and those that are held back. */
+export function framesInFlight(state: WorldState): HeldFrame[] {
+  return [...queuedIn(state), ...state.held.map(heldOf)];
+}
+
+export function queuedIn(state: WorldState): HeldFrame[] {
+  return busyLinks(state).flatMap((link) =>
+    state.links[link.from * state.nodes.length + link.to]!.map((frame) => ({ ...link, frame })),
+  );
+}
+
+/** Returns whether no message, turn or flush is pending. */
+export function isQuiet({ links, held, nodes }: WorldState): boolean {
+  if (held.length > 0 || links.some((frames) => frames.length > 0)) return false;
+  return nodes.every(({ phase }) => phase === 'idle' || phase === 'down');
+}

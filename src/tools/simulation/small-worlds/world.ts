@@ -2,20 +2,23 @@ import { types } from 'node:util';
 import type { Message } from '../../../../actors/core/address.ts';
 import { CLIENTS } from '../../../../actors/core/host.ts';
 import { isError } from '../../../../actors/support/realms.ts';
+import type { Assumptions } from '../own-protocol/definition.ts';
 import { userLocationOf } from '../own-protocol/mistakes.ts';
 import { Violation } from '../violation.ts';
-import { ClaimSets } from './claims.ts';
-import { ClientHistories } from './client-histories.ts';
-import { deadlockIn } from './deadlock.ts';
+import type { ClaimSets } from './claims.ts';
+import type { ClientHistories } from './client-histories.ts';
 import { EventSteps, lostResponseOf } from './event-steps.ts';
 import type { FactSets } from './facts.ts';
 import type { Frames } from './frames.ts';
-import { LivenessCheck } from './liveness.ts';
+import { HOUR_MS } from './liveness/fair-run.ts';
+import type { Coverage } from './nodes/coverage.ts';
 import type { NodeInput } from './nodes/node-events.ts';
 import type { NodeState, NodeStates, Step } from './nodes/node-states.ts';
-import type { OwnProtocol, Settle, SmallOperation } from './small-protocol.ts';
-import { StateChecks } from './state-checks.ts';
+import type { OwnProtocol, SmallOperation } from './small-protocol.ts';
+import type { StateChecks } from './state-checks.ts';
+import type { CheckEvent } from './world-events.ts';
 import {
+  advancesTime,
   bitOfLink,
   bitOfNode,
   type EventAtNode,
@@ -31,6 +34,7 @@ import {
   FROM_CLIENT,
   heldOf,
   holding,
+  isQuiet,
   NO_COUNTS,
   nextTimerMsOf,
   requestsOf,
@@ -44,8 +48,23 @@ interface WorldOptions {
   readonly frames: Frames;
   readonly nodes: NodeStates;
   readonly facts: FactSets;
-  readonly settle: Settle | undefined;
+  readonly clients: ClientHistories;
+  readonly claims: ClaimSets;
   readonly own: OwnProtocol | undefined;
+  // The world of fair runs has none of the following.
+  readonly checks?: StateChecks | undefined;
+  readonly liveness?: LivenessChecks;
+  readonly coverage?: Coverage;
+  readonly assumes?: Assumptions | undefined;
+}
+
+export interface LivenessChecks {
+  /** Returns the violation of the fair run from a state, if any, and then shows that run to the listener. */
+  check(
+    state: WorldState,
+    event: CheckEvent,
+    listener: WorldListener | undefined,
+  ): Promise<Violation | undefined>;
 }
 
 /** The state after an event, or the violation that the event causes. */
@@ -57,6 +76,8 @@ export interface WorldListener {
   happens(state: WorldState, event: WorldEvent): void;
   /** Called after a node has taken a step from the state `before`. */
   steps(before: NodeState, step: Step, isViolation: boolean): void;
+  /** Called before each part of a fair run that fails. */
+  begins(part: 'path' | 'loop', events: readonly WorldEvent[]): void;
 }
 
 /**
@@ -64,25 +85,17 @@ export interface WorldListener {
  */
 const IDLE_PASSES_MAX = 60;
 
-const HOUR_MS = 3_600_000;
-
 /** Computes the state after each event and checks all invariants. */
 export class World {
   readonly clients: ClientHistories;
-  readonly claims = new ClaimSets();
   listener: WorldListener | undefined;
   readonly #options: WorldOptions;
-  readonly #liveness: LivenessCheck | undefined;
   readonly #checks: StateChecks | undefined;
 
   constructor(options: WorldOptions) {
     this.#options = options;
-    this.clients = new ClientHistories(options.operations, options.frames);
-    this.#checks = options.own && new StateChecks(options.own);
-    if (options.settle !== undefined)
-      this.#liveness = new LivenessCheck(options.settle, this.clients, async (state, event) =>
-        this.after(state, event),
-      );
+    this.clients = options.clients;
+    this.#checks = options.checks;
   }
 
   /** Returns the state in which all nodes have started for the first time. */
@@ -132,32 +145,30 @@ export class World {
       case 'rejoin':
         return changed(state, { late: state.late & ~bitOfNode(event.node, length) });
       case 'cut':
-        return changed(state, {
-          links: state.links.with(event.from * length + event.to, []),
-          cuts: state.cuts + 1,
-        });
+        return this.#afterLoss(state, state.links.with(event.from * length + event.to, []));
       case 'lose':
-        return changed(state, { links: this.#withoutOldest(state, event), cuts: state.cuts + 1 });
+        return this.#afterLoss(state, this.#withoutOldest(state, event));
       case 'cutOff': {
         const isOfNode = (link: number) =>
           Math.floor(link / length) === event.node || link % length === event.node;
         const links = state.links.map((frames, link) => (isOfNode(link) ? [] : frames));
-        return changed(state, { links, cuts: state.cuts + 1 });
+        return this.#afterLoss(state, links);
       }
       case 'hold': {
         const link = this.#linkOf(event.from, event.to);
         const frames = state.links[link]!;
         const links = event.isCopy ? state.links : state.links.with(link, frames.slice(1));
-        return holding(changed(state, { links }), { ...event, frame: frames[0]! });
+        return this.#checked(holding(changed(state, { links }), { ...event, frame: frames[0]! }));
       }
       case 'wait':
         return changed(state, { isWaiting: true });
       case 'pass':
         return this.#pass(state, event, steps);
       case 'idle':
-        return this.#idle(state, steps);
+        return this.#idle(state, steps, event.ms);
       case 'rest':
-        return this.#rest(state);
+      case 'eventually':
+        return this.#checkLiveness(state, event);
       case 'start':
         return this.start(event, steps);
       case 'ask':
@@ -172,7 +183,12 @@ export class World {
   /** An event may be impossible in a shortened run, or in a saved run of a protocol that has changed. */
   #isPossible(state: WorldState, event: WorldEvent): boolean {
     const { links, held, clients, nodes } = state;
-    if (event.kind === 'resume') return (event.first ?? 0) < nodes[event.node]!.pending;
+    const { assumes } = this.#options;
+    if (assumes?.timelyMessages && advancesTime(event)) return event.kind !== 'time' && isQuiet(state);
+    if (event.kind === 'resume') {
+      const { phase, pending } = nodes[event.node]!;
+      return phase === 'down' && assumes?.crashStop !== undefined ? false : (event.first ?? 0) < pending;
+    }
     if (event.kind === 'crash') return nodes[event.node]!.phase !== 'down';
     if (event.kind === 'retry')
       return requestsOf(state).some(
@@ -193,15 +209,29 @@ export class World {
     return next;
   }
 
+  #afterLoss(state: WorldState, links: WorldState['links']): Next | undefined {
+    return this.#checked(changed(state, { links, cuts: state.cuts + 1 }));
+  }
+
+  /** Returns whether the protocol's assumptions allow a step in which a node crashes. */
+  #mayCrash({ nodes }: WorldState, { next }: Step): boolean {
+    const crashStop = this.#options.assumes?.crashStop;
+    if (crashStop === undefined) return true;
+    const stopped = nodes.filter(({ phase, image }) => phase === 'down' && image.starts > 0);
+    return next.phase === 'down' && stopped.length < crashStop;
+  }
+
   /** Checks a user's invariants. */
   #checked(state: Next | undefined): Next | undefined {
     if (this.#checks === undefined || state === undefined || state instanceof Violation) return state;
-    const past = this.#checks.after(state.past, state.nodes);
+    const past = this.#checks.after(state);
     if (typeof past !== 'number') return past;
     return past === state.past ? state : changed(state, { past });
   }
 
   #take(state: WorldState, step: Step, variation: Variation): Next | undefined {
+    if (step.hasCrashed && !this.#mayCrash(state, step)) return undefined;
+    this.#options.coverage?.add(step.reached);
     const losesResponse = lostResponseOf(variation, step);
     if (losesResponse === undefined) return this.#apply(state, step);
     const { operations } = this.clients.receive(
@@ -239,7 +269,7 @@ export class World {
       links = links.with(link, [...links[link]!, frame]);
     }
     for (const claim of claims) {
-      const extended = this.claims.add(set, claim);
+      const extended = this.#options.claims.add(set, claim);
       if (typeof extended !== 'number')
         return new Violation(
           'agreement',
@@ -254,7 +284,9 @@ export class World {
     const clients = this.clients.receive(state.clients, answers, heldUp);
     if (!clients.isLinearizable) {
       // An invariant that fails too names the cause more precisely.
-      const checked = this.#checks?.after(state.past, state.nodes.with(node, next));
+      const checked = this.#checks?.after(
+        changed(state, { nodes: state.nodes.with(node, next), links, clients }),
+      );
       if (checked instanceof Violation) return checked;
       return new Violation(
         'linearizable',
@@ -310,7 +342,10 @@ export class World {
     const frameOf = (content: Message): number =>
       frames.numberOfMessage(`${names[node]!}/${role}`, client, content);
     const frame = frameOf(message);
-    const asked = changed(start, { clients: this.clients.ask(start.clients, operation), isWaiting: false });
+    const asked = changed(start, {
+      clients: this.clients.ask(start.clients, operation, frame),
+      isWaiting: false,
+    });
     const state = isRepeated ? holding(asked, { frame, from: FROM_CLIENT, to: node }) : asked;
     if (next === undefined) return this.#send(state, frame, event, steps);
     const step = (await steps.plain(state.nodes[node]!, { kind: 'frame', frame, from: CLIENTS }))!;
@@ -337,8 +372,8 @@ export class World {
     const { operation, node: to, fate } = event;
     const slow = requestsOf(start).find((request) => request.operation === operation)?.slow;
     const state = withRequest(start, { operation, frame, to, isLost: fate === 'lost', slow });
-    if (fate === 'lost') return changed(state, { retries: state.retries + 1 });
-    if (fate === 'held') return holding(state, { frame, from: FROM_CLIENT, to });
+    if (fate === 'lost') return this.#checked(changed(state, { retries: state.retries + 1 }));
+    if (fate === 'held') return this.#checked(holding(state, { frame, from: FROM_CLIENT, to }));
     return this.take(
       state,
       await steps.varied(state.nodes[to]!, { kind: 'frame', frame, from: CLIENTS }),
@@ -346,11 +381,8 @@ export class World {
     );
   }
 
-  async #rest(state: WorldState): Promise<Next> {
-    const found =
-      this.#liveness?.check(state) ??
-      deadlockIn(state, this.#options.nodes, this.clients, this.#msWithoutTimers);
-    return (await found) ?? state;
+  async #checkLiveness(state: WorldState, event: CheckEvent): Promise<Next> {
+    return (await this.#options.liveness?.check(state, event, this.listener)) ?? state;
   }
 
   get #msWithoutTimers(): number {
@@ -370,9 +402,13 @@ export class World {
     return undefined;
   }
 
-  #idle(state: WorldState, steps: EventSteps): Promise<Next | undefined> | undefined {
+  #idle(
+    state: WorldState,
+    steps: EventSteps,
+    msWithoutTimers = this.#msWithoutTimers,
+  ): Promise<Next | undefined> | undefined {
     const nextMs = nextTimerMsOf(state);
-    const ms = nextMs === Number.POSITIVE_INFINITY ? this.#msWithoutTimers : nextMs - 1;
+    const ms = nextMs === Number.POSITIVE_INFINITY ? msWithoutTimers : nextMs - 1;
     if (ms <= 0) return undefined;
     return this.#atAllNodes(changed(state, { timers: state.timers + 1 }), { kind: 'pass', ms }, {}, steps);
   }
@@ -403,11 +439,12 @@ export class World {
   }
 
   /** Returns the step to blame if simultaneous steps violate an invariant: preferably one without which it would hold. */
-  #culpritAmong(steps: readonly Step[], { past, nodes }: WorldState): Step {
+  #culpritAmong(steps: readonly Step[], start: WorldState): Step {
     const holdsWith = (isTaken: (step: Step) => boolean): boolean =>
       typeof this.#checks!.after(
-        past,
-        steps.map((step, node) => (isTaken(step) ? step.next : nodes[node]!)),
+        changed(start, {
+          nodes: steps.map((step, node) => (isTaken(step) ? step.next : start.nodes[node]!)),
+        }),
       ) === 'number';
     const active = steps.filter(({ isActive }) => isActive);
     return (

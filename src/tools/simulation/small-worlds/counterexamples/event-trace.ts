@@ -8,7 +8,14 @@ import type { NodeState, Step } from '../nodes/node-states.ts';
 import { afterSaved, isViolation, type SmallWorld } from '../small-world.ts';
 import type { WorldListener } from '../world.ts';
 import type { WorldEvent } from '../world-events.ts';
-import { busyLinks, type HeldFrame, heldOf, requestsOf, type WorldState } from '../world-state.ts';
+import {
+  framesInFlight,
+  type HeldFrame,
+  heldOf,
+  queuedIn,
+  requestsOf,
+  type WorldState,
+} from '../world-state.ts';
 
 /** The events of an exploration in the form that the inspector shows. */
 export interface EventTrace {
@@ -28,7 +35,12 @@ export async function traceEvents(small: SmallWorld, events: readonly WorldEvent
   for (const event of events) {
     const next = await afterSaved(small.world, state, event);
     if (isViolation(next)) {
-      outcome = { violated: true, invariant: next.invariant, message: next.message, ...tracer.culprit };
+      outcome = {
+        violated: true,
+        invariant: next.invariant,
+        message: next.message + tracer.ending,
+        ...tracer.culprit,
+      };
       break;
     }
     state = next;
@@ -52,6 +64,8 @@ const LOST: FrameEvent = { event: 'drop', reason: 'lost' };
 
 class Tracer implements WorldListener {
   culprit: { readonly node: string } | undefined;
+  /** Says how a run that never finishes continues after the trace. */
+  ending = '';
   readonly records: TraceRecord[] = [];
   /** The states of the nodes at each record. */
   readonly states: (readonly NodeState[])[] = [];
@@ -75,8 +89,13 @@ class Tracer implements WorldListener {
       for (const { address: actor, value: after } of await nodes.actorsOf(state, {}))
         this.#add({ event: 'state', node, actor, on: 'xstate.init', before: null, after });
     }
-    for (const frame of [...queuedIn(start), ...start.held.map(heldOf)])
-      this.#frame({ event: 'send' }, frame);
+    for (const frame of framesInFlight(start)) this.#frame({ event: 'send' }, frame);
+  }
+
+  begins(part: 'path' | 'loop', { length }: readonly WorldEvent[]): void {
+    if (part === 'loop')
+      this.ending =
+        length === 0 ? '. Nothing more can happen' : `. The events after ${this.#atMs} ms repeat forever`;
   }
 
   happens(state: WorldState, event: WorldEvent): void {
@@ -156,10 +175,4 @@ class Tracer implements WorldListener {
     this.records.push({ atMs: this.#atMs, ...event });
     this.states.push(this.#nodes);
   }
-}
-
-function queuedIn(state: WorldState): HeldFrame[] {
-  return busyLinks(state).flatMap((link) =>
-    state.links[link.from * state.nodes.length + link.to]!.map((frame) => ({ ...link, frame })),
-  );
 }

@@ -1,17 +1,29 @@
 import type { Violation } from '../../violation.ts';
+import type { FairEvents } from '../liveness/liveness-check.ts';
 import type { NodeState, Step } from '../nodes/node-states.ts';
 import { afterSaved, isViolation, type SmallWorld } from '../small-world.ts';
 import type { WorldListener } from '../world.ts';
 import type { Link, WorldEvent } from '../world-events.ts';
-import { FROM_CLIENT, heldOf, type WorldState } from '../world-state.ts';
-import { ADVANCES, causeOf, consequencesOf, formatAction, type NodeAction } from './node-actions.ts';
+import { FROM_CLIENT, framesInFlight, heldOf, type WorldState } from '../world-state.ts';
+import {
+  ADVANCES,
+  causeOf,
+  consequencesOf,
+  formatAction,
+  messagesIn,
+  type NodeAction,
+} from './node-actions.ts';
 
 /** A violation and the actions that led to it. */
 export interface Explanation {
   /** The violation, or undefined if no invariant was violated. */
   readonly violation: Violation | undefined;
-  /** The most relevant actions, in at most 20 lines, or 40 for a user's protocol. */
+  /** The most relevant actions, in at most 20 lines, or 40 for a user's protocol and 20 for each part of `fairRun`. */
   readonly lines: readonly string[];
+  /** If a user's protocol fails a liveness check, the run for which the last event stands. */
+  readonly fairRun?: FairEvents;
+  /** Why the violation may not be a bug of the protocol, if there is a reason. */
+  readonly notes?: readonly string[];
 }
 
 /** @deprecated Use {@link Explanation}. */
@@ -19,6 +31,8 @@ export type Story = Explanation;
 
 const LINES_MAX = 20;
 const OWN_LINES_MAX = 40;
+const OVERTAKEN =
+  'a timer has overtaken a message. If the protocol relies on its timeouts being long enough, set assumes: { timelyMessages: true }';
 
 /**
  * Replays events and explains the resulting violation by its causes. If there is no violation, shows the last
@@ -40,17 +54,50 @@ export async function explain(small: SmallWorld, events: readonly WorldEvent[]):
   }
   const { actions } = recorder;
   const ranked = violation === undefined ? actions.toReversed() : causesOf(violation, actions);
-  if (small.protocol.own === undefined) return { violation, lines: linesOf(actions, ranked, LINES_MAX) };
+  const { own } = small.protocol;
+  if (own === undefined) return { violation, lines: linesOf(actions, ranked, LINES_MAX) };
+  const { path, loop } = recorder.parts;
+  const races = actions.filter(({ overtaken }) => overtaken.length > 0);
   // A user's invariant may read any node, so every action is a possible cause.
+  const all = [...new Set([...ranked.slice(0, 1), ...races, ...ranked, ...actions.toReversed()])];
+  const notes = [...own.doubts(), ...(races.length > 0 ? [OVERTAKEN] : [])];
   return {
     violation,
-    lines: linesOf(actions, [...new Set([...ranked, ...actions.toReversed()])], OWN_LINES_MAX),
+    lines: [...linesOf(actions.slice(0, path?.first), all, OWN_LINES_MAX), ...fairLinesOf(recorder, all)],
+    ...(path && { fairRun: { path: path.events, loop: loop?.events } }),
+    ...(violation && notes.length > 0 && { notes }),
   };
+}
+
+function fairLinesOf(
+  { actions, parts: { path, loop } }: ActionRecorder,
+  ranked: readonly NodeAction[],
+): string[] {
+  const section = (title: string, first: number, end?: number): string[] => {
+    const lines = linesOf(actions.slice(first, end), ranked, LINES_MAX);
+    return lines.length === 0 ? [] : [title, ...lines.map((line) => `  ${line}`)];
+  };
+  if (path === undefined) return [];
+  const lines = section('without further faults or new requests:', path.first, loop?.first);
+  if (loop === undefined) return lines;
+  if (loop.events.length === 0) return [...lines, 'then nothing more can happen'];
+  return [...lines, ...section('then this loop repeats forever:', loop.first)];
+}
+
+/** A part of a fair run, with the index of its first action. */
+interface Part {
+  readonly events: readonly WorldEvent[];
+  readonly first: number;
 }
 
 /** Records the actions of nodes, with their causes. */
 class ActionRecorder implements WorldListener {
   readonly actions: NodeAction[] = [];
+  readonly parts: { path?: Part; loop?: Part } = {};
+  /** The messages in flight when the clock last advanced. */
+  #delayed: readonly string[] = [];
+  /** Those of them that no action has named yet. */
+  #overtaken: string[] = [];
   readonly #small: SmallWorld;
   readonly #last = new Map<string, NodeAction>();
   /** For each link, the actions that sent its queued frames. */
@@ -67,7 +114,25 @@ class ActionRecorder implements WorldListener {
     this.#senders = small.start.links.map((frames) => frames.map(() => undefined));
   }
 
-  happens({ links, held }: WorldState, event: WorldEvent): void {
+  begins(part: 'path' | 'loop', events: readonly WorldEvent[]): void {
+    this.parts[part] = { events, first: this.actions.length };
+  }
+
+  #noteOvertaken(state: WorldState, { kind }: WorldEvent): void {
+    const { names } = this.#small;
+    const inFlight = framesInFlight(state).map(
+      ({ frame, from, to }) =>
+        `${messagesIn(this.#small, [frame])} from ${names[from] ?? 'a client'} to ${names[to]}`,
+    );
+    const named = this.#delayed.filter((message) => inFlight.includes(message));
+    this.#delayed = kind === 'pass' || kind === 'time' ? [...new Set(inFlight)] : named;
+    this.#overtaken = this.#delayed.filter((message) => !named.includes(message));
+  }
+
+  happens(state: WorldState, event: WorldEvent): void {
+    const { links, held } = state;
+    if (this.#small.protocol.own !== undefined && this.parts.path === undefined)
+      this.#noteOvertaken(state, event);
     this.#event = event;
     this.#frames = [];
     this.#sender = undefined;
@@ -121,6 +186,7 @@ class ActionRecorder implements WorldListener {
       cause: causeOf(this.#small, event, frames),
       senders: [names[from] ?? 'a client'],
       consequences: [],
+      overtaken: [],
       claims: [],
       hasAnswered: false,
       isViolation: false,
@@ -141,6 +207,7 @@ class ActionRecorder implements WorldListener {
       cause: causeOf(this.#small, event, this.#frames, before, step.elapsedMs),
       senders: this.#from === undefined ? [] : [this.#from],
       consequences: consequencesOf(this.#small, event, before, step),
+      overtaken: this.#overtaken.splice(0),
       claims: step.claims,
       hasAnswered: step.answers.length > 0,
       isViolation,

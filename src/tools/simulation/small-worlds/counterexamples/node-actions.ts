@@ -4,6 +4,7 @@ import { shortened } from '../../../../support/text.ts';
 import { showValue } from '../../../../traces/show-record.ts';
 import type { Claim } from '../claims.ts';
 import { lostResponseOf } from '../event-steps.ts';
+import { CENTURY_MS } from '../liveness/fair-run.ts';
 import { roundedMs } from '../nodes/identity.ts';
 import type { NodeState, Step } from '../nodes/node-states.ts';
 import type { SmallWorld } from '../small-world.ts';
@@ -19,6 +20,8 @@ export interface NodeAction {
   readonly senders: readonly string[];
   /** The visible effects, as shown to users. */
   readonly consequences: readonly string[];
+  /** Describes the messages that this action's timer is the first to overtake. */
+  readonly overtaken: readonly string[];
   readonly claims: readonly Claim[];
   readonly hasAnswered: boolean;
   readonly isViolation: boolean;
@@ -65,6 +68,7 @@ export function causeOf(
     case 'crash':
       return event.staysDown ? 'crashes' : 'crashes and restarts';
     default:
+      if (event.kind === 'idle' && event.ms === CENTURY_MS) return `${ADVANCES} by a century`;
       return small.protocol.own === undefined ? ADVANCES : `${ADVANCES} by ${roundedMs(elapsedMs)} ms`;
   }
 }
@@ -128,13 +132,14 @@ function interruptionOf(
   return [`crashes ${point}${staysDown ? '' : ', and restarts'}`];
 }
 
-export function formatAction({ node, cause, senders, consequences }: NodeAction): string {
+export function formatAction({ node, cause, senders, consequences, overtaken }: NodeAction): string {
   const trigger = senders.length === 0 ? cause : `${cause} from ${senders.join(' and ')}`;
-  return [`${node} ${trigger}`, ...consequences].join('; ');
+  const race = overtaken.length === 0 ? '' : `, overtaking the delayed ${overtaken.join(' and ')}`;
+  return [`${node} ${trigger}${race}`, ...consequences].join('; ');
 }
 
 /** Formats the distinct messages in these frames. */
-function messagesIn({ frames, protocol }: SmallWorld, numbers: readonly number[]): string {
+export function messagesIn({ frames, protocol }: SmallWorld, numbers: readonly number[]): string {
   const show = protocol.own === undefined ? nameOf : showMessage;
   const envelopes = numbers.flatMap((frame) => frames.envelopesOf(frame));
   return [...new Set(envelopes.map(({ message }) => show(message)))].join(', ');

@@ -12,6 +12,13 @@ export const BRANCHING = { sizeMax: 8, perTurnMax: 4 } as const;
 /** Later draws of a turn vary, so that a loop that rejects some numbers ends. */
 const CONSTANTS_PER_TURN_MAX = 32;
 
+/** In a user's protocol, a draw from at least this many integers is an id. */
+const ID_SIZE_MIN = 2 ** 20;
+/** Each draw of an id uses another block of this many integers, in which every start of every node has its own. */
+const ID_BLOCK_SIZE = 251;
+/** A prime above any number of blocks, so that its multiples visit every block once, in an irregular order. */
+const ID_BLOCK_STEP = 11_400_714_819_323_198_549n;
+
 /**
  * The random source of a node. By default it yields constants, so that states do not differ by how many numbers were
  * drawn. Each node has different constants, so that their timeouts differ. Integers from a large range serve as names,
@@ -23,13 +30,19 @@ export class Draws {
   branching: Draw[] = [];
   /** Whether that event has made any other draw. */
   hasFixed = false;
+  /** The number of ids drawn since the start, which is part of the node's state. */
+  ids = 0;
   #offsets: readonly number[] = [];
   #turn: { count: number; branched: number; varying?: Random } = { count: 0, branched: 0 };
 
-  constructor(node: number, nodes: number, starts: number) {
+  constructor(node: number, nodes: number, starts: number, hasIds: boolean) {
+    const constant = starts * nodes + node;
     this.random = {
       next: () => this.#fixed()?.next() ?? node / nodes,
-      integer: (min, max) => this.#integer(min, max, Math.min(max - min, starts * nodes + node)),
+      integer: (min, max) =>
+        hasIds && max - min + 1 >= ID_SIZE_MIN
+          ? this.#id(min, max, constant)
+          : this.#integer(min, max, Math.min(max - min, constant)),
     };
   }
 
@@ -42,6 +55,13 @@ export class Draws {
 
   beginTurn(): void {
     this.#turn = { count: 0, branched: 0 };
+  }
+
+  #id(min: number, max: number, constant: number): number {
+    this.hasFixed = true;
+    const blocks = BigInt(Math.floor(Math.min(max - min + 1, Number.MAX_SAFE_INTEGER) / ID_BLOCK_SIZE));
+    const block = Number((BigInt(this.ids++) * ID_BLOCK_STEP) % blocks);
+    return min + block * ID_BLOCK_SIZE + (constant % ID_BLOCK_SIZE);
   }
 
   #integer(min: number, max: number, constant: number): number {

@@ -1,3 +1,4 @@
+import type { Envelope } from '../../../../../actors/core/address.ts';
 import type { StateChange } from '../../../../../actors/core/inspection/trace.ts';
 import type { ActorSelection, ActorView } from '../../../../../actors/core/inspection/views.ts';
 import { Node, type NodeState } from '../../../../../actors/core/node.ts';
@@ -34,7 +35,7 @@ export interface NodeRunOptions {
   readonly image: DiskImage;
   readonly frames: Frames;
   readonly watchers: readonly DiskListener[];
-  readonly own: Pick<OwnProtocol, 'run' | 'needsTime'> | undefined;
+  readonly own: Pick<OwnProtocol, 'run' | 'needsTime' | 'keepsDone'> | undefined;
   /** Whether to record the changes of state values. */
   readonly isTraced: boolean;
   /** Sets the clock ahead from the start. */
@@ -64,6 +65,8 @@ export class NodeRun implements World {
   readonly store: MemoryJournal;
   readonly inspect = undefined;
   readonly traceState: World['traceState'];
+  readonly keepsDone: World['keepsDone'];
+  coverage: World['coverage'];
   /** The changes of state values that the caller has not removed yet. */
   readonly changes: StateChange[] = [];
   readonly name: string;
@@ -94,13 +97,14 @@ export class NodeRun implements World {
 
   constructor({ name, nodes, image, frames, watchers, own, isTraced, shiftMs }: NodeRunOptions) {
     this.#own = own;
+    this.keepsDone = own?.keepsDone;
     this.#frames = frames;
     this.#nowMs = image.nowMs + shiftMs;
     this.traceState = isTraced ? (change) => this.changes.push(change) : undefined;
     this.name = name;
     this.#nodes = nodes;
     this.#starts = image.starts + 1;
-    this.draws = new Draws(nodes.indexOf(name), nodes.length, this.#starts);
+    this.draws = new Draws(nodes.indexOf(name), nodes.length, this.#starts, own !== undefined);
     this.random = this.draws.random;
     for (const disk of ['journal', 'store'] as const) {
       for (const record of image[disk].from('')) this.#disks[disk].records.put(record);
@@ -260,6 +264,10 @@ export class NodeRun implements World {
 
   get state(): NodeState {
     return this.#node.state;
+  }
+
+  get waitingMessages(): Envelope[] {
+    return this.#node.waitingMessages;
   }
 
   /** The content that the disks would have if the node crashed now. */

@@ -1,3 +1,4 @@
+import type { Envelope } from '../../../../../actors/core/address.ts';
 import { CLIENTS } from '../../../../../actors/core/host.ts';
 import type { StateChange } from '../../../../../actors/core/inspection/trace.ts';
 import type { ActorSelection, ActorView } from '../../../../../actors/core/inspection/views.ts';
@@ -8,6 +9,7 @@ import type { FactSets } from '../facts.ts';
 import type { Frames } from '../frames.ts';
 import { Interned } from '../interned.ts';
 import type { LoadNode, SmallProtocol } from '../small-protocol.ts';
+import type { Coverage, RolePart } from './coverage.ts';
 import type { Draw } from './draws.ts';
 import { type DiskImage, Identities, identityOfImage, type StateDescription } from './identity.ts';
 import { keyOf, type NodeEvent, type TaskKind, type Unflushed } from './node-events.ts';
@@ -38,6 +40,8 @@ export interface Step extends Output {
   readonly hasFixedDraws?: boolean;
   /** See {@link NodeRun.slackMs}. */
   readonly slackMs: number;
+  /** See {@link Coverage.listenerFor}. */
+  readonly reached: readonly RolePart[];
   readonly hasCrashed: boolean;
   readonly claims: readonly Claim[];
   /** The changes of state values, if they are traced. */
@@ -69,6 +73,8 @@ export interface NodeState {
   readonly isLeading: boolean;
   /** See {@link SmallProtocol.view}. A node that is down has the view that a restart would give it. */
   view: unknown;
+  /** The messages in a paused node, if they are tracked. */
+  readonly waitingMessages: readonly Envelope[];
   /** The violation that this state exhibits on its own, if any. */
   readonly broken: unknown;
   /** The content that the disks would have after a crash in this state. */
@@ -87,6 +93,8 @@ interface NodeStatesOptions {
   readonly facts: FactSets;
   readonly protocol: Pick<SmallProtocol, 'isLeading' | 'watchers' | 'view' | 'judging' | 'own'> &
     StateDescription;
+  readonly coverage: Coverage;
+  readonly tracksMessages: boolean;
   readonly isTraced: boolean;
 }
 
@@ -99,6 +107,7 @@ const EMPTY_STEP: Omit<Step, 'next'> = {
   tasks: [],
   draws: [],
   slackMs: 0,
+  reached: [],
   elapsedMs: 0,
   hasCrashed: false,
   isActive: false,
@@ -195,6 +204,7 @@ export class NodeStates {
       nextTimerMs: Number.POSITIVE_INFINITY,
       isLeading: false,
       view: undefined,
+      waitingMessages: [],
       broken: undefined,
       image,
       origin: undefined,
@@ -208,12 +218,14 @@ export class NodeStates {
   async #compute(before: NodeState, event: NodeEvent): Promise<Step | undefined> {
     const isDown = before.phase === 'down';
     if (isDown && event.kind !== 'resume') return this.#whileDown(before, event);
-    const { claims, load, protocol } = this.#options;
+    const { claims, load, protocol, coverage } = this.#options;
     const run = isDown ? this.#runOf(before) : await this.#runAt(before);
     // Discard the claims of replayed events, which were already handled.
     claims.take();
     this.#steps += 1;
     const { nowMs } = run;
+    const reached: RolePart[] = [];
+    run.coverage = coverage.listenerFor(reached);
     if (isDown) await run.start(load, event);
     const isActive = isDown || run.apply(event);
     const hasCrashed = run.phase === 'down';
@@ -224,6 +236,8 @@ export class NodeStates {
     this.used.timersMax = Math.max(this.used.timersMax, run.state.timers.length);
     const taken = this.#take(run);
     const next = hasCrashed ? await this.#down(run.name, run.image) : this.#stateOf(run, { before, event });
+    // Otherwise, each ignored message of a long run would cause a replay of that run.
+    if (next === before && run.failure === undefined) this.#keep(next, run);
     return {
       sent: taken.sent,
       answers: taken.answers,
@@ -232,6 +246,7 @@ export class NodeStates {
       claims: hasCrashed ? [] : taken.claims,
       changes: hasCrashed ? [] : taken.changes,
       next,
+      reached,
       hasCrashed,
       isActive,
       tasks: run.tasks,
@@ -294,7 +309,7 @@ export class NodeStates {
     // The queues of a paused node cannot be compared, so it is identified by the way in which it came to pause.
     const path = run.phase === 'idle' ? '' : `${before.number} ${keyOf(event)}`;
     return {
-      identity: `${name} ${path} ${this.#identities.of(copy ?? state, nowMs)} ${copy?.aliases} ${identityOfImage(image)}`,
+      identity: `${name} ${path} ${run.draws.ids} ${this.#identities.of(copy ?? state, nowMs)} ${copy?.aliases} ${identityOfImage(image)}`,
       image,
       copy,
     };
@@ -313,6 +328,7 @@ export class NodeStates {
         nextTimerMs,
         isLeading: this.#options.protocol.isLeading(run.state),
         ...(copy === undefined && phase === 'idle' ? this.#viewOf(run) : { view: copy, broken: undefined }),
+        waitingMessages: this.#options.tracksMessages ? run.waitingMessages : [],
         image,
         origin,
         steps: new Map(),

@@ -2,14 +2,18 @@ import { types } from 'node:util';
 import { addressOf } from '../../../../../actors/core/address.ts';
 import type { NodeState } from '../../../../../actors/core/node.ts';
 import { loadProgram, type Program, type ProgramContext } from '../../../../../actors/core/program.ts';
+import type { KeepsDone } from '../../../../../actors/core/world.ts';
 import { referenceTo } from '../../../../cluster/programs/start-program.ts';
 import type { Call } from '../../../checks/linearizability/calls.ts';
-import type { FaultName } from '../../faults/index.ts';
-import type { ProtocolDefinition } from '../../own-protocol/definition.ts';
-import { clusterState, invariantChecker, isReached } from '../../own-protocol/invariant-checker.ts';
+import { tolerates } from '../../own-protocol/assumptions.ts';
+import type { ClusterSource } from '../../own-protocol/cluster-states.ts';
+import { ClusterStates } from '../../own-protocol/cluster-states.ts';
+import type { Assumptions, ProtocolDefinition } from '../../own-protocol/definition.ts';
 import { BadProtocolError, located, userLocationOf } from '../../own-protocol/mistakes.ts';
+import { hasEventually, invariantChecker, isReached, unmetIn } from '../../own-protocol/properties.ts';
 import { Recipients } from '../../own-protocol/recipients.ts';
 import { UnseededWatch } from '../../own-protocol/unseeded.ts';
+import type { Violation } from '../../violation.ts';
 import {
   applyInstruments,
   changedRoles,
@@ -25,6 +29,7 @@ import type {
 } from '../small-protocol.ts';
 import { changedFields } from './changed-fields.ts';
 import { ClientOperations } from './client-operations.ts';
+import { RealTimerWatch } from './real-timers.ts';
 import { StateCopies } from './state-copies.ts';
 
 /** For each bound, the faults of the simulator that have the same effect. */
@@ -33,10 +38,6 @@ const FAULTS = {
   cuts: ['loss', 'cut', 'partition'],
   reorders: ['reordering', 'duplication', 'late'],
 } as const;
-
-function tolerates({ faults }: ProtocolDefinition, names: readonly FaultName[]): boolean {
-  return faults?.some((name) => names.includes(name)) ?? true;
-}
 
 function namesOf(nodes: number): string[] {
   return Array.from({ length: nodes }, (_, node) => String(node));
@@ -52,7 +53,7 @@ export function defaultBoundsOf(
   return {
     nodes,
     operations,
-    crashes: boundOf('crashes'),
+    crashes: boundOf('crashes') * (definition.assumes?.crashStop ?? 1),
     cuts: boundOf('cuts'),
     reorders: boundOf('reorders'),
   };
@@ -83,6 +84,9 @@ export function smallProtocolOf(
 class UserProtocol implements OwnProtocol {
   readonly remembers: boolean;
   readonly faults: PossibleFaults;
+  readonly assumes: Assumptions;
+  readonly keepsDone: KeepsDone;
+  readonly hasEventually: boolean;
   readonly deadlockFree: boolean;
   readonly unreached: Set<string>;
   readonly #definition: ProtocolDefinition;
@@ -91,7 +95,8 @@ class UserProtocol implements OwnProtocol {
   readonly #operations: ClientOperations;
   readonly #copies: StateCopies;
   readonly #recipients: Recipients;
-  readonly #roles = new Set<string>();
+  readonly #states: ClusterStates;
+  #realTimer: string | undefined;
   readsTime = false;
   hasAllOperations = true;
 
@@ -104,11 +109,16 @@ class UserProtocol implements OwnProtocol {
     const anyCrash = !tolerates(definition, FAULTS.crashes);
     this.faults = {
       duplicates: tolerates(definition, ['duplication', 'late']) || !tolerates(definition, ['reordering']),
+      overtakes: tolerates(definition, ['reordering', 'late']) || !tolerates(definition, ['duplication']),
       losesResponses: tolerates(definition, ['client-loss', 'client-cut', 'reordering']),
       racesResponses: definition.model !== undefined && nodes.length > 1,
       keepsUnflushed: anyCrash || tolerates(definition, ['mid-turn', 'half-flush']),
       stopsSending: anyCrash || tolerates(definition, ['bomb']),
     };
+    this.#states = new ClusterStates(definition, nodes);
+    this.keepsDone = this.#states.keepsDone;
+    this.assumes = definition.assumes ?? {};
+    this.hasEventually = hasEventually(definition);
     this.deadlockFree = definition.deadlockFree === true;
     this.unreached = new Set(Object.keys(definition.sometimes ?? {}));
     this.#operations = new ClientOperations(definition, nodes);
@@ -135,7 +145,7 @@ class UserProtocol implements OwnProtocol {
     // The node reports an invalid program when it loads it.
     if (!Array.isArray(program?.start)) return program;
     const roles = Object.keys(program.roles ?? {});
-    for (const role of roles) this.#roles.add(role);
+    this.#states.declare(roles);
     this.#recipients.declare(
       roles,
       program.start.map(({ role }) => addressOf(context.node, role)),
@@ -165,7 +175,9 @@ class UserProtocol implements OwnProtocol {
   run(code: () => void): void {
     using _ = this.#recipients.watch();
     using unseeded = new UnseededWatch();
+    using timers = new RealTimerWatch();
     code();
+    this.#realTimer ??= timers.found;
     if (unseeded.found !== undefined) throw new BadProtocolError(unseeded.found);
     this.#recipients.checkTypes();
   }
@@ -174,17 +186,21 @@ class UserProtocol implements OwnProtocol {
     return this.#copies.of(state, nowMs);
   }
 
-  check(states: readonly (readonly unknown[])[]): void {
+  check(states: readonly ClusterSource[]): void {
     this.#recipients.check();
-    const check = invariantChecker(this.#definition, this.#nodes, [...this.#roles]);
-    for (const views of states) check((node) => views[Number(node)] as NodeState);
-    const last = clusterState(
-      this.#nodes,
-      [...this.#roles],
-      (node) => states.at(-1)![Number(node)] as NodeState,
-    );
+    const check = invariantChecker(this.#definition);
+    for (const state of states) check(this.#states.of(state));
+    const last = this.#states.of(states.at(-1)!);
     for (const name of this.unreached)
       if (isReached(name, this.#definition.sometimes![name]!, last)) this.unreached.delete(name);
+  }
+
+  unmetIn(state: ClusterSource): Violation | undefined {
+    return unmetIn(this.#definition, this.#states.of(state), 'after faults and new requests have stopped');
+  }
+
+  doubts(): string[] {
+    return [...this.#states.notes, ...(this.#realTimer === undefined ? [] : [this.#realTimer])];
   }
 
   changes(before: unknown, after: unknown, elapsedMs: number): string[] {
@@ -199,7 +215,8 @@ class UserProtocol implements OwnProtocol {
   caveats(): string[] {
     const doubt = this.#recipients.check();
     const { invariants = {}, model } = this.#definition;
-    const checksNothing = model === undefined && !this.remembers && Object.keys(invariants).length === 0;
+    const checksNothing =
+      model === undefined && !this.remembers && !this.hasEventually && Object.keys(invariants).length === 0;
     return [
       ...(checksNothing
         ? ['the protocol has neither invariants nor a model, so only exceptions were detected']

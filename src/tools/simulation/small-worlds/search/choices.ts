@@ -1,7 +1,9 @@
 import type { ClientHistories } from '../client-histories.ts';
+import { mayDeadlock } from '../liveness/goals.ts';
 import type { NodeState } from '../nodes/node-states.ts';
 import type { PossibleFaults, SmallProtocol } from '../small-protocol.ts';
 import type { SmallWorld } from '../small-world.ts';
+import type { CheckEvent, Variation } from '../world-events.ts';
 import {
   bitOfLink,
   bitOfNode,
@@ -10,7 +12,7 @@ import {
   type RequestEvent,
   type WorldEvent,
 } from '../world-events.ts';
-import { busyLinks, hasFaults, heldOf, nextTimerMsOf, requestsOf, type WorldState } from '../world-state.ts';
+import { busyLinks, heldOf, isQuiet, nextTimerMsOf, requestsOf, type WorldState } from '../world-state.ts';
 import type { Limits, Space } from './bounds.ts';
 
 /**
@@ -35,6 +37,8 @@ export class Choices {
   readonly #clients: ClientHistories;
   readonly #protocol: SmallProtocol;
   readonly #faults: PossibleFaults;
+  /** What every crash has in common. */
+  readonly #crash: Pick<Variation, 'staysDown'>;
 
   constructor({ names, world, protocol }: SmallWorld, limits: Limits, faults: PossibleFaults) {
     this.#nodes = names.length;
@@ -43,6 +47,7 @@ export class Choices {
     this.#clients = world.clients;
     this.#protocol = protocol;
     this.#faults = faults;
+    this.#crash = protocol.own?.assumes.crashStop === undefined ? {} : { staysDown: true };
   }
 
   /** Returns the next events of the default schedule. */
@@ -62,6 +67,18 @@ export class Choices {
     return events;
   }
 
+  /** Returns the liveness checks of a user's protocol that apply to a state. */
+  checks(state: WorldState, seeksDeadlock: boolean): CheckEvent[] {
+    const { own } = this.#protocol;
+    const checks: CheckEvent[] = [];
+    if (seeksDeadlock && own?.hasAllOperations && mayDeadlock(state, this.#clients))
+      checks.push({ kind: 'rest' });
+    // A slow response is not kept, so no fair run could deliver it. The nodes reach the same states without one.
+    if (own?.hasEventually && requestsOf(state).every(({ slow }) => slow === -1))
+      checks.push({ kind: 'eventually' });
+    return checks;
+  }
+
   /** Returns the possible deviations from the default schedule that cost `weight`. */
   surprises(state: WorldState, weight: 1 | 2): WorldEvent[] {
     const next = this.#nextOf(state, busyLinks(state));
@@ -76,10 +93,12 @@ export class Choices {
     events.push({ kind: 'delay', ...next }, ...this.#holds(state, [next]), ...this.#losses(state, [next]));
     if (!this.#limits.allows('crashes', state)) return events;
     // Crash only the next receiver. For any other node, a later crash has the same effect.
-    const crash = { kind: 'crash', node: next.to } as const;
+    const crash = { kind: 'crash', node: next.to, ...this.#crash } as const;
     return [
       ...events,
-      isBasic ? { kind: 'deliver', ...next, losesFlush: true } : { ...crash, staysDown: true },
+      isBasic
+        ? { kind: 'deliver', ...next, losesFlush: true, ...this.#crash }
+        : { ...crash, staysDown: true },
       crash,
     ];
   }
@@ -110,7 +129,8 @@ export class Choices {
     }
     if (isBasic && this.#limits.allows('crashes', state))
       for (const event of [...events])
-        if (event.kind === 'deliver' || event.kind === 'time') events.push({ ...event, losesFlush: true });
+        if (event.kind === 'deliver' || event.kind === 'time')
+          events.push({ ...event, losesFlush: true, ...this.#crash });
     events.push(...this.#crashes(state, !isBasic), ...this.#losses(state, busy));
     if (busy.length > 0 && this.#limits.allows('cuts', state))
       for (const link of busy) events.push({ kind: 'cut', ...link });
@@ -120,15 +140,14 @@ export class Choices {
 
   #mayPassTime(state: WorldState): boolean {
     if (nextTimerMsOf(state) === Number.POSITIVE_INFINITY && !this.#protocol.own?.readsTime) return false;
+    if (this.#protocol.own?.assumes.timelyMessages && !isQuiet(state)) return false;
     // With common clocks, the turns that a timer causes take no time.
     if (!this.#space.hasOwnClocks && state.nodes.some(({ phase }) => phase === 'turn')) return false;
     return this.#limits.allows('timers', state);
   }
 
   #mayRest(state: WorldState): boolean {
-    const { own, settle } = this.#protocol;
-    if (state.nodes.some(({ phase }) => phase !== 'idle')) return false;
-    return own === undefined ? settle !== undefined : own.hasAllOperations && !hasFaults(state);
+    return this.#protocol.settle !== undefined && state.nodes.every(({ phase }) => phase === 'idle');
   }
 
   /** Returns the repetitions that follow a loss and, if clients are impatient, those of any request without a response. */
@@ -146,7 +165,8 @@ export class Choices {
       const isFirst = request.kind === 'ask';
       // Nothing can overtake the last operation, so it may as well start later.
       if (isFirst && request.operation === state.requests.length - 1) continue;
-      if (this.#limits.allows('reorders', state)) events.push({ ...request, fate: 'held' });
+      if (this.#faults.overtakes && this.#limits.allows('reorders', state))
+        events.push({ ...request, fate: 'held' });
       if (isFirst && this.#faults.losesResponses && this.#limits.allows('retries', state))
         events.push({ ...request, fate: 'lost' });
     }
@@ -188,13 +208,19 @@ export class Choices {
 
   #holds(state: WorldState, links: readonly Link[]): WorldEvent[] {
     if (links.length === 0 || !this.#limits.allows('reorders', state)) return [];
-    const kinds = this.#faults.duplicates ? [false, true] : [false];
+    const kinds = [false, true].filter((isCopy) =>
+      isCopy ? this.#faults.duplicates : this.#faults.overtakes,
+    );
     return links.flatMap((link) => kinds.map((isCopy) => ({ kind: 'hold', ...link, isCopy })));
   }
 
   #crashes(state: WorldState, staysDown: boolean): WorldEvent[] {
     if (!this.#limits.allows('crashes', state)) return [];
-    return state.nodes.map((_, node) => ({ kind: 'crash', node, ...(staysDown && { staysDown }) }));
+    return state.nodes.map((_, node) => ({
+      kind: 'crash',
+      node,
+      ...(staysDown ? { staysDown } : this.#crash),
+    }));
   }
 
   /** Adds the events in which a delayed link or node either catches up on its queued frames or loses them. */

@@ -8,10 +8,21 @@ import { Search, type SearchOptions, type SearchResult } from './search.ts';
 type Lane = Generator<Space & { readonly statesMax?: number }, void, SearchResult>;
 
 const FIRST_PASS_STATES_MAX = 100_000;
+/** The limits of the pass that follows if heartbeats have used up the bound on timers before a timeout. */
+export const LONG_PASS = { timers: 32, statesMax: 100_000 } as const;
+/** If the basic runs may never end, the long pass starts when they have this many states. */
+const STATES_BEFORE_LONG_PASS = 10_000;
 const MS_BETWEEN_BREAKS = 50;
 /** The states of nodes vary too much in size for `statesMax` alone to protect the heap. */
 const HEAP_SHARE_MAX = 0.85;
 const BASIC = { isBasic: true, batches: 0, overlaps: 0, retries: 0 } as const;
+
+interface PassesOptions extends SearchOptions {
+  /** Whether searches in any order, with rising bounds, run beside those that count surprises. */
+  readonly alternates: boolean;
+  /** Whether a pass may exceed the bound on timers. */
+  readonly mayAddTimers: boolean;
+}
 
 /** Runs the passes of one exploration. Lanes take turns by the work that they have done, so the outcome does not depend on time. */
 export class Passes {
@@ -19,15 +30,16 @@ export class Passes {
   readonly #results: SearchResult[][] = [];
   readonly #running = new Set<{ lane: Lane; results: SearchResult[]; search: Search; statesMax: number }>();
   readonly #small: SmallWorld;
-  readonly #options: SearchOptions;
+  readonly #options: PassesOptions;
   readonly #all: Space;
   readonly #basic: Space;
+  #long: Space | undefined;
 
-  /** @param alternates Whether searches in any order, with rising bounds, run beside those that count surprises. */
-  constructor(small: SmallWorld, bounds: Bounds, alternates: boolean, options: SearchOptions) {
+  constructor(small: SmallWorld, bounds: Bounds, options: PassesOptions) {
     this.#small = small;
     this.#options = options;
-    const all = { ...bounds, isBasic: false, hasOwnClocks: bounds.surprises === undefined };
+    const hasOwnClocks = bounds.surprises === undefined && !small.protocol.own?.assumes.timelyMessages;
+    const all = { ...bounds, isBasic: false, hasOwnClocks };
     this.#all = all;
     this.#basic = { ...all, ...BASIC };
     // Without a bound on surprises, the basic runs may never be complete.
@@ -35,10 +47,7 @@ export class Passes {
       bounds.surprises === Number.POSITIVE_INFINITY
         ? [this.#basicFirst(), only(all)]
         : [this.#basicFirst(all)];
-    for (const lane of alternates ? [...lanes, ...laddersWithin(all)] : lanes) {
-      this.#results.push([]);
-      this.#startNext(lane, this.#results.at(-1)!);
-    }
+    for (const lane of options.alternates ? [...lanes, ...laddersWithin(all)] : lanes) this.#addLane(lane);
   }
 
   get results(): readonly SearchResult[] {
@@ -65,6 +74,11 @@ export class Passes {
     );
   }
 
+  /** The pass with more timers, if it was needed. */
+  get long(): SearchResult | undefined {
+    return this.results.find(({ space }) => space === this.#long);
+  }
+
   get areBasicRunsWhole(): boolean {
     return this.results.some(
       ({ space, isWhole }) => isWhole && (space === this.#basic || space === this.#all),
@@ -88,11 +102,31 @@ export class Passes {
       this.#running.delete(pass);
       if (hasEnded || isCrowded || states > pass.statesMax) this.#startNext(lane, results);
       else this.#running.add(pass);
+      if (this.#needsLongPass()) {
+        this.#long = { ...this.#basic, ...LONG_PASS };
+        this.#addLane(only(this.#long));
+      }
       if (realClock.now() - lastBreakMs < MS_BETWEEN_BREAKS) continue;
       await nextTurn();
       lastBreakMs = realClock.now();
       if (isOver() || isHeapFull()) return;
     }
+  }
+
+  #needsLongPass(): boolean {
+    if (!this.#options.mayAddTimers || this.#long !== undefined) return false;
+    const basic = this.results.find(({ space }) => space === this.#basic);
+    if (basic === undefined || basic.leftOut.timers === 0) return false;
+    const hasShownEnough = basic.isWhole || basic.states > STATES_BEFORE_LONG_PASS;
+    const isDue =
+      this.#all.surprises === Number.POSITIVE_INFINITY ? hasShownEnough : this.#running.size === 0;
+    return isDue && this.#small.coverage.hasPendingDelay;
+  }
+
+  #addLane(lane: Lane): void {
+    const results: SearchResult[] = [];
+    this.#results.push(results);
+    this.#startNext(lane, results);
   }
 
   #startNext(lane: Lane, results: SearchResult[]): void {

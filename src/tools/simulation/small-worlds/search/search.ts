@@ -1,7 +1,7 @@
 import { types } from 'node:util';
 import { Violation } from '../../violation.ts';
-import { Deadlock } from '../deadlock.ts';
 import { EventSteps } from '../event-steps.ts';
+import { Deadlock } from '../liveness/goals.ts';
 import type { PossibleFaults } from '../small-protocol.ts';
 import type { SmallWorld } from '../small-world.ts';
 import { type EventAtNode, nodeOfEvent, type WorldEvent } from '../world-events.ts';
@@ -161,7 +161,7 @@ export class Search {
         const after = world.after(state, event, steps);
         const reached = types.isPromise(after) ? await after : after;
         result.events += 1;
-        if (reached === undefined) continue;
+        if (reached === undefined || reached === state) continue;
         const further: Trail = { before: trail, event, depth: (trail?.depth ?? 0) + 1 };
         if (reached instanceof Violation) {
           if (this.#endsWith({ violation: reached, trail: further })) return;
@@ -182,6 +182,7 @@ export class Search {
 
   #eventsOf(state: WorldState, weight: 0 | 1 | 2, isFirst: boolean): WorldEvent[] {
     const events = weight === 0 ? this.#choices.course(state) : this.#choices.surprises(state, weight);
+    if (weight === 0) events.push(...this.#choices.checks(state, this.result.deadlock === undefined));
     if (isFirst && weight !== 1 && this.#small.isFresh && this.#variations) events.push({ kind: 'start' });
     return events;
   }
