@@ -267,7 +267,7 @@ async function runPhases({ options, system, runner, injector, faults, calmMsMax 
   await inTime(system.finish(), 'all requests to complete');
   const recoveryMs = clock.now() - healedMs;
   // The restarts and requests that follow could repair what the faults have left behind.
-  await settle(system, runner);
+  await checkEventually(system, runner);
   const idleContent = () => inTime(system.atRest(), 'the idle system to respond');
   await idleContent();
   if (system.exercise !== undefined) await inTime(system.exercise(), 'the fault-free checks to complete');
@@ -288,13 +288,14 @@ async function runPhases({ options, system, runner, injector, faults, calmMsMax 
   } else await recovered();
   if ((await idleContent()) !== before)
     throw new Violation('nothing is lost', 'the content changed after all nodes restarted');
-  await settle(system, runner);
+  await checkEventually(system, runner);
   await inTime(system.judge(), 'the history check to complete');
   return recoveryMs;
 }
 
-async function settle(system: System, runner: Runner): Promise<void> {
-  if (system.settle !== undefined) await runner.runWhile(system.settle(), Number.POSITIVE_INFINITY);
+async function checkEventually(system: System, runner: Runner): Promise<void> {
+  if (system.checkEventually !== undefined)
+    await runner.runWhile(system.checkEventually(), Number.POSITIVE_INFINITY);
 }
 
 /** Waits for a promise, for at most the recovery time limit of the protocol. */

@@ -138,7 +138,7 @@ export interface System extends LegacyNames, AsyncDisposable {
    * Waits without any request, and then checks what must eventually hold. It is called after {@link finish}, and again
    * before {@link judge}, and must limit its own duration.
    */
-  settle?(): Promise<void>;
+  checkEventually?(): Promise<void>;
   /** Runs operations that must always succeed in the absence of faults. */
   exercise?(): Promise<void>;
   /**

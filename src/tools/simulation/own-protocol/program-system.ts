@@ -121,6 +121,8 @@ export class ProgramSystem implements System {
     const loops = this.#clients.map(async (client) => {
       while (!this.#isFinishing) {
         await this.#operate(client);
+        // No time is left for a pause.
+        if (this.#wasBlocked) return;
         await pause(this.host.clock, client.random.next() * PAUSE_MS_MAX);
       }
     });
@@ -133,7 +135,7 @@ export class ProgramSystem implements System {
     await this.#working;
   }
 
-  async settle(): Promise<void> {
+  async checkEventually(): Promise<void> {
     if (!hasEventually(this.#definition)) return;
     await pause(this.host.clock, this.#recoveryMsMax);
     this.#checkSettled();
