@@ -103,7 +103,12 @@ async function simulate(options: SimulateArguments, signal: AbortSignal): Promis
     ...(nodes === undefined ? {} : { nodes }),
     ...(options.settings && { settings: options.settings }),
   };
-  const { name, settings: rule } = await protocolOf(protocol);
+  const { name, settings: rule, faults: tolerated } = await protocolOf(protocol);
+  const ignored = FAULT_NAMES.filter((fault) => faults?.[fault] && !tolerated.includes(fault));
+  if (ignored.length > 0)
+    process.stderr.write(
+      `synod: --faults: ignoring ${ignored.join(', ')}, which ${name} does not claim to tolerate\n`,
+    );
   if (rule !== undefined) checkOption(rule, options.settings, '--settings');
   const commandsFor = (failed: number) =>
     [simulateCommandFor(options, failed), inspectCommandFor(options, failed)] as const;

@@ -128,9 +128,10 @@ export class FaultInjector implements Injector {
    * are still running.
    */
   async stop(): Promise<void> {
-    const { recorded, faults } = this.#options;
-    const powerFails =
+    const { recorded, faults, crashStop } = this.#options;
+    const isDrawn =
       recorded?.calm?.powerFails ?? (faults.crash !== undefined && this.#schedule.next() >= 0.5);
+    const powerFails = isDrawn && crashStop === undefined;
     this.#emit({ event: 'calm', powerFails });
     if (!powerFails) return;
     for (const name of this.nodes) await this.crash(name);

@@ -36,7 +36,7 @@ export function caveatsOf(
     caveats.push(`${ADDITIONS} cost 2 surprises, and were not explored`);
   if (!isWhole) for (const name of own?.unreached ?? []) caveats.push(`no run so far reaches "${name}"`);
   caveats.push(
-    ...(own?.caveats() ?? []),
+    ...(own?.caveats(operations.filter((_, index) => !coverage.answered.has(index))) ?? []),
     ...(own?.doubts() ?? []),
     ...liveness.notes,
     ...omissionsOf(coverage, passes),
@@ -55,7 +55,7 @@ export function caveatsOf(
     caveats.push(
       'the protocol assumes timelyMessages, so races between messages and timers were not explored',
     );
-  else if (!space.hasOwnClocks && used.timersMax > 0)
+  if (!space.hasOwnClocks && used.timersMax > 0)
     caveats.push(
       'the clocks advanced together, no timer was late, and messages arrived only at a timer or just before it',
     );

@@ -23,14 +23,14 @@ import { type Explanation, explain } from './counterexamples/explanation.ts';
 import { shorten } from './counterexamples/shorten.ts';
 import type { NamesByRole } from './nodes/coverage.ts';
 import { defaultBoundsOf, smallProtocolOf } from './own/small-protocol-of.ts';
+import type { Tracked } from './own/tracked.ts';
+import { UntrackedError } from './own/tracked.ts';
 import { SMALL_PROTOCOL_NAMES, SMALL_PROTOCOLS, type SmallProtocolName } from './protocols/index.ts';
 import type { Bounds, LeftOut, Space } from './search/bounds.ts';
 import { Passes } from './search/passes.ts';
 import type { Finding, SearchProgress, Trail } from './search/search.ts';
 import type { PossibleFaults, SmallProtocol } from './small-protocol.ts';
 import { createSmallWorld, type SmallWorld } from './small-world.ts';
-import type { Tracked } from './state-checks.ts';
-import { UntrackedError } from './state-checks.ts';
 import { LATE_NODES_MAX, type WorldEvent } from './world-events.ts';
 import { COUNTS, NO_COUNTS } from './world-state.ts';
 
@@ -323,13 +323,13 @@ function withBounds(defaults: WorldBounds, given: Partial<WorldBounds>): WorldBo
   ) as unknown as WorldBounds;
 }
 
-/** Calls `use` with a new world, and again with another one whenever a property needs more of the state. */
+/** Calls `use` with a new world, and again with another one whenever the user's code needs more of the state. */
 async function withSmallWorld<Result>(
   settings: SmallWorldSettings,
   isTraced: boolean,
   use: (small: SmallWorld | Violation) => Promise<Result>,
 ): Promise<Result> {
-  let tracked: Tracked = { messages: false, responses: false };
+  let tracked: Tracked = { messages: false, responses: false, time: false };
   for (;;) {
     try {
       return await use(await smallWorldOf(settings, isTraced, tracked));
@@ -352,7 +352,7 @@ async function smallWorldOf(
     typeof protocol === 'string'
       ? SMALL_PROTOCOLS[protocol]
       : 'definition' in protocol
-        ? smallProtocolOf(protocol.definition, nodes, instruments)
+        ? smallProtocolOf(protocol.definition, nodes, instruments, tracked.time)
         : protocol;
   try {
     return await createSmallWorld({

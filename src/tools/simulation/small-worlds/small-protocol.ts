@@ -118,7 +118,7 @@ export interface OwnProtocol {
   /** Shows a history that is not linearizable. `calls` has the call of each operation that may have had an effect. */
   draw(calls: readonly (Call | undefined)[]): string;
   /** Returns the limits of a finished exploration that its bounds do not show. */
-  caveats(): readonly string[];
+  caveats(unanswered: readonly SmallOperation[]): readonly string[];
 }
 
 /**

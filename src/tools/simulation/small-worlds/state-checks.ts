@@ -2,6 +2,8 @@ import type { ClusterSource } from '../own-protocol/cluster-states.ts';
 import { type Violation, violationIn } from '../violation.ts';
 import type { Frames } from './frames.ts';
 import { Interned } from './interned.ts';
+import type { Tracked } from './own/tracked.ts';
+import { UntrackedError } from './own/tracked.ts';
 import type { OwnProtocol, StateCopy } from './small-protocol.ts';
 import type { WorldState } from './world-state.ts';
 import { framesInFlight } from './world-state.ts';
@@ -11,22 +13,6 @@ interface Checked {
   readonly before: Checked | undefined;
   readonly key: string;
   readonly source: ClusterSource;
-}
-
-/** The parts of a state that make a search slower, and are therefore tracked only once a property reads them. */
-export interface Tracked {
-  readonly messages: boolean;
-  readonly responses: boolean;
-}
-
-/** A property has read a part that is not tracked, so states were merged that it can tell apart. */
-export class UntrackedError extends Error {
-  readonly part: keyof Tracked;
-
-  constructor(part: keyof Tracked) {
-    super(`the exploration must start again, and track ${part}`);
-    this.part = part;
-  }
 }
 
 /**

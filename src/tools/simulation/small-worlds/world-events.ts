@@ -116,3 +116,6 @@ export function isLate(late: Late, link: Link, nodes: number): boolean {
 export function advancesTime({ kind }: WorldEvent): boolean {
   return kind === 'pass' || kind === 'time' || kind === 'idle';
 }
+
+/** How long before the next timer an `idle` event ends. */
+export const IDLE_MARGIN_MS = 1;

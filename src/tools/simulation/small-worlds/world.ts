@@ -22,6 +22,7 @@ import {
   bitOfLink,
   bitOfNode,
   type EventAtNode,
+  IDLE_MARGIN_MS,
   type Link,
   nodeOfEvent,
   type RequestEvent,
@@ -294,6 +295,7 @@ export class World {
           'no order of the operations explains the responses that clients received',
       );
     }
+    if (clients !== state.clients) this.#options.coverage?.noteResponses(clients);
     const known = this.#addFacts(state.facts, step);
     if (known instanceof Violation) return known;
     // A client whose operation was rejected may have to wait before it retries.
@@ -408,7 +410,7 @@ export class World {
     msWithoutTimers = this.#msWithoutTimers,
   ): Promise<Next | undefined> | undefined {
     const nextMs = nextTimerMsOf(state);
-    const ms = nextMs === Number.POSITIVE_INFINITY ? msWithoutTimers : nextMs - 1;
+    const ms = nextMs === Number.POSITIVE_INFINITY ? msWithoutTimers : nextMs - IDLE_MARGIN_MS;
     if (ms <= 0) return undefined;
     return this.#atAllNodes(changed(state, { timers: state.timers + 1 }), { kind: 'pass', ms }, {}, steps);
   }

@@ -1,6 +1,8 @@
+import { roundedMs } from '../nodes/identity.ts';
 import type { WorldEvent } from '../world-events.ts';
+import { IDLE_MARGIN_MS } from '../world-events.ts';
 import type { OpenRequest, WorldState } from '../world-state.ts';
-import { busyLinks, heldOf, nextTimerMsOf, requestsOf } from '../world-state.ts';
+import { busyLinks, heldOf, isQuiet, nextTimerMsOf, requestsOf } from '../world-state.ts';
 
 /** A run that has not repeated after this many rounds is taken to be endless. */
 export const ROUNDS_MAX = 200;
@@ -88,7 +90,17 @@ export class FairRun {
     const requests = repeatsRequests ? answerableRequestsOf(this.position.state) : [];
     for (const { operation, to } of requests) yield { kind: 'retry', operation, node: to };
     if (requests.length > 0) yield* this.#serveLinks();
-    if (Number.isFinite(nextTimerMsOf(this.position.state))) yield { kind: 'pass' };
+    if (Number.isFinite(nextTimerMsOf(this.position.state))) yield* this.#advanceTime();
+  }
+
+  *#advanceTime(): Generator<WorldEvent> {
+    if (!isQuiet(this.position.state)) {
+      // Messages that never stop keep arriving while time passes, and may restart a timeout before it is due.
+      yield { kind: 'idle' };
+      yield* this.#serveLinks();
+      if (roundedMs(nextTimerMsOf(this.position.state)) > IDLE_MARGIN_MS) return;
+    }
+    yield { kind: 'pass' };
   }
 
   *#serveLinks(): Generator<WorldEvent> {

@@ -61,7 +61,7 @@ export class LivenessCheck {
   readonly #passed = new Set<string>();
   /** The positions from which the goal is met, and all requests are answered, without any repetition. */
   readonly #passedPatiently = new Set<string>();
-  readonly #suspects = { random: new Set<string>(), endless: new Set<string>() };
+  readonly #suspects = { random: new Set<string>(), endless: new Set<string>(), repeated: new Set<string>() };
   #endlessRuns = 0;
 
   constructor(goal: Goal, options: LivenessOptions) {
@@ -80,6 +80,7 @@ export class LivenessCheck {
     const ending = await this.#follow(run, this.#goal, this.#passed);
     if (ending.kind === 'failed') {
       if (!(await this.#isCausedByRepetitions(start, ending))) return ending;
+      this.#suspects.repeated.add(ending.violation.invariant);
       this.#passed.add(start.key);
       return undefined;
     }
@@ -93,12 +94,16 @@ export class LivenessCheck {
   /** What the check could not decide. */
   get notes(): string[] {
     const { name } = this.#goal;
-    const { random, endless } = this.#suspects;
+    const { random, endless, repeated } = this.#suspects;
     const notes = Array.from(
       random,
       (suspect) =>
-        `${name}: "${suspect}" is undecided. It fails on a cycle with a random draw, which other numbers might leave. Run the simulator too`,
+        `${name}: "${suspect}" is undecided. It is violated on a cycle with a random draw, which other numbers might leave. Run the simulator too`,
     );
+    for (const suspect of repeated)
+      notes.push(
+        `${name}: "${suspect}" is undecided. It is violated only if clients repeat their requests before every timer. Run the simulator, whose clients repeat them every 100 ms`,
+      );
     if (this.#endlessRuns === 0) return notes;
     const runs = this.#hasStopped
       ? `the check stopped after ${ENDLESS_RUNS_MAX} runs`
@@ -116,7 +121,7 @@ export class LivenessCheck {
 
   /**
    * A run repeats requests before every timer, which no real client does. The search itself explores repetitions,
-   * within their bound, so a run does not count if its clients only had to wait.
+   * within their bound, so a run only gives a note if its clients only had to wait.
    */
   async #isCausedByRepetitions(start: Position, { path, loop = [] }: FairEvents): Promise<boolean> {
     if (![...path, ...loop].some(({ kind }) => kind === 'retry')) return false;

@@ -15,6 +15,7 @@ export class Liveness implements LivenessChecks {
   readonly #world: World;
   readonly #own: OwnProtocol | undefined;
   readonly #checks: Readonly<Record<CheckEvent['kind'], LivenessCheck | undefined>>;
+  #beyondBounds: Violation | undefined;
 
   /** @param world A world for fair runs, which has no checks of its own. */
   constructor(
@@ -41,8 +42,12 @@ export class Liveness implements LivenessChecks {
     // A shortened run may lack the operation that a client waits for.
     if (seeksDeadlock && !mayDeadlock(state, this.#world.clients)) return undefined;
     const run = await this.#checks[kind]?.check(state);
-    // Any other failure lies beyond the bounds, within which the protocol may be correct.
-    if (run === undefined || (seeksDeadlock && !(run.violation instanceof Deadlock))) return undefined;
+    if (run === undefined) return undefined;
+    if (seeksDeadlock && !this.#own.deadlockFree && !(run.violation instanceof Deadlock)) {
+      // The protocol has asked for no run beyond the bounds, within which it may be correct.
+      this.#beyondBounds ??= run.violation;
+      return undefined;
+    }
     if (listener !== undefined) await this.#narrate(state, run, listener);
     return run.violation;
   }
@@ -50,7 +55,14 @@ export class Liveness implements LivenessChecks {
   /** What the checks that the protocol has asked for could not decide. */
   get notes(): string[] {
     const { rest, eventually } = this.#checks;
-    return [this.#own?.deadlockFree ? rest : undefined, eventually].flatMap((check) => check?.notes ?? []);
+    const notes = [this.#own?.deadlockFree ? rest : undefined, eventually].flatMap(
+      (check) => check?.notes ?? [],
+    );
+    if (this.#beyondBounds === undefined) return notes;
+    return [
+      ...notes,
+      `beyond the bounds, a run without faults violates "${this.#beyondBounds.invariant}". To see that run, set deadlockFree`,
+    ];
   }
 
   async #narrate(start: WorldState, run: FairEvents, listener: WorldListener): Promise<void> {

@@ -2,6 +2,7 @@ import type { AnyMachineSnapshot, AnyStateMachine, AnyStateNode, EventObject, St
 import type { Program } from '../../../../../actors/core/program.ts';
 import type { CoverageListener } from '../../../../../actors/core/world.ts';
 import { statesOf } from '../../../../../actors/xstate/machines.ts';
+import type { ClientHistory } from '../client-histories.ts';
 
 /** A state or a delay of a role. */
 export interface RolePart {
@@ -16,8 +17,10 @@ export interface RolePart {
 /** Names by role. A role without any has no entry. */
 export type NamesByRole = Readonly<Record<string, readonly string[]>>;
 
-/** Knows which states and delays of the roles a search has reached. */
+/** Knows which states, delays and responses a search has reached. */
 export class Coverage {
+  /** The indexes of the operations that have had a response. */
+  readonly answered = new Set<number>();
   readonly #parts = new Map<string, RolePart>();
   readonly #declared = new Map<string, AnyStateMachine>();
 
@@ -59,6 +62,11 @@ export class Coverage {
   /** Records a step of the search. Steps that only fair runs take do not count, because no fault follows them. */
   add(reached: readonly RolePart[]): void {
     for (const part of reached) part.isReached = true;
+  }
+
+  noteResponses({ operations }: ClientHistory): void {
+    for (const [index, { kind }] of operations.entries())
+      if (kind !== 'ahead' && kind !== 'asked') this.answered.add(index);
   }
 
   /** Whether some delay has started, but has never fired. */

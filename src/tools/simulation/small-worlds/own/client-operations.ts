@@ -54,8 +54,6 @@ export class ClientOperations {
   readonly all: readonly ClientOperation[];
   readonly #model: ProtocolDefinition['model'];
   readonly #nodes: readonly string[];
-  /** The operations that no response has reached in any run so far. */
-  readonly unanswered = new Set<SmallOperation>();
 
   /** @throws BadOptionError if the operations are missing or invalid. */
   constructor({ operations, model }: ProtocolDefinition, nodes: readonly string[]) {
@@ -137,7 +135,6 @@ export class ClientOperations {
       outcomeOf: (response) => {
         // A client ignores `refused`, which comes from a full mailbox.
         if (response.to !== operation.client || response.message.type === 'refused') return undefined;
-        this.unanswered.delete(operation);
         const { outcome = 'ok', ...ending } = guarded(`operations[${index}]`, () => {
           const interpreted = result === undefined ? {} : result(response.message);
           checkOption(RESULT, interpreted, 'result');
@@ -148,7 +145,6 @@ export class ClientOperations {
         return outcome === 'info' ? 'unknown' : (this.#actionOf(index, outcome, ending) ?? 'nothing');
       },
     };
-    this.unanswered.add(operation);
     return operation;
   }
 

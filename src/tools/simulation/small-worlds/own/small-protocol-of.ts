@@ -31,6 +31,7 @@ import { changedFields } from './changed-fields.ts';
 import { ClientOperations } from './client-operations.ts';
 import { RealTimerWatch } from './real-timers.ts';
 import { StateCopies } from './state-copies.ts';
+import { UntrackedError } from './tracked.ts';
 
 /** For each bound, the faults of the simulator that have the same effect. */
 const FAULTS = {
@@ -64,8 +65,9 @@ export function smallProtocolOf(
   definition: ProtocolDefinition,
   nodes: number,
   instruments: readonly Instrument[],
+  readsTime: boolean,
 ): SmallProtocol {
-  const own = new UserProtocol(definition, namesOf(nodes), instruments);
+  const own = new UserProtocol(definition, namesOf(nodes), instruments, readsTime);
   return {
     name: definition.name,
     own,
@@ -97,10 +99,17 @@ class UserProtocol implements OwnProtocol {
   readonly #recipients: Recipients;
   readonly #states: ClusterStates;
   #realTimer: string | undefined;
-  readsTime = false;
+  #hasAskedForTime = false;
+  readonly readsTime: boolean;
   hasAllOperations = true;
 
-  constructor(definition: ProtocolDefinition, nodes: readonly string[], instruments: readonly Instrument[]) {
+  constructor(
+    definition: ProtocolDefinition,
+    nodes: readonly string[],
+    instruments: readonly Instrument[],
+    readsTime: boolean,
+  ) {
+    this.readsTime = readsTime;
     this.#definition = definition;
     this.#nodes = nodes;
     this.#instruments = instruments;
@@ -162,7 +171,7 @@ class UserProtocol implements OwnProtocol {
     const reading = (value: unknown): PropertyDescriptor => ({
       enumerable: true,
       get: () => {
-        this.readsTime = true;
+        this.#hasAskedForTime = true;
         return value;
       },
     });
@@ -177,6 +186,7 @@ class UserProtocol implements OwnProtocol {
     using unseeded = new UnseededWatch();
     using timers = new RealTimerWatch();
     code();
+    if (this.#hasAskedForTime && !this.readsTime) throw new UntrackedError('time');
     this.#realTimer ??= timers.found;
     if (unseeded.found !== undefined) throw new BadProtocolError(unseeded.found);
     this.#recipients.checkTypes();
@@ -212,7 +222,7 @@ class UserProtocol implements OwnProtocol {
     return this.#operations.draw(calls);
   }
 
-  caveats(): string[] {
+  caveats(unanswered: readonly SmallOperation[]): string[] {
     const doubt = this.#recipients.check();
     const { invariants = {}, model } = this.#definition;
     const checksNothing =
@@ -221,7 +231,7 @@ class UserProtocol implements OwnProtocol {
       ...(checksNothing
         ? ['the protocol has neither invariants nor a model, so only exceptions were detected']
         : []),
-      ...Array.from(this.#operations.unanswered, ({ name }) => `no run had a response to ${name}`),
+      ...unanswered.map(({ name }) => `no run had a response to ${name}`),
       ...Array.from(this.#copies.unusedTimes, (name) => `times: no context had a field named ${name}`),
       ...(doubt === undefined ? [] : [doubt]),
       ...(this.hasAllOperations ? [] : ['some operations were left out, so deadlocks were not detected']),

@@ -9,6 +9,7 @@ import type { Any } from '../../../actor-system/functions/harness.ts';
 import { does, store } from './classics.ts';
 import { protocolOf } from './given-program.ts';
 import {
+  changed,
   counts,
   define,
   every,
@@ -63,6 +64,20 @@ describe('eventually', () => {
         timers: 0,
       }),
     ).to.equal('passed');
+  });
+
+  it('lets circulating messages restart a timeout', async () => {
+    const watching = {
+      on: { ball: { target: 'watching', reenter: true, ...pingPong.on.ball } },
+      after: { 20: 'lost' },
+    };
+    const config = {
+      ...pingPong,
+      initial: 'watching',
+      states: { watching, lost: { type: 'final' } },
+      after: { 50: setTo(1) },
+    };
+    await expectBoth(define(config, { eventually, assumes: { timelyMessages: true } }), 'passed', 1);
   });
 
   it('waits for restarts, flushes, held messages and repeated requests', async () => {
@@ -172,6 +187,48 @@ describe('deadlockFree', () => {
       define({ type: 'parallel', states: { heart: every(10), server } }, { deadlockFree: true }),
       'passed',
     );
+  });
+
+  it('notes a request that repetitions may starve', async () => {
+    const server = {
+      initial: 'idle',
+      on: { go: { target: '.busy', ...remember } },
+      states: { idle: {}, busy: { after: { 150: respond } } },
+    };
+    const { caveats } = await explore(
+      define({ type: 'parallel', states: { heart: every(50), server } }, { deadlockFree: true }),
+    );
+    expect(caveats.join()).to.include('only if clients repeat their requests');
+  });
+
+  it('reports an exception beyond the bounds, which is otherwise a note', async () => {
+    const protocol = define({ after: { 10: does(() => assert.fail()) } });
+    expect(await explored(changed(protocol, { deadlockFree: true }), { timers: 0 })).to.equal(
+      'nodes do not fail',
+    );
+    expect((await explore(protocol, { timers: 0 })).caveats.join()).to.include(
+      'violates "nodes do not fail"',
+    );
+  });
+
+  it('leaves the note about a response that only a fair run has reached', async () => {
+    const { caveats } = await explore(define({ on: { go: remember }, after: { 10: respond } }), {
+      timers: 0,
+    });
+    expect(caveats).to.include('no run had a response to go');
+  });
+
+  it('accepts a role that takes the clock from its program only when it needs it', async () => {
+    const protocol = protocolOf((context) => {
+      const stamp = does((self) => Object.assign(self, { atMs: context.clock.now() }));
+      const peer = createMachine({
+        context: () => ({}),
+        ...every(10, stamp),
+        on: { go: does((self, event) => self.atMs && ok(event)) },
+      });
+      return { roles: { peer }, start: [{ role: 'peer', input: {} }] };
+    });
+    expect(await explored(protocol)).to.equal('passed');
   });
 
   it('lets leases without timers expire, one after another', async () => {
