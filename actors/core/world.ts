@@ -64,7 +64,7 @@ export interface World {
 /** Returns whether to keep the last snapshot of an actor that has just reached a final state. */
 export type KeepsDone = (role: string, isSpawned: boolean) => boolean;
 
-/** Is told which parts of the roles run. */
+/** Observes which parts of the roles run. */
 export interface CoverageListener {
   started(role: string, snapshot: AnyMachineSnapshot): void;
   /** Called after each microstep, and therefore also in transient states. */

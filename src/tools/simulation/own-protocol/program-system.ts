@@ -25,7 +25,7 @@ const CLIENTS_DEFAULT = 3;
 const PAUSE_MS_MAX = 40;
 /** How long the predicates of `eventually` must stay true. */
 const STABLE_MS = 1000;
-/** How often an operation checks whether it waits for a node that has stopped for good. */
+/** How often an operation checks whether it waits for a node that has stopped permanently. */
 const PATIENCE_MS = 100;
 const BLOCKED =
   'after a crash, some requests to running nodes had no response, and ended as `info`. To require a response, use responses() in eventually';
@@ -226,7 +226,7 @@ export class ProgramSystem implements System {
     }
   }
 
-  /** A running node may wait for one that has stopped for good, which cannot be told from a bug. */
+  /** A running node may wait for one that has stopped permanently, which is indistinguishable from a bug. */
   #abandonBeforeDeadline(): Disposable | undefined {
     if (!this.#definition.assumes?.crashStop || this.host.running.length === this.nodes.length)
       return undefined;

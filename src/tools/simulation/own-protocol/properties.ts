@@ -49,7 +49,7 @@ export function unmetIn(
   state: ClusterState,
   when: string,
 ): Violation | undefined {
-  const problem = `this must eventually hold for good, but is false ${when}`;
+  const problem = `this must become and stay true (eventually), but is false ${when}`;
   for (const [name, predicate] of Object.entries(eventually)) {
     let result: unknown;
     try {

@@ -142,6 +142,8 @@ async function underSynod(seed: number): Promise<readonly string[]> {
   );
   expect(overtaken, `seed ${seed}: chunks that a later run of their callback overtook`).to.deep.equal([]);
   if (world.hasListeners) warnings.delete('SYNOD_LISTENER_LOST');
+  // A run may crash three times during one attempt.
+  warnings.delete('SYNOD_REPEATED_INTERRUPTIONS');
   expect([...warnings], `seed ${seed}: warnings`).to.deep.equal([]);
   return [...world.trace];
 }

@@ -79,7 +79,7 @@ export class LivenessCheck {
     const run = this.#runFrom(start, this.#options.own !== undefined);
     const ending = await this.#follow(run, this.#goal, this.#passed);
     if (ending.kind === 'failed') {
-      if (!(await this.#isCausedByRepetitions(start, ending))) return ending;
+      if (!(await this.#isCausedByRepetitions([start, run.position], ending))) return ending;
       this.#suspects.repeated.add(ending.violation.invariant);
       this.#passed.add(start.key);
       return undefined;
@@ -121,19 +121,23 @@ export class LivenessCheck {
 
   /**
    * A run repeats requests before every timer, which no real client does. The search itself explores repetitions,
-   * within their bound, so a run only gives a note if its clients only had to wait.
+   * within their bound, so a run only gives a note if its clients only had to wait. They may have to
+   * repeat a lost request first, so they wait `from` the start of the run, or from its end.
    */
-  async #isCausedByRepetitions(start: Position, { path, loop = [] }: FairEvents): Promise<boolean> {
+  async #isCausedByRepetitions(from: readonly Position[], { path, loop = [] }: FairEvents): Promise<boolean> {
     if (![...path, ...loop].some(({ kind }) => kind === 'retry')) return false;
     const answered = allAnswered(this.#options.world.clients);
     const goal: Goal = {
       ...this.#goal,
       failureIn: (state) => answered.failureIn(state) ?? this.#goal.failureIn(state),
     };
-    const run = this.#runFrom(start, false);
-    const { kind } = await this.#follow(run, goal, this.#passedPatiently);
-    if (kind === 'met') remember(this.#passedPatiently, run.moves);
-    return kind === 'met';
+    for (const position of from) {
+      const run = this.#runFrom(position, false);
+      if ((await this.#follow(run, goal, this.#passedPatiently)).kind !== 'met') continue;
+      remember(this.#passedPatiently, run.moves);
+      return true;
+    }
+    return false;
   }
 
   #runFrom(start: Position, repeatsRequests: boolean): FairRun {

@@ -5,7 +5,7 @@ export interface Tracked {
   readonly time: boolean;
 }
 
-/** The user's code has read a part that is not tracked, so states were merged that it can tell apart. */
+/** The user's code has read a part that is not tracked, so states were merged that it can distinguish. */
 export class UntrackedError extends Error {
   readonly part: keyof Tracked;
 

@@ -177,14 +177,21 @@ describe('deadlockFree', () => {
       await expectLoop(protocol, result, ['peer']);
     });
 
-  it('accepts a delay that each repetition restarts', async () => {
+  it('accepts a delay that each repetition restarts, also after a loss', async () => {
     const server = {
       initial: 'idle',
       on: { go: { target: '.busy', ...remember } },
       states: { idle: {}, busy: { after: { 30: { target: 'idle', ...respond } } } },
     };
     await expectBoth(
-      define({ type: 'parallel', states: { heart: every(10), server } }, { deadlockFree: true }),
+      define(
+        { type: 'parallel', states: { heart: every(10), server } },
+        {
+          deadlockFree: true,
+          faults: ['client-loss'],
+          eventually: { answered: ({ responses }) => responses().every(({ response }) => response) },
+        },
+      ),
       'passed',
     );
   });

@@ -60,6 +60,23 @@ describe("the reports about a user's protocol", () => {
     return { status, text: stdout + stderr };
   }
 
+  it('include the notes of the simulator, and name the requested faults that it omits', () => {
+    const module = fileURLToPath(
+      new URL('dist/test/src/tools/simulation/own-protocol/unkept-commit.js', ROOT),
+    );
+    const { status, text } = synod(
+      'simulate',
+      '--protocol',
+      module,
+      '--seeds',
+      '2',
+      '--faults',
+      'delay,crash',
+    );
+    expect([status, text.match(/^note: .*keepsDone$/gm)?.length]).to.deep.equal([0, 1]);
+    expect(text).to.include('ignoring delay, which');
+  });
+
   function expectMistake(command: string, module: string, message: RegExp): void {
     const { status, text } = synod(command, '--protocol', module);
     expect(text)

@@ -102,7 +102,7 @@ describe('a property', () => {
       await expectBoth(changed(protocol, { faults: ['duplication'] }), 'single', 20);
     });
 
-  it('tells states apart by their responses only if it reads them, however late', async () => {
+  it('distinguishes states by their responses only if it reads them, however late', async () => {
     const toss = {
       on: {
         go: does(({ random }, { from }) => send(from, { type: 'side', side: random.integer(0, 1) })),
