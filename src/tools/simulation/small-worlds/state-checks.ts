@@ -6,7 +6,7 @@ import type { Tracked } from './own/tracked.ts';
 import { UntrackedError } from './own/tracked.ts';
 import type { OwnProtocol, StateCopy } from './small-protocol.ts';
 import type { WorldState } from './world-state.ts';
-import { framesInFlight } from './world-state.ts';
+import { framesInFlight, hasSlowResponse } from './world-state.ts';
 
 /** A state that satisfies the invariants, after the states of `before`. */
 interface Checked {
@@ -36,6 +36,7 @@ export class StateChecks {
   /** Returns the `past` of a world that has reached this state, or the violation that the state exhibits. */
   after(state: WorldState): number | Violation {
     const { remembers } = this.#protocol;
+    if (this.#tracked.messages && !remembers && hasSlowResponse(state)) return state.past;
     const before = this.#checked.at(state.past);
     const key = this.#keyOf(state);
     if (before?.key === key) return state.past;

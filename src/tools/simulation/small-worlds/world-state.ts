@@ -148,3 +148,8 @@ export function isQuiet({ links, held, nodes }: WorldState): boolean {
   if (held.length > 0 || links.some((frames) => frames.length > 0)) return false;
   return nodes.every(({ phase }) => phase === 'idle' || phase === 'down');
 }
+
+/** A slow response is not kept, so it can be neither listed nor delivered. The nodes reach the same states without one. */
+export function hasSlowResponse(state: WorldState): boolean {
+  return requestsOf(state).some(({ slow }) => slow !== -1);
+}

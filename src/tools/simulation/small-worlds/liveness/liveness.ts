@@ -52,12 +52,9 @@ export class Liveness implements LivenessChecks {
     return run.violation;
   }
 
-  /** What the checks that the protocol has asked for could not decide. */
+  /** What the checks could not decide. */
   get notes(): string[] {
-    const { rest, eventually } = this.#checks;
-    const notes = [this.#own?.deadlockFree ? rest : undefined, eventually].flatMap(
-      (check) => check?.notes ?? [],
-    );
+    const notes = Object.values(this.#checks).flatMap((check) => check?.notes ?? []);
     if (this.#beyondBounds === undefined) return notes;
     return [
       ...notes,

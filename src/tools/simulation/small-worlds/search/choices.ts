@@ -12,7 +12,15 @@ import {
   type RequestEvent,
   type WorldEvent,
 } from '../world-events.ts';
-import { busyLinks, heldOf, isQuiet, nextTimerMsOf, requestsOf, type WorldState } from '../world-state.ts';
+import {
+  busyLinks,
+  hasSlowResponse,
+  heldOf,
+  isQuiet,
+  nextTimerMsOf,
+  requestsOf,
+  type WorldState,
+} from '../world-state.ts';
 import type { Limits, Space } from './bounds.ts';
 
 /**
@@ -73,9 +81,7 @@ export class Choices {
     const checks: CheckEvent[] = [];
     if (seeksDeadlock && own?.hasAllOperations && mayDeadlock(state, this.#clients))
       checks.push({ kind: 'rest' });
-    // A slow response is not kept, so no fair run could deliver it. The nodes reach the same states without one.
-    if (own?.hasEventually && requestsOf(state).every(({ slow }) => slow === -1))
-      checks.push({ kind: 'eventually' });
+    if (own?.hasEventually && !hasSlowResponse(state)) checks.push({ kind: 'eventually' });
     return checks;
   }
 

@@ -196,6 +196,11 @@ describe('deadlockFree', () => {
     );
   });
 
+  it('is not needed for the note about an undecided run', async () => {
+    const { caveats } = await explore(define({ on: { go: does(({ random }) => random.integer(0, 1)) } }));
+    expect(caveats.join()).to.include('"deadlock" is undecided');
+  });
+
   it('notes a request that repetitions may starve', async () => {
     const server = {
       initial: 'idle',

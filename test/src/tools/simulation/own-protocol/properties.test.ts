@@ -102,6 +102,19 @@ describe('a property', () => {
       await expectBoth(changed(protocol, { faults: ['duplication'] }), 'single', 20);
     });
 
+  it('sees each response either on its way or at its client', async () => {
+    const accounted = (state: ClusterState) =>
+      !counts(state)[0] || state.messages().length > 0 || state.responses()[0]!.response !== undefined;
+    const operations = [{ ...go(), call: { f: 'write', value: 1 } }];
+    await expectBoth(
+      define(
+        { on: { go: does((self, event) => ++self.n && ok(event)) } },
+        { model: 'register', operations, invariants: { accounted } },
+      ),
+      'passed',
+    );
+  });
+
   it('distinguishes states by their responses only if it reads them, however late', async () => {
     const toss = {
       on: {
