@@ -15,7 +15,7 @@ const YOUNG_GENERATION_MB = 96;
  */
 export function simulationThreads(filename: string, threadsMax = Number.POSITIVE_INFINITY): Piscina {
   const threads = Math.max(1, Math.min(availableParallelism(), threadsMax));
-  return new Piscina({
+  const pool = new Piscina({
     ...poolOptions(filename),
     // With a minimum, Piscina replaces an aborted thread that exits late, even after the pool has been destroyed.
     minThreads: 0,
@@ -23,4 +23,9 @@ export function simulationThreads(filename: string, threadsMax = Number.POSITIVE
     maxThreads: threads,
     resourceLimits: { maxYoungGenerationSizeMb: YOUNG_GENERATION_MB },
   });
+  pool.on('error', (error: Error) => {
+    // A result may be on its way when its task is aborted, or the pool is destroyed. Piscina's error has no code.
+    if (!error.message.startsWith('Unexpected message from Worker')) throw error;
+  });
+  return pool;
 }

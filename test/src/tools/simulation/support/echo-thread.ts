@@ -1,0 +1,3 @@
+export default function echo(task: unknown): unknown {
+  return task;
+}
