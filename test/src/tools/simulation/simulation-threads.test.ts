@@ -1,10 +1,11 @@
+import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
 import { simulationThreads } from '../../../../src/tools/simulation/swarm/simulation-threads.ts';
 import { moduleBeside } from '../../../files.ts';
 
 describe('a pool of simulation threads', () => {
   it('ignores a result that arrives after its task was cancelled, but no other error', async () => {
-    const pool = simulationThreads(moduleBeside('./support/echo-thread', import.meta.url).href, 1);
+    const pool = simulationThreads(fileURLToPath(moduleBeside('./support/echo-thread', import.meta.url)), 1);
     try {
       expect(await pool.run('task')).to.equal('task');
       // The race cannot be forced, so this emits the error with which Piscina reports it.
