@@ -53,7 +53,7 @@ export class ClusterStates {
         `keepsDone names "${unknown}", but the roles are ${[...this.#roles].join(', ')}`,
       );
     return {
-      actors: (role, options) => {
+      actors: <Context>(role: string, options?: { readonly nodes?: 'up' }): RoleActor<Context>[] => {
         // `roles.flatMap(actors)` passes an index.
         if (typeof options !== 'number') checkOption(SELECTION, options, 'options');
         return this.#actors(source, role, options?.nodes === 'up');

@@ -96,10 +96,11 @@ export interface ClusterState {
    * Returns the actors of a role in node order. Do not modify their contexts. With `{ nodes: 'up' }`, lists only
    * running nodes. Otherwise, the model checker also lists a node that is down, as it would be after a restart.
    */
-  readonly actors: <Context = unknown>(
-    role: string,
-    options?: { readonly nodes?: 'up' },
-  ) => RoleActor<Context>[];
+  readonly actors: {
+    <Context = unknown>(role: string, options: { readonly nodes?: 'up' } | undefined): RoleActor<Context>[];
+    // A signature of its own keeps `roles.flatMap(actors)` valid.
+    <Context = unknown>(role: string): RoleActor<Context>[];
+  };
   /** Returns the messages that roles have sent, and that are neither processed nor lost yet, in no particular order. */
   readonly messages: () => PendingMessage[];
   /** Returns the requests of all clients so far with their responses, in the order in which they started. */
