@@ -95,7 +95,7 @@ export interface PackedDescription {
 /** What a draining process must know about an actor for whose result it is waiting. */
 export interface AwaitedProgress {
   /**
-   * - `working`: the actor processes an event, or is a function that runs a step without a limit.
+   * - `working`: the actor processes an event, or runs a step or a promise without a limit.
    * - `held`: a drain keeps it from continuing.
    * - `waiting`: it waits for anything else, or runs under a permit.
    */

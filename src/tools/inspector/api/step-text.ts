@@ -84,7 +84,7 @@ function isSuspendedIn(actor: JsonDescription, { status, phase }: JsonStep): boo
   return actor.isPaused && phase === 'waiting';
 }
 
-/** Returns a text to append to the status of a step or an invocation. */
+/** Returns the suffix for the status of a step or an invocation. */
 export function interruptionsText({ interruptions }: { readonly interruptions?: number }): string {
   if (interruptions === undefined) return '';
   return interruptions === 1 ? ', interrupted once' : `, interrupted ${interruptions} times`;

@@ -194,7 +194,7 @@ async function explore(small: SmallWorld | Violation, options: ExploreOptions): 
         ...(own?.faults ?? ALL_FAULTS),
         ...(options.retries !== undefined && { losesResponses: true }),
       },
-      // An invariant that remembers can tell the orders of independent events apart.
+      // An invariant that remembers can distinguish the orders of independent events.
       reduces: (options.reduces ?? true) && !own?.remembers,
     },
   );
