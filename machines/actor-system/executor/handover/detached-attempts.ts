@@ -44,6 +44,7 @@ interface Detached {
 export class DetachedAttempts {
   readonly #host: DetachedHost;
   readonly #all = new Map<unknown, Detached>();
+  readonly #byChild = new WeakMap<AnyActorRef, Detached>();
   /** The attempts that the next status has to mention, or to omit. */
   readonly #changed = new Set<Detached>();
   /** Whether the shard has stored the last status. */
@@ -77,6 +78,7 @@ export class DetachedAttempts {
       }),
     };
     this.#all.set(detached.attempt, detached);
+    this.#byChild.set(ref, detached);
     const [{ number }, { attempt }] = [detached, step.getSnapshot().retry];
     this.#host.report({ kind: 'detached', activation: activation.number, number, path, child, attempt });
   }
@@ -111,10 +113,11 @@ export class DetachedAttempts {
 
   /** Aborts the unfinished attempt of a child for a close. Returns 1, or 0 if there is none. */
   stop(child: AnyActorRef): number {
-    const found = [...this.#all.values()].find((detached) => detached.child === child && !detached.result);
-    if (found === undefined) return 0;
+    const found = this.#byChild.get(child);
+    if (found === undefined || found.result !== undefined) return 0;
     found.isStopped = true;
-    return this.#abort((detached) => detached === found);
+    this.#abortOne(found);
+    return 1;
   }
 
   /** Aborts all unfinished attempts, and returns their number. */
@@ -125,12 +128,15 @@ export class DetachedAttempts {
 
   #abort(isAborted: (detached: Detached) => boolean): number {
     const aborted = [...this.#all.values()].filter(isAborted);
-    for (const detached of aborted) {
-      this.#all.delete(detached.attempt);
-      this.#host.runFor(detached.activation, () => detached.attempt.dispose());
-      this.#noteChanged(detached);
-    }
+    for (const detached of aborted) this.#abortOne(detached);
     return aborted.length;
+  }
+
+  #abortOne(detached: Detached): void {
+    this.#all.delete(detached.attempt);
+    this.#byChild.delete(detached.child);
+    this.#host.runFor(detached.activation, () => detached.attempt.dispose());
+    this.#noteChanged(detached);
   }
 
   #noteChanged(detached: Detached): void {

@@ -33,6 +33,8 @@ export class ExecutorDrain {
   #detaches = false;
   /** The children that wait for a service which cannot finish during the drain. */
   readonly #stuck = new WeakSet<AnyActorRef>();
+  /** The numbers of activations by their XState systems. One scan serves all the children that get stuck. */
+  readonly #numbers = new WeakMap<object, number>();
   #stopListening: Cancel | undefined;
   /** Cancels the time limits of the `drain` tasks that have arrived. */
   readonly #cancelLimits: Cancel[] = [];
@@ -142,12 +144,23 @@ export class ExecutorDrain {
     this.#stuck.has(child) || (this.#detaches && stepOf(child) !== undefined);
 
   #noteStuck(child: AnyActorRef): void {
-    this.abortedAttempts += this.detached.stop(child);
+    if (this.detached.stop(child) > 0) {
+      this.abortedAttempts += 1;
+      return;
+    }
     if (this.#exempt === undefined || this.#stuck.has(child)) return;
     this.#stuck.add(child);
-    for (const { number, instance } of this.#host.activations.values())
-      if (instance?.root.system === child.system)
-        this.#host.report({ kind: 'serviceHeld', activation: number });
+    const activation = this.#activationOf(child);
+    if (activation !== undefined) this.#host.report({ kind: 'serviceHeld', activation: activation.number });
+  }
+
+  #activationOf({ system }: AnyActorRef): Activation | undefined {
+    const { activations } = this.#host;
+    if (!this.#numbers.has(system))
+      for (const { number, instance } of activations.values())
+        if (instance !== undefined) this.#numbers.set(instance.root.system, number);
+    const number = this.#numbers.get(system);
+    return number === undefined ? undefined : activations.get(number);
   }
 
   #reset(phase: ExecutorDrain['phase']): void {
