@@ -4,6 +4,7 @@ import { searchOrder } from '../../checks/linearizability/order-search.ts';
 import type { Action } from '../../checks/linearizability/sequential-models.ts';
 import type { Frames } from './frames.ts';
 import { Interned } from './interned.ts';
+import type { Tracked } from './own/tracked.ts';
 import type { SmallOperation } from './small-protocol.ts';
 
 /** The state of an operation. */
@@ -12,7 +13,12 @@ type Progress =
    * `ahead` means that the operation has not started. `failed` means that it had no effect and never will.
    */
   | { readonly kind: 'ahead' | 'failed' }
-  | { readonly kind: 'asked' | 'refused' | 'unknown'; readonly invoked: number }
+  | {
+      readonly kind: 'asked' | 'refused' | 'unknown';
+      readonly invoked: number;
+      /** If messages are tracked: the responses that are still on their way, as frames that hold only them. */
+      readonly slow?: readonly number[];
+    }
   | {
       readonly kind: 'answered';
       readonly invoked: number;
@@ -45,11 +51,11 @@ export class ClientHistories {
   readonly #frames: Frames;
   /** Memoizes the histories after a frame, by the numbers of both. */
   readonly #received = new Map<string, ClientHistory>();
-  readonly #tracksExchanges: boolean;
+  readonly #tracked: Tracked;
   readonly first: ClientHistory;
 
-  constructor(operations: readonly SmallOperation[], frames: Frames, tracksExchanges: boolean) {
-    this.#tracksExchanges = tracksExchanges;
+  constructor(operations: readonly SmallOperation[], frames: Frames, tracked: Tracked) {
+    this.#tracked = tracked;
     this.#frames = frames;
     this.#operations = operations;
     this.first = this.#intern(
@@ -84,7 +90,7 @@ export class ClientHistories {
     return this.#intern(
       operations.with(operation, { kind: 'asked', invoked: moments }),
       moments + 1,
-      this.#tracksExchanges ? [...exchanges, { request }] : exchanges,
+      this.#tracked.responses ? [...exchanges, { request }] : exchanges,
     );
   }
 
@@ -106,7 +112,17 @@ export class ClientHistories {
       const before = history.operations[index]!;
       if (!('invoked' in before) || before.kind === 'answered' || before.kind === 'unknown') continue;
       const action = operation.outcomeOf(response);
-      if (action === undefined || heldUp.includes(index)) continue;
+      if (action === undefined) continue;
+      if (heldUp.includes(index)) {
+        if (!this.#tracked.messages) continue;
+        const frame = this.#frames.numberOfMessage(response.to, response.from, response.message);
+        const slow = [...new Set(before.slow).add(frame)];
+        return this.#intern(
+          history.operations.with(index, { ...before, slow }),
+          history.moments,
+          history.exchanges,
+        );
+      }
       const { invoked } = before;
       const exchanges = this.#withResponse(history.exchanges, index, response);
       if (action === 'again' || action === 'unknown') {
@@ -126,7 +142,7 @@ export class ClientHistories {
     index: number,
     { to, from, message }: Envelope,
   ): readonly Exchange[] {
-    if (!this.#tracksExchanges) return exchanges;
+    if (!this.#tracked.responses) return exchanges;
     return exchanges.with(index, {
       ...exchanges[index]!,
       response: this.#frames.numberOfMessage(to, from, message),
@@ -165,4 +181,9 @@ export class ClientHistories {
       return action && { action, invoked: progress.invoked, completed: Number.POSITIVE_INFINITY };
     });
   }
+}
+
+/** Returns the frames of the responses that have been sent, and that waiting clients have yet to receive. */
+export function slowResponsesIn({ operations }: ClientHistory): number[] {
+  return operations.flatMap((progress) => (progress.kind === 'asked' ? (progress.slow ?? []) : []));
 }

@@ -85,7 +85,7 @@ export async function createSmallWorld(options: SmallWorldOptions): Promise<Smal
     tracksMessages: tracked.messages,
     isTraced,
   });
-  const clients = new ClientHistories(operations, frames, tracked.responses);
+  const clients = new ClientHistories(operations, frames, tracked);
   const shared = { names, operations, frames, nodes, facts, clients, claims: new ClaimSets(), own };
   const checks = own && new StateChecks(own, frames, tracked);
   const liveness = new Liveness(new World(shared), nodes, protocol, checks);

@@ -1,12 +1,13 @@
 import type { ClusterSource } from '../own-protocol/cluster-states.ts';
 import { type Violation, violationIn } from '../violation.ts';
+import { slowResponsesIn } from './client-histories.ts';
 import type { Frames } from './frames.ts';
 import { Interned } from './interned.ts';
 import type { Tracked } from './own/tracked.ts';
 import { UntrackedError } from './own/tracked.ts';
 import type { OwnProtocol, StateCopy } from './small-protocol.ts';
 import type { WorldState } from './world-state.ts';
-import { framesInFlight, hasSlowResponse } from './world-state.ts';
+import { framesInFlight } from './world-state.ts';
 
 /** A state that satisfies the invariants, after the states of `before`. */
 interface Checked {
@@ -36,7 +37,6 @@ export class StateChecks {
   /** Returns the `past` of a world that has reached this state, or the violation that the state exhibits. */
   after(state: WorldState): number | Violation {
     const { remembers } = this.#protocol;
-    if (this.#tracked.messages && !remembers && hasSlowResponse(state)) return state.past;
     const before = this.#checked.at(state.past);
     const key = this.#keyOf(state);
     if (before?.key === key) return state.past;
@@ -76,7 +76,7 @@ export class StateChecks {
 
   #keyOf({ nodes, links, held, clients }: WorldState): string {
     let key = nodes.map(({ number }) => number).join();
-    if (this.#tracked.messages) key += ` ${links.join(';')} ${held}`;
+    if (this.#tracked.messages) key += ` ${links.join(';')} ${held} ${slowResponsesIn(clients)}`;
     if (this.#tracked.responses) key += ` ${clients.number}`;
     return key;
   }
@@ -92,6 +92,7 @@ export class StateChecks {
         return [
           ...nodes.flatMap(({ waitingMessages }) => waitingMessages),
           ...framesInFlight(state).flatMap(({ frame }) => frames.envelopesOf(frame)),
+          ...slowResponsesIn(clients).flatMap((frame) => frames.envelopesOf(frame)),
         ];
       },
       responses: () => {

@@ -149,7 +149,7 @@ export function isQuiet({ links, held, nodes }: WorldState): boolean {
   return nodes.every(({ phase }) => phase === 'idle' || phase === 'down');
 }
 
-/** A slow response is not kept, so it can be neither listed nor delivered. The nodes reach the same states without one. */
+/** A slow response waits to be overtaken, which is not fair. The runs in which it arrives are those without the delay. */
 export function hasSlowResponse(state: WorldState): boolean {
   return requestsOf(state).some(({ slow }) => slow !== -1);
 }
