@@ -1,59 +1,40 @@
-import type { Address, Message } from '../../../../actors/core/address.ts';
-import { nodeOf } from '../../../../actors/core/address.ts';
 import { pause } from '../../../../actors/core/world.ts';
 import { SimulatedHost } from '../../../../actors/hosts/simulated/index.ts';
-import { derivedRandom } from '../../../../actors/hosts/simulated/seed.ts';
-import { ProgramCluster, type RequestOptions } from '../../../cluster/programs/program-cluster.ts';
+import { ProgramCluster } from '../../../cluster/programs/program-cluster.ts';
 import { referenceTo } from '../../../cluster/programs/start-program.ts';
-import { BadOptionError } from '../../../errors.ts';
-import { type Call, type EndCall, HistoryRecorder } from '../../checks/history.ts';
 import { checkLinearizability } from '../../checks/linearizability/linearizability.ts';
 import { RECOVERY_MS_MAX } from '../protocols/experiment-defaults.ts';
 import type { System, SystemOptions } from '../system.ts';
 import { expectOk, type Violation } from '../violation.ts';
 import { instrumentedProgram } from '../watch/instrumented-program.ts';
 import { ViolationRecorder } from '../watch/violation-recorder.ts';
-import { AbandonableOperation } from './abandonable-operation.ts';
 import { tolerates } from './assumptions.ts';
 import { ClusterStates } from './cluster-states.ts';
-import type { ClientExchange, ClusterState, ProtocolDefinition, WorkloadClient } from './definition.ts';
+import type { ClusterState, ProtocolDefinition } from './definition.ts';
 import { hasEventually, invariantChecker, unmetIn } from './properties.ts';
 import { Recipients } from './recipients.ts';
+import { SimulatedClients } from './simulated-clients.ts';
 
-const CLIENTS_DEFAULT = 3;
-/** The longest pause of a client between two operations. */
-const PAUSE_MS_MAX = 40;
 /** How long the predicates of `eventually` must stay true. */
 const STABLE_MS = 1000;
-/** How often an operation checks whether it waits for a node that has stopped permanently. */
-const PATIENCE_MS = 100;
 const BLOCKED =
   'after a crash, some requests to running nodes had no response, and ended as `info`. To require a response, use responses() in eventually';
 
-/** Runs the program, the workload and the checks of a {@link ProtocolDefinition} in a simulated world. */
+/** Runs the program and the checks of a {@link ProtocolDefinition} in a simulated world. */
 export class ProgramSystem implements System {
   readonly host: SimulatedHost;
   readonly cluster: ProgramCluster;
   readonly nodes: readonly string[];
   readonly violations = new ViolationRecorder();
-  readonly counts = { operations: 0, calls: 0 };
   readonly #definition: ProtocolDefinition;
   readonly #instrumented: ReturnType<typeof instrumentedProgram> | undefined;
-  readonly #recorder = new HistoryRecorder();
   readonly #recipients: Recipients;
   readonly #states: ClusterStates;
-  readonly #exchanges: ClientExchange[] = [];
-  /** Under `crashStop`, the current operation of each client. */
-  readonly #operations = new Map<number, AbandonableOperation>();
-  #wasBlocked = false;
+  readonly #clients: SimulatedClients;
   #watching: Disposable | undefined;
-  readonly #clients: readonly WorkloadClient[];
-  readonly #idleProcesses: number[] = [];
-  #processes = 0;
   #checkInvariants = () => {};
   #mustBeSettled = false;
   #working: Promise<unknown> | undefined;
-  #isFinishing = false;
 
   constructor(
     definition: ProtocolDefinition,
@@ -90,8 +71,16 @@ export class ProgramSystem implements System {
         if (error !== undefined) this.violations.record(error);
       },
     });
-    const { clients = CLIENTS_DEFAULT } = definition;
-    this.#clients = Array.from({ length: clients }, (_, client) => this.#createClient(seed, client));
+    this.#clients = new SimulatedClients(definition, {
+      seed,
+      host: this.host,
+      cluster: this.cluster,
+      recipients: this.#recipients,
+    });
+  }
+
+  get counts(): Readonly<Record<string, number>> {
+    return { operations: this.#clients.completed, calls: this.#clients.calls.count };
   }
 
   async start(): Promise<void> {
@@ -118,20 +107,12 @@ export class ProgramSystem implements System {
   }
 
   async work(): Promise<void> {
-    const loops = this.#clients.map(async (client) => {
-      while (!this.#isFinishing) {
-        await this.#operate(client);
-        // No time is left for a pause.
-        if (this.#wasBlocked) return;
-        await pause(this.host.clock, client.random.next() * PAUSE_MS_MAX);
-      }
-    });
-    this.#working = this.violations.watch(Promise.all(loops));
+    this.#working = this.violations.watch(this.#clients.run());
   }
 
   async finish(): Promise<void> {
-    this.#isFinishing = true;
-    using _ = this.#abandonBeforeDeadline();
+    this.#clients.stop();
+    using _ = this.#clients.abandonBeforeDeadline();
     await this.#working;
   }
 
@@ -152,15 +133,16 @@ export class ProgramSystem implements System {
 
   /** The nodes have recovered once each client has completed another operation. */
   async recovered(): Promise<void> {
-    using _ = this.#abandonBeforeDeadline();
-    await Promise.all(this.#clients.map((client) => this.#operate(client)));
+    using _ = this.#clients.abandonBeforeDeadline();
+    await this.#clients.runOnce();
   }
 
   async judge(): Promise<void> {
     // No turn may have followed the last response.
     this.#checkInvariants();
     const { model } = this.#definition;
-    if (model !== undefined) expectOk('linearizability', checkLinearizability(this.#recorder.history, model));
+    if (model !== undefined)
+      expectOk('linearizability', checkLinearizability(this.#clients.calls.history, model));
   }
 
   diagnose(violation: Violation): void {
@@ -170,12 +152,12 @@ export class ProgramSystem implements System {
   }
 
   get notes(): readonly string[] {
-    return [...this.#states.notes, ...(this.#wasBlocked ? [BLOCKED] : [])];
+    return [...this.#states.notes, ...(this.#clients.wasBlocked ? [BLOCKED] : [])];
   }
 
   async close(): Promise<void> {
     this.#watching?.[Symbol.dispose]();
-    this.#isFinishing = true;
+    this.#clients.stop();
     await this.cluster[Symbol.asyncDispose]();
     this.#instrumented?.[Symbol.dispose]();
   }
@@ -194,7 +176,7 @@ export class ProgramSystem implements System {
       isUp: (node) => host.running.includes(node),
       actorsOf: (node) => host.stateOf(node)?.actors ?? [],
       messages: () => host.pendingMessages,
-      responses: () => this.#exchanges,
+      responses: () => this.#clients.exchanges,
     });
   }
 
@@ -202,81 +184,5 @@ export class ProgramSystem implements System {
     const when = `more than ${this.#recoveryMsMax} ms (recoveryMsMax) after the last request`;
     const violation = unmetIn(this.#definition, this.#state, when);
     if (violation !== undefined) throw violation;
-  }
-
-  async #operate(client: WorkloadClient): Promise<void> {
-    if (this.#definition.assumes?.crashStop) await this.#operateUntilAbandoned(client);
-    else await this.#definition.workload(client);
-    this.counts.operations += 1;
-  }
-
-  async #operateUntilAbandoned(client: WorkloadClient): Promise<void> {
-    const operation = new AbandonableOperation();
-    this.#operations.set(client.client, operation);
-    const watch = (): void => {
-      operation.abandonIfHopeless(this.host.running);
-      cancel = this.host.clock.after(PATIENCE_MS, watch);
-    };
-    let cancel = this.host.clock.after(PATIENCE_MS, watch);
-    try {
-      await Promise.race([this.#definition.workload(client), operation.abandoned]);
-    } finally {
-      cancel();
-      this.#operations.delete(client.client);
-    }
-  }
-
-  /** A running node may wait for one that has stopped permanently, which is indistinguishable from a bug. */
-  #abandonBeforeDeadline(): Disposable | undefined {
-    if (!this.#definition.assumes?.crashStop || this.host.running.length === this.nodes.length)
-      return undefined;
-    const cancel = this.host.clock.after(this.#recoveryMsMax - 1, () => {
-      this.#wasBlocked = true;
-      for (const operation of this.#operations.values()) operation.abandon();
-    });
-    return { [Symbol.dispose]: cancel };
-  }
-
-  #request<Response extends object>(
-    client: number,
-    to: Address,
-    request: Message,
-    options?: RequestOptions,
-  ): Promise<Message & Response> {
-    this.#recipients.note({ to, message: request }, true);
-    const responded = this.cluster.request<Response>(to, request, options);
-    const index = this.#exchanges.push({ to, request, response: undefined }) - 1;
-    responded.then(
-      (response) => {
-        this.#exchanges[index] = { to, request, response };
-      },
-      // The workload receives the error.
-      () => {},
-    );
-    const operation = this.#operations.get(client);
-    return operation?.waitFor(responded, nodeOf(to), Number.isFinite(options?.timeoutMs)) ?? responded;
-  }
-
-  #createClient(seed: number, client: number): WorkloadClient {
-    return {
-      client,
-      nodes: this.nodes,
-      random: derivedRandom(seed, 'client', String(client)),
-      request: (to, message, options) => this.#request(client, to, message, options),
-      invoke: (call) => this.#invoke(call),
-    };
-  }
-
-  /** A process of a history has at most one open operation, and is retired by an unknown outcome. */
-  #invoke(call: Omit<Call, 'process'>): EndCall {
-    if (this.#definition.model === undefined)
-      throw new BadOptionError('model', undefined, "'register' or 'kv' if the workload calls invoke");
-    this.counts.calls += 1;
-    const process = this.#idleProcesses.pop() ?? this.#processes++;
-    const end = this.#recorder.invoke({ ...call, process });
-    return (outcome, ending) => {
-      end(outcome, ending);
-      if (outcome !== 'info') this.#idleProcesses.push(process);
-    };
   }
 }

@@ -1,0 +1,137 @@
+import type { Address, Message } from '../../../../actors/core/address.ts';
+import { nodeOf } from '../../../../actors/core/address.ts';
+import { pause } from '../../../../actors/core/world.ts';
+import type { SimulatedHost } from '../../../../actors/hosts/simulated/index.ts';
+import { derivedRandom } from '../../../../actors/hosts/simulated/seed.ts';
+import type { ProgramCluster, RequestOptions } from '../../../cluster/programs/program-cluster.ts';
+import { RECOVERY_MS_MAX } from '../protocols/experiment-defaults.ts';
+import { AbandonableOperation } from './abandonable-operation.ts';
+import { CallRecorder } from './call-recorder.ts';
+import type { ClientExchange, ProtocolDefinition, WorkloadClient } from './definition.ts';
+import { CLIENTS_DEFAULT } from './definition.ts';
+import type { Recipients } from './recipients.ts';
+
+/** The longest pause of a client between two operations. */
+const PAUSE_MS_MAX = 40;
+/** How often an operation checks whether it waits for a node that has stopped permanently. */
+const PATIENCE_MS = 100;
+
+interface SimulatedClientsOptions {
+  readonly seed: number;
+  readonly host: SimulatedHost;
+  readonly cluster: ProgramCluster;
+  readonly recipients: Recipients;
+}
+
+/** The clients that run a protocol's workload in a simulated world. */
+export class SimulatedClients {
+  readonly calls: CallRecorder;
+  readonly exchanges: ClientExchange[] = [];
+  /** The number of operations that have ended. */
+  completed = 0;
+  /** Whether operations were abandoned that may have been waiting for running nodes. */
+  wasBlocked = false;
+  readonly #definition: ProtocolDefinition;
+  readonly #host: SimulatedHost;
+  readonly #cluster: ProgramCluster;
+  readonly #recipients: Recipients;
+  readonly #clients: readonly WorkloadClient[];
+  /** Under `crashStop`, the current operation of each client. */
+  readonly #operations = new Map<number, AbandonableOperation>();
+  #isStopping = false;
+
+  constructor(definition: ProtocolDefinition, { seed, host, cluster, recipients }: SimulatedClientsOptions) {
+    this.#definition = definition;
+    this.#host = host;
+    this.#cluster = cluster;
+    this.#recipients = recipients;
+    this.calls = new CallRecorder(definition);
+    const { clients = CLIENTS_DEFAULT } = definition;
+    this.#clients = Array.from({ length: clients }, (_, client) => this.#createClient(seed, client));
+  }
+
+  /** Resolves when the last operation after {@link stop} has ended. */
+  run(): Promise<unknown> {
+    const loops = this.#clients.map(async (client) => {
+      while (!this.#isStopping) {
+        await this.#operate(client);
+        // No time is left for a pause.
+        if (this.wasBlocked) return;
+        await pause(this.#host.clock, client.random.next() * PAUSE_MS_MAX);
+      }
+    });
+    return Promise.all(loops);
+  }
+
+  stop(): void {
+    this.#isStopping = true;
+  }
+
+  /** Lets each client perform one operation. */
+  runOnce(): Promise<unknown> {
+    return Promise.all(this.#clients.map((client) => this.#operate(client)));
+  }
+
+  async #operate(client: WorkloadClient): Promise<void> {
+    if (this.#definition.assumes?.crashStop) await this.#operateUntilAbandoned(client);
+    else await this.#definition.workload(client);
+    this.completed += 1;
+  }
+
+  async #operateUntilAbandoned(client: WorkloadClient): Promise<void> {
+    const operation = new AbandonableOperation();
+    this.#operations.set(client.client, operation);
+    const watch = (): void => {
+      operation.abandonIfHopeless(this.#host.running);
+      cancel = this.#host.clock.after(PATIENCE_MS, watch);
+    };
+    let cancel = this.#host.clock.after(PATIENCE_MS, watch);
+    try {
+      await Promise.race([this.#definition.workload(client), operation.abandoned]);
+    } finally {
+      cancel();
+      this.#operations.delete(client.client);
+    }
+  }
+
+  /** A running node may wait for one that has stopped permanently, which is indistinguishable from a bug. */
+  abandonBeforeDeadline(): Disposable | undefined {
+    if (!this.#definition.assumes?.crashStop || this.#host.running.length === this.#host.nodes.length)
+      return undefined;
+    const cancel = this.#host.clock.after((this.#definition.recoveryMsMax ?? RECOVERY_MS_MAX) - 1, () => {
+      this.wasBlocked = true;
+      for (const operation of this.#operations.values()) operation.abandon();
+    });
+    return { [Symbol.dispose]: cancel };
+  }
+
+  #request<Response extends object>(
+    client: number,
+    to: Address,
+    request: Message,
+    options?: RequestOptions,
+  ): Promise<Message & Response> {
+    this.#recipients.note({ to, message: request }, true);
+    const responded = this.#cluster.request<Response>(to, request, options);
+    const index = this.exchanges.push({ to, request, response: undefined }) - 1;
+    responded.then(
+      (response) => {
+        this.exchanges[index] = { to, request, response };
+      },
+      // The workload receives the error.
+      () => {},
+    );
+    const operation = this.#operations.get(client);
+    return operation?.waitFor(responded, nodeOf(to), Number.isFinite(options?.timeoutMs)) ?? responded;
+  }
+
+  #createClient(seed: number, client: number): WorkloadClient {
+    return {
+      client,
+      nodes: this.#host.nodes,
+      random: derivedRandom(seed, 'client', String(client)),
+      request: (to, message, options) => this.#request(client, to, message, options),
+      invoke: (call) => this.calls.invoke(call),
+    };
+  }
+}
