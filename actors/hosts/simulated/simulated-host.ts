@@ -189,11 +189,14 @@ export class SimulatedHost implements Host {
    * Lets the program of a node finish its work, as a host does before it closes. Resolves when the program is done
    * or its grace period has passed. The node runs until it is killed.
    */
-  async drain(node: string, drainMs = 0): Promise<void> {
+  async drain(node: string, drainMs = 0, extend?: (quiesced: Promise<void>) => Promise<void>): Promise<void> {
     const drainOf = () => (this.#isUp(node) ? this.#table.of(node).incarnation!.node.drain : undefined);
     const drain = drainOf();
     if (drain === undefined) return;
-    if (drainMs > 0) await this.#within(drainMs, (done) => quiesce({ drain }, done));
+    if (drainMs > 0) {
+      const quiesced = this.#within(drainMs, (done) => quiesce({ drain }, done));
+      await (extend?.(quiesced) ?? quiesced);
+    }
     // The node may have crashed meanwhile.
     if (drainOf() === drain)
       await this.#within(drain.timeoutMs ?? drain.graceMs, (done) => drain.begin(done));

@@ -12,7 +12,7 @@ import { Ledger } from './ledger.ts';
 /** Longer than the time after which a start is stored. */
 export const LONG_MS = 1500;
 
-/** Returns the jobs of `Bounds`. They never finish, so that retention leaves them for the checks. */
+/** Returns the jobs of `Bounds`. Only `errand` finishes, so that retention leaves the others for the checks. */
 export function boundedMachines(node: string) {
   function work(id: string, key: string): Promise<void> {
     const ledger = Ledger.current;
@@ -27,6 +27,11 @@ export function boundedMachines(node: string) {
         .catch(noteHandled)
         .then(() => receive('paid', { type: 'never' })),
     ),
+    errand: fromSteps(async ({ input, self, step, call }: Steps<{ hasCallee: boolean }>) => {
+      await step('first', (context) => work(self.id, context.idempotencyKey));
+      if (input.hasCallee) await call('callee', 'errand', { input: { hasCallee: false } });
+      return step('last', () => 'done');
+    }),
     payout: createMachine({
       initial: 'paying',
       states: {

@@ -1,4 +1,6 @@
 import { pause } from '../../../../actors/core/world.ts';
+import { ActorSystem } from '../../../../src/actor-system/system/actor-system.ts';
+import { DrainedWaits } from '../../../../src/actor-system/system/drained-waits.ts';
 import type { ActorDescription } from '../../../../src/index.ts';
 import { type Deployment, WAIT } from './deployment.ts';
 import type { Ledger } from './ledger.ts';
@@ -39,9 +41,33 @@ export class Bounds {
   }
 
   async run(script: BoundScript): Promise<void> {
-    if (script.kind === 'none') return;
     await this.#deployment.recovered();
-    await (script.kind === 'killer' ? this.#kill() : this.#disrupt(script));
+    if (script.kind === 'awaited') await this.#drainAwaited();
+    else if (script.kind === 'killer') await this.#kill();
+    else await this.#disrupt(script);
+  }
+
+  /** Drains the process of a running step as if that process were waiting for the function's output. */
+  async #drainAwaited(): Promise<void> {
+    const ledger = this.#ledger;
+    const { clock, longStarts } = ledger;
+    const { system } = this.#deployment;
+    const errand = await system.start('errand', { ...WAIT, id: 'errand', input: { hasCallee: true } });
+    let output: unknown;
+    const ended = errand.output(WAIT).then((value) => {
+      output = value;
+    });
+    while (longStarts.length === 0) await pause(clock, POLL_MS);
+    const { client, reader } = ActorSystem.actorsOf(system);
+    const pending = () => client.connections.flatMap(({ waits }) => waits);
+    await this.#deployment.move(longStarts[0]!.node, async (quiesced) => {
+      await new DrainedWaits({ reader, pending, clock }).follow(quiesced);
+      ledger.check(output === 'done', 'a drain waits for an awaited function', output);
+    });
+    await ended;
+    await this.#deployment.recovered();
+    ledger.check(longStarts.length === 2, 'a drain repeats no step', longStarts.length);
+    ledger.tally.add('a drain with an awaited function');
   }
 
   /** Kills the process of each start. */

@@ -4,7 +4,7 @@ import { isLong } from '../../../long.ts';
 import { hasTypicalSeeds, seeds } from '../../../seeds.ts';
 import { firstViolation } from '../../tools/simulation/support/seek-seeds.ts';
 import * as jobMachines from './job-machines.ts';
-import { deaf, filler, forwarding, job, payout, sink, transfer } from './machines.ts';
+import { deaf, errand, filler, forwarding, job, payout, sink, transfer } from './machines.ts';
 import { BUGS } from './planted-bugs.ts';
 import { scenarios } from './scenarios.ts';
 import { Tally } from './tally.ts';
@@ -17,7 +17,7 @@ const REACHED_MIN = 10;
 const oneOf = (seed: number) => ({ seed, numRuns: 1, unbiased: true });
 
 describe('trees of functions under random failures, retries, pauses, cancellations, deploys and restores', () => {
-  useMachines({ filler, job, forwarding, deaf, sink, transfer, payout, ...jobMachines });
+  useMachines({ filler, job, forwarding, deaf, sink, transfer, errand, payout, ...jobMachines });
 
   for (const [mode, storage, count] of [
     ['durable', 'a folder', 150],

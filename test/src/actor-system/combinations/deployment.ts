@@ -70,11 +70,11 @@ export class Deployment {
   }
 
   /** Replaces a process in an orderly way. The script continues while that process drains. */
-  async move(node: string): Promise<void> {
+  async move(node: string, extend?: (quiesced: Promise<void>) => Promise<void>): Promise<void> {
     const { host, group } = this.world;
     await this.#keepMajority(node);
     const replace = async (): Promise<void> => {
-      await host.drain(node, WAIT.timeoutMs);
+      await host.drain(node, WAIT.timeoutMs, extend);
       // A fault has replaced the process meanwhile.
       if (this.#moves.get(node) !== moved) return;
       await group.crash(Number(node));

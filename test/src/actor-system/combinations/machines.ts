@@ -259,7 +259,7 @@ export const queues = query.get('isMisdeclared') === 'true' ? { work: { concurre
 
 export { campaign, echo, entry, letter, mail, offer } from './job-machines.ts';
 
-export const { transfer, payout } = boundedMachines(NODE);
+export const { transfer, errand, payout } = boundedMachines(NODE);
 
 /** Fills the queue. Its id ends with its key. */
 export const filler = fromSteps(({ self, step }: Steps) => {

@@ -235,7 +235,7 @@ const jobScript = fc.record({
 export type JobScript = typeof jobScript extends fc.Arbitrary<infer Value> ? Value : never;
 
 const boundScript = fc.record({
-  kind: kind('none', 'killer', 'disrupted', 'disrupted', 'disrupted'),
+  kind: kind('awaited', 'killer', 'disrupted', 'disrupted', 'disrupted'),
   /** Hits the attempts while their starts are being stored, or afterwards. */
   afterMs: kind(0, 4, 12, 1300, 1300, 1300),
   actions: fc.oneof(

@@ -26,6 +26,7 @@ const SITUATIONS = [
   'a killer at its bound',
   'an interruption with a bound of 0',
   'a repetition after a stored start',
+  'a drain with an awaited function',
   'an attempt',
   'a repetition after a fault',
 ] as const;
