@@ -156,7 +156,14 @@ export type {
   ClusterEvents as EventualClusterEvents,
   NodeGroupOptions,
 } from './cluster/node-group.ts';
-export type { ProgramCluster, RequestOptions } from './cluster/programs/program-cluster.ts';
+export type { ConnectProgramOptions } from './cluster/programs/connect-program.ts';
+export type { JoinProgramOptions } from './cluster/programs/join-program.ts';
+export type {
+  ProgramCluster,
+  ProgramNodeStatus,
+  ProgramStatus,
+  RequestOptions,
+} from './cluster/programs/program-cluster.ts';
 export { type StartProgramOptions, startProgram } from './cluster/programs/start-program.ts';
 export type { ProtocolName } from './cluster/protocols.ts';
 export type {
@@ -172,8 +179,10 @@ export * from './errors.ts';
 export {
   connectActorSystem,
   connectCluster,
+  connectProgram,
   createCluster,
   joinCluster,
+  joinProgram,
   restoreBackup,
 } from './on-demand.ts';
 export { EncryptionError, type EncryptionOptions } from './support/keyring.ts';

@@ -2,12 +2,15 @@
  * The asynchronous functions of the package whose modules are loaded by the first call. Together they need
  * every protocol, which a program with a single-process actor system never runs.
  */
+
 import { shallowCopyOf } from '../actors/support/shallow-copy.ts';
 import type * as restore from './actor-system/backends/restore-backup.ts';
 import type * as connectActors from './actor-system/connect-actor-system.ts';
 import type * as connect from './cluster/connect-cluster.ts';
 import type * as create from './cluster/create-cluster.ts';
 import type * as join from './cluster/join-cluster.ts';
+import type * as connectPrograms from './cluster/programs/connect-program.ts';
+import type * as joinPrograms from './cluster/programs/join-program.ts';
 
 /** Returns a function that loads a module, and then calls the module's function with the same name. */
 function onDemand<Name extends string, Module extends Record<Name, (options: never) => Promise<unknown>>>(
@@ -70,6 +73,40 @@ export const joinCluster: typeof join.joinCluster = onDemand(
 export const connectCluster: typeof connect.connectCluster = onDemand(
   'connectCluster',
   () => import('./cluster/connect-cluster.ts'),
+);
+
+/**
+ * Runs one node of your own roles in this process, and connects it to the other nodes. Resolves when its actors
+ * are running. A new cluster first waits for all members, by default indefinitely.
+ *
+ * @function
+ * @example
+ * await using member = await joinProgram({
+ *   name: 'chain',
+ *   program: './chain.ts',
+ *   node: 1,
+ *   members: { 0: 'host0:7400', 1: 'host1:7400', 2: 'host2:7400' },
+ *   dataDir: './data',
+ *   tls: './certs',
+ * });
+ */
+export const joinProgram: typeof joinPrograms.joinProgram = onDemand(
+  'joinProgram',
+  () => import('./cluster/programs/join-program.ts'),
+);
+
+/**
+ * Connects to nodes that run your own roles in other processes. Rejects if no node can be reached within
+ * `timeoutMs`, which defaults to 10,000 ms.
+ *
+ * @function
+ * @example
+ * await using cluster = await connectProgram({ name: 'chain', members: ['host0:7400'], tls: './certs' });
+ * await cluster.request('0/replica', { type: 'write', value: 7 });
+ */
+export const connectProgram: typeof connectPrograms.connectProgram = onDemand(
+  'connectProgram',
+  () => import('./cluster/programs/connect-program.ts'),
 );
 
 /**

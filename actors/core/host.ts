@@ -126,6 +126,11 @@ export interface Host extends AsyncDisposable {
    */
   kill(node: string): Promise<void>;
   /**
+   * Ends a node's thread as if it had thrown `cause`, and resolves after {@link HostHandlers.ended} was called.
+   * Undefined unless the host has threads.
+   */
+  fail?(node: string, cause: Error): Promise<void>;
+  /**
    * Makes a node crash immediately after it has sent `count` more envelopes of these message types to other
    * nodes. Nothing is sent after the last one. If `count` is 0, the node crashes just before it would send
    * the next one. A second call replaces the first.

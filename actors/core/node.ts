@@ -2,6 +2,7 @@ import type { AnyMachineSnapshot } from 'xstate';
 import { isReserved, packFrames, unpackFrame } from '../encoding/codec.ts';
 import { estimateBytes } from '../encoding/plain-data.ts';
 import type { Journal, JournalWrite } from '../storage/journal.ts';
+import { checkOption } from '../support/options.ts';
 import type { Envelope, Message, Received } from './address.ts';
 import { type Address, addressOf, nodeOf } from './address.ts';
 import type { DoneEvent, PersistedEvent } from './effects.ts';
@@ -9,9 +10,12 @@ import { isClients } from './host.ts';
 import { IdleWatch, type Quiet } from './idle-watch.ts';
 import { type Chart, chartOf } from './inspection/chart.ts';
 import type { NodeTally, NodeTraffic } from './inspection/tally.ts';
+import type { ClientQuery, ClientQueryResult } from './inspection/views.ts';
 import {
+  ACTOR_SELECTION,
   type ActorSelection,
   type ActorView,
+  CLIENT_QUERY_KIND,
   type NodeQuery,
   type NodeResponses,
   viewsOf,
@@ -351,12 +355,26 @@ export class Node {
           if (nodeOf(envelope.to) !== this.name || nodeOf(envelope.from) !== arrived.from) continue;
           if (timeouts !== undefined && envelope.message.type === 'peerBusy')
             timeouts.extend((envelope.message as PeerBusy).bytes);
+          else if (this.#isClientQuery(envelope)) this.#answerClient(envelope);
           else this.#local.push(envelope);
         }
       } catch (error) {
         this.#world.warn(error as Error);
       }
     }
+  }
+
+  #isClientQuery({ from, message }: Envelope): boolean {
+    if (message.type !== 'synod.query') return false;
+    return this.#world.answersClientQueries === true && isClients(nodeOf(from));
+  }
+
+  #answerClient({ to, from, message }: Envelope): void {
+    const query = message as ClientQuery;
+    checkOption(CLIENT_QUERY_KIND, query.about, 'about');
+    checkOption(ACTOR_SELECTION, query.selection, 'selection');
+    const response: ClientQueryResult = { type: 'synod.result', result: this.answer(query) };
+    this.#post(nodeOf(from), [{ to: from, from: to, message: response }]);
   }
 
   /**

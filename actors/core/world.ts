@@ -34,6 +34,8 @@ export interface World {
   send(node: string, frame: Uint8Array<ArrayBuffer>): void;
   /** Transmits the frames sent so far. Defined only by a host that otherwise buffers them until the turn ends. */
   flushFrames?(): void;
+  /** Whether clients may inspect the node with a `ClientQuery`. */
+  readonly answersClientQueries?: boolean;
   /** Called at each checkpoint of a turn. To crash the node at that point, the world throws. */
   readonly turnStep?: (step: TurnStep) => void;
   /** Reports to the host that the node has failed and stopped. */

@@ -149,6 +149,11 @@ export class NodeNetwork {
     return [...this.#peers.values()].filter(({ dialer }) => dialer.isUp).length;
   }
 
+  /** Whether a frame to or from a running peer would still be lost. */
+  get isConnecting(): boolean {
+    return [...this.#peers.values()].some(({ isConnecting }) => isConnecting);
+  }
+
   /** Returns whether there is a connection to the destination. Without one, frames sent to it are dropped. */
   reaches(destination: string): boolean {
     return this.#peers.get(destination)?.dialer.isUp === true || this.#clients.has(destination);

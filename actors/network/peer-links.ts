@@ -34,6 +34,12 @@ export class PeerLinks {
     return this.#incoming?.run;
   }
 
+  /** Whether the peer responds, but one of the two connections is still missing. */
+  get isConnecting(): boolean {
+    if (this.standing === undefined) return false;
+    return !this.dialer.isUp || this.#incoming === undefined;
+  }
+
   noteDialed(standing: Standing | undefined): void {
     this.#sentWrites = standing && -1;
   }

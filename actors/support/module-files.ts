@@ -65,3 +65,14 @@ export function moduleExists(module: string): boolean {
 export function isTypeScript(path: string): boolean {
   return /\.(?:[cm]?ts|tsx)$/.test(path);
 }
+
+export type FileUrl = `file:${string}`;
+
+export function isFileUrl(text: string): text is FileUrl {
+  return text.startsWith('file:');
+}
+
+/** Returns whether a value that may be a name or a module has the form of a path. */
+export function looksLikePath(text: string): boolean {
+  return /^\.{0,2}[\\/]|\.[cm]?[jt]sx?$/.test(text);
+}

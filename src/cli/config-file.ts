@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import type { Command, Option } from 'commander';
+import { isFileUrl, looksLikePath } from '../../actors/support/module-files.ts';
 import { checkOptions, flag, optionsOf, type Rule } from '../../actors/support/options.ts';
 import { BadOptionError } from '../errors.ts';
 import { decodeText, whyUnreadable } from '../support/text-file.ts';
@@ -43,7 +44,10 @@ export function withConfigFile(
       for (const option of flags) {
         const name = option.attributeName();
         if (given[name] === undefined || command.getOptionValueSource(name) === 'cli') continue;
-        const value = paths.includes(name) ? resolve(dirname(file), String(given[name])) : given[name];
+        const isModule =
+          name === 'protocol' && looksLikePath(String(given[name])) && !isFileUrl(String(given[name]));
+        const value =
+          isModule || paths.includes(name) ? resolve(dirname(file), String(given[name])) : given[name];
         command.setOptionValueWithSource(name, parseValue(file, option, value), 'config');
       }
       return file;

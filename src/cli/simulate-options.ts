@@ -1,19 +1,13 @@
-import { moduleExists, moduleUrlOf } from '../../actors/support/module-files.ts';
 import { isError } from '../../actors/support/realms.ts';
 import { UsageError } from '../support/exit-status.ts';
 import { FAULT_NAMES, FAULTS, type FaultName, type Strengths } from '../tools/simulation/faults/index.ts';
 import { loadProtocol, SIMULATED_PROTOCOL_NAMES } from '../tools/simulation/protocols/index.ts';
 import type { SimulatedProtocol } from '../tools/simulation/system.ts';
+import { protocolAmong } from './protocol-option.ts';
 
 /** Parses `--protocol` into the name of a built-in protocol or the URL of a module. */
 export function protocolReference(text: string): string {
   return protocolAmong(SIMULATED_PROTOCOL_NAMES, text);
-}
-
-export function protocolAmong(names: readonly string[], text: string): string {
-  if (names.includes(text)) return text;
-  if (text.startsWith('file:') || moduleExists(text)) return moduleUrlOf(text);
-  throw new UsageError(`--protocol: "${text}" is neither a file nor one of ${names.join(', ')}`);
 }
 
 /**

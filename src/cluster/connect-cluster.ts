@@ -1,6 +1,7 @@
-import { pause, seededRandom } from '../../actors/core/world.ts';
+import { seededRandom } from '../../actors/core/world.ts';
 import { locate } from '../../actors/hosts/members/locate.ts';
 import { clientsOfThisProcess, MemberHost } from '../../actors/hosts/members/member-host.ts';
+import { programNameIn } from '../../actors/network/identity/user-programs.ts';
 import { openTransport } from '../../actors/network/transports/open-transport.ts';
 import { freshSeed, realClock } from '../../actors/platform/real-time.ts';
 import { asWarning, NotReachedError } from '../../actors/support/errors.ts';
@@ -27,7 +28,7 @@ import {
   transportOf,
   warnOfInsecurity,
 } from './network/network-options.ts';
-import { GROUP_RULES, type NodeGroupOptions } from './node-group.ts';
+import { GROUP_RULES, NodeGroup, type NodeGroupOptions } from './node-group.ts';
 import { PROTOCOL_NAMES, PROTOCOLS, type ProtocolName } from './protocols.ts';
 import { groupOptionsOf } from './start-on-threads.ts';
 import { noQuorumToConnect, startWithin } from './start-within.ts';
@@ -47,7 +48,6 @@ export interface ConnectClusterOptions extends NetworkOptions, NodeGroupOptions 
 }
 
 const TIMEOUT_MS = 10_000;
-const POLL_MS = 10;
 
 export const connectRules = (options: NetworkOptions): Rules<ConnectClusterOptions> => ({
   ...NETWORK_RULES,
@@ -108,6 +108,10 @@ export async function connectCluster(options: ConnectClusterOptions): Promise<An
  * @throws BadOptionError on a mismatch.
  */
 export function assertProtocol(expected: string | undefined, found: string): void {
+  if (programNameIn(found) !== undefined) {
+    const message = `the cluster runs the ${found}, not a built-in protocol. Check the addresses, or use connectProgram`;
+    throw new BadOptionError('protocol', expected, '', message);
+  }
   if (found !== expected && (expected !== undefined || !Object.hasOwn(PROTOCOLS, found)))
     throw new BadOptionError('protocol', expected, `'${found}', the protocol of this cluster`);
 }
@@ -152,7 +156,8 @@ export async function connectAny(
         // requirement again.
         transportOf(options, Object.values(addresses));
       },
-      needsQuorum: ({ protocol }) => !isForStatus && protocol !== 'eventual',
+      needsQuorum: ({ protocol }) =>
+        !isForStatus && protocol !== 'eventual' && programNameIn(protocol) === undefined,
       warn,
     },
     world,
@@ -173,9 +178,6 @@ export async function connectAny(
   });
   const connected = clusterOf(protocol, host, group);
   if (!isForStatus) return startWithin(connected, timeoutMs);
-  await host.open();
-  // The loop terminates because the handshake timeout bounds every connection attempt.
-  while (host.nodes.some((name) => !connected.isUp(Number(name)) && host.whyDown(name) === undefined))
-    await pause(realClock, POLL_MS);
+  await NodeGroup.reach(connected);
   return connected;
 }

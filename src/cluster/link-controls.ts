@@ -1,5 +1,6 @@
 import { CLIENTS, type Host, type LinkDirection } from '../../actors/core/host.ts';
 import type { LinkQuality } from '../../actors/core/inspection/trace.ts';
+import { NotHereError } from '../../actors/support/errors.ts';
 import { checkOptions, flag, milliseconds, number, optionsOf } from '../../actors/support/options.ts';
 import type { Topology } from './topology.ts';
 
@@ -47,6 +48,9 @@ export class LinkControls {
     checkOptions(LINK_OPTIONS, options);
     const [from, to] = [this.#endOf(a), this.#endOf(b)];
     if (from === to) return;
+    // A link that cannot be cut from here must not be listed as cut.
+    const { own } = this.#host;
+    if (own?.every((node) => node !== from && node !== to)) throw new NotHereError(from, 'change its links');
     if (from !== CLIENTS && to !== CLIENTS) {
       if (options.oneWay) this.#topology.setDirection(from, to, connected);
       else this.#topology.setLink(from, to, connected);

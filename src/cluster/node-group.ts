@@ -5,7 +5,13 @@ import { type NodeTally, sumOfTallies } from '../../actors/core/inspection/tally
 import type { TraceOptions, TraceRecord } from '../../actors/core/inspection/trace.ts';
 import { ACTOR_SELECTION, type ActorSelection, type ActorView } from '../../actors/core/inspection/views.ts';
 import { type Cancel, pause } from '../../actors/core/world.ts';
-import { asWarning, isSynodError, NoSuchNodeError, type Warning } from '../../actors/support/errors.ts';
+import {
+  asWarning,
+  isSynodError,
+  NoSuchNodeError,
+  SynodError,
+  type Warning,
+} from '../../actors/support/errors.ts';
 import { isolatedCallback } from '../../actors/support/isolated-callback.ts';
 import {
   callback,
@@ -19,6 +25,7 @@ import {
 } from '../../actors/support/options.ts';
 import { AttemptsAbortedError } from '../../machines/actor-system/api/errors.ts';
 import { Gateway } from '../client/gateway.ts';
+import { NodeDownError } from '../errors.ts';
 import { CallScope } from './call-scope.ts';
 import { type BadLinkOptions, LinkControls, type LinkEndpoint, type LinkOptions } from './link-controls.ts';
 import { Monitoring } from './metrics/monitoring.ts';
@@ -48,6 +55,8 @@ export interface NodeGroupOptions extends ClusterEvents {
    */
   readonly restartsMax?: number;
 }
+
+export type NodeSource = Pick<Host, 'tally' | 'charts' | 'actors'>;
 
 export const GROUP_RULES: Rules<NodeGroupOptions> = {
   onNodeEnded: callback,
@@ -86,6 +95,8 @@ export abstract class NodeGroup implements AsyncDisposable {
   readonly #restartsMax: number;
   /** The restarters of the nodes that should be running. */
   readonly #restarters = new Map<string, Restarter>();
+  /** The errors of the local nodes that have failed without a restarter, and are still down. */
+  readonly #unwatchedErrors = new Map<string, Error | undefined>();
   readonly #watchdogs = new WatchdogReports();
   protected readonly calls = new CallScope(() => this.gateway.hold());
   readonly #links: LinkControls;
@@ -161,6 +172,12 @@ export abstract class NodeGroup implements AsyncDisposable {
     return group.isClosed || group.#quiesced !== undefined;
   }
 
+  /** Not for direct use. Connects to the nodes that respond, however few they are. */
+  static async reach(group: NodeGroup): Promise<void> {
+    await group.host.open();
+    await group.untilAllTried();
+  }
+
   /** Not for direct use. */
   static runsHere(group: NodeGroup, node: number): boolean {
     return group.isOwn(String(node));
@@ -201,7 +218,8 @@ export abstract class NodeGroup implements AsyncDisposable {
 
   /** Returns the error that stopped a local node, if the cluster has given up restarting it. */
   finalErrorOf(node: number): Error | undefined {
-    return this.#restarters.get(this.nameOf(node))?.finalError;
+    const name = this.nameOf(node);
+    return this.#restarters.get(name)?.finalError ?? this.#unwatchedErrors.get(name);
   }
 
   /**
@@ -218,6 +236,27 @@ export abstract class NodeGroup implements AsyncDisposable {
         if (this.isOwn(name)) this.noteEnded(name);
         await this.host.kill(name);
       });
+    });
+  }
+
+  /**
+   * Ends a node's thread with an error, as a bug would. Unlike after {@link crash}, the node's watchdog restarts
+   * it. Resolves when the node is running again, or when `restartsMax` leaves it down.
+   * @throws NoSuchNodeError if the node does not exist, or NodeDownError if it is not running.
+   */
+  fail(node: number): Promise<void> {
+    return this.calls.run('failing a node', async () => {
+      const name = this.nameOf(node);
+      await this.inTurn(name, async () => {
+        if (this.host.fail === undefined)
+          throw new SynodError(
+            'SYNOD_UNSUPPORTED',
+            'only a node on a real thread can fail. Crash it instead',
+          );
+        if (!this.topology.isUp(name)) throw new NodeDownError(name);
+        await this.host.fail(name, new Error('a failure was injected'));
+      });
+      await this.until(async () => !this.#restarters.get(name)?.isRestarting);
     });
   }
 
@@ -297,7 +336,7 @@ export abstract class NodeGroup implements AsyncDisposable {
   /** Returns the activity counters of all running nodes, summed since each node started. */
   tally(): Promise<NodeTally> {
     return this.calls.run('reading the counters', async () => {
-      const tallies = await Promise.all(this.host.nodes.map((name) => this.host.tally(name)));
+      const tallies = await Promise.all(this.host.nodes.map((name) => this.sourceOf(name).tally(name)));
       return sumOfTallies(tallies.filter((tally) => tally !== undefined));
     });
   }
@@ -333,7 +372,7 @@ export abstract class NodeGroup implements AsyncDisposable {
   /** Returns the statecharts of the machines that the nodes run, keyed by role. */
   charts(): Promise<Readonly<Record<string, Chart>>> {
     return this.calls.run('reading the statecharts', async () => {
-      const charts = await Promise.all(this.host.nodes.map((name) => this.host.charts(name)));
+      const charts = await Promise.all(this.host.nodes.map((name) => this.sourceOf(name).charts(name)));
       return this.#watchdogs.addTo(Object.assign({}, ...charts));
     });
   }
@@ -356,7 +395,7 @@ export abstract class NodeGroup implements AsyncDisposable {
 
   /** The watchdog of a node that is down is included only if the selection names it. */
   async #actorsOn(name: string, selection: ActorSelection): Promise<readonly ActorView[] | undefined> {
-    const views = await this.host.actors(name, selection);
+    const views = await this.sourceOf(name).actors(name, selection);
     const watchdogs = this.#watchdogs.viewsOn(name, selection);
     if (views !== undefined) return [...views, ...watchdogs].slice(0, selection.actorsMax);
     return watchdogs.length > 0 && (selection.address ?? selection.roles) ? watchdogs : undefined;
@@ -459,6 +498,18 @@ export abstract class NodeGroup implements AsyncDisposable {
     return client;
   }
 
+  /** Returns the object that can inspect a node. */
+  protected sourceOf(_name: string): NodeSource {
+    return this.host;
+  }
+
+  /** Waits until each node in another process is connected, or an attempt has failed, which a timeout ensures. */
+  protected untilAllTried(): Promise<void> {
+    const isTried = (name: string): boolean =>
+      this.isOwn(name) || this.topology.isUp(name) || this.host.whyDown?.(name) !== undefined;
+    return this.until(async () => this.host.nodes.every(isTried));
+  }
+
   /** Returns whether a node runs in this process. */
   protected isOwn(name: string): boolean {
     return this.host.own === undefined || this.host.own.includes(name);
@@ -475,6 +526,7 @@ export abstract class NodeGroup implements AsyncDisposable {
   }
 
   protected noteStarted(name: string): void {
+    this.#unwatchedErrors.delete(name);
     this.topology.setUp(name, true);
     this.gateway.nodeStarted(name);
     if (this.#restartsMax > 0 && this.isOwn(name) && !this.#restarters.has(name)) this.#addRestarter(name);
@@ -504,6 +556,7 @@ export abstract class NodeGroup implements AsyncDisposable {
     this.noteEnded(name);
     this.lastFailure = error;
     const restarter = this.#restarters.get(name);
+    if (restarter === undefined && this.isOwn(name)) this.#unwatchedErrors.set(name, error);
     if (restarter === undefined) this.events.onNodeEnded?.(Number(name), error);
     else restarter.noteEnded(error);
   }

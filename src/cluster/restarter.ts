@@ -77,6 +77,11 @@ export class Restarter {
     return this.#finalError;
   }
 
+  /** Whether the node has failed, and is going to be started again. */
+  get isRestarting(): boolean {
+    return this.#isMissing && this.#finalError === undefined;
+  }
+
   /** Reports that the node stopped on its own. */
   noteEnded(error: Error | undefined): void {
     this.#isEnding = true;

@@ -4,8 +4,10 @@ import {
   countMax,
   flag,
   listOf,
+  oneOf,
   optionsOf,
   type Rules,
+  required,
   text,
   whole,
 } from '../../support/options.ts';
@@ -49,6 +51,18 @@ export type NodeQuery<About extends keyof NodeResponses = keyof NodeResponses> =
   /** Applies only to the `actors` query. */
   readonly selection?: ActorSelection;
 };
+
+/** A query from a client in another process. The node itself responds, with a {@link ClientQueryResult}. */
+export interface ClientQuery extends NodeQuery {
+  readonly type: 'synod.query';
+}
+
+export interface ClientQueryResult<About extends keyof NodeResponses = keyof NodeResponses> {
+  readonly type: 'synod.result';
+  readonly result: NodeResponses[About];
+}
+
+export const CLIENT_QUERY_KIND = required(oneOf(['tally', 'charts', 'actors']));
 
 const ACTORS_MAX = 1000;
 const DEPTH_MAX = 8;

@@ -120,6 +120,11 @@ export class MemberHost implements Host {
     await this.#threads?.kill(node);
   }
 
+  async fail(node: string, cause: Error): Promise<void> {
+    this.#assertOwn(node, 'stop it');
+    await this.#threads?.fail(node, cause);
+  }
+
   killAfter(node: string, count: number, types: readonly string[]): void {
     this.#assertOwn(node, 'stop it');
     this.#threads?.killAfter(node, count, types);

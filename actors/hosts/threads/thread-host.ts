@@ -229,6 +229,11 @@ export class ThreadHost implements Host {
     await released;
   }
 
+  async fail(node: string, cause: Error): Promise<void> {
+    this.#incarnations.get(node)?.fail(cause);
+    await this.kill(node);
+  }
+
   killAfter(node: string, count: number, types: readonly string[]): void {
     this.#idlePause.end();
     this.#incarnations.get(node)?.post({ type: 'killAfter', count, types });

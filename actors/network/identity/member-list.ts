@@ -44,12 +44,13 @@ export function contradictionOf(
   const omitted = required.filter((node) => !listed.includes(node));
   if (added.length + omitted.length === 0) return undefined;
   const problem = `node ${name} was started with the members ${listed.join(', ')}, but its cluster has ${members.join(', ')}`;
-  return new MembersDifferError(problem, isFixed ? FIXED_REMEDY : remedyFor(name, added, omitted));
+  if (!isFixed) return new MembersDifferError(problem, remedyFor(name, added, omitted));
+  return new MembersDifferError(problem, policy.canRejoin ? `${FIXED_REMEDY}. ${MOVE_REMEDY}` : FIXED_REMEDY);
 }
 
-const FIXED_REMEDY =
-  'This protocol cannot change its members, so start the node with the original list. With paxos, `synod backup` and ' +
-  '`synod restore` move the data to a cluster with other members';
+const FIXED_REMEDY = 'This protocol cannot change its members, so start the node with the original list';
+const MOVE_REMEDY =
+  'With paxos, `synod backup` and `synod restore` move the data to a cluster with other members';
 
 function remedyFor(name: string, added: readonly string[], omitted: readonly string[]): string {
   const commands = [

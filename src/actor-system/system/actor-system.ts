@@ -46,6 +46,10 @@ export class ActorSystem<Module = Record<string, AnyStateMachine>, Status = Acto
     return this.#group.crash(...args);
   }
 
+  fail(...args: Parameters<NodeGroup['fail']>): ReturnType<NodeGroup['fail']> {
+    return this.#group.fail(...args);
+  }
+
   restart(...args: Parameters<NodeGroup['restart']>): ReturnType<NodeGroup['restart']> {
     return this.#group.restart(...args);
   }

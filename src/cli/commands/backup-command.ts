@@ -1,10 +1,13 @@
 import { Command } from 'commander';
+import { programNameIn } from '../../../actors/network/identity/user-programs.ts';
+import { readClusterFile } from '../../../actors/storage/folder/cluster-file.ts';
 import { type PostgresSettings, postgresSettings } from '../../actor-system/backends/postgres/options.ts';
 import { backUpSchema } from '../../actor-system/backends/postgres/stored/back-up.ts';
 import { backUpFolder } from '../../actor-system/stored/back-up-folder.ts';
 import { Cluster } from '../../cluster/cluster.ts';
 import { connectAny } from '../../cluster/connect-cluster.ts';
 import type { Members } from '../../cluster/network/network-options.ts';
+import { ProgramCluster } from '../../cluster/programs/program-cluster.ts';
 import { UnsupportedError } from '../../errors.ts';
 import { EXIT_OK, interruptible, UsageError } from '../../support/exit-status.ts';
 import {
@@ -66,6 +69,8 @@ async function backUpPostgres(
 }
 
 async function backUpData(file: string, data: string, signal: AbortSignal): Promise<number> {
+  const program = programNameIn(readClusterFile(data)?.protocol ?? '');
+  if (program !== undefined) throw programBackupError(program);
   {
     using progress = new LoggedProgress();
     await backUpFolder(data, file, {
@@ -89,9 +94,18 @@ async function backUpCluster(
     onNodeEnded: () => {},
     onWarning: (warning) => void process.stderr.write(`${warning.message}\n`),
   });
+  if (cluster instanceof ProgramCluster) throw programBackupError(cluster.protocol);
   if (!(cluster instanceof Cluster))
     throw new UnsupportedError('a backup', cluster.protocol, 'stop all nodes, then copy their data folders');
   const { position } = await cluster.backUp(file, { signal });
   process.stdout.write(`${file} contains all data up to position ${position}\n`);
   return EXIT_OK;
+}
+
+function programBackupError(name: string): UnsupportedError {
+  return new UnsupportedError(
+    'a backup',
+    name,
+    'it comes from a module, so Synod cannot know which states of its nodes belong together. Stop all nodes, then copy their data folders',
+  );
 }

@@ -4,6 +4,7 @@ import { join, resolve } from 'node:path';
 import { Command, Option } from 'commander';
 import { makeFolder } from '../../../actors/storage/folder/files.ts';
 import type { JournalKind } from '../../../actors/storage/memory.ts';
+import { looksLikePath } from '../../../actors/support/module-files.ts';
 import { PROTOCOL_NAMES } from '../../cluster/protocols.ts';
 import { COORDINATOR_KINDS, type CoordinatorKind } from '../../cluster/transactions/transaction-cluster.ts';
 import { TRANSACTION_NODES_MIN } from '../../cluster/transactions/transaction-options.ts';
@@ -38,10 +39,14 @@ import {
   WORKLOAD_TOPOLOGIES,
   type WorkloadTopology,
 } from '../../tools/scenario/eventual/store-workload.ts';
+import type { ModuleBenchArguments } from '../bench-module.ts';
+import { benchModule, checkBenchFlags } from '../bench-module.ts';
 import { journalOption } from '../input.ts';
-import { integer, nodeCount } from '../option-values.ts';
+import { addressList, withNetworkOptions } from '../network-arguments.ts';
+import { duration, integer, nodeCount } from '../option-values.ts';
 import { type AnyRow, drawRows, nameOf } from '../output/bench-tables.ts';
 import { ProgressBar } from '../output/progress-bar.ts';
+import { protocolAmong } from '../protocol-option.ts';
 
 const IN_FLIGHT_MAX = 65_536;
 const SECONDS_MAX = 3600;
@@ -101,6 +106,9 @@ interface BenchArguments {
   readonly json: boolean;
 }
 
+type CommandArguments = Omit<BenchArguments, 'protocol'> &
+  Omit<ModuleBenchArguments, 'seconds'> & { readonly protocol: ReturnType<typeof protocolsOrModule> };
+
 /** These operations are measured only if `--operations` names them. */
 const OPTIONAL_OPERATIONS: readonly AnyOperation[] = [
   'ycsb-a',
@@ -125,15 +133,16 @@ const OPERATIONS: Readonly<Record<BenchProtocol, readonly AnyOperation[]>> = {
 
 /** `synod bench`: measures the performance of a cluster on this machine. */
 export function benchCommand(setExitStatus: (status: number) => void): Command {
-  return new Command('bench')
+  const command = new Command('bench')
     .description(
       'Measure durable writes and reads in a closed loop (16-byte keys, 100-byte values), and their cost in messages and ' +
-        'journal flushes. Also measures `synod generate` workloads for the eventual store, and durable and replicated actors beside XState + SQLite.',
+        'journal flushes. Also measures `synod generate` workloads for the eventual store, and durable and replicated actors beside XState + SQLite. ' +
+        'For your own protocol, measures its workload and checks the recorded history.',
     )
     .option(
       '--protocol <list>',
-      `protocols to measure: ${BENCH_PROTOCOLS.join(', ')}`,
-      listOf('--protocol', BENCH_PROTOCOLS),
+      `protocols to measure: ${BENCH_PROTOCOLS.join(', ')}; or one module that exports a \`protocol\``,
+      protocolsOrModule,
       ['paxos'] as const,
     )
     .option(
@@ -161,7 +170,7 @@ export function benchCommand(setExitStatus: (status: number) => void): Command {
     )
     .option(
       '--in-flight <list>',
-      `numbers of concurrent operations (default: ${IN_FLIGHT.join(',')}; actors: ${WORKLOADS_IN_FLIGHT.join(',')})`,
+      `numbers of concurrent operations (default: ${IN_FLIGHT.join(',')}; actors: ${WORKLOADS_IN_FLIGHT.join(',')}; a module: its clients)`,
       numberList('--in-flight', IN_FLIGHT_MAX),
     )
     .option('--keys <number>', 'number of keys', integer('--keys', 1, KEYS_MAX), KEY_COUNT)
@@ -204,15 +213,52 @@ export function benchCommand(setExitStatus: (status: number) => void): Command {
     )
     .option('--plot <file>', 'plot throughput and latency to this SVG file')
     .option('--json', 'print one JSON line per result row', false)
-    .action(async (options: BenchArguments) => {
-      setExitStatus(await interruptible((signal) => runBench(options, signal)));
-    });
+    .option(
+      '--connect <addresses>',
+      'with a module: measure running nodes, and change their data',
+      addressList,
+    )
+    .addOption(
+      new Option(
+        '--time-limit <time>',
+        'with a module: report unknown if the check of the history takes longer',
+      )
+        .argParser(duration('--time-limit'))
+        .default(60_000, '1m'),
+    );
+  return withNetworkOptions(command).action(async ({ protocol, ...options }: CommandArguments) => {
+    const given = command.options.filter(
+      (option) => command.getOptionValueSource(option.attributeName()) === 'cli',
+    );
+    checkBenchFlags(
+      given.map((option) => `--${option.name()}`),
+      typeof protocol === 'string',
+    );
+    checkPlacement(options);
+    if (typeof protocol === 'string')
+      setExitStatus(await benchModule(protocol, { seconds: SECONDS, ...options }));
+    else setExitStatus(await interruptible((signal) => runBench({ ...options, protocol }, signal)));
+  });
+}
+
+/** Returns built-in names, or the URL of a module. */
+function protocolsOrModule(text: string): readonly BenchProtocol[] | string {
+  return looksLikePath(text)
+    ? protocolAmong(BENCH_PROTOCOLS, text)
+    : listOf('--protocol', BENCH_PROTOCOLS)(text);
+}
+
+const HOSTS_USAGE =
+  '--hosts requires --protocol paxos, raft, 2pc or a module and --journal lmdb, and cannot be combined with --nodes';
+
+function checkPlacement({ journal, data, nodes, hosts }: Omit<BenchArguments, 'protocol'>): void {
+  if (journal === 'memory' && data !== undefined)
+    throw new UsageError('--data requires --journal lmdb. In-memory journals use no disk');
+  if (hosts !== undefined && (nodes !== undefined || journal === 'memory')) throw new UsageError(HOSTS_USAGE);
 }
 
 async function runBench(options: BenchArguments, signal: AbortSignal): Promise<number> {
   const { journal, data } = options;
-  if (journal === 'memory' && data !== undefined)
-    throw new UsageError('--data requires --journal lmdb. In-memory journals use no disk');
   if (options.protocol.includes('2pc') && (options.nodes ?? TRANSACTION_NODES_MIN) < TRANSACTION_NODES_MIN)
     throw new UsageError('--protocol 2pc requires --nodes 2 or more: a leader and its followers');
   if (!options.protocol.includes('2pc') && options.coordinator !== undefined)
@@ -262,12 +308,9 @@ async function runBench(options: BenchArguments, signal: AbortSignal): Promise<n
 /**
  * @throws UsageError if `--hosts` or `--peer` conflicts with the other options, or if etcd is not installed.
  */
-function checkPeer({ protocol, nodes, hosts, peer, journal }: BenchArguments): void {
+function checkPeer({ protocol, hosts, peer }: BenchArguments): void {
   const isLog = protocol.every((name) => name !== 'eventual' && name !== 'actors');
-  if (hosts !== undefined && (nodes !== undefined || !isLog || journal === 'memory'))
-    throw new UsageError(
-      '--hosts requires --protocol paxos, raft or 2pc and --journal lmdb, and cannot be combined with --nodes',
-    );
+  if (hosts !== undefined && !isLog) throw new UsageError(HOSTS_USAGE);
   if (peer === undefined) return;
   if (!isLog) throw new UsageError('--peer requires --protocol paxos, raft or 2pc');
   if (!hasEtcd())

@@ -2,8 +2,10 @@ import type { Readable } from 'node:stream';
 import { Command } from 'commander';
 import { connectAny } from '../../cluster/connect-cluster.ts';
 import type { Members } from '../../cluster/network/network-options.ts';
+import { ProgramCluster } from '../../cluster/programs/program-cluster.ts';
 import { interruptible } from '../../support/exit-status.ts';
 import { runClusterShell } from '../../tools/shell/cluster-shell.ts';
+import { runInspectedShell } from '../inspected-shell.ts';
 import {
   addressList,
   type NetworkArguments,
@@ -37,12 +39,16 @@ async function connect(
     onNodeEnded: () => {},
     onWarning: (warning) => void process.stderr.write(`${messageWithCode(warning)}\n`),
   });
-  return await runClusterShell(cluster, {
+  const shell = {
     input,
     output: process.stdout,
     errors: process.stderr,
     greeting: `${cluster.nodes.length} nodes running ${cluster.protocol}`,
     historyFile: undefined,
     signal,
-  });
+  };
+  // The nodes of the built-in protocols do not show their actors to other processes.
+  return await (cluster instanceof ProgramCluster
+    ? runInspectedShell(cluster, shell, {})
+    : runClusterShell(cluster, shell));
 }

@@ -23,7 +23,7 @@ import { type InspectArguments, showPage, withInspect } from '../inspect-option.
 import { duration, integer } from '../option-values.ts';
 import { showExplanation, showExplored, showProgress } from '../output/explore-report.ts';
 import { ProgressBar } from '../output/progress-bar.ts';
-import { protocolAmong } from '../simulate-options.ts';
+import { protocolAmong } from '../protocol-option.ts';
 
 const BOUND_MAX = 1000;
 

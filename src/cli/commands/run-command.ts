@@ -1,5 +1,5 @@
 import { stat } from 'node:fs/promises';
-import { Command, Option } from 'commander';
+import { Command } from 'commander';
 import type { JournalKind } from '../../../actors/storage/memory.ts';
 import { EXIT_FAILED, EXIT_OK, interruptible, UsageError } from '../../support/exit-status.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
@@ -9,6 +9,7 @@ import type { Progress } from '../../tools/scenario/run-script.ts';
 import { parseScenario, scenarioProtocols } from '../../tools/scenario/scenario.ts';
 import { colorsFor } from '../../tools/shell/terminal.ts';
 import { journalOption, nameOfInput, readInput, reading, STANDARD_INPUT } from '../input.ts';
+import { protocolOption } from '../protocol-option.ts';
 import { runFolder } from '../run-folder.ts';
 
 interface RunArguments {
@@ -29,11 +30,7 @@ export function runCommand(setExitStatus: (status: number) => void): Command {
       '<path>',
       'a script, - for standard input, or a folder in which each NAME.test is checked against NAME.sol',
     )
-    .addOption(
-      new Option('--protocol <name>', 'override the protocol that the script names').choices(
-        scenarioProtocols,
-      ),
-    )
+    .addOption(protocolOption(scenarioProtocols, 'override the protocol that the script names'))
     .addOption(journalOption())
     .option('--hosts', 'run each node in its own process instead of a thread; crashes use kill -9', false)
     .option('--expect <file>', 'compare the output with this file; exit with status 1 if it differs')

@@ -3,7 +3,8 @@ import { resolve } from 'node:path';
 import { Command, Option } from 'commander';
 import { isSynodError } from '../../../actors/support/errors.ts';
 import { importModule } from '../../../actors/support/import-module.ts';
-import { moduleUrlOf } from '../../../actors/support/module-files.ts';
+import type { FileUrl } from '../../../actors/support/module-files.ts';
+import { isFileUrl, moduleUrlOf } from '../../../actors/support/module-files.ts';
 import type { Application } from '../../../machines/replication/application/application.ts';
 import { chatService } from '../../applications/chat-service/application.ts';
 import { chatroom } from '../../applications/chatroom/application.ts';
@@ -13,9 +14,11 @@ import { Cluster } from '../../cluster/cluster.ts';
 import { joinCluster, type MemberOptions } from '../../cluster/join-cluster.ts';
 import type { Members } from '../../cluster/network/network-options.ts';
 import type { NodeGroupOptions } from '../../cluster/node-group.ts';
+import { joinProgram } from '../../cluster/programs/join-program.ts';
 import { PROTOCOL_NAMES, type ProtocolName } from '../../cluster/protocols.ts';
 import { COORDINATOR_KINDS, type CoordinatorKind } from '../../cluster/transactions/transaction-cluster.ts';
 import { EXIT_FAILED, interruptible, UsageError } from '../../support/exit-status.ts';
+import { loadDefinedProtocol, programOf } from '../../tools/simulation/own-protocol/load-protocol.ts';
 import { withConfigFile } from '../config-file.ts';
 import {
   memberList,
@@ -24,12 +27,13 @@ import {
   withNetworkOptions,
 } from '../network-arguments.ts';
 import { type Log, messageWithCode, openLog } from '../output/service-log.ts';
+import { protocolOption } from '../protocol-option.ts';
 
 interface ServeArguments extends NetworkArguments {
   readonly node: number;
   readonly members: Members;
   readonly data: string;
-  readonly protocol: ProtocolName | '2pc' | 'eventual';
+  readonly protocol: ProtocolName | '2pc' | 'eventual' | FileUrl;
   readonly coordinator?: CoordinatorKind;
   readonly join: boolean;
   readonly listen?: string;
@@ -50,11 +54,7 @@ export function serveCommand(setExitStatus: (status: number) => void): Command {
     .requiredOption('--node <number>', 'id of this node', nodeNumber)
     .requiredOption('--members <list>', 'all nodes: 0=host0:7400,1=host1:7400,2=host2:7400', memberList)
     .requiredOption('--data <folder>', 'data folder of this node')
-    .addOption(
-      new Option('--protocol <name>', 'replication protocol')
-        .choices([...PROTOCOL_NAMES, '2pc', 'eventual'])
-        .default('raft'),
-    )
+    .addOption(protocolOption([...PROTOCOL_NAMES, '2pc', 'eventual'], 'protocol').default('raft'))
     .addOption(
       new Option('--coordinator <kind>', '2pc coordinator, as for `synod start`').choices(COORDINATOR_KINDS),
     )
@@ -77,6 +77,7 @@ export function serveCommand(setExitStatus: (status: number) => void): Command {
 
 async function serve(options: ServeArguments, signal: AbortSignal): Promise<number> {
   const { node, members, data, listen, listenMetrics } = options;
+  if (isFileUrl(options.protocol)) checkModuleOptions(options);
   const log = openLog(options.log, process.stdout);
   log(
     'info',
@@ -100,7 +101,7 @@ async function serve(options: ServeArguments, signal: AbortSignal): Promise<numb
     onWarning: (warning: Error) => log('warn', messageWithCode(warning)),
   };
   const applications = await applicationsOf(options);
-  await using member = await join(options, nodeOptions, applications);
+  await using member = await join(options, nodeOptions, applications, log);
   log('info', `the cluster id is ${member.id}`);
   log('info', 'joined');
   while (!signal.aborted && member.finalErrorOf(node) === undefined) await once(changes, 'change');
@@ -114,12 +115,40 @@ async function serve(options: ServeArguments, signal: AbortSignal): Promise<numb
   return 0;
 }
 
+function checkModuleOptions({ join, application, coordinator }: ServeArguments): void {
+  if (join)
+    throw new UsageError(
+      '--join cannot be used with a protocol from a module, because its members are fixed. Start all nodes with the same --members',
+    );
+  if (application !== undefined) throw new UsageError('--application requires --protocol raft or paxos');
+  if (coordinator !== undefined) throw new UsageError('--coordinator requires --protocol 2pc');
+}
+
+async function joinModule(
+  url: string,
+  options: MemberOptions & NodeGroupOptions,
+  log: Log,
+): Promise<AnyCluster> {
+  const { definition } = await loadDefinedProtocol(url);
+  const { name, assumes } = definition;
+  if (assumes?.timelyMessages)
+    log('warn', `${name} assumes timelyMessages, which a real network does not guarantee`);
+  if (assumes?.crashStop === undefined) return joinProgram({ ...programOf(definition), ...options });
+  log(
+    'warn',
+    `${name} assumes crashStop: this process exits if its node fails, and must not be started again`,
+  );
+  return joinProgram({ ...programOf(definition), ...options, restartsMax: 0 });
+}
+
 function join(
   options: ServeArguments,
   nodeOptions: MemberOptions & NodeGroupOptions,
   application: readonly Application[],
+  log: Log,
 ): Promise<AnyCluster> {
   const { protocol, coordinator, join: joins } = options;
+  if (isFileUrl(protocol)) return joinModule(protocol, nodeOptions, log);
   switch (protocol) {
     case '2pc':
       return joinCluster({ protocol, ...nodeOptions, ...(coordinator !== undefined && { coordinator }) });

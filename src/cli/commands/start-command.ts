@@ -3,11 +3,14 @@ import { Command, Option } from 'commander';
 import { makeFolder } from '../../../actors/storage/folder/files.ts';
 import type { JournalKind } from '../../../actors/storage/memory.ts';
 import { FilesMissingError, SetAsideError } from '../../../actors/support/errors.ts';
+import type { FileUrl } from '../../../actors/support/module-files.ts';
+import { isFileUrl } from '../../../actors/support/module-files.ts';
 import { chatService } from '../../applications/chat-service/application.ts';
 import { chatroom } from '../../applications/chatroom/application.ts';
 import { kv } from '../../applications/key-value-store/application.ts';
 import type { AnyCluster } from '../../cluster/any-cluster.ts';
 import { createCluster } from '../../cluster/create-cluster.ts';
+import { startProgramLocally } from '../../cluster/create-on-hosts.ts';
 import type { ClusterEvents } from '../../cluster/node-group.ts';
 import { PROTOCOL_NAMES, type ProtocolName } from '../../cluster/protocols.ts';
 import type { ThreadOptions } from '../../cluster/start-on-threads.ts';
@@ -15,21 +18,25 @@ import { COORDINATOR_KINDS, type CoordinatorKind } from '../../cluster/transacti
 import { TRANSACTION_NODES_MIN } from '../../cluster/transactions/transaction-options.ts';
 import { interruptible, UsageError } from '../../support/exit-status.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
-import { liveClusterSession } from '../../tools/inspector/live-cluster-session.ts';
-import type { InspectorServer } from '../../tools/inspector/server.ts';
-import { runClusterShell } from '../../tools/shell/cluster-shell.ts';
-import { pagePrompt } from '../../tools/shell/page-prompt.ts';
 import type { ShellOptions } from '../../tools/shell/shell.ts';
 import { colorsFor } from '../../tools/shell/terminal.ts';
+import {
+  defaultSizeOf,
+  loadDefinedProtocol,
+  programOf,
+} from '../../tools/simulation/own-protocol/load-protocol.ts';
 import { journalOption } from '../input.ts';
-import { type InspectArguments, startPage, withInspect } from '../inspect-option.ts';
+import { type InspectArguments, withInspect } from '../inspect-option.ts';
+import { runInspectedShell } from '../inspected-shell.ts';
 import { nodeCount } from '../option-values.ts';
+import { protocolOption } from '../protocol-option.ts';
 
+const NODES = 3;
 const HISTORY_FILE = 'shell-history';
 
 interface StartArguments extends InspectArguments {
-  readonly protocol: ProtocolName | '2pc' | 'eventual';
-  readonly nodes: number;
+  readonly protocol: ProtocolName | '2pc' | 'eventual' | FileUrl;
+  readonly nodes?: number;
   readonly coordinator?: CoordinatorKind;
   readonly journal: JournalKind;
   readonly data?: string;
@@ -43,12 +50,11 @@ export function startCommand(setExitStatus: (status: number) => void): Command {
     .description(
       'Start a cluster in this process, with an interactive shell to use it, inject faults and watch it.',
     )
-    .addOption(new Option('--protocol <name>', 'replication protocol').choices(protocols).default('paxos'))
+    .addOption(protocolOption(protocols, 'protocol').default('paxos'))
     .option(
       '--nodes <number>',
-      'number of nodes; with paxos and raft, 2f + 1 nodes tolerate f failures; with 2pc, includes the leader',
+      'number of nodes; with paxos and raft, 2f + 1 nodes tolerate f failures; with 2pc, includes the leader (default: 3, or the first of the sizes of a module)',
       nodeCount('--nodes'),
-      3,
     )
     .addOption(
       new Option(
@@ -68,7 +74,7 @@ export function startCommand(setExitStatus: (status: number) => void): Command {
 }
 
 async function start(options: StartArguments, signal: AbortSignal): Promise<number> {
-  const { protocol, nodes, coordinator, journal, data, trace } = options;
+  const { protocol, nodes = NODES, coordinator, journal, data, trace } = options;
   if (journal === 'memory' && data !== undefined)
     throw new UsageError('--data requires --journal lmdb. In-memory journals are not persisted');
   if (protocol === '2pc' && nodes < TRANSACTION_NODES_MIN)
@@ -78,28 +84,38 @@ async function start(options: StartArguments, signal: AbortSignal): Promise<numb
   await using temporary = data === undefined && journal === 'lmdb' ? await temporaryFolder() : undefined;
   const folder = data === undefined ? temporary?.path : resolve(data);
   if (folder !== undefined) makeFolder(folder);
-  const shell: ShellOptions = {
-    input: process.stdin,
-    output: process.stdout,
-    errors: process.stderr,
-    greeting: `${greetingOf(options)}\n${describeStorage(data, folder)}\ntype \`inspect\` to watch the statecharts in a browser`,
-    historyFile: data === undefined ? undefined : join(resolve(data), HISTORY_FILE),
-    signal,
-  };
   const clusterOptions = {
     journal,
     ...(folder === undefined ? {} : { dataDir: folder }),
     ...(trace === undefined ? {} : { trace }),
     ...events(),
   };
+  await using cluster = await clusterOf(options, clusterOptions);
+  const shell: ShellOptions = {
+    input: process.stdin,
+    output: process.stdout,
+    errors: process.stderr,
+    greeting: `${greetingOf(options, cluster)}\n${describeStorage(data, folder)}\ntype \`inspect\` to watch the statecharts in a browser`,
+    historyFile: data === undefined ? undefined : join(resolve(data), HISTORY_FILE),
+    signal,
+  };
   // The `await` is needed because the temporary folder is removed when this function returns.
-  return await runShell(clusterOf(options, clusterOptions), shell, options);
+  return await runInspectedShell(cluster, shell, options);
 }
 
-function clusterOf(
-  { protocol, nodes, coordinator }: StartArguments,
+async function clusterOf(
+  options: StartArguments,
   clusterOptions: ThreadOptions & ClusterEvents,
 ): Promise<AnyCluster> {
+  const { protocol, nodes = NODES, coordinator } = options;
+  if (isFileUrl(protocol)) {
+    const { definition } = await loadDefinedProtocol(protocol);
+    return startProgramLocally({
+      ...programOf(definition),
+      nodes: options.nodes ?? defaultSizeOf(definition),
+      ...clusterOptions,
+    });
+  }
   switch (protocol) {
     case '2pc':
       return createCluster({
@@ -112,26 +128,6 @@ function clusterOf(
       return createCluster({ protocol, nodes, ...clusterOptions });
     default:
       return createCluster({ protocol, nodes, application: [kv, chatroom, chatService], ...clusterOptions });
-  }
-}
-
-async function runShell(
-  starting: Promise<AnyCluster>,
-  shell: ShellOptions,
-  inspect: InspectArguments,
-): Promise<number> {
-  await using cluster = await starting;
-  let server: InspectorServer | undefined;
-  const open = async (): Promise<string> => {
-    server ??= await startPage(liveClusterSession(cluster, pagePrompt(cluster)), inspect);
-    return server.url;
-  };
-  try {
-    // Standard output has only the results of commands.
-    if (inspect.inspect) process.stderr.write(`${await open()}\n`);
-    return await runClusterShell(cluster, { ...shell, inspect: open });
-  } finally {
-    await server?.[Symbol.asyncDispose]();
   }
 }
 
@@ -148,7 +144,8 @@ function events(): ClusterEvents {
   };
 }
 
-function greetingOf({ protocol, nodes, coordinator }: StartArguments): string {
+function greetingOf({ protocol, coordinator }: StartArguments, cluster: AnyCluster): string {
+  const nodes = cluster.nodes.length;
   switch (protocol) {
     case '2pc':
       return coordinator === 'replicated'
@@ -157,7 +154,7 @@ function greetingOf({ protocol, nodes, coordinator }: StartArguments): string {
     case 'eventual':
       return `${nodes} servers accept writes independently; you are connected to server 0`;
     default:
-      return `${nodes} nodes running ${protocol}`;
+      return `${nodes} nodes running ${cluster.protocol}`;
   }
 }
 

@@ -4,8 +4,10 @@ import { Cluster } from '../../cluster/cluster.ts';
 import { connectAny } from '../../cluster/connect-cluster.ts';
 import { EventualCluster } from '../../cluster/eventual/eventual-cluster.ts';
 import type { Members } from '../../cluster/network/network-options.ts';
+import { ProgramCluster } from '../../cluster/programs/program-cluster.ts';
 import { EXIT_FAILED, EXIT_OK, UsageError } from '../../support/exit-status.ts';
 import { printEventualStatus } from '../../tools/shell/eventual-commands.ts';
+import { printProgramStatus } from '../../tools/shell/program-commands.ts';
 import { printReplicationStatus } from '../../tools/shell/shell-commands.ts';
 import { printTransactionStatus } from '../../tools/shell/transaction-commands.ts';
 import {
@@ -59,7 +61,9 @@ export function statusCommand(setExitStatus: (status: number) => void): Command 
       const reason = cluster.whyDown(node);
       if (reason !== undefined) print(`node ${node} is down (${reason})`);
     }
-    if (!isServing) print('the cluster is unavailable: too few nodes are up and connected');
+    // Only a user's protocol itself knows how many nodes it needs.
+    if (!isServing && !(cluster instanceof ProgramCluster))
+      print('the cluster is unavailable: too few nodes are up and connected');
     setExitStatus(isServing ? EXIT_OK : EXIT_FAILED);
   });
 }
@@ -76,6 +80,7 @@ async function countMembers(cluster: AnyCluster): Promise<number> {
 
 /** Prints the status and returns whether enough nodes are up to serve requests. */
 async function printStatusOf(cluster: AnyCluster): Promise<boolean> {
+  if (cluster instanceof ProgramCluster) return printProgramStatus({ print }, cluster);
   if (cluster instanceof EventualCluster) {
     await printEventualStatus({ print }, cluster);
     return true;

@@ -1,8 +1,6 @@
 import { Command, Option } from 'commander';
 import { realClock } from '../../../actors/platform/real-time.ts';
-import { EXIT_FAILED, EXIT_OK, EXIT_UNKNOWN, UsageError } from '../../support/exit-status.ts';
-import { knownValue } from '../../tools/checks/drawing.ts';
-import { toJson } from '../../tools/checks/formats/read-history.ts';
+import { UsageError } from '../../support/exit-status.ts';
 import {
   type CheckLimits,
   checkLinearizability,
@@ -10,21 +8,14 @@ import {
   checkSessions,
   type Findings,
   type History,
-  type HistoryVerdict,
-  type Operation,
   readHistory,
 } from '../../tools/checks/index.ts';
 import { nameOfInput, readInput } from '../input.ts';
 import { duration } from '../option-values.ts';
+import { drawFindings, findingsReport, STATUS_BY_VERDICT } from '../output/findings-report.ts';
 
 const MODELS = ['register', 'kv', 'transactions', 'sessions'] as const;
 type Model = (typeof MODELS)[number];
-
-const STATUS: Readonly<Record<HistoryVerdict, number>> = {
-  ok: EXIT_OK,
-  violated: EXIT_FAILED,
-  unknown: EXIT_UNKNOWN,
-};
 
 interface VerifyArguments {
   readonly model: Model;
@@ -70,9 +61,11 @@ async function verify(path: string, options: VerifyArguments): Promise<number> {
     throw history.wrong(0, 'the history is empty: it contains no client operations');
   const findings = check(history, options);
   process.stdout.write(
-    options.json ? `${JSON.stringify(toReport(history, options.model, findings))}\n` : draw(findings),
+    options.json
+      ? `${JSON.stringify(findingsReport(history, options.model, findings))}\n`
+      : drawFindings(findings),
   );
-  return STATUS[findings.verdict];
+  return STATUS_BY_VERDICT[findings.verdict];
 }
 
 function check(history: History, { model, strict, siblings, timeLimit }: VerifyArguments): Findings {
@@ -86,37 +79,4 @@ function check(history: History, { model, strict, siblings, timeLimit }: VerifyA
     case 'sessions':
       return checkSessions(history, limits, { siblings });
   }
-}
-
-function draw({ verdict, violations, reason }: Findings): string {
-  const found = violations.map(({ drawing }) => `\n${drawing}\n`);
-  if (verdict === 'unknown') found.push(`\n${reason} was reached; no violation was found up to that point\n`);
-  return `${verdict}\n${found.join('')}`;
-}
-
-function toReport(history: History, model: Model, { verdict, violations, reason }: Findings): object {
-  return {
-    verdict,
-    ...(reason === undefined ? {} : { reason }),
-    model,
-    operations: history.operations.length,
-    violations: violations.map(({ name, operations, drawing }) => ({
-      name,
-      operations: operations.map((operation) => toEntry(history, operation)),
-      drawing,
-    })),
-  };
-}
-
-function toEntry(history: History, operation: Operation): object {
-  const { process, f, key, outcome, invoked, completed } = operation;
-  const isOpen = completed === Number.POSITIVE_INFINITY;
-  return {
-    process,
-    f,
-    ...(key === null ? {} : { key: toJson(key) }),
-    value: toJson(knownValue(operation)),
-    type: outcome,
-    lines: [history.lineOf(invoked), ...(isOpen ? [] : [history.lineOf(completed)])],
-  };
 }

@@ -10,6 +10,8 @@ import { type ActorRow, RATED_ACTORS } from '../../tools/bench/actors/sends.ts';
 import type { BenchRow } from '../../tools/bench/bench.ts';
 import type { Measurement } from '../../tools/bench/closed-loop.ts';
 import type { EventualBenchRow } from '../../tools/bench/eventual-bench.ts';
+import type { ProgramRow } from '../../tools/bench/programs/program-bench.ts';
+import type { RateRow } from '../../tools/bench/rates.ts';
 import { RATED_OPERATIONS } from '../../tools/bench/rates.ts';
 import type { SimulationRow } from '../../tools/bench/simulation-bench.ts';
 
@@ -120,16 +122,7 @@ export function drawRows(rows: readonly AnyRow[]): string {
       ...LATENCIES,
       ['tables MB', (row) => row.tablesMb],
     ]),
-    drawTable(rowsOf(...RATED_OPERATIONS), [
-      ['protocol', nameOf],
-      ['operation', (row) => row.operation],
-      ['in flight', (row) => row.inFlight],
-      ['per second', (row) => grouped(row.perSecond)],
-      ...LATENCIES,
-      ['messages', (row) => row.messages?.toFixed(2)],
-      ['flushes', (row) => row.flushes?.toFixed(2)],
-      ['MB', (row) => ('memoryMb' in row ? row.memoryMb : undefined)],
-    ]),
+    drawRates(rowsOf(...RATED_OPERATIONS)),
     drawTable(rowsOf('failover'), [
       ['protocol', (row) => row.protocol],
       ['failover, in flight', (row) => row.inFlight],
@@ -248,4 +241,17 @@ function drawTable<Row>(
 /** Formats a number as an integer with thousands separators. */
 function grouped(number: number): string {
   return Math.round(number).toLocaleString('en-US');
+}
+
+export function drawRates(rows: readonly (RateRow | ProgramRow)[]): string {
+  return drawTable(rows, [
+    ['protocol', nameOf],
+    ['operation', (row) => row.operation],
+    ['in flight', (row) => row.inFlight],
+    ['per second', (row) => grouped(row.perSecond)],
+    ...LATENCIES,
+    ['messages', (row) => row.messages?.toFixed(2)],
+    ['flushes', (row) => row.flushes?.toFixed(2)],
+    ['MB', (row) => ('memoryMb' in row ? row.memoryMb : undefined)],
+  ]);
 }

@@ -2,6 +2,7 @@ import type { AnyCluster } from '../any-cluster.ts';
 import { Cluster } from '../cluster.ts';
 import { NO_LEADER, whyNotReady } from '../cluster-status.ts';
 import { EventualCluster } from '../eventual/eventual-cluster.ts';
+import { ProgramCluster } from '../programs/program-cluster.ts';
 import type { TransactionCluster } from '../transactions/transaction-cluster.ts';
 
 /** The state of a node for monitoring. Fields that do not apply to its protocol are undefined. */
@@ -29,6 +30,7 @@ export async function stateOf(cluster: AnyCluster, node: number): Promise<NodeSt
   try {
     if (cluster instanceof Cluster) return await stateInLog(cluster, node);
     if (cluster instanceof EventualCluster) return await stateOfServer(cluster, node);
+    if (cluster instanceof ProgramCluster) return await stateInProgram(cluster, node);
     return await stateInTransactions(cluster, node);
   } catch (error) {
     // The cluster is starting or closing.
@@ -85,4 +87,9 @@ async function stateInTransactions(cluster: TransactionCluster, node: number): P
 
 async function stateOfServer(cluster: EventualCluster, node: number): Promise<NodeState> {
   return (await cluster.report(node)) === undefined ? UNRESPONSIVE : { problem: undefined };
+}
+
+/** Only the protocol knows which other nodes it needs. */
+async function stateInProgram(cluster: ProgramCluster, node: number): Promise<NodeState> {
+  return (await cluster.report(node)).tally === undefined ? UNRESPONSIVE : { problem: undefined };
 }

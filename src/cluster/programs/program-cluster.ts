@@ -1,7 +1,15 @@
-import { type Address, addressOf, type Message, nodeOf } from '../../../actors/core/address.ts';
+import { randomUUID } from 'node:crypto';
+import { type Address, addressOf, type Message, nodeOf, roleOf } from '../../../actors/core/address.ts';
 import type { Host } from '../../../actors/core/host.ts';
+import type { NodeTally } from '../../../actors/core/inspection/tally.ts';
+import type {
+  ClientQuery,
+  ClientQueryResult,
+  NodeQuery,
+  NodeResponses,
+} from '../../../actors/core/inspection/views.ts';
 import { packFrames } from '../../../actors/encoding/codec.ts';
-import { NoSuchNodeError } from '../../../actors/support/errors.ts';
+import { BadOptionError, NoSuchNodeError } from '../../../actors/support/errors.ts';
 import {
   checkOption,
   checkOptions,
@@ -12,11 +20,12 @@ import {
   withDefaults,
 } from '../../../actors/support/options.ts';
 import { TimeoutError } from '../../errors.ts';
+import type { NodeSource } from '../node-group.ts';
 import { NodeGroup, type NodeGroupOptions } from '../node-group.ts';
 
 /** Options for {@link ProgramCluster.request}. */
 export interface RequestOptions {
-  /** How long to wait for a response. Defaults to 10,000 ms on threads, and to no limit in a simulation. */
+  /** How long to wait for a response. Defaults to 10,000 ms, and to no limit in a `workload`. */
   readonly timeoutMs?: number;
   /** The interval at which the message is sent again. Defaults to 100 ms. Use `Infinity` to send it once. */
   readonly retryMs?: number;
@@ -24,17 +33,37 @@ export interface RequestOptions {
 
 export interface ProgramClusterOptions extends NodeGroupOptions {
   readonly protocol: string;
-  /** Starts the name of each request. It must differ from that of any earlier cluster on the same data. */
-  readonly requestPrefix: string;
+  /** Starts the name of each request. It must differ from that of any earlier cluster on the same data. Random by default. */
+  readonly requestPrefix?: string;
   /** The default for {@link RequestOptions.timeoutMs}. */
-  readonly timeoutMs: number;
+  readonly timeoutMs?: number;
 }
 
+/** The status of a node that runs a user's program. */
+export interface ProgramNodeStatus {
+  readonly node: number;
+  readonly up: boolean;
+  /** The node's counters since it started. Undefined if the node is down or does not respond. */
+  readonly tally: NodeTally | undefined;
+}
+
+/** The result of {@link ProgramCluster.status}. */
+export interface ProgramStatus {
+  /** The name of the program. */
+  readonly protocol: string;
+  readonly nodes: readonly ProgramNodeStatus[];
+  /** The links that are cut, as pairs of nodes. */
+  readonly cut: readonly (readonly [number, number])[];
+}
+
+const TIMEOUT_MS = 10_000;
 const RETRY_MS = 100;
+/** A node in another process that ignores a query for this long counts as unresponsive. */
+const QUERY_LIMITS = { timeoutMs: 3000, retryMs: 500 };
 const NO_RESPONSE =
   'it may still take effect. Check that the actor exists and sends a response to `event.from`, or increase timeoutMs';
 
-const ADDRESS: Rule = required({
+export const ADDRESS: Rule = required({
   expected: "an address such as '0/server'",
   accepts: (value) => typeof value === 'string' && /^[^/]+\/[^/]/.test(value),
 });
@@ -46,8 +75,8 @@ const DURATION = milliseconds(1, Number.POSITIVE_INFINITY);
 const REQUEST_OPTIONS = optionsOf<RequestOptions>({ timeoutMs: DURATION, retryMs: DURATION });
 
 /**
- * Nodes that run a user's program, with controls for fault injection. Create one with `startProgram`.
- * `await using` stops its threads and closes its files.
+ * Nodes that run a user's program, with controls for fault injection. Create one with `startProgram`,
+ * `joinProgram` or `connectProgram`. `await using` stops its threads and closes its files.
  */
 export class ProgramCluster extends NodeGroup {
   /** The name of the program. */
@@ -58,7 +87,7 @@ export class ProgramCluster extends NodeGroup {
 
   constructor(
     host: Host,
-    { protocol, requestPrefix, timeoutMs, ...options }: ProgramClusterOptions,
+    { protocol, requestPrefix = randomUUID(), timeoutMs = TIMEOUT_MS, ...options }: ProgramClusterOptions,
     afterwards?: () => Promise<void>,
   ) {
     // There is no default role for clients, because each request names its recipient.
@@ -68,12 +97,43 @@ export class ProgramCluster extends NodeGroup {
     this.#defaults = { timeoutMs, retryMs: RETRY_MS };
   }
 
-  /** Starts all nodes. `startProgram` calls this method. */
+  /** Starts the nodes of this process, and connects to the others. The functions that create a cluster call it. */
   start(): Promise<void> {
     return this.calls.run('starting the nodes', async () => {
       await this.host.open();
-      const [failure] = (await this.startNodes(this.host.nodes)).values();
+      const [failure] = (await this.startNodes(this.host.own ?? this.host.nodes)).values();
       if (failure !== undefined) throw failure;
+      if (this.host.own !== undefined) await this.untilAllTried();
+    });
+  }
+
+  /**
+   * Not for direct use. Reveals a mistyped role, for which a request would only time out.
+   * @throws BadOptionError if the address is on a node that responds, and lacks its role.
+   */
+  static async checkRole(cluster: ProgramCluster, address: Address): Promise<void> {
+    const node = nodeOf(address);
+    const charts = await cluster.sourceOf(node).charts(node);
+    if (charts === undefined || Object.hasOwn(charts, roleOf(address))) return;
+    const message = `node ${node} has no role "${roleOf(address)}". Use one of ${Object.keys(charts).join(', ')}`;
+    throw new BadOptionError('address', address, '', message);
+  }
+
+  /** Returns which nodes are up, and their counters. {@link actors} has their states. */
+  status(): Promise<ProgramStatus> {
+    return this.calls.run('reading the status', async () => ({
+      protocol: this.protocol,
+      nodes: await Promise.all(this.nodes.map((node) => this.report(node))),
+      cut: this.topology.cut.map(([a, b]) => [Number(a), Number(b)] as const),
+    }));
+  }
+
+  /** Returns the status of one node, without asking any other. */
+  report(node: number): Promise<ProgramNodeStatus> {
+    return this.calls.run('reading the status', async () => {
+      const name = this.nameOf(node);
+      const tally = await this.sourceOf(name).tally(name);
+      return { node, up: this.topology.isUp(name), tally };
     });
   }
 
@@ -109,6 +169,30 @@ export class ProgramCluster extends NodeGroup {
         this.gateway.leave(name);
       }
     });
+  }
+
+  protected override sourceOf(name: string): NodeSource {
+    if (this.isOwn(name)) return this.host;
+    return {
+      tally: (node) => this.#query(node, { about: 'tally' }),
+      charts: (node) => this.#query(node, { about: 'charts' }),
+      actors: (node, selection = {}) => this.#query(node, { about: 'actors', selection }),
+    };
+  }
+
+  /** Inspects a node in another process. Resolves with undefined if it is down or does not respond. */
+  async #query<About extends keyof NodeResponses>(
+    node: string,
+    query: NodeQuery<About>,
+  ): Promise<NodeResponses[About] | undefined> {
+    if (!this.topology.isUp(node)) return undefined;
+    const message: ClientQuery = { type: 'synod.query', ...query };
+    try {
+      return (await this.request<ClientQueryResult<About>>(`${node}/synod`, message, QUERY_LIMITS)).result;
+    } catch (error) {
+      if (error instanceof TimeoutError) return undefined;
+      throw error;
+    }
   }
 
   #exchange(

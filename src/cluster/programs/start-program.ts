@@ -1,5 +1,6 @@
-import { randomUUID } from 'node:crypto';
 import type { ProgramReference } from '../../../actors/core/program.ts';
+import { protocolOfProgram } from '../../../actors/network/identity/user-programs.ts';
+import { readClusterFile } from '../../../actors/storage/folder/cluster-file.ts';
 import { moduleUrlOf } from '../../../actors/support/module-files.ts';
 import {
   anything,
@@ -12,6 +13,7 @@ import {
   whole,
 } from '../../../actors/support/options.ts';
 import { GROUP_RULES, type NodeGroupOptions } from '../node-group.ts';
+import type { StartNodes } from '../start-on-threads.ts';
 import { startOnThreads, THREAD_RULES, type ThreadOptions } from '../start-on-threads.ts';
 import { ProgramCluster } from './program-cluster.ts';
 
@@ -55,7 +57,8 @@ const START_OPTIONS = required(
   }),
 );
 
-const TIMEOUT_MS = 10_000;
+/** The data folders and traces of Synod's own programs have these names. */
+const BUILT_IN_NAMES: readonly string[] = ['paxos', 'raft', '2pc', 'paxos-commit', 'eventual', 'actors'];
 
 export function referenceTo({ program, options = {} }: ProgramOptions): ProgramReference {
   return { module: moduleUrlOf(program), options };
@@ -73,13 +76,29 @@ export function referenceTo({ program, options = {} }: ProgramOptions): ProgramR
  */
 export async function startProgram(options: StartProgramOptions): Promise<ProgramCluster> {
   checkOptions(START_OPTIONS, options);
-  const protocol = options.name;
+  const { name, dataDir } = options;
+  // Up to 0.3.0, a program's folder had the bare name even if that was a built-in one.
+  const hasBareName =
+    dataDir !== undefined && BUILT_IN_NAMES.includes(name) && readClusterFile(dataDir)?.protocol === name;
+  return startProgramWith(startOnThreads, options, hasBareName ? name : storedNameOf(name));
+}
+
+/** Returns the protocol in the data folder of a program whose nodes share a process. */
+export function storedNameOf(name: string): string {
+  return BUILT_IN_NAMES.includes(name) ? protocolOfProgram(name) : name;
+}
+
+/** @param protocol The name for data folders and handshakes. */
+export function startProgramWith(
+  startNodes: StartNodes,
+  options: StartProgramOptions,
+  protocol: string,
+): Promise<ProgramCluster> {
   const nodes = Array.from({ length: options.nodes }, (_, node) => String(node));
-  const requests = { requestPrefix: randomUUID(), timeoutMs: TIMEOUT_MS };
-  return startOnThreads(
+  return startNodes(
     // An arbitrary protocol cannot be assumed to recover a node that has lost its files.
     { protocol, nodes, program: referenceTo(options), damaged: 'refuse', events: options, threads: options },
-    (host, group, afterwards) => new ProgramCluster(host, { ...group, ...requests, protocol }, afterwards),
+    (host, group, afterwards) => new ProgramCluster(host, { ...group, protocol: options.name }, afterwards),
     (cluster) => cluster.start(),
   );
 }

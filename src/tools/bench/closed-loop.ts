@@ -47,6 +47,10 @@ export class ClosedLoop {
     for (let worker = 0; worker < inFlight; worker++) this.#startWorker();
   }
 
+  get hasFailed(): boolean {
+    return this.#failure !== undefined;
+  }
+
   /** The number of operations completed so far. */
   get completed(): number {
     return this.#completed;

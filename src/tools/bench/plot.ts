@@ -1,5 +1,7 @@
 import type { RateRow } from './rates.ts';
 
+type PlottedRow = Omit<RateRow, 'operation'> & { readonly operation: string };
+
 const [WIDTH, HEIGHT] = [860, 520];
 const MARGIN = { left: 70, right: 230, top: 24, bottom: 56 };
 /** The Okabe-Ito palette, which is safe for colour-blind readers. */
@@ -16,7 +18,7 @@ interface Axis {
  * Plots latency against throughput as SVG, with a line for each system and operation, and a point for each
  * concurrency level. Solid lines are p50 and dashed lines are p99.
  */
-export function drawPlot(rows: readonly RateRow[]): string {
+export function drawPlot(rows: readonly PlottedRow[]): string {
   const x = axis(
     rows.map(({ perSecond }) => perSecond),
     [MARGIN.left, WIDTH - MARGIN.right],
@@ -26,7 +28,7 @@ export function drawPlot(rows: readonly RateRow[]): string {
     [HEIGHT - MARGIN.bottom, MARGIN.top],
   );
   const [bottom, right] = [HEIGHT - MARGIN.bottom, WIDTH - MARGIN.right];
-  const series = new Map<string, RateRow[]>();
+  const series = new Map<string, PlottedRow[]>();
   for (const row of rows) {
     const kind = row.coordinator === 'replicated' ? 'replicated ' : '';
     const name = `${row.protocol} ${kind}${row.operation}`;

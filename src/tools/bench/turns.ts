@@ -79,11 +79,17 @@ export async function measureLoad(
   return { measurement, completed: loop.completed };
 }
 
-/** Waits for `ms`, calling `report` periodically. */
-export async function wait(ms: number, signal: AbortSignal, report: ReportPart): Promise<void> {
+/** Waits for `ms` or until `isOver`, calling `report` periodically. */
+export async function wait(
+  ms: number,
+  signal: AbortSignal,
+  report: ReportPart,
+  isOver = (): boolean => false,
+): Promise<void> {
   const startedMs = performance.now();
   for (let passedMs = 0; passedMs < ms; passedMs = performance.now() - startedMs) {
     report(passedMs / ms);
     await sleep(Math.min(PROGRESS_MS, ms - passedMs), undefined, { signal });
+    if (isOver()) return;
   }
 }

@@ -56,3 +56,4 @@ export function atMost(calls: number, deadline: Deadline): Deadline {
 
 export const OUT_OF_TIME = 'the time limit';
 export const OUT_OF_MEMORY = 'the limit on memory';
+export const EARLIER_CLIENTS = 'operations outside the history';

@@ -7,15 +7,13 @@
 import type { AnyStateMachine } from 'xstate';
 import type { Actors } from '../../actor-system/references/actors.ts';
 import { BaseActorSystem } from '../../actor-system/system/base-actor-system.ts';
+import { isAnyCluster } from '../../cluster/any-cluster.ts';
 import { Cluster } from '../../cluster/cluster.ts';
-import { EventualCluster } from '../../cluster/eventual/eventual-cluster.ts';
 import type { NodeGroup } from '../../cluster/node-group.ts';
-import { ProgramCluster } from '../../cluster/programs/program-cluster.ts';
-import { TransactionCluster } from '../../cluster/transactions/transaction-cluster.ts';
 import { BadOptionError } from '../../errors.ts';
-import { actorPrompt, pagePrompt } from '../shell/page-prompt.ts';
+import { actorPrompt } from '../shell/page-prompt.ts';
 import { apiRoutesOf } from './api/routes.ts';
-import { liveClusterSession } from './live-cluster-session.ts';
+import { anyClusterSession, liveClusterSession } from './live-cluster-session.ts';
 import { LiveSession } from './live-session.ts';
 import { viewOf } from './protocol-views.ts';
 import { type InspectorOptions, InspectorServer } from './server.ts';
@@ -66,11 +64,6 @@ async function actorSession(
 }
 
 async function clusterSession(system: InspectedSystem): Promise<LiveSession> {
-  if (system instanceof Cluster || system instanceof TransactionCluster || system instanceof EventualCluster)
-    return liveClusterSession(system, pagePrompt(system));
-  if (system instanceof ProgramCluster) {
-    const view = viewOf(system.protocol, Object.keys(await system.charts()));
-    return new LiveSession({ introduction: { title: view.title, subtitle: 'live', view }, cluster: system });
-  }
+  if (isAnyCluster(system)) return anyClusterSession(system);
   throw new BadOptionError('system', system, EXPECTED);
 }

@@ -1,10 +1,14 @@
 import type { Actors } from '../../actor-system/references/actors.ts';
+import type { AnyCluster } from '../../cluster/any-cluster.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
 import type { EventualCluster } from '../../cluster/eventual/eventual-cluster.ts';
+import { NodeGroup } from '../../cluster/node-group.ts';
+import { ProgramCluster } from '../../cluster/programs/program-cluster.ts';
 import { TransactionCluster } from '../../cluster/transactions/transaction-cluster.ts';
 import type { Prompt } from '../shell/page-prompt.ts';
+import { pagePrompt } from '../shell/page-prompt.ts';
 import { LiveSession } from './live-session.ts';
-import { viewOf } from './protocol-views.ts';
+import { programViewOf, viewOf } from './protocol-views.ts';
 
 /** Creates an inspector session for a cluster that runs on threads, and for its `actors` if it hosts any. */
 export function liveClusterSession(
@@ -19,4 +23,14 @@ export function liveClusterSession(
       ? { title: view.title, subtitle: 'live' }
       : { title: 'Actors', subtitle: `live, on ${view.title}` };
   return new LiveSession({ introduction: { ...names, view }, cluster, prompt, actors });
+}
+
+/** Creates an inspector session for a cluster of any protocol, with the commands of its shell. */
+export async function anyClusterSession(cluster: AnyCluster): Promise<LiveSession> {
+  const prompt = pagePrompt(cluster);
+  if (!(cluster instanceof ProgramCluster)) return liveClusterSession(cluster, prompt);
+  const view = programViewOf(cluster.protocol, Object.keys(await cluster.charts()));
+  const isPolled = cluster.nodes.some((node) => !NodeGroup.runsHere(cluster, node));
+  const subtitle = isPolled ? 'on hosts, sampled states only' : 'live';
+  return new LiveSession({ introduction: { title: view.title, subtitle, view }, cluster, prompt, isPolled });
 }

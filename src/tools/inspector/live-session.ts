@@ -16,6 +16,7 @@ import type {
   PageOrder,
 } from './messages.ts';
 import { orderText, perform } from './orders.ts';
+import { pollStates } from './polled-states.ts';
 import type { Session } from './session.ts';
 
 /**
@@ -31,6 +32,8 @@ export interface LiveSessionOptions {
   readonly introduction: Omit<Introduction, 'world' | 'charts' | 'prompt'>;
   readonly cluster: NodeGroup;
   readonly prompt?: Prompt;
+  /** Whether to poll the states of the nodes, because those in other processes cannot be traced. */
+  readonly isPolled?: boolean;
   /** Set for an actor system. */
   readonly actors?: Actors | undefined;
 }
@@ -113,6 +116,11 @@ export class LiveSession implements Session {
     if (this.#stop !== undefined) return;
     this.history.clear();
     const { cluster } = this.#options;
+    this.#timer = setInterval(() => this.#sort(), INTERVAL_MS);
+    if (this.#options.isPolled) {
+      this.#stop = pollStates(cluster, (record) => this.#onRecord(record));
+      return;
+    }
     const stopNodes = cluster.trace((record) => this.#onRecord(record), { sampled: true });
     const stopWatchdogs = NodeGroup.watchdogsOf(cluster).trace((node, change) =>
       this.#buffered.push({
@@ -127,7 +135,6 @@ export class LiveSession implements Session {
       stopNodes();
       stopWatchdogs();
     };
-    this.#timer = setInterval(() => this.#sort(), INTERVAL_MS);
   }
 
   #stopTracing(): void {

@@ -75,7 +75,7 @@ export type ServerEvent =
 
 /** A command that the page sends to the server. */
 export type PageOrder =
-  | { readonly do: 'crash' | 'restart'; readonly node: string }
+  | { readonly do: 'crash' | 'fail' | 'restart'; readonly node: string }
   | { readonly do: 'connect' | 'disconnect'; readonly a: string; readonly b: string }
   | { readonly do: 'degrade'; readonly a: string; readonly b: string; readonly lossProbability: number }
   /**

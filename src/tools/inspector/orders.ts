@@ -22,6 +22,7 @@ const FRAME = { frame: required(text), name: required(text) };
 /** Validation rules for the fields of each kind of order. */
 const RULES: Readonly<Record<PageOrder['do'], Rules<object>>> = {
   crash: { node: NODE },
+  fail: { node: NODE },
   restart: { node: NODE },
   connect: LINK,
   disconnect: LINK,
@@ -48,6 +49,7 @@ export function checkOrder(order: unknown): asserts order is PageOrder {
 export function orderText(order: PageOrder): string {
   switch (order.do) {
     case 'crash':
+    case 'fail':
     case 'restart':
       return `${order.do} ${order.node}`;
     case 'connect':
@@ -76,10 +78,9 @@ export async function perform(
 ): Promise<string> {
   switch (order.do) {
     case 'crash':
-      await cluster.crash(Number(order.node));
-      return '';
+    case 'fail':
     case 'restart':
-      await cluster.restart(Number(order.node));
+      await cluster[order.do](Number(order.node));
       return '';
     case 'connect':
     case 'disconnect':

@@ -103,5 +103,10 @@ const VIEWS: Readonly<Record<string, ProtocolView>> = {
 };
 
 export function viewOf(protocol: string, roles: readonly string[] = []): ProtocolView {
-  return VIEWS[protocol] ?? { title: protocol, roles, tones: {}, routine: [], facts: [], contents: [] };
+  return Object.hasOwn(VIEWS, protocol) ? VIEWS[protocol]! : programViewOf(protocol, roles);
+}
+
+/** Returns the view of a user's program, even if that has the name of a built-in protocol. */
+export function programViewOf(name: string, roles: readonly string[]): ProtocolView {
+  return { title: name, roles, tones: {}, routine: [], facts: [], contents: [] };
 }

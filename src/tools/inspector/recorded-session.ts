@@ -1,4 +1,5 @@
 import type { Trace } from '../../traces/trace.ts';
+import { isDefinedProtocol } from '../simulation/own-protocol/define-protocol.ts';
 import { loadProtocol } from '../simulation/protocols/index.ts';
 import { replay } from '../simulation/replay.ts';
 import type { EventTrace } from '../simulation/small-worlds/counterexamples/event-trace.ts';
@@ -6,7 +7,7 @@ import { isShown } from './events.ts';
 import { History } from './history.ts';
 import type { ClockStatus, Introduction, LookAnswer, LookRequest } from './messages.ts';
 import { chartsOf } from './protocol-charts.ts';
-import { viewOf } from './protocol-views.ts';
+import { programViewOf, viewOf } from './protocol-views.ts';
 import type { Session } from './session.ts';
 
 /** A session for a recorded run. If the run was simulated, actor contexts are recovered by replaying it. */
@@ -33,7 +34,11 @@ export class RecordedSession implements Session {
     const protocol = isRace ? undefined : await loadProtocol(run.protocol).catch(() => undefined);
     const charts = isRace ? hosted(run.charts) : protocol === undefined ? {} : await chartsOf(protocol);
     const hasUserMachines = Object.values(charts).some(({ isHosted }) => isHosted);
-    const view = viewOf(protocol?.name ?? run.protocol, hasUserMachines ? [] : Object.keys(charts));
+    const roles = hasUserMachines ? [] : Object.keys(charts);
+    const view =
+      protocol && isDefinedProtocol(protocol)
+        ? programViewOf(protocol.name, roles)
+        : viewOf(protocol?.name ?? run.protocol, roles);
     return {
       title: view.title,
       subtitle: file,

@@ -1,7 +1,7 @@
 import type { DefinedProtocol } from '../simulation/own-protocol/define-protocol.ts';
 import { ProgramSystem } from '../simulation/own-protocol/program-system.ts';
 import { chartsOf } from './protocol-charts.ts';
-import { viewOf } from './protocol-views.ts';
+import { programViewOf } from './protocol-views.ts';
 import { SimulatedSession } from './simulated-session.ts';
 
 /**
@@ -14,7 +14,7 @@ export async function simulatedProgramSession(
   seed: number,
   size: number = protocol.sizes({})[0]!,
 ): Promise<SimulatedSession> {
-  const view = viewOf(protocol.name, Object.keys(await chartsOf(protocol)));
+  const view = programViewOf(protocol.name, Object.keys(await chartsOf(protocol)));
   const nodes = Array.from({ length: size }, (_, node) => String(node));
   return new SimulatedSession({
     introduction: { title: view.title, subtitle: `seed ${seed}`, view },

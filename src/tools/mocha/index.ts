@@ -27,8 +27,10 @@ const SCENARIO_TIMEOUT_MS = 60_000;
 
 /** The options of {@link scenarios}. */
 export interface ScenarioTestOptions {
-  /** Overrides the protocol that the scripts name. */
+  /** Overrides the protocol that the scripts name, with a built-in one or the path of a module. */
   readonly protocol?: string;
+  /** Whether each node runs in a process of its own instead of a thread. Defaults to false. */
+  readonly hosts?: boolean;
   /** The time limit of each scenario. Defaults to 60,000 ms. */
   readonly timeoutMs?: number;
 }
@@ -49,25 +51,21 @@ export function scenarios(folder: string | URL, options: ScenarioTestOptions = {
   const path = typeof folder === 'string' ? folder : fileURLToPath(folder);
   const pairs = scenariosOf(path);
   if (pairs.length === 0) throw new Error(`no NAME.test files found in ${path}`);
-  const { protocol, timeoutMs = SCENARIO_TIMEOUT_MS } = options;
-  return describe(
-    protocol === undefined
-      ? `scenarios of ${basename(path)}`
-      : `scenarios of ${basename(path)} on ${protocol}`,
-    () => {
-      for (const pair of pairs) {
-        it(pair.name, async () => {
-          // Abort before Mocha's own timeout, so that the cluster is stopped before the test ends.
-          const signal = AbortSignal.timeout(timeoutMs);
-          const warn = (warning: Error) => process.emitWarning(warning.message);
-          const comparison = await runPair(pair, { protocol, signal, warn });
-          if (comparison !== undefined) {
-            throw new Error(
-              `${pair.name} did not print the expected output\n${drawComparison(comparison, picocolors)}`,
-            );
-          }
-        }).timeout(timeoutMs * 2);
-      }
-    },
-  );
+  const { protocol, hosts = false, timeoutMs = SCENARIO_TIMEOUT_MS } = options;
+  const title = `scenarios of ${basename(path)}${protocol === undefined ? '' : ` on ${protocol}`}`;
+  return describe(hosts ? `${title}, as processes` : title, () => {
+    for (const pair of pairs) {
+      it(pair.name, async () => {
+        // Abort before Mocha's own timeout, so that the cluster is stopped before the test ends.
+        const signal = AbortSignal.timeout(timeoutMs);
+        const warn = (warning: Error) => process.emitWarning(warning.message);
+        const comparison = await runPair(pair, { protocol, hosts, signal, warn });
+        if (comparison !== undefined) {
+          throw new Error(
+            `${pair.name} did not print the expected output\n${drawComparison(comparison, picocolors)}`,
+          );
+        }
+      }).timeout(timeoutMs * 2);
+    }
+  });
 }

@@ -1,4 +1,5 @@
 import { diffChars } from 'diff';
+import { looksLikePath } from '../../../actors/support/module-files.ts';
 import { excerpt, linesOf } from '../../support/text.ts';
 import type { Mistake } from './errors.ts';
 
@@ -19,7 +20,7 @@ const COMMENT = /^\s*#+\s*([^\s:=]+)\s*([:=]?)\s*(.*?)\s*$/;
 /** Words that differ by at most this many inserted or deleted characters are treated as possible typos. */
 const TYPO_CHARACTERS_MAX = 3;
 
-/** Parses the directives of a script, ignoring case. `choices` lists the valid values for each key. */
+/** Parses the directives of a script, ignoring case except in paths. `choices` lists the valid values for each key. */
 export function readHeadings(
   content: string,
   choices: Readonly<Record<string, readonly string[]>>,
@@ -33,13 +34,17 @@ export function readHeadings(
     isTop &&= word !== undefined || /^\s*(?:#|$)/.test(source);
     const key = word === undefined ? undefined : Object.keys(choices).find((known) => isAlike(word, known));
     if (key === undefined) continue;
-    const [name, names] = [rest.toLowerCase(), choices[key]!];
+    const names = choices[key]!;
+    // With spaces, only a leading folder distinguishes a path from a sentence that mentions a file.
+    const isPath = sign !== '' && looksLikePath(rest.split(/\s/, 1)[0]!) && /^\S+$|\.\w+$/.test(rest);
+    const name = isPath ? rest : rest.toLowerCase();
+    const isValid = isPath || names.includes(name);
     const warn = (why: string) => doubts.push({ line, what: `"${excerpt(source.trim())}" ${why}` });
     const isSame = word?.toLowerCase() === key;
-    if (isSame && (names.includes(name) || (sign !== '' && !/\s/.test(name)))) {
+    if (isSame && (isValid || (sign !== '' && !/\s/.test(name)))) {
       const before = named.get(key);
       if (isTop && before === undefined) named.set(key, { name, line });
-      else if (before?.name !== name && names.includes(name))
+      else if (before?.name !== name && isValid)
         warn(
           `is ignored: ${isTop ? `line ${before?.line} already sets it` : 'it follows the first command'}`,
         );

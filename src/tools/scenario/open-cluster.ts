@@ -1,6 +1,8 @@
 import type { JournalKind } from '../../../actors/storage/memory.ts';
 import { createCluster } from '../../cluster/create-cluster.ts';
 import { createOnHosts } from '../../cluster/create-on-hosts.ts';
+import type { ClusterEvents } from '../../cluster/node-group.ts';
+import type { ThreadOptions } from '../../cluster/start-on-threads.ts';
 
 /** Describes where and how a script's nodes run. */
 export interface Placement {
@@ -18,19 +20,23 @@ export interface Placement {
   warn(error: Error): void;
 }
 
-/**
- * Returns a `createCluster` function that applies these placement options. All scripts create their clusters
- * through it.
- */
-export function creatorIn({ dataDir, journal, hosts = false, trace, warn }: Placement): typeof createCluster {
-  const create = (hosts ? createOnHosts : createCluster) as (options: object) => Promise<never>;
-  return (options: object) =>
-    create({
-      ...options,
-      ...(journal === 'memory' ? { journal } : { dataDir }),
-      ...(trace === undefined ? {} : { trace }),
-      onNodeEnded: (_node: number, error: Error | undefined) => {
-        if (error !== undefined) warn(error);
-      },
-    });
+/** Returns a `createCluster` function that applies these placement options. */
+export function creatorIn(placement: Placement): typeof createCluster {
+  const create = (placement.hosts ? createOnHosts : createCluster) as (options: object) => Promise<never>;
+  return (options: object) => create({ ...options, ...clusterOptionsIn(placement) });
+}
+
+export function clusterOptionsIn({
+  dataDir,
+  journal,
+  trace,
+  warn,
+}: Placement): ThreadOptions & ClusterEvents {
+  return {
+    ...(journal === 'memory' ? { journal } : { dataDir }),
+    ...(trace === undefined ? {} : { trace }),
+    onNodeEnded: (_node, error) => {
+      if (error !== undefined) warn(error);
+    },
+  };
 }

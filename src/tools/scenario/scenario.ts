@@ -5,7 +5,9 @@
  * compares the output of scripts with their expected output.
  */
 
+import { dirname, resolve } from 'node:path';
 import type { SynodError } from '../../../actors/support/errors.ts';
+import { looksLikePath, moduleExists, moduleUrlOf, pathOf } from '../../../actors/support/module-files.ts';
 import type { ProtocolName } from '../../cluster/protocols.ts';
 import { COORDINATOR_KINDS, type CoordinatorKind } from '../../cluster/transactions/transaction-cluster.ts';
 import { openChatCluster } from './chat/chat-cluster.ts';
@@ -13,9 +15,11 @@ import { chatGrammar } from './chat/chat-grammar.ts';
 import { BadScenarioError, DoubtfulHeadingError, EmptyScriptError, type Mistake } from './errors.ts';
 import { EVENTUAL_COMMANDS, eventualGrammar } from './eventual/eventual-grammar.ts';
 import { openStore } from './eventual/eventual-run.ts';
+import type { Heading } from './headings.ts';
 import { type Headings, readHeadings } from './headings.ts';
 import { creatorIn } from './open-cluster.ts';
 import { commandLines, parseScript, type Script } from './parse.ts';
+import { programGrammar } from './programs/program-grammar.ts';
 import { type RunOptions, runScript } from './run-script.ts';
 import { transactionGrammar } from './transactions/transaction-grammar.ts';
 import type { OpenTransactionCluster } from './transactions/transaction-run.ts';
@@ -83,10 +87,7 @@ export const scenarioProtocols: readonly string[] = Object.keys(grammars);
 export function parseScenario(file: string, content: string, protocol?: string): Scenario {
   const headings = readHeadings(content, { protocol: scenarioProtocols, coordinator: COORDINATOR_KINDS });
   const chosen = protocol ?? protocolOf(file, content, headings);
-  const parse = Object.hasOwn(grammars, chosen) ? grammars[chosen] : undefined;
-  if (parse === undefined)
-    throw new BadScenarioError(file, [{ line: undefined, what: unknownProtocol(chosen) }]);
-  const script = parse(file, content, headings);
+  const script = parserOf(file, chosen)(file, content, headings);
   const warnings = [
     ...doubtsOf(headings, chosen).map((doubt) => new DoubtfulHeadingError(file, doubt)),
     ...(commandLines(content).length === 0 ? [new EmptyScriptError(file)] : []),
@@ -102,6 +103,23 @@ export function parseScenario(file: string, content: string, protocol?: string):
   };
 }
 
+/** @param protocol A built-in name, or the path or URL of a module. */
+function parserOf(file: string, protocol: string): Parse {
+  if (Object.hasOwn(grammars, protocol)) return grammars[protocol]!;
+  if (!moduleExists(protocol))
+    throw new BadScenarioError(file, [{ line: undefined, what: unknownProtocol(protocol) }]);
+  return (_, content) => parseScript(programGrammar(moduleUrlOf(protocol)), file, content);
+}
+
+/** Returns the path of the module that a directive names. */
+function moduleOf(file: string, { name, line }: Heading): string {
+  const path = pathOf(name) ?? resolve(dirname(file), name.replaceAll('\\', '/'));
+  if (moduleExists(path)) return path;
+  throw new BadScenarioError(file, [
+    { line, what: `${path} does not exist. The path of a protocol is relative to the script` },
+  ]);
+}
+
 function doubtsOf({ named, doubts }: Headings, protocol: string): readonly Mistake[] {
   const coordinator = named.get('coordinator');
   if (coordinator === undefined || protocol === '2pc') return doubts;
@@ -115,6 +133,7 @@ function protocolOf(file: string, content: string, { named }: Headings): string 
   const heading = named.get('protocol');
   if (heading !== undefined) {
     if (Object.hasOwn(grammars, heading.name)) return heading.name;
+    if (looksLikePath(heading.name)) return moduleOf(file, heading);
     throw new BadScenarioError(file, [{ line: heading.line, what: unknownProtocol(heading.name) }]);
   }
   const command = commandLines(content)[0]?.source.split(/\s/, 1)[0] ?? '';
@@ -124,5 +143,5 @@ function protocolOf(file: string, content: string, { named }: Headings): string 
 }
 
 function unknownProtocol(name: string): string {
-  return `unknown protocol "${name}". Use one of ${scenarioProtocols.join(', ')}`;
+  return `unknown protocol "${name}". Use one of ${scenarioProtocols.join(', ')}, or the path of a module`;
 }

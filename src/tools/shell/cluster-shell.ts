@@ -5,8 +5,10 @@ import { openKeyValueStore } from '../../applications/key-value-store/client.ts'
 import type { AnyCluster } from '../../cluster/any-cluster.ts';
 import { Cluster } from '../../cluster/cluster.ts';
 import { EventualCluster } from '../../cluster/eventual/eventual-cluster.ts';
+import { ProgramCluster } from '../../cluster/programs/program-cluster.ts';
 import type { Commands } from '../scenario/command.ts';
 import { eventualCommands } from './eventual-commands.ts';
+import { programCommands } from './program-commands.ts';
 import { runShell, type ShellOptions, type ShellSystem } from './shell.ts';
 import { type ReplicationSystem, shellCommands } from './shell-commands.ts';
 import type { ShellOutput, ShellScope } from './shell-language.ts';
@@ -27,6 +29,7 @@ type Use<Result> = <System extends ShellSystem>(
 /** Calls `use` with the shell commands for the cluster's protocol. */
 export function withCommandsOf<Result>(cluster: AnyCluster, use: Use<Result>): Result {
   if (cluster instanceof Cluster) return use(shellCommands, () => replicationSystem(cluster));
+  if (cluster instanceof ProgramCluster) return use(programCommands, async () => ({ cluster }));
   if (cluster instanceof EventualCluster)
     return use(eventualCommands, async () => ({
       cluster,

@@ -5,6 +5,7 @@ import type { EventualCluster } from '../../cluster/eventual/eventual-cluster.ts
 import { type Commands, command, wholeNumber } from '../scenario/command.ts';
 import { key, prefix, value } from '../scenario/store-arguments.ts';
 import {
+  failCommand,
   linkCommand,
   node,
   printStatus,
@@ -21,7 +22,16 @@ const STABILIZE_MS_MAX = 15_000;
 export interface EventualSystem {
   readonly cluster: Pick<
     EventualCluster,
-    'nodes' | 'isUp' | 'join' | 'crash' | 'disconnect' | 'connect' | 'stabilize' | 'entries' | 'status'
+    | 'nodes'
+    | 'isUp'
+    | 'join'
+    | 'crash'
+    | 'fail'
+    | 'disconnect'
+    | 'connect'
+    | 'stabilize'
+    | 'entries'
+    | 'status'
   >;
   readonly client: Pick<EventualClient, 'node' | 'moveTo' | 'get' | 'put' | 'delete'>;
 }
@@ -91,6 +101,7 @@ export const eventualCommands: Commands<ShellScope, Session> = withHelpAndExit<S
       note(`server ${id} is down${client.node === id ? '; it was your server, so move to another one' : ''}`);
     },
   }),
+  fail: failCommand,
   break: linkCommand('disconnect two servers', async ({ cluster }, a, b) => {
     await cluster.disconnect(a, b);
     return `${a} and ${b} are disconnected; other servers may still relay between them`;

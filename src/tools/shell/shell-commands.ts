@@ -34,6 +34,8 @@ export interface ReplicationSystem {
     | 'nodes'
     | 'hasQuorum'
     | 'crash'
+    | 'fail'
+    | 'isUp'
     | 'restart'
     | 'disconnect'
     | 'connect'

@@ -84,13 +84,26 @@ export function linkCommand<Session extends ShellOutput>(
   });
 }
 
+export const failCommand = command<
+  ShellScope,
+  ShellOutput & { readonly cluster: Pick<Cluster, 'fail' | 'isUp'> },
+  [number]
+>({
+  arguments: [node],
+  meaning: "end a node's thread as a bug would; its watchdog restarts it",
+  async act({ cluster, note }, id) {
+    await cluster.fail(id);
+    note(cluster.isUp(id) ? `the watchdog has restarted node ${id}` : `node ${id} stays down`);
+  },
+});
+
 /**
- * Returns the `crash`, `restart`, `disconnect` and `connect` commands. `afterCrash` describes the effect of a crash, and
+ * Returns the `crash`, `fail`, `restart`, `disconnect` and `connect` commands. `afterCrash` describes the effect of a crash, and
  * `afterDisconnect` returns a suffix for the message about a cut link.
  */
 export function faultCommands<
   Session extends ShellOutput & {
-    readonly cluster: Pick<Cluster, 'crash' | 'restart' | 'disconnect' | 'connect'>;
+    readonly cluster: Pick<Cluster, 'crash' | 'fail' | 'isUp' | 'restart' | 'disconnect' | 'connect'>;
   },
 >(
   afterCrash: (id: number, cluster: Session['cluster']) => string,
@@ -106,6 +119,7 @@ export function faultCommands<
         note(afterCrash(id, cluster));
       },
     }),
+    fail: failCommand,
     restart: nodeCommand({
       arguments: [node],
       meaning: 'restart a node from its disk',

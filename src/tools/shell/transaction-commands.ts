@@ -46,6 +46,7 @@ export interface TransactionSystem {
     | 'canDecide'
     | 'isUp'
     | 'crash'
+    | 'fail'
     | 'restart'
     | 'settled'
     | 'disconnect'

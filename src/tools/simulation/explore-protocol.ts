@@ -2,8 +2,7 @@ import { BadOptionError } from '../../../actors/support/errors.ts';
 import { moduleUrlOf } from '../../../actors/support/module-files.ts';
 import { checkOption, checkOptions, countMax, flag, optionsOf } from '../../../actors/support/options.ts';
 import { MODULE } from '../../cluster/programs/start-program.ts';
-import { type DefinedProtocol, isDefinedProtocol } from './own-protocol/define-protocol.ts';
-import { loadProtocol } from './protocols/index.ts';
+import { loadDefinedProtocol } from './own-protocol/load-protocol.ts';
 import {
   BOUND_RULES,
   type Explored,
@@ -79,16 +78,6 @@ export async function exploreProtocol(
 }
 
 /** @throws BadOptionError if the module does not export the result of `defineProtocol`. */
-async function loadDefinedProtocol(url: string): Promise<DefinedProtocol> {
-  const protocol = await loadProtocol(url);
-  if (isDefinedProtocol(protocol)) return protocol;
-  throw new BadOptionError(
-    'protocol',
-    url,
-    'a module that exports the result of defineProtocol as `protocol`',
-  );
-}
-
 /** Options that can pass between threads: `protocol` is the name of a built-in protocol, or the URL of a module. */
 export type NamedSettings = { readonly protocol: string } & {
   readonly [Name in Exclude<keyof ExploreOptions, 'protocol' | 'instruments' | 'isOver'>]?:

@@ -10,7 +10,7 @@ import type { JournalKind } from '../../../actors/storage/memory.ts';
 import type { EventualSettings } from '../../../machines/eventual/settings.ts';
 import type { Application } from '../../../machines/replication/application/application.ts';
 import type { TwoPhaseCommitSettings } from '../../../machines/two-phase-commit/settings.ts';
-import { clusterOf } from '../../cluster/any-cluster.ts';
+import { builtInClusterOf } from '../../cluster/any-cluster.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
 import { checkClusterOptions } from '../../cluster/cluster-options.ts';
 import { nodeNames, planOf } from '../../cluster/cluster-plan.ts';
@@ -117,7 +117,7 @@ export function createSimulatedCluster(
   checkClusterOptions(options, WORLD_RULES);
   const { protocol, nodes, program, damaged } = planOf(options, nodeNames(options.nodes));
   const world = worldOf(options, { nodes, program, damaged });
-  return { cluster: clusterOf(protocol, world, options), world };
+  return { cluster: builtInClusterOf(protocol, world, options), world };
 }
 
 function worldOf(

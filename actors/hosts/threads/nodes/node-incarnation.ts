@@ -187,6 +187,12 @@ export class NodeIncarnation {
     return this.ended;
   }
 
+  /** Terminates the thread because of an error. */
+  fail(cause: Error): void {
+    this.#reason ??= { error: this.#failureOf(cause) };
+    this.#abort.abort();
+  }
+
   async #run(thread: NodeThread, task: NodeThreadTask, ports: readonly MessagePort[]): Promise<void> {
     let cause: unknown;
     try {
@@ -293,8 +299,7 @@ export class NodeIncarnation {
         this.#handlers.traced(message.records);
         return;
       case 'failed':
-        this.#reason ??= { error: this.#failureOf(unpackError(message.error)) };
-        this.#abort.abort();
+        this.fail(unpackError(message.error));
         return;
       case 'counted':
         this.#reason ??= { error: undefined };

@@ -6,6 +6,7 @@ import { Node } from '../../../core/node.ts';
 import { loadProgram, type Program, quiesce } from '../../../core/program.ts';
 import { pause, type Random, seededRandom, type World } from '../../../core/world.ts';
 import type { Admission } from '../../../network/identity/local-member.ts';
+import { programNameIn } from '../../../network/identity/user-programs.ts';
 import type { NodeNetwork } from '../../../network/node-network.ts';
 import { flushOutput } from '../../../platform/flush-output.ts';
 import { importBeside } from '../../../platform/import-beside.ts';
@@ -25,6 +26,10 @@ import { PausableTime } from './pausable-time.ts';
 import { ThreadTrace, TraceBatch, TracedJournal } from './thread-trace.ts';
 import { warnOfUnhandledRejections } from './unhandled-rejections.ts';
 
+/** How long the actors of a user's program wait for the connections to running peers, and how often they check. */
+const CONNECT_MS_MAX = 3000;
+const CONNECT_POLL_MS = 5;
+
 /** Runs a node on its own thread, and implements its {@link World} with real time, links and disks. */
 export class ThreadWorld implements World {
   readonly clock: NodeClock;
@@ -41,6 +46,8 @@ export class ThreadWorld implements World {
   /** Connects to peers and clients in other processes. */
   #network: NodeNetwork | undefined;
   #isRunning = false;
+  /** The frames that have arrived while the node was waiting for its other connections. */
+  #earlyFrames: { readonly frame: Uint8Array<ArrayBuffer>; readonly from: string }[] | undefined;
   /** Destinations whose outbound link is disconnected. */
   readonly #cut = new Set<string>();
   readonly #inbound = new Map<string, Inbound>();
@@ -89,6 +96,22 @@ export class ThreadWorld implements World {
     return { peers: this.#network?.connected ?? 0, framesLost: this.#framesLost };
   }
 
+  /** The built-in protocols have status messages of their own, and their contexts may hold decrypted data. */
+  get answersClientQueries(): boolean {
+    return this.#isUserProgramOnHosts;
+  }
+
+  get #isUserProgramOnHosts(): boolean {
+    return programNameIn(this.#task.network?.protocol ?? '') !== undefined;
+  }
+
+  /** The host knows only the nodes of its own process. The built-in protocols get the others through their options. */
+  get #nodes(): readonly string[] {
+    const { nodes, network } = this.#task;
+    // JavaScript lists numeric keys in ascending order, which is the same on all hosts.
+    return network && this.#isUserProgramOnHosts ? Object.keys(network.addresses) : nodes;
+  }
+
   get journal(): Journal {
     if (this.#journal === undefined) throw new Error('the journal is not open yet');
     return this.#journal;
@@ -101,7 +124,7 @@ export class ThreadWorld implements World {
 
   /** Opens the journal and the store, and loads the program. The node runs only after the host sends `go`. */
   async load(): Promise<void> {
-    const { name, nodes, disks, network, program, flushesItself, journalBytesMax } = this.#task;
+    const { name, disks, network, program, flushesItself, journalBytesMax } = this.#task;
     const { clock, random } = this;
     if (disks === undefined) {
       // Defer the flush. If it completed inside its turn, durable messages would be sent before early ones.
@@ -123,7 +146,18 @@ export class ThreadWorld implements World {
     const { journal, store } = this;
     const inject = this.#node.inject.bind(this.#node);
     const tracer = () => this.traceState;
-    const context = { node: name, nodes, memory, journal, store, random, clock, timeMs, inject, tracer };
+    const context = {
+      node: name,
+      nodes: this.#nodes,
+      memory,
+      journal,
+      store,
+      random,
+      clock,
+      timeMs,
+      inject,
+      tracer,
+    };
     const alarm = clock.alarm.bind(clock);
     const startWorker = this.#workers.start.bind(this.#workers);
     const loaded = await loadProgram(program, {
@@ -170,6 +204,7 @@ export class ThreadWorld implements World {
         failed: (error) => this.#fail(error),
         receive: (frame, from) => {
           if (this.#isRunning) this.#inboundFrom(from).take(frame);
+          else this.#earlyFrames?.push({ frame, from });
         },
         down: (peer) => this.#notePeerDown(peer),
         warn,
@@ -291,7 +326,7 @@ export class ThreadWorld implements World {
   #handle(message: HostMessage): void {
     switch (message.type) {
       case 'go':
-        this.#go();
+        void this.#go();
         return;
       case 'peer':
         if (this.#unlinked === undefined) this.#connect(message.peer, message.end);
@@ -364,18 +399,28 @@ export class ThreadWorld implements World {
     this.sendToHost({ type: 'drained' });
   }
 
-  #go(): void {
+  async #go(): Promise<void> {
     for (const [peer, end] of this.#unlinked ?? []) this.#connect(peer, end);
     this.#unlinked = undefined;
     try {
       this.#network?.serve(this.#program!);
+      if (this.#isUserProgramOnHosts) await this.#awaitConnections();
       this.#node.begin();
     } catch (error) {
       this.failed(error);
       return;
     }
     this.#isRunning = true;
+    for (const { frame, from } of this.#earlyFrames ?? []) this.#inboundFrom(from).take(frame);
+    this.#earlyFrames = undefined;
     this.sendToHost({ type: 'running' });
+  }
+
+  /** A user's protocol may not repeat its first messages, which are never lost on threads. */
+  async #awaitConnections(): Promise<void> {
+    this.#earlyFrames = [];
+    const untilMs = realClock.now() + CONNECT_MS_MAX;
+    while (this.#network?.isConnecting && realClock.now() < untilMs) await pause(realClock, CONNECT_POLL_MS);
   }
 
   #connect(peer: string, end: LinkEnd): void {

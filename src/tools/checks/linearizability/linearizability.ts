@@ -8,14 +8,17 @@ import {
   type CheckLimits,
   type Deadline,
   deadlineOf,
+  EARLIER_CLIENTS,
   type Findings,
   OUT_OF_MEMORY,
   OUT_OF_TIME,
 } from '../verdict.ts';
 import type { Call } from './calls.ts';
+import type { OrderSearcher } from './order-search.ts';
 import { searchOrder } from './order-search.ts';
 import { actionOf, MODEL, type SequentialModel } from './sequential-models.ts';
 import { smallestPart } from './smallest-part.ts';
+import { searchAfterAnyValue, searchAfterUnfinished } from './unknown-past.ts';
 
 /** Operations on one key or register that no order explains, as {@link checkLinearizability} reports them. */
 export interface LinearizabilityAnomaly extends Anomaly {
@@ -50,16 +53,43 @@ export function checkLinearizability(
 ): Findings<LinearizabilityAnomaly> {
   checkOption(HISTORY, history, 'history');
   checkOption(MODEL, model, 'model');
-  const deadline = deadlineOf(limits);
+  return checkKeys(history, model, deadlineOf(limits), searchOrder);
+}
+
+/**
+ * Checks the history of a system that may have been in use before. Each key may start with any value. If only unfinished
+ * operations of earlier clients can explain the history, the verdict is `unknown`, with the operations in question.
+ */
+export function checkContinuedHistory(
+  history: History,
+  model: SequentialModel,
+  limits?: CheckLimits,
+): Findings<LinearizabilityAnomaly> {
+  const findings = checkKeys(history, model, deadlineOf(limits), searchAfterAnyValue);
+  if (findings.verdict !== 'violated') return findings;
+  const lenient = checkKeys(history, model, deadlineOf(limits), searchAfterUnfinished, searchAfterAnyValue);
+  return lenient.verdict === 'violated'
+    ? lenient
+    : { ...findings, verdict: 'unknown', reason: EARLIER_CLIENTS };
+}
+
+/** @param searchPart The search with which a violation is reduced to a few operations. */
+function checkKeys(
+  history: History,
+  model: SequentialModel,
+  deadline: Deadline,
+  search: OrderSearcher,
+  searchPart = search,
+): Findings<LinearizabilityAnomaly> {
   let reason: string | undefined;
   let left = [...callsByKey(history, model)];
   // The first pass gives each key a small budget, so that one hard key cannot use up the time of the others.
   for (const deadlineChecks of [FIRST_PASS_CHECKS, Number.POSITIVE_INFINITY]) {
     const undecided: KeyCalls[] = [];
     for (const { key, calls } of left) {
-      const result = searchOrder(calls, atMost(deadlineChecks, deadline));
+      const result = search(calls, atMost(deadlineChecks, deadline));
       if (result === 'none')
-        return { verdict: 'violated', violations: [violation(history, key, calls, deadline)] };
+        return { verdict: 'violated', violations: [violation(history, key, calls, deadline, searchPart)] };
       if (result === OUT_OF_MEMORY) reason = OUT_OF_MEMORY;
       if (result === OUT_OF_TIME) undecided.push({ key, calls });
     }
@@ -93,8 +123,9 @@ function violation(
   key: Value,
   calls: readonly KnownCall[],
   deadline: Deadline,
+  search: OrderSearcher,
 ): LinearizabilityAnomaly {
-  const operations = smallestPart(calls, deadline).map(({ operation }) => operation);
+  const operations = smallestPart(calls, deadline, search).map(({ operation }) => operation);
   const headline = `no order of these operations${nameOf(key)} explains what they returned:`;
   return {
     name: 'not linearizable',

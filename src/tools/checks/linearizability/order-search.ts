@@ -45,6 +45,9 @@ export function searchOrder(
   return new OrderSearch(new CallTable(calls), NOTHING, deadline, reachedBytesMax).run();
 }
 
+/** A search that makes some assumption about the register's value before the calls. */
+export type OrderSearcher = (calls: readonly Call[], deadline: Deadline) => SearchResult;
+
 /** Searches like {@link searchOrder}, but allows the register to start with any value. */
 export function searchOrderFromAnyValue(calls: readonly Call[], deadline: Deadline): SearchResult {
   const table = new CallTable(calls);

@@ -1,6 +1,7 @@
 import { sameValue, textOf } from '../values.ts';
 import type { Deadline } from '../verdict.ts';
 import type { Call } from './calls.ts';
+import type { OrderSearcher } from './order-search.ts';
 import { searchOrder, searchOrderFromAnyValue } from './order-search.ts';
 import type { Action } from './sequential-models.ts';
 
@@ -16,10 +17,11 @@ const WINDOW = 16;
 export function smallestPart<Known extends Call>(
   calls: readonly Known[],
   deadline: Deadline,
+  searchFromStart: OrderSearcher = searchOrder,
 ): readonly Known[] {
   const budget = new SearchBudget(deadline);
   const fails = ({ kept, since }: Part<Known>) =>
-    !budget.isSpent() && hasNoOrder(calls, kept, since, budget.forOneSearch());
+    !budget.isSpent() && hasNoOrder(calls, kept, since, budget.forOneSearch(), searchFromStart);
   const inOrder = calls.filter(isCompleted).sort((a, b) => a.completed - b.completed);
   let part: Part<Known> = failingWindow(inOrder, fails) ?? { kept: inOrder, since: Number.NEGATIVE_INFINITY };
   for (let size = part.kept.length >> 1; size > 0; size >>= 1) {
@@ -96,6 +98,7 @@ function hasNoOrder(
   kept: readonly Call[],
   since: number,
   deadline: Deadline,
+  searchFromStart: OrderSearcher,
 ): boolean {
   const part = new Set(kept);
   const end = kept.reduce((latest, { completed }) => Math.max(latest, completed), 0);
@@ -107,7 +110,7 @@ function hasNoOrder(
     if (observed !== undefined && action.kind === 'write' && !observed.has(textOf(action.value))) return [];
     return { action, invoked: call.invoked, completed: Number.POSITIVE_INFINITY };
   });
-  const search = since === Number.NEGATIVE_INFINITY ? searchOrder : searchOrderFromAnyValue;
+  const search = since === Number.NEGATIVE_INFINITY ? searchFromStart : searchOrderFromAnyValue;
   return search(left, deadline) === 'none';
 }
 

@@ -23,6 +23,7 @@ const NODES_WITH_WORDS_MAX = 10;
 export function Header() {
   const { title, subtitle, world } = introduction.value!;
   const facts = useFacts();
+  const canFail = world === 'threads' && !features.value.isReadOnly;
   return (
     <header>
       <h1>
@@ -43,6 +44,19 @@ export function Header() {
               <span>{isUp ? stateOf(node) : 'down'}</span>
               <small>{isUp ? facts.get(node) : ''}</small>
             </button>
+            {canFail ? (
+              <button
+                type="button"
+                class="fail"
+                title={`Fail node ${node} as a bug would. Its watchdog restarts it`}
+                disabled={!isUp}
+                onClick={() => void order({ do: 'fail', node })}
+              >
+                <svg viewBox="0 0 16 16" aria-hidden="true">
+                  <path d="M9 1.5L3.5 9H8l-1 5.5L12.5 7H8z" />
+                </svg>
+              </button>
+            ) : null}
             {world === 'recorded' || features.value.isReadOnly ? null : (
               <button
                 type="button"

@@ -1,0 +1,5 @@
+{"type":"value","value":7}
+ERR_CONN
+{"type":"value","value":7}
+ERR_CONN
+{"type":"value","value":7}

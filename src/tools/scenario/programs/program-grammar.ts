@@ -1,0 +1,65 @@
+import type { StateValue } from 'xstate';
+import type { Address, Message } from '../../../../actors/core/address.ts';
+import type { Commands } from '../command.ts';
+import { command, labelled, wholeNumber } from '../command.ts';
+import type { Grammar } from '../grammar.ts';
+import { LineReader } from '../line-reader.ts';
+import { linkCommands, SLEEP_MS_MAX } from '../link-commands.ts';
+import { StartScope, server, serverCount } from '../server-ids.ts';
+import { ProgramRun } from './program-run.ts';
+import { address, message, stateValue } from './program-values.ts';
+
+const anyAddress = address<StartScope>((node, scope) => server.read(new LineReader(node), scope));
+const numberCommand = command<StartScope, ProgramRun, [number]>;
+
+const commands: Commands<StartScope, ProgramRun> = {
+  ...linkCommands(server),
+  start: numberCommand({
+    arguments: [labelled(serverCount, 'N')],
+    meaning: 'starts nodes 0 to N - 1',
+    declare: (scope, nodes) => scope.declare(nodes, 0),
+    act: (run, nodes) => run.start(nodes),
+  }),
+  request: command<StartScope, ProgramRun, [Address, Message]>({
+    arguments: [anyAddress, message],
+    meaning: 'sends a message; prints the response as JSON, or ERR_CONN',
+    act: (run, to, request) => run.request(to, request),
+  }),
+  printState: command<StartScope, ProgramRun, [Address]>({
+    arguments: [anyAddress],
+    meaning: 'prints the state value of an actor, ERR_ACTOR or ERR_CONN',
+    act: (run, actor) => run.printState(actor),
+  }),
+  awaitState: command<StartScope, ProgramRun, [Address, StateValue]>({
+    arguments: [anyAddress, stateValue],
+    meaning: 'waits until an actor is in a state',
+    act: (run, actor, value) => run.awaitState(actor, value),
+  }),
+  timeout: numberCommand({
+    arguments: [wholeNumber('ms', 1, SLEEP_MS_MAX)],
+    meaning: 'sets how long request and awaitState wait',
+    act(run, ms) {
+      run.timeoutMs = ms;
+    },
+  }),
+  crashServer: numberCommand({
+    arguments: [server],
+    meaning: 'crashes node s immediately',
+    act: (run, node) => run.cluster.crash(node),
+  }),
+  restartServer: numberCommand({
+    arguments: [server],
+    meaning: 'restarts node s from its disk; waits until it is up',
+    act: (run, node) => run.cluster.restart(node),
+  }),
+};
+
+/** Returns the script grammar for the protocol that a user's module exports. */
+export function programGrammar(url: string): Grammar<StartScope, ProgramRun> {
+  return {
+    commands,
+    scope: () => new StartScope('start N'),
+    allow: (scope, name) => scope.allow(name),
+    open: (environment) => new ProgramRun(environment, url),
+  };
+}
