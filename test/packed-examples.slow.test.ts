@@ -3,10 +3,11 @@ import { once } from 'node:events';
 import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { delimiter, join } from 'node:path';
+import { basename, delimiter, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
+import { testChainOnHosts } from './chain-on-hosts.ts';
 import { blocksOf, commandsIn, printedBy, run, runNode } from './doc-pages.ts';
 import { ENGINE_FLAGS } from './engine-flags.ts';
 import { ROOT } from './files.ts';
@@ -58,7 +59,18 @@ function testRegister(folder: () => string): void {
     expect((await node(MOCHA, '--timeout', String(PROGRAM_MS_MAX), 'out/abd.test.js')).printed).to.include(
       '3 passing',
     );
+    await expectScenariosToPass(folder());
   });
+}
+
+/** Runs the published scenario of a compiled example on threads, and as processes. */
+async function expectScenariosToPass(folder: string): Promise<void> {
+  cpSync(
+    join(folder, 'node_modules/synod/examples', basename(folder), 'scenarios'),
+    join(folder, 'out/scenarios'),
+    { recursive: true },
+  );
+  expect((await runNode([MOCHA, 'out/scenarios.test.js'], folder)).printed).to.include('2 passing');
 }
 
 function testChain(folder: () => string): void {
@@ -86,9 +98,17 @@ function testChain(folder: () => string): void {
     const shown = blocks.filter(({ language }) => language === 'ts').map(({ text }) => text);
     expect(shown[0]).to.include(bug);
     expect(shown.map((text) => text.replace(bug, fix))).to.deep.equal(
-      ['chain.ts', 'main.ts', 'protocol.ts', 'chain.test.ts'].map(textOf),
+      ['chain.ts', 'main.ts', 'protocol.ts', 'chain.test.ts', 'scenarios.test.ts'].map(textOf),
     );
+    expect(blocks.map(({ text }) => text)).to.include.members([
+      textOf('scenarios/middle-down.test'),
+      `$ npx synod run scenarios/middle-down.test\n${textOf('scenarios/middle-down.sol')}`,
+    ]);
   });
+
+  it('passes its scenario', () => expectScenariosToPass(folder()));
+
+  describe('on three hosts with TLS', () => testChainOnHosts(folder));
 
   it('keeps a write across a restart on threads', async () => {
     expect(await node('out/main.js')).to.deep.equal({ printed: printedBy(textOf('main.ts')), status: 0 });

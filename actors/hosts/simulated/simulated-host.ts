@@ -188,6 +188,7 @@ export class SimulatedHost implements Host {
   /**
    * Lets the program of a node finish its work, as a host does before it closes. Resolves when the program is done
    * or its grace period has passed. The node runs until it is killed.
+   * @param extend Adds the waits of a client to those of the program, as for `NodeGroup.quiesce`.
    */
   async drain(node: string, drainMs = 0, extend?: (quiesced: Promise<void>) => Promise<void>): Promise<void> {
     const drainOf = () => (this.#isUp(node) ? this.#table.of(node).incarnation!.node.drain : undefined);

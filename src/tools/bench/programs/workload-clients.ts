@@ -33,7 +33,7 @@ export class WorkloadClients {
 
   /** The number of operations that are still running, or that a timeout has ended. */
   get unfinished(): number {
-    return this.#running.size + this.#timedOut;
+    return this.#requesters.size + this.#timedOut;
   }
 
   /** Returns the operations for a closed loop of `count` clients. As in the simulator, each has one at a time. */
@@ -69,6 +69,7 @@ export class WorkloadClients {
       // A call that sends nothing is no operation, and must not keep the responses of others from arriving.
       await this.#unlessStopped(sleep(1));
     }
+    this.#requesters.delete(number);
     this.completed += 1;
   }
 

@@ -18,11 +18,14 @@ import { stateInWords } from './words.ts';
 
 /** With more nodes than this, the header has room only for their ids. */
 const NODES_WITH_WORDS_MAX = 10;
+/** With more nodes than this, only the chosen one has the button that makes it fail. */
+const FAIL_BUTTONS_MAX = 5;
 
 /** Shows the title of the system and its nodes. */
 export function Header() {
   const { title, subtitle, world } = introduction.value!;
   const facts = useFacts();
+  const hasRoom = nodes.value.length <= FAIL_BUTTONS_MAX;
   const canFail = world === 'threads' && !features.value.isReadOnly;
   return (
     <header>
@@ -44,11 +47,11 @@ export function Header() {
               <span>{isUp ? stateOf(node) : 'down'}</span>
               <small>{isUp ? facts.get(node) : ''}</small>
             </button>
-            {canFail ? (
+            {canFail && (hasRoom || node === focusedNode.value) ? (
               <button
                 type="button"
                 class="fail"
-                title={`Fail node ${node} as a bug would. Its watchdog restarts it`}
+                title={`Fail node ${node} as a bug would`}
                 disabled={!isUp}
                 onClick={() => void order({ do: 'fail', node })}
               >

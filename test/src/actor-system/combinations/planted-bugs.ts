@@ -10,6 +10,7 @@ import { Directory } from '../../../../machines/actor-system/shard/state/directo
 import { Retention } from '../../../../machines/actor-system/shard/timers/retention.ts';
 import { SharedCommits } from '../../../../src/actor-system/backends/postgres/member/shared-commits.ts';
 import { CallerCheck } from '../../../../src/actor-system/operating/caller-check.ts';
+import { DrainedWaits } from '../../../../src/actor-system/system/drained-waits.ts';
 import { patch } from '../../tools/simulation/support/actor-bugs.ts';
 import type { SeedSearch } from '../../tools/simulation/support/seek-seeds.ts';
 import type { BoundScript, JobScript } from './scenarios.ts';
@@ -112,6 +113,13 @@ export const BUGS: readonly Bug[] = [
     invariant: 'a killer fails at its bound',
     bounds: { kind: 'killer' },
     plant: () => patch(StartRecords.prototype, { recordsOf: () => undefined }),
+  },
+  {
+    what: 'a drain ignores the pending outputs',
+    mode: 'durable',
+    invariant: 'a drain waits for an awaited function',
+    bounds: { kind: 'awaited' },
+    plant: () => patch(DrainedWaits.prototype, { follow: (quiesced) => quiesced }),
   },
   {
     what: 'only a sweep frees an id',

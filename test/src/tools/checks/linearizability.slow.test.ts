@@ -8,6 +8,7 @@ import {
   type SequentialModel,
   type Value,
 } from '../../../../src/tools/checks/index.ts';
+import { checkContinuedHistory } from '../../../../src/tools/checks/linearizability/linearizability.ts';
 import fc from '../../../fast-check.ts';
 import { mayHaveHappened, ordersOf, respectsRealTime } from './brute-force.ts';
 
@@ -44,19 +45,19 @@ function isSame(a: Value, b: Value): boolean {
 }
 
 /** Checks linearizability by brute force. */
-function isLinearizable(history: History): boolean {
+function isLinearizable(history: History, starts: readonly Value[] = [null]): boolean {
   const all = mayHaveHappened(history);
   return ['a', 'b'].every((name) => {
     const operations = all.filter(({ key }) => key === name);
     for (const order of ordersOf(operations, ({ outcome }) => outcome === 'ok')) {
-      if (respectsRealTime(order) && explains(order)) return true;
+      if (respectsRealTime(order) && starts.some((start) => explains(order, start))) return true;
     }
     return false;
   });
 }
 
-function explains(order: readonly Operation[]): boolean {
-  let current: Value | undefined = null;
+function explains(order: readonly Operation[], start: Value): boolean {
+  let current: Value | undefined = start;
   for (const operation of order) {
     current = applied(operation, current);
     if (current === undefined) return false;
@@ -145,6 +146,27 @@ function partOf({ events }: History, operations: readonly Operation[]): History 
   return new History(events.filter((_event, index) => indexes.has(index)));
 }
 
+/** The generated values, their prefixes, and some others. */
+const STARTS: readonly Value[] = [
+  null,
+  1,
+  2,
+  3,
+  4,
+  '',
+  'x',
+  'y',
+  'xy',
+  'yx',
+  'z',
+  [],
+  [1],
+  [2],
+  [1, 2],
+  [2, 1],
+  [9],
+];
+
 describe('checkLinearizability', () => {
   const cases: readonly (readonly [what: string, plans: fc.Arbitrary<Plan[]>, model: SequentialModel])[] = [
     ['registers', plansFor('register', fc.integer({ min: 1, max: 3 }), false), 'register'],
@@ -170,6 +192,18 @@ describe('checkLinearizability', () => {
         { numRuns: 3000 },
       );
       expect(violated).to.be.within(300, 2700);
+    });
+
+    it(`accepts a continued history exactly if some initial value explains it, for ${what}`, () => {
+      fc.assert(
+        fc.property(plans, (given) => {
+          const history = historyOf(given);
+          expect(checkContinuedHistory(history, model).verdict === 'ok').to.equal(
+            isLinearizable(history, STARTS),
+          );
+        }),
+        { numRuns: 3000 },
+      );
     });
   }
 });

@@ -72,6 +72,18 @@ describe('a property', () => {
     expect((await rejectionOf(explore(seeing({ nodes: 'running' })))).code).to.equal('SYNOD_BAD_PROTOCOL');
   });
 
+  it('sees a slow response among the messages, also if it remembers earlier states', async () => {
+    const isUnderWay = ({ messages, responses }: ClusterState) =>
+      responses().every(({ response }) => response !== undefined) || messages().length > 0;
+    const protocol = define(responding, {
+      model: 'register',
+      operations: [{ ...go(), call: { f: 'write', value: 1 } }],
+      invariants: () => ({ isUnderWay }),
+    });
+    // A request that waits for a later turn is not among the messages.
+    expect(await explored(protocol, { batches: 0 })).to.equal('passed');
+  });
+
   for (const sender of [send, sendEarly, sendLazily])
     it(`sees each message of ${sender.name} exactly once, wherever it waits`, async () => {
       const on = {
