@@ -11,6 +11,7 @@ const TYPES = new Map([
   ['', 'text/html'],
   ['page.js', 'text/javascript'],
   ['elk.js', 'text/javascript'],
+  ['elk-worker.cjs', 'text/javascript'],
   ['page.css', 'text/css'],
 ]);
 

@@ -84,6 +84,11 @@ export function combined({ width, height }: Size, parts: readonly Drawing[]): Dr
   };
 }
 
+/** Returns the largest scale at which `size` fits into `area`. */
+export function scaleToFit(size: Size, area: Size): number {
+  return Math.min(area.width / size.width, area.height / size.height);
+}
+
 /** Returns the bounding box of each segment of a path. */
 export function segmentsOf(points: readonly Point[]): Box[] {
   return points.slice(1).map((to, index) => {

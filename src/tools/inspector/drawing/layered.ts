@@ -1,5 +1,6 @@
-import type { ELK, ElkExtendedEdge, ElkNode } from 'elkjs/lib/elk-api.js';
+import type { ElkExtendedEdge, ElkNode } from 'elkjs/lib/elk-api.js';
 import type { ChartState } from '../../../../actors/core/inspection/chart.ts';
+import type { Engine } from './engine.ts';
 import {
   type Arrow,
   type Box,
@@ -17,9 +18,11 @@ import {
 import type { Link } from './links.ts';
 import { LINE_HEIGHT, type Line, type Measure, plain, widthOfAll } from './text.ts';
 
-const DOT = 8;
+export const DOT = 8;
 /** The padding of a state that arrows enter. It shows whether an arrow ends at the state or at a child. */
-const INSET = 20;
+export const INSET = 20;
+/** The minimum distance between consecutive layers. The label of an arrow has a layer of its own. */
+export const LAYER_GAP = 16;
 /** The minimum distance between the ends of arrows on one side of a box. */
 const PORT_GAP = 9;
 const ANYWHERE: readonly Line[] = [[plain('in any state')]];
@@ -30,7 +33,7 @@ const LEVEL_OPTIONS = {
   'elk.spacing.edgeNode': '14',
   'elk.spacing.edgeEdge': '10',
   'elk.spacing.edgeLabel': '2',
-  'elk.layered.spacing.nodeNodeBetweenLayers': '16',
+  'elk.layered.spacing.nodeNodeBetweenLayers': `${LAYER_GAP}`,
   'elk.layered.spacing.edgeNodeBetweenLayers': '14',
   'elk.layered.spacing.edgeEdgeBetweenLayers': '9',
 };
@@ -57,6 +60,7 @@ export interface LayeredGraph {
   /** Returns the box of a state without its children. */
   readonly boxOf: (state: ChartState) => StateBox;
   readonly measure: Measure;
+  readonly engine: Engine;
 }
 
 /** Places states and labels and routes arrows with ELK's layered algorithm, downwards or to the right. */
@@ -102,7 +106,7 @@ async function withClearHeads(graph: LayeredGraph, down: boolean, attempt: Attem
 }
 
 async function run(
-  { parent, closed, links, boxOf, measure }: LayeredGraph,
+  { parent, closed, links, boxOf, measure, engine }: LayeredGraph,
   down: boolean,
   attempt: Attempt,
   beside: ReadonlySet<ChartState>,
@@ -186,8 +190,7 @@ async function run(
     'elk.json.shapeCoords': 'ROOT',
     'elk.json.edgeCoords': 'ROOT',
   };
-  const elk = await loadEngine();
-  const root: ElkNode = await elk.layout({ id: 'root', layoutOptions, children, edges });
+  const root = await engine({ id: 'root', layoutOptions, children, edges });
 
   const paint = (node: ElkNode): Drawing[] => [
     painters.get(node.id)!(boxFrom(node)),
@@ -203,20 +206,6 @@ async function run(
   return combined(boxFrom(root), [...root.children!.flatMap(paint), { ...EMPTY, arrows: routed }]);
 }
 
-let engine: Promise<ELK> | undefined;
-
-/**
- * The build keeps the engine in a file of its own, `elk.js`, because it is large, has its own license, and is
- * shared by the page and `synod chart`.
- */
-function loadEngine(): Promise<ELK> {
-  // The package declares an ES default export, but assigns the class to `module.exports`.
-  engine ??= import('elkjs/lib/elk.bundled.js').then(
-    (loaded) => new (loaded.default as unknown as new () => ELK)(),
-  );
-  return engine;
-}
-
 function startOf({ source, isInward }: Link): string {
   return `${isInward ? 'any' : 'state'} ${source.id}`;
 }
@@ -225,6 +214,6 @@ function boxFrom({ x = 0, y = 0, width = 0, height = 0 }: Partial<Box>): Box {
   return { x, y, width, height };
 }
 
-function noteSize(lines: readonly Line[], measure: Measure): Size {
+export function noteSize(lines: readonly Line[], measure: Measure): Size {
   return { width: Math.ceil(widthOfAll(lines, measure)) + 12, height: lines.length * LINE_HEIGHT + 4 };
 }

@@ -1,4 +1,5 @@
 import type { Chart, ChartState } from '../../../../actors/core/inspection/chart.ts';
+import type { Engine } from './engine.ts';
 import {
   combined,
   type Drawing,
@@ -7,14 +8,17 @@ import {
   PADDING,
   type Size,
   type StateBox,
+  scaleToFit,
   TITLE_HEIGHT,
 } from './geometry.ts';
 import { aroundStates } from './graph.ts';
 import { layered } from './layered.ts';
 import { linksOf } from './links.ts';
+import { memoized } from './memoized.ts';
 import { type Detail, LINE_HEIGHT, type Line, type Measure, printable, rowsOf, widthOfAll } from './text.ts';
 
 export interface LayoutOptions {
+  readonly engine: Engine;
   readonly measure: Measure;
   readonly detail: Detail;
   /** The number of tokens to leave room for next to the name of a state. Defaults to 2. */
@@ -23,7 +27,7 @@ export interface LayoutOptions {
 
 const TOKEN_WIDTH = 16;
 const TOKENS_MAX = 7;
-const MARGIN = 4;
+export const MARGIN = 4;
 const REGION_GAP = 10;
 
 /**
@@ -32,9 +36,21 @@ const REGION_GAP = 10;
  * A user's machine has only one layout, which runs downwards, so that it looks the same in every view and window.
  */
 export async function layoutsOf(chart: Chart, options: LayoutOptions): Promise<Drawing[]> {
-  const { measure, detail } = options;
-  // Labels are wider than they are high, so most machines are more compact downwards.
-  const directions = chart.isHosted ? [true] : [true, false];
+  return inAllDirections(chart, lazyLayoutsOf(chart, options));
+}
+
+/** Returns the layouts whose outermost level runs downwards, or those where it runs rightwards. */
+type LayOut = (down: boolean) => Promise<Drawing[]>;
+
+async function inAllDirections(chart: Chart, layOut: LayOut): Promise<Drawing[]> {
+  const found: Drawing[] = [];
+  for (const down of directionsOf(chart)) found.push(...(await layOut(down)));
+  return withoutDominated(found);
+}
+
+/** Like {@link layoutsOf}, but lays out each direction only when the caller first asks for it. */
+export function lazyLayoutsOf(chart: Chart, options: LayoutOptions): LayOut {
+  const { engine, measure, detail } = options;
   const top = aroundStates(chart, detail);
   const links = linksOf(top, detail);
   const open = new Set(links.flatMap(({ crossed }) => crossed));
@@ -43,53 +59,64 @@ export async function layoutsOf(chart: Chart, options: LayoutOptions): Promise<D
   const membersOf = (state: ChartState): ChartState[] =>
     state.states.flatMap((child) => [child, ...(open.has(child) ? membersOf(child) : [])]);
 
-  const contentsOf = async (parent: ChartState): Promise<Drawing[]> => {
+  const framed = (state: ChartState, contents: readonly Drawing[]) =>
+    contents.map((content) => around(boxOf(state), content));
+  const drawingsOf = memoized(async (state: ChartState) =>
+    framed(state, await inAllDirections(chart, (down) => contentsOf(state, down))),
+  );
+  const contentsOf = async (parent: ChartState, down: boolean): Promise<Drawing[]> => {
+    if (parent.states.length === 0) return [EMPTY];
     const members = membersOf(parent);
     const own = links.filter(
       ({ container }) => container === parent || (open.has(container) && members.includes(container)),
     );
-    const inner = new Map<ChartState, Drawing[]>();
-    for (const state of members.filter((member) => !open.has(member))) {
-      const contents = state.states.length === 0 ? [EMPTY] : await contentsOf(state);
-      inner.set(
-        state,
-        contents.map((content) => around(boxOf(state), content)),
-      );
-    }
     const isUnconnected = own.length === 0 && parent.initial === undefined;
-    if (isUnconnected && inner.size === 1) return [...inner.values()][0]!;
+    if (isUnconnected && members.length === 1)
+      return framed(members[0]!, await contentsOf(members[0]!, down));
+    const inner = new Map<ChartState, Drawing[]>();
+    for (const state of members.filter((member) => !open.has(member)))
+      inner.set(state, await drawingsOf(state));
     // Try only two combinations: the widest layout of each child, and the tallest.
     const hasChoice = [...inner.values()].some(({ length }) => length > 1);
     const found: Drawing[] = [];
     for (const index of hasChoice ? [0, -1] : [0]) {
       const closed = new Map([...inner].map(([state, drawings]) => [state, drawings.at(index)!]));
-      for (const down of directions)
-        found.push(
-          isUnconnected
-            ? shelves([...closed.values()], down ? 1.2 : 4)
-            : await layered({ parent, closed, links: own, boxOf, measure }, down),
-        );
+      found.push(
+        isUnconnected
+          ? shelves([...closed.values()], down ? 1.2 : 4)
+          : await layered({ parent, closed, links: own, boxOf, measure, engine }, down),
+      );
     }
     return withoutDominated(found);
   };
-  return (await contentsOf(top)).map((content) => ({
+  return memoized(async (down: boolean) => (await contentsOf(top, down)).map(withMargin));
+}
+
+function withMargin(content: Drawing): Drawing {
+  return {
     ...movedBy(content, { x: MARGIN, y: MARGIN }),
     width: content.width + 2 * MARGIN,
     height: content.height + 2 * MARGIN,
-  }));
+  };
 }
 
 /** Returns the layout that can be shown at the largest scale in `area`. */
 export function bestFit(layouts: readonly Drawing[], area: Size): Drawing {
-  const scaleOf = ({ width, height }: Size) => Math.min(area.width / width, area.height / height);
-  return layouts.reduce((one, other) => (scaleOf(other) > scaleOf(one) ? other : one));
+  return layouts.reduce((one, other) => (scaleToFit(other, area) > scaleToFit(one, area) ? other : one));
+}
+
+/** Returns the directions in which a chart is laid out: true for downwards, and false for rightwards. */
+export function directionsOf(chart: Chart): boolean[] {
+  // Labels are wider than they are high, so most machines are more compact downwards.
+  return chart.isHosted ? [true] : [true, false];
 }
 
 function regionsIn(state: ChartState): ChartState[] {
   return [...(state.type === 'parallel' ? state.states : []), ...state.states.flatMap(regionsIn)];
 }
 
-function emptyBox(
+/** Returns the box of a state without its children. */
+export function emptyBox(
   state: ChartState,
   rows: readonly Line[],
   isRegion: boolean,
@@ -106,7 +133,7 @@ function emptyBox(
 }
 
 /** Draws a state around its content. */
-function around(own: StateBox, content: Drawing): Drawing {
+export function around(own: StateBox, content: Drawing): Drawing {
   const width = Math.max(own.width, content.width + 2 * PADDING);
   const height = own.height + (content === EMPTY ? 0 : 6 + content.height + PADDING);
   const box = { ...own, width, height, head: { width, height: own.height } };

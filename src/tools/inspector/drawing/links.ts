@@ -12,6 +12,8 @@ export interface Link {
   readonly container: ChartState;
   /** The states inside the container whose borders the arrow crosses or reaches from the inside. */
   readonly crossed: readonly ChartState[];
+  /** The children of the container that the arrow leaves and enters. Undefined if one end contains the other. */
+  readonly siblings: readonly [ChartState, ChartState] | undefined;
   /** Whether the arrow runs against the order of the states. */
   readonly isBackward: boolean;
   readonly lines: readonly Line[];
@@ -55,14 +57,12 @@ export function linksOf(top: ChartState, detail: Detail): Link[] {
   const order = [...paths.values()].flatMap((path) => inReadingOrder(path.at(-1)!, drafts));
   return drafts.map(({ siblings, ...link }) => ({
     ...link,
+    siblings,
     isBackward: siblings !== undefined && order.indexOf(siblings[0]) > order.indexOf(siblings[1]),
   }));
 }
 
-interface Draft extends Omit<Link, 'isBackward'> {
-  /** The children of the container that the arrow leaves and enters. Undefined if one end contains the other. */
-  readonly siblings: readonly [ChartState, ChartState] | undefined;
-}
+type Draft = Omit<Link, 'isBackward'>;
 
 function between(
   from: readonly ChartState[],

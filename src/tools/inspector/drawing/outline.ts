@@ -1,10 +1,12 @@
 import type { Chart, ChartState, ChartTransition } from '../../../../actors/core/inspection/chart.ts';
+import { type Candidate, candidatesOf } from './candidates.ts';
 import type { Drawing } from './geometry.ts';
 import type { SourcedTransition } from './graph.ts';
-import { type LayoutOptions, layoutsOf } from './layout.ts';
+import type { LayoutOptions } from './layout.ts';
+import { memoized } from './memoized.ts';
 
 /** Lays out only the outermost states among which a machine moves. Their arrows stand for those of all nested states. */
-export async function outlinesOf(chart: Chart, options: Omit<LayoutOptions, 'detail'>): Promise<Drawing[]> {
+export function outlinesOf(chart: Chart, options: Omit<LayoutOptions, 'detail'>): Candidate[] {
   const folded = new Set(outermostIn(chart));
   const shownIds = new Map([...folded].flatMap((state) => within(state).map(({ id }) => [id, state.id])));
   const shown = (id: string): string => shownIds.get(id) ?? id;
@@ -19,12 +21,19 @@ export async function outlinesOf(chart: Chart, options: Omit<LayoutOptions, 'det
     folded.has(state)
       ? { ...state, states: [], transitions: within(state).flatMap(transitionsOf) }
       : { ...state, states: state.states.map(outline), transitions: transitionsOf(state) };
-  return (await layoutsOf(outline(chart), { ...options, detail: 'states' })).map((drawing) => ({
-    ...drawing,
-    arrows: drawing.arrows.map((arrow) => ({
-      ...arrow,
-      transitions: arrow.transitions.map((one) => originals.get(one.transition) ?? one),
-    })),
+  // The page resets its zoom when it receives a different object.
+  const withOriginals = memoized(
+    (drawing: Drawing): Drawing => ({
+      ...drawing,
+      arrows: drawing.arrows.map((arrow) => ({
+        ...arrow,
+        transitions: arrow.transitions.map((one) => originals.get(one.transition) ?? one),
+      })),
+    }),
+  );
+  return candidatesOf(outline(chart), { ...options, detail: 'states' }).map(({ leastSize, layOut }) => ({
+    leastSize,
+    layOut: async () => (await layOut()).map(withOriginals),
   }));
 }
 

@@ -1,6 +1,7 @@
 import type { Chart } from '../../../../actors/core/inspection/chart.ts';
 import { draw, type MakeElement } from './draw.ts';
 import { bestFit, layoutsOf } from './layout.ts';
+import { localEngine } from './local-engine.ts';
 import { type Detail, type Measure, printable } from './text.ts';
 
 const MARGIN = 14;
@@ -73,7 +74,8 @@ function roundNumbers(value: string): string {
 
 /** Renders a chart as an SVG image that supports light and dark themes. */
 export async function toSvg(chart: Chart, detail: Detail): Promise<string> {
-  const drawing = bestFit(await layoutsOf(chart, { measure, detail, tokens: 0 }), AREA);
+  const layouts = await layoutsOf(chart, { engine: localEngine, measure, detail, tokens: 0 });
+  const drawing = bestFit(layouts, AREA);
   const { shapes, labels } = draw(drawing, element);
   const [width, height] = [drawing.width, drawing.height].map((side) => Math.ceil(side) + 2 * MARGIN);
   const content = [

@@ -9,7 +9,7 @@ import { simulatedProgramSession } from '../../../../src/tools/inspector/simulat
 import { pagePrompt } from '../../../../src/tools/shell/page-prompt.ts';
 import { mortal } from '../../cluster/programs/mortal.ts';
 import { protocolOf } from '../simulation/own-protocol/given-program.ts';
-import { openPage, startBrowser } from './browser.ts';
+import { openPage, shows, startBrowser } from './browser.ts';
 
 const SMALLEST_TEXT_PX = `Math.min(...[...document.querySelectorAll('.chart svg text')].map(
   (text) => parseFloat(getComputedStyle(text).fontSize) * text.getScreenCTM().a))`;
@@ -22,6 +22,19 @@ const hidden = (selector: string) => `[...document.querySelectorAll('${selector}
 
 const ACTIVE = `[...new Set([...document.querySelectorAll('[data-state].active')].map(({ dataset }) => dataset.state))]
   .filter((id) => id.includes('.')).sort()`;
+
+/** A browser script that counts the graphs that the page sends to a worker. */
+const COUNT_LAYOUTS = `
+  window.layoutCount = 0;
+  window.Worker = class extends Worker {
+    postMessage(message) {
+      if (message.cmd === 'layout') window.layoutCount++;
+      super.postMessage(message);
+    }
+  };`;
+
+/** A browser script that waits until the page has rendered and run its effects. */
+const RENDERED = 'new Promise((resolve) => requestAnimationFrame(() => setTimeout(resolve)))';
 
 const choose = (page: Page, name: string) =>
   page.locator('.chart').getByRole('button', { name, exact: true }).click();
@@ -47,6 +60,47 @@ describe('the chart of a role', () => {
       expect([await page.evaluate(hidden('[data-state]')), faults]).to.deep.equal([0, []]);
       await page.close();
     });
+
+  describe('while the page loads', () => {
+    let inspector: InspectorServer;
+    let page: Page;
+    beforeEach(async () => {
+      const session = simulatedClusterSession({ protocol: 'paxos', nodes: 3, seed: 1, prompt: pagePrompt });
+      inspector = await InspectorServer.open(session);
+      ({ page } = await openPage(browser!, inspector.url));
+      await page.addInitScript(COUNT_LAYOUTS);
+    });
+    afterEach(async () => {
+      await page.close();
+      await inspector[Symbol.asyncDispose]();
+    });
+
+    it('costs a single layout for Paxos, which runs in a worker', async () => {
+      await page.reload();
+      await page.locator('svg.detail-outline').waitFor();
+      expect(await page.evaluate('layoutCount')).to.equal(1);
+    });
+
+    it('is not laid out if another chart replaces it before the engine has started', async () => {
+      await page.locator('svg.detail-outline').waitFor();
+      await page.route('**/elk-worker.cjs', async (route) => {
+        for (const role of ['acceptor', 'leader']) {
+          await choose(page, role);
+          await page.evaluate(RENDERED);
+        }
+        await route.continue();
+      });
+      await page.reload();
+      await page.locator('svg.detail-outline').waitFor();
+      expect(await page.evaluate('layoutCount')).to.equal(1);
+    });
+
+    it('reports an engine that cannot be loaded', async () => {
+      await page.route('**/elk-worker.cjs', (route) => route.abort());
+      await page.reload();
+      await shows(page, 'the layout engine could not be loaded');
+    });
+  });
 
   it('opens on the active state if it is too large to be legible as a whole', async () => {
     const states = Array.from({ length: 30 }, (_, index) => [

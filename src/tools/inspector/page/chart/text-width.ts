@@ -6,8 +6,10 @@ let fonts: Readonly<Record<'title' | 'text', string>> | undefined;
 
 /** Measures text in the fonts of the page. */
 export const measure: Measure = (text, style) => {
-  const family = getComputedStyle(document.documentElement).getPropertyValue('--font');
-  fonts ??= { title: `600 13px ${family}`, text: `11.5px ${family}` };
+  if (fonts === undefined) {
+    const family = getComputedStyle(document.documentElement).getPropertyValue('--font');
+    fonts = { title: `600 13px ${family}`, text: `11.5px ${family}` };
+  }
   const key = `${style} ${text}`;
   let width = widths.get(key);
   if (width === undefined) {

@@ -1,25 +1,27 @@
 import { useEffect, useState } from 'preact/hooks';
 import type { Chart } from '../../../../../actors/core/inspection/chart.ts';
+import { type Candidate, candidatesOf, largestIn } from '../../drawing/candidates.ts';
+import type { Engine } from '../../drawing/engine.ts';
 import type { Drawing, Size } from '../../drawing/geometry.ts';
-import { bestFit, layoutsOf } from '../../drawing/layout.ts';
 import { outlinesOf } from '../../drawing/outline.ts';
 import type { Detail } from '../../drawing/text.ts';
 import { measure } from './text-width.ts';
-import { SCALE_MIN, scaleIn } from './zoom.ts';
+import { workerEngine } from './worker-engine.ts';
+import { SCALE_MIN } from './zoom.ts';
 
 /** An outline omits the nested states too. */
 export type Level = 'outline' | Detail;
 
 export interface FittedDrawing {
-  readonly drawing?: Drawing;
+  readonly drawing?: Drawing | undefined;
   readonly detail: Level;
   /** The reason why the chart could not be laid out. */
   readonly problem?: string;
 }
 
 const NOTHING: FittedDrawing = { detail: 'states' };
-/** Layouts do not depend on the area, so resizing only chooses among them. */
-const layouts = new WeakMap<Chart, Map<string, Promise<Drawing[]>>>();
+/** Layouts do not depend on the area, so resizing never computes one again. */
+const layouts = new WeakMap<Chart, Map<string, Candidate[]>>();
 
 /** Returns the current size of an element. */
 export function useSize(element: { readonly current: Element | null }): Size {
@@ -49,7 +51,12 @@ export function useDrawing(
   useEffect(() => {
     if (chart === undefined || area.width < 50 || area.height < 50) return;
     let isCurrent = true;
-    void layoutToFit(chart, area, tokens, chosen)
+    const layOut = async () => {
+      const engine = await workerEngine();
+      // While the engine starts, the nodes of a cluster appear one by one, and each changes `tokens`.
+      return isCurrent ? layoutToFit(engine, chart, area, tokens, chosen) : NOTHING;
+    };
+    void layOut()
       .catch((error: unknown) => ({ ...NOTHING, problem: `The chart cannot be drawn: ${String(error)}` }))
       .then((fitted) => {
         if (isCurrent) setResult({ chart, fitted });
@@ -62,33 +69,34 @@ export function useDrawing(
 }
 
 async function layoutToFit(
+  engine: Engine,
   chart: Chart,
   area: Size,
   tokens: number,
   chosen: Level | undefined,
 ): Promise<FittedDrawing> {
-  const at = async (detail: Level) => ({
+  const at = async (detail: Level, scaleMin = 0) => ({
     detail,
-    drawing: bestFit(await cachedLayouts(chart, detail, tokens), area),
+    drawing: await largestIn(area, cachedCandidates(engine, chart, detail, tokens), scaleMin),
   });
   if (chosen !== undefined) return at(chosen);
-  const states = await at('states');
+  const states = await at('states', SCALE_MIN);
   // Events only make a chart larger, and large charts are the slow ones to lay out.
-  if (scaleIn(states.drawing, area) < SCALE_MIN) return at('outline');
-  const events = await at('events');
-  return scaleIn(events.drawing, area) < SCALE_MIN ? states : events;
+  if (states.drawing === undefined) return at('outline');
+  const events = await at('events', SCALE_MIN);
+  return events.drawing === undefined ? states : events;
 }
 
-function cachedLayouts(chart: Chart, detail: Level, tokens: number): Promise<Drawing[]> {
-  const known = layouts.get(chart) ?? new Map<string, Promise<Drawing[]>>();
+function cachedCandidates(engine: Engine, chart: Chart, detail: Level, tokens: number): Candidate[] {
+  const known = layouts.get(chart) ?? new Map<string, Candidate[]>();
   layouts.set(chart, known);
   const key = `${detail} ${tokens}`;
   if (!known.has(key))
     known.set(
       key,
       detail === 'outline'
-        ? outlinesOf(chart, { measure, tokens })
-        : layoutsOf(chart, { measure, detail, tokens }),
+        ? outlinesOf(chart, { engine, measure, tokens })
+        : candidatesOf(chart, { engine, measure, detail, tokens }),
     );
   return known.get(key)!;
 }

@@ -1,5 +1,5 @@
 import { useEffect, useLayoutEffect, useMemo, useState } from 'preact/hooks';
-import type { Size } from '../../drawing/geometry.ts';
+import { type Size, scaleToFit } from '../../drawing/geometry.ts';
 
 /** Below this scale, the smallest text of a chart has less than 11 px. */
 export const SCALE_MIN = 0.96;
@@ -15,7 +15,7 @@ interface View extends Size {
 
 /** Returns the scale at which the whole drawing fits the area. */
 export function scaleIn(drawing: Size, area: Size): number {
-  return Math.min(SCALE_MAX, area.width / drawing.width, area.height / drawing.height);
+  return Math.min(SCALE_MAX, scaleToFit(drawing, area));
 }
 
 /**
@@ -61,7 +61,8 @@ export function useZoom(
   return view;
 }
 
-function wholeView(drawing: Size, area: Size): View {
+/** Returns the view that shows the whole drawing in the middle of the area. */
+export function wholeView(drawing: Size, area: Size): View {
   const scale = scaleIn(drawing, area);
   const [width, height] = [area.width / scale, area.height / scale];
   return { x: (drawing.width - width) / 2, y: (drawing.height - height) / 2, width, height };
