@@ -36,6 +36,13 @@ const COUNT_LAYOUTS = `
 /** A browser script that waits until the page has rendered and run its effects. */
 const RENDERED = 'new Promise((resolve) => requestAnimationFrame(() => setTimeout(resolve)))';
 
+/** A browser script that returns, for each label, whether its stem starts on a highlighted arrow of its colour. */
+const ATTACHED = `[...document.querySelectorAll('.plate path')].map((stem) => {
+  const start = stem.getPointAtLength(0);
+  const wire = [...document.querySelectorAll('.lit .age-0')].findLast((each) => each.isPointInStroke(start));
+  return wire !== undefined && getComputedStyle(wire).stroke === getComputedStyle(stem).stroke;
+})`;
+
 const choose = (page: Page, name: string) =>
   page.locator('.chart').getByRole('button', { name, exact: true }).click();
 
@@ -100,6 +107,21 @@ describe('the chart of a role', () => {
       await page.reload();
       await shows(page, 'the layout engine could not be loaded');
     });
+  });
+
+  it('attaches a label to its arrow in the same colour when two nodes have taken the transition', async () => {
+    const session = simulatedClusterSession({ protocol: 'raft', nodes: 3, seed: 1, prompt: pagePrompt });
+    await using inspector = await InspectorServer.open(session);
+    const { page } = await openPage(browser!, inspector.url);
+    await page.locator('svg.detail-outline').waitFor();
+    while ((await page.locator('.plate', { hasText: 'hasMajority' }).count()) === 0) {
+      await session.order({ do: 'step' });
+      await page.locator(`input[type=range][max="${session.history.end}"]`).waitFor();
+    }
+    // The stem can start at a rounded corner, slightly off the line.
+    await page.addStyleTag({ content: '.lit .wire { stroke-width: 6 }' });
+    expect(await page.evaluate(ATTACHED)).to.deep.equal([true, true]);
+    await page.close();
   });
 
   it('opens on the active state if it is too large to be legible as a whole', async () => {

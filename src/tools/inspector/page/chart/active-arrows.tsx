@@ -1,14 +1,15 @@
 import { computed } from '@preact/signals';
 import type { ChartTransition } from '../../../../../actors/core/inspection/chart.ts';
 import { pathThrough } from '../../drawing/draw.ts';
-import type { Arrow, Drawing } from '../../drawing/geometry.ts';
-import { triggerLine } from '../../drawing/text.ts';
+import type { Arrow, Drawing, Size } from '../../drawing/geometry.ts';
+import { LINE_HEIGHT, textOf, triggerLine } from '../../drawing/text.ts';
 import { actors, chart, introduction, moment, places } from '../state.ts';
 import { colourOf } from '../timeline/lanes.ts';
 import type { ActorTrack, StateChange } from '../timeline/timeline.ts';
-import { placeBeside, writtenOn } from './label-positions.ts';
+import { placeLabels } from './label-positions.ts';
 import { arrowsOf, takenTransitions } from './taken-transitions.ts';
 import { measure } from './text-width.ts';
+import { wholeView } from './zoom.ts';
 
 /** The number of recent state changes highlighted per actor. Older changes are fainter. */
 const TRAIL = 3;
@@ -80,30 +81,27 @@ export function Lit({ drawing }: { readonly drawing: Drawing }) {
 }
 
 /** Labels the most recently taken arrows with their triggers, unless the chart already shows them. */
-export function Plates({ drawing }: { readonly drawing: Drawing }) {
-  const occupied = writtenOn(drawing);
+export function Plates({ drawing, area }: { readonly drawing: Drawing; readonly area: Size }) {
   const isUnlabelled = ({ arrow, age }: LitArrow) => age === 0 && arrow.label === undefined;
-  const plates = litArrows(drawing)
+  const labels = litArrows(drawing)
     .filter(isUnlabelled)
-    // Several actors may have taken the same transition.
+    // Several actors may have taken the same transition. The arrow shows the colour of the last one.
     .filter(
-      ({ transition }, index, all) => all.findIndex((other) => other.transition === transition) === index,
+      ({ transition }, index, all) => all.findLastIndex((other) => other.transition === transition) === index,
     )
     .map(({ key, colour, arrow, transition }) => {
-      const text = triggerLine(transition)
-        .map((part) => part.text)
-        .join('');
-      const size = { width: measure(text, 'text') + 12, height: 20 };
-      const box = placeBeside(arrow.points, size, occupied);
-      occupied.push(box);
-      return { key, colour, text, ...box };
+      const text = textOf(triggerLine(transition));
+      // Without vertical padding, a label fits between two layers of states.
+      return { key, colour, text, arrow, width: measure(text, 'text') + 12, height: LINE_HEIGHT };
     });
+  const plates = placeLabels(labels, drawing, wholeView(drawing, area), measure);
   return (
     <g>
-      {plates.map(({ key, colour, text, x, y, width, height }) => (
+      {plates.map(({ key, colour, text, x, y, width, height, stem }) => (
         <g key={key} class="plate" style={{ '--c': colour }}>
+          <path d={pathThrough(stem)} />
           <rect x={x} y={y} width={width} height={height} rx={6} />
-          <text x={x + width / 2} y={y + 14} text-anchor="middle">
+          <text x={x + width / 2} y={y + 12} text-anchor="middle">
             {text}
           </text>
         </g>

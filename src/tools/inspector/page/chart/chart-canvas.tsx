@@ -56,7 +56,7 @@ export function ChartCanvas({
       <StaticLayer drawing={drawing} part="shapes" />
       <Lit drawing={drawing} />
       <StaticLayer drawing={drawing} part="labels" />
-      <Plates drawing={drawing} />
+      <Plates drawing={drawing} area={size} />
       {regions.map((region) => (
         <Tokens key={region.id} drawing={drawing} region={region} />
       ))}
