@@ -242,11 +242,12 @@ export class Node {
     return charts;
   }
 
-  /** Returns the current state of the node's actors, in creation order. */
+  /** Returns the current state of the node's actors, in creation order. A kept actor that has finished needs its `address`. */
   actors(selection?: ActorSelection): readonly ActorView[] {
     const { hosted } = this.#program ?? {};
     const own = hosted === undefined || hosted.isWithRoles ? this.#actors.all : [];
-    return viewsOf(hosted === undefined ? own : [...own, ...hosted.actors()], selection);
+    const finished = selection?.address === undefined ? [] : this.#actors.finished;
+    return viewsOf([...own, ...finished, ...(hosted?.actors() ?? [])], selection);
   }
 
   /** Responds to an inspection query with plain data. */

@@ -1,5 +1,6 @@
 import { isClients } from '../core/host.ts';
 import type { Program } from '../core/program.ts';
+import { programNameIn } from '../core/user-programs.ts';
 import type { Cancel, Clock, Random } from '../core/world.ts';
 import type { PackedError } from '../platform/thread-errors.ts';
 import { PeerRefusedError } from '../support/errors.ts';
@@ -280,7 +281,10 @@ export class NodeNetwork {
     const absent = this.#absent.flatMap((name) => this.#peers.get(name)?.report ?? []);
     if (this.#status !== 'serving' || membership === 'open' || absent.length === 0) return undefined;
     if (this.#hasQuorum && !needsAll) return undefined;
-    return `it needs ${needsAll ? 'all' : 'a majority'} of the members, and is missing ${describePeers(absent, this.member.view)}`;
+    const missing = describePeers(absent, this.member.view);
+    if (programNameIn(this.#options.protocol) !== undefined)
+      return `its actors are running, but it is missing ${missing}`;
+    return `it needs ${needsAll ? 'all' : 'a majority'} of the members, and is missing ${missing}`;
   }
 
   #connect(name: string): PeerLinks {

@@ -22,13 +22,13 @@ import type { SequentialModel } from '../tools/checks/linearizability/sequential
 import { clusterOptionsIn } from '../tools/scenario/open-cluster.ts';
 import { rejectOnAbort } from '../tools/scenario/run-script.ts';
 import type { ProtocolDefinition } from '../tools/simulation/own-protocol/definition.ts';
-import { CLIENTS_DEFAULT } from '../tools/simulation/own-protocol/definition.ts';
 import {
   defaultSizeOf,
   loadDefinedProtocol,
   programOf,
 } from '../tools/simulation/own-protocol/load-protocol.ts';
 import { BadProtocolError } from '../tools/simulation/own-protocol/mistakes.ts';
+import { CLIENTS_DEFAULT } from '../tools/simulation/protocols/experiment-defaults.ts';
 import type { NetworkArguments } from './network-arguments.ts';
 import { networkOptionsOf } from './network-arguments.ts';
 import { drawRates } from './output/bench-tables.ts';
@@ -156,6 +156,10 @@ function check(
   process.stdout.write(
     json ? `${JSON.stringify(findingsReport(history, model, findings))}\n` : drawFindings(findings),
   );
+  if (findings.verdict === 'violated' && connect !== undefined)
+    note(
+      'this assumes that no other client was writing, and that no unfinished write of an earlier run took effect during this one',
+    );
   return STATUS_BY_VERDICT[findings.verdict];
 }
 

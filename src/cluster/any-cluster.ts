@@ -1,5 +1,5 @@
 import type { Host } from '../../actors/core/host.ts';
-import { programNameIn } from '../../actors/network/identity/user-programs.ts';
+import { programNameIn } from '../../actors/core/user-programs.ts';
 import { Cluster } from './cluster.ts';
 import { EventualCluster } from './eventual/eventual-cluster.ts';
 import type { NodeGroupOptions } from './node-group.ts';

@@ -1,7 +1,7 @@
+import { programNameIn } from '../../actors/core/user-programs.ts';
 import { seededRandom } from '../../actors/core/world.ts';
 import { locate } from '../../actors/hosts/members/locate.ts';
 import { clientsOfThisProcess, MemberHost } from '../../actors/hosts/members/member-host.ts';
-import { programNameIn } from '../../actors/network/identity/user-programs.ts';
 import { openTransport } from '../../actors/network/transports/open-transport.ts';
 import { freshSeed, realClock } from '../../actors/platform/real-time.ts';
 import { asWarning, NotReachedError } from '../../actors/support/errors.ts';

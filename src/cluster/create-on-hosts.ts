@@ -1,5 +1,5 @@
+import { protocolOfProgram } from '../../actors/core/user-programs.ts';
 import { ProcessHost } from '../../actors/hosts/processes/process-host.ts';
-import { protocolOfProgram } from '../../actors/network/identity/user-programs.ts';
 import { type createCluster, createWith } from './create-cluster.ts';
 import type { ProgramCluster } from './programs/program-cluster.ts';
 import type { StartProgramOptions } from './programs/start-program.ts';

@@ -43,3 +43,13 @@ export function nodeWarningCallback(
     return onWarning(warning);
   });
 }
+
+/** Returns the default `onWarning` for a user's program on one machine, where only its own roles can send a bad frame. */
+export function programWarningEmitter(): (warning: Warning) => void {
+  let hasReportedFrame = false;
+  return (warning) => {
+    if (warning.code !== 'SYNOD_BAD_FRAME' || hasReportedFrame) return emitUnlessQuiet(warning);
+    hasReportedFrame = true;
+    process.emitWarning(warning);
+  };
+}

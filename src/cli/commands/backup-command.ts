@@ -1,5 +1,5 @@
 import { Command } from 'commander';
-import { programNameIn } from '../../../actors/network/identity/user-programs.ts';
+import { programNameIn } from '../../../actors/core/user-programs.ts';
 import { readClusterFile } from '../../../actors/storage/folder/cluster-file.ts';
 import { type PostgresSettings, postgresSettings } from '../../actor-system/backends/postgres/options.ts';
 import { backUpSchema } from '../../actor-system/backends/postgres/stored/back-up.ts';

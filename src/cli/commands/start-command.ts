@@ -12,6 +12,7 @@ import type { AnyCluster } from '../../cluster/any-cluster.ts';
 import { createCluster } from '../../cluster/create-cluster.ts';
 import { startProgramLocally } from '../../cluster/create-on-hosts.ts';
 import type { ClusterEvents } from '../../cluster/node-group.ts';
+import { programWarningEmitter } from '../../cluster/node-warnings.ts';
 import { PROTOCOL_NAMES, type ProtocolName } from '../../cluster/protocols.ts';
 import type { ThreadOptions } from '../../cluster/start-on-threads.ts';
 import { COORDINATOR_KINDS, type CoordinatorKind } from '../../cluster/transactions/transaction-cluster.ts';
@@ -114,6 +115,7 @@ async function clusterOf(
       ...programOf(definition),
       nodes: options.nodes ?? defaultSizeOf(definition),
       ...clusterOptions,
+      onWarning: programWarningEmitter(),
     });
   }
   switch (protocol) {

@@ -182,9 +182,13 @@ export function drawRows(rows: readonly AnyRow[]): string {
 }
 
 const LATENCIES: readonly Column<Partial<Measurement>>[] = [
-  ['p50 ms', (row) => row.p50Ms?.toFixed(2)],
-  ['p99 ms', (row) => row.p99Ms?.toFixed(2)],
+  ['p50 ms', (row) => latency(row.p50Ms)],
+  ['p99 ms', (row) => latency(row.p99Ms)],
 ];
+
+function latency(ms = Number.NaN): string | undefined {
+  return Number.isNaN(ms) ? undefined : ms.toFixed(2);
+}
 
 const PARTITIONS: readonly Column<PartitionsRow>[] = [
   ['workload', (row) => row.workload],

@@ -1,4 +1,4 @@
-import { programNameIn } from '../../../actors/network/identity/user-programs.ts';
+import { programNameIn } from '../../../actors/core/user-programs.ts';
 import { BadOptionError } from '../../../actors/support/errors.ts';
 import { checkOptions, optionsOf, required } from '../../../actors/support/options.ts';
 import type { ConnectClusterOptions } from '../connect-cluster.ts';

@@ -1,5 +1,5 @@
+import { protocolOfProgram } from '../../../actors/core/user-programs.ts';
 import { assertNotOnNodeThread } from '../../../actors/hosts/threads/nodes/nested-host.ts';
-import { protocolOfProgram } from '../../../actors/network/identity/user-programs.ts';
 import type { Rule } from '../../../actors/support/options.ts';
 import { checkOptions, optionsOf, required, text } from '../../../actors/support/options.ts';
 import type { MemberOptions } from '../join-cluster.ts';

@@ -20,6 +20,7 @@ import {
   withDefaults,
 } from '../../../actors/support/options.ts';
 import { TimeoutError } from '../../errors.ts';
+import { withinTime } from '../../support/time-limit.ts';
 import type { NodeSource } from '../node-group.ts';
 import { NodeGroup, type NodeGroupOptions } from '../node-group.ts';
 
@@ -58,8 +59,9 @@ export interface ProgramStatus {
 
 const TIMEOUT_MS = 10_000;
 const RETRY_MS = 100;
-/** A node in another process that ignores a query for this long counts as unresponsive. */
-const QUERY_LIMITS = { timeoutMs: 3000, retryMs: 500 };
+/** A node that ignores a query for this long counts as unresponsive. A user's role may block its thread. */
+export const QUERY_MS_MAX = 3000;
+const QUERY_LIMITS = { timeoutMs: QUERY_MS_MAX, retryMs: 500 };
 const NO_RESPONSE =
   'it may still take effect. Check that the actor exists and sends a response to `event.from`, or increase timeoutMs';
 
@@ -113,7 +115,7 @@ export class ProgramCluster extends NodeGroup {
    */
   static async checkRole(cluster: ProgramCluster, address: Address): Promise<void> {
     const node = nodeOf(address);
-    const charts = await cluster.sourceOf(node).charts(node);
+    const charts = await withinTime(QUERY_MS_MAX, cluster.sourceOf(node).charts(node));
     if (charts === undefined || Object.hasOwn(charts, roleOf(address))) return;
     const message = `node ${node} has no role "${roleOf(address)}". Use one of ${Object.keys(charts).join(', ')}`;
     throw new BadOptionError('address', address, '', message);
@@ -132,7 +134,7 @@ export class ProgramCluster extends NodeGroup {
   report(node: number): Promise<ProgramNodeStatus> {
     return this.calls.run('reading the status', async () => {
       const name = this.nameOf(node);
-      const tally = await this.sourceOf(name).tally(name);
+      const tally = await withinTime(QUERY_MS_MAX, this.sourceOf(name).tally(name));
       return { node, up: this.topology.isUp(name), tally };
     });
   }

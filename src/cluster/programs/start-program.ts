@@ -1,5 +1,5 @@
 import type { ProgramReference } from '../../../actors/core/program.ts';
-import { protocolOfProgram } from '../../../actors/network/identity/user-programs.ts';
+import { protocolOfProgram } from '../../../actors/core/user-programs.ts';
 import { readClusterFile } from '../../../actors/storage/folder/cluster-file.ts';
 import { moduleUrlOf } from '../../../actors/support/module-files.ts';
 import {
@@ -13,6 +13,7 @@ import {
   whole,
 } from '../../../actors/support/options.ts';
 import { GROUP_RULES, type NodeGroupOptions } from '../node-group.ts';
+import { programWarningEmitter } from '../node-warnings.ts';
 import type { StartNodes } from '../start-on-threads.ts';
 import { startOnThreads, THREAD_RULES, type ThreadOptions } from '../start-on-threads.ts';
 import { ProgramCluster } from './program-cluster.ts';
@@ -95,9 +96,11 @@ export function startProgramWith(
   protocol: string,
 ): Promise<ProgramCluster> {
   const nodes = Array.from({ length: options.nodes }, (_, node) => String(node));
+  const { onNodeEnded, onNodeRestarted, restartsMax, onWarning = programWarningEmitter() } = options;
+  const events = { onNodeEnded, onNodeRestarted, restartsMax, onWarning };
   return startNodes(
     // An arbitrary protocol cannot be assumed to recover a node that has lost its files.
-    { protocol, nodes, program: referenceTo(options), damaged: 'refuse', events: options, threads: options },
+    { protocol, nodes, program: referenceTo(options), damaged: 'refuse', events, threads: options },
     (host, group, afterwards) => new ProgramCluster(host, { ...group, protocol: options.name }, afterwards),
     (cluster) => cluster.start(),
   );

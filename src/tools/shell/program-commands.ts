@@ -1,7 +1,8 @@
 import type { Address, Message } from '../../../actors/core/address.ts';
 import { nodeOf, roleOf } from '../../../actors/core/address.ts';
-import { ProgramCluster } from '../../cluster/programs/program-cluster.ts';
+import { ProgramCluster, QUERY_MS_MAX } from '../../cluster/programs/program-cluster.ts';
 import { NodeDownError } from '../../errors.ts';
+import { withinTime } from '../../support/time-limit.ts';
 import type { Commands } from '../scenario/command.ts';
 import { command } from '../scenario/command.ts';
 import { LineReader } from '../scenario/line-reader.ts';
@@ -44,11 +45,12 @@ export async function printProgramStatus(
 ): Promise<boolean> {
   const [{ nodes, cut }, actors] = await Promise.all([
     cluster.status(),
-    cluster.actors({ depth: 0, actorsMax: ACTORS_MAX + 1 }),
+    // A blocked thread never responds. A node in another process is left out before this limit.
+    withinTime(QUERY_MS_MAX + 1000, cluster.actors({ depth: 0, actorsMax: ACTORS_MAX + 1 })),
   ]);
   const rows = nodes.map(({ node: id, up, tally }) => {
     if (tally === undefined) return [id, up ? 'unresponsive' : 'down', '', '', ''];
-    const states = (actors[id] ?? []).map((actor, index) =>
+    const states = (actors?.[id] ?? []).map((actor, index) =>
       index < ACTORS_MAX ? `${roleOf(actor.address)}: ${stateText(actor.value)}` : '…',
     );
     return [id, 'up', states.join('\n'), tally.messages, tally.flushes];

@@ -54,15 +54,24 @@ describe('the command line with a module as its protocol', () => {
         restartServer 1
         printState 1/peer
         timeout 50
-        request 0/peer {"type":"ignored"}
+        connect 0 1
+        request 0/peer {"type":"garble","text":"a # b"} # a comment
+        request 0/peer {"type":"leave"}
+        timeout 60000
+        awaitState 0/peer gone
+        timeout 50
         awaitState 1/peer known`;
       const { status, stdout, stderr } = await workplace.run([
         'run',
         workplace.file('a.test', script),
         ...flags,
       ]);
-      expect(stdout).to.equal('{"known":"idle"}\nERR_ACTOR\nERR_CONN\nERR_CONN\ngreeting\nERR_CONN\n');
-      expect(stderr).to.match(/a\.test:17: .*its state is greeting/);
+      expect(stdout).to.equal(
+        '{"known":"idle"}\nERR_ACTOR\nERR_CONN\nERR_CONN\ngreeting\nERR_CONN\nERR_CONN\n',
+      );
+      expect(stderr)
+        .to.match(/a\.test:22: .*its state is greeting/)
+        .and.include('SYNOD_BAD_FRAME');
       expect([status, workplace.leftBehind]).to.deep.equal([1, []]);
     });
 

@@ -4,9 +4,9 @@ import type { NodeTraffic } from '../../../core/inspection/tally.ts';
 import type { DiskName, StateChange } from '../../../core/inspection/trace.ts';
 import { Node } from '../../../core/node.ts';
 import { loadProgram, type Program, quiesce } from '../../../core/program.ts';
+import { programNameIn } from '../../../core/user-programs.ts';
 import { pause, type Random, seededRandom, type World } from '../../../core/world.ts';
 import type { Admission } from '../../../network/identity/local-member.ts';
-import { programNameIn } from '../../../network/identity/user-programs.ts';
 import type { NodeNetwork } from '../../../network/node-network.ts';
 import { flushOutput } from '../../../platform/flush-output.ts';
 import { importBeside } from '../../../platform/import-beside.ts';
@@ -110,6 +110,11 @@ export class ThreadWorld implements World {
     const { nodes, network } = this.#task;
     // JavaScript lists numeric keys in ascending order, which is the same on all hosts.
     return network && this.#isUserProgramOnHosts ? Object.keys(network.addresses) : nodes;
+  }
+
+  /** A script may wait for a final state. The spawned actors are not kept, because their number has no bound. */
+  keepsDone(_role: string, isSpawned: boolean): boolean {
+    return !isSpawned;
   }
 
   get journal(): Journal {

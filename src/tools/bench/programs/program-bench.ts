@@ -1,11 +1,11 @@
-import { pause } from '../../../../actors/core/world.ts';
-import { realClock } from '../../../../actors/platform/real-time.ts';
+import { getHeapStatistics } from 'node:v8';
 import type { ProgramCluster } from '../../../cluster/programs/program-cluster.ts';
 import { TimeoutError } from '../../../errors.ts';
+import { withinTime } from '../../../support/time-limit.ts';
 import type { History } from '../../checks/history.ts';
 import type { ProtocolDefinition } from '../../simulation/own-protocol/definition.ts';
 import { ClosedLoop, type Measurement } from '../closed-loop.ts';
-import { mediansOf, rounded } from '../figures.ts';
+import { median, mediansOf, rounded } from '../figures.ts';
 import type { RateRow } from '../rates.ts';
 import type { ReportPart } from '../turns.ts';
 import { type TurnOptions, wait } from '../turns.ts';
@@ -16,13 +16,15 @@ import { WorkloadClients } from './workload-clients.ts';
 const WARM_UP_MS = 1000;
 /** How long the last operations may take. Without a limit, a node that is down would keep the benchmark waiting. */
 const FINISH_MS = 2000;
-/** The history and its check need about a kilobyte for each call. */
-const CALLS_MAX = 1_000_000;
+/** What the history needs for each call, besides the key and the values. */
+const CALL_BYTES = 256;
+/** The check makes several copies. */
+const HISTORY_BYTES_MAX = getHeapStatistics().heap_size_limit / 16;
 
 export interface ProgramPlan extends TurnOptions {
   /** The numbers of concurrent clients. */
   readonly inFlight: readonly number[];
-  readonly callsMax?: number;
+  readonly historyBytesMax?: number;
 }
 
 export interface ProgramRow extends Omit<RateRow, 'operation'> {
@@ -69,7 +71,8 @@ export class ProgramBench {
   }
 
   get #isFull(): boolean {
-    return this.#clients.calls.count >= (this.#plan.callsMax ?? CALLS_MAX);
+    const { calls, recordedBytes } = this.#clients;
+    return calls.count * CALL_BYTES + recordedBytes >= (this.#plan.historyBytesMax ?? HISTORY_BYTES_MAX);
   }
 
   async #measure(inFlight: number, meter: CostMeter): Promise<ProgramRow> {
@@ -78,7 +81,7 @@ export class ProgramBench {
     loop.start(inFlight);
     const rounds = await this.#measureRounds(loop, inFlight);
     // This throws if one of the last operations does.
-    await loop.measure(() => Promise.race([loop.stop(), pause(realClock, FINISH_MS, false)]));
+    await loop.measure(() => withinTime(FINISH_MS, loop.stop()));
     const after = await meter.read();
     const costOf = (what: keyof Costs): number => rounded((after[what] - before[what]) / loop.completed);
     const active = rounds.filter(({ perSecond }) => perSecond > 0);
@@ -87,7 +90,8 @@ export class ProgramBench {
       operation: 'workload',
       inFlight,
       // A round without a response has a rate, but no latencies.
-      ...mediansOf(active.length > 0 ? active : rounds),
+      p50Ms: rounded(median(active.map(({ p50Ms }) => p50Ms))),
+      p99Ms: rounded(median(active.map(({ p99Ms }) => p99Ms))),
       perSecond: mediansOf(rounds).perSecond,
       ...(loop.completed > 0 && { messages: costOf('messages'), flushes: costOf('flushes') }),
     };

@@ -2,10 +2,12 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Address, Message } from '../../../../actors/core/address.ts';
 import { addressOf, nodeOf, roleOf } from '../../../../actors/core/address.ts';
 import { seededRandom } from '../../../../actors/core/world.ts';
+import { estimateBytes } from '../../../../actors/encoding/plain-data.ts';
 import { freshSeed } from '../../../../actors/platform/real-time.ts';
 import type { RequestOptions } from '../../../cluster/programs/program-cluster.ts';
 import { ProgramCluster } from '../../../cluster/programs/program-cluster.ts';
 import { TimeoutError } from '../../../errors.ts';
+import type { EndCall } from '../../checks/history.ts';
 import { CallRecorder } from '../../simulation/own-protocol/call-recorder.ts';
 import type { ProtocolDefinition, WorkloadClient } from '../../simulation/own-protocol/definition.ts';
 import type { StartOperation } from '../closed-loop.ts';
@@ -14,6 +16,8 @@ import type { StartOperation } from '../closed-loop.ts';
 export class WorkloadClients {
   readonly calls: CallRecorder;
   completed = 0;
+  /** The approximate size of the keys and values in the history. */
+  recordedBytes = 0;
   readonly #definition: ProtocolDefinition;
   readonly #cluster: ProgramCluster;
   readonly #clients: WorkloadClient[] = [];
@@ -83,7 +87,7 @@ export class WorkloadClients {
         this.#requesters.add(client);
         return this.#unlessStopped(this.#request(to, message, options));
       },
-      invoke: (call) => this.calls.invoke(call),
+      invoke: (call) => this.#invoke(call),
     };
   }
 
@@ -97,6 +101,15 @@ export class WorkloadClients {
       this.#checkedRoles.set(role, ProgramCluster.checkRole(this.#cluster, role));
     await this.#checkedRoles.get(role);
     return this.#cluster.request<Response>(to, message, { timeoutMs: Number.POSITIVE_INFINITY, ...options });
+  }
+
+  #invoke(call: Parameters<WorkloadClient['invoke']>[0]): EndCall {
+    const end = this.calls.invoke(call);
+    this.recordedBytes += estimateBytes(call.key) + estimateBytes(call.value);
+    return (outcome, ending) => {
+      end(outcome, ending);
+      this.recordedBytes += estimateBytes(ending?.value);
+    };
   }
 
   #unlessStopped<Result>(promise: Promise<Result>): Promise<Result> {

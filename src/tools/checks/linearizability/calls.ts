@@ -157,6 +157,9 @@ const UNOBSERVED_STRING: State = 2;
 const UNOBSERVED_LIST: State = 3;
 export const IMPOSSIBLE: State = -1;
 
+/** The characters of a string, or the serialized elements of a list. */
+type Path = string | readonly string[];
+
 type Shape = 'value' | 'text' | 'list';
 
 /**
@@ -170,6 +173,9 @@ export class States {
   readonly #stringRoot: State;
   readonly #listRoot: State;
   readonly #hasAppends: boolean;
+  /** The path that was looked up last, and the state after each of its prefixes. Successive reads share most of it. */
+  #lastPath: Path = '';
+  readonly #lastStates: State[] = [];
 
   constructor(actions: readonly Action[]) {
     this.#hasAppends = actions.some(({ kind }) => kind === 'append');
@@ -189,7 +195,7 @@ export class States {
     if (value === null) return NOTHING;
     const path = this.#pathOf(value);
     if (path === undefined) return this.#numbers.get(textOf(value)) ?? UNOBSERVED;
-    return this.#walk(typeof value === 'string' ? this.#stringRoot : this.#listRoot, path);
+    return this.#lookUp(path, false);
   }
 
   /** Returns whether no call observes this value or any value that results from appending to it. */
@@ -214,22 +220,32 @@ export class States {
       if (!this.#numbers.has(text)) this.#numbers.set(text, this.#add('value'));
       return;
     }
-    const shape = typeof value === 'string' ? 'text' : 'list';
-    let state = shape === 'text' ? this.#stringRoot : this.#listRoot;
-    for (const element of path) {
-      const step = `${state} ${element}`;
-      let next = this.#steps.get(step);
-      if (next === undefined) {
-        next = this.#add(shape);
-        this.#steps.set(step, next);
-      }
-      state = next;
-    }
+    this.#lookUp(path, true);
   }
 
-  #pathOf(value: Value): readonly string[] | undefined {
+  #lookUp(path: Path, isAdding: boolean): State {
+    const isText = typeof path === 'string';
+    const states = this.#lastStates;
+    const last = this.#lastPath;
+    const sharedMax = typeof last === typeof path ? Math.min(path.length, states.length - 1) : 0;
+    let shared = 0;
+    while (shared < sharedMax && path[shared] === last[shared]) shared++;
+    states[0] = isText ? this.#stringRoot : this.#listRoot;
+    states.length = shared + 1;
+    this.#lastPath = path;
+    for (let index = shared; index < path.length; index++) {
+      const step = `${states[index]} ${path[index]}`;
+      if (isAdding && !this.#steps.has(step)) this.#steps.set(step, this.#add(isText ? 'text' : 'list'));
+      const next = this.#steps.get(step);
+      if (next === undefined) return isText ? UNOBSERVED_STRING : UNOBSERVED_LIST;
+      states.push(next);
+    }
+    return states[path.length]!;
+  }
+
+  #pathOf(value: Value): Path | undefined {
     if (!this.#hasAppends) return undefined;
-    if (typeof value === 'string') return value.split('');
+    if (typeof value === 'string') return value;
     return isList(value) ? value.map(textOf) : undefined;
   }
 

@@ -42,21 +42,11 @@ export function searchOrder(
   deadline: Deadline,
   reachedBytesMax = REACHED_BYTES_MAX,
 ): SearchResult {
-  return new OrderSearch(new CallTable(calls), NOTHING, deadline, reachedBytesMax).run();
+  return new OrderSearch(new CallTable(calls), deadline, reachedBytesMax).run();
 }
 
 /** A search that makes some assumption about the register's value before the calls. */
 export type OrderSearcher = (calls: readonly Call[], deadline: Deadline) => SearchResult;
-
-/** Searches like {@link searchOrder}, but allows the register to start with any value. */
-export function searchOrderFromAnyValue(calls: readonly Call[], deadline: Deadline): SearchResult {
-  const table = new CallTable(calls);
-  for (let start = 0; start < table.states.size; start++) {
-    const result = new OrderSearch(table, start, deadline).run();
-    if (result !== 'none') return result;
-  }
-  return 'none';
-}
 
 interface Point extends Branch {
   readonly state: State;
@@ -90,8 +80,7 @@ class OrderSearch extends BacktrackingSearch<Point> {
   /** All completed calls with a lower number are placed. */
   #prefix = 0;
   #completedLeft: number;
-  readonly #start: State;
-  #state: State;
+  #state: State = NOTHING;
 
   /** Indexed by value: the number of remaining calls that observe the value. */
   readonly #observers: Int32Array;
@@ -108,11 +97,9 @@ class OrderSearch extends BacktrackingSearch<Point> {
   /** Whether writes of unobserved values may be placed early. */
   readonly #placesEarly: boolean;
 
-  constructor(calls: CallTable, start: State, deadline: Deadline, reachedBytesMax?: number) {
+  constructor(calls: CallTable, deadline: Deadline, reachedBytesMax?: number) {
     super(calls.size, deadline, reachedBytesMax);
     this.#calls = calls;
-    this.#start = start;
-    this.#state = start;
     this.#completedLeft = calls.completedCount;
     this.#merges = !calls.hasAppends;
     this.#placesEarly = this.#merges && !calls.hasNegatives;
@@ -141,7 +128,7 @@ class OrderSearch extends BacktrackingSearch<Point> {
   }
 
   #observesUnwrittenValue(): boolean {
-    return this.#merges && this.#reads.some((_reads, state) => state !== this.#start && this.#isLost(state));
+    return this.#merges && this.#reads.some((_reads, state) => state !== NOTHING && this.#isLost(state));
   }
 
   protected override branch(): Point {

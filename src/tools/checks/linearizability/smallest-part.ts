@@ -2,8 +2,9 @@ import { sameValue, textOf } from '../values.ts';
 import type { Deadline } from '../verdict.ts';
 import type { Call } from './calls.ts';
 import type { OrderSearcher } from './order-search.ts';
-import { searchOrder, searchOrderFromAnyValue } from './order-search.ts';
+import { searchOrder } from './order-search.ts';
 import type { Action } from './sequential-models.ts';
+import { searchAfterAnyValue } from './unknown-past.ts';
 
 /** The initial window size, in calls. */
 const WINDOW = 16;
@@ -110,7 +111,7 @@ function hasNoOrder(
     if (observed !== undefined && action.kind === 'write' && !observed.has(textOf(action.value))) return [];
     return { action, invoked: call.invoked, completed: Number.POSITIVE_INFINITY };
   });
-  const search = since === Number.NEGATIVE_INFINITY ? searchFromStart : searchOrderFromAnyValue;
+  const search = since === Number.NEGATIVE_INFINITY ? searchFromStart : searchAfterAnyValue;
   return search(left, deadline) === 'none';
 }
 

@@ -2,7 +2,7 @@ import type { SearchResult } from '../backtracking-search.ts';
 import type { Value } from '../values.ts';
 import { isList, sameValue, textOf } from '../values.ts';
 import type { Deadline } from '../verdict.ts';
-import { OUT_OF_MEMORY } from '../verdict.ts';
+import { OUT_OF_MEMORY, OUT_OF_TIME } from '../verdict.ts';
 import type { Call } from './calls.ts';
 import { searchOrder } from './order-search.ts';
 
@@ -14,13 +14,14 @@ import { searchOrder } from './order-search.ts';
 const UNSEEN: readonly Value[] = ['\0unseen', ['\0unseen']];
 const BEFORE_ALL = { invoked: -2, completed: -1 };
 
-/** Like `searchOrderFromAnyValue`, but tries only the few values that can matter, so it suits long histories. */
+/** Like `searchOrder`, but the register may start with any value. Only a few values can matter. */
 export function searchAfterAnyValue(calls: readonly Call[], deadline: Deadline): SearchResult {
   let result: SearchResult = 'none';
   for (const value of possibleStarts(calls)) {
     const found = searchOrder([{ action: { kind: 'write', value }, ...BEFORE_ALL }, ...calls], deadline);
     if (found === OUT_OF_MEMORY) result = found;
     else if (found !== 'none') return found;
+    if (deadline()) return OUT_OF_TIME;
   }
   return result;
 }

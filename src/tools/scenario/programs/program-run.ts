@@ -1,10 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { matchesState, type StateValue } from 'xstate';
+import type { StateValue } from 'xstate';
 import type { Address, Message } from '../../../../actors/core/address.ts';
 import { nodeOf } from '../../../../actors/core/address.ts';
+import { matchesState } from '../../../../actors/xstate/browser.ts';
 import { startProgramLocally } from '../../../cluster/create-on-hosts.ts';
 import { ProgramCluster } from '../../../cluster/programs/program-cluster.ts';
 import { TimeoutError } from '../../../errors.ts';
+import { withinTime } from '../../../support/time-limit.ts';
 import { loadDefinedProtocol, programOf } from '../../simulation/own-protocol/load-protocol.ts';
 import type { Environment, ScenarioRun } from '../grammar.ts';
 import type { LinkRun } from '../link-commands.ts';
@@ -108,7 +110,14 @@ export class ProgramRun implements ScenarioRun, LinkRun {
   }
 
   async #valueOf(address: Address): Promise<StateValue | undefined> {
-    const actors = await this.cluster.actors({ address, depth: 0 });
+    const limitMs = Math.max(this.timeoutMs, TIMEOUT_MS);
+    const actors = await withinTime(limitMs, this.cluster.actors({ address, depth: 0 }));
+    if (actors === undefined)
+      throw new TimeoutError(
+        `reading the state of ${address}`,
+        limitMs,
+        'check that no role blocks its thread',
+      );
     const actor = actors[nodeOf(address)]?.[0];
     if (actor === undefined) await ProgramCluster.checkRole(this.cluster, address);
     return actor?.value as StateValue | undefined;

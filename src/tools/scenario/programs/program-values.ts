@@ -47,9 +47,13 @@ export const stateValue: Argument<unknown, StateValue> = {
   },
 };
 
+/** Matches the text before a comment. A `#` within a string starts none. */
+const BEFORE_COMMENT = /^(?:[^"#]+|"[^"\\]*(?:\\.[^"\\]*)*")*/;
+
 function parseJson(text: string, example: string): unknown {
+  const end = BEFORE_COMMENT.exec(text)![0].length;
   try {
-    return JSON.parse(text);
+    return JSON.parse(text[end] === '#' ? text.slice(0, end) : text);
   } catch {
     throw new LineError(`${excerpt(text.trim())} is not JSON. Write it like ${example}`);
   }
@@ -59,12 +63,12 @@ export function stateText(value: unknown): string {
   return typeof value === 'string' ? value : jsonOf(value);
 }
 
-/** Formats a message as one line of JSON. Collections and bytes become arrays, and big integers strings. */
+/** Formats a message as one line of JSON. Sets and bytes become arrays, and big integers strings. */
 export function jsonOf(value: unknown): string {
   return JSON.stringify(value, function (this: Record<string, unknown>, key, part: unknown) {
     // `part` has passed through `toJSON`, which a Buffer has.
     const original = this[key];
-    if (types.isMap(original) || types.isSet(original) || types.isTypedArray(original)) return [...original];
+    if (types.isSet(original) || types.isTypedArray(original)) return [...original];
     return typeof part === 'bigint' ? String(part) : part;
   });
 }

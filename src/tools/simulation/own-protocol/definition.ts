@@ -5,8 +5,6 @@ import type { ProgramOptions } from '../../../cluster/programs/start-program.ts'
 import type { Call, EndCall, Ending, Outcome } from '../../checks/history.ts';
 import type { FaultName } from '../faults/index.ts';
 
-export const CLIENTS_DEFAULT = 3;
-
 /** The argument of `defineProtocol`. */
 export interface ProtocolDefinition extends ProgramOptions {
   /**

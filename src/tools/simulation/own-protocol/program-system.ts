@@ -34,6 +34,8 @@ export class ProgramSystem implements System {
   #watching: Disposable | undefined;
   #checkInvariants = () => {};
   #mustBeSettled = false;
+  /** Why a node could not read a frame, which to the protocol looks like a loss. */
+  #droppedFrame: string | undefined;
   #working: Promise<unknown> | undefined;
 
   constructor(
@@ -67,6 +69,9 @@ export class ProgramSystem implements System {
       requestPrefix: 'request',
       // The experiment reports a request that never completes as a violation of liveness.
       timeoutMs: Number.POSITIVE_INFINITY,
+      onWarning: (warning) => {
+        if (warning.code === 'SYNOD_BAD_FRAME') this.#droppedFrame ??= warning.message;
+      },
       onNodeEnded: (_node, error) => {
         if (error !== undefined) this.violations.record(error);
       },
@@ -148,6 +153,7 @@ export class ProgramSystem implements System {
   diagnose(violation: Violation): void {
     const doubt = this.#recipients.check(violation);
     if (doubt !== undefined && violation.invariant === 'liveness') violation.message += `\n${doubt}`;
+    if (this.#droppedFrame !== undefined) violation.message += `\nnote: ${this.#droppedFrame}`;
     for (const note of this.#states.notes) violation.message += `\nnote: ${note}`;
   }
 

@@ -26,3 +26,6 @@ export const POLL_MS = 10;
 export async function until(clock: Clock, condition: () => boolean): Promise<void> {
   while (!condition()) await pause(clock, POLL_MS);
 }
+
+/** The number of clients of a user's protocol that does not set `clients`. */
+export const CLIENTS_DEFAULT = 3;

@@ -85,7 +85,7 @@ describe('synod run', () => {
       ['run', '--expect', 'nowhere.sol', '-'],
       /nowhere\.sol: .*no such file/,
     ],
-    ['an unknown protocol', ['run', '--protocol', 'pigeons', '-'], /Allowed choices are/],
+    ['an unknown protocol', ['run', '--protocol', 'pigeons', '-'], /neither a file nor one of paxos/],
     ['an unknown option', ['run', '--fast', '-'], /unknown option/],
     ['an unknown command', ['walk'], /unknown command/],
   ];

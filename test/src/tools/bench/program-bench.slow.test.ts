@@ -57,8 +57,28 @@ describe('the benchmark of a program', () => {
     expect(error.message).to.include('no role "pear"');
   });
 
+  it('ends although a role blocks its thread', async () => {
+    const { notes } = await run(({ request }) => request('0/peer', { type: 'block' }));
+    expect(notes.join()).to.include('node 0 was down or unresponsive');
+  });
+
+  it('counts large values towards the size of its history', async () => {
+    const { notes } = await run(
+      ({ request, invoke }) => {
+        invoke({ f: 'read' })('ok', { value: 'x'.repeat(2 ** 26) });
+        return request('0/peer', { type: 'read' });
+      },
+      { historyBytesMax: 2 ** 26 },
+    );
+    expect(notes.join()).to.include('ended early');
+  });
+
   it('ends when its history is full', async () => {
-    const { notes, rows } = await run(definition.workload, { seconds: 3600, callsMax: 20, inFlight: [1, 2] });
+    const { notes, rows } = await run(definition.workload, {
+      seconds: 3600,
+      historyBytesMax: 5000,
+      inFlight: [1, 2],
+    });
     expect(notes.join()).to.include('ended early');
     expect(rows).to.have.length(1);
   });

@@ -29,6 +29,22 @@ describe('the history of a cluster that was in use before', () => {
       expect(verdictOf(calls!)).to.equal(verdict);
     });
 
+  it('looks up each character of a growing value only a few times', () => {
+    const calls = Array.from({ length: 500 }, (_, index) => `append x, get ${'x'.repeat(index + 1)}`);
+    const { get } = Map.prototype;
+    let lookups = 0;
+    Map.prototype.get = function (key) {
+      if (typeof key === 'string' && /^\d+ x$/.test(key)) lookups += 1;
+      return get.call(this, key);
+    };
+    try {
+      expect(verdictOf(calls.join(', '))).to.equal('ok');
+    } finally {
+      Map.prototype.get = get;
+    }
+    expect(lookups).to.be.within(calls.length, 20 * calls.length);
+  });
+
   it('has one stale read among many operations reduced to a few', () => {
     const history = simulatedRegister({ seed: 1, operations: 3000, clients: 3, staleAt: 2000 });
     const { verdict, violations } = checkContinuedHistory(history, 'register');
