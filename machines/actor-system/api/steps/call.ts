@@ -1,13 +1,13 @@
-import type { Request } from './requests.ts';
+import type { CalleeRequest, CodeRequest, MessageRequest, ReceiveRequest, Request } from './requests.ts';
 import type { CallContext } from './scope.ts';
 import type { Result } from './step-log.ts';
 import type { StepName } from './types.ts';
 
 /** A step that the function has asked for. */
-export interface Call {
+export interface Call<Asked extends Request = Request> {
   readonly key: string;
   readonly step: StepName;
-  readonly request: Request;
+  readonly request: Asked;
   /** How many results the function had received before the call. */
   readonly turn: number;
   /** Whether the result was already stored at the time of the call. */
@@ -21,4 +21,24 @@ export interface Call {
 /** Returns whether a call runs to its end in spite of a cancellation. */
 export function isProtected({ request }: Call): boolean {
   return request.options?.cancellable === false;
+}
+
+export function runsCode(call: Call): call is Call<CodeRequest> {
+  return call.request.kind === 'step';
+}
+
+export function receivesEvent(call: Call): call is Call<ReceiveRequest> {
+  return call.request.kind === 'receive';
+}
+
+export function startsCallee(call: Call): call is Call<CalleeRequest> {
+  return call.request.kind === 'call';
+}
+
+export function sendsMessage(call: Call): call is Call<MessageRequest> {
+  return 'effect' in call.request;
+}
+
+export function needsChild({ request }: Call): boolean {
+  return request.kind === 'step' || 'input' in request;
 }

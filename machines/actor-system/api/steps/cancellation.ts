@@ -1,12 +1,18 @@
+import type { AnyActorRef } from 'xstate';
 import { isSynodError } from '../../../../actors/support/errors.ts';
 import type { StepOutcome } from '../actor-errors.ts';
 import { type Call, isProtected } from './call.ts';
 import { isWait } from './definition.ts';
 import { BlockedCancellationError } from './errors.ts';
-import { isInserted } from './insertions.ts';
-import type { Progress, ProgressOptions } from './progress.ts';
-import { isOpenEnded } from './step-log.ts';
+import type { StepsHost } from './host.ts';
+import { isInserted, isOpenInsertion } from './insertions.ts';
+import type { Progress } from './progress.ts';
+import type { StepLog } from './step-log.ts';
+import type { OpenStep, RunningStep } from './step-states.ts';
+import { isOpen, isOpenEnded, isRunning } from './step-states.ts';
 import type { StoredStep } from './types.ts';
+import type { Callees } from './work/callees.ts';
+import type { StepChildren } from './work/step-children.ts';
 
 /** What is stored about the end of a step. */
 export type Ending = Pick<
@@ -14,80 +20,126 @@ export type Ending = Pick<
   'status' | 'output' | 'error' | 'idempotencyKey' | 'attempts' | 'interruptions' | 'lastError'
 >;
 
+interface CancellationOptions {
+  readonly self: AnyActorRef;
+  readonly host: StepsHost;
+  readonly log: StepLog;
+  readonly children: StepChildren;
+  readonly callees: Callees;
+  readonly progress: Progress;
+  readonly nowMs: () => number;
+}
+
 /**
  * Cancels a function so that its cleanup never overtakes its work. It first interrupts all steps. One that has ended is
  * `withheld`, so that the function sees nothing, even after a crash. When the last has ended, all become `cancelled` at one
  * position among the results, at which every execution aborts the function's signal.
  */
 export class Cancellation {
-  readonly #parts: ProgressOptions;
+  readonly #self: AnyActorRef;
+  readonly #host: StepsHost;
+  readonly #log: StepLog;
+  readonly #children: StepChildren;
+  readonly #callees: Callees;
   readonly #progress: Progress;
+  readonly #nowMs: () => number;
   /** The keys of the interrupted steps whose code or callee has yet to end, and of the protected ones that are running. */
   readonly #busy = new Set<string>();
   readonly #protected = new Set<string>();
-  /** Whether the result of a protected step may be withheld. */
-  #hasCompleted = true;
+  /** Whether a result may have been withheld since the last check for those of protected steps. A load may find some. */
+  #mayHaveWithheld = true;
+  /** Whether every open step has been visited, after which only the changed ones need to be. */
   #hasVisitedAll = false;
 
-  constructor(parts: ProgressOptions, progress: Progress) {
-    this.#parts = parts;
-    this.#progress = progress;
+  constructor(options: CancellationOptions) {
+    this.#self = options.self;
+    this.#host = options.host;
+    this.#log = options.log;
+    this.#children = options.children;
+    this.#callees = options.callees;
+    this.#progress = options.progress;
+    this.#nowMs = options.nowMs;
   }
 
   /** Stores the cancellation, and passes it on to the callees, even if the function is about to fail. */
   request(): void {
-    const { log, children, callees, host, nowMs } = this.#parts;
-    if (log.cancelledAt !== undefined) return;
-    log.cancelledAt = nowMs();
-    host.hasCancelled = true;
-    callees.release('cancelled');
+    if (this.#log.cancelledAt !== undefined) return;
+    this.#log.cancelledAt = this.#nowMs();
+    this.#host.hasCancelled = true;
+    this.#callees.release('cancelled');
     for (const call of this.#progress.execution.waiting.values()) {
-      const step = log.get(call.key);
-      if (step?.callee && step.child && !isProtected(call) && !isInserted(step))
-        children.interrupt(step.child);
+      const step = this.#log.get(call.key);
+      if (!isOpen(step) || step.callee === undefined) continue;
+      if (!isProtected(call) && !isInserted(step)) this.#children.interrupt(step.child);
     }
   }
 
   /** Interrupts the pending calls. Returns whether the function can then continue. */
   advance(): boolean {
-    const { log, callees, nowMs } = this.#parts;
-    if (!log.isCancelling) return false;
+    if (!this.#log.isCancelling) return false;
     const { execution, isBehind } = this.#progress;
-    for (const key of this.#hasVisitedAll ? execution.changed : [...log.running.values()]) this.#visit(key);
+    const keys = this.#hasVisitedAll ? execution.changed : [...this.#log.openKeys.values()];
+    for (const key of keys) this.#visit(key);
     // A step that a deploy has inserted is like any other once the function has caught up.
     this.#hasVisitedAll = !isBehind;
     if (isBehind) return this.#passInsertions();
-    if (this.#busy.size > 0 || (this.#protected.size > 0 && !this.#hasCompleted)) return false;
-    this.#hasCompleted = false;
+    if (this.#busy.size > 0) return false;
+    if (this.#protected.size > 0 && !this.#mayHaveWithheld) return false;
+    this.#mayHaveWithheld = false;
     const calls = [...execution.waiting.values()];
-    // The function continues after such steps, and the cancellation rejects the calls that it makes next.
-    const completed = calls.filter((call) => isProtected(call) && hasRunToEnd(log.get(call.key)!));
-    if (completed.length === 0 && this.#protected.size > 0) return false;
-    if (completed.length === 0) callees.release('cancelled');
-    for (const { key } of completed.length > 0 ? completed : calls) {
-      const { outcome, error } = log.get(key)!;
-      const ending = { endedAt: nowMs(), ...(error !== undefined && { error }) };
-      if (completed.length === 0) execution.store(key, { ...ending, status: 'cancelled', outcome: outcome! });
-      else execution.store(key, { ...ending, status: outcome === 'succeeded' ? 'done' : 'error' });
-    }
+    if (this.#passProtectedResults(calls)) return true;
+    if (this.#protected.size > 0) return false;
+    this.#rejectAll(calls);
     return calls.length > 0;
   }
 
   /** Keeps the result of a step from the function, and returns true, if a cancellation is waiting for the step. */
-  withholds(key: string, { status, ...result }: Ending, isInDoubt: boolean): boolean {
-    const step = this.#parts.log.get(key)!;
-    if (!this.#parts.log.isCancelling || isInserted(step)) return false;
+  withholds(key: string, ending: Ending, isInDoubt: boolean): boolean {
+    if (!this.#log.isCancelling) return false;
+    const step = this.#log.openStepOf(key);
+    if (isInserted(step)) return false;
+    const wasProtected = this.#protected.delete(key);
+    const isNextResult = this.#busy.size === 0 && !this.#mayHaveWithheld;
     // Protected steps may depend on each other, as a request does on the sleep that is its deadline.
-    const isFree =
-      this.#busy.size === 0 && !this.#hasCompleted && !this.#parts.children.isInterrupted(step.child!);
-    if (this.#protected.delete(key) && isFree) return false;
-    this.#hasCompleted = true;
-    const hasFailed = step.kind === 'call' ? isEndOfCallee(result.error) : !isInDoubt;
-    // This only says that the callee is not going to end.
-    const continues = step.kind === 'call' && codeOf(result.error) === 'SYNOD_UNHANDLED_REQUEST';
-    const outcome = status === 'done' ? 'succeeded' : hasFailed ? 'failed' : 'unknown';
-    this.#note(key, continues ? step : { ...step, ...result }, outcome);
+    if (wasProtected && isNextResult && !this.#children.isInterrupted(step.child)) return false;
+    this.#mayHaveWithheld = true;
+    const { status, ...result } = ending;
+    // This error is no result. It only says that the callee ignores the cancellation.
+    const isIgnored = step.kind === 'call' && codeOf(result.error) === 'SYNOD_UNHANDLED_REQUEST';
+    this.#withhold(key, outcomeOf(step, ending, isInDoubt), isIgnored ? {} : result);
     return true;
+  }
+
+  /**
+   * Gives the function the withheld results of its protected steps, and returns whether there were any. It continues after
+   * them, and the cancellation rejects the calls that it makes next.
+   */
+  #passProtectedResults(calls: readonly Call[]): boolean {
+    const completed = calls.filter((call) => isProtected(call) && hasRunToEnd(this.#log.stepOf(call.key)));
+    for (const { key } of completed) {
+      const { outcome, error } = this.#log.stepOf(key);
+      const status = outcome === 'succeeded' ? 'done' : 'error';
+      this.#progress.execution.store(key, {
+        endedAt: this.#nowMs(),
+        ...(error !== undefined && { error }),
+        status,
+      });
+    }
+    return completed.length > 0;
+  }
+
+  /** Turns the withheld steps into `cancelled` ones, which the function receives together. */
+  #rejectAll(calls: readonly Call[]): void {
+    this.#callees.release('cancelled');
+    for (const { key } of calls) {
+      const { outcome = 'unknown', error } = this.#log.stepOf(key);
+      this.#progress.execution.store(key, {
+        endedAt: this.#nowMs(),
+        ...(error !== undefined && { error }),
+        status: 'cancelled',
+        outcome,
+      });
+    }
   }
 
   /**
@@ -96,62 +148,84 @@ export class Cancellation {
    * @throws BlockedCancellationError if these calls may never end.
    */
   #passInsertions(): boolean {
-    const { log, host, scope, nowMs } = this.#parts;
     const { execution } = this.#progress;
-    const isPending = ({ key }: Call): boolean =>
-      log.get(key)?.status === 'running' && isInserted(log.get(key));
-    const inserted = [...execution.waiting.values()].filter(isPending);
+    const inserted = [...execution.waiting.values()].filter(({ key }) => isOpenInsertion(this.#log.get(key)));
     if (inserted.every(isProtected) || execution.ahead.size === 0) return false;
-    const work = [...execution.ahead].map((key) => log.get(key)).find((step) => step && !isWait(step.kind));
+    const work = [...execution.ahead]
+      .map((key) => this.#log.get(key))
+      .find((step) => step && !isWait(step.kind));
     if (work === undefined) {
       for (const key of execution.ahead) {
-        if (log.get(key)?.status === 'running') log.end(key, { status: 'aborted', endedAt: nowMs() });
-        log.detach(key);
+        if (this.#log.get(key)?.status === 'running')
+          this.#log.end(key, { status: 'aborted', endedAt: this.#nowMs() });
+        this.#log.detach(key);
       }
       execution.ahead.clear();
       return true;
     }
-    if (!inserted.every(({ key }) => isOpenEnded(log.get(key)!))) return false;
-    throw new BlockedCancellationError(host.nameOf(scope.self), inserted[0]!.step, work);
+    if (!inserted.every(({ key }) => isOpenEnded(this.#log.stepOf(key)))) return false;
+    throw new BlockedCancellationError(this.#host.nameOf(this.#self), inserted[0]!.step, work);
   }
 
+  /** Interrupts a running step, unless it is protected, and notes whether the cancellation has to wait for it. */
   #visit(key: string): void {
-    const [step, call] = [this.#parts.log.get(key), this.#progress.execution.waiting.get(key)];
-    if (call === undefined || step?.status !== 'running' || step.outcome !== undefined) {
+    const step = this.#log.get(key);
+    const call = this.#progress.execution.waiting.get(key);
+    if (call === undefined || !isRunning(step)) {
       this.#busy.delete(key);
       this.#protected.delete(key);
-    } else if (!isInserted(step)) {
-      const outcome = isProtected(call) ? undefined : this.#interrupt(step);
-      if (outcome === undefined) (isProtected(call) ? this.#protected : this.#busy).add(key);
-      else this.#note(key, step, outcome);
+      return;
     }
+    if (isInserted(step)) return;
+    if (isProtected(call)) {
+      this.#protected.add(key);
+      return;
+    }
+    const outcome = this.#interrupt(step);
+    if (outcome === undefined) this.#busy.add(key);
+    else this.#withhold(key, outcome, {});
   }
 
   /** Returns undefined if the step has yet to end. */
-  #interrupt({ kind, child, dueAt }: StoredStep): StepOutcome | undefined {
-    // A message has a due time once it has been sent.
-    return !isWait(kind) && dueAt !== undefined ? 'succeeded' : this.#parts.children.interrupt(child!);
+  #interrupt({ kind, child, dueAt }: RunningStep): StepOutcome | undefined {
+    const isSentMessage = !isWait(kind) && dueAt !== undefined;
+    return isSentMessage ? 'succeeded' : this.#children.interrupt(child);
   }
 
-  #note(key: string, step: StoredStep, seen: StepOutcome): void {
-    const { log, children } = this.#parts;
-    const { retry, interruptions } = children.get(step.child!)?.getSnapshot() ?? {};
-    // A step that is waiting for its next attempt has no other error.
-    const lastError = retry?.lastError;
-    const cause = seen !== 'succeeded' && step.error === undefined && lastError && { error: lastError };
-    // The log does not say how far a step had come before an operator's retry.
-    const isRetried =
-      log.get(key)!.idempotencyKey !== undefined || (seen === 'notStarted' && step.callee !== undefined);
-    const outcome = isRetried && seen !== 'succeeded' ? 'unknown' : seen;
-    log.set(key, {
-      ...step,
+  /**
+   * Stores a step as `withheld`. The log then stops its child, which gives up its permit or its place in a queue.
+   * @param seen The outcome of the step since it last started.
+   */
+  #withhold(key: string, seen: StepOutcome, result: Omit<Ending, 'status'>): void {
+    const step = this.#log.openStepOf(key);
+    const ended = { ...step, ...result };
+    const { retry, interruptions } = this.#children.get(step.child)?.getSnapshot() ?? {};
+    // A step that is waiting for its next attempt has no other error than that of the last one.
+    const lacksError = seen !== 'succeeded' && ended.error === undefined;
+    const lastError = lacksError ? retry?.lastError : undefined;
+    this.#log.set(key, {
+      ...ended,
       ...(interruptions && { interruptions }),
-      ...cause,
-      outcome,
-      ...(children.isInterrupted(step.child!) && { isInterrupted: true }),
+      ...(lastError && { error: lastError }),
+      outcome: overallOutcomeOf(step, seen),
+      ...(this.#children.isInterrupted(step.child) && { isInterrupted: true }),
     });
     this.#busy.delete(key);
   }
+}
+
+function outcomeOf({ kind }: OpenStep, { status, error }: Ending, isInDoubt: boolean): StepOutcome {
+  if (status === 'done') return 'succeeded';
+  const hasFailed = kind === 'call' ? isEndOfCallee(error) : !isInDoubt;
+  return hasFailed ? 'failed' : 'unknown';
+}
+
+/** Allows for an operator's retry, because the log does not say how far the step had come before that. */
+function overallOutcomeOf({ idempotencyKey, callee }: OpenStep, seen: StepOutcome): StepOutcome {
+  if (seen === 'succeeded') return seen;
+  // Only a repeated step has a stored key, and only a repeated call has a callee before it starts.
+  if (idempotencyKey !== undefined) return 'unknown';
+  return seen === 'notStarted' && callee !== undefined ? 'unknown' : seen;
 }
 
 /** A deploy can protect a step after it was interrupted. */

@@ -3,10 +3,10 @@ import { describeCall } from './definition.ts';
 import { type Deviation, StepsChangedError } from './errors.ts';
 import type { Execution, Standstill } from './execution.ts';
 import type { Change } from './host.ts';
-import { isInserted } from './insertions.ts';
+import { isInserted, isOpenInsertion } from './insertions.ts';
 import { guessAtDeploy } from './legacy/guessed-deploys.ts';
 import { type Entry, keyOf, type Result, type StepLog } from './step-log.ts';
-import type { StoredStep } from './types.ts';
+import type { LoggedStep } from './step-states.ts';
 
 /**
  * Applies the rule for deploys: a function must reach all its stored steps before it starts a new one or ends. Returns the
@@ -15,42 +15,75 @@ import type { StoredStep } from './types.ts';
  * @throws StepsChangedError if the function breaks the rule.
  */
 export function* checkPath(standstill: Standstill): Generator<void, readonly Call[]> {
-  const { execution, log, isLoading, noteChange } = standstill;
-  const { isStrict } = standstill.environment;
-  const { ahead, end, newCalls } = execution;
+  const { execution, log } = standstill;
   if (log.hasCancelled) checkCleanupComesLast(standstill);
-  // A step that a retry repeats beside an added one is not new.
-  const hasAdded = [...execution.waiting.values()].some(isAdded);
-  const undeclared = newCalls.filter((call) => !isAdded(call) && !(hasAdded && log.withdrawn.has(call.key)));
+  const undeclared = undeclaredCalls(standstill);
   if (undeclared.length === 0 && isRollback(standstill)) detachAnswers(execution, log);
   // The results that the function has yet to receive may abort these calls again.
   const aborted = pendingCalls(standstill, ({ status }) => status === 'aborted');
-  if (ahead.size === 0) {
-    const restarted = aborted.find(({ key }) => !log.get(key)!.isDetached);
-    if (isStrict && end === undefined && !execution.isBehind && restarted !== undefined)
-      throw errorFor(standstill, [restarted.key], { kind: 'restarts' });
-    // The new step belongs before that result, which may have decided a race.
-    const overtaken = isStrict && isLoading && end === undefined ? execution.unreceivedKey : undefined;
-    if (overtaken !== undefined && undeclared.length > 0 && runningInsertions(standstill).length === 0)
-      throw errorFor(standstill, [overtaken], deviationOf(end, undeclared[0]));
-    if (isLoading && log.size > 0)
-      for (const { step } of newCalls)
-        noteChange({ kind: 'added', text: `runs the new ${describeCall(step)}` });
-    return execution.isBehind ? aborted : [];
+  if (execution.ahead.size > 0) return yield* checkIncompletePath(standstill, undeclared, aborted);
+  if (standstill.environment.isStrict && execution.end === undefined) {
+    checkNoRestart(standstill, aborted);
+    checkNoOvertaking(standstill, undeclared);
   }
-  if (end !== undefined && undeclared.length === 0 && endsOnAddedStep(execution, log)) return [];
-  // Another branch has failed meanwhile, and a retry continues both.
-  if (hasAdded && end?.status === 'error' && execution.errors.has(end.error))
-    return [...newCalls, ...aborted];
-  const awaited = end === undefined ? awaitedInsertion(standstill, undeclared) : undefined;
-  if (awaited !== undefined) {
-    noteChange(waitingFor(awaited, undeclared[0], log.entry(ahead.values().next().value!)));
-    return [...undeclared, ...aborted];
+  noteNewCalls(standstill);
+  return execution.isBehind ? aborted : [];
+}
+
+/** Returns the new calls that lack `added`. A step that a retry repeats beside an added one is not new. */
+function undeclaredCalls({ execution, log }: Standstill): Call[] {
+  const undeclared = execution.newCalls.filter((call) => !isAdded(call));
+  return waitsForAdded(execution) ? undeclared.filter(({ key }) => !log.withdrawn.has(key)) : undeclared;
+}
+
+export function waitsForAdded({ waiting }: Execution): boolean {
+  return [...waiting.values()].some(isAdded);
+}
+
+/** A function that has received all its results must not wait for a step that it had aborted. */
+function checkNoRestart(standstill: Standstill, aborted: readonly Call[]): void {
+  if (standstill.execution.isBehind) return;
+  const restarted = aborted.find(({ key }) => !standstill.log.stepOf(key).isDetached);
+  if (restarted !== undefined) throw errorFor(standstill, [restarted.key], { kind: 'restarts' });
+}
+
+/** An undeclared step must not belong before a stored result, which may have decided a race. */
+function checkNoOvertaking(standstill: Standstill, [undeclared]: readonly Call[]): void {
+  if (!standstill.isLoading || undeclared === undefined) return;
+  const overtaken = standstill.execution.unreceivedKey;
+  if (overtaken === undefined || runningInsertions(standstill).length > 0) return;
+  throw errorFor(standstill, [overtaken], { kind: 'starts', step: undeclared.step });
+}
+
+function noteNewCalls({ execution, log, isLoading, noteChange }: Standstill): void {
+  if (!isLoading || log.size === 0) return;
+  for (const { step } of execution.newCalls)
+    noteChange({ kind: 'added', text: `runs the new ${describeCall(step)}` });
+}
+
+/** Decides about a function that has not reached all its stored steps. Only an inserted step or a guess can excuse that. */
+function* checkIncompletePath(
+  standstill: Standstill,
+  undeclared: readonly Call[],
+  aborted: readonly Call[],
+): Generator<void, readonly Call[]> {
+  const { execution, environment, log, noteChange } = standstill;
+  const { ahead, end } = execution;
+  if (end === undefined) {
+    const awaited = awaitedInsertion(standstill, undeclared);
+    if (awaited !== undefined) {
+      noteChange(waitingFor(awaited, undeclared[0], log.entry(ahead.values().next().value!)));
+      return [...undeclared, ...aborted];
+    }
+  } else {
+    if (undeclared.length === 0 && endsOnAddedStep(execution, log)) return [];
+    // Another branch has failed meanwhile, and a retry continues both.
+    if (execution.hasRethrown && waitsForAdded(execution)) return [...execution.newCalls, ...aborted];
   }
   const deviation = deviationOf(end, undeclared[0]);
-  const missed = isStrict ? [...ahead] : yield* guessAtDeploy(standstill, deviation);
-  if (missed.length === 0) return execution.isBehind ? aborted : [];
-  throw errorFor(standstill, missed, deviation);
+  const missed = environment.isStrict ? [...ahead] : yield* guessAtDeploy(standstill, deviation);
+  if (missed.length > 0) throw errorFor(standstill, missed, deviation);
+  return execution.isBehind ? aborted : [];
 }
 
 /** A step that a deploy inserts before a stored cancellation would take effect after the cleanup, even with `added`. */
@@ -72,17 +105,17 @@ function errorFor(
 ): StepsChangedError {
   const entries = missed.map((key) => log.entry(key));
   const countIn = (all: readonly Entry[]): number =>
-    all.filter((entry) => entry.name === entries[0]!.name).length;
+    all.filter((entry) => entry.name === entries[0]?.name).length;
   return new StepsChangedError(name, entries, deviation, countIn(entries) >= countIn(log.steps));
 }
 
 function runningInsertions(standstill: Standstill): Call[] {
-  return pendingCalls(standstill, (step) => step.status === 'running' && isInserted(step));
+  return pendingCalls(standstill, isOpenInsertion);
 }
 
 /** Returns the pending calls that have started, and whose stored steps satisfy a condition. */
-function pendingCalls({ execution, log }: Standstill, isWanted: (step: StoredStep) => boolean): Call[] {
-  return [...execution.waiting.values()].filter(({ key }) => !log.isNew(key) && isWanted(log.get(key)!));
+function pendingCalls({ execution, log }: Standstill, isWanted: (step: LoggedStep) => boolean): Call[] {
+  return [...execution.waiting.values()].filter(({ key }) => !log.isNew(key) && isWanted(log.stepOf(key)));
 }
 
 /** Returns an inserted step whose result may still lead to the stored steps, and for which the undeclared ones can wait. */
@@ -99,7 +132,8 @@ function awaitedInsertion(standstill: Standstill, undeclared: readonly Call[]): 
 }
 
 function waitingFor({ step }: Call, deferred: Call | undefined, next: Entry): Change {
-  const [inserted, stored] = [describeCall(step), describeCall(next)];
+  const inserted = describeCall(step);
+  const stored = describeCall(next);
   if (deferred === undefined)
     return {
       kind: 'undecided',

@@ -1,9 +1,10 @@
 import { SynodError } from '../../../../actors/support/errors.ts';
+import type { ActorKey } from '../../messages/addresses.ts';
 import { describeFailure, describeThrown } from '../thrown.ts';
 import { describeCall, labelOf } from './definition.ts';
 import type { Change } from './host.ts';
 import type { Entry } from './step-log.ts';
-import type { StepName, StoredStep } from './types.ts';
+import type { StepName } from './types.ts';
 
 export class TooManyStepsError extends SynodError {
   constructor(stepsMax: number) {
@@ -133,10 +134,10 @@ export class UnrepeatableStepError extends SynodError {
 }
 
 export class CalleeGoneError extends SynodError {
-  constructor(call: StoredStep) {
+  constructor(call: StepName, callee: ActorKey) {
     super(
       'SYNOD_CANNOT_RETRY',
-      `the function cannot repeat its failed ${describeCall(call)}, because the callee ${call.callee!.join('/')} was deleted or has outlived its retention, and a new one would repeat its work. To continue without its output, retry with { skip: true }`,
+      `the function cannot repeat its failed ${describeCall(call)}, because the callee ${callee.join('/')} was deleted or has outlived its retention, and a new one would repeat its work. To continue without its output, retry with { skip: true }`,
     );
   }
 }

@@ -7,7 +7,9 @@ import type { Change, StepsHost } from './host.ts';
 import { Insertions, isInserted } from './insertions.ts';
 import { methodsFor, type Request } from './requests.ts';
 import { BadStepError, captureContext } from './scope.ts';
-import { hasResult, keyOf, type Result, type StepLog } from './step-log.ts';
+import { keyOf, type Result, type StepLog } from './step-log.ts';
+import type { LoggedStep } from './step-states.ts';
+import { hasResult, isOpen } from './step-states.ts';
 import type { NameOptions, StepName, Steps, StoredAnswer } from './types.ts';
 
 /** All that an execution needs besides the stored steps. */
@@ -113,11 +115,17 @@ export class Execution {
    */
   get end(): Result | undefined {
     const end = this.#end;
-    if (end === undefined || !this.isCancelled || (end.status === 'error' && !isCancellation(end.error)))
-      return end;
+    if (end === undefined || !this.isCancelled) return end;
+    if (end.status === 'error' && !isCancellation(end.error)) return end;
     for (const { request } of this.waiting.values())
       if (request.kind !== 'receive' || Number.isFinite(request.until)) return undefined;
     return end;
+  }
+
+  /** Whether the function has ended by throwing the error of one of its steps. */
+  get hasRethrown(): boolean {
+    const { end } = this;
+    return end?.status === 'error' && this.errors.has(end.error);
   }
 
   get isCancelled(): boolean {
@@ -199,7 +207,8 @@ export class Execution {
     const cause = this.#log.get(this.last?.key ?? '');
     const order = Math.min(cause?.order ?? 0, cause?.insertedAtOrder ?? Number.POSITIVE_INFINITY);
     // The code after an inserted step may have run before, so its value waits until the function has caught up.
-    const isNew = !this.isReplaying && !(isInserted(cause) && this.isBehind);
+    const followsInsertion = isInserted(cause) && this.isBehind;
+    const isNew = !this.isReplaying && !followsInsertion;
     if (!isNew && order < this.#latestOrder) return;
     this.#latestOrder = order;
     if (isNew || this.#hasNewPath) this.#latest = { state: this.#environment.copy(state, 'state') };
@@ -219,26 +228,33 @@ export class Execution {
     while (hidden?.has(this.#nextReady()?.key ?? '')) this.#ready.pop();
     const call = this.#nextReady();
     if (call === undefined || this.insertions.holdsBack(call)) return false;
-    const isCancelled = (next: Call | undefined): boolean =>
-      this.#log.get(next?.key ?? '')?.status === 'cancelled';
+    const isCancelled = ({ key }: Call): boolean => this.#log.stepOf(key).status === 'cancelled';
     this.#pass(call);
     if (!isCancelled(call)) return true;
     // No code of the function runs until all pending calls have been rejected, and its signal has been aborted.
-    while (isCancelled(this.#nextReady())) this.#pass(this.#nextReady()!);
+    for (let next = this.#nextReady(); next !== undefined && isCancelled(next); next = this.#nextReady())
+      this.#pass(next);
     this.cancelledTurn = this.turn;
     scope.run(this.#scope, () => this.#ownController().abort(new CancelledError('the function')));
     return true;
   }
 
   #nextReady(): Call | undefined {
-    while (this.#ready.length > 0 && !this.waiting.has(this.#ready.at(-1)!)) this.#ready.pop();
-    return this.waiting.get(this.#ready.at(-1)!);
+    for (let key = this.#ready.at(-1); key !== undefined; key = this.#ready.at(-1)) {
+      const call = this.waiting.get(key);
+      if (call !== undefined) return call;
+      // The function has aborted the call.
+      this.#ready.pop();
+    }
+    return undefined;
   }
 
+  /** Settles the call that {@link #nextReady} has returned. */
   #pass(call: Call): void {
     const { copy } = this.#environment;
-    const stored = this.#log.get(this.#ready.pop()!)!;
-    const { status, outcome } = stored;
+    this.#ready.pop();
+    const stored = this.#log.stepOf(call.key);
+    const { status } = stored;
     this.last = call;
     this.isReplaying = call.isReplayed;
     this.turn += 1;
@@ -248,18 +264,17 @@ export class Execution {
     // The function may change its copy.
     const result = { status, output: copy(stored.output), error: copy(stored.error) };
     if (status === 'error') this.errors.add(result.error);
-    call.settle(
-      status === 'cancelled'
-        ? {
-            status,
-            error: new CancelledError(`the ${describeCall(stored)}`, { ...result, outcome: outcome! }),
-          }
-        : result,
-    );
+    if (stored.status === 'cancelled') {
+      const error = new CancelledError(`the ${describeCall(stored)}`, { ...result, outcome: stored.outcome });
+      call.settle({ status, error });
+    } else {
+      call.settle(result);
+    }
   }
 
   #addReady(key: string): void {
-    let [low, high] = [0, this.#ready.length];
+    let low = 0;
+    let high = this.#ready.length;
     while (low < high) {
       const middle = (low + high) >> 1;
       if (this.#orderOf(this.#ready[middle]!) < this.#orderOf(key)) high = middle;
@@ -269,7 +284,7 @@ export class Execution {
   }
 
   #orderOf(key: string): number {
-    return this.#log.get(key)!.order ?? 0;
+    return this.#log.stepOf(key).order ?? 0;
   }
 
   /** Returns the name of a call, which is numbered if it is repeated. */
@@ -300,9 +315,7 @@ export class Execution {
     const step = this.#nameOf(request.kind, name, request.options);
     const key = keyOf(step);
     this.callTurn = this.turn;
-    this.handledFailures.push(...this.failures);
-    if (this.failures.length > 0)
-      this.handled = { failed: this.failures.splice(0).at(-1)!.step, later: step, turn: this.turn };
+    this.#noteFailuresHandled(step);
     const promise = new Promise((resolve, reject) => {
       const settle: Call['settle'] = ({ status, output, error }) => {
         this.waiting.delete(key);
@@ -314,12 +327,12 @@ export class Execution {
       const abort = (): void => {
         this.#checkAwake();
         this.changed.add(key);
-        settle({ status: 'aborted', error: signal!.reason });
+        settle({ status: 'aborted', error: signal?.reason });
       };
       const stored = this.#log.get(key);
       const isFinished = hasResult(stored);
       const message = isFinished ? undefined : this.#messageOf(request);
-      const context = isFinished || request.attempts === undefined ? undefined : captureContext();
+      const context = isFinished || request.kind !== 'step' ? undefined : captureContext();
       const call: Call = {
         key,
         step,
@@ -331,8 +344,7 @@ export class Execution {
         settle,
       };
       this.ahead.delete(key);
-      const isUnfinished = stored?.status === 'running' || this.#log.withdrawn.has(key);
-      if (stored === undefined ? this.isBehind : isUnfinished && isInserted(stored))
+      if (this.#isInsertion(key, stored))
         this.insertions.add(call, this.last === undefined ? 0 : this.#orderOf(this.last.key));
       this.waiting.set(key, call);
       this.calls.push(call);
@@ -346,12 +358,29 @@ export class Execution {
     return promise;
   }
 
+  /** A function that makes a call after some failures has handled them. */
+  #noteFailuresHandled(later: StepName): void {
+    const last = this.failures.at(-1);
+    if (last === undefined) return;
+    this.handled = { failed: last.step, later, turn: this.turn };
+    this.handledFailures.push(...this.failures);
+    this.failures.length = 0;
+  }
+
+  /** Returns whether the result of a call is going to belong between stored results. */
+  #isInsertion(key: string, stored: LoggedStep | undefined): boolean {
+    if (stored === undefined) return this.isBehind;
+    const isUnfinished = isOpen(stored) || this.#log.withdrawn.has(key);
+    return isUnfinished && isInserted(stored);
+  }
+
   #messageOf({ message }: Request): unknown {
+    if (message === undefined) return undefined;
     try {
-      return message && this.#environment.copy(message.value, message.subject);
+      return this.#environment.copy(message.value, message.subject);
     } catch {
       // Sending it fails in the same way, and reports the error as for any other sender.
-      return message!.value;
+      return message.value;
     }
   }
 

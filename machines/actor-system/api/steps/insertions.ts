@@ -1,6 +1,8 @@
 import type { Call } from './call.ts';
 import { isWait } from './definition.ts';
-import { orderOf, type StepLog } from './step-log.ts';
+import type { StepLog } from './step-log.ts';
+import type { LoggedStep } from './step-states.ts';
+import { isOpen, orderOf } from './step-states.ts';
 import type { StoredStep } from './types.ts';
 
 /** An inserted result uses this share of the gap before the next one. The rest is left for further insertions. */
@@ -9,12 +11,16 @@ const GAP_SHARE = 2 ** -10;
 const EARLIER_DISTANCE = 2 ** -20;
 
 /** Returns whether a step was started before stored ones, with which the function has not caught up yet. */
-export function isInserted(step: StoredStep | undefined): boolean {
+export function isInserted(step: LoggedStep | undefined): boolean {
   return step?.insertedAtOrder !== undefined || isInsertedByEarlierRelease(step);
 }
 
+export function isOpenInsertion(step: LoggedStep | undefined): boolean {
+  return isOpen(step) && isInserted(step);
+}
+
 /** Earlier releases chose the `order` of an inserted step when it started. */
-function isInsertedByEarlierRelease(step: StoredStep | undefined): boolean {
+function isInsertedByEarlierRelease(step: LoggedStep | undefined): boolean {
   return step?.status === 'running' && orderOf(step) !== undefined;
 }
 
@@ -44,15 +50,14 @@ export class Insertions {
   /** @param lastOrder The order of the result that has led to the call. */
   add(call: Call, lastOrder: number): void {
     // An undeclared step waits for the inserted ones that are running, so their results cannot wait for it.
-    const isRunning = (): boolean =>
-      [...this.#log.running.values()].some((key) => isInserted(this.#log.get(key)));
-    if (!(this.#isUndeclared(call) && isRunning())) this.#pending.set(call, lastOrder);
+    if (this.#isUndeclared(call) && this.#log.openSteps.some(isInserted)) return;
+    this.#pending.set(call, lastOrder);
   }
 
   /** Returns the fields of a step that starts as an inserted one. An earlier release understands only its `order`. */
   marksFor(call: Call): Pick<StoredStep, 'insertedAtOrder' | 'order'> {
     const lastOrder = isWait(call.step.kind) ? undefined : this.#pending.get(call);
-    const distance = EARLIER_DISTANCE * (this.#log.running.size + 1);
+    const distance = EARLIER_DISTANCE * (this.#log.openKeys.size + 1);
     return {
       insertedAtOrder: this.orderAtStart,
       ...(lastOrder !== undefined && { order: lastOrder + distance }),
@@ -76,23 +81,23 @@ export class Insertions {
   /** Returns whether the result of a call has to wait for an inserted step. */
   holdsBack(ready: Call): boolean {
     if (this.#pending.size === 0) return false;
-    const result = this.#log.get(ready.key)!;
-    const order = result.order ?? 0;
-    for (const call of this.#pending.keys()) {
-      // A wait could hold the others back forever, unless it is about to strand the actor.
-      if (isWait(call.step.kind) && !(this.#isStrict && this.#isUndeclared(call))) continue;
-      const stored = this.#log.get(call.key);
-      if (isInsertedByEarlierRelease(stored)) {
-        if (stored!.order! < order) return true;
-      } else if (order > (stored?.insertedAtOrder ?? this.orderAtStart)) {
-        // The result has arrived since the deploy, so it follows the whole history.
-        if (this.#ahead.size > 0 && !isInserted(result)) return true;
-      } else if (call.turn > ready.turn || this.#firstOrderAhead < order) {
-        // The step belongs to a branch that was ahead of this one, or it hides an earlier result.
-        return true;
-      }
-    }
+    for (const inserted of this.#pending.keys()) if (this.#mustPrecede(inserted, ready)) return true;
     return false;
+  }
+
+  #mustPrecede(inserted: Call, ready: Call): boolean {
+    const strandsActor = this.#isStrict && this.#isUndeclared(inserted);
+    // A wait could hold the others back forever.
+    if (isWait(inserted.step.kind) && !strandsActor) return false;
+    const result = this.#log.stepOf(ready.key);
+    const order = result.order ?? 0;
+    const stored = this.#log.get(inserted.key);
+    if (isInsertedByEarlierRelease(stored)) return this.#orderOf(inserted.key) < order;
+    // A result that has arrived since the deploy follows the whole history.
+    const orderAtDeploy = stored?.insertedAtOrder ?? this.orderAtStart;
+    if (order > orderAtDeploy) return this.#ahead.size > 0 && !isInserted(result);
+    // The step belongs to a branch that was ahead of this one, or it hides an earlier result.
+    return inserted.turn > ready.turn || this.#firstOrderAhead < order;
   }
 
   /**
@@ -119,8 +124,11 @@ export class Insertions {
     this.#byOrder ??= [...this.#ahead]
       .filter((key) => Number.isFinite(this.#orderOf(key)))
       .sort((one, other) => this.#orderOf(other) - this.#orderOf(one));
-    while (this.#byOrder.length > 0 && !this.#ahead.has(this.#byOrder.at(-1)!)) this.#byOrder.pop();
-    return this.#orderOf(this.#byOrder.at(-1) ?? '');
+    for (let key = this.#byOrder.at(-1); key !== undefined; key = this.#byOrder.at(-1)) {
+      if (this.#ahead.has(key)) return this.#orderOf(key);
+      this.#byOrder.pop();
+    }
+    return Number.POSITIVE_INFINITY;
   }
 
   #orderOf(key: string): number {

@@ -1,7 +1,9 @@
 import type { StoredStep } from './types.ts';
 
+type BegunCall = StoredStep & Required<Pick<StoredStep, 'callee'>>;
+
 /** Returns the stored calls of a failed function whose results its retry can use. */
-export function neededCallsOf(steps: readonly StoredStep[]): StoredStep[] {
+export function neededCallsOf(steps: readonly StoredStep[]): BegunCall[] {
   const hasMarks = steps.some(({ isHandled }) => isHandled !== undefined);
   const candidates = hasMarks
     ? steps.filter(({ isHandled }) => !isHandled)
@@ -9,7 +11,8 @@ export function neededCallsOf(steps: readonly StoredStep[]): StoredStep[] {
   return candidates.filter(lacksOutput);
 }
 
-function lacksOutput({ callee, status, kept }: StoredStep): boolean {
+function lacksOutput(step: StoredStep): step is BegunCall {
+  const { callee, status, kept } = step;
   if (callee === undefined) return false;
   // A retry has withdrawn the failure, but the function has not reached the call again.
   if (status === 'aborted') return kept !== undefined;

@@ -1,22 +1,20 @@
-import { type Call, isProtected } from './call.ts';
+import type { AnyActorRef } from 'xstate';
+import { type Call, receivesEvent, startsCallee } from './call.ts';
 import { checkPath, isAdded } from './changes.ts';
 import { isWait } from './definition.ts';
-import { CaughtCancellationError, MixedPatchError, TooManyStepsError } from './errors.ts';
+import type { Environment } from './execution.ts';
 import { Execution } from './execution.ts';
 import { HandledCallees } from './handled-failures.ts';
 import type { StepsHost } from './host.ts';
 import { isInserted } from './insertions.ts';
-import type { Room } from './room.ts';
-import { type Entry, isOpenEnded, keyOf, type StepLog } from './step-log.ts';
-import type { StepName, StoredStep } from './types.ts';
-import { applyRetry } from './undo-failure.ts';
+import type { OperatorRetries } from './operator-retries.ts';
+import type { ReceiveRequest } from './requests.ts';
+import { type Entry, keyOf, type StepLog } from './step-log.ts';
+import type { StepRegistrar } from './step-registrar.ts';
+import { isRunning } from './step-states.ts';
+import type { StepName } from './types.ts';
 import type { UnreceivedEvents } from './unreceived-events.ts';
 import type { Callees } from './work/callees.ts';
-import type { StepChildren } from './work/step-children.ts';
-import type { RunParts } from './work/step-code.ts';
-
-/** Each load runs through all steps, and each snapshot walks them. */
-const STEPS_MAX = 10_000;
 
 /** The stored entries that a replay has not reached, and the steps that it would start. */
 export interface Difference {
@@ -31,11 +29,16 @@ interface ProgressListener {
   stranded(): void;
 }
 
-export interface ProgressOptions extends RunParts {
-  readonly room: Room;
+interface ProgressOptions {
+  readonly self: AnyActorRef;
+  readonly host: StepsHost;
+  readonly environment: Environment;
+  readonly log: StepLog;
   readonly events: UnreceivedEvents;
-  readonly children: StepChildren;
   readonly callees: Callees;
+  readonly registrar: StepRegistrar;
+  readonly retries: OperatorRetries;
+  readonly listener: ProgressListener;
   /** The signature of the code that ran the function before this load. */
   readonly earlierCode: string | undefined;
 }
@@ -43,30 +46,33 @@ export interface ProgressOptions extends RunParts {
 /** Moves a function forward on the results in its log, and adds the steps that it may start. It starts none itself. */
 export class Progress {
   execution: Execution;
-  readonly #parts: ProgressOptions;
+  readonly #self: AnyActorRef;
   readonly #host: StepsHost;
+  readonly #environment: Environment;
   readonly #log: StepLog;
+  readonly #events: UnreceivedEvents;
+  readonly #callees: Callees;
+  readonly #registrar: StepRegistrar;
+  readonly #retries: OperatorRetries;
   readonly #listener: ProgressListener;
+  readonly #earlierCode: string | undefined;
   #handledCallees: HandledCallees;
   /** Set until the function has caught up with its stored steps. */
   #needsCheck: boolean;
 
-  constructor(parts: ProgressOptions, listener: ProgressListener) {
-    this.#parts = parts;
-    this.#host = parts.host;
-    this.#log = parts.log;
-    this.#listener = listener;
-    if (parts.host.retry) {
-      const { isSkipping, repairedCallees = [] } = parts.host.retry;
-      parts.log.retry = {
-        isSkipping,
-        order: parts.log.lastOrder,
-        ...(repairedCallees.length > 0 && { repairedCallees }),
-      };
-    }
-    parts.log.thrownOrder = parts.log.at(parts.children.thrownAfter ?? -1)?.order;
+  constructor(options: ProgressOptions) {
+    this.#self = options.self;
+    this.#host = options.host;
+    this.#environment = options.environment;
+    this.#log = options.log;
+    this.#events = options.events;
+    this.#callees = options.callees;
+    this.#registrar = options.registrar;
+    this.#retries = options.retries;
+    this.#listener = options.listener;
+    this.#earlierCode = options.earlierCode;
     this.execution = this.#newExecution();
-    this.#handledCallees = new HandledCallees(this.execution, parts);
+    this.#handledCallees = new HandledCallees(this.execution, this.#environment, this.#log);
     this.#needsCheck = this.execution.isBehind;
   }
 
@@ -75,23 +81,16 @@ export class Progress {
    * @throws StepsChangedError if it does not fit its stored steps.
    */
   *continue(isLoading: boolean): Generator<void, void> {
-    const isNewCode = this.#parts.earlierCode !== this.#parts.environment.definition.signature;
+    const isNewCode = this.#earlierCode !== this.#environment.definition.signature;
     if (isLoading && isNewCode && !this.execution.hasStarted) yield* this.#adapt();
     const execution = yield* this.#catchUp(isLoading);
     const held = this.#needsCheck ? new Set(yield* this.#check(isLoading)) : undefined;
     const { calls } = execution;
-    if (execution.answers.length + this.#log.answers.indexes.size > 0) this.#host.useFeature('patched');
-    if (calls.some(({ step }) => step.kind === 'call')) this.#host.useFeature('call');
-    if (execution.isBehind && execution.newCalls.some(isAdded)) this.#host.useFeature('added');
+    this.#announceFeatures();
     execution.calls = held === undefined ? [] : calls.filter((call) => held.has(call));
-    for (const call of calls) if (!held?.has(call)) this.#register(call);
-    for (const answer of execution.answers.splice(0)) {
-      const earlierCode = answer.isPatched ? undefined : this.#parts.earlierCode;
-      this.#log.answers.set(keyOf(answer), { ...answer, ...(earlierCode && { earlierCode }) });
-      const first = this.#log.answers.get(keyOf({ ...answer, number: 1 }));
-      if (answer.id === undefined && first?.isPatched === !answer.isPatched)
-        this.#host.warnOnce(`patched ${answer.name}`, () => new MixedPatchError(this.#name, answer.name));
-    }
+    for (const call of calls) if (!held?.has(call)) this.#registrar.register(call, execution);
+    for (const answer of execution.answers.splice(0))
+      this.#registrar.registerAnswer(answer, this.#earlierCode);
     if (!execution.isBehind) this.#noteCaughtUp();
     yield* this.#handledCallees.update();
   }
@@ -99,7 +98,7 @@ export class Progress {
   /** Runs the function once more without any effect, and returns how it differs. Returns undefined during a deploy. */
   *replay(): Generator<void, Difference | undefined> {
     if (this.#needsCheck) return undefined;
-    const execution = new Execution(this.#parts.environment, this.#log);
+    const execution = new Execution(this.#environment, this.#log);
     yield* execution.catchUp();
     const missed = [...execution.ahead].map((key) => this.#log.entry(key));
     return { missed, added: execution.newCalls.map(({ step }) => step) };
@@ -116,37 +115,41 @@ export class Progress {
   }
 
   isUnreached(key: string): boolean {
-    return this.execution.ahead.has(key) || this.#log.get(key)!.isDetached === true;
+    return this.execution.ahead.has(key) || this.#log.stepOf(key).isDetached === true;
   }
 
   /** The calls of `receive` that have started. */
-  get receivers(): Call[] {
-    const isReceiving = ({ key, request }: Call) =>
-      request.accepts && this.#log.get(key)?.status === 'running' && !this.#log.get(key)!.outcome;
-    return [...this.execution.waiting.values()].filter(isReceiving);
+  get receivers(): Call<ReceiveRequest>[] {
+    return [...this.execution.waiting.values()]
+      .filter(receivesEvent)
+      .filter(({ key }) => isRunning(this.#log.get(key)));
   }
 
   /**
-   * Returns whether a timer must not end its wait while there are unreceived events. One may have arrived in time for a `receive` that an inserted
-   * step keeps the function from reaching. The timer starts again afterwards.
+   * Returns whether a timer must not end its wait while there are unreceived events. One may have arrived in time for a
+   * `receive` that an inserted step keeps the function from reaching. The timer starts again afterwards.
    */
-  postpones(child: string): boolean {
-    if (!this.#needsCheck || this.#parts.events.list.length === 0) return false;
-    const [log, { ahead }] = [this.#log, this.execution];
-    const key = log.running.get(child) ?? '';
-    if (!isWait(log.get(key)?.kind ?? 'step') || isInserted(log.get(key))) return false;
-    const running = [...log.running.values()].map((other) => log.get(other)!);
+  postponesTimerOf(key: string): boolean {
+    if (!this.#needsCheck || this.#events.list.length === 0) return false;
+    const timed = this.#log.stepOf(key);
+    if (!isWait(timed.kind) || isInserted(timed)) return false;
+    const { ahead } = this.execution;
+    const { openSteps } = this.#log;
     // An inserted wait may never end, so it postpones no timer of another branch.
-    const isBlocked = ahead.has(key) || running.some((step) => isInserted(step) && !isWait(step.kind));
-    return isBlocked && running.some((step) => step.kind === 'receive' && ahead.has(keyOf(step)));
+    const isBlocked = ahead.has(key) || openSteps.some((step) => isInserted(step) && !isWait(step.kind));
+    return isBlocked && openSteps.some((step) => step.kind === 'receive' && ahead.has(keyOf(step)));
   }
 
-  get #name(): string {
-    return this.#host.nameOf(this.#parts.scope.self) || this.#parts.scope.self.id;
+  /** @throws UpgradePendingError if the new calls need data that a running release would misread. */
+  #announceFeatures(): void {
+    const { answers, calls, isBehind } = this.execution;
+    if (answers.length + this.#log.answers.indexes.size > 0) this.#host.useFeature('patched');
+    if (calls.some(startsCallee)) this.#host.useFeature('call');
+    if (isBehind && this.execution.newCalls.some(isAdded)) this.#host.useFeature('added');
   }
 
   #newExecution(): Execution {
-    const execution = new Execution(this.#parts.environment, this.#log, () => {
+    const execution = new Execution(this.#environment, this.#log, () => {
       if (execution === this.execution) this.#listener.strayed();
     });
     return execution;
@@ -155,18 +158,18 @@ export class Progress {
   /** Passes the function its results, except those that a retry withdraws. */
   *#catchUp(isLoading: boolean): Generator<void, Execution> {
     yield* this.execution.catchUp();
-    for (const call of this.execution.calls) this.#parts.callees.note(call);
-    if (this.#log.retry === undefined) return this.execution;
-    yield* applyRetry(this.execution, {
-      ...this.#parts,
-      request: isLoading ? this.#host.retry : undefined,
-      register: (call) => this.#register(call),
-      restart: () => {
-        this.execution = this.#newExecution();
-        this.#handledCallees = new HandledCallees(this.execution, this.#parts);
-        return this.execution;
-      },
-    });
+    for (const call of this.execution.calls) this.#callees.note(call);
+    const { retry } = this.#log;
+    if (retry === undefined) return this.execution;
+    const request = isLoading ? this.#host.retry : undefined;
+    yield* this.#retries.apply(this.execution, retry, request, () => this.#restart());
+    return this.execution;
+  }
+
+  /** Replaces the execution with one that has not started. */
+  #restart(): Execution {
+    this.execution = this.#newExecution();
+    this.#handledCallees = new HandledCallees(this.execution, this.#environment, this.#log);
     return this.execution;
   }
 
@@ -177,16 +180,16 @@ export class Progress {
   }
 
   *#check(isLoading: boolean): Generator<void, readonly Call[]> {
-    const nameOf = (): string => this.#name;
+    const registrar = this.#registrar;
     return yield* checkPath({
       execution: this.execution,
-      environment: this.#parts.environment,
+      environment: this.#environment,
       log: this.#log,
       get name() {
-        return nameOf();
+        return registrar.functionName;
       },
       isLoading,
-      noteChange: (change) => this.#host.noteChange(this.#parts.scope.self, change),
+      noteChange: (change) => this.#host.noteChange(this.#self, change),
       adapt: () => this.#adapt(),
     });
   }
@@ -203,57 +206,5 @@ export class Progress {
         keyOf(step),
         order === undefined || step.status === 'running' ? step : { ...step, order },
       );
-  }
-
-  /** Adds a step to the log, unless the function has only asked for it again. */
-  #register(call: Call): void {
-    const { key, step, turn } = call;
-    const [log, execution] = [this.#log, this.execution];
-    const stored = log.get(key);
-    const isPending = execution.waiting.has(key);
-    if (isPending) execution.changed.add(key);
-    if (stored !== undefined && (stored.status !== 'aborted' || !isPending)) {
-      this.#reattach(call, stored);
-      return;
-    }
-    // A call that a later result has aborted must be stored, or a replay would take it for an inserted step.
-    if (!isPending && turn === execution.turn) return;
-    // The cleanup may need a step for each of the others.
-    const stepsMax = execution.isCancelled ? 2 * STEPS_MAX : STEPS_MAX;
-    if (stored === undefined && log.size >= stepsMax) throw new TooManyStepsError(stepsMax);
-    this.#parts.room.addStep(step);
-    const { until } = call.request;
-    const startedAt = this.#parts.nowMs();
-    if (!isPending) {
-      log.set(key, { ...step, status: 'aborted', startedAt, endedAt: startedAt });
-      return;
-    }
-    if (log.isCancelledName(step) && !isProtected(call))
-      this.#host.warnOnce(`cancelled ${step.name}`, () => new CaughtCancellationError(this.#name, step));
-    const dueAt = until === undefined ? Number.POSITIVE_INFINITY : this.#parts.children.dueAtOf(until);
-    log.set(key, {
-      ...step,
-      status: 'running',
-      startedAt,
-      child: this.#parts.children.unusedIdFor(step, log.running),
-      ...(execution.isBehind &&
-        (!log.withdrawn.has(key) || isInserted(stored)) &&
-        execution.insertions.marksFor(call)),
-      ...(stored?.idempotencyKey !== undefined && { idempotencyKey: stored.idempotencyKey }),
-      ...(stored?.callee && { callee: stored.callee }),
-      ...(stored?.kept && { kept: stored.kept }),
-      ...(dueAt < Number.POSITIVE_INFINITY && { dueAt }),
-    });
-  }
-
-  /** Updates a stored step that the function has asked for again. */
-  #reattach({ key, request: { until } }: Call, stored: StoredStep): void {
-    const isReceiving = stored.kind === 'receive' && stored.status === 'running';
-    const changesTimeout = isReceiving && Number.isFinite(until) === isOpenEnded(stored);
-    if (!(changesTimeout || stored.isDetached || stored.isAhead)) return;
-    const { isDetached, isAhead, dueAt, ...step } = stored;
-    const newDueAt = changesTimeout ? stored.startedAt + (until as number) : dueAt;
-    if (changesTimeout) this.#parts.children.stop(stored.child!);
-    this.#log.set(key, Number.isFinite(newDueAt) ? { ...step, dueAt: newDueAt! } : step);
   }
 }

@@ -25,30 +25,63 @@ import type {
   NameOptions,
   ReceiveOptions,
   StepContext,
-  StepKind,
   StepOptions,
   Steps,
   WaitingOptions,
 } from './types.ts';
 
-/** What a function asks for, in terms of the parts from which all steps are built. */
-export interface Request {
-  readonly kind: StepKind;
+interface AnyRequest {
   readonly options: (WaitingOptions & CancellableOptions) | undefined;
-  /** Code to run in attempts. */
-  readonly attempts?: { readonly run: (context: StepContext) => unknown; readonly policy: RetryPolicy };
   /** The value to send, and its name in warnings. `input` and `effect` receive a copy from the time of the call. */
   readonly message?: { readonly subject: string; readonly value: unknown };
-  /** Returns the input of a child that waits for another actor. `uniqueId` returns an id for a new one. */
-  readonly input?: (message: unknown, uniqueId?: () => string) => object;
-  /** When the step ends by itself. */
+  /** When a wait ends by itself. */
   readonly until?: number | Date | CronDelay | undefined;
-  /** The types of event that a `receive` waits for, and its condition for them. */
-  readonly types?: readonly string[];
-  readonly accepts?: (event: EventObject) => boolean;
-  /** Sends something as part of the actor's macrostep, and returns the result. */
-  readonly effect?: (self: AnyActorRef, message: unknown) => unknown;
 }
+
+/** Runs code in attempts. */
+export interface CodeRequest extends AnyRequest {
+  readonly kind: 'step';
+  readonly run: (context: StepContext) => unknown;
+  readonly policy: RetryPolicy;
+}
+
+interface SleepRequest extends AnyRequest {
+  readonly kind: 'sleep';
+}
+
+/** Waits for an event that has one of the types, and satisfies the condition. */
+export interface ReceiveRequest extends AnyRequest {
+  readonly kind: 'receive';
+  readonly types: readonly string[];
+  readonly accepts: (event: EventObject) => boolean;
+}
+
+export interface MessageRequest extends AnyRequest {
+  readonly kind: 'send' | 'start' | 'reply';
+  /** Sends the message as part of the actor's macrostep, and returns the result. */
+  readonly effect: (self: AnyActorRef, message: unknown) => unknown;
+}
+
+/** Waits for an existing actor, with a child that gets this input. */
+interface ActorRequest extends AnyRequest {
+  readonly kind: 'request' | 'output';
+  readonly input: (message: unknown) => object;
+}
+
+/** Starts an actor and waits for it. `uniqueId` returns an id for that actor. */
+export interface CalleeRequest extends AnyRequest {
+  readonly kind: 'call';
+  readonly input: (message: unknown, uniqueId: () => string) => Callee;
+}
+
+/** What a function asks for. */
+export type Request =
+  | CodeRequest
+  | SleepRequest
+  | ReceiveRequest
+  | MessageRequest
+  | ActorRequest
+  | CalleeRequest;
 
 export type Methods = Omit<Steps, 'input' | 'services' | 'setState' | 'self' | 'signal' | 'actorOf'>;
 
@@ -127,7 +160,7 @@ export function methodsFor(
       checkOptions(NAME_OPTIONS, options);
       // The function may reuse the event, which holds the address of the caller.
       const request = { ...event };
-      const effect: Request['effect'] = (_, copy) => respond(request, copy);
+      const effect: MessageRequest['effect'] = (_, copy) => respond(request, copy);
       return ask(name, { kind: 'reply', options, message: { subject: 'reply', value }, effect });
     };
   const methods: {
@@ -142,7 +175,7 @@ export function methodsFor(
       checkOption(NAME, name, 'name');
       checkOption(CODE, run, 'code');
       checkOptions(STEP_OPTIONS, options);
-      return ask(name, { kind: 'step', options, attempts: { run, policy: policyOf(options) } });
+      return ask(name, { kind: 'step', options, run, policy: policyOf(options) });
     },
     sleep(name, until, options) {
       checkOption(NAME, name, 'name');
@@ -166,7 +199,7 @@ export function methodsFor(
       checkOption(TO, to, 'to');
       checkOption(AN_EVENT, event, 'event');
       checkOptions(NAME_OPTIONS, options);
-      const effect: Request['effect'] = (_, copy) => to.send(copy as typeof event);
+      const effect: MessageRequest['effect'] = (_, copy) => to.send(copy as typeof event);
       return ask(name, { kind: 'send', options, message: { subject: 'event', value: event }, effect });
     },
     start(name, machine, options) {
@@ -185,9 +218,9 @@ export function methodsFor(
     call(name, machine, options) {
       checkOption(NAME, name, 'name');
       checkOptions(CALL_OPTIONS, options);
-      const input: Request['input'] = (copy, uniqueId): Callee => ({
+      const input: CalleeRequest['input'] = (copy, uniqueId) => ({
         machine,
-        id: options?.id ?? uniqueId!(),
+        id: options?.id ?? uniqueId(),
         input: copy,
       });
       return ask(name, {
@@ -201,7 +234,7 @@ export function methodsFor(
       checkOption(NAME, name, 'name');
       checkOption(AN_EVENT, event, 'event');
       checkOptions(WAITING_OPTIONS, options);
-      const input: Request['input'] = (copy) => ({ to, event: copy });
+      const input: ActorRequest['input'] = (copy) => ({ to, event: copy });
       return ask(name, { kind: 'request', options, message: { subject: 'event', value: event }, input });
     },
     output(name, to, options) {

@@ -86,6 +86,6 @@ export class Room {
   }
 
   get #freeBytes(): number {
-    return this.#host.space.spareBytes - this.#log.running.size * this.#reservedBytes;
+    return this.#host.space.spareBytes - this.#log.openKeys.size * this.#reservedBytes;
   }
 }

@@ -1,28 +1,58 @@
-import type { EventObject } from 'xstate';
+import type { AnyActorRef, EventObject } from 'xstate';
 import { CANCEL } from '../../../../actors/xstate/machines.ts';
 import { endingOf, isOutcome } from '../../messages/child-events.ts';
 import { idempotencyKey } from '../gated-machine.ts';
 import type { Attempts } from '../retry/progress.ts';
-import { Cancellation } from './cancellation.ts';
+import type { Cancellation, Ending } from './cancellation.ts';
 import { DUE, type DueEvent, FAILURE } from './definition.ts';
-import type { Progress, ProgressOptions } from './progress.ts';
-import type { Result } from './step-log.ts';
+import type { StepsHost } from './host.ts';
+import type { Progress } from './progress.ts';
+import type { Room } from './room.ts';
+import type { Result, StepLog } from './step-log.ts';
+import type { OpenStep } from './step-states.ts';
+import type { UnreceivedEvents } from './unreceived-events.ts';
+import type { Callees } from './work/callees.ts';
+import type { StepChildren } from './work/step-children.ts';
 
 /** An earlier release turns further unreceived events into dead letters. A function must wait before it gets the next. */
 const EARLIER_EVENTS_MAX = 1000;
+
+interface RunInputsOptions {
+  readonly host: StepsHost;
+  readonly log: StepLog;
+  readonly room: Room;
+  readonly events: UnreceivedEvents;
+  readonly children: StepChildren;
+  readonly callees: Callees;
+  readonly progress: Progress;
+  readonly cancellation: Cancellation;
+  readonly nowMs: () => number;
+}
 
 /** Adds the results, timers and events of a run to its log, and lets the function continue on them. */
 export class RunInputs {
   /** What has woken the function last. */
   #cause: 'load' | 'result' | 'event' | 'failure' = 'load';
-  readonly #parts: ProgressOptions;
+  readonly #host: StepsHost;
+  readonly #log: StepLog;
+  readonly #room: Room;
+  readonly #events: UnreceivedEvents;
+  readonly #children: StepChildren;
+  readonly #callees: Callees;
   readonly #progress: Progress;
   readonly #cancellation: Cancellation;
+  readonly #nowMs: () => number;
 
-  constructor(parts: ProgressOptions, progress: Progress) {
-    this.#parts = parts;
-    this.#progress = progress;
-    this.#cancellation = new Cancellation(parts, progress);
+  constructor(options: RunInputsOptions) {
+    this.#host = options.host;
+    this.#log = options.log;
+    this.#room = options.room;
+    this.#events = options.events;
+    this.#children = options.children;
+    this.#callees = options.callees;
+    this.#progress = options.progress;
+    this.#cancellation = options.cancellation;
+    this.#nowMs = options.nowMs;
   }
 
   /**
@@ -30,51 +60,53 @@ export class RunInputs {
    * back. An event fails it immediately, as in a statechart, unless the error is that of an earlier step.
    */
   get mustBeStored(): boolean {
-    const { errors, end, last } = this.#progress.execution;
-    const isEarlier = errors.has(end?.error) && this.#parts.log.get(last!.key)!.status !== 'error';
-    return this.#cause === 'result' || (this.#cause === 'event' && isEarlier);
+    if (this.#cause !== 'event') return this.#cause === 'result';
+    const { hasRethrown, last } = this.#progress.execution;
+    if (!hasRethrown || last === undefined) return false;
+    return this.#log.stepOf(last.key).status !== 'error';
   }
 
   accept(event: EventObject): void {
-    const { log, children, events } = this.#parts;
     if (isOutcome(event)) {
-      const key = log.running.get(event.actorId);
+      const key = this.#log.openKeys.get(event.actorId);
       this.#cause = 'result';
       // The result of a step is a copy already, and the function receives a copy of any result.
       if (key !== undefined) this.addResult(key, endingOf(event) as Result);
     } else if (event.type === DUE) {
       const { child, isEarly } = event as DueEvent;
-      const key = log.running.get(child);
+      const key = this.#log.openKeys.get(child);
       this.#cause = child === FAILURE ? 'failure' : 'result';
-      children.stop(child);
+      this.#children.stop(child);
       if (key === undefined) return;
-      if (isEarly || this.#progress.postpones(child)) this.#progress.execution.changed.add(key);
+      if (isEarly || this.#progress.postponesTimerOf(key)) this.#progress.execution.changed.add(key);
       else this.#end(key, { status: 'done' });
     } else {
       this.#cause = event.type === CANCEL ? 'result' : 'event';
-      events.add(event);
+      this.#events.add(event);
     }
   }
 
   addResult(key: string, { status, output, error }: Result): void {
-    const { log, room, host } = this.#parts;
-    const step = log.get(key)!;
+    const step = this.#log.stepOf(key);
     const result: Result =
       status === 'done'
         ? { status, output }
-        : { status, error: host.copyThrown(error, `the error of ${step.kind} '${step.name}'`) };
-    this.#end(key, room.addResult(step, result));
+        : { status, error: this.#host.copyThrown(error, `the error of ${step.kind} '${step.name}'`) };
+    this.#end(key, this.#room.addResult(step, result));
   }
 
   /** Brings the function up to date with the stored steps, which other code may have written. */
   *load(): Generator<void, void> {
-    const { log, children } = this.#parts;
-    for (const id of children.ids) {
-      const [key, { status, hasResult }] = [log.running.get(id), children.get(id)?.getSnapshot() ?? {}];
-      // A migration has removed the step.
-      if (key === undefined && id !== FAILURE) children.stop(id);
+    for (const id of this.#children.ids) {
+      const key = this.#log.openKeys.get(id);
+      if (key === undefined) {
+        // A migration has removed the step.
+        if (id !== FAILURE) this.#children.stop(id);
+        continue;
+      }
+      const { status, hasResult } = this.#children.get(id)?.getSnapshot() ?? {};
       // After a failure that was not the function's, `retry({ skip: true })` has ended this child without a result.
-      else if (status === 'done' && !hasResult) this.#end(key!, { status });
+      if (status === 'done' && !hasResult) this.#end(key, { status });
     }
     yield* this.continue(true);
   }
@@ -84,14 +116,13 @@ export class RunInputs {
     // One event at a time, because the winner of a race may abort another `receive`.
     do yield* this.#progress.continue(isLoading);
     while (this.#passNext());
-    if (this.#parts.events.list.length >= EARLIER_EVENTS_MAX) this.#parts.host.useFeature('manyEvents');
+    if (this.#events.list.length >= EARLIER_EVENTS_MAX) this.#host.useFeature('manyEvents');
   }
 
   #passNext(): boolean {
-    const { events, host } = this.#parts;
-    if (events.hasCancel) {
-      host.useFeature('cancel');
-      events.removeCancels();
+    if (this.#events.hasCancel) {
+      this.#host.useFeature('cancel');
+      this.#events.removeCancels();
       this.#cancellation.request();
     }
     const { execution, isBehind } = this.#progress;
@@ -110,26 +141,34 @@ export class RunInputs {
 
   /** Completes the `receive` that matches the oldest event, if any. */
   #passEvent(): boolean {
-    const { events } = this.#parts;
-    const taken = events.list.length === 0 ? undefined : events.take(this.#progress.receivers);
+    const taken = this.#events.list.length === 0 ? undefined : this.#events.take(this.#progress.receivers);
     if (taken !== undefined) this.#end(taken.call.key, taken.result);
     return taken !== undefined;
   }
 
   #end(key: string, result: Result): void {
-    const { log, children, callees, nowMs } = this.#parts;
     const { execution } = this.#progress;
-    const step = log.get(key)!;
-    const child = children.get(step.child!);
-    const { status, retry, isInDoubt, interruptions }: Partial<Attempts> = child?.getSnapshot() ?? {};
-    const hasFailed = result.status === 'error';
-    if (hasFailed && !children.isInterrupted(step.child!)) callees.keep(key, execution.waiting.get(key));
-    if (!hasFailed) callees.noteRepaired(key);
-    const keyed = hasFailed && retry && { idempotencyKey: step.idempotencyKey ?? idempotencyKey(child!) };
-    const retried = retry && retry.attempt > 1 && { attempts: retry.attempt, lastError: retry.lastError! };
-    const ending = { ...result, ...retried, ...keyed, ...(interruptions && { interruptions }) };
-    // The result of a child that is done may have been too large.
-    if (!this.#cancellation.withholds(key, ending, isInDoubt ?? status === 'done'))
-      execution.store(key, { ...ending, endedAt: nowMs() });
+    const step = this.#log.openStepOf(key);
+    const child = this.#children.get(step.child);
+    const attempts: Partial<Attempts> = child?.getSnapshot() ?? {};
+    if (result.status !== 'error') this.#callees.noteRepaired(key);
+    else if (!this.#children.isInterrupted(step.child)) this.#callees.keep(key, execution.waiting.get(key));
+    const ending = child === undefined ? result : withAttempts(result, step, child);
+    // A child that is done has taken effect, even if its result has then become an error because it was too large.
+    const isInDoubt = attempts.isInDoubt ?? attempts.status === 'done';
+    if (this.#cancellation.withholds(key, ending, isInDoubt)) return;
+    execution.store(key, { ...ending, endedAt: this.#nowMs() });
   }
+}
+
+/** Adds what only the child knows about the attempts of a `step`, because that child is about to be removed. */
+function withAttempts(result: Result, step: OpenStep, child: AnyActorRef): Ending {
+  const { retry, interruptions }: Partial<Attempts> = child.getSnapshot();
+  if (retry === undefined) return result;
+  return {
+    ...result,
+    ...(retry.attempt > 1 && { attempts: retry.attempt, lastError: retry.lastError! }),
+    ...(result.status === 'error' && { idempotencyKey: step.idempotencyKey ?? idempotencyKey(child) }),
+    ...(interruptions && { interruptions }),
+  };
 }

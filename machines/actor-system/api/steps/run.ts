@@ -5,6 +5,7 @@ import { CancelledError } from '../actor-errors.ts';
 import { actorOf, referenceOf } from '../addressing.ts';
 import { UpgradePendingError } from '../errors.ts';
 import { gates } from '../gated-machine.ts';
+import { Cancellation } from './cancellation.ts';
 import {
   ADVANCE,
   CANCELLED,
@@ -21,13 +22,16 @@ import {
   UnrepeatableStepError,
 } from './errors.ts';
 import type { Environment } from './execution.ts';
-import type { HostedRun } from './host.ts';
+import type { HostedRun, StepsHost } from './host.ts';
+import { OperatorRetries } from './operator-retries.ts';
 import { PLAIN_HOST } from './plain-host.ts';
-import { type Difference, Progress, type ProgressOptions } from './progress.ts';
+import { type Difference, Progress } from './progress.ts';
 import { Room } from './room.ts';
 import { RunInputs } from './run-inputs.ts';
 import { BadStepError } from './scope.ts';
+import type { Result } from './step-log.ts';
 import { StepLog } from './step-log.ts';
+import { StepRegistrar } from './step-registrar.ts';
 import type { Steps, StepsContext } from './types.ts';
 import { UnreceivedEvents } from './unreceived-events.ts';
 import { Callees } from './work/callees.ts';
@@ -79,7 +83,14 @@ export function runOf(actor: AnyActorRef): Run | undefined {
  * belong to one macrostep, so no snapshot between them is stored, unless the actor is stranded there.
  */
 export class Run implements HostedRun {
-  readonly #parts: ProgressOptions;
+  readonly #scope: AnyActorScope;
+  readonly #host: StepsHost;
+  readonly #environment: Environment;
+  readonly #log: StepLog;
+  readonly #events: UnreceivedEvents;
+  readonly #children: StepChildren;
+  readonly #callees: Callees;
+  readonly #nowMs: () => number;
   readonly #progress: Progress;
   readonly #inputs: RunInputs;
   readonly #work: StepWork;
@@ -110,32 +121,65 @@ export class Run implements HostedRun {
     const events = new UnreceivedEvents(context.events, self, host, room);
     const callees = new Callees(self, log, children);
     const nowMs = (): number => Math.floor(host.timeMs(self));
-    this.#parts = {
-      scope,
+    const registrar = new StepRegistrar({ self, host, log, room, children, nowMs });
+    const retries = new OperatorRetries({
+      self,
       host,
       environment,
       log,
+      children,
+      callees,
+      registrar,
       nowMs,
+    });
+    if (host.retry !== undefined) retries.store(host.retry);
+    if (children.thrownAfter !== undefined) log.thrownOrder = log.at(children.thrownAfter)?.order;
+    const progress = new Progress({
+      self,
+      host,
+      environment,
+      log,
+      events,
+      callees,
+      registrar,
+      retries,
+      listener: this,
+      earlierCode: snapshot.signature,
+    });
+    const cancellation = new Cancellation({ self, host, log, children, callees, progress, nowMs });
+    const inputs = new RunInputs({
+      host,
+      log,
       room,
       events,
       children,
       callees,
-      earlierCode: snapshot.signature,
-    };
-    this.#progress = new Progress(this.#parts, this);
-    this.#inputs = new RunInputs(this.#parts, this.#progress);
-    this.#work = new StepWork(this.#parts, this.#progress, this.#inputs);
+      progress,
+      cancellation,
+      nowMs,
+    });
+    this.#work = new StepWork({ scope, host, environment, log, children, callees, progress, inputs, nowMs });
+    this.#scope = scope;
+    this.#host = host;
+    this.#environment = environment;
+    this.#log = log;
+    this.#events = events;
+    this.#children = children;
+    this.#callees = callees;
+    this.#progress = progress;
+    this.#inputs = inputs;
+    this.#nowMs = nowMs;
     if (context.cancelledAt !== undefined) host.hasCancelled = true;
     Object.assign(self, { [RUN]: this });
     host.noteRun(self, this);
   }
 
   get previous(): FunctionCode | undefined {
-    return previousOf(logicOf(this.#parts.scope.self), this.#parts.environment.definition.version);
+    return previousOf(logicOf(this.#scope.self), this.#environment.definition.version);
   }
 
   get capacity(): Capacity {
-    return this.#parts.events.capacityFor(this.#progress.receivers);
+    return this.#events.capacityFor(this.#progress.receivers);
   }
 
   /** Runs the function from its start. */
@@ -155,7 +199,8 @@ export class Run implements HostedRun {
     // A function that the event does not wake needs no second transition.
     while (this.#state === 'waiting' && this.#advance()) this.#drive(this.#inputs.continue());
     const next = this.#snapshotAfter(snapshot);
-    return this.#state === 'ended' ? Object.assign(next, this.#ending()) : next;
+    const end = this.#state === 'ended' ? this.#progress.execution.end : undefined;
+    return end === undefined ? next : Object.assign(next, this.#ending(end));
   }
 
   /** See {@link Progress.replay}. Returns undefined while the function is busy. */
@@ -168,7 +213,7 @@ export class Run implements HostedRun {
   strayed(): void {
     if (this.#state !== 'waiting' && this.#state !== 'continuing') return;
     this.#fatal ??= { error: new BadStepError('the function', 'foreign') };
-    this.#parts.scope.self.send(ADVANCE);
+    this.#scope.self.send(ADVANCE);
   }
 
   stranded(): void {
@@ -183,30 +228,31 @@ export class Run implements HostedRun {
 
   /** Derives all that is stored about the run. */
   #snapshotAfter(snapshot: FunctionSnapshot): FunctionSnapshot {
-    const { environment, log, events, children } = this.#parts;
-    const [patches, { cancelledAt, retry }] = [log.answers.items, log];
-    const { state } = (this.#state !== 'stranded' && this.#progress.execution.published) || snapshot.context;
+    const patches = this.#log.answers.items;
+    const { cancelledAt, retry } = this.#log;
+    const published = this.#state === 'stranded' ? undefined : this.#progress.execution.published;
+    const { state } = published ?? snapshot.context;
     return {
       ...snapshot,
-      version: environment.definition.version,
-      signature: environment.definition.signature,
+      version: this.#environment.definition.version,
+      signature: this.#environment.definition.signature,
       value: this.#progress.currentName ?? snapshot.value,
       context: {
-        input: environment.input,
-        steps: log.steps,
-        events: events.list,
+        input: this.#environment.input,
+        steps: this.#log.steps,
+        events: this.#events.list,
         ...(state !== undefined && { state }),
         ...(patches.length > 0 && { patches }),
         ...(cancelledAt !== undefined && { cancelledAt }),
         ...(retry && { retry }),
       },
-      children: children.listed,
+      children: this.#children.listed,
     };
   }
 
   /** A cancellation is an error for the state that has invoked the function, but no failure of an actor. */
-  #ending(): object {
-    const [{ status, output }, { self }] = [this.#progress.execution.end!, this.#parts.scope];
+  #ending({ status, output }: Result): object {
+    const { self } = this.#scope;
     if (status === 'done') return { status, value: 'done', output };
     if (parentOf(self) === undefined) return { status: 'done', value: CANCELLED };
     return { status, value: CANCELLED, error: new CancelledError(`the function '${self.id}'`) };
@@ -214,15 +260,14 @@ export class Run implements HostedRun {
 
   /** Lets the function continue, and advances the actor afterwards unless that needs no promise jobs. */
   #drive(work: Generator<void, void>): void {
-    const { host, scope } = this.#parts;
     const resume = (): void => {
       if (this.#state !== 'continuing') return;
-      if (this.#resume(work)) host.afterJobs(resume);
-      else if (this.#isCurrent(scope.self.getSnapshot())) this.#work.start().begin();
-      else scope.self.send(ADVANCE);
+      if (this.#resume(work)) this.#host.afterJobs(resume);
+      else if (this.#isCurrent(this.#scope.self.getSnapshot())) this.#work.start().begin();
+      else this.#scope.self.send(ADVANCE);
     };
     this.#enter('continuing');
-    if (this.#resume(work)) host.afterJobs(resume);
+    if (this.#resume(work)) this.#host.afterJobs(resume);
   }
 
   /** Returns whether the work has to wait for promise jobs. */
@@ -230,7 +275,7 @@ export class Run implements HostedRun {
     try {
       if (!work.next().done) return this.#state === 'continuing';
     } catch (error) {
-      if (REFUSALS.some((kind) => error instanceof kind) && this.#parts.host.refuse(error)) this.stranded();
+      if (REFUSALS.some((kind) => error instanceof kind) && this.#host.refuse(error)) this.stranded();
       else this.#fatal ??= { error };
     }
     if (this.#state === 'continuing') this.#enter('waiting');
@@ -239,9 +284,10 @@ export class Run implements HostedRun {
 
   /** A load that changes nothing must not count as a step. */
   #isCurrent(snapshot: FunctionSnapshot): boolean {
-    const [{ end, waiting }, { events, children }] = [this.#progress.execution, this.#parts];
-    if (this.#state !== 'waiting' || this.#fatal || end || waiting.size === 0) return false;
-    if (events.hasExcess || children.has(FAILURE) || this.#work.changesState) return false;
+    const { end, waiting } = this.#progress.execution;
+    if (this.#state !== 'waiting' || this.#fatal !== undefined) return false;
+    if (end !== undefined || waiting.size === 0) return false;
+    if (this.#events.hasExcess || this.#children.has(FAILURE) || this.#work.changesState) return false;
     const { context, ...next } = this.#snapshotAfter(snapshot);
     const isIn = (whole: object, part: object): boolean =>
       Object.entries(part).every(([name, value]) => Object.is(Reflect.get(whole, name), value));
@@ -250,42 +296,42 @@ export class Run implements HostedRun {
 
   /** Ends the run, or starts what the function is waiting for. Returns whether that has produced a result. */
   #advance(): boolean {
-    const { log, children, events, scope, nowMs } = this.#parts;
     const { end, waiting, isCancelled, last } = this.#progress.execution;
     if (end === undefined && waiting.size === 0)
       this.#fatal ??= { error: new BadStepError('the function', 'foreign') };
     if (this.#fatal !== undefined) this.#fail(this.#fatal.error);
-    if (end?.status === 'error' && !(isCancelled && isCancellation(end.error))) {
-      if (children.has(FAILURE)) return false;
+    const endsByCancellation = isCancelled && isCancellation(end?.error);
+    if (end?.status === 'error' && !endsByCancellation) {
+      if (this.#children.has(FAILURE)) return false;
       if (!this.#inputs.mustBeStored) this.#fail(end.error);
-      children.schedule(FAILURE, nowMs(), { after: log.indexOf(last?.key ?? '') });
+      // A failure rolls its macrostep back, so this one is stored first, and a timer fails the actor in the next.
+      this.#children.schedule(FAILURE, this.#nowMs(), { after: this.#log.indexOf(last?.key ?? '') });
       return false;
     }
-    children.stop(FAILURE);
-    events.refuseExcess();
+    this.#children.stop(FAILURE);
+    this.#events.refuseExcess();
     if (end !== undefined) {
       this.#work.finish();
       this.#close('ended');
       return false;
     }
     const { begin, hasResult } = this.#work.start();
-    scope.defer(begin);
+    this.#scope.defer(begin);
     return hasResult;
   }
 
   #fail(error: unknown): never {
-    for (const child of this.#parts.children.ids) this.#parts.children.disown(child);
+    for (const child of this.#children.ids) this.#children.disown(child);
     this.#close('failed');
     throw error;
   }
 
   /** Leaves the promises of the function pending, so that no `catch` or `finally` runs. */
   #close(state: 'ended' | 'failed' | 'stopped'): void {
-    const { children, callees, events, host, scope } = this.#parts;
     this.#enter(state);
-    for (const child of children.ids) children.stop(child, state === 'failed');
-    callees.release(state === 'stopped' ? state : 'ended');
-    events.discard(state === 'failed' ? state : 'ended');
-    host.noteHeld(scope.self, false);
+    for (const child of this.#children.ids) this.#children.stop(child, state === 'failed');
+    this.#callees.release(state === 'stopped' ? state : 'ended');
+    this.#events.discard(state === 'failed' ? state : 'ended');
+    this.#host.noteHeld(this.#scope.self, false);
   }
 }

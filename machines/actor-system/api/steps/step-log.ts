@@ -1,4 +1,6 @@
-import { type CallName, isWait } from './definition.ts';
+import type { CallName } from './definition.ts';
+import type { LoggedStep, OpenStep } from './step-states.ts';
+import { checkChange, isOpen, isRunning, orderOf } from './step-states.ts';
 import type { StepsContext, StoredAnswer, StoredStep } from './types.ts';
 
 /** How a step has ended. */
@@ -10,40 +12,6 @@ export type Entry = CallName & Partial<Pick<StoredStep, 'status' | 'isAhead'>>;
 /** Identifies a call within its function. */
 export function keyOf({ kind, name, id, number = 1 }: CallName): string {
   return `${kind} ${number} ${name.length} ${name}${id === undefined ? '' : `:${id}`}`;
-}
-
-export function hasResult(step: StoredStep | undefined): step is StoredStep {
-  return step?.status === 'done' || step?.status === 'error' || step?.status === 'cancelled';
-}
-
-/** Ignores the `order` that a running inserted step has only for the sake of a rollback. */
-export function orderOf(step: StoredStep | undefined): number | undefined {
-  return step?.status === 'running' && step.insertedAtOrder !== undefined ? undefined : step?.order;
-}
-
-/** Returns whether a running step needs neither a child nor a timer. */
-export function isOpenEnded({ kind, dueAt }: StoredStep): boolean {
-  return dueAt === undefined && isWait(kind);
-}
-
-/** `withheld`: the work has ended, but a cancellation is waiting for other steps. It is stored as `running` with an `outcome`. */
-export type StepState = 'new' | 'withheld' | StoredStep['status'];
-
-const TRANSITIONS: Readonly<Record<StepState, readonly StepState[]>> = {
-  new: ['running', 'aborted'],
-  running: ['withheld', 'done', 'error', 'aborted'],
-  withheld: ['cancelled', 'done', 'error', 'aborted'],
-  // A retry withdraws a failure or adds it to a cancellation, and a skip replaces it.
-  error: ['aborted', 'cancelled', 'done'],
-  // A skip withdraws an event.
-  done: ['aborted'],
-  aborted: ['running'],
-  // A retry repeats a protected step, for which the cancellation has to wait again.
-  cancelled: ['withheld'],
-};
-
-export function stateOf(step: StoredStep | undefined): StepState {
-  return step?.status === 'running' && step.outcome !== undefined ? 'withheld' : (step?.status ?? 'new');
 }
 
 const STATUSES: readonly unknown[] = ['running', 'done', 'error', 'aborted', 'cancelled'];
@@ -101,8 +69,8 @@ class KeyedList<Item extends CallName> {
 /** The stored steps of one function, and the answers that `patched` has given it. */
 export class StepLog {
   /** The keys of the `running` and `withheld` steps, by the ids of their children or timers. */
-  readonly running: Map<string, string> = new Map();
-  /** The keys of the failed steps that a retry is going to start again. */
+  readonly openKeys: Map<string, string> = new Map();
+  /** The keys of the failed steps that a retry is going to start again. All are `aborted`. */
   readonly withdrawn: Set<string> = new Set();
   readonly answers: KeyedList<StoredAnswer>;
   /** The highest `order` so far. */
@@ -115,7 +83,7 @@ export class StepLog {
   /** The kinds and names of the `cancelled` steps. The function receives them all together. */
   readonly #cancelled = new Set<string>();
   readonly #stop: (child: string) => void;
-  readonly #steps: KeyedList<StoredStep>;
+  readonly #steps: KeyedList<LoggedStep>;
   /** No earlier step is running. */
   #firstRunning = 0;
 
@@ -124,9 +92,9 @@ export class StepLog {
     this.cancelledAt = cancelledAt;
     this.retry = retry;
     this.#stop = stop;
-    this.#steps = new KeyedList(steps);
+    this.#steps = new KeyedList(steps as readonly LoggedStep[]);
     this.answers = new KeyedList(patches);
-    for (const key of this.#steps.indexes.keys()) this.#note(key, this.get(key)!);
+    for (const key of this.#steps.indexes.keys()) this.#note(key, this.stepOf(key));
   }
 
   get hasCancelled(): boolean {
@@ -146,7 +114,7 @@ export class StepLog {
     return this.#steps.indexes.size;
   }
 
-  get steps(): readonly StoredStep[] {
+  get steps(): readonly LoggedStep[] {
     return this.#steps.items;
   }
 
@@ -156,33 +124,56 @@ export class StepLog {
    */
   requiredKeys(): Set<string> {
     const keys = new Set<string>();
-    for (const key of this.#steps.indexes.keys())
-      if (!this.get(key)!.isDetached || this.get(key)!.isAhead) keys.add(key);
+    for (const key of this.#steps.indexes.keys()) {
+      const { isDetached, isAhead } = this.stepOf(key);
+      if (!isDetached || isAhead) keys.add(key);
+    }
     for (const answer of this.answers.items)
       if (!answer.isPatched && !answer.isDetached) keys.add(keyOf(answer));
     return keys;
   }
 
-  get(key: string): StoredStep | undefined {
+  get(key: string): LoggedStep | undefined {
     return this.#steps.get(key);
   }
 
-  at(index: number): StoredStep | undefined {
+  /** Returns a step that has started. Steps never leave the log. */
+  stepOf(key: string): LoggedStep {
+    const step = this.#steps.get(key);
+    if (step === undefined) throw new Error(`the step '${key}' has not started`);
+    return step;
+  }
+
+  /** Returns a step that is known to be `running` or `withheld`. */
+  openStepOf(key: string): OpenStep {
+    const step = this.stepOf(key);
+    if (!isOpen(step)) throw new Error(`the step '${key}' has ended`);
+    return step;
+  }
+
+  get openSteps(): OpenStep[] {
+    return Array.from(this.openKeys.values(), (key) => this.openStepOf(key));
+  }
+
+  at(index: number): LoggedStep | undefined {
     return this.#steps.at(index);
   }
 
   /** Returns the running step that has started first, among those that satisfy a condition. */
-  oldestRunning(isWanted: (key: string) => boolean): StoredStep | undefined {
+  oldestRunning(isWanted: (key: string) => boolean): LoggedStep | undefined {
     for (let index = this.#firstRunning; index < this.size; index++) {
-      const step = this.#steps.at(index)!;
-      if (step.status === 'running' && isWanted(this.running.get(step.child!)!)) return step;
-      if (step.status !== 'running' && index === this.#firstRunning) this.#firstRunning += 1;
+      const step = this.#steps.at(index);
+      if (isOpen(step)) {
+        if (isWanted(this.openKeys.get(step.child)!)) return step;
+      } else if (index === this.#firstRunning) {
+        this.#firstRunning += 1;
+      }
     }
     return undefined;
   }
 
   entry(key: string): Entry {
-    return this.get(key) ?? this.answers.get(key)!;
+    return this.answers.get(key) ?? this.stepOf(key);
   }
 
   /** Returns the position of a step in the order of starts, or -1 for any other key. */
@@ -198,18 +189,16 @@ export class StepLog {
   /** Adds or replaces a step. */
   set(key: string, step: StoredStep): void {
     const before = this.get(key);
-    const [child, from, to] = [before?.child, stateOf(before), stateOf(step)];
-    if (from !== to && !TRANSITIONS[from].includes(to))
-      throw new Error(`a step cannot change from ${from} to ${to}`);
-    if (child !== undefined && step.status !== 'running') this.running.delete(child);
+    checkChange(before, step);
+    if (isOpen(before) && !isOpen(step)) this.openKeys.delete(before.child);
     this.#steps.set(key, step);
     this.#note(key, step);
-    if (from === 'running' && to !== from) this.#stop(child!);
+    if (isRunning(before) && !isRunning(step)) this.#stop(before.child);
   }
 
   /** Stores how a step has ended. By default, its result follows all others. */
   end(key: string, ending: Pick<StoredStep, 'status' | 'endedAt'> & Partial<StoredStep>): void {
-    const { child, order: _, error, output, outcome, isInterrupted, ...step } = this.get(key)!;
+    const { child, order: _, error, output, outcome, isInterrupted, ...step } = this.stepOf(key);
     const order = orderOf(this.get(key)) ?? Math.floor(this.lastOrder) + 1;
     const result = ending.status === 'aborted' ? {} : { order, ...(output !== undefined && { output }) };
     this.set(key, { ...step, ...result, ...ending });
@@ -229,12 +218,11 @@ export class StepLog {
     else this.set(key, { ...(entry as StoredStep), isDetached: true });
   }
 
-  #note(key: string, step: StoredStep): void {
-    const { status, child } = step;
+  #note(key: string, step: LoggedStep): void {
     this.lastOrder = Math.max(this.lastOrder, orderOf(step) ?? 0);
-    if (status === 'cancelled') this.#cancelled.add(`${step.kind} ${step.name}`);
-    if (status !== 'running') return;
-    this.running.set(child!, key);
+    if (step.status === 'cancelled') this.#cancelled.add(`${step.kind} ${step.name}`);
+    if (!isOpen(step)) return;
+    this.openKeys.set(step.child, key);
     this.#firstRunning = Math.min(this.#firstRunning, this.indexOf(key));
     this.withdrawn.delete(key);
   }

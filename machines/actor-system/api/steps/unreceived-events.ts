@@ -7,6 +7,7 @@ import type { Capacity } from '../../messages/executor-messages.ts';
 import { replyWithError } from '../responses.ts';
 import type { Call } from './call.ts';
 import type { StepsHost } from './host.ts';
+import type { ReceiveRequest } from './requests.ts';
 import type { Room } from './room.ts';
 import type { Result } from './step-log.ts';
 
@@ -35,8 +36,8 @@ export class UnreceivedEvents {
     this.#room = room;
   }
 
-  capacityFor(receivers: readonly Call[]): Capacity {
-    const awaited = [...new Set(receivers.flatMap(({ request }) => request.types!))];
+  capacityFor(receivers: readonly Call<ReceiveRequest>[]): Capacity {
+    const awaited = [...new Set(receivers.flatMap(({ request }) => request.types))];
     return {
       unreceived: this.list.length,
       bytes: this.#room.eventBytes(this.#bytes),
@@ -56,7 +57,8 @@ export class UnreceivedEvents {
       this.hasCancel = true;
       return;
     }
-    const [host, room] = [this.#host, this.#room];
+    const host = this.#host;
+    const room = this.#room;
     const event = host.copy(given) as EventObject;
     const bytes = host.sizeOf(event);
     if (bytes > room.resultBytes) {
@@ -64,7 +66,8 @@ export class UnreceivedEvents {
       return;
     }
     const isExcess = this.list.length >= host.eventsMax || bytes > room.eventBytes(this.#bytes);
-    if (isExcess && !(host.isAcknowledged && parentOf(this.#self) === undefined)) this.#excess.add(event);
+    const isPromised = host.isAcknowledged && parentOf(this.#self) === undefined;
+    if (isExcess && !isPromised) this.#excess.add(event);
     room.use(bytes);
     this.#bytes += bytes;
     // Later snapshots need not read a frozen copy again.
@@ -72,13 +75,16 @@ export class UnreceivedEvents {
   }
 
   /** Removes the oldest event that one of the calls accepts, and returns the result for that call. */
-  take(receivers: readonly Call[]): { readonly call: Call; readonly result: Result } | undefined {
-    for (const [index, event] of receivers.length === 0 ? [] : this.list.entries()) {
+  take(
+    receivers: readonly Call<ReceiveRequest>[],
+  ): { readonly call: Call; readonly result: Result } | undefined {
+    if (receivers.length === 0) return undefined;
+    for (const [index, event] of this.list.entries()) {
       for (const call of receivers) {
-        if (!call.request.types!.includes(event.type)) continue;
+        if (!call.request.types.includes(event.type)) continue;
         let result: Result = { status: 'done', output: event };
         try {
-          if (!call.request.accepts!(event)) continue;
+          if (!call.request.accepts(event)) continue;
         } catch (error) {
           // If the event stayed, it would make every later attempt throw.
           this.#host.deadLetter(this.#self, event, 'threw');

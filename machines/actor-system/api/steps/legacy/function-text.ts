@@ -23,7 +23,8 @@ export class FunctionText {
 
   constructor(run: unknown) {
     this.#text = String(run);
-    let [depth, depthMin] = [0, 0];
+    let depth = 0;
+    let depthMin = 0;
     for (const { 0: token, 1: callee, 3: name, index } of this.#text.matchAll(TOKEN)) {
       depth += Number(token === '{') - Number(token === '}');
       depthMin = Math.min(depthMin, depth);

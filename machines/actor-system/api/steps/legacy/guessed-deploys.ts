@@ -2,12 +2,13 @@
  * Needed by the programs of `0275c026`, which do not export `strictDeploys`. They may remove completed steps, and insert
  * steps without declaring them. An inserted step looks exactly like a renamed one, so this module has to guess.
  */
+
 import { AsyncLocalStorage, createHook } from 'node:async_hooks';
 import type { Call } from '../call.ts';
 import { describeCall, isWait } from '../definition.ts';
 import type { Deviation } from '../errors.ts';
 import { Execution, type Standstill } from '../execution.ts';
-import { isInserted } from '../insertions.ts';
+import { isInserted, isOpenInsertion } from '../insertions.ts';
 import { type Entry, keyOf } from '../step-log.ts';
 import type { StepName } from '../types.ts';
 import { FunctionText } from './function-text.ts';
@@ -29,7 +30,8 @@ export function* guessAtDeploy(standstill: Standstill, deviation: Deviation): Ge
     : required.filter((key) => !isRemovable(log.entry(key)));
   if (missed.length > 0) return missed;
 
-  const next = required.length > 0 && describeCall(log.entry(required[0]!));
+  const [first] = required;
+  const next = first && describeCall(log.entry(first));
   if (isAdding) {
     const text = `runs the new ${describeCall(deviation.step)}, whose result decides whether it reaches the ${next}`;
     noteChange({ kind: 'guessed', text });
@@ -85,8 +87,7 @@ function* trial(
 ): Generator<void, { ahead: ReadonlySet<string>; steps: StepName[] }> {
   const execution = new Execution(environment, log);
   const steps: StepName[] = [];
-  const isOpen = ({ key }: Call) =>
-    log.isNew(key) || (log.get(key)!.status === 'running' && isInserted(log.get(key)));
+  const isOpen = ({ key }: Call) => log.isNew(key) || isOpenInsertion(log.get(key));
   yield* ignoringRejections(function* () {
     yield* execution.catchUp();
     for (let left = ROUNDS_MAX; left > 0 && execution.end === undefined && execution.ahead.size > 0; left--) {

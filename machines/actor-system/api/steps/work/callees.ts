@@ -6,10 +6,12 @@ import { type ActorKey, keyOf as actorKeyOf, namesOf } from '../../../messages/a
 import { sendCommand } from '../../commands.ts';
 import { gates, idempotencyKey } from '../../gated-machine.ts';
 import type { Callee } from '../../remote-invocation.ts';
-import { type Call, isProtected } from '../call.ts';
+import { type Call, isProtected, startsCallee } from '../call.ts';
 import { ignoresCancel } from '../definition.ts';
 import { isInserted } from '../insertions.ts';
+import type { CalleeRequest } from '../requests.ts';
 import { keyOf, type StepLog } from '../step-log.ts';
+import type { LoggedStep } from '../step-states.ts';
 import type { StepChildren } from './step-children.ts';
 
 const ID_LENGTH = 32;
@@ -32,8 +34,9 @@ export class Callees {
   }
 
   /** Returns the input for the child of a call. A repeated call only waits for the actor that it has started. */
-  inputOf(call: Call): Callee {
-    const { callee } = this.#log.get(call.key)!;
+  inputOf(call: Call<CalleeRequest>): Callee {
+    const step = this.#log.stepOf(call.key);
+    const { callee } = step;
     const uniqueId = (): string =>
       createHash('sha256')
         .update(`${idempotencyKey(this.#self)} ${call.key}`)
@@ -41,19 +44,16 @@ export class Callees {
         .slice(0, ID_LENGTH);
     const input = callee
       ? { ...namesOf(callee), isStarted: true }
-      : call.request.input!(call.message, uniqueId);
-    return {
-      ...(input as Callee),
-      ...((isProtected(call) || isInserted(this.#log.get(call.key)) || this.#isDeaf) && {
-        isProtected: true,
-      }),
-    };
+      : call.request.input(call.message, uniqueId);
+    const outlivesCancellation = isProtected(call) || isInserted(step) || this.#isDeaf;
+    return { ...(input as Callee), ...(outlivesCancellation && { isProtected: true }) };
   }
 
   /** Stores the callee of a call that has just begun, or that an earlier release has stored without it. */
   note(call: Call): void {
+    if (!startsCallee(call)) return;
     const step = this.#log.get(call.key);
-    if (step?.kind !== 'call' || step.callee !== undefined) return;
+    if (step === undefined || step.callee !== undefined) return;
     const hasFailed = step.status === 'error' && isSynodError(step.error) && ENDS.includes(step.error.code);
     const callee = hasFailed
       ? actorKeyOf(this.inputOf(call))
@@ -64,7 +64,7 @@ export class Callees {
 
   /** @param call Undefined if the function has yet to reach the call. */
   keep(key: string, call: Call | undefined): void {
-    const step = this.#log.get(key)!;
+    const step = this.#log.stepOf(key);
     if (step.callee === undefined || step.kept !== undefined) return;
     const kept = call && isProtected(call) ? 'protected' : 'cancellable';
     this.#log.set(key, { ...step, kept });
@@ -73,19 +73,22 @@ export class Callees {
 
   /** Removes the links. The callees become independent if the function has `ended`, and are cancelled otherwise. */
   release(reason: 'cancelled' | 'stopped' | 'ended'): void {
-    for (const { kept, ...step } of this.#log.steps.filter(({ kept }) => kept !== undefined)) {
-      if (reason === 'cancelled' && kept === 'protected') continue;
-      this.#log.set(keyOf(step), step);
-      this.#send(step.callee!, 'synod.unwatch', reason !== 'ended');
+    for (const step of this.#log.steps) {
+      if (reason === 'cancelled' && step.kept === 'protected') continue;
+      this.#unlink(step, reason !== 'ended');
     }
   }
 
   /** Removes the link to a repaired callee, whose output the function has received. */
   noteRepaired(key: string): void {
-    if (this.#log.get(key)!.kept === undefined) return;
-    const { kept, ...step } = this.#log.get(key)!;
-    this.#log.set(key, step);
-    this.#send(step.callee!, 'synod.unwatch', false);
+    this.#unlink(this.#log.stepOf(key), false);
+  }
+
+  #unlink(linked: LoggedStep, cancelsCallee: boolean): void {
+    if (linked.kept === undefined) return;
+    const { kept, ...step } = linked;
+    this.#log.set(keyOf(step), step);
+    this.#send(linked.callee, 'synod.unwatch', cancelsCallee);
   }
 
   get #isDeaf(): boolean {

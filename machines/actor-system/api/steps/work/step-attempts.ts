@@ -69,8 +69,8 @@ export class StepAttempts extends ChildReference<Attempts> {
 
   /** Lets the host find what keeps the actor from continuing, before any of its steps starts. */
   prepare(code: StepCode): void {
-    const { status, retry } = this.getSnapshot();
-    if (this.#isInterrupted || status !== 'active' || this.#expectsResult) return;
+    const { retry } = this.getSnapshot();
+    if (!this.#needsAttempt) return;
     const { queue } = code.policy;
     if (queue !== undefined) code.host.checkQueue?.(this.ref, queue);
     if (this.#state !== 'begun' && !retry.isBackingOff && !code.holds()) this.#countInterruptions(code);
@@ -78,10 +78,12 @@ export class StepAttempts extends ChildReference<Attempts> {
 
   /** Begins what is due. Later attempts follow by themselves, unless they are held. */
   run(code: StepCode): void {
-    const [self, { status, retry }] = [this.ref, this.getSnapshot()];
+    const self = this.ref;
+    const { retry } = this.getSnapshot();
     this.#code = code;
-    if (this.#state === 'begun' || this.#isInterrupted || status !== 'active') return;
-    if (!hasStarted(self) || this.#expectsResult || (!retry.isBackingOff && code.holds())) return;
+    if (this.#state === 'begun' || !hasStarted(self)) return;
+    if (!this.#needsAttempt) return;
+    if (!retry.isBackingOff && code.holds()) return;
     const wasRestored = this.#state === 'restored';
     this.#state = 'begun';
     if (retry.isBackingOff) {
@@ -109,8 +111,11 @@ export class StepAttempts extends ChildReference<Attempts> {
     this.#isInterrupted = true;
     this.#attempt?.interrupt(new CancelledError('the function'));
     if (this.isRunning || this.#expectsResult) return undefined;
-    if (!retry.isBackingOff) this.#countLastInterruption();
-    if (isInDoubt || (!retry.isBackingOff && this.#mayHaveRun)) return 'unknown';
+    if (!retry.isBackingOff) {
+      this.#countLastInterruption();
+      if (this.#mayHaveRun) return 'unknown';
+    }
+    if (isInDoubt) return 'unknown';
     return retry.attempt > 1 ? 'failed' : 'notStarted';
   }
 
@@ -134,11 +139,13 @@ export class StepAttempts extends ChildReference<Attempts> {
 
   #noteLost(isStopped: boolean): void {
     this.#lost = isStopped ? 'stopped' : 'started';
-    if (this.#isInterrupted) this.#countLastInterruption();
-    const error = new CancelledError('the function');
-    if (this.#isInterrupted)
+    if (this.#isInterrupted) {
+      this.#countLastInterruption();
+      const error = new CancelledError('the function');
       this.update({ ...this.getSnapshot(), status: 'error', output: undefined, error, isInDoubt: true });
-    else if (this.#code !== undefined) this.run(this.#code);
+    } else if (this.#code !== undefined) {
+      this.run(this.#code);
+    }
   }
 
   #countInterruptions({ name, host, policy }: StepCode): void {
@@ -162,10 +169,17 @@ export class StepAttempts extends ChildReference<Attempts> {
     if (interruptions > before) this.amend({ started: undefined, interruptions });
   }
 
+  get #needsAttempt(): boolean {
+    if (this.#isInterrupted || this.getSnapshot().status !== 'active') return false;
+    return !this.#expectsResult;
+  }
+
+  /** Whether the result of the current attempt is in the mailbox, or is going to come from another process. */
   get #expectsResult(): boolean {
     return hasStoredResult(this.ref) || this.remoteId !== undefined;
   }
 
+  /** Whether the code of the current attempt may have started before this load, without leaving a result. */
   get #mayHaveRun(): boolean {
     return this.#isRepeat ?? mayHaveRun(this.ref, this.getSnapshot().retry.attempt, true);
   }

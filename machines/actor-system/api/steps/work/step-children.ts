@@ -11,7 +11,8 @@ import { DELAY_MS_MAX } from '../../retry/plain-host.ts';
 import { DUE, type DueEvent, FAILURE, labelOf } from '../definition.ts';
 import type { StepsHost } from '../host.ts';
 import type { Request } from '../requests.ts';
-import type { StepName, StoredStep } from '../types.ts';
+import type { OpenStep } from '../step-states.ts';
+import type { StepName } from '../types.ts';
 import { ATTEMPTS_LOGIC, StepAttempts } from './step-attempts.ts';
 
 /** The run sends {@link BEGIN} itself, because it may have to hold the request. */
@@ -36,7 +37,7 @@ export class StepChildren {
   readonly #scope: AnyActorScope;
   readonly #host: StepsHost;
   readonly #timers: Set<string>;
-  /** By id. A child in neither state is running. */
+  /** By id, and only for listed children. `unsent`: its request has yet to leave. A child in neither state is at work. */
   readonly #states = new Map<string, 'unsent' | 'interrupted'>();
 
   constructor(listed: Record<string, AnyActorRef>, scope: AnyActorScope, host: StepsHost) {
@@ -49,8 +50,8 @@ export class StepChildren {
     this.thrownAfter = (timers.find(({ id }) => id === FAILURE)?.event as DueEvent | undefined)?.after;
     for (const [id, child] of Object.entries(listed)) {
       const { input, isCancelled } = child.getSnapshot();
-      if (input !== undefined || isCancelled)
-        this.#states.set(id, input === undefined ? 'interrupted' : 'unsent');
+      if (input !== undefined) this.#states.set(id, 'unsent');
+      else if (isCancelled) this.#states.set(id, 'interrupted');
     }
   }
 
@@ -90,7 +91,7 @@ export class StepChildren {
   }
 
   /** Creates the child of a step, which has no effect yet. Only those that wait for other actors are XState actors. */
-  add({ kind: src, child: id = '' }: StoredStep, input: object | undefined): void {
+  add({ kind: src, child: id }: OpenStep, input: object | undefined): void {
     const parent = this.#scope.self;
     const child =
       src === 'step'
@@ -126,7 +127,8 @@ export class StepChildren {
 
   /** Asks the code or the callee of a step to end. Returns the outcome instead if no result is going to follow. */
   interrupt(id: string): StepOutcome | undefined {
-    const [child, state] = [this.get(id), this.#states.get(id)];
+    const child = this.get(id);
+    const state = this.#states.get(id);
     if (child === undefined || state === 'unsent') return 'notStarted';
     this.#states.set(id, 'interrupted');
     if (child.src === 'step') return (child as unknown as StepAttempts).interrupt();
@@ -158,7 +160,8 @@ export class StepChildren {
   /** Returns the children for a change. A copy for each of many results would take quadratic time. */
   #ownListed(): Record<string, AnyActorRef> {
     const { unsavedMacrosteps } = this.#host;
-    if (this.#isShared && (unsavedMacrosteps === undefined || unsavedMacrosteps !== this.#copiedIn)) {
+    const isUnpublished = unsavedMacrosteps !== undefined && unsavedMacrosteps === this.#copiedIn;
+    if (this.#isShared && !isUnpublished) {
       this.#listed = { ...this.#listed };
       this.#copiedIn = unsavedMacrosteps;
     }

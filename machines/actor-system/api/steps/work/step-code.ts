@@ -8,7 +8,7 @@ import { resolveIn, scope } from '../../scope.ts';
 import type { Call } from '../call.ts';
 import type { Environment } from '../execution.ts';
 import type { StepsHost } from '../host.ts';
-import type { StepLog } from '../step-log.ts';
+import type { CodeRequest } from '../requests.ts';
 import type { StepContext } from '../types.ts';
 
 export interface StepCode extends AttemptCode {
@@ -16,13 +16,12 @@ export interface StepCode extends AttemptCode {
   holds(): boolean;
 }
 
-/** What all parts of a run share. */
-export interface RunParts {
-  readonly scope: AnyActorScope;
+interface StepCodeOptions extends Pick<StepCode, 'holds'> {
+  readonly actorScope: AnyActorScope;
   readonly host: StepsHost;
   readonly environment: Environment;
-  readonly log: StepLog;
-  nowMs(): number;
+  /** The idempotency key from before an operator's retry. */
+  readonly earlierKey: string | undefined;
 }
 
 /** The limits of steps under plain XState, by their function and name. */
@@ -30,26 +29,26 @@ const plainHosts = new WeakMap<object, Map<string, PlainHost>>();
 
 function plainHostOf(identity: object, limitName: string): PlainHost {
   const hosts = plainHosts.get(identity) ?? new Map<string, PlainHost>();
-  if (!hosts.has(limitName)) plainHosts.set(identity, hosts.set(limitName, new PlainHost()));
-  return hosts.get(limitName)!;
+  plainHosts.set(identity, hosts);
+  const host = hosts.get(limitName) ?? new PlainHost();
+  hosts.set(limitName, host);
+  return host;
 }
 
 /** Returns the code and the limits for the attempts of a `step`. */
 export function codeOf(
-  { key, step, request, context }: Call,
-  parts: RunParts,
-  holds: StepCode['holds'],
+  { step, request, context }: Call<CodeRequest>,
+  { actorScope, host, environment, earlierKey, holds }: StepCodeOptions,
 ): StepCode {
   const { name, id } = step;
-  const { definition, input, copy } = parts.environment;
-  const gate = gates.get(parts.scope.system);
-  const { policy } = request.attempts!;
-  const { priority } = policy;
+  const { definition, input, copy } = environment;
+  const gate = gates.get(actorScope.system);
+  const { policy } = request;
+  const { key, priority } = policy;
   const { steps = {} } = definition;
-  const run = Object.hasOwn(steps, name) ? steps[name]! : request.attempts!.run;
+  const run = Object.hasOwn(steps, name) ? steps[name]! : request.run;
   const isInline = policy.queue === undefined && isLimited(policy);
-  const limitName = policy.limitName ?? (isInline ? `${parts.host.nameOf(parts.scope.self)}.${name}` : '');
-  const earlierKey = parts.log.get(key)!.idempotencyKey;
+  const limitName = policy.limitName ?? (isInline ? `${host.nameOf(actorScope.self)}.${name}` : '');
   return {
     name,
     holds,
@@ -62,7 +61,7 @@ export function codeOf(
         signal,
         attempt: attemptOf(self),
         // Without event streams, only the function's own actor has listeners.
-        emit: gate === undefined ? parts.scope.emit : emit,
+        emit: gate === undefined ? actorScope.emit : emit,
         id,
         get input() {
           return copy(input);
@@ -76,14 +75,14 @@ export function codeOf(
     policy: {
       ...policy,
       limitName,
-      key: policy.key && (() => policy.key!({ input })),
+      key: key && (() => key({ input })),
       priority: typeof priority === 'function' ? () => priority({ input }) : priority,
       retryIf: (error, attempt) =>
         describeError(error).code !== 'SYNOD_BAD_STEP' && policy.retryIf(error, attempt),
     },
     toStored: {
       output: (output) => copy(output, `the result of step '${name}'`),
-      error: (error) => parts.host.copyThrown(error, `the error of step '${name}'`),
+      error: (error) => host.copyThrown(error, `the error of step '${name}'`),
     },
   };
 }

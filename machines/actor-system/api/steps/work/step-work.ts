@@ -1,76 +1,138 @@
+import type { AnyActorScope } from 'xstate';
 import { isObject } from '../../../../../actors/support/realms.ts';
 import { idempotencyKey } from '../../gated-machine.ts';
-import { type Call, isProtected } from '../call.ts';
-import type { Progress, ProgressOptions } from '../progress.ts';
+import { type Call, isProtected, needsChild, runsCode, sendsMessage, startsCallee } from '../call.ts';
+import type { Environment } from '../execution.ts';
+import type { StepsHost } from '../host.ts';
+import type { Progress } from '../progress.ts';
+import type { CodeRequest, MessageRequest } from '../requests.ts';
 import type { RunInputs } from '../run-inputs.ts';
-import { isOpenEnded } from '../step-log.ts';
+import type { StepLog } from '../step-log.ts';
+import { isOpen, isOpenEnded, isRunning } from '../step-states.ts';
+import type { Callees } from './callees.ts';
 import type { StepAttempts } from './step-attempts.ts';
+import type { StepChildren } from './step-children.ts';
 import { codeOf } from './step-code.ts';
 
-/** What a step needs next. Only the first three leave the stored state as it is. */
-type Need = 'nothing' | 'delay' | 'attempts' | 'child' | 'request' | 'message' | 'timer' | 'abort';
+/** What a step needs next. */
+type Need =
+  /** `delay`: another visit later. `abort`: its end, because the function no longer waits for it. */
+  | { readonly kind: 'nothing' | 'delay' | 'abort' }
+  /** Its code, with which its child runs the attempts. */
+  | { readonly kind: 'attempts'; readonly call: Call<CodeRequest> }
+  /** A child, or the request that this child has yet to send to another actor. */
+  | { readonly kind: 'child' | 'request'; readonly call: Call }
+  | { readonly kind: 'message'; readonly call: Call<MessageRequest> }
+  | TimerNeed;
+
+interface TimerNeed {
+  readonly kind: 'timer';
+  readonly child: string;
+  readonly dueAt: number;
+}
+
+const NOTHING: Need = { kind: 'nothing' };
+const DELAY: Need = { kind: 'delay' };
+/** The needs that leave the stored state as it is. */
+const UNSTORED: readonly Need['kind'][] = ['nothing', 'delay', 'attempts'];
+
+interface StepWorkOptions {
+  readonly scope: AnyActorScope;
+  readonly host: StepsHost;
+  readonly environment: Environment;
+  readonly log: StepLog;
+  readonly children: StepChildren;
+  readonly callees: Callees;
+  readonly progress: Progress;
+  readonly inputs: RunInputs;
+  readonly nowMs: () => number;
+}
 
 /** Starts what the running steps of the log need. The log itself stops the work of a step that ends. */
 export class StepWork {
-  readonly #parts: ProgressOptions;
+  readonly #scope: AnyActorScope;
+  readonly #host: StepsHost;
+  readonly #environment: Environment;
+  readonly #log: StepLog;
+  readonly #children: StepChildren;
+  readonly #callees: Callees;
   readonly #progress: Progress;
   readonly #inputs: RunInputs;
+  readonly #nowMs: () => number;
   /** The keys of the steps that a queued cancellation holds, or whose timers are postponed. */
   readonly #delayed = new Set<string>();
 
-  constructor(parts: ProgressOptions, progress: Progress, inputs: RunInputs) {
-    this.#parts = parts;
-    this.#progress = progress;
-    this.#inputs = inputs;
+  constructor(options: StepWorkOptions) {
+    this.#scope = options.scope;
+    this.#host = options.host;
+    this.#environment = options.environment;
+    this.#log = options.log;
+    this.#children = options.children;
+    this.#callees = options.callees;
+    this.#progress = options.progress;
+    this.#inputs = options.inputs;
+    this.#nowMs = options.nowMs;
   }
 
   /** Whether {@link start} has to be part of a transition. */
   get changesState(): boolean {
-    return [...this.#changed].some((key) => !['nothing', 'delay', 'attempts'].includes(this.#needOf(key)));
+    return [...this.#keysToVisit()].some((key) => !UNSTORED.includes(this.#needOf(key).kind));
   }
 
   /** Serves the steps in the order of their calls. `begin` then runs their code. A message that cannot be sent has a result. */
   start(): { readonly begin: () => void; readonly hasResult: boolean } {
-    const { log, children, host, scope } = this.#parts;
-    const [attempts, timers]: [Call[], string[]] = [[], []];
-    const changed = this.#changed;
+    const attempts: Call<CodeRequest>[] = [];
+    const timers: TimerNeed[] = [];
+    const keys = this.#keysToVisit();
     let hasResult = false;
-    for (const key of changed) {
-      const call = this.#progress.execution.waiting.get(key)!;
-      // A step that is held gets its child too, so that all have the same numbers and keys as in a run without the hold.
-      if (this.#needOf(key) === 'child') children.add(log.get(key)!, this.#inputOf(call));
-      const need = this.#needOf(key);
-      if (need === 'attempts') attempts.push(call);
-      else if (need === 'timer') timers.push(key);
-      else if (need === 'request') this.#request(call);
-      else if (need === 'message') hasResult = !this.#send(call) || hasResult;
-      else if (need === 'delay') this.#delayed.add(key);
-      else if (need === 'abort') this.#abort(key);
+    for (const key of keys) {
+      const need = this.#ensureChild(key);
+      switch (need.kind) {
+        case 'attempts':
+          attempts.push(need.call);
+          break;
+        case 'timer':
+          timers.push(need);
+          break;
+        case 'request':
+          this.#request(need.call);
+          break;
+        case 'message':
+          if (!this.#send(need.call)) hasResult = true;
+          break;
+        case 'delay':
+          this.#delayed.add(key);
+          break;
+        case 'abort':
+          this.#abort(key);
+          break;
+      }
     }
-    changed.clear();
+    keys.clear();
     // Postponed timers are all overdue, and fire in the order in which they start.
-    for (const { child, dueAt } of timers
-      .map((key) => log.get(key)!)
-      .sort((one, other) => one.dueAt! - other.dueAt!))
-      children.schedule(child!, dueAt!);
-    host.noteHeld(scope.self, this.#isHolding && this.#delayed.size > 0);
+    timers.sort((one, other) => one.dueAt - other.dueAt);
+    for (const { child, dueAt } of timers) this.#children.schedule(child, dueAt);
+    this.#host.noteHeld(this.#scope.self, this.#isHolding && this.#delayed.size > 0);
     return { begin: () => this.#attempt(attempts), hasResult };
   }
 
   /** Ends all steps of a function that has returned. It still sends the messages that it has not awaited. */
   finish(): void {
-    const { log, nowMs } = this.#parts;
     const { waiting } = this.#progress.execution;
     for (const call of waiting.values()) {
-      const step = log.get(call.key);
-      if (call.request.effect && step?.status === 'running' && (step.dueAt ?? step.outcome) === undefined)
-        this.#send(call);
+      const step = this.#log.get(call.key);
+      const isUnsent = isRunning(step) && step.dueAt === undefined;
+      if (isUnsent && sendsMessage(call)) this.#send(call);
     }
-    for (const key of [...log.running.values()])
-      log.end(key, { status: waiting.get(key)?.request.effect ? 'done' : 'aborted', endedAt: nowMs() });
+    for (const key of [...this.#log.openKeys.values()]) {
+      const call = waiting.get(key);
+      const isSent = call !== undefined && sendsMessage(call);
+      this.#log.end(key, { status: isSent ? 'done' : 'aborted', endedAt: this.#nowMs() });
+    }
   }
 
-  get #changed(): Set<string> {
+  /** Returns the keys of the changed steps, to which it adds the delayed ones unless they are still held. */
+  #keysToVisit(): Set<string> {
     const { changed } = this.#progress.execution;
     if (this.#isHolding) return changed;
     for (const key of this.#delayed) changed.add(key);
@@ -78,40 +140,70 @@ export class StepWork {
     return changed;
   }
 
+  /**
+   * Creates the child of a step if it lacks one, and returns what the step needs then. A step that is held gets its child too,
+   * so that all have the same numbers and keys as in a run without the hold.
+   */
+  #ensureChild(key: string): Need {
+    const need = this.#needOf(key);
+    if (need.kind !== 'child') return need;
+    this.#children.add(this.#log.openStepOf(key), this.#inputOf(need.call));
+    return this.#needOf(key);
+  }
+
   #needOf(key: string): Need {
-    const { log, children, nowMs } = this.#parts;
-    const [step, call] = [log.get(key), this.#progress.execution.waiting.get(key)];
-    if (step?.status !== 'running') return 'nothing';
-    if (call === undefined) return this.#progress.isUnreached(key) ? 'nothing' : 'abort';
-    if (step.outcome !== undefined || isOpenEnded(step)) return 'nothing';
-    const [{ attempts, input }, child] = [call.request, step.child!];
-    if (children.isUnsent(child)) return this.#holds(call) ? 'delay' : 'request';
-    if (children.has(child)) return attempts === undefined ? 'nothing' : 'attempts';
-    if (attempts ?? input) return 'child';
-    if (step.dueAt === undefined) return this.#holds(call) ? 'delay' : 'message';
-    return step.dueAt <= nowMs() + 1 && this.#progress.postpones(child) ? 'delay' : 'timer';
+    const step = this.#log.get(key);
+    if (!isOpen(step)) return NOTHING;
+    const call = this.#progress.execution.waiting.get(key);
+    if (call === undefined) return this.#progress.isUnreached(key) ? NOTHING : { kind: 'abort' };
+    if (!isRunning(step) || isOpenEnded(step)) return NOTHING;
+    const { child, dueAt } = step;
+    if (this.#children.isUnsent(child)) return this.#holds(call) ? DELAY : { kind: 'request', call };
+    if (this.#children.has(child)) return runsCode(call) ? { kind: 'attempts', call } : NOTHING;
+    if (dueAt !== undefined && !needsChild(call)) {
+      const isPostponed = dueAt <= this.#nowMs() + 1 && this.#progress.postponesTimerOf(key);
+      return isPostponed ? DELAY : { kind: 'timer', child, dueAt };
+    }
+    if (!sendsMessage(call)) return { kind: 'child', call };
+    return this.#holds(call) ? DELAY : { kind: 'message', call };
   }
 
   /** A cancellation waits behind earlier events, as after a pause. These must not start the work that it is going to abort. */
   get #isHolding(): boolean {
-    return this.#parts.host.isCancelQueued && this.#parts.log.cancelledAt === undefined;
+    return this.#host.isCancelQueued && this.#log.cancelledAt === undefined;
   }
 
+  /** Returns whether a queued cancellation keeps a call from starting its work. */
   #holds(call: Call): boolean {
-    if (!this.#isHolding || isProtected(call) || this.#parts.log.get(call.key)!.callee) return false;
+    if (!this.#isHolding || isProtected(call)) return false;
+    // A repeated call only waits for its callee, which the cancellation has to reach.
+    if (this.#log.stepOf(call.key).callee !== undefined) return false;
     // A message without a copy cannot be stored either, and its step is going to fail without any effect.
-    return !isObject(call.message) || call.message !== call.request.message!.value;
+    return !isObject(call.message) || call.message !== call.request.message?.value;
   }
 
   #inputOf(call: Call): object | undefined {
-    return call.step.kind === 'call' ? this.#parts.callees.inputOf(call) : call.request.input?.(call.message);
+    if (startsCallee(call)) return this.#callees.inputOf(call);
+    const { request, message } = call;
+    return request.kind === 'request' || request.kind === 'output' ? request.input(message) : undefined;
   }
 
-  #attempt(calls: readonly Call[]): void {
-    const { log, children } = this.#parts;
+  #attempt(calls: readonly Call<CodeRequest>[]): void {
     const steps = calls.flatMap((call) => {
-      const step = children.get(log.get(call.key)!.child ?? '') as StepAttempts | undefined;
-      return step === undefined ? [] : { step, code: codeOf(call, this.#parts, () => this.#delays(call)) };
+      const stored = this.#log.stepOf(call.key);
+      // The step may have ended later in the same transition.
+      const step = isOpen(stored)
+        ? (this.#children.get(stored.child) as StepAttempts | undefined)
+        : undefined;
+      if (step === undefined) return [];
+      const code = codeOf(call, {
+        actorScope: this.#scope,
+        host: this.#host,
+        environment: this.#environment,
+        earlierKey: stored.idempotencyKey,
+        holds: () => this.#delays(call),
+      });
+      return { step, code };
     });
     for (const { step, code } of steps) step.prepare(code);
     for (const { step, code } of steps) step.run(code);
@@ -120,37 +212,38 @@ export class StepWork {
   #delays(call: Call): boolean {
     if (!this.#holds(call)) return false;
     this.#delayed.add(call.key);
-    this.#parts.host.noteHeld(this.#parts.scope.self, true);
+    this.#host.noteHeld(this.#scope.self, true);
     return true;
   }
 
   #abort(key: string): void {
-    const { log, children, nowMs } = this.#parts;
-    const step = log.get(key)!;
+    const step = this.#log.openStepOf(key);
     // A retry may withdraw the failure that has caused the abort, and then repeats the step.
     const mayRepeat = step.kind === 'step' && this.#progress.execution.failures.length > 0;
-    const child = mayRepeat ? children.get(step.child!) : undefined;
+    const child = mayRepeat ? this.#children.get(step.child) : undefined;
     const keyed = child && { idempotencyKey: step.idempotencyKey ?? idempotencyKey(child) };
-    log.end(key, { status: 'aborted', endedAt: nowMs(), ...keyed });
+    this.#log.end(key, { status: 'aborted', endedAt: this.#nowMs(), ...keyed });
   }
 
   #request(call: Call): void {
-    const { log, children, callees } = this.#parts;
-    children.begin(log.get(call.key)!.child!);
-    callees.note(call);
+    this.#children.begin(this.#log.openStepOf(call.key).child);
+    this.#callees.note(call);
   }
 
-  #send({ key, request, message }: Call): boolean {
-    const { log, children, scope } = this.#parts;
-    const step = log.get(key)!;
+  #send({ key, request, message }: Call<MessageRequest>): boolean {
+    const step = this.#log.openStepOf(key);
     try {
-      log.set(key, { ...step, output: request.effect!(scope.self, message), dueAt: step.startedAt });
+      this.#log.set(key, {
+        ...step,
+        output: request.effect(this.#scope.self, message),
+        dueAt: step.startedAt,
+      });
     } catch (error) {
       this.#inputs.addResult(key, { status: 'error', error });
       return false;
     }
     // The function continues in a later macrostep. If it threw in this one, the message would be rolled back.
-    children.schedule(step.child!, step.startedAt);
+    this.#children.schedule(step.child, step.startedAt);
     return true;
   }
 }
