@@ -62,6 +62,13 @@ export interface ExecutorSettings extends ResolvedSettings {
   readonly turns?: BackgroundTurns | undefined;
 }
 
+type TaskOf<Kind extends QueuedTask['kind']> = Extract<QueuedTask, { readonly kind: Kind }>;
+/** The tasks that need their actor in memory. */
+type LoadedActorTask = Exclude<
+  Extract<QueuedTask, { readonly activation: number }>,
+  TaskOf<'load' | 'index'>
+>;
+
 /** The saved progress of a task that has to wait. */
 type Suspended =
   /** The macrostep has not run, and waits for the journal. */
@@ -184,8 +191,8 @@ export class Executor implements WorkerProgram, ActivationHost {
 
   receive(bytes: Uint8Array): void {
     const frame = unpackTasks(bytes);
-    if (this.#isStopped || frame.epoch < this.#epoch || (frame.epoch === this.#epoch && this.#isFenced))
-      return;
+    if (this.#isStopped || frame.epoch < this.#epoch) return;
+    if (frame.epoch === this.#epoch && this.#isFenced) return;
     if (frame.epoch > this.#epoch || frame.kind === 'stop') this.#beginEpoch(frame.epoch);
     this.deployedMs ??= this.timeMs();
     this.#isFenced = frame.kind === 'stop';
@@ -388,110 +395,135 @@ export class Executor implements WorkerProgram, ActivationHost {
     return 'activation' in message ? this.#activations.get(message.activation) : undefined;
   }
 
-  /** Runs a task. Returns false if the task has to wait for the journal, or for promise jobs. */
+  /**
+   * Runs the first task of a queue. Returns false if the task has to wait for the journal, or for promise jobs. It then runs
+   * again later, and `queue.progress` says how far it has come. The handlers below return the same.
+   */
   #runTask(task: QueuedTask, queue: TaskQueue<Suspended>): boolean {
-    if (task.kind === 'describe') {
-      // The executor serves a new leader, so the last drain was not for its own host.
-      this.#drain.hasCleanups = false;
-      for (const warning of checkExports(this.code)) this.warn(warning);
-      if (this.isDurable) this.attributes.restart();
-      this.report({
-        kind: 'machines',
-        machines: this.versions.resume(task.histories),
-        queues: this.code.queues.list,
-      });
-      return true;
-    }
     if (!('activation' in task)) {
-      this.#drain.run(task);
+      if (task.kind === 'describe') this.#describe(task);
+      else this.#drain.run(task);
       return true;
     }
-    const { activation: number, sequence } = task;
-    if (queue.cancel !== undefined && this.#activations.has(number))
-      this.#activations.get(number)!.isCancelQueued = true;
+    const activation = this.#activations.get(task.activation);
+    if (queue.cancel !== undefined) activation?.setCancelQueued(true);
     if (queue.progress?.kind === 'open') {
-      const { sequence: step } = queue.progress;
-      if (!this.#continueMacrostep(this.#activations.get(number), step, queue)) return false;
+      const { sequence } = queue.progress;
+      if (!this.#continueMacrostep(activation, sequence, queue)) return false;
       // Otherwise, the macrostep was that of an overdue timer, which precedes the delivery.
-      if (task.kind === 'load' || step === sequence) return true;
+      if (task.kind === 'load' || sequence === task.sequence) return true;
     }
-    if (task.kind === 'load') {
-      if (this.#drain.phase === 'draining') return true;
-      if (!this.#isDurableUpTo(sequence)) return false;
-      const { load } = task;
-      const previous = load.previous === undefined ? undefined : this.#activations.get(load.previous);
-      if (previous !== undefined) this.#activations.delete(previous.number);
-      const activation = new Activation(number, load, this);
-      this.#activations.set(number, activation);
-      activation.isCancelQueued ||= queue.cancel !== undefined;
-      if (load.retry !== undefined) this.totals.increment('operator', machineOf(load.key));
-      return this.#inMacrostep(activation, NO_ENTRY, queue, () => {
-        activation.load(load, previous);
-        return true;
-      });
-    }
+    if (task.kind === 'load') return this.#load(task, queue);
     if (task.kind === 'index') {
       this.#index(task);
       return true;
     }
-    const activation = this.#activations.get(number);
+    // A drain or a move may have stopped the actor since the shard sent the task.
     if (activation === undefined) return true;
-    if (
-      activation.unsavedMacrosteps !== undefined &&
-      queue.progress === undefined &&
-      !mayJoin(task, activation)
-    )
-      this.#inMacrostep(activation, NO_ENTRY, queue, () => {
-        activation.save();
+    this.#saveJoinedBefore(task, activation, queue);
+    return this.#runOnActor(task, activation, queue);
+  }
+
+  #runOnActor(task: LoadedActorTask, activation: Activation, queue: TaskQueue<Suspended>): boolean {
+    switch (task.kind) {
+      case 'deliver':
+        return this.#deliver(activation, task, queue);
+      case 'pause':
+      case 'resume':
+        return this.#pauseOrResume(activation, task);
+      case 'stop':
+        return this.#stopActor(activation, task.sequence);
+      case 'unload':
+        this.#activations.delete(activation.number);
+        this.#runAs(activation, NO_ENTRY, () => activation.unload());
         return true;
-      });
-    if (task.kind === 'save') return true;
-    if (task.kind === 'deliver') {
-      activation.isResult = isResult(task.operation);
-      activation.setChildFloor(task.childFloor ?? 0);
-      activation.isRepeat = task.isRepeat === true;
-      activation.acceptedMs = task.acceptedMs;
-      const { afterTimersMs } = task;
-      const hasTimers = afterTimersMs !== undefined && queue.progress === undefined;
-      if (hasTimers && !this.#fireOverdue(activation, afterTimersMs, task, queue)) return false;
-      if (activation.isOver) return true;
-      if (queue.cancel === task) queue.cancel = undefined;
-      if (activation.isCancelQueued && isCancel(task.operation))
-        activation.isCancelQueued = queue.cancel !== undefined;
-      activation.isAcknowledged = task.isAcknowledged === true;
-      return this.#inMacrostep(activation, sequence, queue, () => this.#deliver(activation, task, queue));
+      case 'permit':
+        activation.addPermit(task.ticket, task.hasRate);
+        return true;
+      case 'start':
+        this.#runAs(activation, NO_ENTRY, () => activation.noteStartStored(task.child));
+        return true;
+      case 'exempt':
+        this.#drain.exempt(activation);
+        return true;
+      case 'receipt':
+        activation.recorder!.noteReceipt();
+        return true;
+      case 'save':
+        // Its only purpose is that it cannot join the unsaved macrosteps.
+        return true;
     }
-    if (task.kind === 'exempt') {
-      this.#drain.exempt(activation);
+  }
+
+  #describe({ histories }: TaskOf<'describe'>): void {
+    // The executor serves a new leader, so the last drain was not for its own host.
+    this.#drain.hasCleanups = false;
+    for (const warning of checkExports(this.code)) this.warn(warning);
+    if (this.isDurable) this.attributes.restart();
+    this.report({
+      kind: 'machines',
+      machines: this.versions.resume(histories),
+      queues: this.code.queues.list,
+    });
+  }
+
+  #load({ activation: number, sequence, load }: TaskOf<'load'>, queue: TaskQueue<Suspended>): boolean {
+    if (this.#drain.phase === 'draining') return true;
+    if (!this.#isDurableUpTo(sequence)) return false;
+    const previous = load.previous === undefined ? undefined : this.#activations.get(load.previous);
+    if (previous !== undefined) this.#activations.delete(previous.number);
+    const activation = new Activation(number, load, this);
+    this.#activations.set(number, activation);
+    if (queue.cancel !== undefined) activation.setCancelQueued(true);
+    if (load.retry !== undefined) this.totals.increment('operator', machineOf(load.key));
+    return this.#inMacrostep(activation, NO_ENTRY, queue, () => {
+      activation.load(load, previous);
       return true;
-    }
-    if (task.kind === 'receipt') {
-      activation.recorder!.noteReceipt();
+    });
+  }
+
+  /** Saves the joined macrosteps of an actor, unless the next task can join them too. */
+  #saveJoinedBefore(task: QueuedTask, activation: Activation, queue: TaskQueue<Suspended>): void {
+    if (activation.unsavedMacrosteps === undefined) return;
+    const hasBegun = queue.progress !== undefined;
+    if (hasBegun || mayJoin(task, activation)) return;
+    this.#inMacrostep(activation, NO_ENTRY, queue, () => {
+      activation.save();
       return true;
-    }
-    if (task.kind === 'pause' || task.kind === 'resume') {
-      // The promises that an earlier macrostep has held back must start before the pause is confirmed.
-      if (activation.held !== 'none' && !this.#isDurableUpTo(sequence)) return false;
-      if (task.kind === 'resume') activation.isCancelQueued = task.isCancelQueued === true;
-      activation.setPaused(task.kind === 'pause');
-      return true;
-    }
-    if (task.kind === 'start') {
-      this.#runAs(activation, NO_ENTRY, () => activation.noteStartStored(task.child));
-      return true;
-    }
-    if (task.kind === 'permit') {
-      activation.addPermit(task.ticket, task.hasRate);
-      return true;
-    }
-    if (task.kind === 'stop' && activation.hasActiveChildren && !this.#isDurableUpTo(sequence)) return false;
-    this.#activations.delete(number);
-    this.#runAs(activation, NO_ENTRY, () => (task.kind === 'stop' ? activation.stop() : activation.unload()));
-    if (task.kind === 'stop') this.report({ kind: 'stopped', activation: number });
+    });
+  }
+
+  /** Delivers an entry of the mailbox, after the timers that were due before it. */
+  #deliver(activation: Activation, task: DeliverTask, queue: TaskQueue<Suspended>): boolean {
+    activation.beginDelivery(task);
+    const hasBegun = queue.progress !== undefined;
+    if (!hasBegun && !this.#fireOverdue(activation, task, queue)) return false;
+    if (activation.isOver) return true;
+    if (queue.cancel === task) queue.cancel = undefined;
+    // This cancellation is no longer queued, but another one may follow it.
+    if (activation.isCancelQueued && isCancel(task.operation))
+      activation.setCancelQueued(queue.cancel !== undefined);
+    return this.#inMacrostep(activation, task.sequence, queue, () => this.#runEntry(activation, task, queue));
+  }
+
+  #pauseOrResume(activation: Activation, task: TaskOf<'pause' | 'resume'>): boolean {
+    // The promises that an earlier macrostep has held back must start before the pause is confirmed.
+    if (activation.held !== 'none' && !this.#isDurableUpTo(task.sequence)) return false;
+    if (task.kind === 'resume') activation.setCancelQueued(task.isCancelQueued === true);
+    activation.setPaused(task.kind === 'pause');
     return true;
   }
 
-  #index({ activation, key, snapshot, checksQueues }: Extract<QueuedTask, { readonly kind: 'index' }>): void {
+  #stopActor(activation: Activation, sequence: number): boolean {
+    // Stopping a child is a side effect, so the request must be on disk first.
+    if (activation.hasActiveChildren && !this.#isDurableUpTo(sequence)) return false;
+    this.#activations.delete(activation.number);
+    this.#runAs(activation, NO_ENTRY, () => activation.stop());
+    this.report({ kind: 'stopped', activation: activation.number });
+    return true;
+  }
+
+  #index({ activation, key, snapshot, checksQueues }: TaskOf<'index'>): void {
     const values = this.adapt(activation, () => storedTermsOf(key, snapshot, this.attributes, this));
     const respond = (fits: boolean): void =>
       this.report({ kind: 'indexed', activation, terms: undefined, ...(fits && values) });
@@ -530,9 +562,10 @@ export class Executor implements WorkerProgram, ActivationHost {
       queue.progress = activation.isMacrostepOpen ? { kind: 'open', sent, sequence } : undefined;
     if (activation.isMacrostepOpen) return false;
     activation.unsavedSent = activation.unsavedMacrosteps && sent;
+    if (!isComplete) return false;
+    if (activation.unsavedSent !== undefined) return true;
     // A macrostep that failed is rolled back, together with everything that it has sent.
-    if (!isComplete || activation.unsavedSent || (activation.isOver && !activation.hasFinished))
-      return isComplete;
+    if (activation.isOver && !activation.hasFinished) return true;
     // The last events of an actor must arrive before the notification that it has finished.
     const results = activation.hasFinished ? this.#reports.splice(firstReport) : undefined;
     for (const report of sent.take()) this.#reports.push(report);
@@ -563,11 +596,11 @@ export class Executor implements WorkerProgram, ActivationHost {
    */
   #fireOverdue(
     activation: Activation,
-    beforeMs: number,
-    { sequence, isObserved }: DeliverTask,
+    { sequence, isObserved, afterTimersMs }: DeliverTask,
     queue: TaskQueue<Suspended>,
   ): boolean {
-    for (const timer of activation.timersDueBefore(beforeMs)) {
+    if (afterTimersMs === undefined) return true;
+    for (const timer of activation.timersDueBefore(afterTimersMs)) {
       if (!this.#isDurableUpTo(sequence)) return false;
       if (activation.isOver) break;
       const isComplete = this.#inMacrostep(activation, NO_ENTRY, queue, () => {
@@ -579,11 +612,9 @@ export class Executor implements WorkerProgram, ActivationHost {
     return true;
   }
 
-  #deliver(
-    activation: Activation,
-    { sequence, operation, origin, isObserved }: DeliverTask,
-    queue: TaskQueue<Suspended>,
-  ): boolean {
+  /** Runs the macrostep of an entry. One without side effects runs early, while the entry is still being stored. */
+  #runEntry(activation: Activation, task: DeliverTask, queue: TaskQueue<Suspended>): boolean {
+    const { sequence, operation, origin } = task;
     const { progress } = queue;
     if (progress?.kind === 'held') {
       if (!this.#isDurableUpTo(sequence)) return false;
@@ -597,9 +628,10 @@ export class Executor implements WorkerProgram, ActivationHost {
       queue.progress = { kind: 'unpacked', delivery };
       return this.#isDurableUpTo(sequence);
     }
-    const mode = isEarly ? 'early' : origin === 'format4' ? 'format4' : 'normal';
+    const storedMode = origin === 'format4' ? 'format4' : 'normal';
+    const mode = isEarly ? 'early' : storedMode;
     const isUnhandled = requesterOf(operation) !== undefined && activation.ignores(delivery);
-    if (!activation.macrostep(delivery, mode, isObserved, operation.trace)) return true;
+    if (!activation.macrostep(delivery, mode, task)) return true;
     if (isUnhandled)
       this.#sentInMacrostep!.add({ kind: 'sent', operation: rejectionOf(operation, 'unhandled')! });
     const { held } = activation;

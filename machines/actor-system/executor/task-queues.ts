@@ -163,13 +163,15 @@ export class TaskQueues<Progress> {
       this.promote(task.activation, rank);
     }
     queue.tasks.push(task);
-    if (
-      task.kind === 'deliver' &&
-      (task.isAcknowledged || task.operation.kind !== 'ask') &&
-      isCancel(task.operation)
-    )
-      queue.cancel = task;
+    if (isAcceptedCancel(task)) queue.cancel = task;
   }
+}
+
+/** A caller that is still waiting for the response to its cancellation has been promised nothing yet. */
+function isAcceptedCancel(task: QueuedTask): boolean {
+  if (task.kind !== 'deliver') return false;
+  const isAwaited = task.operation.kind === 'ask' && !task.isAcknowledged;
+  return !isAwaited && isCancel(task.operation);
 }
 
 function queueOf<Progress>(activation: number | undefined, rank: Rank = RANK.called): TaskQueue<Progress> {

@@ -19,11 +19,18 @@ import type { SavedInstance, SavedMachine } from '../../data/saved-machine.ts';
 import type { StoredSnapshot } from '../../data/stored-snapshot.ts';
 import { uniqueName } from '../../messages/addresses.ts';
 import { INIT, isOutcome } from '../../messages/child-events.ts';
-import type { Load, Origin, Report, State, StateReport } from '../../messages/executor-messages.ts';
+import type {
+  DeliverTask,
+  Load,
+  Origin,
+  Report,
+  State,
+  StateReport,
+} from '../../messages/executor-messages.ts';
 import { childOfTicket } from '../../messages/executor-messages.ts';
 import { LOADED } from '../../messages/history.ts';
 import type { InputOperation } from '../../messages/operations/input.ts';
-import { type MachineOperation, withTrace } from '../../messages/operations.ts';
+import { isResult, type MachineOperation, withTrace } from '../../messages/operations.ts';
 import { stateTextOf } from '../../messages/summary.ts';
 import type { TraceContext } from '../../messages/trace-context.ts';
 import { isPendingPromise } from '../definitions/logic-kinds.ts';
@@ -80,8 +87,6 @@ export class Activation extends InstanceServices implements InstanceOptions {
   #isPaused = false;
   /** What the unsaved macrosteps have sent. */
   unsavedSent: SentReports | undefined;
-  /** Whether the current macrostep processes a result. Only such macrosteps are joined. */
-  isResult = false;
   /** The rest of a macrostep in which a durable function is running, and how that macrostep is going to be reported. */
   #open: { readonly kind: StateReport['kind']; readonly resume: () => void } | undefined;
 
@@ -201,7 +206,10 @@ export class Activation extends InstanceServices implements InstanceOptions {
    * Runs a macrostep, after which the caller must call {@link finishMacrostep}. If there is no receiver, reports
    * `skipped` and returns false instead.
    */
-  macrostep(delivery: Delivery, mode: MacrostepMode, isObserved: boolean, trace?: TraceContext): boolean {
+  macrostep(delivery: Delivery, mode: MacrostepMode, task: DeliverTask): boolean {
+    const { isObserved } = task;
+    const { trace } = task.operation;
+    this.isAcknowledged = task.isAcknowledged === true;
     if (!('input' in delivery)) {
       if (this.#deliver(delivery, mode, isObserved, trace)) return true;
     } else if (this.#instance === undefined) {
@@ -225,8 +233,10 @@ export class Activation extends InstanceServices implements InstanceOptions {
     this.#save('stepped', true);
   }
 
-  setChildFloor(floor: number): void {
-    this.#instance?.setChildFloor(floor);
+  /** Prepares the macrosteps of a task: those of the overdue timers, and that of its entry. */
+  beginDelivery({ operation, isRepeat = false, acceptedMs, childFloor = 0 }: DeliverTask): void {
+    this.cause = { isResult: isResult(operation), isRepeat, acceptedMs };
+    this.#instance?.setChildFloor(childFloor);
   }
 
   timersDueBefore(timeMs: number): Input[] {
@@ -512,12 +522,8 @@ export class Activation extends InstanceServices implements InstanceOptions {
     else this.#packer.join(isObserved);
     this.#monitor.begin(input, this.#eventType, trace);
     const isIgnored = this.#eventType === CANCEL && input.path.length === 0 && this.ignores(input);
-    if (
-      instance !== undefined &&
-      !isIgnored &&
-      this.#monitor.tracer.inMacrostep(() => instance.deliver(input, mode))
-    )
-      return true;
+    const mayReceive = instance !== undefined && !isIgnored;
+    if (mayReceive && this.#monitor.tracer.inMacrostep(() => instance.deliver(input, mode))) return true;
     // The subscribers have yet to see the result of the unsaved macrosteps.
     if (this.unsavedMacrosteps === undefined) this.#packer.reset();
     else if (instance!.functions?.root !== undefined) this.#packer.noteSnapshot(instance!.snapshot);
@@ -573,9 +579,8 @@ export class Activation extends InstanceServices implements InstanceOptions {
     if (instance === undefined) return;
     // No code may start once the pause is confirmed.
     if (this.#isPaused && this.usedStarts?.hasStarting) return;
-    const [kind, claims] = this.#isPaused
-      ? (['paused', instance.runningClaims] as const)
-      : (['resumed', instance.claims] as const);
+    const kind = this.#isPaused ? 'paused' : 'resumed';
+    const claims = this.#isPaused ? instance.runningClaims : instance.claims;
     const mayUnload = !instance.hasUnfinishedPromises && !this.#snapshots.hasLosses && !instance.unsaved;
     const hasObstacle = instance.attempts?.obstacle !== undefined;
     this.host.report({ kind, activation: this.number, claims, mayUnload, hasObstacle });
@@ -640,8 +645,8 @@ export class Activation extends InstanceServices implements InstanceOptions {
    * and no action may have run. A statechart shows its subscribers every state.
    */
   #mayJoin(instance: Instance): boolean {
-    if (!this.#joined.isWide || !this.isResult || this.retry !== undefined || this.#snapshots.hasLosses)
-      return false;
+    if (!this.#joined.isWide || !this.cause.isResult) return false;
+    if (this.retry !== undefined || this.#snapshots.hasLosses) return false;
     if (instance.unsaved !== undefined) return false;
     const { snapshot, functions, customActions } = instance;
     if (snapshot.status !== 'active' || functions?.refusal || customActions > this.#customActions)

@@ -26,6 +26,16 @@ import type { DeclaredQueues } from '../module/declared-queues.ts';
 import { Namesakes } from '../module/namesakes.ts';
 import type { ActivationHost, MachineEntry } from './activation-host.ts';
 
+/** Describes the load or the entry of the mailbox that has caused the current macrostep. */
+interface MacrostepCause {
+  /** Whether it is the result of a child. Only such macrosteps are joined. */
+  readonly isResult: boolean;
+  /** See `DeliverTask.isRepeat`. Any load may be one. */
+  readonly isRepeat: boolean;
+  /** See `InstanceAttemptsOptions`. */
+  readonly acceptedMs: number | undefined;
+}
+
 /** What the instance of an activation may ask of its executor and its shard: settings, permissions and warnings. */
 export class InstanceServices {
   readonly number: number;
@@ -38,15 +48,12 @@ export class InstanceServices {
   readonly eventsMax: number;
   /** See `DeliverTask.isAcknowledged`. */
   isAcknowledged = false;
-  /** See `Load.isCancelQueued`. */
-  isCancelQueued: boolean;
+  #isCancelQueued: boolean;
   cancelHold: CancelHold | undefined;
   /** See `Load.haltsAfterStart`. */
   protected haltsAfterStart: boolean;
-  /** See `DeliverTask.isRepeat`. Any load may be one. */
-  isRepeat = true;
+  protected cause: MacrostepCause;
   /** See `InstanceAttemptsOptions`. */
-  acceptedMs: number | undefined;
   timerMs: number | undefined;
   readonly unstarted: ReadonlySet<string> | undefined;
   readonly remote: Load['remote'];
@@ -63,18 +70,35 @@ export class InstanceServices {
     const { key, incarnation } = load;
     this.eventsMax = load.mailboxMax ?? Number.POSITIVE_INFINITY;
     this.#refusal = load.refusal;
-    this.isCancelQueued = load.isCancelQueued === true;
+    this.#isCancelQueued = load.isCancelQueued === true;
     if (load.retry !== undefined || load.snapshot === undefined) this.holdForCancel();
     this.haltsAfterStart = load.haltsAfterStart === true;
     this.unstarted = load.unstarted && new Set(load.unstarted);
     this.usedStarts = load.starts && new AttemptStarts(key, number, host, load.starts);
     this.remote = load.remote;
-    this.acceptedMs = load.sinceMs;
+    this.cause = { isResult: false, isRepeat: true, acceptedMs: load.sinceMs };
     this.number = number;
     this.key = key;
     this.incarnation = incarnation;
     this.host = host;
     this.entry = host.machineNamed(machineOf(key));
+  }
+
+  get isRepeat(): boolean {
+    return this.cause.isRepeat;
+  }
+
+  get acceptedMs(): number | undefined {
+    return this.cause.acceptedMs;
+  }
+
+  /** Whether a cancellation waits behind the current task. Until it arrives, the actor starts no work that it would abort. */
+  get isCancelQueued(): boolean {
+    return this.#isCancelQueued;
+  }
+
+  setCancelQueued(isQueued: boolean): void {
+    this.#isCancelQueued = isQueued;
   }
 
   get machine(): AnyStateMachine {

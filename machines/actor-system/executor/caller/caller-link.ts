@@ -42,7 +42,8 @@ export class CallerLink {
     this.#port = port;
     this.#warn = options.warn;
     this.#data = new ServiceData(options);
-    const [call, known] = [this.#call.bind(this), new Set(dataPaths)];
+    const call = this.#call.bind(this);
+    const known = new Set(dataPaths);
     this.services =
       services && Object.fromEntries(services.map((name) => [name, serviceProxy([name], call, known)]));
     port.listen((result) => this.#pending.get(result.number)?.(result));

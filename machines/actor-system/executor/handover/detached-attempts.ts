@@ -63,8 +63,10 @@ export class DetachedAttempts {
 
   /** Takes over the running attempt of a step, whose actor is about to stop. */
   add(activation: Activation, step: StepAttempts): void {
-    const [{ ref }, instance] = [step, activation.instance!];
-    const [path, child] = [instance.pathOf(ref), instance.knownNumberOf(ref)!];
+    const { ref } = step;
+    const instance = activation.instance!;
+    const path = instance.pathOf(ref);
+    const child = instance.knownNumberOf(ref)!;
     const detached: Detached = {
       number: ++this.#lastNumber,
       activation,
@@ -79,7 +81,8 @@ export class DetachedAttempts {
     };
     this.#all.set(detached.attempt, detached);
     this.#byChild.set(ref, detached);
-    const [{ number }, { attempt }] = [detached, step.getSnapshot().retry];
+    const { number } = detached;
+    const { attempt } = step.getSnapshot().retry;
     this.#host.report({ kind: 'detached', activation: activation.number, number, path, child, attempt });
   }
 
@@ -94,7 +97,8 @@ export class DetachedAttempts {
 
   /** Aborts the attempts that the shard no longer wants, and returns their number. */
   apply(verdict: Verdict, isReceipt: boolean): number {
-    const [wanted, interrupted] = [new Set(verdict.wanted), new Set(verdict.interrupted)];
+    const wanted = new Set(verdict.wanted);
+    const interrupted = new Set(verdict.interrupted);
     const count = this.#abort(({ number }) => !wanted.has(number));
     for (const { number, activation, attempt } of this.#all.values())
       if (interrupted.has(number))
@@ -157,7 +161,8 @@ export class DetachedAttempts {
         bytes += bytesOf(sent.at(-1)!.operation);
       }
       const isComplete = detached.sent.length === 0;
-      const [emitted, result] = [detached.emitted?.take(), isComplete ? detached.result : undefined];
+      const emitted = detached.emitted?.take();
+      const result = isComplete ? detached.result : undefined;
       outputs.push({ number: detached.number, sent, emitted, result, isStopped: detached.isStopped });
       for (const event of emitted?.events ?? []) bytes += bytesOfEmit(event);
       this.#changed.delete(detached);

@@ -92,8 +92,10 @@ export class EmitRecorder {
     observeEmits(actor, (event) => {
       const keep = this.#detached?.get(actor);
       if (keep !== undefined) return keep(this.#pack(event, actor, ordinal));
+      if (this.#isStopped) return;
       // A promise may keep running after it was aborted. Other logic can emit in the macrostep that ends it.
-      if (this.#isStopped || (hasEnded(actor) && (!members.isInMacrostep || isPromise(actor)))) return;
+      const mayBeEnding = members.isInMacrostep && !isPromise(actor);
+      if (hasEnded(actor) && !mayBeEnding) return;
       const { eventsMax } = this.#recording;
       const buffer = members.isInMacrostep ? this.#inMacrostep : this.#betweenMacrosteps;
       buffer.add(this.#pack(event, actor, ordinal), eventsMax);

@@ -298,32 +298,54 @@ export class Family implements ActorHost {
     input: Extract<Input, { event: unknown }>,
   ): { receiver: AnyActorRef; event: EventObject } | undefined {
     if (input.child !== undefined) this.#children.countQueued(input.child, -1);
-    const receiver =
-      input.between?.receiver ?? this.#stepNumbered(input.receiver) ?? this.receiverAt(input.path);
-    if (receiver === undefined || hasEnded(receiver)) return undefined;
-    if (input.receiver !== undefined && input.receiver !== this.knownNumberOf(receiver)) return undefined;
+    const receiver = this.#receiverOf(input);
+    if (receiver === undefined) return undefined;
     if (isLastResult(input.event) && isPromise(receiver)) {
       const event = outcomeOfAttempt(input.event, receiver.id);
       return this.accept({ path: input.path.slice(0, -1), event, child: this.numberOf(receiver) });
     }
     const sender = input.between?.sender ?? this.#childNumbered(receiver, input.child);
-    if (sender === undefined ? input.child !== undefined : isStopped(sender)) return undefined;
+    const hasLostSender = sender === undefined ? input.child !== undefined : isStopped(sender);
+    if (hasLostSender) return undefined;
     let event = hasReferences(input.event) ? this.addresses.withActors(input.event) : input.event;
     if (event.type === ATTEMPT_ENDED) this.#children.noteResult(receiver, false);
-    let ending = receiver !== this.addresses.root && isEndedBy(receiver, event) ? receiver : undefined;
     if (isOutcome(event) && !('actor' in event)) {
       const child = sender ?? this.addresses.childNamed(receiver, String(event.actorId));
       if (child === undefined || this.#children.isSettled(child)) return undefined;
-      this.#children.noteOutcome(child, 'delivered');
-      event = withActorId(event, child.id);
-      ending = child;
-      // The child has run again after a restart, or its outcome is being retried.
-      if (child !== input.between?.sender) endAgain(child, endingOf(event));
-    } else if (isChildOf(sender, receiver) && isSnapshotOfChild(event)) {
-      event = withSnapshotId(event, sender.id);
+      return { receiver, event: this.#acceptOutcome(event, child, child === input.between?.sender) };
     }
-    this.numbers.beginMacrostep(ending && outcomeCause(this.numberOf(ending)));
+    const endsReceiver = receiver !== this.addresses.root && isEndedBy(receiver, event);
+    if (isChildOf(sender, receiver) && isSnapshotOfChild(event)) event = withSnapshotId(event, sender.id);
+    this.numbers.beginMacrostep(endsReceiver ? outcomeCause(this.numberOf(receiver)) : undefined);
     return { receiver, event };
+  }
+
+  /** Returns undefined if the receiver has ended, even if another child has its address by now. */
+  #receiverOf({
+    between,
+    receiver: number,
+    path,
+  }: Extract<Input, { event: unknown }>): AnyActorRef | undefined {
+    const receiver = between?.receiver ?? this.#stepNumbered(number) ?? this.receiverAt(path);
+    if (receiver === undefined || hasEnded(receiver)) return undefined;
+    const isReplaced = number !== undefined && number !== this.knownNumberOf(receiver);
+    return isReplaced ? undefined : receiver;
+  }
+
+  /**
+   * Prepares the macrostep in which a parent learns that its child has ended, and returns the event for it.
+   * @param hasEndedHere False if the child has run again after a restart, or if its outcome is being retried.
+   */
+  #acceptOutcome(
+    outcome: Parameters<typeof withActorId>[0],
+    child: AnyActorRef,
+    hasEndedHere: boolean,
+  ): EventObject {
+    this.#children.noteOutcome(child, 'delivered');
+    const event = withActorId(outcome, child.id);
+    if (!hasEndedHere) endAgain(child, endingOf(event));
+    this.numbers.beginMacrostep(outcomeCause(this.numberOf(child)));
+    return event;
   }
 
   /** Starts the children that an early macrostep held back, unless they have been stopped since. */
@@ -410,10 +432,13 @@ export class Family implements ActorHost {
     const sender = source ?? (isChildOf(acting, receiver) && runsOnStart(acting) ? acting : undefined);
     if (isSnapshotOfChild(event) && sender && this.#resuming?.get(sender) === event.snapshot) return false;
     const isDue = this.isInMacrostep && !this.#wouldOvertake(receiver, sender);
-    if (isDue) this.hasChanged = true;
-    // No saved state depends on the remaining events.
-    if (isDue || hasEnded(receiver) || isTask(receiver) || (sender === receiver && isOwnProgress(event)))
+    if (isDue) {
+      this.hasChanged = true;
       return true;
+    }
+    // No saved state depends on the remaining events.
+    if (hasEnded(receiver) || isTask(receiver)) return true;
+    if (sender === receiver && isOwnProgress(event)) return true;
     const input = this.inputOf(receiver, event, sender);
     if (this.isInMacrostep) this.queue(input);
     else this.#options.arrived(input);
@@ -446,8 +471,8 @@ export class Family implements ActorHost {
    */
   #wouldOvertake(receiver: AnyActorRef, sender: AnyActorRef | undefined): boolean {
     const { acting } = this.#hooks;
-    if (acting !== undefined && acting !== receiver && this.#resuming?.has(acting) && runsOnStart(acting))
-      return true;
+    const isRestarting = acting !== undefined && this.#resuming?.has(acting) && runsOnStart(acting);
+    if (isRestarting && acting !== receiver) return true;
     return isChildOf(sender, receiver) && this.#children.hasQueuedEvents(sender);
   }
 

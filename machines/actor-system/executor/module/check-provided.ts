@@ -2,6 +2,7 @@ import type { AnyStateMachine } from 'xstate';
 import { callback, having, type Rule } from '../../../../actors/support/options.ts';
 import { nearestName } from '../../../../actors/support/wording.ts';
 import { isMachine } from '../../../../actors/xstate/machines.ts';
+import type { StepsDefinition } from '../../api/steps/definition.ts';
 import { functionOf, stepNamesOf } from '../../api/steps/definition.ts';
 import { redact } from '../../api/thrown.ts';
 import { describeType, isPlainObject } from './config.ts';
@@ -34,44 +35,67 @@ export function checkProvided(
   machines: ReadonlyMap<string, AnyStateMachine>,
   config: unknown,
 ): asserts provided is CheckedProvided {
-  const entriesOf = (value: unknown, path: string, what: string, known: readonly string[], advice = '') => {
-    if (!isPlainObject(value)) throw wrongType(value, path, `an object with the keys ${listOf(known)}`);
-    for (const name of Object.keys(value)) {
-      if (known.includes(name)) continue;
-      const nearest = nearestName(name, known);
-      const remedy =
-        nearest === undefined ? `valid names are ${listOf(known)}${advice}` : `did you mean ${nearest}?`;
-      throw new ProvideFailedError(
-        `returned the unknown ${what} '${redact(name, config)}'${at(path)}; ${remedy}`,
-      );
-    }
-    return Object.entries(value);
-  };
-  for (const [machine, kinds] of entriesOf(provided, '', 'machine', [...machines.keys()])) {
-    if (kinds === undefined) continue;
-    const definition = functionOf(machines.get(machine));
-    if (definition) {
-      const { steps = {} } = Object.fromEntries(entriesOf(kinds, machine, 'key', ['services', 'steps']));
-      if (!isPlainObject(steps))
-        throw wrongType(steps, `${machine}.steps`, 'an object with a function for each step');
-      const names = [
-        ...new Set(
-          [definition, ...definition.previous].flatMap((code) => stepNamesOf(code) ?? Object.keys(steps)),
-        ),
-      ];
-      for (const [name, value] of entriesOf(steps, `${machine}.steps`, 'step', names))
-        if (!callback.accepts(value)) throw wrongType(value, `${machine}.steps.${name}`, callback.expected);
-      continue;
-    }
-    const known = implementationNames(machines.get(machine)!);
-    for (const [kind, named] of entriesOf(kinds, machine, 'key', KINDS) as [Kind, unknown][]) {
-      if (named === undefined) continue;
-      const path = `${machine}.${kind}`;
-      const advice = `. Declare others in setup({ ${kind} })`;
-      for (const [name, value] of entriesOf(named, path, kind.slice(0, -1), [...known[kind]], advice))
-        if (!RULES[kind].accepts(value)) throw wrongType(value, `${path}.${name}`, RULES[kind].expected);
-    }
+  for (const [name, code] of entriesOf(
+    provided,
+    { path: '', what: 'machine', known: [...machines.keys()] },
+    config,
+  )) {
+    if (code === undefined) continue;
+    const machine = machines.get(name)!;
+    const definition = functionOf(machine);
+    if (definition === undefined) checkChartCode(code, name, machine, config);
+    else checkFunctionCode(code, name, definition, config);
   }
+}
+
+function checkFunctionCode(code: unknown, name: string, definition: StepsDefinition, config: unknown): void {
+  const { steps = {} } = Object.fromEntries(
+    entriesOf(code, { path: name, what: 'key', known: ['services', 'steps'] }, config),
+  );
+  const path = `${name}.steps`;
+  if (!isPlainObject(steps)) throw wrongType(steps, path, 'an object with a function for each step');
+  const names = [definition, ...definition.previous].flatMap(
+    (version) => stepNamesOf(version) ?? Object.keys(steps),
+  );
+  for (const [step, value] of entriesOf(steps, { path, what: 'step', known: [...new Set(names)] }, config))
+    if (!callback.accepts(value)) throw wrongType(value, `${path}.${step}`, callback.expected);
+}
+
+function checkChartCode(code: unknown, name: string, machine: AnyStateMachine, config: unknown): void {
+  const names = implementationNames(machine);
+  const kinds = entriesOf(code, { path: name, what: 'key', known: KINDS }, config) as [Kind, unknown][];
+  for (const [kind, named] of kinds) {
+    if (named === undefined) continue;
+    const path = `${name}.${kind}`;
+    const advice = `. Declare others in setup({ ${kind} })`;
+    const keys = { path, what: kind.slice(0, -1), known: [...names[kind]], advice };
+    for (const [key, value] of entriesOf(named, keys, config))
+      if (!RULES[kind].accepts(value)) throw wrongType(value, `${path}.${key}`, RULES[kind].expected);
+  }
+}
+
+/** The keys that the object at a path may have, and what a message calls one. */
+interface KnownKeys {
+  readonly path: string;
+  readonly what: string;
+  readonly known: readonly string[];
+  readonly advice?: string;
+}
+
+function entriesOf(
+  value: unknown,
+  { path, what, known, advice = '' }: KnownKeys,
+  config: unknown,
+): [string, unknown][] {
+  if (!isPlainObject(value)) throw wrongType(value, path, `an object with the keys ${listOf(known)}`);
+  const unknown = Object.keys(value).find((name) => !known.includes(name));
+  if (unknown === undefined) return Object.entries(value);
+  const nearest = nearestName(unknown, known);
+  const remedy =
+    nearest === undefined ? `valid names are ${listOf(known)}${advice}` : `did you mean ${nearest}?`;
+  throw new ProvideFailedError(
+    `returned the unknown ${what} '${redact(unknown, config)}'${at(path)}; ${remedy}`,
+  );
 }
 
 function wrongType(value: unknown, path: string, expected: string): ProvideFailedError {

@@ -52,7 +52,8 @@ export function pairDelays(
     (old, current) => mayHaveMoved(old, current) && old.key === current.key,
     (old, current) => mayHaveMoved(old, current) && !isLaterInSeries(old, current, pairs),
   );
-  const [unsureOlds, unsureCurrents] = [[...pairs.olds], [...pairs.currents]];
+  const unsureOlds = [...pairs.olds];
+  const unsureCurrents = [...pairs.currents];
   pairs.matchUnique(hasSameKey);
   // A number identifies a delay only if no delay has come or gone, since another may have taken that number.
   if (pairs.olds.size + pairs.currents.size === 0) return pairs;
@@ -69,16 +70,15 @@ export function pairDelays(
  * and 7 become reminders on days 7 and 14, the one on day 14 is new.
  */
 function isLaterInSeries(old: OldDelay, current: NewDelay, pairs: Pairs<OldDelay, NewDelay>): boolean {
-  return [...pairs.all].some(
-    ([kept, before]) =>
-      before.state === old.state &&
-      kept.state === current.state &&
-      kept.duration === before.duration &&
-      hasSameText(before.handlers, old.handlers) &&
-      hasSameText(kept.handlers, current.handlers) &&
-      Number(old.duration) < Number(kept.duration) &&
-      Number(kept.duration) < Number(current.duration),
-  );
+  return [...pairs.all].some(([kept, before]) => {
+    if (before.state !== old.state || kept.state !== current.state) return false;
+    if (kept.duration !== before.duration) return false;
+    const hasSameTransitions =
+      hasSameText(before.handlers, old.handlers) && hasSameText(kept.handlers, current.handlers);
+    const liesBetween =
+      Number(old.duration) < Number(kept.duration) && Number(kept.duration) < Number(current.duration);
+    return hasSameTransitions && liesBetween;
+  });
 }
 
 function ambiguity(fired: OldDelay, candidates: readonly NewDelay[]): Error {

@@ -57,13 +57,12 @@ const hasUniqueName: InvocationRule = (old, current) =>
   );
 
 /** Whether an invocation is certainly not the successor of another. */
-const isUnrelated: InvocationRule = (old, current) =>
-  isReplaced(old, current) ||
-  (hasOtherChosenId(old, current) &&
-    areNamed(old, current) &&
-    old.name !== current.name &&
-    !hasSameOutline(old.input, current.input) &&
-    !hasSameOutline(old.handlers, current.handlers));
+const isUnrelated: InvocationRule = (old, current) => {
+  if (isReplaced(old, current)) return true;
+  const hasOtherName = areNamed(old, current) && old.name !== current.name;
+  if (!hasOtherName || !hasOtherChosenId(old, current)) return false;
+  return !hasSameOutline(old.input, current.input) && !hasSameOutline(old.handlers, current.handlers);
+};
 
 /** Returns a rule that accepts up to `editsMax` edits of the state, id, name, code, input and handlers. */
 function within(editsMax: number, isSame: Rule<string, string>): InvocationRule {
@@ -132,13 +131,10 @@ function mayBeRebuilt(
     olds.length === currents.length &&
     olds.every((old, index) => {
       const { id, name, kind, input, handlers } = currents[index]!;
-      return (
-        (old.id === id || (GENERATED_ID.test(old.id) && GENERATED_ID.test(id))) &&
-        old.name === name &&
-        old.kind === kind &&
-        hasSameShape(old.input, input) &&
-        hasSameShape(old.handlers, handlers)
-      );
+      const haveGeneratedIds = GENERATED_ID.test(old.id) && GENERATED_ID.test(id);
+      if (old.id !== id && !haveGeneratedIds) return false;
+      if (old.name !== name || old.kind !== kind) return false;
+      return hasSameShape(old.input, input) && hasSameShape(old.handlers, handlers);
     })
   );
 }

@@ -26,7 +26,7 @@ interface ReconciledInvocations {
  * @throws Error if an invocation cannot be identified or cannot start.
  */
 export function reconcileInvocations(comparison: Comparison, plan: Plan): ReconciledInvocations {
-  const { saved, past, path } = comparison;
+  const { saved, path } = comparison;
   const pairs = pairInvocations(comparison);
   const children = { ...saved.children };
   const pending: PendingInvocation[] = [];
@@ -41,9 +41,7 @@ export function reconcileInvocations(comparison: Comparison, plan: Plan): Reconc
     const { key: id, entry: child } = old.child;
     if (Object.hasOwn(children, current.id)) throw idTaken(current);
     if (canContinue(old, current)) {
-      const { src, systemId, onSnapshot } = current.state.invoke[current.index]!;
-      const alias = current.id === old.id ? child.alias : aliasOf(old);
-      children[current.id] = { ...child, src, systemId, syncSnapshot: !!onSnapshot, ...(alias && { alias }) };
+      children[current.id] = continuedChild(child, old, current);
       if (id !== current.id) plan.note(path, `continues the invocation '${old.id}' as '${current.id}'`);
     } else if (isRunning(old)) {
       pending.push(restart(old, current, comparison, plan));
@@ -55,8 +53,28 @@ export function reconcileInvocations(comparison: Comparison, plan: Plan): Reconc
       drop(old);
     }
   }
+  pending.push(...startNew(pairs.currents, children, comparison, plan));
+  return { children, pending };
+}
+
+/** Returns a saved child with the settings of its current invocation. It keeps its address if its id has changed. */
+function continuedChild(child: SavedChild, old: OldInvocation, current: NewInvocation): SavedChild {
+  const { src, systemId, onSnapshot } = current.state.invoke[current.index]!;
+  const alias = current.id === old.id ? child.alias : aliasOf(old);
+  return { ...child, src, systemId, syncSnapshot: !!onSnapshot, ...(alias && { alias }) };
+}
+
+/** Plans the start of the invocations that have no predecessor, unless they have a child already. */
+function startNew(
+  invocations: Iterable<NewInvocation>,
+  children: Readonly<Record<string, SavedChild>>,
+  comparison: Comparison,
+  plan: Plan,
+): PendingInvocation[] {
+  const { past, path } = comparison;
+  const pending: PendingInvocation[] = [];
   const names = Object.entries(past.children ?? {}).map((child) => addressNameOf(...child));
-  for (const current of pairs.currents) {
+  for (const current of invocations) {
     const { id, state, index } = current;
     if (Object.hasOwn(children, id)) {
       // A migration has added the child, or the previous machine has spawned it.
@@ -69,7 +87,7 @@ export function reconcileInvocations(comparison: Comparison, plan: Plan): Reconc
     pending.push({ state, index, alias });
     plan.note(path, `starts the invocation '${id}' of ${describeState(state)}`);
   }
-  return { children, pending };
+  return pending;
 }
 
 /** A task whose logic differs is restarted, so that a result of the previous logic in the mailbox is skipped. */
@@ -96,11 +114,11 @@ function restart(
   // A request that keeps its idempotency key should keep its content, unless both logic and input were edited.
   // Unless the name has changed too, a difference between two functions may be due to a build.
   const hasSameInput = old.name === current.name ? hasSameShape : hasSameOutline;
+  const hasOtherLogic = !hasSameName(old, current) && !hasSameOutline(old.code, current.code);
+  const hasOtherInput = !hasSameText(old.input, current.input) && !hasSameInput(old.input, current.input);
   const isRewritten =
-    !hasSameName(old, current) &&
-    !hasSameOutline(old.code, current.code) &&
-    !hasSameText(old.input, current.input) &&
-    !hasSameInput(old.input, current.input) &&
+    hasOtherLogic &&
+    hasOtherInput &&
     'value' in evaluate(state.invoke[index]!.input, comparison.saved.context);
   const kept = isRewritten ? undefined : inputOf(old.child!.entry);
   if (kept === undefined || current.kind === '') checkCanStart(current, comparison);

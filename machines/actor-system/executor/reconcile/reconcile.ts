@@ -137,12 +137,7 @@ function reconcileMachine(subject: Subject, plan: Plan, options: ReconcileOption
   }
   const { value, added } = fitValue(machine, saved);
   const states = activeStatesOf(machine.root, value);
-  const isUnchanged =
-    saved === past &&
-    !isNewVersion &&
-    past.entered?.length === states.length &&
-    isDeepStrictEqual(declaredBy(states), past.declared) &&
-    !isComplete(machine.root, states);
+  const isUnchanged = saved === past && hasSameStates(subject, states);
   const olds = isUnchanged
     ? []
     : pastStatesOf(
@@ -236,18 +231,8 @@ function reconcileChild(
 ): SavedChild | undefined {
   const origin = originOf(id, migrated, parent.past);
   const child = { ...migrated, src: options.logic.relocate(migrated.src) };
-  // A child keeps its address and its idempotency key if a migration renames it or its logic.
-  if (
-    origin !== undefined &&
-    child.alias === undefined &&
-    (origin.id !== id || (typeof child.src === 'string' && origin.child.src !== child.src))
-  ) {
-    const isInvoked = activeStatesOf(parent.machine.root, parent.saved.value).some(({ invoke }) =>
-      invoke.some((invocation) => invocation.id === id),
-    );
-    const keyName = isInvoked ? origin.id : typeof origin.child.src === 'string' ? origin.child.src : 'child';
-    child.alias = { name: origin.id, keyName, ...origin.child.alias };
-  }
+  const alias = child.alias ?? aliasAfterRenaming(id, child, origin, parent);
+  if (alias !== undefined) child.alias = alias;
   if (options.logic.isUnnamed(child.src)) return child;
   const root = options.code.machines.get(options.name)!;
   const found = logicOf(child.src, parent.machine, options.logic);
@@ -287,4 +272,30 @@ export function logicOf(
   if (stateId === undefined) return machine.implementations.actors[src] as AnyActorLogic | undefined;
   const state = statesOf(machine.root).find(({ id }) => id === stateId);
   return state?.invoke[Number(index)] && invokedLogicOf(state, Number(index));
+}
+
+/** A child keeps its address and its idempotency key if a migration renames it or its logic. */
+function aliasAfterRenaming(
+  id: string,
+  child: SavedChild,
+  origin: ReturnType<typeof originOf>,
+  parent: Subject,
+): SavedChild['alias'] {
+  if (origin === undefined) return undefined;
+  const hasOtherLogicName = typeof child.src === 'string' && origin.child.src !== child.src;
+  if (origin.id === id && !hasOtherLogicName) return undefined;
+  const isInvoked = activeStatesOf(parent.machine.root, parent.saved.value).some(({ invoke }) =>
+    invoke.some((invocation) => invocation.id === id),
+  );
+  const spawnedName = typeof origin.child.src === 'string' ? origin.child.src : 'child';
+  return { name: origin.id, keyName: isInvoked ? origin.id : spawnedName, ...origin.child.alias };
+}
+
+/** Returns whether a machine declares the same in its active states as when it was stored, and has not become complete. */
+function hasSameStates(
+  { machine, past, isNewVersion }: Subject,
+  states: ReturnType<typeof activeStatesOf>,
+): boolean {
+  if (isNewVersion || past.entered?.length !== states.length) return false;
+  return isDeepStrictEqual(declaredBy(states), past.declared) && !isComplete(machine.root, states);
 }

@@ -44,7 +44,9 @@ export function continueAfterSkip(skipped: number, { path, saved, states }: Acti
   const result = asOf(nowMs, () => evaluate(delay.duration, saved.context, self));
   const ms = 'value' in result ? result.value : undefined;
   // A delay that has already elapsed would only repeat the skipped macrostep.
-  if ((isSchedule || delay.repeats) && typeof ms === 'number' && ms > 0)
+  const isAhead = typeof ms === 'number' && ms > 0;
+  if (!isAhead) return;
+  if (isSchedule || delay.repeats)
     plan.replaceTimers([], [{ ...timer, dueMs: nowMs + ms, number: ++plan.lastTimer }]);
 }
 

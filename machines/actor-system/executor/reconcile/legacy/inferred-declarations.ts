@@ -124,13 +124,11 @@ function inferInvocations(
   });
   // An action can stop an invocation by its id, which leaves no trace. Nor does any invocation whose failure made
   // a supervised actor restart in format 4. Starting that one again would repeat its work under a new key.
-  const stopped = current.invocations.filter(
-    ({ id }) =>
-      !isNewVersion &&
-      stored.lastChild !== 0 &&
-      (found.length === 0 || !GENERATED_ID.test(id)) &&
-      past.children?.[id] === undefined,
-  );
+  if (isNewVersion || stored.lastChild === 0) return found;
+  const stopped = current.invocations.filter(({ id }) => {
+    const mayBeAmongFound = found.length > 0 && GENERATED_ID.test(id);
+    return !mayBeAmongFound && past.children?.[id] === undefined;
+  });
   return [...found, ...stopped];
 }
 

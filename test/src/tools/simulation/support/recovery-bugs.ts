@@ -1,5 +1,5 @@
 import type { Reshard } from '../../../../../machines/actor-system/backup/reshard.ts';
-import type { Activation } from '../../../../../machines/actor-system/executor/activation/activation.ts';
+import type { Instance } from '../../../../../machines/actor-system/executor/instance/instance.ts';
 import type { Runner } from '../../../../../machines/actor-system/shard/lifecycle/runner.ts';
 import type {
   Entry,
@@ -36,8 +36,8 @@ function retryBug(
 }
 
 export const RECOVERY_BUGS: readonly ActorBug[] = [
-  bugIn<Activation>(
-    ['executor/activation/activation', 'Activation'],
+  bugIn<Instance>(
+    ['executor/instance/instance', 'Instance'],
     'a restored actor numbers its children from where the backup stopped',
     'A restore issues no key twice',
     () => ({ setChildFloor() {} }),
