@@ -61,42 +61,70 @@ export async function checkParts(
   total: number,
   options: CheckActorsOptions,
 ): Promise<ActorsReport> {
-  const counts = { actors: 0, unchanged: 0, changed: 0, undecided: 0, stranded: 0, failed: 0 };
-  const causes = new ActorGroups<Cause>();
-  const changes = new ActorGroups<Change>();
+  const tally = new Tally();
   const slices = new Slices(options);
-  const previous = new ActorGroups<PreviousCode>();
   for await (const batch of batchesOf(parts)) {
-    for (const [index, { outcome: verdict, previous: needed }] of (await options.check(batch)).entries()) {
-      const { key, hasFailed } = batch[index]!;
-      const [machine, id] = key;
-      for (const code of needed) previous.add(id, code, code);
-      const addChange = (change: string) =>
-        changes.add(id, { machine, change }, { machine, change: 'other changes' });
-      if (hasFailed) {
-        counts.failed += 1;
-        // A failed actor misses every migration until it is retried.
-        const effects = 'cause' in verdict ? [`is stranded: ${verdict.cause}`] : verdict.changes;
-        for (const effect of new Set(effects)) addChange(`has failed; once retried, ${effect}`);
-      } else if ('cause' in verdict) {
-        counts.stranded += 1;
-        causes.add(id, verdict, { ...verdict, state: null, version: null, cause: 'other causes' });
-      } else {
-        counts[verdict.isUndecided ? 'undecided' : verdict.changes.length === 0 ? 'unchanged' : 'changed'] +=
-          1;
-        for (const change of new Set(verdict.changes)) addChange(change);
-      }
-      counts.actors += 1;
-    }
-    if (slices.isOver) await slices.pause(counts.actors, total);
+    const verdicts = await options.check(batch);
+    for (const [index, verdict] of verdicts.entries()) tally.add(batch[index]!, verdict);
+    if (slices.isOver) await slices.pause(tally.actors, total);
   }
-  const needed = previous.list();
-  const unused = (options.previous ?? [])
-    .filter(
-      (code) => !needed.some(({ machine, version }) => machine === code.machine && version === code.version),
-    )
-    .map((code) => ({ ...code, count: 0, examples: [] }));
-  return { ...counts, causes: causes.list(), changes: changes.list(), previous: [...needed, ...unused] };
+  return tally.report(options.previous ?? []);
+}
+
+/** Counts and groups the verdicts for a report. */
+class Tally {
+  readonly #counts = { actors: 0, unchanged: 0, changed: 0, undecided: 0, stranded: 0, failed: 0 };
+  readonly #causes = new ActorGroups<Cause>();
+  readonly #changes = new ActorGroups<Change>();
+  readonly #previous = new ActorGroups<PreviousCode>();
+
+  get actors(): number {
+    return this.#counts.actors;
+  }
+
+  add({ key, hasFailed }: CheckedActor, { outcome, previous }: Verdict): void {
+    const [, id] = key;
+    const counts = this.#counts;
+    counts.actors += 1;
+    for (const code of previous) this.#previous.add(id, code, code);
+    if (hasFailed) {
+      counts.failed += 1;
+      // A failed actor misses every migration until it is retried.
+      const effects = 'cause' in outcome ? [`is stranded: ${outcome.cause}`] : outcome.changes;
+      const changes = effects.map((effect) => `has failed; once retried, ${effect}`);
+      this.#addChanges(key, changes);
+    } else if ('cause' in outcome) {
+      counts.stranded += 1;
+      this.#causes.add(id, outcome, { ...outcome, state: null, version: null, cause: 'other causes' });
+    } else {
+      if (outcome.isUndecided) counts.undecided += 1;
+      else if (outcome.changes.length === 0) counts.unchanged += 1;
+      else counts.changed += 1;
+      this.#addChanges(key, outcome.changes);
+    }
+  }
+
+  /** @param declared The entries of `previous` to report even if no actor needs them. */
+  report(declared: readonly PreviousCode[]): ActorsReport {
+    const needed = this.#previous.list();
+    const unused = declared
+      .filter(
+        (code) =>
+          !needed.some(({ machine, version }) => machine === code.machine && version === code.version),
+      )
+      .map((code) => ({ ...code, count: 0, examples: [] }));
+    return {
+      ...this.#counts,
+      causes: this.#causes.list(),
+      changes: this.#changes.list(),
+      previous: [...needed, ...unused],
+    };
+  }
+
+  #addChanges([machine, id]: CheckedActor['key'], changes: readonly string[]): void {
+    for (const change of new Set(changes))
+      this.#changes.add(id, { machine, change }, { machine, change: 'other changes' });
+  }
 }
 
 async function* batchesOf(

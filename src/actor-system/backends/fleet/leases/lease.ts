@@ -46,6 +46,22 @@ export interface LeaseHolder {
   renewed(view: View, hasChanged: boolean): void;
 }
 
+/** What one view says about this member, which applies to every shard. */
+interface Standing {
+  /** The members that have a lease. */
+  readonly live: ReadonlySet<string>;
+  /** Whether this member still leaves the shards of dead members to others. */
+  readonly isPatient: boolean;
+  /** Whether this member cannot commit. */
+  readonly isUnfit: boolean;
+  /** Whether this member is unfit, and another member can relieve it. */
+  readonly mayGiveUp: boolean;
+  /** Whether no member can receive shards. */
+  readonly isLastResort: boolean;
+  /** Whether this member may run the shards that are planned for unproven newcomers. */
+  readonly mayStandIn: boolean;
+}
+
 /**
  * Keeps the lease of a member, and moves its ownerships towards the {@link planOf | plan}. The lease only decides when
  * a shard may be taken over, and when a member that is cut off stops running user code. No write or read relies on it.
@@ -192,18 +208,31 @@ export class Lease {
     if (leaseMs === 0) this.#phase = 'ended';
     else if (this.#phase !== 'ending' && clock.now() < validUntilMs) this.#extend(validUntilMs);
     const isStaying = this.#phase === 'staying';
-    if ((isStaying || (this.#phase === 'leaving' && isLeaving)) && this.#validUntilMs !== undefined) {
-      for (const { shard, token } of granted) {
-        if (!isStaying && !this.#holder.needs(shard)) continue;
-        const { run, sequence } = view.shards[shard]!;
-        this.#holder.start({ shard, token, sequence }, run, this.#orphaned.has(shard));
-      }
+    const hasAnnouncedLeaving = this.#phase === 'leaving' && isLeaving;
+    const mayRunShards = (isStaying || hasAnnouncedLeaving) && this.#validUntilMs !== undefined;
+    if (mayRunShards) {
+      this.#startGranted(granted, view, isStaying);
       this.#follow(view, isStaying ? isLeaving : !this.#options.fitness.isFit);
-      // A claim fails while a commit of the previous owner locks the shard.
-      if (this.isClaiming && granted.length === claims.length) this.refresh();
-      else if (this.isClaiming) clock.after(CLAIM_RETRY_PART * this.#intervalMs, () => this.refresh());
+      this.#scheduleClaims(granted.length < claims.length);
     }
     this.#holder.renewed(view, hasChanged);
+  }
+
+  /** Starts the shards whose claims were granted. A leaving member starts only the shards that it still needs. */
+  #startGranted(granted: readonly Claim[], view: View, isStaying: boolean): void {
+    for (const { shard, token } of granted) {
+      if (!isStaying && !this.#holder.needs(shard)) continue;
+      const { run, sequence } = view.shards[shard]!;
+      this.#holder.start({ shard, token, sequence }, run, this.#orphaned.has(shard));
+    }
+  }
+
+  /** Schedules the renewal that sends the new claims, if there are any. */
+  #scheduleClaims(hasClaimFailed: boolean): void {
+    if (!this.isClaiming) return;
+    // A claim fails while a commit of the previous owner locks the shard.
+    if (hasClaimFailed) this.#options.clock.after(CLAIM_RETRY_PART * this.#intervalMs, () => this.refresh());
+    else this.refresh();
   }
 
   #extend(validUntilMs: number): void {
@@ -236,39 +265,69 @@ export class Lease {
     for (const shard of this.#sequences.keys()) this.#holder.stop(shard);
   }
 
-  /** @param isUnfit Whether the view shows that this member cannot commit. */
+  /**
+   * Claims the shards that this member should run, and releases the others.
+   * @param isUnfit Whether the view shows that this member cannot commit.
+   */
   #follow(view: View, isUnfit: boolean): void {
-    const { member, database, clock, fitness } = this.#options;
+    const { member, database } = this.#options;
+    const standing = this.#standingIn(view, isUnfit);
+    if (standing.mayGiveUp && view.shards.some(({ owner }) => owner === member)) database.abortCommit();
+    if (standing.mayStandIn && !standing.isPatient) this.#distrustNewcomers(view);
+    this.#orphaned = new Set();
+    for (const [shard, planned] of planOf(view).entries()) {
+      const { owner, run } = view.shards[shard]!;
+      if (owner !== null && !standing.live.has(owner)) this.#orphaned.add(shard);
+      if (owner !== null && !this.#surrendered.has(shard)) this.#yielded.delete(shard);
+      if (!this.#wants(shard, owner, planned, standing)) this.#release(shard, view, standing);
+      else if (this.#mayClaim(shard, owner, standing)) this.#claims.push({ shard, run });
+    }
+  }
+
+  #standingIn(view: View, isUnfit: boolean): Standing {
+    const { member, clock, fitness } = this.#options;
     const live = new Set(view.members.map(({ id }) => id));
     const isPatient = clock.now() < this.#patientUntilMs;
     const mayGiveUp = isUnfit && fitness.hasRelief(view);
-    if (mayGiveUp && view.shards.some(({ owner }) => owner === member)) database.abortCommit();
     const isLastResort = receiversOf(view).length === 0;
     const proven = view.members.filter(({ id }) => !this.#newcomers.isUnproven(id));
     const mayStandIn = receiversOf({ ...view, members: proven }).some(({ id }) => id === member);
-    for (const { id } of mayStandIn && !isPatient ? view.members : [])
-      if (this.#newcomers.isUnproven(id)) this.#holder.distrusts(id);
-    this.#orphaned = new Set();
-    for (const [shard, planned] of planOf(view).entries()) {
-      const { owner, token, run } = view.shards[shard]!;
-      if (owner !== null && !live.has(owner)) this.#orphaned.add(shard);
-      if (owner !== null && !this.#surrendered.has(shard)) this.#yielded.delete(shard);
-      // All members have the same plan, so each shard keeps a claimant, whichever members they distrust.
-      const standsIn =
-        this.#newcomers.isUnproven(planned) && (owner === member || mayStandIn) && !this.#yielded.has(shard);
-      let isWanted = planned === member || standsIn;
-      if (isUnfit) isWanted = isLastResort || (owner === member && !mayGiveUp);
-      if (this.#phase === 'leaving')
-        isWanted = isLastResort && (this.#holder.tokenOf(shard) !== undefined || this.#holder.needs(shard));
-      if (!isWanted) {
-        // A shard that cannot commit cannot finish its work either.
-        if (isUnfit) this.#holder.stop(shard);
-        if (this.#holder.tokenOf(shard) !== undefined) this.#holder.handOver(shard);
-        else if (owner === member) this.surrender({ shard, token: token! });
-      } else if (this.#holder.tokenOf(shard) === undefined && !this.#surrendered.has(shard)) {
-        if (owner === member || owner === null || !(live.has(owner) || isPatient))
-          this.#claims.push({ shard, run });
-      }
-    }
+    return { live, isPatient, isUnfit, mayGiveUp, isLastResort, mayStandIn };
+  }
+
+  #distrustNewcomers({ members }: View): void {
+    for (const { id } of members) if (this.#newcomers.isUnproven(id)) this.#holder.distrusts(id);
+  }
+
+  /** Returns whether this member should run a shard, which the plan assigns to the member `planned`. */
+  #wants(shard: number, owner: string | null, planned: string | undefined, standing: Standing): boolean {
+    const { member } = this.#options;
+    const { isUnfit, isLastResort, mayGiveUp, mayStandIn } = standing;
+    if (this.#phase === 'leaving')
+      return isLastResort && (this.#isRunning(shard) || this.#holder.needs(shard));
+    if (isUnfit) return isLastResort || (owner === member && !mayGiveUp);
+    if (planned === member) return true;
+    // All members have the same plan, so each shard keeps a claimant, whichever members they distrust.
+    if (!this.#newcomers.isUnproven(planned) || this.#yielded.has(shard)) return false;
+    return owner === member || mayStandIn;
+  }
+
+  #mayClaim(shard: number, owner: string | null, { live, isPatient }: Standing): boolean {
+    if (this.#isRunning(shard) || this.#surrendered.has(shard)) return false;
+    if (owner === null || owner === this.#options.member) return true;
+    return !live.has(owner) && !isPatient;
+  }
+
+  /** Hands over a shard that this member runs, or surrenders one that it only owns. */
+  #release(shard: number, view: View, { isUnfit }: Standing): void {
+    const { owner, token } = view.shards[shard]!;
+    // A shard that cannot commit cannot finish its work either.
+    if (isUnfit) this.#holder.stop(shard);
+    if (this.#isRunning(shard)) this.#holder.handOver(shard);
+    else if (owner === this.#options.member) this.surrender({ shard, token: token! });
+  }
+
+  #isRunning(shard: number): boolean {
+    return this.#holder.tokenOf(shard) !== undefined;
   }
 }
