@@ -138,12 +138,8 @@ export function toPublicJson(value: unknown, invalid: (expected: string) => Erro
     if (depth > DEPTH_MAX) throw invalid(`at most ${DEPTH_MAX} levels of nesting, and no cycle`);
     const inner = (item: unknown): Json => write(item, depth + 1);
     if (Array.isArray(value)) return Array.from(value, inner);
-    if (kind === 'Error' || value instanceof Error) return { $error: {} };
-    if (kind === 'Date') return { $date: (value as Date).toJSON() };
-    if (kind === 'Map') return { $map: inner([...(value as Map<unknown, unknown>)]) };
-    if (kind === 'Set') return { $set: inner([...(value as Set<unknown>)]) };
-    if (kind === 'Uint8Array')
-      return { $bytes: btoa(Array.from(value as Uint8Array, (byte) => String.fromCharCode(byte)).join('')) };
+    const tagged = builtInToJson(value, kind, inner);
+    if (tagged !== undefined) return tagged;
     if ('toJSON' in value && typeof value.toJSON === 'function') return inner(value.toJSON());
     // The content of a built-in object, such as a Blob, is not in its fields.
     if (kind !== 'Object') throw invalid(`data, not ${kind}. Use a Uint8Array for bytes`);
@@ -151,4 +147,15 @@ export function toPublicJson(value: unknown, invalid: (expected: string) => Erro
     return Object.fromEntries(fields.map(([key, item]) => [escapedKey(key), inner(item)]));
   }
   return write(value, 0);
+}
+
+/** Returns the tagged form of a built-in object, or undefined if its kind has no tag. */
+function builtInToJson(value: object, kind: string, inner: (item: unknown) => Json): Json | undefined {
+  if (kind === 'Error' || value instanceof Error) return { $error: {} };
+  if (kind === 'Date') return { $date: (value as Date).toJSON() };
+  if (kind === 'Map') return { $map: inner([...(value as Map<unknown, unknown>)]) };
+  if (kind === 'Set') return { $set: inner([...(value as Set<unknown>)]) };
+  if (kind === 'Uint8Array')
+    return { $bytes: btoa(Array.from(value as Uint8Array, (byte) => String.fromCharCode(byte)).join('')) };
+  return undefined;
 }

@@ -147,21 +147,48 @@ class Connection {
       if (waitMs > 0) this.#openIn(waitMs);
       else for (const { endpoint } of this.#members) endpoint.mayShare = true;
     }
-    const mustMove = (member: Subscription): boolean =>
-      this.#isSuperseded || member.endpoint.key !== this.#key;
     const current = this.#attempt;
     if (current !== undefined) {
-      const isComplete = current.live.size === this.#members.size;
-      if (isComplete && !current.isOutdated && ![...this.#members].some(mustMove)) return;
-      // Replacing a stream too early would starve its slowest subscriptions, and would hide that they time out.
-      if (!this.#isSettled || (this.#isSuperseded && !(byKey.get(this.#key!) ?? this).#isSettled)) {
-        if (!isComplete && performance.now() - current.startedAt > SETTLE_MS) this.#supersede(current);
-        this.#openIn(DEBOUNCE_MS);
+      if (this.#isUpToDate(current)) return;
+      if (!this.#mayReplace) {
+        this.#postpone(current);
         return;
       }
       this.#close();
     }
-    this.#regroup(mustMove);
+    this.#regroup((member) => this.#mustMove(member));
+    this.#startAttempt();
+  }
+
+  #mustMove(member: Subscription): boolean {
+    return this.#isSuperseded || member.endpoint.key !== this.#key;
+  }
+
+  #servesAll({ live }: Attempt): boolean {
+    return live.size === this.#members.size;
+  }
+
+  #isUpToDate(attempt: Attempt): boolean {
+    if (attempt.isOutdated || !this.#servesAll(attempt)) return false;
+    return ![...this.#members].some((member) => this.#mustMove(member));
+  }
+
+  /** Replacing a stream too early would starve its slowest subscriptions, and would hide that they time out. */
+  get #mayReplace(): boolean {
+    if (!this.#isSettled) return false;
+    const successor = this.#isSuperseded ? byKey.get(this.#key!) : undefined;
+    return successor === undefined || successor.#isSettled;
+  }
+
+  /** Keeps the current stream for now. If it is slow to settle, the waiting members get a second connection. */
+  #postpone(current: Attempt): void {
+    if (!this.#servesAll(current) && performance.now() - current.startedAt > SETTLE_MS)
+      this.#supersede(current);
+    this.#openIn(DEBOUNCE_MS);
+  }
+
+  /** Starts a stream for the members, or queues a poll if the page may not hold another stream. */
+  #startAttempt(): void {
     const [first] = this.#members;
     if (first === undefined || pageState() === 'suspended') return;
     const streaming = (): Connection[] =>
@@ -215,14 +242,16 @@ class Connection {
       this.#close();
       this.#openIn(backoffMs(this.#failures++));
     }
+    if (error === undefined) return;
     // An earlier release or the application's middleware does not know the path. Each route gives its own answer.
-    if (error !== undefined && carried.length > 1 && (!isTemporary(error) || error.status === 500)) {
+    const isSharingRejected = carried.length > 1 && (!isTemporary(error) || error.status === 500);
+    if (isSharingRejected) {
       for (const { endpoint } of this.#members) {
         endpoint.mayShare = false;
         endpoint.rejections++;
       }
       this.#regroup(() => true);
-    } else if (error !== undefined) for (const member of attempt.live) deliver(member, error);
+    } else for (const member of attempt.live) deliver(member, error);
   }
 
   #opened(carried: readonly Subscription[], isMultiplexing: boolean): void {

@@ -71,52 +71,98 @@ export function snapshotsOf(
   lastId: string | undefined,
   isMultiplexed: boolean,
 ): Source {
+  /** Returns what to send for a snapshot, if anything. `previousId` is the id of the snapshot before it in the stream. */
+  function updateOf(
+    { id, data }: Message,
+    isFinal: boolean,
+    previousId: string | undefined,
+  ): Message | undefined {
+    if (id === previousId) return undefined;
+    const isKnown = previousId === undefined && id === lastId;
+    if (isFinal) return isKnown ? undefined : { id, data };
+    if (!isMultiplexed) return { id: undefined, data };
+    return isKnown ? positionAt(id!) : { id, data };
+  }
+
   return async function* (signal) {
-    const queue: AnyMachineSnapshot[] = [];
-    let end: { readonly error?: unknown } | undefined;
-    let wake = (): void => {};
-    const finish = (reason: NonNullable<typeof end>): void => {
-      end = reason;
-      wake();
-    };
-    const subscription = actor.subscribe({
-      next(snapshot) {
-        if (queue.push(snapshot) > QUEUED_SNAPSHOTS_MAX) queue.shift();
-        wake();
-      },
-      // Any other error is what the machine has thrown.
-      error: (error) =>
-        finish({
-          error: isSynodError(error) && isAbout(error, actor) ? error : new Refusal('SYNOD_ACTOR_FAILED'),
-        }),
-      complete: () => finish({}),
-    });
-    signal.addEventListener('abort', () => wake());
+    const queue = new SnapshotQueue(actor, signal);
     try {
-      let previous: string | undefined;
-      while (!signal.aborted) {
+      let previousId: string | undefined;
+      while (!signal.aborted && !queue.isExhausted) {
         const snapshot = queue.shift();
-        if (snapshot !== undefined) {
-          const { id, data } = messageOf(snapshot);
-          const isFinal = snapshot.status === 'done';
-          const isKnown = id === (previous ?? lastId);
-          if (isKnown && isFinal) return true;
-          if (id !== previous) {
-            if (isKnown && isMultiplexed) yield positionAt(id!);
-            else yield { id: isFinal || isMultiplexed ? id : undefined, data };
-          }
-          if (isFinal) return true;
-          previous = id;
-        } else if (end === undefined) await new Promise<void>((resolve) => (wake = resolve));
-        else if ('error' in end) throw end.error;
-        else if (await isReachable(actor)) throw new Refusal('SYNOD_NO_SUCH_ACTOR');
-        else break;
+        if (snapshot === undefined) {
+          await queue.changed();
+          continue;
+        }
+        const message = messageOf(snapshot);
+        const isFinal = snapshot.status === 'done';
+        const update = updateOf(message, isFinal, previousId);
+        if (update !== undefined) yield update;
+        if (isFinal) return true;
+        previousId = message.id;
       }
+      if (signal.aborted) return false;
+      queue.throwIfFailed();
+      if (await isReachable(actor)) throw new Refusal('SYNOD_NO_SUCH_ACTOR');
       return false;
     } finally {
-      subscription.unsubscribe();
+      queue.close();
     }
   };
+}
+
+/** Subscribes to an actor, and buffers its snapshots until the stream can send them. */
+class SnapshotQueue {
+  readonly #snapshots: AnyMachineSnapshot[] = [];
+  readonly #subscription: { unsubscribe(): void };
+  #hasEnded = false;
+  #error: Error | undefined;
+  #wake = (): void => {};
+
+  constructor(actor: ActorReference, signal: AbortSignal) {
+    this.#subscription = actor.subscribe({
+      next: (snapshot) => this.#push(snapshot),
+      // Any other error is what the machine has thrown.
+      error: (error) =>
+        this.#end(isSynodError(error) && isAbout(error, actor) ? error : new Refusal('SYNOD_ACTOR_FAILED')),
+      complete: () => this.#end(),
+    });
+    signal.addEventListener('abort', () => this.#wake());
+  }
+
+  /** Whether the subscription has ended, and no snapshot is left. */
+  get isExhausted(): boolean {
+    return this.#hasEnded && this.#snapshots.length === 0;
+  }
+
+  shift(): AnyMachineSnapshot | undefined {
+    return this.#snapshots.shift();
+  }
+
+  /** Resolves when a snapshot arrives, the subscription ends or the signal is aborted. */
+  changed(): Promise<void> {
+    return new Promise((resolve) => (this.#wake = resolve));
+  }
+
+  throwIfFailed(): void {
+    if (this.#error !== undefined) throw this.#error;
+  }
+
+  close(): void {
+    this.#subscription.unsubscribe();
+  }
+
+  #push(snapshot: AnyMachineSnapshot): void {
+    this.#snapshots.push(snapshot);
+    if (this.#snapshots.length > QUEUED_SNAPSHOTS_MAX) this.#snapshots.shift();
+    this.#wake();
+  }
+
+  #end(error?: Error): void {
+    this.#hasEnded = true;
+    this.#error = error;
+    this.#wake();
+  }
 }
 
 /** Distinguishes a subscription whose actor was deleted, and perhaps started again, from one whose system has closed. */
