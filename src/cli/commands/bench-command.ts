@@ -330,69 +330,84 @@ interface MeasuredKind {
 
 type Dependencies = Pick<ComparisonOptions, 'dataDir' | 'signal' | 'progress' | 'note'>;
 
+/** The arguments and dependencies that the benchmarks of every protocol share. */
+type SharedOptions = Omit<BenchArguments, 'hosts' | 'nodes' | 'coordinator'> & Dependencies;
+
 async function* rowsOf(
   { protocol, ...kind }: MeasuredKind,
   { hosts, nodes = hosts, coordinator: _, ...options }: BenchArguments,
   dependencies: Dependencies,
 ): AsyncGenerator<AnyRow> {
   const requested = operationsOf(protocol, options.operations);
-  const among = <Name extends AnyOperation>(names: readonly Name[]) =>
-    requested.filter((operation): operation is Name => names.some((name) => name === operation));
-  /** The arguments take precedence over the defaults of a benchmark. */
-  const planOf = (inFlight: readonly number[], seconds = SECONDS) => ({
-    inFlight,
-    seconds,
-    ...options,
-    ...dependencies,
-  });
+  const shared = { ...options, ...dependencies };
   if (protocol === 'actors') {
-    const threads = nodes ?? 1;
-    const [compared, rated] = [among(COMPARED_WORKLOADS), among(RATED_ACTORS)];
-    // This comes first, because memory that an earlier benchmark has freed would hide that of `footprint`.
-    yield* benchGrowth(among(GROWTH_OPERATIONS), { ...planOf([]), threads });
-    if (compared.length > 0)
-      yield* compareActors({
-        ...planOf(WORKLOADS_IN_FLIGHT, WORKLOAD_SECONDS),
-        threads,
-        operations: compared,
-      });
-    if (requested.includes('partitions'))
-      yield* benchPartitions({ ...planOf(PARTITIONS_IN_FLIGHT), threads });
-    if (rated.length > 0) yield* benchSends(rated, { ...planOf(SENDS_IN_FLIGHT), threads });
-    if (requested.includes('many')) yield* benchManyActors({ ...options, ...dependencies, threads });
-    if (requested.includes('overload')) yield* benchOverload({ ...planOf([], OVERLOAD_SECONDS), threads });
-    for (const operation of among(BACKLOG_OPERATIONS))
-      yield* benchBacklogs(operation, { ...planOf([]), threads });
-    const onDatabase = { threads, postgres: options.postgres! };
-    if (requested.includes('postgres'))
-      yield* benchPostgres({ ...planOf(WORKLOADS_IN_FLIGHT), ...onDatabase });
-    if (requested.includes('takeover')) yield* benchTakeover({ ...planOf([]), ...onDatabase });
-    if (requested.includes('churn'))
-      yield* benchChurn({ ...planOf(CHURN_IN_FLIGHT, CHURN_SECONDS), ...onDatabase });
+    yield* actorRows(requested, shared, nodes ?? 1);
   } else if (protocol === 'eventual') {
-    const workloads = options.topologies.flatMap((topology) =>
-      options.commands.flatMap((commands) =>
-        options.valueBytes.map((valueBytes) => ({ topology, commands, valueBytes })),
-      ),
-    );
-    const operations = among(EVENTUAL_OPERATIONS);
-    yield* benchEventual({
-      ...planOf(IN_FLIGHT),
-      nodes: nodes ?? WORKLOAD_DEFAULTS.servers,
-      operations,
-      workloads,
-    });
+    yield* eventualRows(requested, shared, nodes ?? WORKLOAD_DEFAULTS.servers);
   } else {
     const plan = {
-      ...planOf(IN_FLIGHT),
+      ...planOf(shared, IN_FLIGHT),
       ...kind,
       nodes: nodes ?? (protocol === '2pc' ? 4 : 3),
       hosts: hosts !== undefined,
     };
-    const operations = among(BENCH_OPERATIONS);
+    const operations = among(requested, BENCH_OPERATIONS);
     if (operations.length > 0) yield* bench({ ...plan, protocol, operations });
     if (protocol !== '2pc' && requested.includes('simulation')) yield* benchSimulation(protocol, plan);
   }
+}
+
+async function* actorRows(
+  requested: readonly AnyOperation[],
+  options: SharedOptions,
+  threads: number,
+): AsyncGenerator<AnyRow> {
+  const plan = (inFlight: readonly number[], seconds?: number) => ({
+    ...planOf(options, inFlight, seconds),
+    threads,
+  });
+  const compared = among(requested, COMPARED_WORKLOADS);
+  const rated = among(requested, RATED_ACTORS);
+  // This comes first, because memory that an earlier benchmark has freed would hide that of `footprint`.
+  yield* benchGrowth(among(requested, GROWTH_OPERATIONS), plan([]));
+  if (compared.length > 0)
+    yield* compareActors({ ...plan(WORKLOADS_IN_FLIGHT, WORKLOAD_SECONDS), operations: compared });
+  if (requested.includes('partitions')) yield* benchPartitions(plan(PARTITIONS_IN_FLIGHT));
+  if (rated.length > 0) yield* benchSends(rated, plan(SENDS_IN_FLIGHT));
+  if (requested.includes('many')) yield* benchManyActors({ ...options, threads });
+  if (requested.includes('overload')) yield* benchOverload(plan([], OVERLOAD_SECONDS));
+  for (const operation of among(requested, BACKLOG_OPERATIONS)) yield* benchBacklogs(operation, plan([]));
+  const postgres = options.postgres!;
+  if (requested.includes('postgres')) yield* benchPostgres({ ...plan(WORKLOADS_IN_FLIGHT), postgres });
+  if (requested.includes('takeover')) yield* benchTakeover({ ...plan([]), postgres });
+  if (requested.includes('churn')) yield* benchChurn({ ...plan(CHURN_IN_FLIGHT, CHURN_SECONDS), postgres });
+}
+
+function eventualRows(
+  requested: readonly AnyOperation[],
+  options: SharedOptions,
+  nodes: number,
+): AsyncIterable<AnyRow> {
+  const workloads = options.topologies.flatMap((topology) =>
+    options.commands.flatMap((commands) =>
+      options.valueBytes.map((valueBytes) => ({ topology, commands, valueBytes })),
+    ),
+  );
+  const operations = among(requested, EVENTUAL_OPERATIONS);
+  return benchEventual({ ...planOf(options, IN_FLIGHT), nodes, operations, workloads });
+}
+
+/** Adds the defaults of a benchmark to the arguments, which take precedence. */
+function planOf(options: SharedOptions, inFlight: readonly number[], seconds = SECONDS) {
+  return { inFlight, seconds, ...options };
+}
+
+/** Returns the requested operations that are among `names`, in the requested order. */
+function among<Name extends AnyOperation>(
+  requested: readonly AnyOperation[],
+  names: readonly Name[],
+): Name[] {
+  return requested.filter((operation): operation is Name => names.some((name) => name === operation));
 }
 
 /**

@@ -69,6 +69,18 @@ export function createConsoleHandler(
   const onError = isolatedCallback('onError', options.onError ?? ((error) => console.error(error)));
   const { authorize, readOnly = false } = options;
 
+  /** Asks the application whether it allows a call. A response that `authorize` throws counts as its decision. */
+  function decide(call: ConsoleCall): Promise<unknown> {
+    return decisionOf(() => authorize(call)).catch((error: unknown) => {
+      if (isResponse(error)) return error;
+      onError(error, call.request);
+      throw new SynodError(
+        'SYNOD_AUTHORIZE_FAILED',
+        "the server could not check the authorization. See the server's log",
+      );
+    });
+  }
+
   async function respond(request: Request, signal: AbortSignal): Promise<HttpReply | Response> {
     routes ??= apiRoutesOf(system);
     const { pathname, search } = new URL(request.url);
@@ -81,34 +93,33 @@ export function createConsoleHandler(
         'requests from pages of another origin are not allowed. A reverse proxy must pass on the Host header, with its port',
       );
     const call = { request, ...(routes.actionOf(name) ?? ({ action: 'page', isChange: false } as const)) };
-    const decision = await decisionOf(() => authorize(call)).catch((error: unknown) => {
-      if (isResponse(error)) return error;
-      onError(error, request);
-      throw new SynodError(
-        'SYNOD_AUTHORIZE_FAILED',
-        "the server could not check the authorization. See the server's log",
-      );
-    });
+    const decision = await decide(call);
     if (isResponse(decision) && decision.status >= 300) return new RefusedWithResponse(decision).copy();
     if (decision !== true)
       throw new BadRequestError(
         403,
         `the application does not allow the action '${call.action}'. Sign in as a user who may use it`,
       );
+    if (name === undefined) return pageReply(request.method, pathname, path);
     const { method, headers } = request;
-    if (name !== undefined) {
-      const key = headers.get('idempotency-key');
-      const body = (bytesMax: number): Promise<unknown> => requestBodyOf(request, bytesMax, STALL_MS);
-      return routes.handle({
-        target: name + search,
-        method,
-        keys: key === null ? undefined : [key],
-        body,
-        signal,
-        wantsEndMarker: headers.has(END_HEADER),
-        isReadOnly: readOnly,
-      });
-    }
+    const key = headers.get('idempotency-key');
+    const body = (bytesMax: number): Promise<unknown> => requestBodyOf(request, bytesMax, STALL_MS);
+    return routes.handle({
+      target: name + search,
+      method,
+      keys: key === null ? undefined : [key],
+      body,
+      signal,
+      wantsEndMarker: headers.has(END_HEADER),
+      isReadOnly: readOnly,
+    });
+  }
+
+  /**
+   * Serves the page's files and its list of features.
+   * @param path The part of `pathname` after the base path, or undefined if it is outside the base path.
+   */
+  async function pageReply(method: string, pathname: string, path: string | undefined): Promise<HttpReply> {
     if (path === undefined)
       throw new BadRequestError(
         404,

@@ -20,6 +20,11 @@ const COMMENT = /^\s*#+\s*([^\s:=]+)\s*([:=]?)\s*(.*?)\s*$/;
 /** Words that differ by at most this many inserted or deleted characters are treated as possible typos. */
 const TYPO_CHARACTERS_MAX = 3;
 
+/** A comment whose first word is the key of a directive, or resembles one. */
+type KeyComment =
+  | { readonly kind: 'directive'; readonly key: string; readonly name: string; readonly isValid: boolean }
+  | { readonly kind: 'typo'; readonly key: string; readonly names: readonly string[] };
+
 /** Parses the directives of a script, ignoring case except in paths. `choices` lists the valid values for each key. */
 export function readHeadings(
   content: string,
@@ -30,31 +35,46 @@ export function readHeadings(
   let isTop = true;
   for (const [index, source] of linesOf(content).entries()) {
     const line = index + 1;
-    const [, word, sign, rest = ''] = COMMENT.exec(source) ?? [];
-    isTop &&= word !== undefined || /^\s*(?:#|$)/.test(source);
-    const key = word === undefined ? undefined : Object.keys(choices).find((known) => isAlike(word, known));
-    if (key === undefined) continue;
-    const names = choices[key]!;
-    // With spaces, only a leading folder distinguishes a path from a sentence that mentions a file.
-    const isPath = sign !== '' && looksLikePath(rest.split(/\s/, 1)[0]!) && /^\S+$|\.\w+$/.test(rest);
-    const name = isPath ? rest : rest.toLowerCase();
-    const isValid = isPath || names.includes(name);
+    isTop &&= /^\s*(?:#|$)/.test(source);
+    const comment = parseComment(source, choices);
+    if (comment === undefined) continue;
     const warn = (why: string) => doubts.push({ line, what: `"${excerpt(source.trim())}" ${why}` });
-    const isSame = word?.toLowerCase() === key;
-    if (isSame && (isValid || (sign !== '' && !/\s/.test(name)))) {
-      const before = named.get(key);
-      if (isTop && before === undefined) named.set(key, { name, line });
-      else if (before?.name !== name && isValid)
-        warn(
-          `is ignored: ${isTop ? `line ${before?.line} already sets it` : 'it follows the first command'}`,
-        );
-    } else if ((isSame && sign !== '') || names.some((known) => isAlike(name, known))) {
+    if (comment.kind === 'typo') {
+      const { key, names } = comment;
       warn(
         `is treated as a comment. For a directive, write "# ${key}: NAME" with one of ${names.join(', ')}`,
       );
+      continue;
     }
+    const { key, name, isValid } = comment;
+    const before = named.get(key);
+    if (isTop && before === undefined) named.set(key, { name, line });
+    else if (before?.name !== name && isValid)
+      warn(`is ignored: ${isTop ? `line ${before?.line} already sets it` : 'it follows the first command'}`);
   }
   return { named, doubts };
+}
+
+/** Returns undefined for a command, an empty line or an ordinary comment. */
+function parseComment(
+  source: string,
+  choices: Readonly<Record<string, readonly string[]>>,
+): KeyComment | undefined {
+  const [, word, sign, rest = ''] = COMMENT.exec(source) ?? [];
+  if (word === undefined) return undefined;
+  const key = Object.keys(choices).find((known) => isAlike(word, known));
+  if (key === undefined) return undefined;
+  const names = choices[key]!;
+  // With spaces, only a leading folder distinguishes a path from a sentence that mentions a file.
+  const isPath = sign !== '' && looksLikePath(rest.split(/\s/, 1)[0]!) && /^\S+$|\.\w+$/.test(rest);
+  const name = isPath ? rest : rest.toLowerCase();
+  const isValid = isPath || names.includes(name);
+  const isExactKey = word.toLowerCase() === key;
+  if (isExactKey && isValid) return { kind: 'directive', key, name, isValid };
+  const isAssignment = isExactKey && sign !== '';
+  if (isAssignment && !/\s/.test(name)) return { kind: 'directive', key, name, isValid };
+  if (isAssignment || names.some((known) => isAlike(name, known))) return { kind: 'typo', key, names };
+  return undefined;
 }
 
 function isAlike(word: string, known: string): boolean {

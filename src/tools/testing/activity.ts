@@ -1,5 +1,5 @@
 import { types } from 'node:util';
-import type { AnyActorRef, AnyStateMachine, InspectionEvent } from 'xstate';
+import type { AnyActorRef, AnyStateMachine, InspectedEventEvent, InspectionEvent } from 'xstate';
 import { interceptActions, logicOf, parentOf } from '../../../actors/xstate/actors.ts';
 import { inspectAsHost } from '../../../actors/xstate/host.ts';
 import { isMachine, watchCreations } from '../../../actors/xstate/machines.ts';
@@ -135,30 +135,35 @@ export class Activity {
     } else if (event.type === '@xstate.action') {
       if (event.action.type === ATTEMPT_STARTED) this.#noteInvocation(actor, subject);
     } else if (event.type === '@xstate.event') {
-      const { type, error, actorId } = event.event;
-      if (
-        type.startsWith('xstate.error.') &&
-        error?.code === 'SYNOD_CHILD_LOST' &&
-        (event.sourceRef as AnyActorRef | undefined)?.id === actorId
-      )
-        this.#listener({ actor, kind: 'lostChild', name: actorId, error });
-      if (type !== 'xstate.init') {
-        // The event of a child appears twice: when it is sent, and when it is delivered from the mailbox.
-        const isDelivery = subject === root && (event.sourceRef ?? root) === root;
-        if (!isDelivery || type === 'xstate.stop' || type === ADVANCE.type) return;
-        // The transition is not part of an invocation that started earlier in the same macrostep.
-        beginTask();
-        this.#listener({ actor, kind: 'event', name: type });
-      } else if (functionOf(logicOf(subject))) {
-        this.#listener({ actor, kind: 'function', ...(subject !== root && { name: subject.id }), subject });
-      } else if (runsCode(subject) && isRunning(subject)) {
-        this.#noteInvocation(actor, subject);
-      }
+      if (event.event.type === 'xstate.init') this.#noteStart(actor, root, subject);
+      else this.#noteEvent(actor, root, event);
     } else if (event.type === '@xstate.snapshot' && subject === root && 'value' in event.snapshot) {
       const name = JSON.stringify(event.snapshot.value);
       if (name !== this.#states.get(actor)) this.#listener({ actor, kind: 'state', name });
       this.#states.set(actor, name);
     }
+  }
+
+  #noteStart(actor: string, root: AnyActorRef, subject: AnyActorRef): void {
+    if (functionOf(logicOf(subject))) {
+      this.#listener({ actor, kind: 'function', ...(subject !== root && { name: subject.id }), subject });
+    } else if (runsCode(subject) && isRunning(subject)) {
+      this.#noteInvocation(actor, subject);
+    }
+  }
+
+  #noteEvent(actor: string, root: AnyActorRef, { event, actorRef, sourceRef }: InspectedEventEvent): void {
+    const { type, error, actorId } = event;
+    const source = sourceRef as AnyActorRef | undefined;
+    const isChildLost = type.startsWith('xstate.error.') && error?.code === 'SYNOD_CHILD_LOST';
+    if (isChildLost && source?.id === actorId)
+      this.#listener({ actor, kind: 'lostChild', name: actorId, error });
+    // The event of a child appears twice: when it is sent, and when it is delivered from the mailbox.
+    const isDelivery = actorRef === root && (source ?? root) === root;
+    if (!isDelivery || type === 'xstate.stop' || type === ADVANCE.type) return;
+    // The transition is not part of an invocation that started earlier in the same macrostep.
+    beginTask();
+    this.#listener({ actor, kind: 'event', name: type });
   }
 }
 

@@ -53,32 +53,50 @@ export interface CycleProblem {
 /** Yields one short cycle for each anomaly class that occurs. */
 export function* cycleAnomalies(
   graph: DependencyGraph,
-  { history, operations, realTime, deadline, lostUpdate }: CycleProblem,
+  problem: CycleProblem,
 ): Generator<CycleAnomaly, void, undefined> {
-  let found = 0;
+  const { history, operations, realTime } = problem;
+  let hasFound = false;
   for (const cycleClass of CLASSES) {
-    const { name, first, rest } = cycleClass;
     // A G2 cycle adds no information once a more severe cycle has been found.
-    if (name === 'G2' && found > 0) return;
-    for (const withRealTime of realTime ? [false, true] : [false]) {
-      const route = {
-        kinds: new Set(withRealTime ? [...rest, 'rt' as const] : rest),
-        realTime: withRealTime,
-      };
-      let cycle = graph.cycle({ kinds: new Set(first), realTime: withRealTime }, route, deadline);
-      let named: Pick<CycleClass, 'name' | 'title'> = cycleClass;
-      if (name === 'G-single' && cycle === undefined && lostUpdate !== undefined)
-        [cycle, named] = [lostUpdate, { name, title: 'a lost update' }];
-      if (cycle === undefined) continue;
-      const nonadjacent = name === 'G2' ? nonadjacentCycle(graph, route, deadline) : undefined;
-      if (nonadjacent !== undefined) [cycle, named] = [nonadjacent, NONADJACENT];
-      found += 1;
-      yield withRealTime
-        ? violation(history, operations, cycle, `${named.name}-realtime`, `${named.title} and real time`)
-        : violation(history, operations, cycle, named.name, named.title);
-      break;
-    }
+    if (cycleClass.name === 'G2' && hasFound) return;
+    let found = findCycle(graph, cycleClass, problem, false);
+    if (realTime) found ??= findRealTimeCycle(graph, cycleClass, problem);
+    if (found === undefined) continue;
+    hasFound = true;
+    yield violation(history, operations, found.cycle, found.name, found.title);
   }
+}
+
+interface NamedCycle extends Pick<CycleClass, 'name' | 'title'> {
+  readonly cycle: readonly Dependency[];
+}
+
+/** Finds a cycle of one class, and gives it the most specific name that applies. */
+function findCycle(
+  graph: DependencyGraph,
+  { name, title, first, rest }: CycleClass,
+  { deadline, lostUpdate }: CycleProblem,
+  realTime: boolean,
+): NamedCycle | undefined {
+  const route: Route = { kinds: new Set(realTime ? [...rest, 'rt'] : rest), realTime };
+  const cycle = graph.cycle({ kinds: new Set(first), realTime }, route, deadline);
+  if (cycle === undefined) {
+    if (name !== 'G-single' || lostUpdate === undefined) return undefined;
+    return { name, title: 'a lost update', cycle: lostUpdate };
+  }
+  const nonadjacent = name === 'G2' ? nonadjacentCycle(graph, route, deadline) : undefined;
+  return nonadjacent === undefined ? { name, title, cycle } : { ...NONADJACENT, cycle: nonadjacent };
+}
+
+function findRealTimeCycle(
+  graph: DependencyGraph,
+  cycleClass: CycleClass,
+  problem: CycleProblem,
+): NamedCycle | undefined {
+  const found = findCycle(graph, cycleClass, problem, true);
+  if (found === undefined) return undefined;
+  return { name: `${found.name}-realtime`, title: `${found.title} and real time`, cycle: found.cycle };
 }
 
 /**

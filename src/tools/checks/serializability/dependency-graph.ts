@@ -128,43 +128,74 @@ export class DependencyGraph {
     return undefined;
   }
 
-  /** Returns the number of each transaction's strongly connected component (Tarjan, 1972). */
+  /** Returns the number of each transaction's strongly connected component. */
   #components(route: Route): Int32Array {
-    const component = new Int32Array(this.size).fill(-1);
-    const order = new Int32Array(this.size).fill(-1);
-    const low = new Int32Array(this.size);
-    const open: number[] = [];
-    let count = 0;
-    let next = 0;
-    for (let root = 0; root < this.size; root++) {
-      if (order[root] !== -1) continue;
-      const visits: { readonly at: number; readonly out: Iterator<Dependency, void> }[] = [];
-      const enter = (at: number) => {
-        order[at] = next;
-        low[at] = next++;
-        open.push(at);
-        visits.push({ at, out: this.from(at, route) });
-      };
-      enter(root);
-      for (let visit = visits.at(-1); visit !== undefined; visit = visits.at(-1)) {
-        const { at, out } = visit;
-        const step = out.next();
-        if (step.done !== true) {
-          const { to } = step.value;
-          if (order[to] === -1) enter(to);
-          else if (component[to] === -1) low[at] = Math.min(low[at]!, order[to]!);
-          continue;
-        }
-        visits.pop();
-        const parent = visits.at(-1);
-        if (parent !== undefined) low[parent.at] = Math.min(low[parent.at]!, low[at]!);
-        if (low[at] !== order[at]) continue;
-        for (let member = open.pop(); member !== undefined; member = member === at ? undefined : open.pop())
-          component[member] = count;
-        count += 1;
-      }
+    const search = new ComponentSearch(this.size, (at) => this.from(at, route));
+    for (let root = 0; root < this.size; root++) search.visit(root);
+    return search.components;
+  }
+}
+
+const UNSET = -1;
+
+/** Finds strongly connected components (Tarjan, 1972). It uses no recursion, which a long history would overflow. */
+class ComponentSearch {
+  readonly components: Int32Array;
+  readonly #edgesFrom: (vertex: number) => Iterator<Dependency, void>;
+  /** The order in which the search entered the vertices. */
+  readonly #order: Int32Array;
+  /** For each vertex, the lowest order of an open vertex that it is known to reach. */
+  readonly #low: Int32Array;
+  /** The entered vertices that have no component yet. */
+  readonly #open: number[] = [];
+  /** The path from the root to the current vertex, with the edges that remain to be followed. */
+  readonly #path: { readonly vertex: number; readonly edges: Iterator<Dependency, void> }[] = [];
+  #nextOrder = 0;
+  #nextComponent = 0;
+
+  constructor(size: number, edgesFrom: (vertex: number) => Iterator<Dependency, void>) {
+    this.components = new Int32Array(size).fill(UNSET);
+    this.#edgesFrom = edgesFrom;
+    this.#order = new Int32Array(size).fill(UNSET);
+    this.#low = new Int32Array(size);
+  }
+
+  /** Assigns a component to every vertex that `root` reaches. */
+  visit(root: number): void {
+    if (this.#order[root] !== UNSET) return;
+    this.#enter(root);
+    for (let last = this.#path.at(-1); last !== undefined; last = this.#path.at(-1)) {
+      const edge = last.edges.next();
+      if (edge.done === true) this.#leave(last.vertex);
+      else this.#follow(last.vertex, edge.value.to);
     }
-    return component;
+  }
+
+  #enter(vertex: number): void {
+    this.#order[vertex] = this.#nextOrder;
+    this.#low[vertex] = this.#nextOrder;
+    this.#nextOrder += 1;
+    this.#open.push(vertex);
+    this.#path.push({ vertex, edges: this.#edgesFrom(vertex) });
+  }
+
+  #follow(from: number, to: number): void {
+    if (this.#order[to] === UNSET) this.#enter(to);
+    else if (this.components[to] === UNSET) this.#lower(from, this.#order[to]!);
+  }
+
+  #leave(vertex: number): void {
+    this.#path.pop();
+    const parent = this.#path.at(-1);
+    if (parent !== undefined) this.#lower(parent.vertex, this.#low[vertex]!);
+    if (this.#low[vertex] !== this.#order[vertex]) return;
+    const members = this.#open.splice(this.#open.lastIndexOf(vertex));
+    for (const member of members) this.components[member] = this.#nextComponent;
+    this.#nextComponent += 1;
+  }
+
+  #lower(vertex: number, order: number): void {
+    this.#low[vertex] = Math.min(this.#low[vertex]!, order);
   }
 }
 

@@ -105,29 +105,42 @@ export function transitionsBetween(
   let candidates: { readonly active: readonly ChartState[]; readonly taken: readonly TakenTransition[] }[] = [
     { active: from.size === 0 ? entered(chart) : statesOf(from), taken: [] },
   ];
+  const matchesEvent = (transition: ChartTransition) => on === undefined || isOn(transition, on);
   const seen = new Set<string>();
   for (let step = from.size === 0 ? 1 : 0; step < STEPS_MAX; step++) {
     const next: typeof candidates = [];
+    const isDue = step === 0 ? matchesEvent : isEventless;
     for (const { active, taken } of candidates) {
-      for (const state of active.toReversed()) {
-        for (const transition of state.transitions) {
-          const [target] = transition.target ?? [];
-          const isDue =
-            step === 0 ? on === undefined || isOn(transition, on) : transition.trigger === 'always';
-          if (target === undefined || !isDue) continue;
-          const then = follow(active, statePaths, state, target, transition.reenter === true);
-          const path = [...taken, { source: state.id, transition }];
-          const key = keyOf(then);
-          if (key === goal) return path;
-          if (!seen.has(key)) next.push({ active: then, taken: path });
-          seen.add(key);
-        }
+      for (const { state, transition, target } of transitionsFrom(active, isDue)) {
+        const then = follow(active, statePaths, state, target, transition.reenter === true);
+        const path = [...taken, { source: state.id, transition }];
+        const key = keyOf(then);
+        if (key === goal) return path;
+        if (!seen.has(key)) next.push({ active: then, taken: path });
+        seen.add(key);
       }
     }
     // The event may have changed only the context, and thereby enabled an eventless transition.
     candidates = step === 0 ? [...next, ...candidates] : next;
   }
   return [];
+}
+
+/** Yields the due transitions of the active states that have a target, from the innermost state outwards. */
+function* transitionsFrom(
+  active: readonly ChartState[],
+  isDue: (transition: ChartTransition) => boolean,
+): Iterable<{ state: ChartState; transition: ChartTransition; target: string }> {
+  for (const state of active.toReversed()) {
+    for (const transition of state.transitions) {
+      const [target] = transition.target ?? [];
+      if (target !== undefined && isDue(transition)) yield { state, transition, target };
+    }
+  }
+}
+
+function isEventless({ trigger }: ChartTransition): boolean {
+  return trigger === 'always';
 }
 
 /** Returns the arrows that represent a transition. A transition with several targets can have several. */

@@ -33,11 +33,10 @@ export function Console() {
     if (machine === undefined && first !== undefined) defaultToMachine(first);
     document.title = `${[machine ?? 'Actors', id ?? []].flat().join(' ')} · Synod`;
   }, [machine, id, first]);
-  const problem = isConnectionLost.value
-    ? 'Connection lost. Retrying…'
-    : overduePolls.value > 0
-      ? 'Waiting for the system. The data may be out of date.'
-      : (counts.failure ?? machines.failure)?.message;
+  const problem = connectionProblem() ?? (counts.failure ?? machines.failure)?.message;
+  // The page of processes explains why the counts are missing.
+  const explainsProblem = view === 'processes' && !isConnectionLost.value;
+  const isStale = problem !== undefined && !explainsProblem;
   const mode = features.value.isReadOnly ? 'read-only' : 'live';
   return (
     <>
@@ -54,35 +53,47 @@ export function Console() {
         {problem === undefined ? null : <em role="alert">{problem}</em>}
         <Theme />
       </header>
-      {/* The page of processes explains why the counts are missing. */}
-      <div
-        class={
-          problem === undefined || (view === 'processes' && !isConnectionLost.value)
-            ? 'console'
-            : 'console stale'
-        }
-      >
-        {view === 'queues' ? (
-          <QueueList />
-        ) : view === 'processes' ? (
-          <ProcessList />
-        ) : charts === undefined || machine === undefined || (id ?? groups) === undefined ? (
-          <p class="hint blank">
-            {problem === undefined ? 'Loading…' : 'The actors cannot be read. See Processes.'}
-          </p>
-        ) : id === undefined ? (
-          <Overview
-            key={machine}
-            machine={machine}
-            chart={machineChart(charts, machine)?.chart}
-            isFunction={machineChart(charts, machine)?.isFunction}
-            groups={groupsOf(machine)}
-          />
-        ) : (
-          <ActorView key={JSON.stringify([machine, id])} machine={machine} id={id} charts={charts} />
-        )}
+      <div class={isStale ? 'console stale' : 'console'}>
+        <CurrentView charts={charts} groups={groups} hasProblem={problem !== undefined} />
       </div>
     </>
+  );
+}
+
+function connectionProblem(): string | undefined {
+  if (isConnectionLost.value) return 'Connection lost. Retrying…';
+  if (overduePolls.value > 0) return 'Waiting for the system. The data may be out of date.';
+  return undefined;
+}
+
+/** Shows the view that the route selects, or a hint until the data for that view has arrived. */
+function CurrentView({
+  charts,
+  groups,
+  hasProblem,
+}: {
+  readonly charts: ReturnType<typeof hostedCharts> | undefined;
+  readonly groups: readonly ActorGroup[] | undefined;
+  readonly hasProblem: boolean;
+}) {
+  const { view, machine, id } = route.value;
+  if (view === 'queues') return <QueueList />;
+  if (view === 'processes') return <ProcessList />;
+  const hint = (
+    <p class="hint blank">{hasProblem ? 'The actors cannot be read. See Processes.' : 'Loading…'}</p>
+  );
+  if (charts === undefined || machine === undefined) return hint;
+  if (id !== undefined)
+    return <ActorView key={JSON.stringify([machine, id])} machine={machine} id={id} charts={charts} />;
+  if (groups === undefined) return hint;
+  return (
+    <Overview
+      key={machine}
+      machine={machine}
+      chart={machineChart(charts, machine)?.chart}
+      isFunction={machineChart(charts, machine)?.isFunction}
+      groups={groups.filter((group) => group.machine === machine)}
+    />
   );
 }
 

@@ -38,33 +38,64 @@ interface Step {
 
 function* orderOfCalls(evidence: Evidence, calls: readonly Call[]): Iterable<string> {
   const steps = calls.flatMap((call) => stepOf(evidence, call) ?? []);
-  const stops = calls.filter((call) => call.kind === 'stop' && !wasRejected(call));
-  const starts = calls.filter((call) => call.kind === 'start' && !wasRejected(call));
-  const precedes = (first: Call, second: Call): boolean => mustPrecede(evidence, first, second);
-  const successions = new Set<string>();
-  for (const first of steps) {
-    const stopsAfter = stops.filter((stop) => stop.error === undefined && precedes(first.call, stop));
+  const order = new CallOrder(evidence, calls);
+  for (const first of steps) yield* order.violationsAfter(first, steps);
+}
+
+/** Checks pairs of calls to one actor, of which the first must take effect before the second. */
+class CallOrder {
+  readonly #evidence: Evidence;
+  readonly #stops: readonly Call[];
+  readonly #starts: readonly Call[];
+  /** The pairs of incarnations that calls have seen so far, each in the order in which they were seen. */
+  readonly #successions = new Set<string>();
+
+  constructor(evidence: Evidence, calls: readonly Call[]) {
+    this.#evidence = evidence;
+    this.#stops = calls.filter((call) => call.kind === 'stop' && !wasRejected(call));
+    this.#starts = calls.filter((call) => call.kind === 'start' && !wasRejected(call));
+  }
+
+  *violationsAfter(first: Step, steps: readonly Step[]): Iterable<string> {
+    const stopsAfter = this.#stops.filter(
+      (stop) => stop.error === undefined && this.#precedes(first.call, stop),
+    );
     for (const second of steps) {
-      if (!precedes(first.call, second.call)) continue;
-      const pair = (): string => `${describeStep(first)} precedes ${describeStep(second)}`;
-      const mayLieBetween = (call: Call): boolean =>
-        !precedes(call, first.call) && !precedes(second.call, call);
-      const [before, after] = [first.position, second.position];
-      if (before !== undefined && before.incarnation === after?.incarnation) {
-        if (after.length < before.length + (second.isWrite ? 1 : 0)) yield pair();
-        const stop = stopsAfter.find((call) => precedes(call, second.call));
-        if (stop !== undefined) yield `${pair()}, although ${describeCall(stop)} lies between them`;
-      } else if (before !== undefined && after !== undefined) {
-        successions.add(`${before.incarnation} ${after.incarnation}`);
-        if (successions.has(`${after.incarnation} ${before.incarnation}`))
-          yield `${pair()}, but other calls saw these incarnations in the opposite order`;
-        if (!stops.some(mayLieBetween)) yield `${pair()}, with no stop between them`;
-      } else if (first.exists && !second.exists && !stops.some(mayLieBetween)) {
-        yield `${pair()}, with no stop between them`;
-      } else if (!first.exists && second.exists && !starts.some(mayLieBetween)) {
-        yield `${pair()}, with no start between them`;
-      }
+      if (this.#precedes(first.call, second.call)) yield* this.#checkPair(first, second, stopsAfter);
     }
+  }
+
+  /** @param stopsAfter The successful stops that must follow the first call. */
+  *#checkPair(first: Step, second: Step, stopsAfter: readonly Call[]): Iterable<string> {
+    const before = first.position;
+    const after = second.position;
+    if (before === undefined || after === undefined) {
+      if (first.exists !== second.exists)
+        yield* this.#requireBetween(first.exists ? 'stop' : 'start', first, second);
+    } else if (before.incarnation === after.incarnation) {
+      const lengthMin = before.length + (second.isWrite ? 1 : 0);
+      if (after.length < lengthMin) yield describePair(first, second);
+      const stop = stopsAfter.find((call) => this.#precedes(call, second.call));
+      if (stop !== undefined)
+        yield `${describePair(first, second)}, although ${describeCall(stop)} lies between them`;
+    } else {
+      this.#successions.add(`${before.incarnation} ${after.incarnation}`);
+      if (this.#successions.has(`${after.incarnation} ${before.incarnation}`))
+        yield `${describePair(first, second)}, but other calls saw these incarnations in the opposite order`;
+      yield* this.#requireBetween('stop', first, second);
+    }
+  }
+
+  /** Yields a violation unless a call of this kind may have taken effect between the two steps. */
+  *#requireBetween(kind: 'start' | 'stop', first: Step, second: Step): Iterable<string> {
+    const calls = kind === 'start' ? this.#starts : this.#stops;
+    const mayLieBetween = (call: Call): boolean =>
+      !this.#precedes(call, first.call) && !this.#precedes(second.call, call);
+    if (!calls.some(mayLieBetween)) yield `${describePair(first, second)}, with no ${kind} between them`;
+  }
+
+  #precedes(first: Call, second: Call): boolean {
+    return mustPrecede(this.#evidence, first, second);
   }
 }
 
@@ -96,6 +127,10 @@ function mustPrecede({ history }: Evidence, first: Call, second: Call): boolean 
   // exists.
   if (kind === 'subscribe' && error === undefined) return updates[0]?.kind === 'next';
   return responded !== undefined && !history.mayHaveGapsBy(responded.ms);
+}
+
+function describePair(first: Step, second: Step): string {
+  return `${describeStep(first)} precedes ${describeStep(second)}`;
 }
 
 function describeStep({ call, position, exists }: Step): string {

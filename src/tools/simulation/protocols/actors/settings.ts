@@ -232,16 +232,29 @@ export function settingsOf(seed: number, given: Partial<ActorExperimentSettings>
   const drawn = drawSettings(random, derivedRandom(seed, 'later settings'));
   if (given.fleet)
     return { ...drawn, ...given, ...NO_WORKLOADS, ...PREDICTABLE, mode: 'postgres', partitioned: false };
+  const partitioned = isPartitioned(drawn, given);
+  const adapt = partitioned ? partitionedFrom : given.mode === 'postgres' ? postgresFrom : undefined;
+  const settings = { ...(adapt?.(drawn, random) ?? drawn), ...given, partitioned };
+  return withExclusiveWorkload(settings, given, random) ?? withCompatibleWorkloads(settings, given);
+}
+
+/** @throws BadOptionError if partitions are requested with a setting that rules them out. */
+function isPartitioned(drawn: ActorExperimentSettings, given: Partial<ActorExperimentSettings>): boolean {
   const isRequested = given.partitioned ?? (given.partitions === undefined ? undefined : true);
   if (isRequested && !isReplicated(given.mode ?? 'raft'))
     throw new BadOptionError('settings.mode', given.mode, "'raft' or 'paxos' for a run with partitions");
   // A restored log repeats the epochs by which the checks of partitions identify leases.
   if (isRequested && given.restores)
     throw new BadOptionError('settings.restores', given.restores, 'false for a run with partitions');
-  const partitioned =
-    isRequested ?? (drawn.partitioned && !given.restores && isReplicated(given.mode ?? drawn.mode));
-  const adapt = partitioned ? partitionedFrom : given.mode === 'postgres' ? postgresFrom : undefined;
-  const settings = { ...(adapt?.(drawn, random) ?? drawn), ...given, partitioned };
+  return isRequested ?? (drawn.partitioned && !given.restores && isReplicated(given.mode ?? drawn.mode));
+}
+
+/** Returns the settings for a workload that runs only on request and replaces the drawn ones, if one is requested. */
+function withExclusiveWorkload(
+  settings: ActorExperimentSettings,
+  given: Partial<ActorExperimentSettings>,
+  random: Random,
+): ActorExperimentSettings | undefined {
   if (settings.overload) return { ...settings, ...NO_WORKLOADS, ...PREDICTABLE, ...OVERLOAD };
   if (settings.streams || settings.schedules || settings.queues || settings.erasures)
     return { ...settings, ...NO_WORKLOADS, growth: false };
@@ -254,6 +267,14 @@ export function settingsOf(seed: number, given: Partial<ActorExperimentSettings>
     const { lagMs = pick(random, LAGS_MS), restores = settings.restores } = given;
     return { ...settings, ...NO_WORKLOADS, ...PREDICTABLE, lagMs, restores };
   }
+  return undefined;
+}
+
+/** Turns off the workloads that conflict with others. A given workload takes precedence over a drawn one. */
+function withCompatibleWorkloads(
+  settings: ActorExperimentSettings,
+  given: Partial<ActorExperimentSettings>,
+): ActorExperimentSettings {
   const hasChosen = given.addressing || given.retries || given.deploys || given.chains;
   if (given.restores ?? (settings.restores && !(hasChosen || given.operator || given.retention)))
     return { ...settings, ...NO_WORKLOADS, restores: true };

@@ -27,6 +27,18 @@ interface Visit {
   readonly only: number | undefined;
 }
 
+/** A visit whose events are being explored. */
+interface Expansion {
+  readonly visit: Visit;
+  readonly state: WorldState;
+  /** The events to explore. The variations of each event are appended once it has run. */
+  readonly events: WorldEvent[];
+  readonly isNew: (event: WorldEvent) => boolean;
+  readonly mayDeviate: boolean;
+  /** The sleep set of the visit, and the events that have been explored since. */
+  asleep: number;
+}
+
 export interface SearchOptions {
   readonly faults: PossibleFaults;
   /** Whether to explore independent events in only one order. */
@@ -141,43 +153,68 @@ export class Search {
   /** Explores the events that cost `weight` surprises. For 0, `visits` grows during the iteration. */
   async *#explore(visits: readonly Visit[], weight: 0 | 1 | 2): AsyncGenerator<void> {
     const { result } = this;
-    const {
-      world,
-      nodes,
-      names: { length },
-    } = this.#small;
-    const mayDeviate = weight === 2 || result.space.surprises === undefined;
-    for (const { state: packed, trail, sleep, only } of visits) {
-      const state = this.#packed.unpack(packed, length);
-      const events = this.#eventsOf(state, weight, trail === undefined);
-      const isNew = newEventFilter();
-      let asleep = sleep;
+    const { world, nodes } = this.#small;
+    for (const visit of visits) {
+      const expansion = this.#expand(visit, weight);
       // The array grows during the iteration.
-      for (const event of events) {
-        const slot = this.#reduces ? slotOf(event, length) : 0;
-        if ((slot & asleep) !== 0 || (only !== undefined && (slot & only) === 0)) continue;
+      for (const event of expansion.events) {
+        if (!this.#isAwake(expansion, event)) continue;
         if (this.#work >= this.#workMax) yield;
         const steps = new EventSteps(nodes, event);
-        const after = world.after(state, event, steps);
+        const after = world.after(expansion.state, event, steps);
         const reached = types.isPromise(after) ? await after : after;
         result.events += 1;
-        if (reached === undefined || reached === state) continue;
-        const further: Trail = { before: trail, event, depth: (trail?.depth ?? 0) + 1 };
-        if (reached instanceof Violation) {
-          if (this.#endsWith({ violation: reached, trail: further })) return;
-          continue;
-        }
-        // An event and its variation may both count toward one bound.
-        if (!this.#limits.contains(reached)) continue;
-        if (this.#variations)
-          events.push(...this.#variations.of(state, event, steps, mayDeviate).filter(isNew));
-        // Events that clients can observe are not independent.
-        const inherited =
-          slot !== 0 && reached.clients === state.clients ? asleep & ~dependentOn(event, length) : 0;
-        this.#admit({ state: this.#packed.pack(reached), trail: further, sleep: inherited, only: undefined });
-        asleep |= slot;
+        this.#noteOutcome(expansion, event, steps, reached);
+        if (result.found !== undefined) return;
       }
     }
+  }
+
+  #expand(visit: Visit, weight: 0 | 1 | 2): Expansion {
+    const state = this.#packed.unpack(visit.state, this.#small.names.length);
+    return {
+      visit,
+      state,
+      events: this.#eventsOf(state, weight, visit.trail === undefined),
+      isNew: newEventFilter(),
+      mayDeviate: weight === 2 || this.result.space.surprises === undefined,
+      asleep: visit.sleep,
+    };
+  }
+
+  #slotOf(event: WorldEvent): number {
+    return this.#reduces ? slotOf(event, this.#small.names.length) : 0;
+  }
+
+  #isAwake({ visit, asleep }: Expansion, event: WorldEvent): boolean {
+    const slot = this.#slotOf(event);
+    if ((slot & asleep) !== 0) return false;
+    return visit.only === undefined || (slot & visit.only) !== 0;
+  }
+
+  /** Records the violation that an event has caused, or queues the state that it has reached and its variations. */
+  #noteOutcome(
+    expansion: Expansion,
+    event: WorldEvent,
+    steps: EventSteps,
+    reached: WorldState | Violation | undefined,
+  ): void {
+    const { visit, state, events, isNew, mayDeviate } = expansion;
+    if (reached === undefined || reached === state) return;
+    const trail: Trail = { before: visit.trail, event, depth: (visit.trail?.depth ?? 0) + 1 };
+    if (reached instanceof Violation) {
+      this.#noteFinding({ violation: reached, trail });
+      return;
+    }
+    // An event and its variation may both count toward one bound.
+    if (!this.#limits.contains(reached)) return;
+    if (this.#variations) events.push(...this.#variations.of(state, event, steps, mayDeviate).filter(isNew));
+    const slot = this.#slotOf(event);
+    // Events that clients can observe are not independent.
+    const isIndependent = slot !== 0 && reached.clients === state.clients;
+    const sleep = isIndependent ? expansion.asleep & ~dependentOn(event, this.#small.names.length) : 0;
+    this.#admit({ state: this.#packed.pack(reached), trail, sleep, only: undefined });
+    expansion.asleep |= slot;
   }
 
   #eventsOf(state: WorldState, weight: 0 | 1 | 2, isFirst: boolean): WorldEvent[] {
@@ -187,11 +224,10 @@ export class Search {
     return events;
   }
 
-  /** Records a finding, and returns whether it ends the search. */
-  #endsWith(finding: Finding): boolean {
+  /** Records a finding. A deadlock ends the search only if the protocol claims to have none. */
+  #noteFinding(finding: Finding): void {
     const isNote = finding.violation instanceof Deadlock && !this.#small.protocol.own?.deadlockFree;
     this.result[isNote ? 'deadlock' : 'found'] ??= finding;
-    return !isNote;
   }
 
   /** Queues a state if it is new, or if some of its previously sleeping events are now awake. */

@@ -112,14 +112,10 @@ export class PauseWorkload extends OptionalWorkload<PauseClient> implements Cler
         void world.violations.watch(asked);
       } else if (kind === 'list') {
         await Promise.all(calls);
-        if (random.next() < 0.5) await this.#checkListing(incarnation);
-        else
-          await (incarnation.pause
-            ? this.#resume(client, incarnation, true)
-            : this.#pause(client, incarnation, true));
-      } else if (kind === 'send') track(this.#send(client, incarnation, kind));
-      else if (kind === 'read') track(this.#read(client, incarnation));
-      else track(kind === 'pause' ? this.#pause(client, incarnation) : this.#resume(client, incarnation));
+        await this.#actAsOperator(client, incarnation);
+      } else {
+        track(this.#call(client, incarnation, kind));
+      }
       if (random.next() < 0.5) continue;
       if (random.next() < 0.5) await Promise.all(calls);
       await pause(clock, random.integer(0, world.settings.partitioned ? 500 : 150));
@@ -130,6 +126,32 @@ export class PauseWorkload extends OptionalWorkload<PauseClient> implements Cler
       this.#send(client, incarnation, 'send', 'delay'),
     ]);
     if (index > 0) await this.#resume(client, incarnation);
+  }
+
+  /** Checks how the clerk is listed, or else pauses or resumes it with a bulk action. */
+  #actAsOperator(client: PauseClient, incarnation: Incarnation): Promise<void> {
+    if (this.random.next() < 0.5) return this.#checkListing(incarnation);
+    return incarnation.pause
+      ? this.#resume(client, incarnation, true)
+      : this.#pause(client, incarnation, true);
+  }
+
+  /** Makes one of the calls that complete even while the clerk is paused. */
+  #call(
+    client: PauseClient,
+    incarnation: Incarnation,
+    kind: 'send' | 'read' | 'pause' | 'resume',
+  ): Promise<void> {
+    switch (kind) {
+      case 'send':
+        return this.#send(client, incarnation, kind);
+      case 'read':
+        return this.#read(client, incarnation);
+      case 'pause':
+        return this.#pause(client, incarnation);
+      case 'resume':
+        return this.#resume(client, incarnation);
+    }
   }
 
   async #start(client: PauseClient, id: string): Promise<Incarnation> {
