@@ -124,7 +124,8 @@ export class Backlog {
     const pace = this.#window.paceAt(nowMs);
     const calls = this.takeAll();
     const awaited = new Set<string>();
-    const [kept, dropped]: [Submission[], Submission[]] = [[], []];
+    const kept: Submission[] = [];
+    const dropped: Submission[] = [];
     for (let index = calls.length - 1; index >= 0; index--) {
       const call = calls[index]!;
       const { operation, timeoutMs, deadlineMs } = call;

@@ -177,12 +177,10 @@ export class ShardConnection implements GatewayUser {
   #schedulePoll(): void {
     const { gateway, needsNotices } = this.#options;
     const hasSubscriptions = this.#subscriptions.size > 0;
+    if (!hasSubscriptions && !needsNotices) return;
     const intervalMs = hasSubscriptions ? POLL_MS.subscriptions : POLL_MS.notices;
-    if (
-      !(hasSubscriptions || needsNotices) ||
-      (this.#timer !== undefined && this.#timer.intervalMs <= intervalMs)
-    )
-      return;
+    const pollsSoonEnough = this.#timer !== undefined && this.#timer.intervalMs <= intervalMs;
+    if (pollsSoonEnough) return;
     this.#timer?.cancel();
     const poll = () => {
       this.#timer = undefined;

@@ -171,7 +171,9 @@ function withStates({ states, initial }: ChartState, config: Config, entries: re
 function ownConfigOf(state: ChartState, plainIds: ReadonlySet<string>): Config {
   const { id, type, entry, exit, invoke, transitions, description, history, defaultTarget } = state;
   const of = (trigger: ChartTransition['trigger']) => transitions.filter((one) => one.trigger === trigger);
-  const [always, after, on] = [of('always'), of('after'), [...of('event'), ...of('done'), ...of('error')]];
+  const always = of('always');
+  const after = of('after');
+  const on = [...of('event'), ...of('done'), ...of('error')];
   const targetOf = (to: string) => `#${plainIds.has(to) ? to : to.replace(/[.\\]/g, '\\$&')}`;
   const convert = ({ target, guard, actions, reenter }: ChartTransition): Config => ({
     ...(target !== undefined && { target: target.map(targetOf) }),

@@ -54,13 +54,18 @@ export async function* latestActors(
 
 /** Returns the time from which a shard has its last `count` actors of a period, or `since` if it has fewer. */
 async function startOfLast(count: number, read: TimeReader, since: number, before: number): Promise<number> {
-  let [low, high, missing] = [since, before, count];
+  let low = since;
+  let high = before;
+  let missing = count;
   for (let probe = low; high - low > 1; ) {
     const { actors, next } = await read(cursorAt(probe), high, PAGE_ACTORS);
     const start = actors.at(-missing)?.enteredAt;
     if (next !== undefined) low = start ?? probe;
     else if (start !== undefined || probe === low) return start ?? low;
-    else [high, missing] = [probe, missing - actors.length];
+    else {
+      high = probe;
+      missing -= actors.length;
+    }
     probe = Math.ceil((low + Math.min(high, Date.now() > low ? Date.now() : low + AHEAD_MS)) / 2);
   }
   return low;

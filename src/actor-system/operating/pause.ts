@@ -59,7 +59,8 @@ export async function changeAll<Some extends keyof typeof COUNTS>(
   );
   checkOptions(ALL_OPTIONS, options);
   const { onProgress, ...wait } = options ?? {};
-  let [count, unhandled] = [0, 0];
+  let count = 0;
+  let unhandled = 0;
   const counts = () => ({ [COUNTS[kind]]: count, ...(kind === 'cancel' && { unhandled }) }) as Counts<Some>;
   const active = { ...filter, status: 'active', ...(isPaused !== undefined && { isPaused }) } as const;
   const callees: Callee[] = [];

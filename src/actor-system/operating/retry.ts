@@ -119,7 +119,8 @@ async function checkCallees(
   keys: readonly ActorKey[],
   wait: WaitOptions,
 ): Promise<Record<'goneCallees' | 'repairedCallees', string[]>> {
-  const [goneCallees, repairedCallees]: [string[], string[]] = [[], []];
+  const goneCallees: string[] = [];
+  const repairedCallees: string[] = [];
   await forEachActor(keys, async (key) => {
     const found = await reader.find(key, wait, true);
     if (found?.summary.status !== 'error')

@@ -100,9 +100,12 @@ export class ServiceCalls {
   }
 
   #call(path: readonly string[], values: unknown[]): unknown {
-    let [owner, member]: unknown[] = [undefined, this.#services];
-    for (const key of path)
-      [owner, member] = [member, (member as Record<string, unknown> | undefined)?.[key]];
+    let owner: unknown;
+    let member: unknown = this.#services;
+    for (const key of path) {
+      owner = member;
+      member = (owner as Record<string, unknown> | undefined)?.[key];
+    }
     if (typeof member === 'function') {
       const result: unknown = Reflect.apply(member, owner, values);
       // Loggers and streams return themselves only to allow chaining, which must not fail the call.

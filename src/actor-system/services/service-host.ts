@@ -100,7 +100,9 @@ export class ServiceHost {
 
   async #reportAttempt(report: AttemptReport, data: ServiceData): Promise<void> {
     const { key, step, attempt, willRetry } = report;
-    const [[machine, id], error, cells] = [key, data.unpackThrown(report.error), this.channel.reports!];
+    const [machine, id] = key;
+    const error = data.unpackThrown(report.error);
+    const cells = this.channel.reports!;
     try {
       await scope.run({ key, step, attempt }, this.#options.onAttemptFailed!, { machine, id }, error, {
         step,

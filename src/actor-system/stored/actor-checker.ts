@@ -76,8 +76,9 @@ export class ActorChecker {
     const { dryRun } = this.#current;
     const needed: Needed = [];
     const outcome = await this.#load(dryRun, actor, needed);
-    if (snapshot !== undefined && refusal === undefined && (hasFailed || !('cause' in outcome)))
-      dryRun.index(key, snapshot, this.#attributes);
+    const isReadable = snapshot !== undefined && refusal === undefined;
+    const isStranded = !hasFailed && 'cause' in outcome;
+    if (isReadable && !isStranded) dryRun.index(key, snapshot, this.#attributes);
     const codes = needed.map(({ name, version = null }) => ({ machine: name, version }));
     return { outcome, previous: [...new Map(codes.map((code) => [JSON.stringify(code), code])).values()] };
   }
@@ -99,7 +100,8 @@ export class ActorChecker {
       state = (stored.snapshot as SavedMachine).value;
       return await dryRun.load(key, incarnation, stored, refusal, needed);
     } catch (error) {
-      const [version = null, newVersion = null] = [stored?.version, machine?.version];
+      const version = stored?.version ?? null;
+      const newVersion = machine?.version ?? null;
       return { machine: name, state, version, newVersion, cause: describeThrown(error) };
     }
   }

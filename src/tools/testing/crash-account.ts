@@ -58,7 +58,8 @@ function timelineOf({ entries }: RunRecord): string[] {
   if (entries.length === 0) return [];
   const crash = entries.findIndex(({ kind }) => kind === 'crash');
   const middle = crash < 0 ? entries.length : crash;
-  const [from, to] = [Math.max(0, middle - ENTRIES_MAX), middle + 1 + ENTRIES_MAX];
+  const from = Math.max(0, middle - ENTRIES_MAX);
+  const to = middle + 1 + ENTRIES_MAX;
   return [
     '',
     'What the actors did:',

@@ -32,7 +32,8 @@ function addedDeed(kind: Deed['kind'], run: RunRecord, baseline: RunRecord): Dee
     entries.filter((entry) => entry.kind === kind) as Deed[];
   const actorsOf = (deeds: Deed[], { actor }: Deed): Set<string> =>
     new Set(deeds.map((deed) => deed.actor).filter((other) => other.split('/')[0] === actor.split('/')[0]));
-  const [actual, expected] = [deedsOf(run), deedsOf(baseline)];
+  const actual = deedsOf(run);
+  const expected = deedsOf(baseline);
   return actual.find((deed) => {
     const known = actorsOf(expected, deed);
     return !known.has(deed.actor) && actorsOf(actual, deed).size > known.size;

@@ -178,8 +178,9 @@ export class RealWork {
     this.#forgetEnded();
     const tasks: Task[] = [];
     for (const [timer, task] of this.#timers) {
-      if (task === undefined || (task.isSettled && !hasLeftovers) || !timer.hasRef() || timer._repeat)
-        continue;
+      if (task === undefined) continue;
+      if (task.isSettled && !hasLeftovers) continue;
+      if (!timer.hasRef() || timer._repeat) continue;
       if ((timer._idleTimeout ?? 0) <= this.#waitMsMax) tasks.push(task);
     }
     const hasIo = this.#ioTasks.size > 0 && visibleIo().length > 0;
@@ -213,8 +214,10 @@ export class RealWork {
     this.#forgetEnded();
     const hasChildren = this.#activity.hasRunningChildren();
     for (const [timer, task] of this.#timers) {
+      if (!timer.hasRef()) continue;
       const isOwn = task !== undefined;
-      if (!timer.hasRef() || (timer._repeat && (!isOwn || isAdvancing))) continue;
+      const awaitsIntervals = isOwn && !isAdvancing;
+      if (timer._repeat && !awaitsIntervals) continue;
       const delayMs = timer._idleTimeout ?? 0;
       const counts = isOwn || hasChildren || !isAdvancing;
       if (counts && delayMs <= (isOwn ? this.#waitMsMax : TEST_TIMER_MS_MAX)) return ['Timeout'];

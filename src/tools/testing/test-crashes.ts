@@ -115,7 +115,8 @@ export async function testCrashes(source: object, test: AnyTest): Promise<CrashT
   checkOption(required(callback), test, 'test');
   let options!: AnyTestOptions & CrashOptions;
   const optionsOfRun = optionsOfRuns<typeof options>(source, OPTIONS);
-  let [runs, crashes] = [0, 0];
+  let runs = 0;
+  let crashes = 0;
   const runTest = async (crashPoint?: number): Promise<RunRecord> => {
     options = await optionsOfRun();
     const run = await new CrashRun(options, crashPoint).run(test, options.runMsMax ?? RUN_MS_MAX);

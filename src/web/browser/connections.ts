@@ -118,7 +118,8 @@ class Connection {
 
   /** Follows a change of the page's state. */
   adapt(): void {
-    const [state, attempt] = [pageState(), this.#attempt];
+    const state = pageState();
+    const attempt = this.#attempt;
     if (state === 'suspended') this.#close();
     else if (attempt === undefined) this.#openIn(0);
     else if (state === 'hidden') {

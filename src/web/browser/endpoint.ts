@@ -40,7 +40,9 @@ async function refusalOf(response: Response, type: string): Promise<ConnectedAct
   if (failure?.error?.status === status && /^SYNOD_/.test(failure.error.code))
     return errorOf(failure as Failure);
   // Middleware refuses a user with one of these statuses, or redirects to its login page.
-  if (!isByAuthorize && status !== 401 && status !== 403 && (!redirected || status >= 500))
+  const isLoginRedirect = redirected && status < 500;
+  const isByMiddleware = status === 401 || status === 403 || isLoginRedirect;
+  if (!isByAuthorize && !isByMiddleware)
     return unexpected(ok ? `is not ${type}` : `has the status ${status}`, status);
   const error = refusalWith(status);
   const detail = redirected ? `redirected to ${url}` : `status ${status}`;

@@ -80,7 +80,8 @@ function starterOf(
   input: unknown,
 ): () => Promise<unknown> {
   const { self, signal } = args;
-  const [snapshot, store] = [self.getSnapshot(), scope.getStore()];
+  const snapshot = self.getSnapshot();
+  const store = scope.getStore();
   return () => {
     const controller = new AbortController();
     const unchanged = isDeepStrictEqual(input, args.input) ? args.input : input;

@@ -99,7 +99,8 @@ export class ObservedActors {
       const failed = this.#actors.get(actor);
       if (failed !== undefined) this.#actors.set(actor, { ...failed, blockers: [], wait: 'has failed' });
       this.#options.onFailure(actor, data.unpack(report.error, true));
-    } else if (current && (kind === 'stepped' || kind === 'fired' || kind === 'loaded')) {
+    } else if (kind === 'stepped' || kind === 'fired' || kind === 'loaded') {
+      if (current === undefined) return;
       const { root } = current;
       const transitions = current.transitions.splice(0);
       const before = this.#actors.get(actor)?.snapshot;

@@ -94,10 +94,10 @@ function linesOf({ steps, held }: RaceRecord, decisions: readonly Decision[]): L
     const isRepeated = step.changes.length === 0 && isContinued(input, steps, index);
     const { kind, label, from, key, data, execution, hasThrown } = input;
     const line = { step, input, isMarked: isMarked(input, decisions) };
-    const isRoutine =
-      label === '(read)' ||
-      (kind === 'timer' && isRepeated) ||
-      (!briefly(data) && (kind === 'return' || (label === '(start)' && from === TEST && lines.length === 0)));
+    const isIdleTimer = kind === 'timer' && isRepeated;
+    const isFirstStart = label === '(start)' && from === TEST && lines.length === 0;
+    const isBareStartOrReturn = (isFirstStart || kind === 'return') && !briefly(data);
+    const isRoutine = label === '(read)' || isIdleTimer || isBareStartOrReturn;
     if (isRoutine && !line.isMarked && !anchors.has(key)) continue;
     const last = lines.at(-1);
     const isPrompt =

@@ -53,7 +53,8 @@ export class AttemptRelays {
   /** Takes over the channel of a run that has stopped, and whose last commit has recorded its attempts. */
   add({ shard, run, channel, detached }: ShardRun): void {
     const { member, leaseMs, clock, sendToShard, warn, wake, release } = this.#options;
-    const [node, to] = [`${HOLDERS}${member}`, addressOf(String(shard), SHARD)];
+    const node = `${HOLDERS}${member}`;
+    const to = addressOf(String(shard), SHARD);
     for (const [thread, worker] of channel.workers.entries()) {
       const numbers = detached.get(thread);
       if (numbers === undefined) {
@@ -89,7 +90,8 @@ export class AttemptRelays {
   receive(frame: Uint8Array): void {
     this.#options.wake();
     for (const { to, message } of unpackFrame(frame)) {
-      const [entry, verdict] = [this.#entries.get(to), message as AttemptVerdict];
+      const entry = this.#entries.get(to);
+      const verdict = message as AttemptVerdict;
       entry?.relay.receive(verdict);
       if (entry !== undefined && verdict.wanted.length === 0) this.#delete(to, entry);
     }

@@ -272,9 +272,10 @@ export class Member implements LeaseHolder {
 
   handOver(shard: number): void {
     const run = this.#runs.get(shard)!;
+    if (run.state === 'handingOver') return;
     // Beside an earlier release, the attempts of a closing member can only finish while it has their shard.
-    if (run.state === 'handingOver' || (run.state === 'settling' && !this.#mayDetach && !run.isHurried))
-      return;
+    const mustKeepShard = run.state === 'settling' && !this.#mayDetach && !run.isHurried;
+    if (mustKeepShard) return;
     run.state = 'handingOver';
     const surrender = (): void => {
       if (this.#runs.get(shard) !== run) return;
