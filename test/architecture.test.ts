@@ -71,6 +71,9 @@ const LAYERS = [
   'src/tools/testing/',
   'src/tools/checks/',
   'src/tools/simulation/',
+  'src/tools/model-checker/',
+  // The entry point synod/simulation also exports the model checker.
+  'src/tools/simulation/index.ts',
   'src/tools/scenario/',
   'src/tools/shell/',
   'src/tools/inspector/',
@@ -82,6 +85,7 @@ const LAYERS = [
 ];
 
 function layerOf(file: string): number {
+  if (LAYERS.includes(file)) return LAYERS.indexOf(file);
   const layer = LAYERS.findIndex((prefix) => file.startsWith(prefix));
   if (layer < 0) throw new Error(`${file} is in no layer. Add its folder to LAYERS.`);
   return layer;

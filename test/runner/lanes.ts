@@ -81,7 +81,8 @@ export function dependsOnRuntime(file: string): boolean {
 function laneOf(file: string): Lane {
   if (!file.endsWith('.slow.test.ts')) return 'quick';
   if (RELEASE_FILES.includes(file)) return 'release';
-  if (/^test\/(?:src\/tools\/simulation\/|fixtures\/simulated)/.test(file)) return 'simulations';
+  if (/^test\/(?:src\/tools\/(?:simulation|model-checker)\/|fixtures\/simulated)/.test(file))
+    return 'simulations';
   const programs = programsOf(file);
   if (programs.includes('chromium') || needsPackage(file)) return 'package';
   if (programs.includes('initdb')) return 'postgres';

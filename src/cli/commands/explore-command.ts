@@ -5,18 +5,18 @@ import { isError } from '../../../actors/support/realms.ts';
 import { EXIT_FAILED, EXIT_OK, interruptible, UsageError } from '../../support/exit-status.ts';
 import { versionOfPackage } from '../../support/version.ts';
 import { RecordedSession } from '../../tools/inspector/recorded-session.ts';
-import { exploreOnThread } from '../../tools/simulation/explore-on-thread.ts';
-import { isBuiltIn, loadSettings } from '../../tools/simulation/explore-protocol.ts';
 import {
   DEFAULT_BOUNDS,
   type Explored,
   replaySmallWorld,
   traceSmallWorld,
   type WorldBounds,
-} from '../../tools/simulation/small-worlds/explore.ts';
-import { SMALL_PROTOCOL_NAMES } from '../../tools/simulation/small-worlds/protocols/index.ts';
-import type { WorldEvent } from '../../tools/simulation/small-worlds/world-events.ts';
-import { COUNTS } from '../../tools/simulation/small-worlds/world-state.ts';
+} from '../../tools/model-checker/explore.ts';
+import { exploreOnThread } from '../../tools/model-checker/explore-on-thread.ts';
+import { isBuiltIn, loadSettings } from '../../tools/model-checker/explore-protocol.ts';
+import { SMALL_PROTOCOL_NAMES } from '../../tools/model-checker/protocols/index.ts';
+import type { WorldEvent } from '../../tools/model-checker/world-events.ts';
+import { COUNTS } from '../../tools/model-checker/world-state.ts';
 import { movedModule, relativeModule } from '../../traces/relative-module.ts';
 import { TRACE_VERSION } from '../../traces/trace.ts';
 import { type InspectArguments, showPage, withInspect } from '../inspect-option.ts';

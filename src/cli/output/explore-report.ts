@@ -1,7 +1,7 @@
-import type { Explanation } from '../../tools/simulation/small-worlds/counterexamples/explanation.ts';
-import type { Explored, WorldBounds } from '../../tools/simulation/small-worlds/explore.ts';
-import type { SearchProgress } from '../../tools/simulation/small-worlds/search/search.ts';
-import { COUNTS, type Counts } from '../../tools/simulation/small-worlds/world-state.ts';
+import type { Explanation } from '../../tools/model-checker/counterexamples/explanation.ts';
+import type { Explored, WorldBounds } from '../../tools/model-checker/explore.ts';
+import type { SearchProgress } from '../../tools/model-checker/search/search.ts';
+import { COUNTS, type Counts } from '../../tools/model-checker/world-state.ts';
 
 interface World {
   readonly protocol: string;

@@ -26,7 +26,7 @@ const LOADED_BY_PATH = [
   ...['deploys', 'search'].flatMap((folder) =>
     [1, 2, 3].map((release) => `src/tools/simulation/protocols/actors/${folder}/release-${release}`),
   ),
-  'src/tools/simulation/explore-thread',
+  'src/tools/model-checker/explore-thread',
   'src/tools/simulation/search/search-thread',
   'src/tools/simulation/swarm/swarm-thread',
 ];

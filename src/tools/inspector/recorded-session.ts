@@ -1,8 +1,8 @@
 import type { Trace } from '../../traces/trace.ts';
+import type { EventTrace } from '../model-checker/counterexamples/event-trace.ts';
 import { isDefinedProtocol } from '../simulation/own-protocol/define-protocol.ts';
 import { loadProtocol } from '../simulation/protocols/index.ts';
 import { replay } from '../simulation/replay.ts';
-import type { EventTrace } from '../simulation/small-worlds/counterexamples/event-trace.ts';
 import { isShown } from './events.ts';
 import { History } from './history.ts';
 import type { ClockStatus, Introduction, LookAnswer, LookRequest } from './messages.ts';

@@ -16,9 +16,10 @@ export * from '../../../actors/hosts/simulated/index.ts';
 export type { ExperimentRecord } from '../../traces/experiment-record.ts';
 export * from '../../traces/index.ts';
 export * from '../checks/index.ts';
+export { type ExploreProtocolOptions, exploreProtocol } from '../model-checker/explore-protocol.ts';
+export * from '../model-checker/index.ts';
 export { type CheckProtocolOptions, checkProtocol } from './check-protocol.ts';
 export { type ExperimentOptions, type ExperimentResult, experiment } from './experiment.ts';
-export { type ExploreProtocolOptions, exploreProtocol } from './explore-protocol.ts';
 export type { Fault } from './faults/fault.ts';
 export { FAULT_NAMES, FAULTS, type FaultName, type Strengths } from './faults/index.ts';
 export { type DefinedProtocol, defineProtocol } from './own-protocol/define-protocol.ts';
@@ -39,7 +40,6 @@ export {
   type SimulatedTransactionClusterOptions,
   type SimulatedWorldOptions,
 } from './simulated-cluster.ts';
-export * from './small-worlds/index.ts';
 export type { Failure, Verdict } from './swarm/examine.ts';
 export type { SwarmSettings } from './swarm/swarm.ts';
 export { type SwarmOptions, swarm } from './swarm/swarm.ts';

@@ -8,7 +8,7 @@ import {
   type ProtocolDefinition,
   replaySmallWorld,
 } from 'synod/simulation';
-import { traceSmallWorld } from '../../../../../src/tools/simulation/small-worlds/explore.ts';
+import { traceSmallWorld } from '../../../../../src/tools/model-checker/explore.ts';
 import { rejectionOf } from '../../../../errors.ts';
 import { moduleBeside } from '../../../../files.ts';
 import type { Any } from '../../../actor-system/functions/harness.ts';

@@ -3,7 +3,7 @@ import { expect } from 'chai';
 import { send } from 'synod/runtime';
 import { type ClusterState, replaySmallWorld } from 'synod/simulation';
 import { createMachine } from 'xstate';
-import { traceSmallWorld } from '../../../../../src/tools/simulation/small-worlds/explore.ts';
+import { traceSmallWorld } from '../../../../../src/tools/model-checker/explore.ts';
 import { rejectionOf } from '../../../../errors.ts';
 import type { Any } from '../../../actor-system/functions/harness.ts';
 import { does, store } from './classics.ts';

@@ -1,0 +1,189 @@
+import type { Envelope } from '../../../actors/core/address.ts';
+import type { Call } from '../checks/linearizability/calls.ts';
+import { searchOrder } from '../checks/linearizability/order-search.ts';
+import type { Action } from '../checks/linearizability/sequential-models.ts';
+import type { Frames } from './frames.ts';
+import { Interned } from './interned.ts';
+import type { Tracked } from './own/tracked.ts';
+import type { SmallOperation } from './small-protocol.ts';
+
+/** The state of an operation. */
+type Progress =
+  /**
+   * `ahead` means that the operation has not started. `failed` means that it had no effect and never will.
+   */
+  | { readonly kind: 'ahead' | 'failed' }
+  | {
+      readonly kind: 'asked' | 'refused' | 'unknown';
+      readonly invoked: number;
+      /** If messages are tracked: the responses that are still on their way, as frames that hold only them. */
+      readonly slow?: readonly number[];
+    }
+  | {
+      readonly kind: 'answered';
+      readonly invoked: number;
+      readonly completed: number;
+      readonly action: Action;
+    };
+
+/** A request and its response, as the numbers of frames that hold only them. */
+interface Exchange {
+  readonly request: number;
+  readonly response?: number;
+}
+
+export interface ClientHistory {
+  readonly number: number;
+  readonly operations: readonly Progress[];
+  /** The messages of each operation that has started, if they are tracked. */
+  readonly exchanges: readonly Exchange[];
+  /** The logical time of the history, which is the number of invocations and completions so far. */
+  readonly moments: number;
+  readonly isLinearizable: boolean;
+  /** Whether an operation was rejected and has not been retried yet. */
+  readonly isRefused: boolean;
+}
+
+/** Interns the combined histories of all clients, so that equal histories are the same object. */
+export class ClientHistories {
+  readonly #operations: readonly SmallOperation[];
+  readonly #all = new Interned<ClientHistory>();
+  readonly #frames: Frames;
+  /** Memoizes the histories after a frame, by the numbers of both. */
+  readonly #received = new Map<string, ClientHistory>();
+  readonly #tracked: Tracked;
+  readonly first: ClientHistory;
+
+  constructor(operations: readonly SmallOperation[], frames: Frames, tracked: Tracked) {
+    this.#tracked = tracked;
+    this.#frames = frames;
+    this.#operations = operations;
+    this.first = this.#intern(
+      operations.map(() => ({ kind: 'ahead' })),
+      0,
+      [],
+    );
+  }
+
+  /** Returns the history with the given number. */
+  at(number: number): ClientHistory {
+    return this.#all.at(number);
+  }
+
+  operationAt(index: number): SmallOperation {
+    return this.#operations[index]!;
+  }
+
+  /**
+   * Returns the index of the first operation that was rejected or has not started, or undefined if all are in
+   * flight or complete.
+   */
+  next({ operations }: ClientHistory): number | undefined {
+    const next = operations.findIndex(({ kind }) => kind === 'refused' || kind === 'ahead');
+    return next === -1 ? undefined : next;
+  }
+
+  ask({ operations, moments, exchanges }: ClientHistory, operation: number, request: number): ClientHistory {
+    const before = operations[operation]!;
+    if ('invoked' in before)
+      return this.#intern(operations.with(operation, { ...before, kind: 'asked' }), moments, exchanges);
+    return this.#intern(
+      operations.with(operation, { kind: 'asked', invoked: moments }),
+      moments + 1,
+      this.#tracked.responses ? [...exchanges, { request }] : exchanges,
+    );
+  }
+
+  /** Returns the history after these frames have reached the clients, except for those of the operations in `heldUp`. */
+  receive(history: ClientHistory, frames: readonly number[], heldUp: readonly number[] = []): ClientHistory {
+    if (frames.length === 0) return history;
+    const key = `${history.number} ${frames} ${heldUp}`;
+    const after =
+      this.#received.get(key) ??
+      frames
+        .flatMap((frame) => this.#frames.envelopesOf(frame))
+        .reduce((before, response) => this.#receive(before, response, heldUp), history);
+    this.#received.set(key, after);
+    return after;
+  }
+
+  #receive(history: ClientHistory, response: Envelope, heldUp: readonly number[]): ClientHistory {
+    for (const [index, operation] of this.#operations.entries()) {
+      const before = history.operations[index]!;
+      if (!('invoked' in before) || before.kind === 'answered' || before.kind === 'unknown') continue;
+      const action = operation.outcomeOf(response);
+      if (action === undefined) continue;
+      if (heldUp.includes(index)) {
+        if (!this.#tracked.messages) continue;
+        const frame = this.#frames.numberOfMessage(response.to, response.from, response.message);
+        const slow = [...new Set(before.slow).add(frame)];
+        return this.#intern(
+          history.operations.with(index, { ...before, slow }),
+          history.moments,
+          history.exchanges,
+        );
+      }
+      const { invoked } = before;
+      const exchanges = this.#withResponse(history.exchanges, index, response);
+      if (action === 'again' || action === 'unknown') {
+        const kind = action === 'again' ? 'refused' : action;
+        return this.#intern(history.operations.with(index, { kind, invoked }), history.moments, exchanges);
+      }
+      if (action === 'nothing')
+        return this.#intern(history.operations.with(index, { kind: 'failed' }), history.moments, exchanges);
+      const after: Progress = { kind: 'answered', invoked, completed: history.moments, action };
+      return this.#intern(history.operations.with(index, after), history.moments + 1, exchanges);
+    }
+    return history;
+  }
+
+  #withResponse(
+    exchanges: readonly Exchange[],
+    index: number,
+    { to, from, message }: Envelope,
+  ): readonly Exchange[] {
+    if (!this.#tracked.responses) return exchanges;
+    return exchanges.with(index, {
+      ...exchanges[index]!,
+      response: this.#frames.numberOfMessage(to, from, message),
+    });
+  }
+
+  /** Returns whether the history is still linearizable if the action `last` follows all other operations. */
+  explains({ operations, moments }: ClientHistory, last: Action): boolean {
+    const calls = [...this.#callsOn(operations), { action: last, invoked: moments, completed: moments + 1 }];
+    return searchOrder(calls, () => false) !== 'none';
+  }
+
+  #intern(operations: readonly Progress[], moments: number, exchanges: readonly Exchange[]): ClientHistory {
+    const create = (number: number): ClientHistory => {
+      const isLinearizable = [...new Set(this.#operations.map(({ key }) => key))].every(
+        (key) => searchOrder(this.#callsOn(operations, key), () => false) !== 'none',
+      );
+      const isRefused = operations.some(({ kind }) => kind === 'refused');
+      return { number, operations, exchanges, moments, isLinearizable, isRefused };
+    };
+    return this.at(this.#all.numberOf(JSON.stringify([operations, exchanges]), create));
+  }
+
+  #callsOn(operations: readonly Progress[], key?: string): Call[] {
+    return this.callsOf(operations).flatMap((call, index) =>
+      call !== undefined && this.#operations[index]!.key === key ? [call] : [],
+    );
+  }
+
+  /** Returns the call of each operation, or undefined for an operation that cannot have had an effect. */
+  callsOf(operations: readonly Progress[]): (Call | undefined)[] {
+    return operations.map((progress, index) => {
+      if (!('invoked' in progress)) return undefined;
+      if (progress.kind === 'answered') return progress;
+      const { unanswered: action } = this.#operations[index]!;
+      return action && { action, invoked: progress.invoked, completed: Number.POSITIVE_INFINITY };
+    });
+  }
+}
+
+/** Returns the frames of the responses that have been sent, and that waiting clients have yet to receive. */
+export function slowResponsesIn({ operations }: ClientHistory): number[] {
+  return operations.flatMap((progress) => (progress.kind === 'asked' ? (progress.slow ?? []) : []));
+}

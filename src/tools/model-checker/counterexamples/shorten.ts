@@ -1,0 +1,24 @@
+import { minimize } from '../../../support/delta-debugging.ts';
+import type { Violation } from '../../simulation/violation.ts';
+import { isViolation, type SmallWorld } from '../small-world.ts';
+import type { WorldEvent } from '../world-events.ts';
+
+/** Removes the events that a violation does not need, and the events that become impossible without them. */
+export function shorten(
+  { world, start }: SmallWorld,
+  events: readonly WorldEvent[],
+  { invariant }: Violation,
+): Promise<readonly WorldEvent[]> {
+  return minimize(events, async (current, first, count) => {
+    const applied: WorldEvent[] = [];
+    let state = start;
+    for (const event of current.toSpliced(first, count)) {
+      const next = await world.after(state, event);
+      if (next === undefined) continue;
+      applied.push(event);
+      if (isViolation(next)) return next.invariant === invariant ? applied : undefined;
+      state = next;
+    }
+    return undefined;
+  });
+}

@@ -1,0 +1,398 @@
+import {
+  callback,
+  checkOption,
+  checkOptions,
+  countMax,
+  flag,
+  listOf,
+  object,
+  optionsOf,
+  type Rule,
+  required,
+  whole,
+} from '../../../actors/support/options.ts';
+import { INSTRUMENTS } from '../simulation/experiment.ts';
+import type { DefinedProtocol } from '../simulation/own-protocol/define-protocol.ts';
+import type { ProtocolDefinition } from '../simulation/own-protocol/definition.ts';
+import { BadProtocolError } from '../simulation/own-protocol/mistakes.ts';
+import { Violation } from '../simulation/violation.ts';
+import type { Instrument } from '../simulation/watch/instrumented-program.ts';
+import { caveatsOf } from './caveats.ts';
+import { type EventTrace, traceEvents } from './counterexamples/event-trace.ts';
+import { type Explanation, explain } from './counterexamples/explanation.ts';
+import { shorten } from './counterexamples/shorten.ts';
+import type { NamesByRole } from './nodes/coverage.ts';
+import { defaultBoundsOf, smallProtocolOf } from './own/small-protocol-of.ts';
+import type { Tracked } from './own/tracked.ts';
+import { UntrackedError } from './own/tracked.ts';
+import { SMALL_PROTOCOL_NAMES, SMALL_PROTOCOLS, type SmallProtocolName } from './protocols/index.ts';
+import type { Bounds, LeftOut, Space } from './search/bounds.ts';
+import { Passes } from './search/passes.ts';
+import type { Finding, SearchProgress, Trail } from './search/search.ts';
+import type { PossibleFaults, SmallProtocol } from './small-protocol.ts';
+import { createSmallWorld, type SmallWorld } from './small-world.ts';
+import { LATE_NODES_MAX, type WorldEvent } from './world-events.ts';
+import { COUNTS, NO_COUNTS } from './world-state.ts';
+
+/** The size of the cluster to model-check (a "small world") and the bounds of the exploration. */
+export interface SmallWorldSettings extends Partial<Bounds> {
+  /** The name of a built-in protocol, the result of `defineProtocol`, or a description of another protocol. */
+  readonly protocol: SmallProtocolName | DefinedProtocol | SmallProtocol;
+  /** The number of nodes. Defaults to 3, or to the smallest of a defined protocol's `sizes`. */
+  readonly nodes?: number;
+  /** The number of client operations. Defaults to 2, or to all `operations` of a defined protocol. */
+  readonly operations?: number;
+  /**
+   * Events to apply before the exploration starts, such as those found by an earlier exploration. Defaults to
+   * none.
+   */
+  readonly after?: readonly WorldEvent[];
+  /** Functions that modify the programs of the nodes, for example to plant bugs. */
+  readonly instruments?: readonly Instrument[];
+}
+
+const PROTOCOL: Rule = {
+  expected: `one of ${SMALL_PROTOCOL_NAMES.join(', ')}, or an object that describes a protocol`,
+  accepts: (value) => Object.hasOwn(SMALL_PROTOCOLS, value as string) || object.accepts(value),
+};
+
+/** Options for {@link exploreSmallWorld}. */
+export interface ExploreOptions extends SmallWorldSettings {
+  /** Whether to explore independent events in only one order (partial-order reduction). Defaults to true. */
+  readonly reduces?: boolean;
+  /**
+   * Whether to alternate with searches in any order, whose bounds rise up to the given ones, as `synod explore` does
+   * by default. Defaults to false.
+   */
+  readonly alternates?: boolean;
+  /** The maximum number of states to keep in memory. Defaults to 2,000,000. */
+  readonly statesMax?: number;
+  /** Called with the progress several times per second. Return true to stop the exploration. */
+  readonly isOver?: (progress: SearchProgress) => boolean;
+}
+
+export const BOUND_RULES = {
+  nodes: whole(1, LATE_NODES_MAX),
+  operations: countMax(0),
+  timers: countMax(0),
+  crashes: countMax(0),
+  cuts: countMax(0),
+  reorders: countMax(0),
+  batches: countMax(0),
+  overlaps: countMax(0),
+  retries: countMax(0),
+  surprises: countMax(0),
+};
+
+const EXPLORE_OPTIONS = required(
+  optionsOf<ExploreOptions>({
+    protocol: required(PROTOCOL),
+    ...BOUND_RULES,
+    after: listOf('events', object.accepts),
+    instruments: INSTRUMENTS,
+    reduces: flag,
+    alternates: flag,
+    statesMax: countMax(1),
+    isOver: callback,
+  }),
+);
+
+/** One search of an exploration. */
+export interface ExploredPass extends Pick<Explored, 'states' | 'bySurprises' | 'isWhole' | 'bounds'> {
+  /** Whether the search has tried every order instead of counting surprises. */
+  readonly anyOrder: boolean;
+  /** Whether the search was limited to basic runs. */
+  readonly isBasic: boolean;
+}
+
+/** The result of an exploration. */
+export interface Explored extends SearchProgress {
+  /** Whether all states within the bounds were explored. */
+  readonly isWhole: boolean;
+  /** Whether at least the basic runs within the bounds were explored. See docs/reference/protocols/model-checking.md. */
+  readonly areBasicRunsWhole: boolean;
+  /** The searches that have run, without those that a larger complete one includes. */
+  readonly passes: readonly ExploredPass[];
+  /** The names in `sometimes` that no state has satisfied. */
+  readonly unreached: readonly string[];
+  /** For each role, the states that no run has entered, not even transiently. */
+  readonly neverEntered: NamesByRole;
+  /** For each role, the delays that have fired in no run. */
+  readonly neverFired: NamesByRole;
+  /** The size of the cluster and the bounds that applied, including the defaults. */
+  readonly bounds: WorldBounds;
+  /** What the protocol uses that was not explored, and any deadlock that is no violation. */
+  readonly caveats: readonly string[];
+  /** For each bound, the number of states in which it excluded events. */
+  readonly leftOut: LeftOut;
+  /**
+   * The number of distinct states of individual nodes. `nodeSteps` is the number of node steps run to compute
+   * them.
+   */
+  readonly nodeStates: number;
+  readonly nodeSteps: number;
+  /** The first violation and the events that led to it, or undefined if none was found. */
+  readonly found: { readonly story: Explanation; readonly events: readonly WorldEvent[] } | undefined;
+}
+
+/** The size of a small world, and its bounds other than `surprises`. */
+export interface WorldBounds extends Omit<Bounds, 'surprises'> {
+  /** The number of nodes. */
+  readonly nodes: number;
+  /** The number of client operations. */
+  readonly operations: number;
+}
+
+export const DEFAULT_BOUNDS = {
+  nodes: 3,
+  operations: 2,
+  timers: 8,
+  crashes: 1,
+  cuts: 1,
+  batches: 1,
+  overlaps: 1,
+  retries: 1,
+} as const;
+
+/** A million states use about 1 GB, and the Node.js heap is limited to 2 to 4 GB. */
+const STATES_MAX = 2_000_000;
+const ALL_FAULTS: PossibleFaults = {
+  duplicates: true,
+  overtakes: true,
+  losesResponses: true,
+  keepsUnflushed: true,
+  stopsSending: true,
+};
+
+/**
+ * Model-checks a small cluster that runs the production roles. Explores every sequence of events within the
+ * bounds, until an invariant is violated or all states have been explored.
+ *
+ * @example
+ * ```ts
+ * const { found, states } = await exploreSmallWorld({ protocol: 'raft', nodes: 3, surprises: 1 });
+ * console.log(found === undefined ? `no violation in ${states} states` : found.story.lines.join('\n'));
+ * ```
+ */
+export async function exploreSmallWorld(options: ExploreOptions): Promise<Explored> {
+  checkOptions(EXPLORE_OPTIONS, options);
+  return withSmallWorld(options, false, (small) => explore(small, options));
+}
+
+async function explore(small: SmallWorld | Violation, options: ExploreOptions): Promise<Explored> {
+  const bounds = boundsOf(options);
+  if (small instanceof Violation) return foundAtStart(small, bounds);
+  const { own } = small.protocol;
+  const { surprises, alternates = false, statesMax = STATES_MAX, isOver = () => false } = options;
+  const passes = new Passes(
+    small,
+    { ...bounds, surprises },
+    {
+      alternates,
+      mayAddTimers: own !== undefined && options.timers === undefined,
+      faults: {
+        ...(own?.faults ?? ALL_FAULTS),
+        ...(options.retries !== undefined && { losesResponses: true }),
+      },
+      // An invariant that remembers can distinguish the orders of independent events.
+      reduces: (options.reduces ?? true) && !own?.remembers,
+    },
+  );
+  const progress = (): SearchProgress => {
+    const { main, results } = passes;
+    const total = (count: 'states' | 'events'): number =>
+      results.reduce((sum, result) => sum + result[count], 0);
+    const bySurprises = main.space.isBasic ? [] : main.bySurprises;
+    return {
+      states: alternates ? total('states') : main.states,
+      events: total('events'),
+      depth: main.depth,
+      bySurprises,
+    };
+  };
+  await passes.run(statesMax, () => isOver(progress()));
+
+  const { isWhole, leftOut, space, found: finding } = passes.main;
+  const explained = (found: Finding | undefined) => found && counterexampleOf(small, options, found);
+  const unreached = [...(own?.unreached ?? [])];
+  const deadlock = await explained(
+    finding ? undefined : passes.results.find((each) => each.deadlock)?.deadlock,
+  );
+  const counterexample = await explained(finding);
+  const within = (limits: Space): WorldBounds => withBounds(bounds, limits);
+  return {
+    ...progress(),
+    isWhole,
+    leftOut,
+    unreached,
+    neverEntered: small.coverage.unreached('state'),
+    neverFired: small.coverage.unreached('delay'),
+    bounds: finding && (alternates || space.timers > bounds.timers) ? within(space) : bounds,
+    areBasicRunsWhole: passes.areBasicRunsWhole,
+    passes: passes.summary.map(({ space, states, bySurprises, isWhole }) => ({
+      anyOrder: space.surprises === undefined,
+      isBasic: space.isBasic,
+      bounds: within(space),
+      states,
+      bySurprises,
+      isWhole,
+    })),
+    caveats: [...caveatsOf(small, passes, deadlock?.story), ...(counterexample?.story.notes ?? [])],
+    nodeStates: small.nodes.size,
+    nodeSteps: small.nodes.steps,
+    found: isWhole ? missedGoals(unreached) : counterexample,
+  };
+}
+
+function missedGoals(names: readonly string[]): Explored['found'] {
+  if (names.length === 0) return undefined;
+  const violation = new Violation('sometimes', `no run within the bounds reaches "${names.join('" or "')}"`);
+  return { story: { violation, lines: [] }, events: [] };
+}
+
+async function counterexampleOf(
+  small: SmallWorld,
+  settings: SmallWorldSettings,
+  found: Finding,
+): Promise<Explored['found']> {
+  const events = await shorten(small, eventsOf(found.trail), found.violation);
+  const story = await replaySmallWorld(settings, events);
+  if (story.violation === undefined)
+    throw new BadProtocolError(
+      `${found.violation.message}: the violation does not recur on replay, so distinct states were treated as equal. ` +
+        'Keep all state of the roles in their contexts, and name every field that holds a time',
+    );
+  return { story, events };
+}
+
+/**
+ * Replays events, such as those found by {@link exploreSmallWorld}, in a new world and explains the result.
+ *
+ * @example
+ * ```ts
+ * const settings = { protocol: 'raft', nodes: 3 } as const;
+ * const { found } = await exploreSmallWorld(settings);
+ * if (found !== undefined) console.log((await replaySmallWorld(settings, found.events)).lines.join('\n'));
+ * ```
+ */
+export async function replaySmallWorld(
+  settings: SmallWorldSettings,
+  events: readonly WorldEvent[],
+): Promise<Explanation> {
+  checkOptions(EXPLORE_OPTIONS, settings);
+  return withSmallWorld(settings, true, async (small) =>
+    small instanceof Violation ? { violation: small, lines: [] } : explain(small, events),
+  );
+}
+
+/**
+ * Replays events like {@link replaySmallWorld}, and returns them as a trace.
+ * @throws Violation if the nodes violate an invariant as soon as they start.
+ */
+export async function traceSmallWorld(
+  settings: SmallWorldSettings,
+  events: readonly WorldEvent[],
+): Promise<EventTrace> {
+  return withSmallWorld(settings, true, (small) => {
+    if (small instanceof Violation) throw small;
+    return traceEvents(small, events);
+  });
+}
+
+function definitionOf({ protocol }: SmallWorldSettings): ProtocolDefinition | undefined {
+  return typeof protocol === 'object' && 'definition' in protocol ? protocol.definition : undefined;
+}
+
+function boundsOf(settings: SmallWorldSettings): WorldBounds {
+  const definition = definitionOf(settings);
+  const defaults = {
+    ...DEFAULT_BOUNDS,
+    reorders: undefined,
+    ...(definition && defaultBoundsOf(definition, settings.nodes)),
+  };
+  const bounds = withBounds(defaults, settings);
+  checkOption(BOUND_RULES.nodes, bounds.nodes, 'nodes');
+  return { ...bounds, crashes: Math.min(bounds.crashes, definition?.assumes?.crashStop ?? bounds.crashes) };
+}
+
+/** Returns the bounds in `given`, without its other properties. */
+function withBounds(defaults: WorldBounds, given: Partial<WorldBounds>): WorldBounds {
+  const names = ['nodes', 'operations', ...COUNTS] as const;
+  return Object.fromEntries(
+    names.map((name) => [name, given[name] ?? defaults[name]]),
+  ) as unknown as WorldBounds;
+}
+
+/** Calls `use` with a new world, and again with another one whenever the user's code needs more of the state. */
+async function withSmallWorld<Result>(
+  settings: SmallWorldSettings,
+  isTraced: boolean,
+  use: (small: SmallWorld | Violation) => Promise<Result>,
+): Promise<Result> {
+  let tracked: Tracked = { messages: false, responses: false, time: false };
+  for (;;) {
+    try {
+      return await use(await smallWorldOf(settings, isTraced, tracked));
+    } catch (error) {
+      if (!(error instanceof UntrackedError)) throw error;
+      tracked = { ...tracked, [error.part]: true };
+    }
+  }
+}
+
+/** Creates the world in which an exploration starts. Returns the violation if one occurs during setup. */
+async function smallWorldOf(
+  settings: SmallWorldSettings,
+  isTraced: boolean,
+  tracked: Tracked,
+): Promise<SmallWorld | Violation> {
+  const { protocol, instruments = [], after = [] } = settings;
+  const { nodes, operations } = boundsOf(settings);
+  const description =
+    typeof protocol === 'string'
+      ? SMALL_PROTOCOLS[protocol]
+      : 'definition' in protocol
+        ? smallProtocolOf(protocol.definition, nodes, instruments, tracked.time)
+        : protocol;
+  try {
+    return await createSmallWorld({
+      protocol: description,
+      nodes,
+      operations,
+      instruments,
+      after,
+      isTraced,
+      tracked,
+    });
+  } catch (error) {
+    if (error instanceof Violation) return error;
+    throw error;
+  }
+}
+
+function foundAtStart(violation: Violation, bounds: WorldBounds): Explored {
+  return {
+    bounds,
+    caveats: [],
+    states: 0,
+    events: 0,
+    depth: 0,
+    bySurprises: [],
+    isWhole: false,
+    leftOut: { ...NO_COUNTS },
+    areBasicRunsWhole: false,
+    passes: [],
+    unreached: [],
+    neverEntered: {},
+    neverFired: {},
+    nodeStates: 0,
+    nodeSteps: 0,
+    found: { story: { violation, lines: [] }, events: [] },
+  };
+}
+
+function eventsOf(end: Trail): WorldEvent[] {
+  const events: WorldEvent[] = [];
+  for (let at: Trail | undefined = end; at !== undefined; at = at.before) events.push(at.event);
+  return events.reverse();
+}

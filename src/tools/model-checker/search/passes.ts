@@ -1,0 +1,174 @@
+import { getHeapStatistics } from 'node:v8';
+import { nextTurn, realClock } from '../../../../actors/platform/real-time.ts';
+import type { SmallWorld } from '../small-world.ts';
+import type { Bounds, Space } from './bounds.ts';
+import { Search, type SearchOptions, type SearchResult } from './search.ts';
+
+/** A sequence of searches, called passes. It receives the result of each pass before it chooses the next. */
+type Lane = Generator<Space & { readonly statesMax?: number }, void, SearchResult>;
+
+const FIRST_PASS_STATES_MAX = 100_000;
+/** The limits of the pass that follows if heartbeats have used up the bound on timers before a timeout. */
+export const LONG_PASS = { timers: 32, statesMax: 100_000 } as const;
+/** If the basic runs may never end, the long pass starts when they have this many states. */
+const STATES_BEFORE_LONG_PASS = 10_000;
+const MS_BETWEEN_BREAKS = 50;
+/** The states of nodes vary too much in size for `statesMax` alone to protect the heap. */
+const HEAP_SHARE_MAX = 0.85;
+const BASIC = { isBasic: true, batches: 0, overlaps: 0, retries: 0 } as const;
+
+interface PassesOptions extends SearchOptions {
+  /** Whether searches in any order, with rising bounds, run beside those that count surprises. */
+  readonly alternates: boolean;
+  /** Whether a pass may exceed the bound on timers. */
+  readonly mayAddTimers: boolean;
+}
+
+/** Runs the passes of one exploration. Lanes take turns by the work that they have done, so the outcome does not depend on time. */
+export class Passes {
+  /** The results of each lane so far, including that of its running pass. */
+  readonly #results: SearchResult[][] = [];
+  readonly #running = new Set<{ lane: Lane; results: SearchResult[]; search: Search; statesMax: number }>();
+  readonly #small: SmallWorld;
+  readonly #options: PassesOptions;
+  readonly #all: Space;
+  readonly #basic: Space;
+  #long: Space | undefined;
+
+  constructor(small: SmallWorld, bounds: Bounds, options: PassesOptions) {
+    this.#small = small;
+    this.#options = options;
+    const hasOwnClocks = bounds.surprises === undefined && !small.protocol.own?.assumes.timelyMessages;
+    const all = { ...bounds, isBasic: false, hasOwnClocks };
+    this.#all = all;
+    this.#basic = { ...all, ...BASIC };
+    // Without a bound on surprises, the basic runs may never be complete.
+    const lanes =
+      bounds.surprises === Number.POSITIVE_INFINITY
+        ? [this.#basicFirst(), only(all)]
+        : [this.#basicFirst(all)];
+    for (const lane of options.alternates ? [...lanes, ...laddersWithin(all)] : lanes) this.#addLane(lane);
+  }
+
+  get results(): readonly SearchResult[] {
+    return this.#results.flat();
+  }
+
+  /** For each lane, the results that no later complete pass of their kind includes. */
+  get summary(): readonly SearchResult[] {
+    return this.#results.flatMap((results) =>
+      results.filter(
+        ({ space }, index) =>
+          !results.slice(index + 1).some((later) => later.isWhole && later.space.isBasic === space.isBasic),
+      ),
+    );
+  }
+
+  /** The pass that has found a violation, or else the one that comes closest to all runs within the bounds. */
+  get main(): SearchResult {
+    const { results } = this;
+    return (
+      results.find(({ found }) => found) ??
+      results.find(({ space }) => space === this.#all) ??
+      this.#results[0]!.at(-1)!
+    );
+  }
+
+  /** The pass with more timers, if it was needed. */
+  get long(): SearchResult | undefined {
+    return this.results.find(({ space }) => space === this.#long);
+  }
+
+  get areBasicRunsWhole(): boolean {
+    return this.results.some(
+      ({ space, isWhole }) => isWhole && (space === this.#basic || space === this.#all),
+    );
+  }
+
+  /**
+   * Runs until a pass has found a violation, all lanes have ended, or `isOver` returns true.
+   * @param statesMax Beyond this many states in all running passes, the largest one is abandoned.
+   */
+  async run(statesMax: number, isOver: () => boolean): Promise<void> {
+    let lastBreakMs = realClock.now();
+    // Each pass is added again after its turn.
+    for (const pass of this.#running) {
+      const { lane, results, search } = pass;
+      const hasEnded = await search.advance();
+      if (search.result.found !== undefined) return;
+      const sizes = Array.from(this.#running, (each) => each.search.result.states);
+      const { states } = search.result;
+      const isCrowded = sizes.reduce((sum, size) => sum + size) > statesMax && states === Math.max(...sizes);
+      this.#running.delete(pass);
+      if (hasEnded || isCrowded || states > pass.statesMax) this.#startNext(lane, results);
+      else this.#running.add(pass);
+      if (this.#needsLongPass()) {
+        this.#long = { ...this.#basic, ...LONG_PASS };
+        this.#addLane(only(this.#long));
+      }
+      if (realClock.now() - lastBreakMs < MS_BETWEEN_BREAKS) continue;
+      await nextTurn();
+      lastBreakMs = realClock.now();
+      if (isOver() || isHeapFull()) return;
+    }
+  }
+
+  #needsLongPass(): boolean {
+    if (!this.#options.mayAddTimers || this.#long !== undefined) return false;
+    const basic = this.results.find(({ space }) => space === this.#basic);
+    if (basic === undefined || basic.leftOut.timers === 0) return false;
+    const hasShownEnough = basic.isWhole || basic.states > STATES_BEFORE_LONG_PASS;
+    const isDue =
+      this.#all.surprises === Number.POSITIVE_INFINITY ? hasShownEnough : this.#running.size === 0;
+    return isDue && this.#small.coverage.hasPendingDelay;
+  }
+
+  #addLane(lane: Lane): void {
+    const results: SearchResult[] = [];
+    this.#results.push(results);
+    this.#startNext(lane, results);
+  }
+
+  #startNext(lane: Lane, results: SearchResult[]): void {
+    const { value: space } = lane.next(results.at(-1)!);
+    if (!space) return;
+    const search = new Search(this.#small, space, this.#options);
+    results.push(search.result);
+    this.#running.add({ lane, results, search, statesMax: space.statesMax ?? Number.POSITIVE_INFINITY });
+  }
+
+  *#basicFirst(all?: Space): Lane {
+    const basic = this.#basic;
+    // Retransmissions multiply the states, so a first pass without timers finds the bugs that need more surprises.
+    if (this.#small.protocol.own !== undefined && basic.timers > 0)
+      yield { ...basic, timers: 0, statesMax: FIRST_PASS_STATES_MAX };
+    const { isWhole } = yield basic;
+    if (isWhole && all !== undefined) yield all;
+  }
+}
+
+function* only(space: Space): Lane {
+  yield space;
+}
+
+/** Returns a lane for each kind of fault, and one for all of them. The clocks stay together, as a correct lease requires. */
+function laddersWithin(bounds: Space): Lane[] {
+  const all = { ...bounds, surprises: undefined };
+  const { crashes, cuts, reorders } = all;
+  const faultless = { ...all, crashes: 0, cuts: 0, reorders: reorders && 0 };
+  const basic = { ...faultless, ...BASIC };
+  const spaces = [basic, { ...basic, crashes }, { ...basic, cuts }, { ...basic, reorders }, faultless, all];
+  return Array.from(new Map(spaces.map((space) => [JSON.stringify(space), space])).values(), ladder);
+}
+
+function* ladder(space: Space): Lane {
+  for (let timers = 0; timers <= space.timers; timers++) {
+    const { leftOut } = yield { ...space, timers };
+    if (leftOut.timers === 0) return;
+  }
+}
+
+function isHeapFull(): boolean {
+  const { used_heap_size: usedBytes, heap_size_limit: bytesMax } = getHeapStatistics();
+  return usedBytes > HEAP_SHARE_MAX * bytesMax;
+}
