@@ -80,8 +80,8 @@ const LAYERS = [
   'src/tools/mocha/',
   'src/tools/jest/',
   'src/tools/bench/',
-  'src/tools/build/',
   'src/cli/',
+  'src/build/',
 ];
 
 function layerOf(file: string): number {

@@ -25,7 +25,7 @@ const ENTRIES = Object.keys(exports)
 function modulesLoadedByPath(): string[] {
   const sources = ['actors', 'machines', 'src']
     .flatMap(filesUnder)
-    .filter((file) => file.endsWith('.ts') && !file.startsWith('src/tools/build/'));
+    .filter((file) => file.endsWith('.ts') && !file.startsWith('src/build/'));
   const modules = sources.map((file) => file.slice(0, -'.ts'.length));
   return sources.flatMap((file) => {
     const code = readFileSync(join(root, file), 'utf8').replace(
@@ -119,7 +119,7 @@ describe('the package that npm pack creates', () => {
       'dist/src/tools/simulation/protocols/actors/search/release-3.js',
     ]);
     const missing = modules.filter((module) => !files.includes(module));
-    expect(missing, 'modules to add to src/tools/build/select-files.ts').to.deep.equal([]);
+    expect(missing, 'modules to add to src/build/select-files.ts').to.deep.equal([]);
   });
 
   it('names functions and files in a stack trace, at lines that can be read', () => {

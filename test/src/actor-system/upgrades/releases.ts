@@ -1,6 +1,6 @@
 import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { copyFileSync, mkdirSync, realpathSync, symlinkSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdirSync, realpathSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { ENGINE_FLAGS } from '../../../engine-flags.ts';
@@ -44,10 +44,16 @@ export function useRelease(commit: string): () => Release {
     const tsc = ['node_modules/typescript/bin/tsc', '-p', 'src', '--noCheck', '--declaration', 'false'];
     execFileSync(process.execPath, [...tsc, '--removeComments'], { cwd });
     // The tests start dozens of threads, each of which would otherwise load hundreds of files.
-    execFileSync(process.execPath, [...ENGINE_FLAGS, 'dist/src/tools/build/merge-modules.js'], { cwd });
+    execFileSync(process.execPath, [...ENGINE_FLAGS, mergeScriptIn(cwd)], { cwd });
     release = [...ENGINE_FLAGS, join(cwd, 'dist/src/release-process.js')];
   });
   return () => release;
+}
+
+/** Up to release 0.3.0, the build's scripts were among the tools. */
+function mergeScriptIn(checkout: string): string {
+  const folder = existsSync(join(checkout, 'src/build')) ? 'src/build' : 'src/tools/build';
+  return `dist/${folder}/merge-modules.js`;
 }
 
 interface Response {

@@ -23,7 +23,7 @@ describe('the conversion to CommonJS for Jest', () => {
     const dist = fileURLToPath(new URL('dist', ROOT));
     const scripts = [
       join('cli', 'main.js'),
-      join('tools', 'build', 'merge-modules.js'),
+      join('build', 'merge-modules.js'),
       join('tools', 'bench', 'actors', 'postgres', 'replica-process.js'),
     ];
     for (const folder of ['actors', 'machines', 'src'])

@@ -3,18 +3,17 @@ import { appendFileSync, cpSync, mkdirSync, readFileSync, rmSync, symlinkSync, w
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
-import { ROOT } from '../../../files.ts';
-import { useTemporaryFolder } from '../../../temporary-folder.ts';
+import { ROOT } from '../../files.ts';
+import { useTemporaryFolder } from '../../temporary-folder.ts';
 
-const STAMP = 'src/tools/build/stamp.ts';
+const STAMP = 'src/build/stamp.ts';
 const inCheckout = (path: string): string => fileURLToPath(new URL(path, ROOT));
 
 describe('the prepare script', () => {
   const folder = useTemporaryFolder();
   const at = (path: string): string => join(folder(), path);
   const stamp = (step: string): number | null =>
-    spawnSync(process.execPath, [inCheckout('dist/src/tools/build/stamp.js'), step], { cwd: folder() })
-      .status;
+    spawnSync(process.execPath, [inCheckout('dist/src/build/stamp.js'), step], { cwd: folder() }).status;
 
   function build(meanwhile = (): void => {}): void {
     stamp('begin');
