@@ -1,9 +1,9 @@
-import type { JournalWrite } from '../../../actors/storage/journal.ts';
+import type { JournalKey, JournalWrite } from '../../../actors/storage/journal.ts';
 import { MemoryJournal } from '../../../actors/storage/memory-journal.ts';
 import { BadOptionError } from '../../../actors/support/errors.ts';
 import { actorKeyIn, readDueKey } from '../data/actor-record.ts';
 import type { StoredRecord } from '../data/backup-pages.ts';
-import { KEPT_TABLES } from '../data/backup-tables.ts';
+import { KEPT_TABLES, type Treatment } from '../data/backup-tables.ts';
 import { readOffsetFloor } from '../data/event-log.ts';
 import { KEY_RECORD, keyWrites, placementOf } from '../data/key-record.ts';
 import { neededLevelWrite, readNeededLevel } from '../data/needed-level.ts';
@@ -72,25 +72,21 @@ export class Reshard {
       if (treatment === undefined || treatment === 'rebuilt') continue;
       // A view would keep the whole page in memory.
       const value = new Uint8Array(view);
-      if (treatment === 'shard') {
-        this.#sources[source]!.disk.write({ key, value });
-      } else if (treatment === 'mailbox') {
-        this.#addEntry(value);
-      } else if (treatment === 'rate') {
-        this.#addRate(source, restoredRate(key, value));
-      } else if (treatment === 'key') {
-        const record = readValue(value, KEY_RECORD)!;
-        const { writes } = this.#targets[placementOf(record) % this.#targets.length]!;
-        writes.push(...keyWrites(String(key[1]), record));
-      } else {
-        const actor = treatment === 'due' ? readDueKey(key).key : actorKeyIn(key);
-        if (!this.#fits(actor)) continue;
-        this.#hasWaiters ||= treatment === 'due' && value.byteLength > 0;
-        const { writes, index } = this.#targetOf(actor);
-        if (treatment === 'summary') writes.push(...index.add(actor, readValue(value, SUMMARY)!));
-        else if (treatment === 'start')
-          writes.push(put(key, excused(readValue(value, STORED_START)!), STORED_START));
-        else writes.push({ key, value });
+      switch (treatment) {
+        case 'shard':
+          this.#sources[source]!.disk.write({ key, value });
+          break;
+        case 'mailbox':
+          this.#addEntry(value);
+          break;
+        case 'rate':
+          this.#addRate(source, restoredRate(key, value));
+          break;
+        case 'key':
+          this.#addCallKey(key, value);
+          break;
+        default:
+          this.#addActorRecord(treatment, key, value);
       }
     }
     return this.#takeWrites();
@@ -124,6 +120,24 @@ export class Reshard {
     }
     if (this.#tooLong.size > 0) throw tooLongError([...this.#tooLong]);
     return this.#takeWrites();
+  }
+
+  #addCallKey(key: JournalKey, value: Uint8Array): void {
+    const record = readValue(value, KEY_RECORD)!;
+    const { writes } = this.#targets[placementOf(record) % this.#targets.length]!;
+    writes.push(...keyWrites(String(key[1]), record));
+  }
+
+  /** Moves a record to the new shard of its actor. */
+  #addActorRecord(treatment: Treatment, key: JournalKey, value: Uint8Array): void {
+    const actor = treatment === 'due' ? readDueKey(key).key : actorKeyIn(key);
+    if (!this.#fits(actor)) return;
+    if (treatment === 'due' && value.byteLength > 0) this.#hasWaiters = true;
+    const { writes, index } = this.#targetOf(actor);
+    if (treatment === 'summary') writes.push(...index.add(actor, readValue(value, SUMMARY)!));
+    else if (treatment === 'start')
+      writes.push(put(key, excused(readValue(value, STORED_START)!), STORED_START));
+    else writes.push({ key, value });
   }
 
   #addRate(source: number, { pool, writes }: RestoredRate): void {

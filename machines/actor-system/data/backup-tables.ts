@@ -11,7 +11,7 @@ import { TABLES } from './records.ts';
  * - `shard`: the records describe the shard as a whole. They are held in memory, and merged at the end.
  * - `dropped`: the records are derived from others, or concern clients, which do not survive a restore.
  */
-type Treatment =
+export type Treatment =
   | 'actor'
   | 'due'
   | 'summary'

@@ -21,7 +21,7 @@ import { Senders } from './delivery/senders.ts';
 import { isRejected, restoredOperationsIn, StoredOperations } from './delivery/stored-operations.ts';
 import { Deploys } from './deploys/deploys.ts';
 import { Reindex } from './deploys/reindex.ts';
-import { durable, IN_MEMORY } from './durability.ts';
+import { type Durability, durable, IN_MEMORY } from './durability.ts';
 import { Balancer } from './executors/balancer.ts';
 import { type Defer, type ExecutorLink, Executors, type ExecutorsListener } from './executors/executors.ts';
 import { ranking } from './executors/ranks.ts';
@@ -107,22 +107,9 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
   const { journal } = reads;
   const { node, nodes, backend, settings, workers, workerPool: pool, run, random, timeMs, tracer } = options;
   const { partitions = workers.length, supervision, mailboxMax, history, inspection } = settings;
-  const {
-    isDurable,
-    mayHaveUnindexedRuns,
-    fitsKey,
-    snapshot,
-    supports,
-    arrivals = new Arrivals(timeMs),
-  } = backend;
-  const nonce = [timeMs(), random.integer(0, 2 ** 31 - 1)]
-    .map((part) => Math.floor(part).toString(36))
-    .join('');
-  // An in-memory shard derives its starting number from the clock, so that its numbers increase across
-  // restarts.
-  const origin = isDurable ? 0 : Math.floor(timeMs() * 1000) + 1;
+  const { isDurable, fitsKey, snapshot, supports, arrivals = new Arrivals(timeMs) } = backend;
+  const { nonce, origin, place } = identityOf(options);
   const pace = paceOf(backend.countShardsHere ?? (() => nodes.length));
-  const place = nodes.length > 1 ? `${backend.noun ?? 'thread'} ${node}` : undefined;
   const clock = new ShardClock(options);
 
   // storage/
@@ -147,41 +134,17 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
   const notices = new Notices(journal, transaction, origin, timeMs, backend.startMs);
 
   // state/
-  const entries = new MailboxEntries(journal, mail, {
-    nonce,
-    arrivals,
-    startMs: backend.startMs ?? timeMs(),
-  });
-  for (const caller of mail.callers.splice(0)) replies.expect(caller);
-  const rows: ActorRows = new ActorRows(backend.actorTable, transaction, {
-    inMemory: (key) => directory.inMemory(key),
-    hasAttributesFunction: (machine) => machines.attributesOf(machine)?.signature !== undefined,
-  });
-  if (backend.actorTable !== undefined) backend.actorTable.onChange = () => clock.requestTurn();
-  const index = new ActorIndex(journal, transaction, timeMs, rows);
-  const repair = new IndexRepair({
+  const { entries, rows, index, repair, histories, eventsMax, logs, directory } = assembleState(options, {
     reads,
+    mail,
     records,
-    index,
-    transaction,
-    run,
-    mayHaveUnindexedRuns,
-    timeMs,
-  });
-  const histories = new Histories({ history, durability }, timeMs);
-  const eventsMax = settings.emitted === false ? undefined : settings.emitted.eventsMax;
-  const logs = new EventLogs({ journal, transaction, clock, eventsMax, durability, nonce });
-  const directory = new Directory({
-    logs,
-    records: isDurable ? records : undefined,
-    entries,
-    index,
-    repair,
-    histories,
-    transaction,
-    reads,
+    machines,
     replies,
-    supports,
+    transaction,
+    durability,
+    clock,
+    arrivals,
+    nonce,
   });
 
   // executors/
@@ -414,11 +377,7 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
       left: listener.left,
       isServing: listener.isServing,
     });
-  for (const [number, worker] of pool === undefined ? workers.entries() : []) {
-    const link = executors.connect(worker, run, backend.process?.id ?? '');
-    executors.route(number, link);
-    deploys.introduce(link);
-  }
+  if (pool === undefined) connectWorkers(options, executors, deploys);
 
   // delivery/
   const keys = new CallKeys({
@@ -647,4 +606,87 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
     stores,
     outgoing,
   };
+}
+
+/** Returns what distinguishes this run of a shard from its other runs, and how warnings name the shard. */
+function identityOf({ node, nodes, backend, random, timeMs }: ShardOptions) {
+  const nonce = [timeMs(), random.integer(0, 2 ** 31 - 1)]
+    .map((part) => Math.floor(part).toString(36))
+    .join('');
+  // An in-memory shard derives its starting number from the clock, so that its numbers increase across
+  // restarts.
+  const origin = backend.isDurable ? 0 : Math.floor(timeMs() * 1000) + 1;
+  const place = nodes.length > 1 ? `${backend.noun ?? 'thread'} ${node}` : undefined;
+  return { nonce, origin, place };
+}
+
+interface StateCollaborators {
+  readonly reads: Reads;
+  readonly mail: StoredMail;
+  readonly records: ActorRecords;
+  readonly machines: MachineRecords;
+  readonly replies: Replies;
+  readonly transaction: Transaction;
+  readonly durability: Durability;
+  readonly clock: ShardClock;
+  readonly arrivals: Arrivals;
+  readonly nonce: string;
+}
+
+/** Creates the parts in `state/`: the directory of actors, and the tables that it keeps up to date. */
+function assembleState({ backend, settings, run, timeMs }: ShardOptions, collaborators: StateCollaborators) {
+  const { reads, mail, records, machines, replies, transaction, durability, clock, arrivals, nonce } =
+    collaborators;
+  const { isDurable, mayHaveUnindexedRuns, supports } = backend;
+  const { journal } = reads;
+  const entries = new MailboxEntries(journal, mail, {
+    nonce,
+    arrivals,
+    startMs: backend.startMs ?? timeMs(),
+  });
+  for (const caller of mail.callers.splice(0)) replies.expect(caller);
+  const rows: ActorRows = new ActorRows(backend.actorTable, transaction, {
+    inMemory: (key) => directory.inMemory(key),
+    hasAttributesFunction: (machine) => machines.attributesOf(machine)?.signature !== undefined,
+  });
+  if (backend.actorTable !== undefined) backend.actorTable.onChange = () => clock.requestTurn();
+  const index = new ActorIndex(journal, transaction, timeMs, rows);
+  const repair = new IndexRepair({
+    reads,
+    records,
+    index,
+    transaction,
+    run,
+    mayHaveUnindexedRuns,
+    timeMs,
+  });
+  const histories = new Histories({ history: settings.history, durability }, timeMs);
+  const eventsMax = settings.emitted === false ? undefined : settings.emitted.eventsMax;
+  const logs = new EventLogs({ journal, transaction, clock, eventsMax, durability, nonce });
+  const directory = new Directory({
+    logs,
+    records: isDurable ? records : undefined,
+    entries,
+    index,
+    repair,
+    histories,
+    transaction,
+    reads,
+    replies,
+    supports,
+  });
+  return { entries, rows, index, repair, histories, eventsMax, logs, directory };
+}
+
+/** Gives each of the shard's own executors one partition. */
+function connectWorkers(
+  { workers, run, backend }: ShardOptions,
+  executors: Executors,
+  deploys: Deploys,
+): void {
+  for (const [number, worker] of workers.entries()) {
+    const link = executors.connect(worker, run, backend.process?.id ?? '');
+    executors.route(number, link);
+    deploys.introduce(link);
+  }
 }

@@ -30,6 +30,7 @@ import type { StrandedActors } from './supervision/stranded-actors.ts';
 import type { Supervisor } from './supervision/supervisor.ts';
 
 type ActorReport = Extract<Report, { readonly activation: number }>;
+type ReportOf<Kind> = ActorReport & { readonly kind: Kind };
 
 export interface ReportsOptions {
   readonly directory: Directory;
@@ -58,85 +59,138 @@ export class Reports {
   }
 
   handle(report: ActorReport): void {
-    const { activations, runner, watchers, transaction } = this.#options;
+    const { activations, reindex, level, transaction } = this.#options;
     const actor = activations.actorOf(report.activation);
-    if (report.kind === 'emitted') {
-      if (actor?.state !== 'loading' && actor?.state !== 'running') return;
-      this.#options.directory.addEmitted(actor, report);
-      const { activation, wantsReceipt } = report;
-      if (wantsReceipt) transaction.afterDurable(() => activations.sendReceipt(actor, activation));
-    } else if (report.kind === 'indexed') {
-      this.#options.reindex.noteIndexed(report);
-    } else if (report.kind === 'stopped' && actor?.state === 'stopping') {
-      transaction.hurry();
-      runner.change(actor, 'stopped');
-      runner.advance(actor);
-    } else if (report.kind === 'adapting') {
-      if (actor !== undefined) actor.isAdapting = true;
-    } else if (report.kind === 'serviceHeld') {
-      if (actor !== undefined) actor.hasHeldService = true;
-    } else if (report.kind === 'feature') {
-      if (!report.isWithheld) this.#options.level.noteUsed(report.feature);
-      else if (actor !== undefined) actor.awaitedFeature = report.feature;
-    } else if (report.kind === 'attempt') {
-      if (actor?.state === 'loading' || actor?.state === 'running') activations.starts.apply(actor, report);
-    } else if (report.kind === 'started') {
-      if (actor !== undefined) this.#options.limiter.noteStarted(actor, report.ticket);
-    } else if (actor?.state === 'loading' || actor?.state === 'running') {
-      const cause = report.kind === 'stepped' || report.kind === 'threw' ? actor.mailbox.at(0) : undefined;
-      // The notifications that the actor has finished or failed continue the trace of its last event.
-      const apply = (): void => watchers.inTrace(cause?.operation.trace, () => this.#apply(actor, report));
-      if (precedesResult(report, cause)) {
-        transaction.lazily(apply);
-      } else {
-        if (report.kind !== 'loaded') transaction.hurry();
-        apply();
-      }
-      this.#options.supervisor.advance(actor);
-    } else if (report.kind === 'failed') {
-      transaction.warn(new UncaughtError(new DataCodec(undefined, { isLenient: true }).unpack(report.error)));
+    // These reports matter even if their activation has ended.
+    if (report.kind === 'indexed') {
+      reindex.noteIndexed(report);
+    } else if (report.kind === 'feature' && !report.isWithheld) {
+      level.noteUsed(report.feature);
+    } else if (report.kind === 'failed' && !isActive(actor)) {
+      const error = new DataCodec(undefined, { isLenient: true }).unpack(report.error);
+      transaction.warn(new UncaughtError(error));
+    } else if (actor !== undefined) {
+      this.#handleFor(actor, report);
     }
+  }
+
+  #handleFor(actor: ManagedActor, report: ActorReport): void {
+    switch (report.kind) {
+      case 'adapting':
+        actor.isAdapting = true;
+        return;
+      case 'serviceHeld':
+        actor.hasHeldService = true;
+        return;
+      case 'feature':
+        actor.awaitedFeature = report.feature;
+        return;
+      case 'started':
+        this.#options.limiter.noteStarted(actor, report.ticket);
+        return;
+      case 'attempt':
+        if (isActive(actor)) this.#options.activations.starts.apply(actor, report);
+        return;
+      case 'emitted':
+        if (isActive(actor)) this.#handleEmitted(actor, report);
+        return;
+      default:
+        if (isActive(actor)) this.#handleProgress(actor, report);
+        else if (report.kind === 'stopped' && actor.state === 'stopping') this.#handleStopped(actor);
+    }
+  }
+
+  #handleEmitted(actor: ManagedActor, report: ReportOf<'emitted'>): void {
+    const { directory, activations, transaction } = this.#options;
+    const { activation, wantsReceipt } = report;
+    directory.addEmitted(actor, report);
+    if (wantsReceipt) transaction.afterDurable(() => activations.sendReceipt(actor, activation));
+  }
+
+  #handleStopped(actor: ManagedActor): void {
+    const { runner, transaction } = this.#options;
+    transaction.hurry();
+    runner.change(actor, 'stopped');
+    runner.advance(actor);
+  }
+
+  /** Applies a report that changes an active actor, decides how soon to commit it, and continues with the mailbox. */
+  #handleProgress(actor: ManagedActor, report: ActorReport): void {
+    const { watchers, supervisor, transaction } = this.#options;
+    const cause = report.kind === 'stepped' || report.kind === 'threw' ? actor.mailbox.at(0) : undefined;
+    // The notifications that the actor has finished or failed continue the trace of its last event.
+    const apply = (): void => watchers.inTrace(cause?.operation.trace, () => this.#apply(actor, report));
+    if (precedesResult(report, cause)) {
+      transaction.lazily(apply);
+    } else {
+      if (report.kind !== 'loaded') transaction.hurry();
+      apply();
+    }
+    supervisor.advance(actor);
   }
 
   #apply(actor: ManagedActor, report: ActorReport): void {
     const { directory, runner, supervisor } = this.#options;
     actor.isAdapting = false;
-    if (report.kind === 'loaded' || report.kind === 'stepped' || report.kind === 'fired') {
-      this.#applyState(actor, report);
-    } else if (report.kind === 'joined') {
-      const operation = actor.mailbox.at(0)!.operation as MachineOperation;
-      this.#noteMacrostep(actor, report, 'active', operation);
-      this.#options.watchers.endWatch(actor, operation);
-      actor.processed = runner.complete(actor, null).sequence;
-    } else if (report.kind === 'interrupted') {
-      actor.savesEachStep = true;
-      runner.change(actor, 'executorEnded');
-    } else if (report.kind === 'paused' || report.kind === 'resumed') {
-      this.#applyPause(actor, report);
-    } else if (report.kind === 'detached') {
-      this.#options.remote!.add(actor, report);
-    } else if (report.kind === 'pinned') {
-      actor.record!.dueMs = ALWAYS_DUE;
-      directory.noteChanged(actor);
-    } else if (report.kind === 'skipped') {
-      this.#applySkip(actor);
-    } else if (report.kind === 'threw' || report.kind === 'failed') {
-      const record = actor.record!;
-      // Only a repetition of the failed macrostep may reuse the idempotency keys of the children that it started.
-      if (record.snapshot !== undefined) record.lastChild = Math.max(record.lastChild, report.lastChild);
-      else record.failedStart = report.failedStart && new Uint8Array(report.failedStart);
-      if (report.reservations !== undefined)
-        record.reservations = report.reservations.length > 0 ? report.reservations : undefined;
-      if (record.caller !== undefined) record.ignoresCancel = report.ignoresCancel === true;
-      const input = report.exhausted ?? report.timer;
-      supervisor.fail(actor, new Uint8Array(report.error), {
-        kind: report.exhausted === undefined ? report.kind : 'exhausted',
-        input: input && detached(input),
-      });
-    } else if (report.kind === 'unreadable') {
-      supervisor.strand(actor, new Uint8Array(report.error));
-      if (actor.awaitsUpgrade) this.#options.level.noteAwaited(actor.awaitedFeature!);
+    switch (report.kind) {
+      case 'loaded':
+      case 'stepped':
+      case 'fired':
+        this.#applyState(actor, report);
+        return;
+      case 'joined':
+        this.#applyJoined(actor, report);
+        return;
+      case 'skipped':
+        this.#applySkip(actor);
+        return;
+      case 'paused':
+      case 'resumed':
+        this.#applyPause(actor, report);
+        return;
+      case 'threw':
+      case 'failed':
+        this.#applyFailure(actor, report);
+        return;
+      case 'interrupted':
+        actor.savesEachStep = true;
+        runner.change(actor, 'executorEnded');
+        return;
+      case 'detached':
+        this.#options.remote!.add(actor, report);
+        return;
+      case 'pinned':
+        actor.record!.dueMs = ALWAYS_DUE;
+        directory.noteChanged(actor);
+        return;
+      case 'unreadable':
+        supervisor.strand(actor, new Uint8Array(report.error));
+        if (actor.awaitsUpgrade) this.#options.level.noteAwaited(actor.awaitedFeature!);
+        return;
     }
+  }
+
+  #applyJoined(actor: ManagedActor, report: ReportOf<'joined'>): void {
+    const { runner, watchers } = this.#options;
+    const operation = actor.mailbox.at(0)!.operation as MachineOperation;
+    this.#noteMacrostep(actor, report, 'active', operation);
+    watchers.endWatch(actor, operation);
+    actor.processed = runner.complete(actor, null).sequence;
+  }
+
+  #applyFailure(actor: ManagedActor, report: ReportOf<'threw' | 'failed'>): void {
+    const record = actor.record!;
+    // Only a repetition of the failed macrostep may reuse the idempotency keys of the children that it started.
+    if (record.snapshot !== undefined) record.lastChild = Math.max(record.lastChild, report.lastChild);
+    else record.failedStart = report.failedStart && new Uint8Array(report.failedStart);
+    if (report.reservations !== undefined)
+      record.reservations = report.reservations.length > 0 ? report.reservations : undefined;
+    if (record.caller !== undefined) record.ignoresCancel = report.ignoresCancel === true;
+    const input = report.exhausted ?? report.timer;
+    this.#options.supervisor.fail(actor, new Uint8Array(report.error), {
+      kind: report.exhausted === undefined ? report.kind : 'exhausted',
+      input: input && detached(input),
+    });
   }
 
   #applySkip(actor: ManagedActor): void {
@@ -161,7 +215,8 @@ export class Reports {
     if (kind === 'resumed') return;
     actor.executorPause = 'confirmed';
     runner.advance(actor);
-    if (!(mayUnload && durability.evicts && actor.isPaused && actor.state === 'running')) return;
+    if (!mayUnload || !durability.evicts) return;
+    if (!actor.isPaused || actor.state !== 'running') return;
     runner.change(actor, 'pause');
     if (hasObstacle) this.#options.stranded.mark(actor.key);
   }
@@ -179,18 +234,11 @@ export class Reports {
   }
 
   #applyState(actor: ManagedActor, { kind, state }: StateReport): void {
-    const { snapshot, dueMs: nextMs, output, notifications, type, value, claims, hasLosses = false } = state;
-    const { directory, runner, watchers, limiter, streams, monitor, timeMs } = this.#options;
+    const { output, notifications, type } = state;
+    const { runner, streams, monitor } = this.#options;
     const record = actor.record!;
     const before = monitor.tracedState(actor);
-    const dueMs = limiter.update(actor, claims, nextMs);
-    this.#options.remote?.update(actor, state.remote);
-    if (state.ended !== undefined) this.#options.activations.starts.noteEnded(actor, state.ended);
-    if (snapshot !== undefined || dueMs !== record.dueMs) directory.noteChanged(actor);
-    record.dueMs = dueMs;
-    actor.hasLosses = hasLosses;
-    actor.hasPromises = state.hasPromises === true;
-    record.capacity = state.capacity;
+    this.#notePendingWork(actor, state);
     const status = output === undefined ? 'active' : 'done';
     const isChangedByLoad = kind === 'loaded' && isChangingLoad(actor, state);
     const published = updateSnapshot(
@@ -200,17 +248,7 @@ export class Reports {
     );
     const operation = kind === 'stepped' ? (actor.mailbox.at(0)!.operation as MachineOperation) : undefined;
     if (kind === 'loaded') {
-      this.#options.stranded.noteLoaded(actor.key);
-      // A migration that renames a state keeps its entry time, so the actor still shows up as stuck.
-      const isAdapted = value !== actor.summary?.state && status === actor.summary?.status;
-      directory.setStatus(
-        actor,
-        status,
-        value,
-        isAdapted ? summaryOfStored(record, timeMs()).enteredAt : undefined,
-      );
-      if (isChangedByLoad) directory.addMacrostep(actor, LOADED);
-      monitor.noteState(actor, type);
+      this.#noteLoad(actor, state, status, isChangedByLoad);
     } else {
       this.#noteMacrostep(actor, state, status, operation);
       monitor.noteState(actor, type, before);
@@ -221,16 +259,7 @@ export class Reports {
     if (published !== undefined && (isStep || published.patched.length > 0))
       streams.publishMacrostep(actor.name, revisionOf(record), published);
     if (output !== undefined) streams.publishFinal(actor.name, revisionOf(record), record.snapshot!);
-    if (operation !== undefined) {
-      const isAsk = operation.kind === 'ask' && !operation.wantsResponse;
-      const hasCaller = actor.mailbox.at(0)!.caller !== undefined;
-      if (state.isFull && !hasCaller) runner.reject(actor, operation, 'full');
-      if (type === CANCEL) record.wasCancelled = true;
-      watchers.watchForRequester(actor, operation, type === CANCEL);
-      watchers.endWatch(actor, operation);
-      const reply: Reply = state.isFull ? { kind: 'full' } : isAsk ? snapshotReplyOf(actor) : null;
-      actor.processed = runner.complete(actor, reply).sequence;
-    }
+    if (operation !== undefined) this.#completeEntry(actor, operation, state);
     if (output !== undefined) {
       actor.result = new Uint8Array(output);
       actor.endedByCancel = state.isCancelled === true;
@@ -239,6 +268,49 @@ export class Reports {
       runner.change(actor, 'loaded');
     }
   }
+
+  /** Records what the actor is running or waiting for: its permits, attempts, timers and events. */
+  #notePendingWork(actor: ManagedActor, state: State): void {
+    const { snapshot, dueMs: nextMs, claims, hasLosses = false } = state;
+    const { directory, limiter, remote, activations } = this.#options;
+    const record = actor.record!;
+    const dueMs = limiter.update(actor, claims, nextMs);
+    remote?.update(actor, state.remote);
+    if (state.ended !== undefined) activations.starts.noteEnded(actor, state.ended);
+    if (snapshot !== undefined || dueMs !== record.dueMs) directory.noteChanged(actor);
+    record.dueMs = dueMs;
+    actor.hasLosses = hasLosses;
+    actor.hasPromises = state.hasPromises === true;
+    record.capacity = state.capacity;
+  }
+
+  #noteLoad(actor: ManagedActor, { type, value }: State, status: ActorStatus, hasChanged: boolean): void {
+    const { directory, stranded, monitor, timeMs } = this.#options;
+    stranded.noteLoaded(actor.key);
+    // A migration that renames a state keeps its entry time, so the actor still shows up as stuck.
+    const isAdapted = value !== actor.summary?.state && status === actor.summary?.status;
+    const enteredAt = isAdapted ? summaryOfStored(actor.record!, timeMs()).enteredAt : undefined;
+    directory.setStatus(actor, status, value, enteredAt);
+    if (hasChanged) directory.addMacrostep(actor, LOADED);
+    monitor.noteState(actor, type);
+  }
+
+  /** Removes the mailbox entry that a macrostep has processed, and replies to its caller. */
+  #completeEntry(actor: ManagedActor, operation: MachineOperation, { type, isFull }: State): void {
+    const { runner, watchers } = this.#options;
+    const isAsk = operation.kind === 'ask' && !operation.wantsResponse;
+    const hasCaller = actor.mailbox.at(0)!.caller !== undefined;
+    if (isFull && !hasCaller) runner.reject(actor, operation, 'full');
+    if (type === CANCEL) actor.record!.wasCancelled = true;
+    watchers.watchForRequester(actor, operation, type === CANCEL);
+    watchers.endWatch(actor, operation);
+    const reply: Reply = isFull ? { kind: 'full' } : isAsk ? snapshotReplyOf(actor) : null;
+    actor.processed = runner.complete(actor, reply).sequence;
+  }
+}
+
+function isActive(actor: ManagedActor | undefined): boolean {
+  return actor?.state === 'loading' || actor?.state === 'running';
 }
 
 function isChangingLoad({ summary }: ManagedActor, { snapshot, type, value, output }: State): boolean {

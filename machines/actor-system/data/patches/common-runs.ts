@@ -62,6 +62,34 @@ export function commonRuns(
     return -1;
   }
 
+  /** When the budget is spent, one scan for the middle of the next list still finds what a large edit has shifted. */
+  function scanOnce(from: number, fromRoom: number, middle: number, level: number): Run | undefined {
+    if (hasScanned) return undefined;
+    hasScanned = true;
+    const length = lengths[level]!;
+    budgets[level] = fromRoom + length;
+    const found = find(middle, level, from, from + (fromRoom >> 1), from + fromRoom);
+    return found < 0 ? undefined : { from: found, to: middle, length };
+  }
+
+  /** Returns a run that follows an edit of about `distance` items. */
+  function findWithin(
+    distance: number,
+    from: number,
+    fromRoom: number,
+    to: number,
+    toRoom: number,
+    level: number,
+  ): Run | undefined {
+    const length = lengths[level]!;
+    const last = from + Math.min(2 * distance, fromRoom);
+    for (const skipped of distance < toRoom ? [distance] : [toRoom, toRoom >> 1]) {
+      const found = find(to + skipped, level, from, Math.min(from + skipped, last), last);
+      if (found >= 0) return { from: found, to: to + skipped, length };
+    }
+    return undefined;
+  }
+
   /** Returns a run of `lengths[level]` items. Doubling the search distance keeps the cost proportional to the edit. */
   function findNear(
     from: number,
@@ -74,19 +102,9 @@ export function commonRuns(
     const [fromRoom, toRoom] = [fromEnd - from - length, toEnd - to - length];
     if (fromRoom < 0 || toRoom < 0) return undefined;
     for (let distance = 1; ; distance *= 2) {
-      if (budgets[level]! <= 0) {
-        if (hasScanned) return undefined;
-        // One scan for the middle of the next list still finds what a large insertion or removal has shifted.
-        hasScanned = true;
-        budgets[level] = fromRoom + length;
-        const found = find(to + (toRoom >> 1), level, from, from + (fromRoom >> 1), from + fromRoom);
-        return found < 0 ? undefined : { from: found, to: to + (toRoom >> 1), length };
-      }
-      const last = from + Math.min(2 * distance, fromRoom);
-      for (const skipped of distance < toRoom ? [distance] : [toRoom, toRoom >> 1]) {
-        const found = find(to + skipped, level, from, Math.min(from + skipped, last), last);
-        if (found >= 0) return { from: found, to: to + skipped, length };
-      }
+      if (budgets[level]! <= 0) return scanOnce(from, fromRoom, to + (toRoom >> 1), level);
+      const run = findWithin(distance, from, fromRoom, to, toRoom, level);
+      if (run !== undefined) return run;
       if (distance >= toRoom && 2 * distance >= fromRoom) return undefined;
     }
   }

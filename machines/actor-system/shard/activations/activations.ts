@@ -201,39 +201,43 @@ export class Activations {
    * repeated request, a poisoned entry, or one that needs a trial.
    */
   dispatch(actor: ManagedActor): void {
-    const { executors, streams, probation } = this.#options;
-    const { mailbox, key, name } = actor;
-    const activation = actor.activation!;
+    const { executors, probation } = this.#options;
+    const { mailbox, key } = actor;
     if (actor.parked !== undefined || actor.isPaused || probation?.holds(actor)) return;
     for (; actor.dispatched < mailbox.length; actor.dispatched++) {
       const entry = mailbox.at(actor.dispatched)!;
-      const { sequence, operation, producer, poison, incarnation, afterTimersMs, childFloor } = entry;
+      const { operation, poison } = entry;
       if (isBarrier(operation) || poison !== undefined) return;
       if (isRepeatedRequest(operation)) return;
       if (this.mustWait(actor, entry)) return;
       if (!isForMachine(operation)) continue;
       if (probation?.admits(actor, entry) === false) return;
-      const origin =
-        producer === activation ? 'live' : incarnation === FORMAT_4_INCARNATION ? 'format4' : 'stored';
-      const sent = origin === 'live' ? withoutData(operation) : withRequester(operation, entry.caller);
-      const task: Task = {
-        kind: 'deliver',
-        activation,
-        sequence,
-        operation: sent,
-        origin,
-        isObserved: streams.isObserved(name),
-        isAcknowledged: (operation.kind === 'send' || operation.kind === 'ask') && entry.caller === undefined,
-        isRepeat: entry.wasSent,
-        acceptedMs: entry.acceptedMs,
-        rank: this.#options.rankOf(actor),
-      };
+      const task = this.#deliveryOf(actor, entry, operation);
       entry.wasSent = true;
-      executors.assign(
-        key,
-        (afterTimersMs ?? childFloor) === undefined ? task : { ...task, afterTimersMs, childFloor },
-      );
+      executors.assign(key, task);
     }
+  }
+
+  /** Returns the task that delivers a mailbox entry to the actor's machine. */
+  #deliveryOf(actor: ManagedActor, entry: Entry, operation: MachineOperation): Task {
+    const { sequence, producer, incarnation, afterTimersMs, childFloor } = entry;
+    const activation = actor.activation!;
+    const origin =
+      producer === activation ? 'live' : incarnation === FORMAT_4_INCARNATION ? 'format4' : 'stored';
+    const sent = origin === 'live' ? withoutData(operation) : withRequester(operation, entry.caller);
+    const task: Task = {
+      kind: 'deliver',
+      activation,
+      sequence,
+      operation: sent,
+      origin,
+      isObserved: this.#options.streams.isObserved(actor.name),
+      isAcknowledged: (operation.kind === 'send' || operation.kind === 'ask') && entry.caller === undefined,
+      isRepeat: entry.wasSent,
+      acceptedMs: entry.acceptedMs,
+      rank: this.#options.rankOf(actor),
+    };
+    return (afterTimersMs ?? childFloor) === undefined ? task : { ...task, afterTimersMs, childFloor };
   }
 
   /**
@@ -246,7 +250,8 @@ export class Activations {
       caller,
       retry,
     } = entry;
-    if ((kind !== 'ask' && kind !== 'read') || caller === undefined || retry !== undefined) return false;
+    if (kind !== 'ask' && kind !== 'read') return false;
+    if (caller === undefined || retry !== undefined) return false;
     const bytes = actor.record!.snapshot?.byteLength ?? 0;
     if (this.#options.replies.reserve(caller, bytes, entry === actor.mailbox.at(0))) return false;
     this.#throttled.add(actor);

@@ -181,11 +181,8 @@ export class Runner {
     if (state === 'absent') return { kind: 'noActor' };
     if (actor.awaitsUpgrade) return snapshotReplyOf(actor);
     if (state === 'unreadable') return { kind: 'failed', error: result };
-    const isKnown =
-      state === 'running' ||
-      state === 'done' ||
-      state === 'failed' ||
-      (state === 'paused' && actor.hasSnapshot);
+    if (state === 'paused' && actor.hasSnapshot) return snapshotReplyOf(actor);
+    const isKnown = state === 'running' || state === 'done' || state === 'failed';
     return isKnown ? snapshotReplyOf(actor) : undefined;
   }
 
@@ -202,31 +199,16 @@ export class Runner {
 
   /** Handles the next entry of the mailbox if possible. Returns whether the mailbox or the actor's state changed. */
   #handle(actor: ManagedActor, head: Entry): boolean {
-    const { state, isPaused, mailbox } = actor;
+    const { state } = actor;
     const { operation } = head;
     if (state === 'loading' || state === 'stopping') return false;
-    if (isBarrier(operation)) {
-      const { length } = mailbox;
-      this.#callHandler(actor, head);
-      return actor.state !== state || actor.isPaused !== isPaused || mailbox.length < length;
-    }
-    if (actor.isBlocked) {
-      // A queued `stop` does not wait for an actor that may never process its mailbox.
-      if (actor.stops === 0) return false;
-      if (isForMachine(operation)) this.discard(actor, 'stopped');
-      else this.#observe(actor, actor.shift());
-    } else if (!isForMachine(operation)) {
-      if (state === 'running' && this.#options.activations.mustWait(actor, head)) return false;
-      this.#observe(actor, actor.shift());
-    } else if (state === 'running') {
+    if (isBarrier(operation)) return this.#handleBarrier(actor, head);
+    if (actor.isBlocked) return this.#handleBlocked(actor, head);
+    if (!isForMachine(operation)) return this.#handleObserver(actor, head);
+    if (state === 'running') {
+      // The executor processes all other operations of a running actor.
       if (!isRepeatedRequest(operation)) return false;
-      // All earlier entries have been processed, so the watchers tell whether the first request was among them.
-      if (isCancel(operation) ? actor.record!.wasCancelled : actor.hasWatcher(requesterOf(operation)!)) {
-        this.#options.watchers.watch(actor, requesterOf(operation)!);
-        this.complete(actor, null);
-      } else {
-        actor.replaceHead({ ...operation, isRepeated: undefined });
-      }
+      this.#deduplicateRequest(actor, operation);
     } else if (state === 'absent' && operation.kind === 'start') {
       this.#options.directory.begin(actor, head.incarnation!, operation);
       this.change(actor, 'load');
@@ -234,6 +216,40 @@ export class Runner {
       this.discard(actor, state === 'absent' ? 'noActor' : state === 'done' ? 'ended' : 'failed');
     }
     return true;
+  }
+
+  #handleBarrier(actor: ManagedActor, head: Entry): boolean {
+    const { state, isPaused, mailbox } = actor;
+    const { length } = mailbox;
+    this.#callHandler(actor, head);
+    return actor.state !== state || actor.isPaused !== isPaused || mailbox.length < length;
+  }
+
+  /** Clears the way for a queued `stop`, which does not wait for an actor that may never process its mailbox. */
+  #handleBlocked(actor: ManagedActor, { operation }: Entry): boolean {
+    if (actor.stops === 0) return false;
+    if (isForMachine(operation)) this.discard(actor, 'stopped');
+    else this.#observe(actor, actor.shift());
+    return true;
+  }
+
+  #handleObserver(actor: ManagedActor, head: Entry): boolean {
+    if (actor.state === 'running' && this.#options.activations.mustWait(actor, head)) return false;
+    this.#observe(actor, actor.shift());
+    return true;
+  }
+
+  /** Completes a repeated request if the actor has processed the original. Otherwise it becomes an ordinary request. */
+  #deduplicateRequest(actor: ManagedActor, request: EventOperation): void {
+    const requester = requesterOf(request)!;
+    // All earlier entries have been processed, so the watchers tell whether the first request was among them.
+    const wasProcessed = isCancel(request) ? actor.record!.wasCancelled : actor.hasWatcher(requester);
+    if (wasProcessed) {
+      this.#options.watchers.watch(actor, requester);
+      this.complete(actor, null);
+    } else {
+      actor.replaceHead({ ...request, isRepeated: undefined });
+    }
   }
 
   #callHandler(actor: ManagedActor, entry: Entry): void {

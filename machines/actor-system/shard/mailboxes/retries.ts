@@ -85,13 +85,12 @@ function isProvisional(actor: ManagedActor, operation: Operation): operation is 
  * loaded. Returns a rejection instead if the actor cannot be resumed.
  */
 export function beginRetry(
-  { directory, mailboxes, watchers }: RetryServices,
+  services: RetryServices,
   actor: ManagedActor,
   { isSkipping, listsCallees, goneCallees, repairedCallees }: Operation<'retry'>,
 ): Reply | undefined {
-  if (actor.state === 'absent') return { kind: 'noActor' };
-  if (actor.state === 'unreadable') return { kind: 'failed', error: actor.result };
-  if (actor.state !== 'failed') return { kind: 'notFailed' };
+  const { directory, mailboxes, watchers } = services;
+  if (actor.state !== 'failed') return rejectionOfRetry(actor);
   if (listsCallees && actor.callees.length > 0)
     return { kind: 'response', data: new DataCodec().pack(actor.callees.map(keyOf)) };
   const record = actor.record!;
@@ -99,17 +98,12 @@ export function beginRetry(
   const isReplaceable = failedOperation !== undefined && isProvisional(actor, failedOperation);
   const later = heldResponses.find((held) => isReplaceable && isForSameInvocation(held, failedOperation));
   const failed = later ?? failedOperation;
-  if (record.snapshot === undefined && (isSkipping || failed === undefined))
-    return { kind: failed === undefined ? 'noInput' : 'noSnapshot' };
+  if (record.snapshot === undefined && failed === undefined) return { kind: 'noInput' };
+  if (record.snapshot === undefined && isSkipping) return { kind: 'noSnapshot' };
   if (!recoverFormat4Failure(record)) return { kind: 'noInput' };
 
   const entry = actor.mailbox.at(0)!;
-  // A stored rejection would fail the actor again even if the promise was fixed. The load runs the promise again.
-  const isRepeated =
-    failed !== undefined &&
-    !isSkipping &&
-    !isProvisional(actor, failed) &&
-    !(failed.kind === 'outcome' && isRejection(eventOfOperation(failed)));
+  const isRepeated = failed !== undefined && !isSkipping && isRepeatable(actor, failed);
   const failedCallees = heldResponses
     .filter((held) => isProvisional(actor, held))
     .map(({ watched }) => uniqueName(watched));
@@ -125,12 +119,37 @@ export function beginRetry(
   watchers.reopenKeys(actor, repeated);
   // The failure has added this link, unless an earlier release has stored it.
   if (record.caller !== undefined) watchers.kept.keep(actor, record.caller);
-  for (const response of heldResponses) {
-    if (response === later) continue;
-    if (isProvisional(actor, response)) watchers.waitAgain(response);
-    else queueResponse(mailboxes, actor, response);
-  }
+  for (const response of heldResponses) if (response !== later) releaseResponse(services, actor, response);
   actor.processed = entry.sequence;
+  clearFailure(directory, actor);
+  return undefined;
+}
+
+/** Returns the reply to the retry of an actor that has not failed. */
+function rejectionOfRetry({ state, result }: ManagedActor): Reply {
+  if (state === 'absent') return { kind: 'noActor' };
+  if (state === 'unreadable') return { kind: 'failed', error: result };
+  return { kind: 'notFailed' };
+}
+
+function isRepeatable(actor: ManagedActor, failed: MachineOperation): boolean {
+  // A stored rejection would fail the actor again even if the promise was fixed. The load runs the promise again.
+  if (failed.kind === 'outcome') return !isRejection(eventOfOperation(failed));
+  return !isProvisional(actor, failed);
+}
+
+/** Queues a response that was held during the failure, or asks for it again if it may be outdated. */
+function releaseResponse(
+  { mailboxes, watchers }: RetryServices,
+  actor: ManagedActor,
+  response: Response,
+): void {
+  if (isProvisional(actor, response)) watchers.waitAgain(response);
+  else queueResponse(mailboxes, actor, response);
+}
+
+function clearFailure(directory: Directory, actor: ManagedActor): void {
+  const record = actor.record!;
   actor.crashes = undefined;
   record.error = undefined;
   record.failedOperation = undefined;
@@ -139,7 +158,6 @@ export function beginRetry(
   record.restartMs = 0;
   directory.setStatus(actor, 'active');
   directory.noteChanged(actor);
-  return undefined;
 }
 
 /** Completes a retry that has no operation to repeat, once the actor is loaded. */
@@ -208,13 +226,10 @@ export function retryPartsOf({
   if (head?.retry === undefined) return { reservations };
   const failed = isRepeating || head.retry.isSkipping ? failedOperationOf(head) : undefined;
   const { error, unrepeated, ...retry } = head.retry;
+  const isForExecutor = failed && (isInput(failed) || (retry.isSkipping && isResponse(failed)));
   return {
     reservations,
-    retry: {
-      ...retry,
-      input:
-        failed && (isInput(failed) || (head.retry.isSkipping && isResponse(failed))) ? failed : undefined,
-    },
+    retry: { ...retry, input: isForExecutor ? failed : undefined },
     trace: head.operation.trace,
   };
 }

@@ -160,11 +160,11 @@ export class Probation {
       actor,
       sequence: last.sequence,
       start: () => this.#options.advance(actor),
-      isPending: () =>
-        actor.activation === activation &&
-        (actor.state === 'loading' || actor.state === 'running') &&
-        !actor.isPaused &&
-        isPendingIn(actor, last.sequence),
+      isPending: () => {
+        if (actor.activation !== activation || actor.isPaused) return false;
+        const isActive = actor.state === 'loading' || actor.state === 'running';
+        return isActive && isPendingIn(actor, last.sequence);
+      },
       giveUp: () => this.#options.poison(actor, entry),
     });
     return false;
@@ -311,13 +311,7 @@ export class Probation {
    */
   #advanceHeld(): boolean {
     const { suspects, locks, clock } = this.#options;
-    if (this.#spacing !== undefined) {
-      const { actor, untilMs = 0 } = this.#spacing;
-      if (!this.#queued.has(actor) && (clock.now() >= untilMs || !this.#watched.has(actor))) {
-        this.#spacing = undefined;
-        locks.release('spacing');
-      }
-    }
+    this.#endSpacingIfOver();
     let isBlocked = false;
     for (const [actor, trial] of this.#held) {
       const suspect = suspects.of(actor);
@@ -327,24 +321,44 @@ export class Probation {
       );
       if (!trial.isPending()) {
         this.#held.delete(actor);
-      } else if (isGuilty(suspect, trial.sequence)) {
-        this.#held.delete(actor);
-        suspects.set(actor.key, trial.sequence === NO_ENTRY ? CONVICTED : undefined);
-        this.#period!.lastTrialMs = clock.now();
-        trial.giveUp();
-        clock.requestTurn();
-      } else if (clock.now() >= this.#period!.startMs + holdMs) {
-        if (gapMs !== undefined) {
-          if (this.#spacing !== undefined) continue;
-          isBlocked = !locks.take('spacing');
-          if (isBlocked) continue;
-          this.#spacing = { actor, gapMs };
-        }
-        this.#held.delete(actor);
-        this.#queued.set(actor, trial);
+        continue;
       }
+      if (isGuilty(suspect, trial.sequence)) {
+        this.#convict(trial);
+        continue;
+      }
+      if (clock.now() < this.#period!.startMs + holdMs) continue;
+      if (gapMs !== undefined) {
+        if (this.#spacing !== undefined) continue;
+        isBlocked = !locks.take('spacing');
+        if (isBlocked) continue;
+        this.#spacing = { actor, gapMs };
+      }
+      this.#held.delete(actor);
+      this.#queued.set(actor, trial);
     }
     return isBlocked;
+  }
+
+  /** Lets the next suspect have its trial, once the gap after the previous one has passed or its code has ended. */
+  #endSpacingIfOver(): void {
+    if (this.#spacing === undefined) return;
+    const { locks, clock } = this.#options;
+    const { actor, untilMs = 0 } = this.#spacing;
+    if (this.#queued.has(actor)) return;
+    if (clock.now() < untilMs && this.#watched.has(actor)) return;
+    this.#spacing = undefined;
+    locks.release('spacing');
+  }
+
+  #convict(trial: Trial): void {
+    const { suspects, clock } = this.#options;
+    const { actor, sequence } = trial;
+    this.#held.delete(actor);
+    suspects.set(actor.key, sequence === NO_ENTRY ? CONVICTED : undefined);
+    this.#period!.lastTrialMs = clock.now();
+    trial.giveUp();
+    clock.requestTurn();
   }
 
   #storeMarker(): void {

@@ -55,8 +55,7 @@ export class Supervisor {
 
   /** Restarts or permanently fails an actor, whose record still holds the last good snapshot. */
   fail(actor: ManagedActor, error: Uint8Array, cause: FailureCause): void {
-    const { supervision, directory, runner, watchers, streams, notices, monitor, timeMs } = this.#options;
-    const { restartsMax, backOffMs } = supervision;
+    const { supervision, directory, notices, monitor, timeMs } = this.#options;
     const record = actor.record!;
     const nowMs = timeMs();
     const head = actor.mailbox.at(0);
@@ -70,48 +69,16 @@ export class Supervisor {
     const failed = endsEntry ? failedOperationOf(head!) : input;
     noteFailure(record, failed, nowMs);
     // A restart would drop a retried event, which the operator may want to try again after another fix.
-    const restarts = mayRestart && !isRetry && record.restarts < restartsMax;
+    const restarts = mayRestart && !isRetry && record.restarts < supervision.restartsMax;
     if (endsEntry && record.snapshot !== undefined)
       record.lastChild = Math.max(record.lastChild, head!.childFloor ?? 0);
     directory.addMacrostep(actor, eventTypeOf(failed), failed, error);
-    // Keep the `start` entry for a restart, because a machine that never initialized can only restart from
-    // its input. Keep a response, the end of a watched actor and a cancellation too, because they are not sent again.
-    const isKept = ({ operation, caller }: Entry): boolean =>
-      kind === 'start' ||
-      isResponse(operation) ||
-      isEnd(operation) ||
-      ((caller === undefined || (operation.kind === 'ask' && operation.isImpatient === true)) &&
-        isCancel(operation));
-    if (endsEntry && !(restarts && isKept(head!))) {
-      const { operation } = runner.complete(
-        actor,
-        kind === 'ask' || isRetry ? { kind: 'failed', error } : null,
-      );
-      // A restart reruns timers and invocations, so their events are not dead letters.
-      if (!(restarts && (kind === 'timer' || kind === 'outcome')))
-        notices.deadLetter(
-          isForMachine(operation) ? withStepEvent(operation, record.snapshot) : operation,
-          'threw',
-        );
-      // A retried request was rejected when it first failed.
-      if (!isRetry) watchers.rejectRequest(operation, 'failed', error);
-    }
+    if (endsEntry) this.#failEntry(actor, head!, error, restarts);
     monitor.noteFailure(machineOf(actor.key), restarts);
     notices.add({ kind: 'failed', actor: actor.key, error, restarts });
     directory.noteChanged(actor);
-    if (restarts) {
-      const waitMs = backOffMs === 0 ? 0 : backOffMs * 2 ** record.restarts;
-      record.restartMs = Math.min(Math.ceil(nowMs + waitMs), Number.MAX_SAFE_INTEGER);
-      record.dueMs = record.restartMs;
-      record.restarts += 1;
-    } else {
-      record.error = error;
-      record.failedOperation = failed;
-      directory.setStatus(actor, 'error');
-      record.dueMs = undefined;
-      streams.publish(actor.name, { kind: 'failed', error });
-    }
-    runner.change(actor, restarts ? 'backOff' : 'fail');
+    if (restarts) this.#scheduleRestart(actor, nowMs);
+    else this.#failPermanently(actor, error, failed);
   }
 
   /** Like {@link Runner.advance}, but fails the actor if a poisoned entry has reached the head of its mailbox. */
@@ -164,6 +131,47 @@ export class Supervisor {
     stranded.add(actor);
   }
 
+  /** Removes the first mailbox entry and reports its failure, unless the restart needs that entry. */
+  #failEntry(actor: ManagedActor, head: Entry, error: Uint8Array, restarts: boolean): void {
+    if (restarts && isKeptForRestart(head)) return;
+    const { runner, watchers, notices } = this.#options;
+    const { kind } = head.operation;
+    const isRetry = head.retry !== undefined;
+    const { operation } = runner.complete(
+      actor,
+      kind === 'ask' || isRetry ? { kind: 'failed', error } : null,
+    );
+    // A restart reruns timers and invocations, so their events are not dead letters.
+    const isRerun = restarts && (kind === 'timer' || kind === 'outcome');
+    if (!isRerun) {
+      const letter = isForMachine(operation) ? withStepEvent(operation, actor.record!.snapshot) : operation;
+      notices.deadLetter(letter, 'threw');
+    }
+    // A retried request was rejected when it first failed.
+    if (!isRetry) watchers.rejectRequest(operation, 'failed', error);
+  }
+
+  #scheduleRestart(actor: ManagedActor, nowMs: number): void {
+    const { backOffMs } = this.#options.supervision;
+    const record = actor.record!;
+    const waitMs = backOffMs === 0 ? 0 : backOffMs * 2 ** record.restarts;
+    record.restartMs = Math.min(Math.ceil(nowMs + waitMs), Number.MAX_SAFE_INTEGER);
+    record.dueMs = record.restartMs;
+    record.restarts += 1;
+    this.#options.runner.change(actor, 'backOff');
+  }
+
+  #failPermanently(actor: ManagedActor, error: Uint8Array, failed: MachineOperation | undefined): void {
+    const { directory, runner, streams } = this.#options;
+    const record = actor.record!;
+    record.error = error;
+    record.failedOperation = failed;
+    directory.setStatus(actor, 'error');
+    record.dueMs = undefined;
+    streams.publish(actor.name, { kind: 'failed', error });
+    runner.change(actor, 'fail');
+  }
+
   #describe(operation: MachineOperation): string {
     const { kind } = operation;
     if (kind === 'start') return 'its initial transition';
@@ -171,4 +179,13 @@ export class Supervisor {
     if (kind === 'done' || kind === 'error') return 'a notification from a watched actor';
     return `the event '${eventTypeOf(operation).slice(0, 200)}'`;
   }
+}
+
+function isKeptForRestart({ operation, caller }: Entry): boolean {
+  // A machine that never initialized can only restart from its input.
+  if (operation.kind === 'start') return true;
+  // A response, the end of a watched actor and a cancellation are not sent again.
+  if (isResponse(operation) || isEnd(operation)) return true;
+  const isImpatient = operation.kind === 'ask' && operation.isImpatient === true;
+  return (caller === undefined || isImpatient) && isCancel(operation);
 }

@@ -92,9 +92,7 @@ export class LeasedWorkers {
 
   receive(message: Received<WorkerOffered | LeaseMessage>): void {
     if (message.type === 'workerOffered') {
-      if (message.version !== this.#settings.version || isClients(nodeOf(message.from))) return;
-      if (this.#listener === undefined) this.#offers.set(message.from, message);
-      else this.#grant(message);
+      this.#receiveOffer(message);
       return;
     }
     const lease = this.#leases.get(message.epoch);
@@ -103,19 +101,7 @@ export class LeasedWorkers {
     } else if (message.type === 'leaseEnded') {
       this.#end(lease);
     } else {
-      const { stream } = lease;
-      if (!lease.isAccepted) this.#noteAccepted(lease);
-      lease.silentTicks = 0;
-      stream.renewedMs = Math.max(stream.renewedMs, message.renewedMs);
-      if (message.type === 'leaseHeartbeat') stream.requestHeartbeat();
-      for (const item of stream.receive(message)) {
-        if (item[0] === 'frame') lease.listener?.receive(item[1]);
-        else if (item[0] === 'leaving') this.#listener!.leaving(lease, item[1]);
-        else if (item[0] === 'ended') {
-          stream.push(['resumed']);
-          lease.listener?.ended(item[1]);
-        }
-      }
+      this.#receiveStream(lease, message);
     }
   }
 
@@ -141,6 +127,29 @@ export class LeasedWorkers {
   /** Ends all leases, because the run is over. */
   close(): Effect[] {
     return Array.from(this.#leases.values(), ({ stream, epoch }) => endOfLease(stream.peer, epoch));
+  }
+
+  #receiveOffer(offer: Received<WorkerOffered>): void {
+    if (offer.version !== this.#settings.version || isClients(nodeOf(offer.from))) return;
+    if (this.#listener === undefined) this.#offers.set(offer.from, offer);
+    else this.#grant(offer);
+  }
+
+  /** Renews a lease, and passes on what its worker has sent. */
+  #receiveStream(lease: Lease, message: Exclude<LeaseMessage, { readonly type: 'leaseEnded' }>): void {
+    const { stream } = lease;
+    if (!lease.isAccepted) this.#noteAccepted(lease);
+    lease.silentTicks = 0;
+    stream.renewedMs = Math.max(stream.renewedMs, message.renewedMs);
+    if (message.type === 'leaseHeartbeat') stream.requestHeartbeat();
+    for (const item of stream.receive(message)) {
+      if (item[0] === 'frame') lease.listener?.receive(item[1]);
+      else if (item[0] === 'leaving') this.#listener!.leaving(lease, item[1]);
+      else if (item[0] === 'ended') {
+        stream.push(['resumed']);
+        lease.listener?.ended(item[1]);
+      }
+    }
   }
 
   #grant(offer: Received<WorkerOffered>): void {
