@@ -17,16 +17,15 @@ export class UnreadableActorError extends SynodError {
   constructor(actor: string, { snapshot, version }: Saved, now: string | undefined, cause: unknown) {
     const state = JSON.stringify((snapshot as { readonly value?: unknown } | undefined)?.value);
     const saved = `was saved in state ${state} by ${version === undefined ? 'a machine without a version' : `version ${version} of its machine`}`;
-    const problem =
-      cause instanceof UndecodableError ||
-      cause instanceof IncompleteSnapshotError ||
-      cause instanceof RefusedLoadError ||
-      cause instanceof QueueMissingError ||
-      (cause instanceof NotExportedError && snapshot === undefined)
-        ? `cannot be loaded: ${cause.message}`
-        : cause instanceof NewerVersionError || cause instanceof NotExportedError
-          ? `${saved}, but ${cause.message} (docs/actors/versioning.md)`
-          : `${saved}, and ${now === undefined ? 'the current code' : `version ${now}`} cannot continue from there${explain(cause)}`;
+    let problem: string;
+    if (isIndependentOfState(cause, snapshot)) {
+      problem = `cannot be loaded: ${cause.message}`;
+    } else if (cause instanceof NewerVersionError || cause instanceof NotExportedError) {
+      problem = `${saved}, but ${cause.message} (docs/actors/versioning.md)`;
+    } else {
+      const code = now === undefined ? 'the current code' : `version ${now}`;
+      problem = `${saved}, and ${code} cannot continue from there${explain(cause)}`;
+    }
     super('SYNOD_ACTOR_UNREADABLE', `${actor} ${problem}; the stored data is unchanged`, { cause });
   }
 }
@@ -392,4 +391,11 @@ export class AttemptsGivenUpError extends SynodError {
         'process, or raise `drainMs` and `hungMs` (docs/actors/shutdown.md)',
     );
   }
+}
+
+/** Returns whether a load has failed for a reason that the saved state and version would not explain. */
+function isIndependentOfState(cause: unknown, snapshot: unknown): cause is Error {
+  if (cause instanceof NotExportedError) return snapshot === undefined;
+  const classes = [UndecodableError, IncompleteSnapshotError, RefusedLoadError, QueueMissingError];
+  return classes.some((errorClass) => cause instanceof errorClass);
 }

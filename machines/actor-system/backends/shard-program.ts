@@ -27,8 +27,9 @@ export function shardProgram(
   backend: ShardBackend,
 ): Program {
   const { timeMs, alarm, inject, workers, run = 0 } = context;
-  if (timeMs === undefined || alarm === undefined || inject === undefined || workers === undefined)
-    throw new TypeError('the host is too old to run actors');
+  const lacksServices =
+    timeMs === undefined || alarm === undefined || inject === undefined || workers === undefined;
+  if (lacksServices) throw new TypeError('the host is too old to run actors');
   const wake = () => inject(SHARD, { type: 'wake' });
   const handle: ShardHandle = {};
   const input: ShardInput = {

@@ -141,7 +141,8 @@ export class Reshard {
   }
 
   #addRate(source: number, { pool, writes }: RestoredRate): void {
-    const [sources, targets] = [this.#sources.length, this.#targets];
+    const sources = this.#sources.length;
+    const targets = this.#targets;
     if (pool !== undefined) {
       // A restore by release 0.2.0 may have left an outdated record on another shard.
       if (placeAmong(['', pool], sources) === source) this.#targetOf(['', pool]).writes.push(...writes);

@@ -25,13 +25,8 @@ const CANCEL_TEXT = Buffer.from(CANCEL);
 
 /** Returns whether an operation cancels its actor, whichever way it was sent. Decodes only the events that contain the type. */
 export function isCancel(operation: Operation): boolean {
-  if (
-    !isEvent(operation) ||
-    isEnd(operation) ||
-    operation.path.length > 0 ||
-    !ArrayBuffer.isView(operation.data)
-  )
-    return false;
+  if (!isEvent(operation) || isEnd(operation)) return false;
+  if (operation.path.length > 0 || !ArrayBuffer.isView(operation.data)) return false;
   const { buffer, byteOffset, byteLength } = operation.data;
   return (
     Buffer.from(buffer, byteOffset, byteLength).includes(CANCEL_TEXT) && eventTypeOf(operation) === CANCEL

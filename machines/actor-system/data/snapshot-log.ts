@@ -56,7 +56,9 @@ export class SnapshotLog {
   static read(journal: JournalView, key: ActorKey, field: Uint8Array): SnapshotLog {
     if (field[0] !== FORMAT_BYTE || field[2] !== (STORED_APART & 0xff)) return new SnapshotLog(field);
     const reader = new TokenReader(field);
-    const [, first, last] = [reader.next(), reader.next() as number, reader.next() as number];
+    reader.next(); // Skips STORED_APART.
+    const first = reader.next() as number;
+    const last = reader.next() as number;
     const records = readRecords(journal, key);
     // A corrupt patch must not be mistaken for a whole snapshot.
     const mayBeIntact = first === last || isPatch(records.get(last) ?? field);
@@ -103,7 +105,8 @@ export class SnapshotLog {
 
   /** Adds the writes that bring the records up to date. Returns whether earlier records were deleted. */
   collect(key: ActorKey, writes: JournalWrite[], { mayStoreApart, referrers }: CollectOptions): boolean {
-    const [stored, patches] = [this.#stored, this.#unwritten];
+    const stored = this.#stored;
+    const patches = this.#unwritten;
     if (patches?.length === 0) return false;
     if (stored !== undefined && patches !== undefined) {
       stored.weight += weightOf(patches);

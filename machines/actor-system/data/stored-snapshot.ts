@@ -21,25 +21,21 @@ type ShortForm = readonly [
 
 /** Converts a saved instance to its stored form, using the compact form if possible. */
 export function toStored(saved: SavedInstance, version: string | undefined): StoredSnapshot | ShortForm {
-  const { snapshot, timers, lastChild, lastTimer } = saved;
-  const { status, value, context, output, error, order, children, historyValue } = snapshot as SavedMachine;
-  const isPlain =
-    status === 'active' &&
-    output === undefined &&
-    error === undefined &&
-    timers.length === 0 &&
-    !lastChild &&
-    !lastTimer &&
-    order === undefined &&
-    (snapshot as SavedMachine).providedGuards === undefined &&
-    (snapshot as SavedMachine).isFunction === undefined &&
-    isEmpty(children) &&
-    isEmpty(historyValue);
-  if (!isPlain) return Object.assign({}, saved, { version });
-  const { entered, declared } = snapshot as SavedMachine;
+  if (!fitsShortForm(saved)) return Object.assign({}, saved, { version });
+  const { value, context, entered, declared } = saved.snapshot as SavedMachine;
   return declared === undefined
     ? [version ?? null, value, context, entered]
     : [version ?? null, value, context, entered, declared];
+}
+
+function fitsShortForm({ snapshot, timers, lastChild, lastTimer }: SavedInstance): boolean {
+  const machine = snapshot as SavedMachine;
+  const hasEnded = machine.status !== 'active' || machine.output !== undefined || machine.error !== undefined;
+  if (hasEnded) return false;
+  if (timers.length > 0 || lastTimer) return false;
+  if (lastChild || machine.order !== undefined) return false;
+  if (machine.providedGuards !== undefined || machine.isFunction !== undefined) return false;
+  return isEmpty(machine.children) && isEmpty(machine.historyValue);
 }
 
 /** Reverses {@link toStored}. */

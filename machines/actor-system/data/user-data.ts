@@ -164,7 +164,8 @@ export class UserData {
     const counts = new Map<string, number>();
     return (path, { what, becomes }) => {
       const kind = `${actor[0]} ${path[0]} ${what}`;
-      const [paths, count] = [this.#warned.get(kind) ?? new Set<string>(), (counts.get(kind) ?? 0) + 1];
+      const paths = this.#warned.get(kind) ?? new Set<string>();
+      const count = (counts.get(kind) ?? 0) + 1;
       if (paths.size >= WARNINGS_MAX.kind || count > WARNINGS_MAX.value) return;
       const withoutIndexes = path.filter((part) => typeof part === 'string').join('.');
       if (paths.has(withoutIndexes)) return;

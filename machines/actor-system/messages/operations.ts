@@ -94,7 +94,7 @@ export function isForMachine(operation: Operation): operation is MachineOperatio
 
 export function isEvent(operation: Operation): operation is EventOperation | EndOperation {
   const { kind } = operation;
-  return kind === 'send' || kind === 'ask' || kind === 'post' || kind === 'done' || kind === 'error';
+  return kind === 'send' || kind === 'ask' || kind === 'post' || isEnd(operation);
 }
 
 export function isEnd(operation: Operation): operation is EndOperation {

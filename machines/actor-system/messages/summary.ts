@@ -105,10 +105,11 @@ export function groupMatcher(
   filter: SummaryFilter,
 ): (machine: string, status: IndexStatus, state: StateText) => boolean {
   const wanted = filter.matches === undefined ? undefined : stateValueOf(filter.matches);
-  return (machine, status, state) =>
-    (filter.machine ?? machine) === machine &&
-    hasStatus(status, filter) &&
-    (wanted === undefined || (state !== NO_STATE && hasStates(stateValueOf(state)!, wanted, activeChild)));
+  return (machine, status, state) => {
+    if ((filter.machine ?? machine) !== machine || !hasStatus(status, filter)) return false;
+    if (wanted === undefined) return true;
+    return state !== NO_STATE && hasStates(stateValueOf(state)!, wanted, activeChild);
+  };
 }
 
 /**

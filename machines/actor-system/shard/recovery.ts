@@ -76,13 +76,8 @@ export function canRecover(
       if (hash !== undefined) journal.get([TABLES.key, hash]);
     }
   };
-  return (
-    reads.isReady(probe, Number.POSITIVE_INFINITY) &&
-    hasMail &&
-    hasFirstActor &&
-    hasOldestKey &&
-    hasOldestRate
-  );
+  const hasFirstRecords = hasFirstActor && hasOldestKey && hasOldestRate;
+  return reads.isReady(probe, Number.POSITIVE_INFINITY) && hasMail && hasFirstRecords;
 }
 
 /** Returns the writes that upgrade a journal or initialize an empty one, or none if the journal is current. */

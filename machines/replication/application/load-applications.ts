@@ -38,13 +38,7 @@ export async function loadApplications(references: readonly ApplicationReference
 }
 
 function isApplication(value: unknown): value is Application {
-  return (
-    typeof value === 'object' &&
-    value !== null &&
-    'name' in value &&
-    'apply' in value &&
-    typeof value.apply === 'function' &&
-    'query' in value &&
-    typeof value.query === 'function'
-  );
+  if (typeof value !== 'object' || value === null) return false;
+  const hasMethod = (name: string): boolean => typeof Reflect.get(value, name) === 'function';
+  return 'name' in value && hasMethod('apply') && hasMethod('query');
 }

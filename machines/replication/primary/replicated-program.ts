@@ -59,8 +59,9 @@ export async function programsOf(
 ): Promise<Pick<Program, 'roles' | 'start' | 'hosted' | 'drain'>> {
   const withPrograms = applications.filter(({ program }) => program !== undefined);
   if (withPrograms.length === 0) return { roles: {}, start: [] };
-  if (timeMs === undefined || alarm === undefined || inject === undefined || startWorker === undefined)
-    throw new TypeError('this host does not provide the services needed to run programs');
+  const lacksServices =
+    timeMs === undefined || alarm === undefined || inject === undefined || startWorker === undefined;
+  if (lacksServices) throw new TypeError('this host does not provide the services needed to run programs');
   const services = { clock, random, timeMs, alarm, inject, processId, ...(tracer && { tracer }) };
   const running = new Map<string, HostedNode>();
   let onAllStopped: (() => void) | undefined;

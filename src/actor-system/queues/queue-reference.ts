@@ -99,7 +99,8 @@ export class QueueReference {
     change: Pick<SteerOperation, 'action' | 'limits'>,
     options: WaitOptions | undefined,
   ): Promise<void> {
-    const [client, limits] = [this.#client, limitsOf(options)];
+    const client = this.#client;
+    const limits = limitsOf(options);
     const operation: SteerOperation = { kind: 'steer', machine: '', id: poolOfQueue(this.name), ...change };
     let reply = await client.submit(operation, limits);
     if (reply?.kind === 'noActor') {

@@ -159,7 +159,8 @@ export class Attempt {
   #request(): PermitRequest {
     const { name: step, policy, input, number: attempt, isRepeat } = this.#options;
     const { concurrencyMax, rate, total, limitName, queue } = policy;
-    const [key, priority] = [limitKeyOf(policy, input), priorityOf(policy, input)];
+    const key = limitKeyOf(policy, input);
+    const priority = priorityOf(policy, input);
     const start = (): void => this.#run();
     return { step, attempt, queue, limitName, key, priority, concurrencyMax, rate, total, isRepeat, start };
   }
@@ -303,7 +304,8 @@ function isAbort({ name, code }: AttemptError): boolean {
 }
 
 export function describeError(error: unknown): AttemptError {
-  const [message, stack] = [describeThrown(error), shortStackOf(error)];
+  const message = describeThrown(error);
+  const stack = shortStackOf(error);
   try {
     const { name, code } = Object(error) as { readonly name?: unknown; readonly code?: unknown };
     return {

@@ -89,7 +89,9 @@ function retryingLogic(create: PromiseCreator, policy: RetryPolicy): AnyActorLog
   const hostOf = ({ system }: AnyActorScope): AttemptHost => gates.get(system)?.attempts ?? plainHost;
 
   const beginAttempt = (snapshot: Attempts, scope: AnyActorScope): void => {
-    const [{ self }, { input }, number] = [scope, snapshot, snapshot.retry.attempt];
+    const { self } = scope;
+    const { input } = snapshot;
+    const number = snapshot.retry.attempt;
     const isRepeat = mayHaveRun(self, number, restored.has(snapshot));
     const { interruptionsMax } = policy;
     hostOf(scope).countInterruptions?.(self, { step: self.id, attempt: number, interruptionsMax });
@@ -122,7 +124,8 @@ function retryingLogic(create: PromiseCreator, policy: RetryPolicy): AnyActorLog
     },
 
     start(snapshot: Attempts, scope: AnyActorScope): void {
-      const [{ self }, { status, retry }] = [scope, snapshot];
+      const { self } = scope;
+      const { status, retry } = snapshot;
       if (status !== 'active' || hasStoredResult(self)) return;
       if (retry.isBackingOff)
         hostOf(scope).resumeBackOff(self, () => beginBackOff(self, retry, policy), BACK_OFF_ENDED);

@@ -59,7 +59,8 @@ export function convertFormat4(journal: JournalView): Conversion | undefined {
 
   const firstUnacknowledged = new Map(drainTable('sent').map(({ key, value }) => [key[1]!, Number(value)]));
   for (const { key, value } of drainTable('outbox')) {
-    const [node, first] = [key[1]!, Number(key[2])];
+    const node = key[1]!;
+    const first = Number(key[2]);
     firstUnacknowledged.set(node, Math.min(first, firstUnacknowledged.get(node) ?? first));
     for (const [index, operation] of convert(value).entries())
       writes.push(put([TABLES.forward, node, first + index], operation, OPERATION));

@@ -99,7 +99,8 @@ export function commonRuns(
     level: number,
   ): Run | undefined {
     const length = lengths[level]!;
-    const [fromRoom, toRoom] = [fromEnd - from - length, toEnd - to - length];
+    const fromRoom = fromEnd - from - length;
+    const toRoom = toEnd - to - length;
     if (fromRoom < 0 || toRoom < 0) return undefined;
     for (let distance = 1; ; distance *= 2) {
       if (budgets[level]! <= 0) return scanOnce(from, fromRoom, to + (toRoom >> 1), level);
@@ -116,7 +117,8 @@ export function commonRuns(
     toLimit: number,
     level: number,
   ): void {
-    let [from, to] = [fromStart, toStart];
+    let from = fromStart;
+    let to = toStart;
     const advance = (length: number): void => {
       if (length > 0) runs.push({ from, to, length });
       from += length;
@@ -124,7 +126,8 @@ export function commonRuns(
     };
     advance(countEqual(from, to, Math.min(fromLimit - from, toLimit - to), 1));
     const tail = countEqual(fromLimit - 1, toLimit - 1, Math.min(fromLimit - from, toLimit - to), -1);
-    const [fromEnd, toEnd] = [fromLimit - tail, toLimit - tail];
+    const fromEnd = fromLimit - tail;
+    const toEnd = toLimit - tail;
     while (level < lengths.length && from < fromEnd && to < toEnd) {
       const run = findNear(from, fromEnd, to, toEnd, level);
       search(from, run?.from ?? fromEnd, to, run?.to ?? toEnd, level + 1);
@@ -134,7 +137,8 @@ export function commonRuns(
       budgets[level]! += COMPARISONS.perFoundItem * length;
       advance(length);
     }
-    [from, to] = [fromEnd, toEnd];
+    from = fromEnd;
+    to = toEnd;
     advance(tail);
   }
 

@@ -82,7 +82,8 @@ export class PatchWriter {
 function changesBetween(previous: Encoding, next: Encoding): Part[] {
   const { offsets, counts } = previous;
   const parts: Part[] = [];
-  let [from, to] = [0, 0];
+  let from = 0;
+  let to = 0;
   const replaceUpTo = (fromEnd: number, toEnd: number): void => {
     const bytes = encode(next, to, toEnd);
     const start = previous.bytes === undefined ? offsets[from]! : 0;
@@ -97,13 +98,15 @@ function changesBetween(previous: Encoding, next: Encoding): Part[] {
     addPart(parts, { bytes, start: done, end: bytes.length });
   };
   for (const run of commonRuns(previous.items, next.items, ITEM_RUNS)) {
-    const [start, end] = [offsets[run.from]!, offsets[run.from + run.length]!];
+    const start = offsets[run.from]!;
+    const end = offsets[run.from + run.length]!;
     if (end - start < RANGE_BYTES) continue;
     if (run.to > to) replaceUpTo(run.from, run.to);
     addPart(parts, { bytes: undefined, start, end });
     copyShifted(offsets, run.from, next.offsets, run.to, run.length);
     copyShifted(counts, run.from, next.counts, run.to, run.length);
-    [from, to] = [run.from + run.length, run.to + run.length];
+    from = run.from + run.length;
+    to = run.to + run.length;
   }
   if (to < next.items.length) replaceUpTo(previous.items.length, next.items.length);
   return parts;

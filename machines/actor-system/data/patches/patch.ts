@@ -104,7 +104,8 @@ function combine(steps: readonly (readonly Part[])[]): readonly Part[] {
 }
 
 function lastAtMost(sorted: readonly number[], value: number): number {
-  let [low, high] = [0, sorted.length - 1];
+  let low = 0;
+  let high = sorted.length - 1;
   while (low < high) {
     const middle = (low + high + 1) >> 1;
     if (sorted[middle]! <= value) low = middle;

@@ -42,7 +42,8 @@ export class TokenRecorder extends TokenSink {
 
   /** Ends a snapshot, and returns its items, with the table of shapes as the first property. */
   finish(): Item[] {
-    const [table, items] = [this.#table, this.#items];
+    const table = this.#table;
+    const items = this.#items;
     table.settle();
     for (const position of this.#references) items[position] = (items[position] as number) + 1 + table.size;
     const keys = [SHAPES, ...this.#rootKeys!];

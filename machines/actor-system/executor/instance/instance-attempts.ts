@@ -147,7 +147,8 @@ export class InstanceAttempts implements AttemptHost {
     const hasWaited =
       this.#places.size > 0 && this.#places.has(ticketOf(this.#family.numberOf(child), attempt));
     if (!(this.#options.holdsAttempts || hasWaited || this.#isEnding)) return undefined;
-    this.#held = (this.#held ?? new Set()).add(start);
+    this.#held ??= new Set();
+    this.#held.add(start);
     return () => void this.#held!.delete(start);
   }
 
@@ -164,7 +165,8 @@ export class InstanceAttempts implements AttemptHost {
     if (saved !== undefined && interruptions > saved.interruptions) this.#family.hasChanged = true;
     if (charged > interruptionsMax) {
       const error = new TooManyInterruptionsError(key.join('/'), step, charged, interruptionsMax);
-      this.#exhausted = (this.#exhausted ?? new Map()).set(child, error);
+      this.#exhausted ??= new Map();
+      this.#exhausted.set(child, error);
     }
     return interruptions;
   }
@@ -303,7 +305,8 @@ export class InstanceAttempts implements AttemptHost {
   }
 
   #block(child: AnyActorRef, reason: Error): void {
-    this.#blocked = (this.#blocked ?? new Map()).set(child, reason);
+    this.#blocked ??= new Map();
+    this.#blocked.set(child, reason);
   }
 
   #useFeature(child: AnyActorRef, feature: StoredFeature): void {

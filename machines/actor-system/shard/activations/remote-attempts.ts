@@ -106,7 +106,8 @@ export class RemoteAttempts {
   constructor(options: RemoteAttemptsOptions) {
     this.#options = options;
     for (const [key, bytes] of options.reads.journal.range([TABLES.remoteAttempt])) {
-      const [name, number] = [String(key[1]), Number(key[2])];
+      const name = String(key[1]);
+      const number = Number(key[2]);
       if (runOfHolder(name) <= options.handover.rewoundRun) this.#write(name, number, undefined);
       else this.#restore(this.#holderNamed(name), number, readValue(bytes, RECORD)!);
     }
@@ -130,7 +131,8 @@ export class RemoteAttempts {
   /** Records an attempt of this run for the next one. */
   add(actor: ManagedActor, { number, path, child, attempt }: DetachedReport): void {
     const { executors, limiter, handover } = this.#options;
-    const [{ key }, { incarnation }] = [actor, actor.record!];
+    const { key } = actor;
+    const { incarnation } = actor.record!;
     const thread = executors.partitionOf(key).number;
     const permit = limiter.permitOf(actor, ticketOf(child, attempt));
     const record = { key, incarnation, path, child, attempt, permit, sequence: 0 };
@@ -154,10 +156,12 @@ export class RemoteAttempts {
     if (attempts === undefined) return;
     const interruptions = new Map(awaited.map(({ id, isInterrupted }) => [id, isInterrupted]));
     for (const attempt of attempts) {
-      if (!interruptions.has(attempt.id)) this.#drop(attempt);
-      if (!interruptions.get(attempt.id) || attempt.state !== 'running') continue;
-      attempt.state = 'interrupted';
-      this.#due.add(attempt.holder);
+      if (!interruptions.has(attempt.id)) {
+        this.#drop(attempt);
+      } else if (interruptions.get(attempt.id) && attempt.state === 'running') {
+        attempt.state = 'interrupted';
+        this.#due.add(attempt.holder);
+      }
     }
   }
 
@@ -220,7 +224,10 @@ export class RemoteAttempts {
     const id = `${holder.name}.${number}`;
     const attempt: RemoteAttempt = { ...record, id, holder, number, releasePermit, state: 'running' };
     holder.attempts.set(number, attempt);
-    this.#byActor.set(uniqueName(key), (this.#byActor.get(uniqueName(key)) ?? new Set()).add(attempt));
+    const name = uniqueName(key);
+    const attempts = this.#byActor.get(name) ?? new Set();
+    attempts.add(attempt);
+    this.#byActor.set(name, attempts);
   }
 
   #holderNamed(name: string): Holder {

@@ -61,7 +61,8 @@ export class Admission {
     const { first, operations } = message;
     if (operations.length <= PART.operationsMax && unloaded.size === 0) return [message];
     const parts: Received<ToShard>[] = [];
-    let [start, entries] = [0, 0];
+    let start = 0;
+    let entries = 0;
     for (const [index, operation] of operations.entries()) {
       if (unloaded.size > 0)
         entries += unloaded.get(uniqueName(keyOf(OPERATION.decode(operation))))?.sequences.length ?? 0;
@@ -74,7 +75,8 @@ export class Admission {
         first: first + start,
         operations: operations.slice(start, end),
       });
-      [start, entries] = [end, 0];
+      start = end;
+      entries = 0;
     }
     return parts.length === 0 ? [message] : parts;
   }
@@ -137,7 +139,9 @@ export class Admission {
     const countMax = this.#window.countAt(nowMs);
     if (entries.size <= countMax) return 0;
     const patientUpTo = this.#patientUpTo.get(session) ?? 0;
-    let [actors, count, longest] = [0, 0, 0];
+    let actors = 0;
+    let count = 0;
+    let longest = 0;
     const hasStarts = operations.some((operation) => OPERATION.decode(operation).kind === 'start');
     for (const { key, name, mailbox, dispatched } of runner.busy) {
       const head = mailbox.at(0);

@@ -166,8 +166,8 @@ export class Intake {
     if (!this.#isSupported(operation)) return 'notUpgraded';
     const key = keyOf(operation);
     const needsActor = handler.needs.actor && fitsKey(key);
-    if (needsActor && handler.isPostponable && caller === undefined && this.#postpone(key, operation, call))
-      return null;
+    const mayPostpone = needsActor && handler.isPostponable && caller === undefined;
+    if (mayPostpone && this.#postpone(key, operation, call)) return null;
     const actor = needsActor ? directory.find(key) : undefined;
     if (actor !== undefined) {
       parts.activations.noteAddressed(actor, call.source);
@@ -251,7 +251,8 @@ export class Intake {
     if (directory.isBeingStopped(key)) return false;
     // Rows of the inbox are stored work, whereas a caller may be waiting for an actor that sends.
     if (source !== 'inbox' && !loads.isOverfull && this.#crowdedLoads++ < CROWDED_LOADS_MAX) return false;
-    const [exists, acceptedMs] = [directory.has(key), this.#acceptedMsOf(operation)];
+    const exists = directory.has(key);
+    const acceptedMs = this.#acceptedMsOf(operation);
     if (kind !== 'start' && exists)
       mailboxes.postpone(operation, {
         acceptedMs,

@@ -133,7 +133,8 @@ function isInPhase({ state }: PermitRequest, phase: JobsInquiry['phase']): boole
 
 function indexAfter(jobs: readonly JobCursor[], cursor: JobCursor | undefined): number {
   if (cursor === undefined) return 0;
-  let [low, high] = [0, jobs.length];
+  let low = 0;
+  let high = jobs.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
     if (compareJobs(jobs[middle]!, cursor) <= 0) low = middle + 1;

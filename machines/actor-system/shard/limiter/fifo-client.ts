@@ -117,20 +117,12 @@ export class FifoClient implements PermitClient {
   }
 
   advance(granted: (request: PermitRequest) => void): void {
-    const { node: self, origin, transaction } = this.#options;
-    const isComplete = this.#announceWithheld() && this.hasAllWaiters;
-    for (const node of isComplete ? this.#incomplete : [])
-      this.#channels.push(node, { kind: 'complete', declared: this.#declaredFor(node) });
-    if (isComplete) this.#incomplete.clear();
+    const knowsReleases = this.#announceWithheld();
+    const isComplete = knowsReleases && this.hasAllWaiters;
+    if (isComplete) this.#announceComplete();
     do {
       if (isComplete)
-        this.#coordinator.grant(({ node, number }, isCounted) => {
-          const send = (): void =>
-            this.#send(node, { kind: 'granted', ticket: number, ...(isCounted && { hasRate: true }) });
-          // Like a message to another shard, the permit must wait until the rate has counted it on disk.
-          if (node === self && origin === 0 && isCounted) transaction.afterDurable(send);
-          else send();
-        });
+        this.#coordinator.grant(({ node, number }, isCounted) => this.#sendPermit(node, number, isCounted));
       for (const ticket of this.#granted) {
         this.#granted.delete(ticket);
         granted(ticket.request);
@@ -138,6 +130,22 @@ export class FifoClient implements PermitClient {
       // An actor that cannot be loaded has just released its permit.
     } while (isComplete && this.#coordinator.hasChanged);
     this.#channels.flush(!this.hasAllWaiters);
+  }
+
+  /** Tells the coordinators that they have all tickets of this run, so that they drop those of earlier runs. */
+  #announceComplete(): void {
+    for (const node of this.#incomplete)
+      this.#channels.push(node, { kind: 'complete', declared: this.#declaredFor(node) });
+    this.#incomplete.clear();
+  }
+
+  #sendPermit(node: string, ticket: number, isCounted: boolean): void {
+    const { node: self, origin, transaction } = this.#options;
+    const send = (): void =>
+      this.#send(node, { kind: 'granted', ticket, ...(isCounted && { hasRate: true }) });
+    // Like a message to another shard, the permit must wait until the rate has counted it on disk.
+    if (node === self && origin === 0 && isCounted) transaction.afterDurable(send);
+    else send();
   }
 
   #declaredFor(node: string): RankedQueues | undefined {

@@ -185,7 +185,9 @@ export class FifoCoordinator {
     const semaphore = this.#semaphoreOf(pool, rate, this.#totalOf(note));
     semaphore.declared?.keys.add(semaphore);
     const ticket = { node, number, semaphore, concurrencyMax, rate, priority, total, sinceMs, process };
-    this.#tickets.set(node, (this.#tickets.get(node) ?? new Map()).set(number, ticket));
+    const tickets = this.#tickets.get(node) ?? new Map();
+    tickets.set(number, ticket);
+    this.#tickets.set(node, tickets);
     if (note.isMoving) semaphore.quota.reserve(ticket);
     else if (state === 'waiting') semaphore.quota.enqueue(ticket);
     else semaphore.quota.hold(ticket, queue !== undefined);

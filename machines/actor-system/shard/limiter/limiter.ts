@@ -185,7 +185,8 @@ export class Limiter {
 
   /** Holds the permit of an attempt that an earlier run has started. Call it before the first {@link grant}. */
   adopt(key: ActorKey, ticket: string, permit: HeldPermit): Cancel {
-    const [name, client] = [uniqueName(key), this.#fifo];
+    const name = uniqueName(key);
+    const client = this.#fifo;
     const request: PermitRequest = {
       ...permit,
       key,
@@ -196,7 +197,8 @@ export class Limiter {
       isRepeat: true,
       state: 'sent',
     };
-    const permits = (this.#adopted.get(name) ?? new Map()).set(ticket, request);
+    const permits = this.#adopted.get(name) ?? new Map();
+    permits.set(ticket, request);
     this.#adopted.set(name, permits);
     client.acquire(request);
     return () => {
@@ -214,23 +216,27 @@ export class Limiter {
   ): number | undefined {
     this.#followRoutes();
     this.#stored.noteLoaded(actor.name);
-    const { requests: earlier = [], isStored } = this.#claimants.get(actor.name) ?? {};
+    const { requests: earlier = [], isStored = false } = this.#claimants.get(actor.name) ?? {};
     const added = new Map(claims?.map((claim) => [claim.ticket, claim]));
-    const isCurrent = (request: PermitRequest): boolean => {
+    const requests = this.#retain(actor, (request) => {
       const claim = added.get(request.ticket);
       if (claim === undefined || claim.quota?.queue !== request.limits.queue) return false;
-      if (!isStored) return true;
-      request.label = claim.label;
-      return termsOf([request]) === termsOf([requestedBy(claim)]);
-    };
-    const requests = this.#retain(actor, (request) => isCurrent(request) && added.delete(request.ticket));
+      if (isStored) {
+        request.label = claim.label;
+        // A deploy may have changed the limits since the request was stored.
+        if (termsOf([request]) !== termsOf([requestedBy(claim)])) return false;
+      }
+      added.delete(request.ticket);
+      return true;
+    });
     if (claims === undefined) {
       actor.lane = undefined;
       return dueMs;
     }
     for (const claim of added.values()) {
       // Release 0.2.0 has stored the exact place only with the due time.
-      const { sinceMs } = (isStored && earlier.find(({ ticket }) => ticket === claim.ticket)) || claim;
+      const stored = isStored ? earlier.find(({ ticket }) => ticket === claim.ticket) : undefined;
+      const { sinceMs } = stored ?? claim;
       const client = claim.quota === undefined ? this.#counting : this.#fifo;
       requests.push(
         this.#acquire(actor.key, { ...requestedBy(claim), sinceMs }, client, claim.isRepeat === true),
@@ -313,7 +319,8 @@ export class Limiter {
 
   /** Loads the waiters whose inline limits may have changed, and those of removed queues, which their code may still name. */
   #checkStored(actors: EvictedActors): void {
-    const [{ own }, { toLoad }] = [this.queues, this.#stored];
+    const { own } = this.queues;
+    const { toLoad } = this.#stored;
     if (own !== this.#checked) {
       const names = new Set(own!.queues.map(([name]) => name));
       for (const { key, limits } of this.#requests())

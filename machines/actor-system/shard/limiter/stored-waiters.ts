@@ -108,7 +108,8 @@ export class StoredWaiters {
   }
 
   awaitLoad(key: ActorKey): void {
-    if (this.#loading.set(uniqueName(key), key).size === 1) this.#options.clock.requestTurn();
+    this.#loading.set(uniqueName(key), key);
+    if (this.#loading.size === 1) this.#options.clock.requestTurn();
     this.#noteProgress();
   }
 

@@ -119,8 +119,8 @@ export class Mailboxes {
    */
   park(actor: ManagedActor, noteChanged: () => void): void {
     const { durability, entries, transaction } = this.#options;
-    if (!durability.stores || !isParkable(actor) || actor.mailbox.length === 0 || this.#parking.has(actor))
-      return;
+    if (!durability.stores || !isParkable(actor)) return;
+    if (actor.mailbox.length === 0 || this.#parking.has(actor)) return;
     const { last } = entries;
     this.#parking.add(actor);
     transaction.afterDurable(() => {
@@ -149,7 +149,9 @@ export class Mailboxes {
     const { state, stops, controls, parked } = actor;
     // An actor without a snapshot needs its `start` entry to finish loading.
     const isUndecided = (state === 'evicted' || state === 'loading') && actor.hasSnapshot;
-    if (parked === undefined || ((isUndecided || isParkable(actor)) && stops + controls === 0)) return true;
+    if (parked === undefined) return true;
+    const staysParked = (isUndecided || isParkable(actor)) && stops + controls === 0;
+    if (staysParked) return true;
     const probe = (): void => entries.probe(parked);
     if (!reads.isReady(probe)) {
       actor.isUnparking = true;

@@ -19,7 +19,8 @@ export const event: Handler<'send' | 'ask' | 'post' | 'done' | 'error'> = {
   /** A response to a caller, an idempotency key or a kept callee ends here, and so does an event that could not be sent. */
   intercept(operation, { caller }, { replies, keys, runner, watchers }) {
     if (caller !== undefined) return undefined;
-    const [requester, address] = [callerAt(operation.path), keyAddressAt(operation.path)];
+    const requester = callerAt(operation.path);
+    const address = keyAddressAt(operation.path);
     if (requester !== undefined) replies.respond(requester, operation);
     else if (address !== undefined) keys.settle(address, operation);
     else if (isEnd(operation) && isKeptPath(operation.path)) watchers.kept.noteReleased(operation);
@@ -39,7 +40,8 @@ export const event: Handler<'send' | 'ask' | 'post' | 'done' | 'error'> = {
       (state === 'evicted' || state === 'loading') &&
       (record?.snapshot !== undefined || actor!.bytes + bytesOf(operation) > UNCHECKED_BYTES_MAX);
     const waitsForStep = parts.durability.waitsForStep || actor!.exceedsCapacity(parts.mailboxMax, operation);
-    const needsReply = kind === 'ask' || isUnknown || (waitsForStep && !(stops === 0 && actor!.isBlocked));
+    const awaitsMacrostep = waitsForStep && !(stops === 0 && actor!.isBlocked);
+    const needsReply = kind === 'ask' || isUnknown || awaitsMacrostep;
     const waiting = needsReply && (kind === 'send' || kind === 'ask') ? caller : undefined;
     return parts.intake.enqueue(actor!, operation, waiting, undefined, caller !== undefined);
   },
@@ -60,7 +62,8 @@ export function rejectEvent(
   // apply.
   const state = actor.stops === 0 ? actor.state : undefined;
   if (state === 'done') return intake.reject(actor, operation, 'ended');
-  if (waiting !== undefined && (state === 'failed' || (state === 'unreadable' && !actor.awaitsUpgrade)))
+  const hasError = state === 'failed' || (state === 'unreadable' && !actor.awaitsUpgrade);
+  if (waiting !== undefined && hasError)
     return intake.reply(waiting, actor, { kind: 'failed', error: record?.error ?? actor.result });
   if (state === 'failed') return intake.reject(actor, operation, 'failed');
 

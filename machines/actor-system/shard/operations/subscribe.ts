@@ -12,8 +12,7 @@ export const subscribe: Handler<'subscribe'> = {
     const subscription = stream && streams.subscribe(stream, operation);
     if (subscription === undefined) return null;
     if (actor === undefined) streams.activate(subscription, { kind: 'absent' });
-    else if ((actor.state === 'unreadable' && actor.stops === 0) || (actor.staysPaused && actor.hasSnapshot))
-      streams.activate(subscription, firstChangeOf(actor));
+    else if (skipsMailbox(actor)) streams.activate(subscription, firstChangeOf(actor));
     else mailboxes.append(actor, operation).subscription = subscription;
     return null;
   },
@@ -43,4 +42,10 @@ function firstChangeOf({ state, record, result, awaitsUpgrade }: ManagedActor): 
   if (error !== undefined) return { kind: 'failed', error };
   if (record?.snapshot === undefined) return { kind: 'absent' };
   return { kind: 'current', revision: revisionOf(record), snapshot: record.snapshot.bytes };
+}
+
+/** Returns whether a subscription begins immediately, because the actor is not going to process its mailbox. */
+function skipsMailbox(actor: ManagedActor): boolean {
+  if (actor.state === 'unreadable' && actor.stops === 0) return true;
+  return actor.staysPaused && actor.hasSnapshot;
 }

@@ -90,7 +90,8 @@ export class InquiryServer {
       return;
     }
     // The start of the actor may still be in the inbox.
-    const [{ actor }, isInboxRead] = [inquiry, inbox.mark()];
+    const { actor } = inquiry;
+    const isInboxRead = inbox.mark();
     reads.when(
       inquiry,
       () => directory.probe(actor),

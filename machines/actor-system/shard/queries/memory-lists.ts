@@ -43,7 +43,8 @@ export class MemoryLists {
     const found: Scanned<TimeCursor>[] = [];
     for (const { key, summary } of this.#directory.all) {
       if (summary === undefined || summary.enteredAt < from.enteredAt) continue;
-      const [[machine, id], { status, state, enteredAt }] = [key, summary];
+      const [machine, id] = key;
+      const { status, state, enteredAt } = summary;
       if (matchesActor(filter, id, enteredAt) && matches(machine, status, state))
         found.push({
           actor: { machine, id, status, state, enteredAt },
@@ -64,7 +65,8 @@ export class MemoryLists {
     const directory = this.#directory;
     if (from === undefined) this.#sorted = Array.from(directory.all, ({ key }) => key).sort(compare);
     const sorted = this.#sorted;
-    let [low, high] = [0, from === undefined ? 0 : sorted.length];
+    let low = 0;
+    let high = from === undefined ? 0 : sorted.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
       if (compare(sorted[middle]!, from!) < 0) low = middle + 1;

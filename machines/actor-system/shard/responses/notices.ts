@@ -77,8 +77,8 @@ export class Notices {
    * actor, so they count as dead letters only if they made the machine throw.
    */
   deadLetter(operation: Operation, reason: DeadLetterReason): void {
-    if (!isEvent(operation) && !(reason === 'threw' && isInput(operation) && operation.data !== undefined))
-      return;
+    const isFailedInput = reason === 'threw' && isInput(operation) && operation.data !== undefined;
+    if (!isEvent(operation) && !isFailedInput) return;
     // A response is no longer needed once its invocation has ended.
     if (reason !== 'threw' && isResponse(operation)) return;
     this.deadLetters += 1;

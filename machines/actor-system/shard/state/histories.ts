@@ -100,8 +100,8 @@ export function readHistory(
   settings: HistorySettings | false,
 ): HistoryPage {
   const steps: Step[] = [];
-  if (history === undefined || settings === false || (from !== undefined && from.incarnation !== incarnation))
-    return { steps, next: undefined };
+  const isReplaced = from !== undefined && from.incarnation !== incarnation;
+  if (history === undefined || settings === false || isReplaced) return { steps, next: undefined };
   const { end, tail } = history;
   const start = Math.max(from?.steps ?? 0, end - settings.eventsMax);
   let bytes = 0;

@@ -126,7 +126,8 @@ export function* byTime(
       cursor: { kind: 'time', enteredAt, indexedId },
     };
     // A machine with parallel states can have thousands of groups.
-    let [low, high] = [0, heads.length];
+    let low = 0;
+    let high = heads.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
       if (compare(heads[middle]!.scanned.cursor, scanned.cursor) >= 0) low = middle + 1;

@@ -120,7 +120,8 @@ export class Eviction {
       return [];
     }
     this.#lowestSize = directory.size;
-    const [nowMs, soonMs] = [clock.now(), clock.timeMs() + settings.idleMs];
+    const nowMs = clock.now();
+    const soonMs = clock.timeMs() + settings.idleMs;
     const isSpare = (actor: ManagedActor): boolean => {
       if (actor.state === 'running') {
         if (limiter.claimantCount > 0 && limiter.hasClaims(actor.key)) return waitersLeft-- <= 0;
@@ -173,8 +174,8 @@ function wouldChange({ state, hasLosses }: ManagedActor): boolean {
 }
 
 function isIdle({ state, mailbox, record, isUnparking, isPaused, heldInputs }: ManagedActor): boolean {
-  if (mailbox.length + heldInputs > 0 || isUnparking || state === 'loading' || state === 'backingOff')
-    return false;
+  if (mailbox.length + heldInputs > 0 || isUnparking) return false;
+  if (state === 'loading' || state === 'backingOff') return false;
   // A paused actor leaves its executor by itself, as soon as that loses nothing.
   if (state === 'running' && isPaused) return false;
   return state === 'unreadable' || record?.dueMs !== ALWAYS_DUE;

@@ -89,17 +89,14 @@ export class WakeUps {
     if (directory.unloaded.size === 0) this.#stalledMs = undefined;
     const hasQueued =
       this.#interrupted.length + this.#lanes.size + this.#postponedCount + this.#unread.size > 0;
-    if (
-      loads.isFull ||
-      directory.isFull ||
-      reads.isLoading ||
-      !(this.#isDue || hasQueued || directory.unloaded.size > 0)
-    )
-      return;
+    if (loads.isFull || directory.isFull || reads.isLoading) return;
+    const hasWork = this.#isDue || hasQueued || directory.unloaded.size > 0;
+    if (!hasWork) return;
     let count = 0;
     for (const key of this.#waiting()) {
       if (key !== undefined && !directory.canFind(key)) {
-        if (this.#unread.set(uniqueName(key), key).size < loads.pace()) continue;
+        this.#unread.set(uniqueName(key), key);
+        if (this.#unread.size < loads.pace()) continue;
         // A large actor takes several loads, and each displaces the records that were not probed for it.
         for (const unread of this.#unread.values()) directory.canFind(unread);
         return;

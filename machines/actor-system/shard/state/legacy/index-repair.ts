@@ -109,7 +109,8 @@ export class IndexRepair {
     };
     // The range also includes the last key of the previous batch and the first key of the next.
     if (!reads.isReady(probe, batch.countMax + 2)) return;
-    let [count, bytes] = [0, 0];
+    let count = 0;
+    let bytes = 0;
     let last: ActorKey | undefined;
     let isLast = true;
     for (const key of records.keys(table, after)) {
