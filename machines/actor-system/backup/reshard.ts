@@ -140,12 +140,12 @@ export class Reshard {
     else writes.push({ key, value });
   }
 
-  #addRate(source: number, { pool, writes }: RestoredRate): void {
+  #addRate(source: number, { root, writes }: RestoredRate): void {
     const sources = this.#sources.length;
     const targets = this.#targets;
-    if (pool !== undefined) {
+    if (root !== undefined) {
       // A restore by release 0.2.0 may have left an outdated record on another shard.
-      if (placeAmong(['', pool], sources) === source) this.#targetOf(['', pool]).writes.push(...writes);
+      if (placeAmong(['', root], sources) === source) this.#targetOf(['', root]).writes.push(...writes);
       return;
     }
     // Every shard that can have the same hash as the source gets a copy. The needless ones expire.

@@ -67,13 +67,13 @@ export const TABLES = {
   reported: 'reported',
   /** `[]`: the number of runs in which the shard has exchanged permits with other shards. */
   permitEpoch: 'permitEpoch',
-  /** `[]`: the epoch of the last run in which the shard has exchanged notes about quotas with other shards. */
+  /** `[]`: the epoch of the last run in which the shard has exchanged notes of the limiter with other shards. */
   quotaEpoch: 'quotaEpoch',
-  /** `['', quota]`: the recent starts of a quota with a rate. Its coordinator has the record. */
+  /** `['', semaphore]`: the recent starts of a semaphore with a rate. Its coordinator has the record. */
   rate: 'rate',
-  /** `[time, '', quota]`: an empty value. The record in `rate` may have expired by this time. */
+  /** `[time, '', semaphore]`: an empty value. The record in `rate` may have expired by this time. */
   rateDue: 'rateDue',
-  /** `['', pool]`: the `Steering` of a declared queue. It is placed like an actor with this key. */
+  /** `['', semaphore]`: the `Steering` of a declared queue. It is placed like an actor with this key. */
   queue: 'queue',
   /** `[holder, number]`: an attempt that an executor of an earlier run still runs. See `RemoteAttempts`. */
   remoteAttempt: 'remote',

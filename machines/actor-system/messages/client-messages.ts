@@ -7,8 +7,8 @@ import type { Notice } from './dead-letters.ts';
 import type { EventsRead, ReadEvents, ReadsLost } from './emitted-events.ts';
 import { type Encoded, type Format, formatOf, listOf, PLAIN, tupleOf, variantsOf } from './format.ts';
 import type { Inquire, Inquired } from './inquiries.ts';
+import type { FifoNotes } from './limiter-messages.ts';
 import type { Operation } from './operations.ts';
-import type { QuotaNotes } from './quota-messages.ts';
 
 // Messages between clients and shards, and between shards. Any of them may be lost, duplicated or reordered.
 
@@ -173,9 +173,10 @@ export interface Forward extends Numbered {
 }
 export type Forwarded = { readonly type: 'forwarded'; readonly run: number; readonly upTo: number };
 
-/** Reports to the home shard of a pool how many permits the sending shard holds and needs. */
+/** Reports to the coordinator of a semaphore how many permits the sending shard holds and needs. */
 export type PermitDemand = {
   readonly type: 'permitDemand';
+  /** The name of the semaphore. */
   readonly pool: string;
   /** The epoch of the sender, and the latest epoch of the home shard that it knows. */
   readonly epoch: number;
@@ -191,6 +192,7 @@ export type PermitDemand = {
 /** Carries the total number of permits granted in these two epochs. The receiver responds with its demand. */
 export type PermitGrant = {
   readonly type: 'permitGrant';
+  /** The name of the semaphore. */
   readonly pool: string;
   readonly epoch: number;
   readonly homeEpoch: number;
@@ -334,7 +336,7 @@ export type ToShard =
   | BackupRequest
   | Forward
   | Forwarded
-  | QuotaNotes
+  | FifoNotes
   | AttemptStatus
   | PermitDemand
   | PermitGrant;

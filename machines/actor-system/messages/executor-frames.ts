@@ -89,9 +89,9 @@ const TASKS = listOf(
 const CLAIMS = listOf(
   tupleOf<Claim>({
     ticket: PLAIN,
-    pool: PLAIN,
-    limit: PLAIN,
-    quota: mapOf(),
+    semaphore: PLAIN,
+    concurrencyMax: PLAIN,
+    demand: mapOf(),
     isRepeat: PLAIN,
     sinceMs: PLAIN,
     label: tupleOf<JobLabel>({ name: PLAIN, step: PLAIN, key: PLAIN }),

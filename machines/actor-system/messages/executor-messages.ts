@@ -6,11 +6,11 @@ import type { DeadLetterReason } from './dead-letters.ts';
 import type { EmitBatch, Recording } from './emitted-events.ts';
 import type { StoredFeature } from './features.ts';
 import { type Format, listOf, PLAIN, tupleOf } from './format.ts';
+import type { Demand } from './limiter-messages.ts';
 import type { Total } from './measurements.ts';
 import type { InputOperation } from './operations/input.ts';
 import type { MachineOperation, Operation } from './operations.ts';
 import type { JobLabel, QueueList } from './queues.ts';
-import type { Demand } from './quota-messages.ts';
 import type { StateText } from './summary.ts';
 import type { Term } from './terms.ts';
 import type { TraceContext } from './trace-context.ts';
@@ -257,15 +257,15 @@ export type TaskFrame =
   /** Stops the activations of this epoch too, and makes the executor ignore its later frames. */
   | { readonly kind: 'stop'; readonly epoch: number };
 
-/** An attempt of `withRetry` that holds a permit or is waiting for one. */
+/** An attempt of a step or of `withRetry` that holds a permit or is waiting for one. */
 export interface Claim {
   /** Identifies the attempt within its actor. */
   readonly ticket: string;
-  /** Identifies its logic, and its key if it has one, within the system. */
-  readonly pool: string;
-  readonly limit: number;
+  /** Identifies the limit, and the key if there is one, within the system. */
+  readonly semaphore: string;
+  readonly concurrencyMax: number;
   /** Set if the logic has more than a `concurrencyMax`. */
-  readonly quota?: Omit<Demand, 'concurrencyMax'> | undefined;
+  readonly demand?: Omit<Demand, 'concurrencyMax'> | undefined;
   /** Whether an earlier activation may have run the attempt. */
   readonly isRepeat?: boolean | undefined;
   /** See `SavedPlace`. */

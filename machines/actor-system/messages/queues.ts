@@ -87,16 +87,16 @@ export function compareJobs(a: JobCursor, b: JobCursor): number {
 }
 
 /** Returns the name of the semaphore for all keys of a declared queue. No semaphore of an inline limit starts like it. */
-export function poolOfQueue(name: string): string {
+export function semaphoreOfQueue(name: string): string {
   return `@${name}`;
 }
 
-export function isQueuePool(pool: string | undefined): pool is string {
-  return pool?.startsWith('@') === true;
+export function isQueueSemaphore(semaphore: string | undefined): semaphore is string {
+  return semaphore?.startsWith('@') === true;
 }
 
-export function queueOfPool(pool: string): string {
-  return pool.slice(1);
+export function queueOfSemaphore(semaphore: string): string {
+  return semaphore.slice(1);
 }
 
 /** Returns plain limits that have each field of `overrides`, and otherwise that of `base`. */
@@ -113,3 +113,5 @@ export function withOverrides(base: QueueLimits, overrides: QueueLimits): QueueL
   const perProcess = merge(base.perProcess, overrides.perProcess);
   return { ...merge(base, overrides), ...(total && { total }), ...(perProcess && { perProcess }) };
 }
+
+export { queueOfSemaphore as queueOfPool };

@@ -3,8 +3,8 @@ import { checkOption, required, text } from '../../../actors/support/options.ts'
 import { QUEUE_LIMITS } from '../../../machines/actor-system/api/retry/limits.ts';
 import type { SteerOperation } from '../../../machines/actor-system/messages/operations/steer.ts';
 import {
-  poolOfQueue,
   type QueueLimits,
+  semaphoreOfQueue,
   withOverrides,
 } from '../../../machines/actor-system/messages/queues.ts';
 import type { ActorClient } from '../client/actor-client.ts';
@@ -101,7 +101,12 @@ export class QueueReference {
   ): Promise<void> {
     const client = this.#client;
     const limits = limitsOf(options);
-    const operation: SteerOperation = { kind: 'steer', machine: '', id: poolOfQueue(this.name), ...change };
+    const operation: SteerOperation = {
+      kind: 'steer',
+      machine: '',
+      id: semaphoreOfQueue(this.name),
+      ...change,
+    };
     let reply = await client.submit(operation, limits);
     if (reply?.kind === 'noActor') {
       // The code that declares the queue may have just started.

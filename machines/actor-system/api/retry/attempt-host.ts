@@ -1,6 +1,6 @@
 import type { AnyActorRef, AnyActorScope, EventObject } from 'xstate';
 import type { Cancel } from '../../../../actors/core/world.ts';
-import type { Limits } from '../../messages/quota-messages.ts';
+import type { Limits } from '../../messages/limiter-messages.ts';
 import type { Scope } from '../scope.ts';
 
 /** The type of the event that carries the result of an attempt to its actor. It is stored in mailboxes. */

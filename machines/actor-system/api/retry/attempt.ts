@@ -3,7 +3,7 @@ import type { Cancel } from '../../../../actors/core/world.ts';
 import { checkOption, type Rule } from '../../../../actors/support/options.ts';
 import { announceAction } from '../../../../actors/xstate/actors.ts';
 import type { Outcome } from '../../messages/child-events.ts';
-import { isLimited } from '../../messages/quota-messages.ts';
+import { isLimited } from '../../messages/limiter-messages.ts';
 import { AttemptTimeoutError } from '../errors.ts';
 import { idempotencyKey } from '../gated-machine.ts';
 import type { Refusal } from '../scope.ts';

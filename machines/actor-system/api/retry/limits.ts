@@ -7,8 +7,8 @@ import {
   required,
   whole,
 } from '../../../../actors/support/options.ts';
+import type { Limits } from '../../messages/limiter-messages.ts';
 import type { QueueLimits, Rate } from '../../messages/queues.ts';
-import type { Limits } from '../../messages/quota-messages.ts';
 
 export const LIMIT_RULES = {
   concurrencyMax: countMax(1),

@@ -3,29 +3,35 @@ import type { Cancel } from '../../../../actors/core/world.ts';
 import { currentDateMs } from '../../../../actors/platform/real-time.ts';
 import { clockOf } from '../../../../actors/xstate/actors.ts';
 import type { AttemptHost, PermitRequest } from './attempt-host.ts';
-import { Quota, type QuotaLimits } from './quota.ts';
 import { RateWindow } from './rate-window.ts';
+import { Semaphore, type SemaphoreLimits } from './semaphore.ts';
 
 interface Ticket extends PermitRequest {
   readonly actor: AnyActorRef;
-  readonly pool: Pool;
+  readonly semaphore: LocalSemaphore;
 }
 
-interface Pool {
-  readonly quota: Quota<Ticket>;
+/** A semaphore whose rate is counted in memory. */
+class LocalSemaphore extends Semaphore<Ticket> {
   readonly window: RateWindow;
-  readonly total?: Pool | undefined;
-  cancelTimer?: Cancel | undefined;
+  readonly total: LocalSemaphore | undefined;
+  cancelTimer: Cancel | undefined;
+
+  constructor({ rate }: SemaphoreLimits, total?: LocalSemaphore) {
+    super(ownLimits, total);
+    this.window = new RateWindow(rate?.perMs ?? 0);
+    this.total = total;
+  }
 }
 
 /** Without a machines module, a declared queue has no limits. */
-const ownLimits = (ticket: Ticket): QuotaLimits => ticket;
+const ownLimits = (ticket: Ticket): SemaphoreLimits => ticket;
 
 /** Runs the attempts of one `withRetry` logic under XState's own `createActor`. */
 export class PlainHost implements AttemptHost {
-  readonly #pools = new Map<string | undefined, Pool>();
-  #total: Pool | undefined;
-  /** The number of pools at which to remove the idle ones. Timers for that would keep the process alive. */
+  readonly #semaphores = new Map<string | undefined, LocalSemaphore>();
+  #total: LocalSemaphore | undefined;
+  /** The number of semaphores at which to remove the idle ones. Timers for that would keep the process alive. */
   #sweepSize = 0;
 
   after(actor: AnyActorRef, ms: number, run: () => void): Cancel {
@@ -40,13 +46,13 @@ export class PlainHost implements AttemptHost {
   }
 
   acquire(actor: AnyActorRef, request: PermitRequest): Cancel {
-    const pool = this.#pools.get(request.key) ?? this.#addPool(actor, request);
-    const ticket = { ...request, actor, pool };
-    const grantSoon = (): void => this.#grantSoon(pool);
-    pool.quota.enqueue(ticket);
+    const semaphore = this.#semaphores.get(request.key) ?? this.#addSemaphore(actor, request);
+    const ticket = { ...request, actor, semaphore };
+    const grantSoon = (): void => this.#grantSoon(semaphore);
+    semaphore.enqueue(ticket);
     grantSoon();
     return () => {
-      pool.quota.remove(ticket);
+      semaphore.remove(ticket);
       grantSoon();
     };
   }
@@ -56,47 +62,41 @@ export class PlainHost implements AttemptHost {
     schedule();
   }
 
-  #addPool(actor: AnyActorRef, { key, rate, total: limits }: PermitRequest): Pool {
-    if (this.#pools.size >= this.#sweepSize) {
+  #addSemaphore(actor: AnyActorRef, request: PermitRequest): LocalSemaphore {
+    const { key, total } = request;
+    if (this.#semaphores.size >= this.#sweepSize) {
       const nowMs = timeOf(actor);
-      for (const [other, { quota, window }] of this.#pools)
-        if (quota.isEmpty && (window.endMs ?? nowMs) <= nowMs) this.#pools.delete(other);
-      this.#sweepSize = 2 * this.#pools.size;
+      for (const [other, semaphore] of this.#semaphores)
+        if (semaphore.isEmpty && (semaphore.window.endMs ?? nowMs) <= nowMs) this.#semaphores.delete(other);
+      this.#sweepSize = 2 * this.#semaphores.size;
     }
-    this.#total ??= limits && {
-      quota: new Quota(ownLimits),
-      window: new RateWindow(limits.rate?.perMs ?? 0),
-    };
-    const total = limits && this.#total;
-    const pool = {
-      quota: new Quota(ownLimits, total?.quota),
-      window: new RateWindow(rate?.perMs ?? 0),
-      total,
-    };
-    this.#pools.set(key, pool);
-    return pool;
+    if (total !== undefined) this.#total ??= new LocalSemaphore(total);
+    const semaphore = new LocalSemaphore(request, total && this.#total);
+    this.#semaphores.set(key, semaphore);
+    return semaphore;
   }
 
-  #grantSoon(pool: Pool): void {
-    void Promise.resolve().then(() => this.#grant(pool));
+  #grantSoon(semaphore: LocalSemaphore): void {
+    void Promise.resolve().then(() => this.#grant(semaphore));
   }
 
-  #grant(pool: Pool): void {
-    const { quota, window } = pool;
-    pool.cancelTimer?.();
-    pool.cancelTimer = undefined;
+  #grant(semaphore: LocalSemaphore): void {
+    semaphore.cancelTimer?.();
+    semaphore.cancelTimer = undefined;
     // The keys that have changed together are all considered before their total grants a permit.
-    if (pool.total !== undefined) this.#grantSoon(pool.total);
-    const actor = quota.first?.actor;
+    if (semaphore.total !== undefined) this.#grantSoon(semaphore.total);
+    const actor = semaphore.first?.actor;
     if (actor === undefined) return;
-    const dueMs = quota.grant(window, timeOf(actor), (ticket) => {
-      const counting = [ticket.pool, ticket.pool.total].filter((each) => each?.quota.noteStart(ticket));
+    const dueMs = semaphore.grant(semaphore.window, timeOf(actor), (ticket) => {
+      const counting = [ticket.semaphore, ticket.semaphore.total].filter((each) => each?.noteStart(ticket));
       ticket.start();
       for (const each of counting) each!.window.add(timeOf(actor), 1);
-      if (ticket.pool !== pool) this.#grant(ticket.pool);
+      if (ticket.semaphore !== semaphore) this.#grant(ticket.semaphore);
     });
     if (dueMs === undefined) return;
-    pool.cancelTimer = this.after(actor, Math.max(0, dueMs - timeOf(actor)), () => this.#grant(pool));
+    semaphore.cancelTimer = this.after(actor, Math.max(0, dueMs - timeOf(actor)), () =>
+      this.#grant(semaphore),
+    );
   }
 }
 

@@ -11,8 +11,8 @@ import {
   text,
   withDefaults,
 } from '../../../../actors/support/options.ts';
+import { isLimited, type Limits } from '../../messages/limiter-messages.ts';
 import type { Rate } from '../../messages/queues.ts';
-import { isLimited, type Limits } from '../../messages/quota-messages.ts';
 import { LIMIT_RULES, limitsOf, QUEUE_NAME } from './limits.ts';
 
 type BackOffFunction = (error: unknown, attempt: number) => number | undefined;

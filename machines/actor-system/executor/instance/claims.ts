@@ -2,9 +2,9 @@ import { createHash } from 'node:crypto';
 import type { PermitRequest } from '../../api/retry/attempt-host.ts';
 import type { SavedPlace } from '../../data/saved-machine.ts';
 import type { Claim } from '../../messages/executor-messages.ts';
-import { poolOfQueue } from '../../messages/queues.ts';
+import { semaphoreOfQueue } from '../../messages/queues.ts';
 
-/** The name of a quota is part of journal keys, so a longer one is replaced by its hash. */
+/** The name of a semaphore is part of journal keys, so a longer one is replaced by its hash. */
 const NAME_LENGTH_MAX = 128;
 
 /** Returns the place of an attempt. A stored one stays as it is, unless the code now names another queue. */
@@ -16,37 +16,41 @@ export function placeOf({ queue, key, priority }: PermitRequest, earlier: SavedP
     : { ticket, sinceMs, queue, key: shortened(key), priority };
 }
 
-/** @param locate Returns the name of inline limits that have no `limitName`. */
+/**
+ * Returns the claim with which the executor asks its shard for the permit of an attempt.
+ * @param locate Returns the name of an inline limit that has no `limitName`.
+ */
 export function claimOf(request: PermitRequest, place: SavedPlace, locate: () => string): Claim {
-  const { step, limitName, concurrencyMax: limit, rate, isRepeat } = request;
+  const { step, limitName, concurrencyMax, rate, isRepeat } = request;
   const { ticket, sinceMs, queue } = place;
   const { key, priority } = queue === undefined ? request : place;
   const name = queue ?? limitName ?? locate();
   const label = { name, step, key: shortened(key) };
-  const claimFor = (pool: string, quota?: Claim['quota']): Claim => ({
+  const claimFor = (semaphore: string, demand?: Claim['demand']): Claim => ({
     ticket,
-    pool,
-    limit,
-    quota,
+    semaphore,
+    concurrencyMax,
+    demand,
     isRepeat,
     sinceMs,
     label,
   });
   const ordered = priority !== undefined && { priority };
-  if (queue !== undefined) return claimFor(quotaNameOf(poolOfQueue(queue), key), { queue, ...ordered });
-  const pool = limitName === undefined ? name : `#${limitName}`;
+  if (queue !== undefined)
+    return claimFor(semaphoreNameOf(semaphoreOfQueue(queue), key), { queue, ...ordered });
+  const prefix = limitName === undefined ? name : `#${limitName}`;
   // A key belongs to one total, so its name differs from that of the same key without a total.
   if (request.total !== undefined)
-    return claimFor(quotaNameOf(pool, 'total', key), {
+    return claimFor(semaphoreNameOf(prefix, 'total', key), {
       rate,
       ...ordered,
-      total: { ...request.total, pool: quotaNameOf(pool) },
+      total: { ...request.total, pool: semaphoreNameOf(prefix) },
     });
-  if ((key ?? rate ?? limitName ?? priority) === undefined) return claimFor(pool);
-  return claimFor(quotaNameOf(pool, key), { rate, ...ordered });
+  if ((key ?? rate ?? limitName ?? priority) === undefined) return claimFor(prefix);
+  return claimFor(semaphoreNameOf(prefix, key), { rate, ...ordered });
 }
 
-function quotaNameOf(...parts: (string | undefined)[]): string {
+function semaphoreNameOf(...parts: (string | undefined)[]): string {
   const name = JSON.stringify(parts);
   return name.length <= NAME_LENGTH_MAX ? name : hashOf(name);
 }

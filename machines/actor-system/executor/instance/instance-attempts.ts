@@ -70,7 +70,7 @@ interface Request {
 }
 
 /**
- * Hosts the `withRetry` children of an instance. It sends no message to acquire or release a permit. Instead,
+ * Hosts the steps and `withRetry` children of an instance. It sends no message to acquire or release a permit. Instead,
  * each reported state lists the current claims, so a permit cannot outlive the state that needs it.
  */
 export class InstanceAttempts implements AttemptHost {
@@ -255,7 +255,11 @@ export class InstanceAttempts implements AttemptHost {
     const place = placeOf(request, this.#places.get(ticket) ?? { ticket, sinceMs });
     this.#places.set(ticket, place);
     if (mayClaim)
-      this.#requests.set(ticket, { child, claim: claimOf(request, place, () => this.#poolOf(child)), start });
+      this.#requests.set(ticket, {
+        child,
+        claim: claimOf(request, place, () => this.#limitNameOf(child)),
+        start,
+      });
     return () => {
       this.#requests.delete(ticket);
       this.#places.delete(ticket);
@@ -321,7 +325,7 @@ export class InstanceAttempts implements AttemptHost {
    * Returns a name for the child's logic that is the same on every executor: its location in the machines
    * module or, if the module does not reveal it, the position of the child.
    */
-  #poolOf(child: AnyActorRef): string {
+  #limitNameOf(child: AnyActorRef): string {
     const { key, logic } = this.#options;
     return logic.locationOf(logicOf(child)!).place || ['', machineOf(key), ...staticPathOf(child)].join('/');
   }

@@ -1,6 +1,6 @@
 import { LimitsDifferError } from '../../api/errors.ts';
 import type { PermitRequest } from '../../api/retry/attempt-host.ts';
-import { isLimited, type Limits } from '../../messages/quota-messages.ts';
+import { isLimited, type Limits } from '../../messages/limiter-messages.ts';
 import type { DeclaredQueues } from './declared-queues.ts';
 
 /** Names and keys can come from data, so the comparison starts afresh after this many. */

@@ -6,14 +6,14 @@ import type { JobLabel } from '../queues.ts';
 /** Returns the limit and the key of a semaphore, and the semaphore that determines its coordinator. Undefined for a hash. */
 export function parseSemaphore(
   semaphore: string,
-): { readonly name: string; readonly key: string | undefined; readonly pool: string } | undefined {
+): { readonly name: string; readonly key: string | undefined; readonly root: string } | undefined {
   if (!semaphore.startsWith('[')) return undefined;
   const [limit, ...rest] = JSON.parse(semaphore) as [string, ...(string | null)[]];
   const hasTotal = rest.length === 2;
   return {
     name: limit.replace(/^#/, ''),
     key: rest.at(-1) ?? undefined,
-    pool: hasTotal ? JSON.stringify([limit]) : semaphore,
+    root: hasTotal ? JSON.stringify([limit]) : semaphore,
   };
 }
 

@@ -2,7 +2,7 @@ import { mapOf, PLAIN } from '../format.ts';
 import type { QueueLimits } from '../queues.ts';
 import { type Addressed, BARE, type Definition } from './definition.ts';
 
-/** Changes a declared queue. Its `machine` is empty and its `id` is from `poolOfQueue`, so it reaches the queue's coordinator. */
+/** Changes a declared queue. Its `machine` is empty and its `id` is from `semaphoreOfQueue`, so it reaches the queue's coordinator. */
 export interface SteerOperation extends Addressed {
   readonly kind: 'steer';
   readonly action: 'pause' | 'resume' | 'set' | 'reset';

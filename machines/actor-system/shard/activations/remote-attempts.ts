@@ -59,6 +59,7 @@ interface RemoteAttempt extends AttemptRecord {
   state: 'running' | 'interrupted' | 'lost';
 }
 
+/** An executor of an earlier run that still runs attempts. */
 interface Holder {
   readonly name: string;
   /** The attempts that have a record, by their number. */
@@ -91,9 +92,18 @@ interface RemoteAttemptsOptions {
 }
 
 /**
- * Tracks the attempts of steps that the executors of earlier runs still run. An actor does not start an attempt that has a
- * record. The commit that deletes the record also queues the attempt's result or its loss, so exactly one of them counts.
- * Losing a record is always safe: the attempt then runs again with its key.
+ * Tracks remote attempts: the attempts of steps that keep running on their old executor, the holder, after the shard has
+ * moved. The old run of the shard stores a record for each. The holder sends its status to the new run, which responds with
+ * a verdict: the attempts that are still wanted, and those among them that are interrupted.
+ *
+ * - An actor does not start an attempt that has a record. It waits for the result.
+ * - If its function is cancelled, the attempt is interrupted: the holder aborts its signal, but still reports its result.
+ *   The attempt keeps its permit until then, and the function's cleanup waits too.
+ * - If the actor no longer waits for the attempt, the attempt is dropped: the holder aborts it, and discards its result.
+ * - If the holder is silent for a lease, or no longer lists the attempt, the attempt is lost. The step then runs again with
+ *   the same idempotency key, unless it was interrupted. Losing a record is therefore always safe.
+ *
+ * The commit that deletes a record also queues the attempt's result or its loss, so exactly one of them counts.
  */
 export class RemoteAttempts {
   readonly #options: RemoteAttemptsOptions;
@@ -128,7 +138,7 @@ export class RemoteAttempts {
     );
   }
 
-  /** Records an attempt of this run for the next one. */
+  /** Stores the record of an attempt that its executor has detached, so that the next run of the shard waits for it. */
   add(actor: ManagedActor, { number, path, child, attempt }: DetachedReport): void {
     const { executors, limiter, handover } = this.#options;
     const { key } = actor;
@@ -150,7 +160,7 @@ export class RemoteAttempts {
       .map(({ id, child, attempt }) => ({ id, child, attempt }));
   }
 
-  /** Keeps only the attempts for which an actor is still waiting. */
+  /** Drops the attempts for which an actor no longer waits, and notes those that a cancellation has interrupted. */
   update({ name }: ManagedActor, awaited: State['remote'] = []): void {
     const attempts = this.#byActor.get(name);
     if (attempts === undefined) return;
@@ -173,6 +183,7 @@ export class RemoteAttempts {
       if (!keepsResults || attempt.state === 'lost') this.#drop(attempt);
   }
 
+  /** Handles the status of a holder: stores its outputs, and treats each attempt that has ended without a result as lost. */
   receive({ from, sequence, message, running, outputs }: Received<AttemptStatus>): void {
     const holder = this.#holderNamed(roleOf(from));
     this.#noteAlive(holder);
@@ -236,6 +247,7 @@ export class RemoteAttempts {
     return this.#holders.get(name)!;
   }
 
+  /** Renews the lease of a holder. When the lease expires, all attempts of the holder are lost. */
   #noteAlive(holder: Holder): void {
     const { clock, handover } = this.#options;
     holder.cancelExpiry?.();
@@ -257,7 +269,7 @@ export class RemoteAttempts {
     }
   }
 
-  /** Calls `change` for those of some attempts that still have a record once their actors can be read. */
+  /** Waits until the actors of some attempts can be read, and then calls `change` for each attempt that still has a record. */
   #change(
     attempts: readonly RemoteAttempt[],
     change: (attempt: RemoteAttempt, actor: ManagedActor) => void,
@@ -306,6 +318,7 @@ export class RemoteAttempts {
     this.#drop(attempt);
   }
 
+  /** Tells the step that its attempt is not going to have a result. */
   #lose(attempt: RemoteAttempt, actor: ManagedActor, isStopped = false): void {
     const { id, key, path, child: receiver } = attempt;
     const data = new DataCodec().pack({ type: ATTEMPT_LOST, id, ...(isStopped && { isStopped }) });
@@ -322,6 +335,7 @@ export class RemoteAttempts {
     if (actor.isBlocked) this.#drop(attempt);
   }
 
+  /** Forgets an attempt. If it may still be running, its permit stays taken until the holder has aborted it or gone silent. */
   #drop(attempt: RemoteAttempt): void {
     const name = uniqueName(attempt.key);
     const attempts = this.#byActor.get(name)!;

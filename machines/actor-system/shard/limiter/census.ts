@@ -6,8 +6,8 @@ import {
   compareJobs,
   type JobCursor,
   type ListedJob,
-  poolOfQueue,
   type QueueReport,
+  semaphoreOfQueue,
 } from '../../messages/queues.ts';
 import { coordinatorOf, type PermitRequest, type ProtocolOptions } from './protocol.ts';
 import type { QueueRecords } from './queue-records.ts';
@@ -63,7 +63,7 @@ export class Census {
     const { queues, node, nodes, requests, permitsOf } = this.#options;
     const reports = new Map<string, QueueReport>();
     for (const name of queues.names) {
-      const isHere = coordinatorOf(poolOfQueue(name), nodes) === node;
+      const isHere = coordinatorOf(semaphoreOfQueue(name), nodes) === node;
       const coordinated = isHere && { steering: queues.steeringOf(name), permits: permitsOf(name) };
       reports.set(name, {
         name,

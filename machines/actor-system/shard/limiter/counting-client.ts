@@ -8,7 +8,7 @@ import type { PermitClient, PermitRequest, ProtocolOptions } from './protocol.ts
 import { coordinatorOf, RESEND_MS, throttle } from './protocol.ts';
 
 /** This shard's part of one semaphore. */
-interface Semaphore {
+interface SemaphoreShare {
   readonly name: string;
   limit: number;
   readonly waiters: PriorityQueue<PermitRequest>;
@@ -25,10 +25,10 @@ interface Semaphore {
  */
 export class CountingClient implements PermitClient {
   readonly #options: ProtocolOptions;
-  readonly #semaphores = new Map<string, Semaphore>();
+  readonly #semaphores = new Map<string, SemaphoreShare>();
   readonly #coordinators = new Map<string, CountingCoordinator>();
   /** The semaphores whose demand must be reported. */
-  readonly #changed = new Set<Semaphore>();
+  readonly #changed = new Set<SemaphoreShare>();
   readonly #inbox = new Queue<{ readonly from: string; readonly message: PermitDemand | PermitGrant }>();
   readonly #epoch: number;
   readonly #scheduleResend: () => void;
@@ -82,8 +82,8 @@ export class CountingClient implements PermitClient {
   }
 
   #accept(grant: PermitGrant, granted: (request: PermitRequest) => void): void {
-    const { pool, epoch, homeEpoch } = grant;
-    const semaphore = this.#semaphoreNamed(pool);
+    const { epoch, homeEpoch } = grant;
+    const semaphore = this.#semaphoreNamed(grant.pool);
     if (homeEpoch < semaphore.homeEpoch) return;
     if (homeEpoch > semaphore.homeEpoch) Object.assign(semaphore, { homeEpoch, received: 0 });
     this.#changed.add(semaphore);
@@ -99,7 +99,7 @@ export class CountingClient implements PermitClient {
     semaphore.received = Math.max(semaphore.received, grant.granted);
   }
 
-  #report({ name, limit, waiters, held, homeEpoch, received }: Semaphore): void {
+  #report({ name, limit, waiters, held, homeEpoch, received }: SemaphoreShare): void {
     const counts = { limit, waiting: waiters.size, held, received };
     const version = { epoch: this.#epoch, homeEpoch, number: ++this.#lastDemand };
     const demand: PermitDemand = { type: 'permitDemand', pool: name, ...version, ...counts };
@@ -120,7 +120,7 @@ export class CountingClient implements PermitClient {
     if (unsettled.length > 0) this.#scheduleResend();
   }
 
-  #semaphoreNamed(name: string): Semaphore {
+  #semaphoreNamed(name: string): SemaphoreShare {
     if (!this.#semaphores.has(name))
       this.#semaphores.set(name, {
         name,

@@ -2,7 +2,7 @@ import { addressOf } from '../../../../actors/core/address.ts';
 import { Queue } from '../../../shared/queue.ts';
 import { put, readValue, TABLES } from '../../data/records.ts';
 import { SHARD } from '../../messages/client-messages.ts';
-import type { QuotaNote, QuotaNotes } from '../../messages/quota-messages.ts';
+import type { FifoNote, FifoNotes } from '../../messages/limiter-messages.ts';
 import { type ProtocolOptions, RESEND_MS, throttle } from './protocol.ts';
 
 /** Each message repeats the unacknowledged notes. This window keeps it small when a shard has a large backlog. */
@@ -13,7 +13,7 @@ interface Channel {
   readonly node: string;
   /** The epoch of the other shard, or 0 until it has responded. */
   readonly epoch: number;
-  readonly unacknowledged: Queue<QuotaNote>;
+  readonly unacknowledged: Queue<FifoNote>;
   acknowledged: number;
   /** The number of notes that were sent, and are not taken for lost. */
   sent: number;
@@ -25,7 +25,7 @@ interface Channel {
 interface ChannelListener {
   /** Called for each new run of another shard. All earlier notes from and to that shard are void. */
   connected(node: string): void;
-  received(node: string, note: QuotaNote): void;
+  received(node: string, note: FifoNote): void;
   /** Returns whether any request may depend on another shard. */
   isBusy(): boolean;
 }
@@ -67,13 +67,13 @@ export class FifoChannels {
   }
 
   /** Drops the note if the channel is not connected yet. */
-  push(node: string, note: QuotaNote): void {
+  push(node: string, note: FifoNote): void {
     const channel = this.#channelTo(node);
     if (channel.epoch !== 0) channel.unacknowledged.push(note);
     this.#hasChanged = true;
   }
 
-  receive(node: string, { epoch, peerEpoch, offset, received, notes }: QuotaNotes): void {
+  receive(node: string, { epoch, peerEpoch, offset, received, notes }: FifoNotes): void {
     let channel = this.#channelTo(node);
     if (epoch < channel.epoch) return;
     if (epoch > channel.epoch) {
@@ -108,7 +108,7 @@ export class FifoChannels {
       if (hasUnsent) channel.sent = offset + count;
       const notes = hasUnsent ? unacknowledged.slice(0, count) : [];
       const epochs = { epoch: this.#epoch, peerEpoch };
-      const message: QuotaNotes = { type: 'quotaNotes', ...epochs, offset, received, notes };
+      const message: FifoNotes = { type: 'quotaNotes', ...epochs, offset, received, notes };
       this.#options.transaction.send(addressOf(node, SHARD), message);
     }
     this.#scheduleResend();

@@ -1,6 +1,6 @@
 import { UpgradePendingError } from '../../api/errors.ts';
-import { poolOfQueue, type RankedQueues } from '../../messages/queues.ts';
-import { hasRate, type QuotaNote, type QuotaNotes } from '../../messages/quota-messages.ts';
+import { type FifoNote, type FifoNotes, hasRate } from '../../messages/limiter-messages.ts';
+import { type RankedQueues, semaphoreOfQueue } from '../../messages/queues.ts';
 import { FifoChannels } from './fifo-channels.ts';
 import { FifoCoordinator } from './fifo-coordinator.ts';
 import {
@@ -76,14 +76,15 @@ export class FifoClient implements PermitClient {
     const { node: self, nodes } = this.#options;
     for (const node of this.#channels.peers) this.#incomplete.add(node);
     for (const [name] of this.#queues.own!.queues)
-      this.#incomplete.add(coordinatorOf(poolOfQueue(name), nodes));
+      this.#incomplete.add(coordinatorOf(semaphoreOfQueue(name), nodes));
     this.#incomplete.delete(self);
   }
 
   acquire(request: PermitRequest): void {
     const { total, priority, queue } = request.limits;
-    const pool = queue === undefined ? (total?.pool ?? request.semaphore) : poolOfQueue(queue);
-    const coordinator = coordinatorOf(pool, this.#options.nodes);
+    // All keys of a total have the same coordinator.
+    const root = queue === undefined ? (total?.pool ?? request.semaphore) : semaphoreOfQueue(queue);
+    const coordinator = coordinatorOf(root, this.#options.nodes);
     const state = request.state === 'sent' ? 'started' : 'waiting';
     const ticket: Ticket = { number: ++this.#lastTicket, request, coordinator, state };
     this.#byNumber.set(ticket.number, ticket);
@@ -101,7 +102,7 @@ export class FifoClient implements PermitClient {
     this.#send(ticket.coordinator, { kind: 'started', ticket: ticket.number });
   }
 
-  /** An attempt that has not started does not count against the rate. */
+  /** Closes the ticket, which frees its place or its permit. An attempt that has not started does not count against the rate. */
   release(request: PermitRequest): void {
     const ticket = this.#byRequest.get(request);
     if (ticket === undefined) return;
@@ -112,7 +113,7 @@ export class FifoClient implements PermitClient {
       this.#send(ticket.coordinator, { kind: 'closed', ticket: ticket.number });
   }
 
-  receive(from: string, message: QuotaNotes): void {
+  receive(from: string, message: FifoNotes): void {
     this.#channels.receive(from, message);
   }
 
@@ -150,7 +151,8 @@ export class FifoClient implements PermitClient {
 
   #declaredFor(node: string): RankedQueues | undefined {
     const { own } = this.#queues;
-    const isThere = (name: string): boolean => coordinatorOf(poolOfQueue(name), this.#options.nodes) === node;
+    const isThere = (name: string): boolean =>
+      coordinatorOf(semaphoreOfQueue(name), this.#options.nodes) === node;
     return own && { rank: own.rank, queues: own.queues.filter(([name]) => isThere(name)) };
   }
 
@@ -172,11 +174,11 @@ export class FifoClient implements PermitClient {
   }
 
   #announce({ number, request, coordinator, state }: Ticket): void {
-    const { semaphore: pool, limits, sinceMs, process, isMoving } = request;
+    const { semaphore, limits, sinceMs, process, isMoving } = request;
     this.#send(coordinator, {
       kind: 'opened',
       ticket: number,
-      pool,
+      pool: semaphore,
       state,
       ...limits,
       sinceMs,
@@ -185,12 +187,12 @@ export class FifoClient implements PermitClient {
     });
   }
 
-  #send(to: string, note: QuotaNote): void {
+  #send(to: string, note: FifoNote): void {
     if (to === this.#options.node) this.#handle(to, note);
     else this.#channels.push(to, note);
   }
 
-  #handle(from: string, note: QuotaNote): void {
+  #handle(from: string, note: FifoNote): void {
     if (note.kind === 'granted') {
       const ticket = this.#byNumber.get(note.ticket);
       if (ticket === undefined) return;
@@ -208,8 +210,9 @@ export class FifoClient implements PermitClient {
     this.#coordinator.receive(from, note);
   }
 
+  /** Lists this shard's tickets again for a new run of another shard, because coordinators do not store them. */
   #connected(node: string): void {
-    this.#coordinator.forget(node);
+    this.#coordinator.noteNewRun(node);
     for (const ticket of this.#byNumber.values())
       if (ticket.coordinator === node && !this.#withheld.has(ticket)) this.#announce(ticket);
     this.#incomplete.add(node);

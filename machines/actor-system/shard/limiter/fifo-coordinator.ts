@@ -1,8 +1,8 @@
 import type { Cancel } from '../../../../actors/core/world.ts';
-import { isSerial, Quota, type QuotaLimits } from '../../api/retry/quota.ts';
-import { poolOfQueue, queueOfPool } from '../../messages/queues.ts';
-import type { Demand, QuotaNote } from '../../messages/quota-messages.ts';
-import { hasRate } from '../../messages/quota-messages.ts';
+import { isSerial, Semaphore, type SemaphoreLimits } from '../../api/retry/semaphore.ts';
+import type { Demand, FifoNote } from '../../messages/limiter-messages.ts';
+import { hasRate } from '../../messages/limiter-messages.ts';
+import { queueOfSemaphore, semaphoreOfQueue } from '../../messages/queues.ts';
 import type { ProtocolOptions } from './protocol.ts';
 import type { QueueRecords } from './queue-records.ts';
 import type { RateRecords, StoredWindow } from './rate-records.ts';
@@ -13,48 +13,55 @@ interface Ticket extends Demand {
   readonly process: string | undefined;
   readonly node: string;
   readonly number: number;
-  readonly semaphore: Semaphore;
+  readonly semaphore: CoordinatedSemaphore;
 }
 
 interface DeclaredQueue {
-  limits: QuotaLimits;
-  readonly keys: Set<Semaphore>;
+  limits: SemaphoreLimits;
+  readonly keys: Set<CoordinatedSemaphore>;
 }
 
-interface Semaphore {
+/** A semaphore with what its coordinator needs to store its rate and to follow its declaration. */
+class CoordinatedSemaphore extends Semaphore<Ticket> {
   readonly name: string;
-  readonly quota: Quota<Ticket>;
-  readonly total: Semaphore | undefined;
+  readonly total: CoordinatedSemaphore | undefined;
   /** Set for all semaphores of a declared queue. */
   readonly declared: DeclaredQueue | undefined;
   /** Set once a ticket has had a rate. */
-  perMs?: number | undefined;
+  perMs: number | undefined;
   /** Undefined without a rate, and until the record has been read. */
-  window?: StoredWindow | undefined;
+  window: StoredWindow | undefined;
   /** The number of starts that are not in the window yet. */
-  starts: number;
-  cancelAlarm?: Cancel | undefined;
+  starts = 0;
+  cancelAlarm: Cancel | undefined;
+
+  constructor(name: string, total: CoordinatedSemaphore | undefined, declared: DeclaredQueue | undefined) {
+    super(limitsOf, total);
+    this.name = name;
+    this.total = total;
+    this.declared = declared;
+  }
 }
 
 /**
- * Grants the permits of this shard's semaphores. See `Quota` for their order. A semaphore exists only while it has tickets, and
+ * Grants the permits of this shard's semaphores. See `Semaphore` for their order. A semaphore exists only while it has tickets, and
  * tickets are not stored. After a restart, the coordinator grants nothing until every shard has listed its tickets.
  */
 export class FifoCoordinator {
   readonly #options: ProtocolOptions;
   readonly #rates: RateRecords;
-  readonly #semaphores = new Map<string, Semaphore>();
-  /** By shard and number. */
+  readonly #semaphores = new Map<string, CoordinatedSemaphore>();
+  /** The tickets of each shard's current run, by their numbers. */
   readonly #tickets = new Map<string, Map<number, Ticket>>();
   /** By shard, the placeholders and the permits of its earlier runs. Attempts may have outlived those runs. */
   readonly #inherited = new Map<string, Ticket[]>();
-  readonly #changed = new Set<Semaphore>();
+  readonly #changed = new Set<CoordinatedSemaphore>();
   /** The semaphores whose windows are being loaded. */
-  readonly #loading = new Set<Semaphore>();
+  readonly #loading = new Set<CoordinatedSemaphore>();
   readonly #awaited: Set<string>;
   readonly #queues: QueueRecords;
   /** The semaphores for all keys of each declared queue. */
-  readonly #totals = new Set<Semaphore>();
+  readonly #totals = new Set<CoordinatedSemaphore>();
   #queueChanges = 0;
 
   /** @param awaited The shards that may hold permits from an earlier run. */
@@ -86,10 +93,10 @@ export class FifoCoordinator {
   }
 
   permitsOf(queue: string): number {
-    return this.#semaphores.get(poolOfQueue(queue))?.quota.holders ?? 0;
+    return this.#semaphores.get(semaphoreOfQueue(queue))?.holders ?? 0;
   }
 
-  receive(node: string, note: QuotaNote): void {
+  receive(node: string, note: FifoNote): void {
     if (note.kind === 'complete') {
       if (note.declared !== undefined) this.#queues.noteDeclared(node, note.declared);
       for (const ticket of this.#inherited.get(node)?.splice(0) ?? []) this.#close(ticket);
@@ -103,13 +110,16 @@ export class FifoCoordinator {
     }
   }
 
-  /** Notes that a shard has restarted. It may have used each permit, and keeps its permits and places until it has listed its tickets. */
-  forget(node: string): void {
+  /**
+   * Notes that a shard has begun a new run, after a restart or a move. Its earlier tickets remain until the new run has listed
+   * its own: each permit stays taken, because its attempt may still be running, and each waiter becomes a placeholder.
+   */
+  noteNewRun(node: string): void {
     const inherited = this.#inherited.get(node) ?? [];
     this.#inherited.set(node, inherited);
     for (const ticket of this.#tickets.get(node)?.values() ?? []) {
       this.#noteStart(ticket);
-      if (!ticket.semaphore.quota.isHeldBy(ticket)) ticket.semaphore.quota.reserve(ticket);
+      if (!ticket.semaphore.isHeldBy(ticket)) ticket.semaphore.reserve(ticket);
       inherited.push(ticket);
     }
     this.#tickets.delete(node);
@@ -123,7 +133,7 @@ export class FifoCoordinator {
     if (!this.hasChanged) return;
     for (const semaphore of this.#changed) {
       this.#changed.delete(semaphore);
-      const { name, quota, declared } = semaphore;
+      const { name, declared } = semaphore;
       if (!this.#loadWindow(semaphore)) {
         this.#loading.add(semaphore);
         continue;
@@ -131,7 +141,7 @@ export class FifoCoordinator {
       this.#loading.delete(semaphore);
       this.#updateWindow(semaphore);
       const nowMs = Math.floor(clock.timeMs());
-      const dueMs = quota.grant(semaphore.window, nowMs, (ticket) => {
+      const dueMs = semaphore.grant(semaphore.window, nowMs, (ticket) => {
         // This loop still reaches the key, whose rate must count the permit in the same commit.
         if (ticket.semaphore !== semaphore) this.#changed.add(ticket.semaphore);
         granted(ticket, hasRate(limitsOf(ticket)));
@@ -140,7 +150,7 @@ export class FifoCoordinator {
       semaphore.cancelAlarm?.();
       semaphore.cancelAlarm =
         dueMs === undefined ? dueMs : clock.alarm(Math.ceil(dueMs), () => this.#noteChanged({ semaphore }));
-      if (!quota.isEmpty) continue;
+      if (!semaphore.isEmpty) continue;
       this.#semaphores.delete(name);
       this.#totals.delete(semaphore);
       declared?.keys.delete(semaphore);
@@ -152,23 +162,23 @@ export class FifoCoordinator {
   #followQueues(): void {
     if (this.#queueChanges === this.#queues.changes) return;
     this.#queueChanges = this.#queues.changes;
-    const ofKeys = (limits: QuotaLimits): string =>
+    const ofKeys = (limits: SemaphoreLimits): string =>
       JSON.stringify([limits.concurrencyMax, limits.rate, isSerial(limits)]);
     for (const total of this.#totals) {
       const declared = total.declared!;
       const before = declared.limits;
-      declared.limits = this.#queues.limitsOf(queueOfPool(total.name));
+      declared.limits = this.#queues.limitsOf(queueOfSemaphore(total.name));
       this.#changed.add(total);
       if (ofKeys(before) === ofKeys(declared.limits)) continue;
       for (const semaphore of declared.keys) {
-        semaphore.quota.withdraw();
+        semaphore.withdraw();
         this.#noteChanged({ semaphore });
       }
     }
   }
 
   /** Returns whether a semaphore has its window, or is known to need none. */
-  #loadWindow(semaphore: Semaphore): boolean {
+  #loadWindow(semaphore: CoordinatedSemaphore): boolean {
     const { name, total, declared } = semaphore;
     if (declared !== undefined) {
       if (!this.#queues.isReady()) return false;
@@ -179,26 +189,26 @@ export class FifoCoordinator {
     return semaphore.window !== undefined;
   }
 
-  #open(node: string, note: Extract<QuotaNote, { readonly kind: 'opened' }>): void {
-    const { ticket: number, pool, state, concurrencyMax, rate, priority, total, queue, process } = note;
+  #open(node: string, note: Extract<FifoNote, { readonly kind: 'opened' }>): void {
+    const { ticket: number, state, concurrencyMax, rate, priority, total, queue, process } = note;
     const { sinceMs = this.#options.arrivals.nextMs() } = note;
-    const semaphore = this.#semaphoreOf(pool, rate, this.#totalOf(note));
+    const semaphore = this.#semaphoreOf(note.pool, rate, this.#totalOf(note));
     semaphore.declared?.keys.add(semaphore);
     const ticket = { node, number, semaphore, concurrencyMax, rate, priority, total, sinceMs, process };
     const tickets = this.#tickets.get(node) ?? new Map();
     tickets.set(number, ticket);
     this.#tickets.set(node, tickets);
-    if (note.isMoving) semaphore.quota.reserve(ticket);
-    else if (state === 'waiting') semaphore.quota.enqueue(ticket);
-    else semaphore.quota.hold(ticket, queue !== undefined);
+    if (note.isMoving) semaphore.reserve(ticket);
+    else if (state === 'waiting') semaphore.enqueue(ticket);
+    else semaphore.hold(ticket, queue !== undefined);
     // The stored windows have this start already, at least as a pending one.
-    if (state === 'started') for (const { quota } of semaphoresOf(ticket)) quota.noteStart(ticket);
+    if (state === 'started') for (const each of semaphoresOf(ticket)) each.noteStart(ticket);
     this.#noteChanged(ticket);
   }
 
-  #totalOf({ total, queue }: Demand): Semaphore | undefined {
+  #totalOf({ total, queue }: Demand): CoordinatedSemaphore | undefined {
     if (queue === undefined) return total && this.#semaphoreOf(total.pool, total.rate, undefined);
-    const name = poolOfQueue(queue);
+    const name = semaphoreOfQueue(queue);
     if (!this.#semaphores.has(name)) {
       const declared: DeclaredQueue = { limits: this.#queues.limitsOf(queue), keys: new Set() };
       this.#totals.add(this.#semaphoreOf(name, undefined, undefined, declared));
@@ -209,16 +219,10 @@ export class FifoCoordinator {
   #semaphoreOf(
     name: string,
     rate: Demand['rate'],
-    total: Semaphore | undefined,
+    total: CoordinatedSemaphore | undefined,
     declared = total?.declared,
-  ): Semaphore {
-    const semaphore = this.#semaphores.get(name) ?? {
-      name,
-      quota: new Quota(limitsOf, total?.quota),
-      total,
-      declared,
-      starts: 0,
-    };
+  ): CoordinatedSemaphore {
+    const semaphore = this.#semaphores.get(name) ?? new CoordinatedSemaphore(name, total, declared);
     this.#semaphores.set(name, semaphore);
     semaphore.perMs ??= rate?.perMs;
     return semaphore;
@@ -226,14 +230,14 @@ export class FifoCoordinator {
 
   #noteStart(ticket: Ticket): void {
     for (const semaphore of semaphoresOf(ticket)) {
-      if (semaphore.quota.noteStart(ticket)) semaphore.starts += 1;
+      if (semaphore.noteStart(ticket)) semaphore.starts += 1;
       // A shard that is closing grants nothing any more, but still stores what its executors report.
       this.#updateWindow(semaphore);
     }
     this.#noteChanged(ticket);
   }
 
-  /** Keeps a total behind its keys, because it must know their next attempts before it grants a permit. */
+  /** Schedules a semaphore for {@link grant}. Its total goes last, because a total chooses among the next attempts of its keys. */
   #noteChanged({ semaphore }: Pick<Ticket, 'semaphore'>): void {
     this.#changed.add(semaphore);
     if (semaphore.total === undefined) return;
@@ -242,21 +246,21 @@ export class FifoCoordinator {
   }
 
   #close(ticket: Ticket): void {
-    ticket.semaphore.quota.remove(ticket);
+    ticket.semaphore.remove(ticket);
     this.#noteChanged(ticket);
   }
 
-  #updateWindow(semaphore: Semaphore): void {
+  #updateWindow(semaphore: CoordinatedSemaphore): void {
     if (semaphore.window === undefined) return;
-    this.#rates.update(semaphore.window, semaphore.starts, semaphore.quota.unstarted);
+    this.#rates.update(semaphore.window, semaphore.starts, semaphore.unstarted);
     semaphore.starts = 0;
   }
 }
 
-function limitsOf(ticket: Ticket): QuotaLimits {
+function limitsOf(ticket: Ticket): SemaphoreLimits {
   return ticket.semaphore.declared?.limits ?? ticket;
 }
 
-function semaphoresOf({ semaphore }: Ticket): Semaphore[] {
+function semaphoresOf({ semaphore }: Ticket): CoordinatedSemaphore[] {
   return semaphore.total === undefined ? [semaphore] : [semaphore, semaphore.total];
 }

@@ -7,8 +7,8 @@ import type { PermitDemand, PermitGrant } from '../../messages/client-messages.t
 import { type Claim, childOfTicket, NO_ENTRY } from '../../messages/executor-messages.ts';
 import type { PackedDescription } from '../../messages/inquiries.ts';
 import { labelOfSemaphore } from '../../messages/legacy/semaphore-names.ts';
+import type { Demand, FifoNotes } from '../../messages/limiter-messages.ts';
 import type { QueueList, RankedQueues } from '../../messages/queues.ts';
-import type { Demand, QuotaNotes } from '../../messages/quota-messages.ts';
 import type { Executors } from '../executors/executors.ts';
 import type { RankOf } from '../executors/ranks.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
@@ -52,8 +52,8 @@ interface LimiterOptions extends Omit<ProtocolOptions, 'persist'>, QueueRecordsO
 }
 
 /**
- * Enforces declared queues and inline limits. Each of their keys has one semaphore for the whole system,
- * and an attempt runs only while it holds one of its permits. Messages and records call a semaphore a pool or a quota.
+ * Enforces limits, whether they are declared as queues or inline. Each key of a limit has one semaphore for the whole
+ * system, and an attempt runs only while it holds a permit of that semaphore.
  *
  * Executors report the attempts that need a permit as claims. This class turns each claim into a request to the
  * semaphore's coordinator, which is the shard that its name hashes to, and passes the permit to the executor. One of
@@ -64,6 +64,12 @@ interface LimiterOptions extends Omit<ProtocolOptions, 'persist'>, QueueRecordsO
  * - Other logic uses `CountingClient`. It sends only the number of its waiters to `CountingCoordinator`, which
  *   serves the shards round-robin. Earlier releases use this protocol for such logic, and the protocols share no
  *   permits, so changing it would allow twice the limit during a rolling deploy.
+ *
+ * No message cancels a request. Each state that an executor reports lists all claims of the actor, and {@link update}
+ * releases the requests whose claims are gone, whether their steps have finished or were cancelled.
+ *
+ * When the shard is about to move, its waiting requests become placeholders, which keep their places but get no permit.
+ * An attempt that keeps running in the old process is remote, and the next run of the shard {@link adopt}s its permit.
  *
  * Only the permits of remote attempts are stored, so none can leak in a crash. Instead, an actor with claims is stored as
  * overdue since it began to wait. The next run of the shard makes its requests again from a `StoredWaiter`, or else
@@ -108,7 +114,7 @@ export class Limiter {
     this.#fifo.hasAllWaiters = options.origin !== 0;
   }
 
-  receive(node: string, message: PermitDemand | PermitGrant | QuotaNotes): void {
+  receive(node: string, message: PermitDemand | PermitGrant | FifoNotes): void {
     if (message.type === 'quotaNotes') this.#fifo.receive(node, message);
     else this.#counting.receive(node, message);
   }
@@ -166,7 +172,7 @@ export class Limiter {
       .map(({ ticket }) => ticket);
   }
 
-  /** Returns whether the limiter is going to find an overdue actor that has a lane. If not, it must be loaded. */
+  /** Returns whether the scan for stored waiters is still going to reach an overdue actor. If not, the caller must load it. */
   takesStoredWaiter(due: DuePosition): boolean {
     this.#needsStoredWaiters = true;
     return !this.#fifo.hasAllWaiters && !this.#stored.hasPassed(due);
@@ -183,7 +189,10 @@ export class Limiter {
     return { semaphore, limits, sinceMs, label, process, grantedMs };
   }
 
-  /** Holds the permit of an attempt that an earlier run has started. Call it before the first {@link grant}. */
+  /**
+   * Takes over the permit of a remote attempt, which an earlier run has started. Call it before the first {@link grant}.
+   * @returns A function that releases the permit.
+   */
   adopt(key: ActorKey, ticket: string, permit: HeldPermit): Cancel {
     const name = uniqueName(key);
     const client = this.#fifo;
@@ -208,7 +217,10 @@ export class Limiter {
     };
   }
 
-  /** Replaces an actor's claims with those that its executor reported. Returns the due time to store. */
+  /**
+   * Makes a request for each new claim of an actor, and releases each request that the actor no longer claims.
+   * @returns The due time to store. An actor with claims is overdue, so that the next run of the shard finds it.
+   */
   update(
     actor: ManagedActor,
     claims: readonly Claim[] | undefined,
@@ -220,7 +232,7 @@ export class Limiter {
     const added = new Map(claims?.map((claim) => [claim.ticket, claim]));
     const requests = this.#retain(actor, (request) => {
       const claim = added.get(request.ticket);
-      if (claim === undefined || claim.quota?.queue !== request.limits.queue) return false;
+      if (claim === undefined || claim.demand?.queue !== request.limits.queue) return false;
       if (isStored) {
         request.label = claim.label;
         // A deploy may have changed the limits since the request was stored.
@@ -237,14 +249,14 @@ export class Limiter {
       // Release 0.2.0 has stored the exact place only with the due time.
       const stored = isStored ? earlier.find(({ ticket }) => ticket === claim.ticket) : undefined;
       const { sinceMs } = stored ?? claim;
-      const client = claim.quota === undefined ? this.#counting : this.#fifo;
+      const client = claim.demand === undefined ? this.#counting : this.#fifo;
       requests.push(
         this.#acquire(actor.key, { ...requestedBy(claim), sinceMs }, client, claim.isRepeat === true),
       );
     }
     this.#claimants.set(actor.name, { requests, timerMs: dueMs });
     const queued = requests.filter(({ client }) => client === this.#fifo);
-    // Only a load makes the other requests again.
+    // The requests of the counting protocol are not stored, so the next run must load an actor that has any.
     actor.lane = laneOf({ requests: queued, timerMs: queued.length < requests.length ? ALWAYS_DUE : dueMs });
     for (const request of requests) if (request.state === 'granted') this.#send(actor, request);
     const nowMs = Math.max(ALWAYS_DUE + 1, Math.floor(this.#options.clock.timeMs()));
@@ -292,7 +304,7 @@ export class Limiter {
     return claimant !== undefined;
   }
 
-  /** Grants the free permits. */
+  /** Grants the free permits. A new run first queues its stored waiters, so that no later attempt overtakes them. */
   grant(actors: EvictedActors): void {
     const fifo = this.#fifo;
     this.#followRoutes();
@@ -333,7 +345,7 @@ export class Limiter {
     this.#options.clock.requestTurn();
   }
 
-  /** Queues the waiters again whose executor has changed. */
+  /** Replaces the unsent requests of the actors that have moved to another process, or are about to move. */
   #followRoutes(): void {
     const { executors } = this.#options;
     if (this.#routeChanges === executors.routeChanges) return;
@@ -346,7 +358,7 @@ export class Limiter {
     for (const claimant of this.#claimants.values()) claimant.requests = claimant.requests.map(follow);
   }
 
-  /** Replaces a request with a waiting one. That comes first, so that the coordinator never sees the place empty. */
+  /** Replaces a request with a waiting one. The new request is made first, so that the coordinator never sees the place empty. */
   #requeue(request: PermitRequest): PermitRequest {
     const { key, client, isRepeat, state } = request;
     const waiting = this.#acquire(key, request, client, isRepeat || state === 'sent');
@@ -355,7 +367,10 @@ export class Limiter {
     return waiting;
   }
 
-  /** The waiters of a held executor only keep their places, so that other processes get the permits. */
+  /**
+   * Returns the process in which an attempt would run, and whether its request is a placeholder. An executor that
+   * prepares for a move starts no attempt, so the permits should go to other processes.
+   */
   #routeOf(key: ActorKey, { queue }: Demand): Required<Pick<PermitRequest, 'process' | 'isMoving'>> {
     const { executors } = this.#options;
     if (queue === undefined) return { process: undefined, isMoving: executors.isHeld(key) };
@@ -363,6 +378,7 @@ export class Limiter {
     return { process, isMoving: process === undefined || executors.isHeld(key) };
   }
 
+  /** Queues a waiter of an earlier run at its stored places. If its requests are not stored, loads the actor instead. */
   #restore(key: ActorKey, waiter: StoredWaiter | undefined, actors: EvictedActors): void {
     const name = uniqueName(key);
     if (!actors.isUnloaded(key) || this.hasClaims(key)) return;
@@ -374,7 +390,7 @@ export class Limiter {
     const unheld = waiter.requests.filter(({ ticket }) => !this.#adopted.get(name)?.has(ticket));
     // An actor with a remote attempt is loaded anyway.
     if (unheld.length === 0) return;
-    // An attempt may have had its permit when the earlier run ended.
+    // The earlier run may have granted a permit without storing that, so each attempt counts as a possible repetition.
     const requests = unheld.map((request) => this.#acquire(key, request, this.#fifo, true));
     this.#claimants.set(name, { requests, timerMs: waiter.timerMs, isStored: true });
     this.park({ key, name }, actors.wake);
@@ -446,7 +462,7 @@ function isWaiting({ state }: PermitRequest): boolean {
   return state === 'waiting';
 }
 
-function requestedBy({ ticket, pool, limit, quota, sinceMs, label }: Claim): StoredRequest {
-  const limits: Demand = { concurrencyMax: limit, ...quota };
-  return { ticket, semaphore: pool, limits, sinceMs, label };
+function requestedBy({ ticket, semaphore, concurrencyMax, demand, sinceMs, label }: Claim): StoredRequest {
+  const limits: Demand = { concurrencyMax, ...demand };
+  return { ticket, semaphore, limits, sinceMs, label };
 }

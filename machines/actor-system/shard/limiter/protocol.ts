@@ -1,9 +1,9 @@
 import type { JournalView, JournalWrite } from '../../../../actors/storage/journal.ts';
 import type { Arrivals } from '../../../shared/arrivals.ts';
 import type { ActorKey } from '../../messages/addresses.ts';
+import type { Demand } from '../../messages/limiter-messages.ts';
 import { placeActor } from '../../messages/placement.ts';
 import type { JobLabel } from '../../messages/queues.ts';
-import type { Demand } from '../../messages/quota-messages.ts';
 import type { ShardBackend } from '../backend.ts';
 import type { ShardClock } from '../clock.ts';
 import type { Pace } from '../pace.ts';
@@ -38,7 +38,7 @@ export interface PermitRequest {
   readonly ticket: string;
   readonly semaphore: string;
   readonly limits: Demand;
-  /** See `SavedPlace`. */
+  /** The attempt's place in the queue, which survives a restart and a move. See `SavedPlace`. */
   readonly sinceMs: number;
   label: JobLabel;
   /** Where an attempt of a declared queue runs. */
@@ -46,14 +46,19 @@ export interface PermitRequest {
   /** When the permit has arrived, and whether a rate must learn of its use. */
   grantedMs: number | undefined;
   hasRate: boolean;
-  /** Set if the request only keeps a place, because its actor is about to move. */
+  /** Set for a placeholder: a request that keeps its place but gets no permit, because its actor is about to move. */
   readonly isMoving?: boolean;
   /** The request that has taken the place of this one. */
   successor?: PermitRequest;
-  /** See `Claim`. */
+  /** Whether an earlier activation may have run the attempt. */
   readonly isRepeat: boolean;
   readonly client: PermitClient;
-  /** `granted`: the permit is reserved while the actor loads. `sent`: the executor may run the attempt. `released`: its result is stored. */
+  /**
+   * - `waiting`: the request has no permit yet.
+   * - `granted`: the shard keeps the permit while the actor loads.
+   * - `sent`: the executor has the permit, and may run the attempt.
+   * - `released`: the request has given up its permit or its place.
+   */
   state: 'waiting' | 'granted' | 'sent' | 'released';
 }
 

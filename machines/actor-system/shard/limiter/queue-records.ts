@@ -1,12 +1,12 @@
 import { limitsOf } from '../../api/retry/limits.ts';
-import type { QuotaLimits } from '../../api/retry/quota.ts';
+import type { SemaphoreLimits } from '../../api/retry/semaphore.ts';
 import { put, readTable, remove, TABLES } from '../../data/records.ts';
 import { unconverted } from '../../messages/format.ts';
 import type { SteerOperation } from '../../messages/operations/steer.ts';
 import {
   type QueueList,
   type QueueReport,
-  queueOfPool,
+  queueOfSemaphore,
   type RankedQueues,
   type Steering,
   withOverrides,
@@ -37,8 +37,8 @@ export class QueueRecords {
 
   constructor(options: ProtocolOptions & QueueRecordsOptions) {
     this.#options = options;
-    for (const [pool, steering] of readTable(options.journal, [TABLES.queue], unconverted<Steering>()))
-      this.#steering.set(queueOfPool(String(pool)), steering);
+    for (const [semaphore, steering] of readTable(options.journal, [TABLES.queue], unconverted<Steering>()))
+      this.#steering.set(queueOfSemaphore(String(semaphore)), steering);
   }
 
   /** The queues of this shard's code. Undefined until an executor has described them. */
@@ -83,7 +83,7 @@ export class QueueRecords {
   }
 
   /** Returns the limits in force. A queue that is paused or unknown has no permits. */
-  limitsOf(name: string): QuotaLimits {
+  limitsOf(name: string): SemaphoreLimits {
     const declared = this.own && this.declarationOf(name);
     const { isPaused, overrides } = this.steeringOf(name);
     const limits = withOverrides(declared?.limits ?? {}, overrides);
@@ -93,7 +93,7 @@ export class QueueRecords {
 
   /** Applies an operation, and stores the result with the next commit. Returns false if the queue is unknown. */
   steer({ id, action, limits = {}, isDeclared }: SteerOperation): boolean {
-    const name = queueOfPool(id);
+    const name = queueOfSemaphore(id);
     if (!isDeclared && !this.names.has(name)) return false;
     const before = this.steeringOf(name);
     const isPaused = action === 'pause' || (before.isPaused && action !== 'resume');

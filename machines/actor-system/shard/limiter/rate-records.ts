@@ -4,7 +4,7 @@ import { RateWindow, type Starts } from '../../api/retry/rate-window.ts';
 import { put, readValue, remove, TABLES, type Writes } from '../../data/records.ts';
 import { listOf, PLAIN, tupleOf } from '../../messages/format.ts';
 import { parseSemaphore } from '../../messages/legacy/semaphore-names.ts';
-import { isQueuePool, queueOfPool } from '../../messages/queues.ts';
+import { isQueueSemaphore, queueOfSemaphore } from '../../messages/queues.ts';
 import { type ProtocolOptions, throttle } from './protocol.ts';
 import type { QueueRecords } from './queue-records.ts';
 
@@ -21,8 +21,11 @@ interface RateRecord {
   readonly pending: number;
   /** The time of the record's entry in the `rateDue` table. */
   readonly dueMs: number;
-  /** The semaphore that determines the coordinator. Release 0.2.0 stored neither this nor the other periods. */
-  readonly pool?: string | undefined;
+  /**
+   * The semaphore that determines the coordinator: the total, or this one if it has none. Release 0.2.0 stored neither
+   * this nor the other periods.
+   */
+  readonly root?: string | undefined;
   readonly others?: readonly Period[];
 }
 
@@ -33,14 +36,14 @@ const RATE_RECORD = tupleOf<RateRecord>({
   starts: PLAIN,
   pending: PLAIN,
   dueMs: PLAIN,
-  pool: PLAIN,
+  root: PLAIN,
   others: listOf(tupleOf<Period>({ perMs: PLAIN, starts: PLAIN })),
 });
 
 /** A sliding window in memory, with the other fields of its record. */
 export interface StoredWindow extends RateWindow {
   readonly name: string;
-  pool: RateRecord['pool'];
+  root: RateRecord['root'];
   pending: number;
   /** Undefined while the window has no record. */
   stored: Pick<RateRecord, 'perMs' | 'dueMs'> | undefined;
@@ -55,16 +58,16 @@ export function firstRateDueMs(journal: JournalView): number | undefined {
 
 export interface RestoredRate {
   /** Undefined if release 0.2.0 has stored the window under a hash. */
-  readonly pool: string | undefined;
+  readonly root: string | undefined;
   readonly writes: readonly JournalWrite[];
 }
 
 /** Converts a record of a backup to the writes for its coordinator. */
 export function restoredRate(key: JournalKey, value: Uint8Array): RestoredRate {
   const name = String(key[2]);
-  const { dueMs, pool = parseSemaphore(name)?.pool } = readValue(value, RATE_RECORD)!;
+  const { dueMs, root = parseSemaphore(name)?.root } = readValue(value, RATE_RECORD)!;
   return {
-    pool,
+    root,
     writes: [
       { key, value },
       { key: dueKey(dueMs, name), value: NOTHING },
@@ -106,10 +109,10 @@ export class RateRecords {
   }
 
   /** Returns the window of a semaphore, or undefined if its record must be loaded first. */
-  open(name: string, perMs: number, pool?: string): StoredWindow | undefined {
+  open(name: string, perMs: number, root?: string): StoredWindow | undefined {
     const known = this.#windows.get(name);
     if (known !== undefined) {
-      known.pool ??= pool;
+      known.root ??= root;
       known.cancelAlarm?.();
       this.#idle.delete(known);
       this.#leaving?.delete(known);
@@ -118,7 +121,7 @@ export class RateRecords {
     if (!this.#options.reads.isReady(() => this.#journal.get(recordKey(name)))) return undefined;
     const stored = readValue(this.#journal.get(recordKey(name)), RATE_RECORD);
     const others = stored?.others?.map((other) => new RateWindow(other.perMs, other.starts)) ?? [];
-    const parts = { name, pool: pool ?? stored?.pool, others, pending: stored?.pending ?? 0, stored };
+    const parts = { name, root: root ?? stored?.root, others, pending: stored?.pending ?? 0, stored };
     const window: StoredWindow = Object.assign(new RateWindow(stored?.perMs ?? perMs, stored?.starts), parts);
     window.add(this.#pendingMs, window.pending);
     if (window.pending > 0) this.#noteChanged(window);
@@ -162,10 +165,10 @@ export class RateRecords {
 
   /** Keeps the starts of an idle window if the period of its queue has become longer. */
   #followQueue(window: StoredWindow): void {
-    const { name, pool } = window;
-    if (!isQueuePool(pool)) return;
-    const limits = this.#queues.limitsOf(queueOfPool(pool));
-    window.use((name === pool ? limits.total! : limits).rate?.perMs ?? window.perMs);
+    const { name, root } = window;
+    if (!isQueueSemaphore(root)) return;
+    const limits = this.#queues.limitsOf(queueOfSemaphore(root));
+    window.use((name === root ? limits.total! : limits).rate?.perMs ?? window.perMs);
   }
 
   #noteChanged(window: StoredWindow): void {
@@ -176,7 +179,7 @@ export class RateRecords {
   #write(window: StoredWindow, writes: JournalWrite[]): void {
     const nowMs = this.#nowMs;
     window.expire(nowMs);
-    const { name, perMs, starts, pending, stored, pool, others } = window;
+    const { name, perMs, starts, pending, stored, root, others } = window;
     const endMs = pending > 0 ? nowMs + perMs : window.endMs;
     // An entry that is not due yet stays, so that most changes write only one record.
     const isKept = stored !== undefined && stored.dueMs > nowMs && stored.perMs === perMs;
@@ -188,7 +191,7 @@ export class RateRecords {
       return;
     }
     if (stored?.dueMs !== dueMs) writes.push({ key: dueKey(dueMs, name), value: NOTHING });
-    writes.push(put(recordKey(name), { perMs, starts, pending, dueMs, pool, others }, RATE_RECORD));
+    writes.push(put(recordKey(name), { perMs, starts, pending, dueMs, root, others }, RATE_RECORD));
   }
 
   /** Removes the idle windows from memory once their records can be read. Calls `done` then. */

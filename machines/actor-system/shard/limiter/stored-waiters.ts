@@ -5,8 +5,8 @@ import { OrderUnknownError } from '../../api/errors.ts';
 import { type DuePosition, dueKey } from '../../data/actor-record.ts';
 import { type ActorKey, uniqueName } from '../../messages/addresses.ts';
 import { labelOfSemaphore } from '../../messages/legacy/semaphore-names.ts';
+import type { Demand, Limits } from '../../messages/limiter-messages.ts';
 import type { JobLabel } from '../../messages/queues.ts';
-import type { Demand, Limits } from '../../messages/quota-messages.ts';
 import type { PermitRequest, ProtocolOptions } from './protocol.ts';
 
 /** All shards together load this many waiters for their terms in each period, so that the checks delay no permit. */

@@ -16,7 +16,7 @@ import type { Reads } from '../storage/reads.ts';
 const POSTPONED_MAX = 100_000;
 /** Limits the work per turn for actors that need no load, such as those waiting for a restart. A multiple of the `Pace`. */
 const PER_TURN_FACTOR = 4;
-/** The attempts of other quotas wait behind the loads from lanes, so only this many are in flight. */
+/** The attempts of other semaphores wait behind the loads from lanes, so only this many are in flight. */
 const LANE_LOADS_MAX = 16;
 
 /** A backlog of more mailboxes than this waits while actors that cannot be evicted fill the memory. */
@@ -46,7 +46,7 @@ export class WakeUps {
   readonly #options: WakeUpsOptions;
   /** Actors whose executor has crashed, or whose timer became due while they were waiting for a permit. */
   readonly #interrupted = new Queue<ActorKey>();
-  /** Due actors that wait for quotas, by lane and unique name. The first lane has the next turn. */
+  /** Due actors that wait for permits, by lane and unique name. The first lane has the next turn. */
   readonly #lanes = new Map<string, Map<string, ActorKey>>();
   #laneLoads: ActorKey[] = [];
   /** Due actors whose partition is loading as much as it may, in the order in which they became due. */
@@ -179,7 +179,7 @@ export class WakeUps {
     }
   }
 
-  /** Lanes come last and take turns, so that the backlog of one quota delays neither timers nor other quotas. */
+  /** Lanes come last and take turns, so that the backlog of one semaphore delays neither timers nor other semaphores. */
   *#due(): IterableIterator<ActorKey | undefined> {
     while (this.#interrupted.length > 0) yield this.#interrupted.shift()!;
     if (this.#isDue) yield* this.#stored();

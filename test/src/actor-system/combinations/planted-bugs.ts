@@ -1,4 +1,4 @@
-import { Quota } from '../../../../machines/actor-system/api/retry/quota.ts';
+import { Semaphore } from '../../../../machines/actor-system/api/retry/semaphore.ts';
 import { AttemptStarts } from '../../../../machines/actor-system/executor/instance/attempt-starts.ts';
 import { InstanceTimers } from '../../../../machines/actor-system/executor/instance/instance-timers.ts';
 import { LOADED } from '../../../../machines/actor-system/messages/history.ts';
@@ -73,7 +73,7 @@ export const BUGS: readonly Bug[] = [
     jobs: { kind: 'one key', whileServed: ['move', 'move back'] },
     mode: 'postgres',
     invariant: 'a job keeps its place',
-    plant: () => patch(Quota.prototype, { reserve: Quota.prototype.remove }),
+    plant: () => patch(Semaphore.prototype, { reserve: Semaphore.prototype.remove }),
   },
   {
     what: 'a restart does not wait for a wide function',

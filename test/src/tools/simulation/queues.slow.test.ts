@@ -1,4 +1,4 @@
-import type { Quota } from '../../../../machines/actor-system/api/retry/quota.ts';
+import type { Semaphore } from '../../../../machines/actor-system/api/retry/semaphore.ts';
 import type { QueueRecords } from '../../../../machines/actor-system/shard/limiter/queue-records.ts';
 import type { StoredWaiters } from '../../../../machines/actor-system/shard/limiter/stored-waiters.ts';
 import { experiment } from '../../../../src/tools/simulation/experiment.ts';
@@ -18,11 +18,11 @@ describe('the simulation of queues', () => {
     it(`violates no invariant with seed ${seed}`, () => run(seed));
 
   it('finds the planted bug: a queue ignores the time of arrival', async () => {
-    const quota = await prototypeOf<Quota<{ sinceMs: number }>>('api/retry/quota', 'Quota');
-    const { enqueue } = quota;
+    const semaphore = await prototypeOf<Semaphore<{ sinceMs: number }>>('api/retry/semaphore', 'Semaphore');
+    const { enqueue } = semaphore;
     const plant = () =>
-      patch(quota, {
-        enqueue(this: Quota<{ sinceMs: number }>, ticket) {
+      patch(semaphore, {
+        enqueue(this: Semaphore<{ sinceMs: number }>, ticket) {
           enqueue.call(this, Object.assign(ticket, { sinceMs: -ticket.sinceMs }));
         },
       });

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { Quota } from '../../../../machines/actor-system/api/retry/quota.ts';
+import { Semaphore } from '../../../../machines/actor-system/api/retry/semaphore.ts';
 import fc from '../../../fast-check.ts';
 
 const TOTAL = { concurrencyMax: 4, perProcessMax: 2 };
@@ -12,14 +12,14 @@ const tickets = fc.record({
 });
 type Ticket = typeof tickets extends fc.Arbitrary<infer Value> ? Value : never;
 
-describe('Quota', () => {
+describe('Semaphore', () => {
   it('grants by priority, turn and place among the waiters that can run, until none can', () => {
     const changes = fc.array(fc.array(fc.oneof(tickets, tickets, fc.nat())));
     fc.assert(
       fc.property(changes, fc.constantFrom(1, 2), (batches, concurrencyMax) => {
         const limits = { concurrencyMax, total: TOTAL };
-        const total = new Quota<Ticket>(() => limits);
-        const keys = [0, 1, 2].map(() => new Quota<Ticket>(() => limits, total));
+        const total = new Semaphore<Ticket>(() => limits);
+        const keys = [0, 1, 2].map(() => new Semaphore<Ticket>(() => limits, total));
         const waiting = new Set<Ticket>();
         const running = new Set<Ticket>();
         const turns = new Map<number, number>();
@@ -49,8 +49,8 @@ describe('Quota', () => {
             if (!isKnown && !ticket.isMoving) lastTurn = Math.max(lastTurn, ticket.sinceMs * 1000);
             if (!isKnown) waiting.add(ticket);
           }
-          for (const quota of [...keys, total])
-            quota.grant(undefined, 0, (ticket) => {
+          for (const semaphore of [...keys, total])
+            semaphore.grant(undefined, 0, (ticket) => {
               expect(eligible()).to.include(ticket);
               expect(rankOf(ticket)).to.equal(Math.min(...eligible().map(rankOf)));
               turns.set(ticket.key, ++lastTurn);

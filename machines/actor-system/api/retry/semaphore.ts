@@ -1,5 +1,5 @@
 import { PriorityQueue } from '../../../shared/priority-queue.ts';
-import type { Limits } from '../../messages/quota-messages.ts';
+import type { Limits } from '../../messages/limiter-messages.ts';
 import type { RateWindow } from './rate-window.ts';
 
 interface TotalLimits extends Limits {
@@ -7,14 +7,14 @@ interface TotalLimits extends Limits {
 }
 
 /** The limits of a key, and of all keys together. */
-export interface QuotaLimits extends Limits {
+export interface SemaphoreLimits extends Limits {
   readonly total?: TotalLimits | undefined;
   /** Stops the total, whose numbers still decide whether the keys are serial. */
   readonly isPaused?: boolean;
 }
 
 /** Returns whether the attempts of a key run one at a time. Users then rely on their order. */
-export function isSerial({ concurrencyMax, total }: QuotaLimits): boolean {
+export function isSerial({ concurrencyMax, total }: SemaphoreLimits): boolean {
   return concurrencyMax === 1 || total?.concurrencyMax === 1;
 }
 
@@ -33,24 +33,24 @@ interface Waiter {
 type ByProcess<Item> = Map<Waiter['process'], PriorityQueue<Item>>;
 
 /**
- * The attempts of one key, which get their permits by priority, and then by their place. Attempts with inline limits can
- * differ in those, because two versions of the code may run at the same time.
+ * The permits of one key of a limit. Waiters get them by priority, and then by their place. The attempts of an inline
+ * limit can bring different numbers, because two versions of the code may run at the same time.
  *
- * With a total, the quota of a key grants nothing itself. While its limits allow its next attempt, it waits for its turn in
- * the quota of the total. It does so once for each process, so that a full process blocks no other.
+ * With a total, the semaphore of a key grants nothing itself. While its limits allow its next attempt, it waits for its turn in
+ * the semaphore of the total. It does so once for each process, so that a full process blocks no other.
  *
  * A *placeholder* is a waiter that cannot use a permit, because its actor is moving. In a serial key, no later waiter overtakes it.
  */
-export class Quota<Ticket extends Waiter> {
-  readonly #limitsOf: (ticket: Ticket) => QuotaLimits;
-  readonly #total: Quota<Ticket> | undefined;
+export class Semaphore<Ticket extends Waiter> {
+  readonly #limitsOf: (ticket: Ticket) => SemaphoreLimits;
+  readonly #total: Semaphore<Ticket> | undefined;
   readonly #waiting: ByProcess<Ticket> = new Map();
   #placeholders: PriorityQueue<Ticket> | undefined;
   readonly #holding = new Set<Ticket>();
   /** The holders that have a rate, and may start at any time. They count against every window until then. */
   readonly #unstarted = new Set<Ticket>();
   /** Set for a total: the keys whose next attempt waits only for it, and the number of holders in each process. */
-  #offers: ByProcess<Quota<Ticket>> | undefined;
+  #offers: ByProcess<Semaphore<Ticket>> | undefined;
   #running: Map<Waiter['process'], number> | undefined;
   #waitersOfKeys = 0;
   /**
@@ -62,7 +62,7 @@ export class Quota<Ticket extends Waiter> {
   #lastTurn = 0;
   #window: RateWindow | undefined;
 
-  constructor(limitsOf: (ticket: Ticket) => QuotaLimits, total?: Quota<Ticket>) {
+  constructor(limitsOf: (ticket: Ticket) => SemaphoreLimits, total?: Semaphore<Ticket>) {
     this.#limitsOf = limitsOf;
     this.#total = total;
     if (total === undefined) return;
@@ -138,7 +138,8 @@ export class Quota<Ticket extends Waiter> {
   /** Takes a key out of the rotation until its next {@link grant}, because its waiters, holders or limits change. */
   withdraw(): void {
     if (this.#total === undefined) return;
-    for (const process of this.#waiting.keys()) remove<Quota<Ticket>>(this.#total.#offers!, process, this);
+    for (const process of this.#waiting.keys())
+      remove<Semaphore<Ticket>>(this.#total.#offers!, process, this);
   }
 
   /**
@@ -223,7 +224,7 @@ export class Quota<Ticket extends Waiter> {
     if (!this.#allows(ticket, nowMs)) return this.#dueMsOf(ticket);
     for (const { first } of this.#waiting.values())
       if (!this.#followsPlaceholder(first!))
-        add<Quota<Ticket>>(this.#total!.#offers!, first!, this, this.#turnOf(first!));
+        add<Semaphore<Ticket>>(this.#total!.#offers!, first!, this, this.#turnOf(first!));
     return undefined;
   }
 
@@ -241,7 +242,7 @@ export class Quota<Ticket extends Waiter> {
 }
 
 interface Candidate<Ticket extends Waiter> {
-  readonly key: Quota<Ticket>;
+  readonly key: Semaphore<Ticket>;
   readonly ticket: Ticket;
   readonly turn: number;
 }

@@ -1,0 +1,66 @@
+import type { RankedQueues, Rate } from './queues.ts';
+
+/** The limits under which an attempt may start. */
+export interface Limits {
+  readonly concurrencyMax: number;
+  readonly rate?: Rate | undefined;
+}
+
+/** All that decides when an attempt gets its permit. Its own limits are those of its key. */
+export interface Demand extends Limits {
+  readonly priority?: number | undefined;
+  /** The limits of all keys together, and the name of their semaphore. */
+  readonly total?: (Limits & { readonly pool: string }) | undefined;
+  /** Names a declared queue. Its coordinator knows the limits, so the attempt brings none. */
+  readonly queue?: string | undefined;
+}
+
+/** Returns whether attempts need a permit. */
+export function isLimited({
+  concurrencyMax,
+  rate,
+  total,
+  queue,
+}: Omit<Demand, 'total' | 'priority'> & { readonly total?: Limits | undefined }): boolean {
+  return concurrencyMax < Number.POSITIVE_INFINITY || (rate ?? total ?? queue) !== undefined;
+}
+
+export function hasRate({ rate, total }: Limits & { readonly total?: Limits | undefined }): boolean {
+  return (rate ?? total?.rate) !== undefined;
+}
+
+/** A message of the limiter's FIFO protocol. A ticket is a request for a permit, numbered by its shard's run. */
+export type FifoNote =
+  /** Announces a ticket to the coordinator. It is waiting, unless one of the two shards has restarted. */
+  | (Demand & {
+      readonly kind: 'opened';
+      readonly ticket: number;
+      /** The name of the semaphore. */
+      readonly pool: string;
+      readonly state: 'waiting' | 'granted' | 'started';
+      /** The place of the attempt in its queue. Release 0.2.0 omits it for a new attempt. */
+      readonly sinceMs?: number | undefined;
+      /** The process in which an attempt of a declared queue runs. */
+      readonly process?: string | undefined;
+      /** Makes a waiting ticket a placeholder. See `Semaphore`. Release 0.3.0 ignores this, and grants it a permit. */
+      readonly isMoving?: true;
+    })
+  | { readonly kind: 'granted'; readonly ticket: number; readonly hasRate?: boolean }
+  | { readonly kind: 'started' | 'closed'; readonly ticket: number }
+  /**
+   * Follows the tickets that the sender had when it learned the epoch of the receiver. It is repeated with the sender's
+   * declarations once those are known, because release 0.2.0 would fail on another kind of note.
+   */
+  | { readonly kind: 'complete'; readonly declared?: RankedQueues | undefined };
+
+/** Carries the notes that the receiver has not acknowledged, and acknowledges those of the receiver. */
+export type FifoNotes = {
+  readonly type: 'quotaNotes';
+  /** The epoch of the sender, and the latest epoch of the receiver that it knows, or 0. */
+  readonly epoch: number;
+  readonly peerEpoch: number;
+  /** The numbers of notes that precede these, and that the sender has received, in these two epochs. */
+  readonly offset: number;
+  readonly received: number;
+  readonly notes: readonly FifoNote[];
+};
