@@ -1,4 +1,4 @@
-/* The options that shards, executors and callers share. CONTRIBUTING.md says how to add one. */
+/* The options that shards, executors and callers share. CONTRIBUTING.md links to the steps for adding one. */
 import {
   checkOption,
   countMax,
