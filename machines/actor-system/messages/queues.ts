@@ -113,5 +113,3 @@ export function withOverrides(base: QueueLimits, overrides: QueueLimits): QueueL
   const perProcess = merge(base.perProcess, overrides.perProcess);
   return { ...merge(base, overrides), ...(total && { total }), ...(perProcess && { perProcess }) };
 }
-
-export { queueOfSemaphore as queueOfPool };

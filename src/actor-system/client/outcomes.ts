@@ -3,7 +3,7 @@ import { UnhandledRequestError } from '../../../machines/actor-system/api/actor-
 import { type ActorKey, keyOf } from '../../../machines/actor-system/messages/addresses.ts';
 import type { Rejection } from '../../../machines/actor-system/messages/client-messages.ts';
 import type { Operation } from '../../../machines/actor-system/messages/operations.ts';
-import { queueOfPool } from '../../../machines/actor-system/messages/queues.ts';
+import { queueOfSemaphore } from '../../../machines/actor-system/messages/queues.ts';
 import {
   ActorEndedError,
   ActorFailedError,
@@ -31,7 +31,7 @@ export function describeActor([machine, id]: ActorKey): string {
 
 export function describeOperation(operation: Operation): string {
   if (operation.kind === 'steer')
-    return `the call of \`${operation.action}\` on the queue '${queueOfPool(operation.id)}'`;
+    return `the call of \`${operation.action}\` on the queue '${queueOfSemaphore(operation.id)}'`;
   const fallback = 'data' in operation ? 'an event for' : `the operation '${operation.kind}' on`;
   return `${NAMES[operation.kind] ?? fallback} ${describeActor(keyOf(operation))}`;
 }

@@ -1,5 +1,5 @@
 import type { AnyActorScope } from 'xstate';
-import { isLimited } from '../../../messages/quota-messages.ts';
+import { isLimited } from '../../../messages/limiter-messages.ts';
 import { gates, idempotencyKey } from '../../gated-machine.ts';
 import { type AttemptCode, describeError } from '../../retry/attempt.ts';
 import { attemptOf } from '../../retry/attempt-number.ts';

@@ -1,1 +1,0 @@
-export { isLimited } from './limiter-messages.ts';
