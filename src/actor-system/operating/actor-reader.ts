@@ -29,7 +29,7 @@ import { NoSuchActorError } from '../client/errors.ts';
 import { describeActor } from '../client/outcomes.ts';
 import type { WaitOptions } from '../client/types.ts';
 import { countsOf } from './counts.ts';
-import { deadLetterOf, descriptionOf, historyEntryOf, summaryOf } from './decoding.ts';
+import { deadLetterOf, descriptionOf, historyEntryOf, summaryOf, withoutTimeline } from './decoding.ts';
 import { awaitEarlierStarts } from './earlier-starts.ts';
 import { checkFilter, DEAD_LETTER_FILTER, declaresStates, summaryFilterOf } from './filters.ts';
 import { latestActors, type TimeReader } from './latest-actors.ts';
@@ -160,11 +160,18 @@ export class ActorReader {
     return [...groups.values()];
   }
 
-  /** @param isForTimeline Adds the properties of `TimelineStep`. */
-  async describe(key: ActorKey, options?: WaitOptions, isForTimeline = false): Promise<ActorDescription> {
-    const packed = await this.find(key, options);
+  async describe(key: ActorKey, options?: WaitOptions): Promise<ActorDescription> {
+    return withoutTimeline(this.#decode(key, await this.find(key, options)));
+  }
+
+  /** Like {@link describe}, but each step also has the properties of `TimelineStep`. */
+  async describeWithTimeline(key: ActorKey, options?: WaitOptions): Promise<ActorDescription> {
+    return this.#decode(key, await this.find(key, options));
+  }
+
+  #decode(key: ActorKey, packed: PackedDescription | null): ActorDescription {
     if (packed === null) throw new NoSuchActorError(describeActor(key));
-    return descriptionOf(this.#options.data, key, packed, isForTimeline);
+    return descriptionOf(this.#options.data, key, packed);
   }
 
   find(key: ActorKey, options?: WaitOptions, isBrief?: true): Promise<PackedDescription | null> {

@@ -67,12 +67,8 @@ export function deadLetterOf(data: UserData, { operation, reason, atMs: at }: De
   return { at, machine, id, event: data.eventOf(operation, true) as RecordedEvent, reason };
 }
 
-export function descriptionOf(
-  data: UserData,
-  key: ActorKey,
-  packed: PackedDescription,
-  isForTimeline = false,
-): ActorDescription {
+/** Decodes a description, whose steps have the properties of {@link TimelineStep}. */
+export function descriptionOf(data: UserData, key: ActorKey, packed: PackedDescription): ActorDescription {
   const { summary, snapshot, error, failedStep, isStranded, restartAt, mailboxDepth } = packed;
   const stored = snapshot && fromStored(data.unpack(snapshot, true));
   const saved = stored?.snapshot as SavedMachine | undefined;
@@ -81,7 +77,6 @@ export function descriptionOf(
     waits: new Map(packed.waits),
     permits: permitsOf(stored, packed),
     interruptions: interruptionsOf(stored, packed),
-    isForTimeline,
   };
   const delays = saved && stored!.timers.length > 0 ? namedDelaysOf(saved) : undefined;
   const callees = saved === undefined ? [] : calleesOf(saved).map(namesOf);
@@ -109,6 +104,16 @@ export function descriptionOf(
   };
 }
 
+/** Removes the properties of steps that only the HTTP API reports. */
+export function withoutTimeline(actor: ActorDescription): ActorDescription {
+  return { ...withPlainSteps(actor), invocations: actor.invocations.map(withPlainSteps) };
+}
+
+function withPlainSteps<Owner extends { readonly steps?: readonly TimelineStep[] }>(owner: Owner): Owner {
+  if (owner.steps === undefined) return owner;
+  return { ...owner, steps: owner.steps.map(({ callee, permittedAt, ...step }) => step) };
+}
+
 function calleesOf(root: SavedMachine): ActorKey[] {
   const steps = [...functionsIn(root)].flatMap(({ saved }) => (saved.context as StepsContext).steps);
   return [
@@ -128,7 +133,6 @@ interface ChildFacts {
   readonly permits: ReadonlyMap<object, 'waiting' | number | undefined>;
   /** By the snapshot of a running child. */
   readonly interruptions: ReadonlyMap<object, number | undefined>;
-  readonly isForTimeline: boolean;
 }
 
 /** The shard has no request for the place of a paused or stranded actor, and a snapshot of 0.2.0 has no places. */
@@ -191,7 +195,7 @@ function functionOf(
 }
 
 function stepsOf({ context, children = {} }: SavedMachine, facts: ChildFacts): TimelineStep[] {
-  const { waits, permits, isForTimeline } = facts;
+  const { waits, permits } = facts;
   return (context as StepsContext).steps.map(
     ({
       child,
@@ -212,7 +216,7 @@ function stepsOf({ context, children = {} }: SavedMachine, facts: ChildFacts): T
         return {
           ...step,
           ...waitsForOf(snapshot, waits),
-          ...(isForTimeline && callee && { callee: namesOf(callee) }),
+          ...(callee && { callee: namesOf(callee) }),
         };
       const permit = permits.get(snapshot);
       const { retry } = snapshot as Partial<Attempts>;
@@ -220,7 +224,7 @@ function stepsOf({ context, children = {} }: SavedMachine, facts: ChildFacts): T
       return {
         attempts: retry?.attempt ?? 1,
         ...(step.status === 'running' && { phase }),
-        ...(isForTimeline && typeof permit === 'number' && { permittedAt: Math.floor(permit) }),
+        ...(typeof permit === 'number' && { permittedAt: Math.floor(permit) }),
         ...interruptionsIn(snapshot, facts),
         ...(retry?.lastError && { lastError: retry.lastError }),
         ...step,

@@ -130,7 +130,9 @@ export class LocalOperator implements Operator {
 
   async show(request: ActorName & ValueLimit, signal?: AbortSignal): Promise<JsonDescription> {
     const key = keyOf(READ, request);
-    const actor = await this.#actors.reader.describe(key, waitOf(signal), true).catch(this.#explain(key));
+    const actor = await this.#actors.reader
+      .describeWithTimeline(key, waitOf(signal))
+      .catch(this.#explain(key));
     const { valueBytesMax } = request;
     const json = (value: unknown) => (value === undefined ? undefined : toJson(value, valueBytesMax));
     const stateOf = ({ context, steps }: Pick<InvocationDescription, 'context' | 'steps'>): JsonState => {
