@@ -37,6 +37,21 @@ export function thisProcess(): Pick<ProcessDescription, 'isSelf' | 'host' | 'pid
   return { isSelf: true, host: hostname(), pid: process.pid, version: versionOfPackage() };
 }
 
+/** Returns the sum of a counter over some shards, or undefined if one of them has not reported. */
+export function totalOf(
+  name: 'inMemory' | 'deadLetters',
+  counters: readonly (Counted | undefined)[],
+  shards: readonly number[],
+): number | undefined {
+  let total = 0;
+  for (const shard of shards) {
+    const count = counters[shard]?.[name];
+    if (count === undefined) return undefined;
+    total += count;
+  }
+  return total;
+}
+
 /**
  * Returns what the shards have reported about a process.
  * @param names The names under which the process holds attempts.
@@ -46,7 +61,6 @@ export function workOf(
   shards: readonly number[],
   ...names: readonly string[]
 ): Pick<ProcessDescription, 'shards' | 'inMemory' | 'attemptCount' | 'attempts'> {
-  const own = shards.map((shard) => counters[shard]);
   const attempts = counters.flatMap((counted, shard) =>
     (counted?.attempts ?? []).filter(([, , holder]) =>
       holder ? names.includes(holder) : shards.includes(shard),
@@ -54,7 +68,7 @@ export function workOf(
   );
   return {
     shards,
-    inMemory: own.includes(undefined) ? undefined : own.reduce((sum, one) => sum + one!.inMemory, 0),
+    inMemory: totalOf('inMemory', counters, shards),
     attemptCount: attempts.length,
     attempts: attempts
       .slice(0, ATTEMPTS_MAX)

@@ -9,7 +9,7 @@ import type { CallLimits } from '../../client/call-limits.ts';
 import { Actors } from '../../references/actors.ts';
 import type { Backend, ClientOptions } from '../../system/backend.ts';
 import type { ActorSystemStatus } from '../../system/base-actor-system.ts';
-import { type Processes, thisProcess, workOf } from '../../system/processes.ts';
+import { type Processes, thisProcess, totalOf, workOf } from '../../system/processes.ts';
 import type { Validator } from '../fleet/exchange/inbox-rows.ts';
 import { HOLDERS, MEMBER, type MemberSummary } from '../fleet/link-messages.ts';
 import { MemberLink, type MemberLinkOptions } from './member-link.ts';
@@ -123,10 +123,6 @@ export class PostgresBackend extends NodeGroup implements Backend<PostgresActorS
       const counters = await count();
       const link = this.#link;
       const { id: self, node, shards } = this.#options;
-      const sumOf = (member: string, name: 'inMemory' | 'deadLetters'): number | undefined => {
-        const counts = link.shardsOf(member).map((shard) => counters[Number(shard)]?.[name]);
-        return counts.includes(undefined) ? undefined : counts.reduce((sum: number, one) => sum + one!, 0);
-      };
       const processes = (link.state?.members ?? []).map(
         ({ id, ...member }): ProcessStatus => ({
           id,
@@ -134,8 +130,8 @@ export class PostgresBackend extends NodeGroup implements Backend<PostgresActorS
           release: member.release,
           state: stateOf(id === self ? { ...member, problem: link.state!.problem } : member),
           shards: link.shardsOf(id).length,
-          inMemory: sumOf(id, 'inMemory'),
-          deadLetters: sumOf(id, 'deadLetters'),
+          inMemory: totalOf('inMemory', counters, link.shardsOf(id).map(Number)),
+          deadLetters: totalOf('deadLetters', counters, link.shardsOf(id).map(Number)),
         }),
       );
       const { inMemory, deadLetters } = processes.find(({ isSelf }) => isSelf) ?? {};
