@@ -440,7 +440,7 @@ describe("operations in the application's transactions", () => {
     const count = async () => (await server().query(`SELECT FROM ${other.schema}.inbox`)).rowCount!;
     for (let round = 0; round < 2; round++) {
       await server().query(add, [ids]);
-      await until(async () => (await count()) < 300 * SHARDS);
+      await until(async () => (await count()) < 300 * SHARDS, { isPrompt: true });
       await owner.crash(0);
       await owner.restart(0);
     }
