@@ -10,7 +10,7 @@ const PENDING = 'SYNOD_UPGRADE_PENDING';
 
 describe(`this release beside ${LATEST}`, () => {
   const [latest, server, spawn, newPath] = [
-    useRelease(LATEST),
+    useRelease(LATEST, { isMerged: false }),
     usePostgres(),
     useProcesses(),
     temporaryPaths(),

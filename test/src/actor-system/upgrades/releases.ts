@@ -23,8 +23,11 @@ export type Release = readonly string[];
 
 export const CURRENT: Release = nodeArguments(moduleBeside('./release-process', import.meta.url));
 
-/** Builds an earlier release from the history of the repository, once for the enclosing suite. */
-export function useRelease(commit: string): () => Release {
+/**
+ * Builds an earlier release from the history of the repository, once for the enclosing suite.
+ * @param options.isMerged Whether to merge its modules, which does not pay for a suite that starts few threads.
+ */
+export function useRelease(commit: string, { isMerged = true } = {}): () => Release {
   const newPath = temporaryPaths();
   let release: Release;
   before(function () {
@@ -43,8 +46,8 @@ export function useRelease(commit: string): () => Release {
       copyFileSync(join(root, 'test/src/actor-system/upgrades', file), join(cwd, 'src', file));
     const tsc = ['node_modules/typescript/bin/tsc', '-p', 'src', '--noCheck', '--declaration', 'false'];
     execFileSync(process.execPath, [...tsc, '--removeComments'], { cwd });
-    // The tests start dozens of threads, each of which would otherwise load hundreds of files.
-    execFileSync(process.execPath, [...ENGINE_FLAGS, mergeScriptIn(cwd)], { cwd });
+    // Each thread would otherwise load hundreds of files.
+    if (isMerged) execFileSync(process.execPath, [...ENGINE_FLAGS, mergeScriptIn(cwd)], { cwd });
     release = [...ENGINE_FLAGS, join(cwd, 'dist/src/release-process.js')];
   });
   return () => release;
