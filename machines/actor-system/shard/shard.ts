@@ -124,7 +124,7 @@ export class Shard {
         if (!hasOperations || this.isServing) this.#handleMessage(message);
       },
       isInboxRead && mayRun,
-      () => this.#admission.admits(message),
+      () => this.#admission.admits(message, operations),
     );
   }
 

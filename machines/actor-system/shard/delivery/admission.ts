@@ -2,7 +2,7 @@ import type { Received } from '../../../../actors/core/address.ts';
 import type { Cancel } from '../../../../actors/core/world.ts';
 import { keyOf, uniqueName } from '../../messages/addresses.ts';
 import type { Submit, ToShard } from '../../messages/client-messages.ts';
-import { keyPathOf, OPERATION } from '../../messages/operations.ts';
+import { keyPathOf, OPERATION, type Operation } from '../../messages/operations.ts';
 import { SendWindow } from '../../messages/send-window.ts';
 import type { ShardClock } from '../clock.ts';
 import type { ExecutorLink, Executors } from '../executors/executors.ts';
@@ -81,8 +81,11 @@ export class Admission {
     return parts.length === 0 ? [message] : parts;
   }
 
-  /** Returns whether a message may be handled now. If not, a later turn follows. */
-  admits(message: ToShard): boolean {
+  /**
+   * Returns whether a message may be handled now. If not, a later turn follows.
+   * @param decoded Returns the operations of the message.
+   */
+  admits(message: ToShard, decoded: () => readonly Operation[]): boolean {
     const { clock } = this.#options;
     const nowMs = clock.now();
     this.#slice ??= { untilMs: nowMs + SLICE_MS, isOver: false };
@@ -98,7 +101,7 @@ export class Admission {
     if (held !== undefined && this.#finished < held.finished) return false;
     held?.cancel();
     this.#held.delete(session);
-    const excess = this.#excessOf(message, nowMs);
+    const excess = this.#excessOf(message, decoded, nowMs);
     if (excess <= 0) return true;
     const cancel = clock.after(BEHIND_MS, () => this.#held.delete(session));
     this.#held.set(session, { finished: this.#finished + excess, cancel });
@@ -134,7 +137,7 @@ export class Admission {
    * whose callers are patient counts as one entry. A start is acknowledged long before its actor ends, so further starts
    * also wait for the busy actors whose outputs the session awaits.
    */
-  #excessOf({ session, isPatient, operations }: Submit, nowMs: number): number {
+  #excessOf({ session, isPatient }: Submit, decoded: () => readonly Operation[], nowMs: number): number {
     const { shards, entries, runner, executors, streams } = this.#options;
     const countMax = this.#window.countAt(nowMs);
     if (entries.size <= countMax) return 0;
@@ -142,7 +145,7 @@ export class Admission {
     let actors = 0;
     let count = 0;
     let longest = 0;
-    const hasStarts = operations.some((operation) => OPERATION.decode(operation).kind === 'start');
+    const hasStarts = decoded().some(({ kind }) => kind === 'start');
     for (const { key, name, mailbox, dispatched } of runner.busy) {
       const head = mailbox.at(0);
       const caller = head?.caller;

@@ -13,6 +13,10 @@ function submit(session: number, count = 1): Received<Submit> {
   return { type: 'submit', from: 'clients/a', session, operations, ...positions };
 }
 
+function admits(admission: Admission, message: Submit): boolean {
+  return admission.admits(message, () => message.operations.map(OPERATION.decode));
+}
+
 /** Returns an admission whose executor has just reported, and has these numbers of entries for its actors. */
 function behind(
   depths: readonly number[],
@@ -47,24 +51,24 @@ function behind(
 describe('the admission of messages to a shard', () => {
   it('holds back a client that waits for many actors, until the executor has caught up', () => {
     const { admission, entries, busy, report } = behind(Array(500).fill(1), { session: 1 });
-    expect([1, 2].map((session) => admission.admits(submit(session)))).to.deep.equal([false, true]);
+    expect([1, 2].map((session) => admits(admission, submit(session)))).to.deep.equal([false, true]);
     entries.size = 100;
     busy.length = 100;
     report();
-    expect(admission.admits(submit(1))).to.equal(true);
+    expect(admits(admission, submit(1))).to.equal(true);
   });
 
   it('holds back no client for the backlog of a few actors, or for events that were acknowledged', () => {
     for (const depths of [[9000, ...Array(20).fill(1)], Array(8).fill(1000)])
-      expect(behind(depths, { session: 1 }).admission.admits(submit(1))).to.equal(true);
-    expect(behind(Array(500).fill(100), undefined).admission.admits(submit(1))).to.equal(true);
+      expect(admits(behind(depths, { session: 1 }).admission, submit(1))).to.equal(true);
+    expect(admits(behind(Array(500).fill(100), undefined).admission, submit(1))).to.equal(true);
   });
 
   it('holds back only the starts of a client that waits for the outputs of many busy actors', () => {
     const { admission } = behind(Array(500).fill(1), undefined);
     const operations = [OPERATION.encode({ kind: 'start', machine: 'm', id: 'a', data: new Uint8Array() })];
     const messages = [submit(1), { ...submit(2), operations }, { ...submit(1), operations }];
-    expect(messages.map((message) => admission.admits(message))).to.deep.equal([true, true, false]);
+    expect(messages.map((message) => admits(admission, message))).to.deep.equal([true, true, false]);
   });
 
   it('counts only the actors of a patient burst, also for the calls that follow it', () => {
@@ -73,31 +77,31 @@ describe('the admission of messages to a shard', () => {
       [500, false],
     ] as const) {
       const { admission } = behind(Array(actors).fill(100), { session: 1, operation: 1 });
-      expect(admission.admits({ ...submit(1), isPatient: true })).to.equal(isAdmitted);
-      expect(admission.admits(submit(1))).to.equal(isAdmitted);
+      expect(admits(admission, { ...submit(1), isPatient: true })).to.equal(isAdmitted);
+      expect(admits(admission, submit(1))).to.equal(isAdmitted);
     }
   });
 
   it('does not wait for an executor that is silent', () => {
     const { admission, clock } = behind(Array(500).fill(1), { session: 1 });
     clock.nowMs = 1000;
-    expect(admission.admits(submit(1))).to.equal(true);
+    expect(admits(admission, submit(1))).to.equal(true);
   });
 
   it('leaves further messages to the next turn once its time slice is over', () => {
     const { admission, clock } = behind([], undefined);
-    expect(admission.admits(submit(1))).to.equal(true);
+    expect(admits(admission, submit(1))).to.equal(true);
     clock.nowMs = 10;
-    expect([admission.admits(submit(1)), admission.admits(submit(2)), clock.turns]).to.deep.equal([
+    expect([admits(admission, submit(1)), admits(admission, submit(2)), clock.turns]).to.deep.equal([
       false,
       false,
       1,
     ]);
     for (const isAdmitted of [false, true]) {
-      expect(admission.admits(submit(2))).to.equal(false);
-      admission.endTurn(() => expect(admission.admits(submit(1))).to.equal(isAdmitted));
+      expect(admits(admission, submit(2))).to.equal(false);
+      admission.endTurn(() => expect(admits(admission, submit(1))).to.equal(isAdmitted));
     }
-    expect(admission.admits(submit(1))).to.equal(true);
+    expect(admits(admission, submit(1))).to.equal(true);
   });
 
   it('splits a message by its operations, and by the stored entries that they cause to be read', () => {
