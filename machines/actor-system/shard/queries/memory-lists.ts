@@ -3,7 +3,7 @@ import type { ActorPage, ListCursor, TimeCursor } from '../../messages/inquiries
 import { groupMatcher, hasTerms, matchesActor, type SummaryFilter } from '../../messages/summary.ts';
 import { unindexedTermOf } from '../../messages/terms.ts';
 import type { Directory } from '../state/directory.ts';
-import { pageOf, type Scanned, scannedById } from '../state/index-scans.ts';
+import { compareTimeCursors, pageOf, type Scanned, scannedById } from '../state/index-scans.ts';
 
 type IsStranded = (key: ActorKey) => boolean;
 
@@ -51,10 +51,8 @@ export class MemoryLists {
           cursor: { kind: 'time', enteredAt, indexedId: id },
         });
     }
-    const order = (a: TimeCursor, b: TimeCursor): number =>
-      a.enteredAt - b.enteredAt || compare(['', a.indexedId], ['', b.indexedId]);
-    for (const one of found.sort((a, b) => order(a.cursor, b.cursor)))
-      if (order(one.cursor, from) >= 0) yield one;
+    for (const one of found.sort((a, b) => compareTimeCursors(a.cursor, b.cursor)))
+      if (compareTimeCursors(one.cursor, from) >= 0) yield one;
   }
 
   *#scan(

@@ -1,3 +1,4 @@
+import { compareKeys } from '../../../../actors/storage/cache/key-order.ts';
 import type { JournalKey, JournalView } from '../../../../actors/storage/journal.ts';
 import { actorKeyIn } from '../../data/actor-record.ts';
 import { readValue, TABLES } from '../../data/records.ts';
@@ -130,7 +131,7 @@ export function* byTime(
     let high = heads.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
-      if (compare(heads[middle]!.scanned.cursor, scanned.cursor) >= 0) low = middle + 1;
+      if (compareTimeCursors(heads[middle]!.scanned.cursor, scanned.cursor) >= 0) low = middle + 1;
       else high = middle;
     }
     heads.splice(low, 0, { scanned, group, rest });
@@ -152,9 +153,6 @@ export function* byTime(
 }
 
 /** Compares two positions as the journal does. */
-function compare(one: TimeCursor, other: TimeCursor): number {
-  return (
-    one.enteredAt - other.enteredAt ||
-    Buffer.compare(Buffer.from(one.indexedId), Buffer.from(other.indexedId))
-  );
+export function compareTimeCursors(one: TimeCursor, other: TimeCursor): number {
+  return one.enteredAt - other.enteredAt || compareKeys(one.indexedId, other.indexedId);
 }
