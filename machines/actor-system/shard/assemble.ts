@@ -109,7 +109,8 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
   const { partitions = workers.length, supervision, mailboxMax, history, inspection } = settings;
   const { isDurable, fitsKey, snapshot, supports, arrivals = new Arrivals(timeMs) } = backend;
   const { nonce, origin, place } = identityOf(options);
-  const pace = paceOf(backend.countShardsHere ?? (() => nodes.length));
+  const { countShardsHere = () => nodes.length } = backend;
+  const pace = paceOf(countShardsHere);
   const clock = new ShardClock(options);
 
   // storage/
@@ -258,7 +259,7 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
     clock,
     recordingFor,
     mailboxMax,
-    shards: nodes.length,
+    countShardsHere,
   });
   const { loads } = activations;
   const background = new Background({ pace, directory, records, reads, transaction, clock });

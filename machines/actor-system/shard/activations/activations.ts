@@ -40,7 +40,7 @@ interface ActivationsOptions {
   readonly clock: ShardClock;
   readonly recordingFor: RecordingFor | undefined;
   readonly mailboxMax: number;
-  readonly shards: number;
+  readonly countShardsHere: () => number;
   readonly pace: Pace;
   readonly arrivals: Arrivals;
 }
@@ -59,7 +59,7 @@ export class Activations {
   constructor(options: ActivationsOptions) {
     this.#options = options;
     this.starts = options.starts;
-    this.loads = new Loads(options.executors, options.shards, options.pace);
+    this.loads = new Loads(options.executors, options.countShardsHere, options.pace);
   }
 
   actorOf(activation: number): ManagedActor | undefined {

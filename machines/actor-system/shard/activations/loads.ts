@@ -6,7 +6,7 @@ import type { ManagedActor } from '../state/managed-actor.ts';
 const LOAD_BYTES = 16 * 1024;
 /** The same for each entry of its mailbox, all of which are read and passed on in one turn. */
 const ENTRY_BYTES = 512;
-/** Once more than this many bytes are loading in all shards together, starts are slowed down. */
+/** Once more than this many bytes are loading in all shards of a process together, starts are slowed down. */
 const STARTING_BYTES_MAX = 32 * 1024 * 1024;
 /** Limits the memory for large actors, each of which counts only up to the share of its partition. */
 const TOTAL_BYTES_MAX = 64 * 1024 * 1024;
@@ -24,14 +24,14 @@ interface Load {
 export class Loads {
   readonly pace: Pace;
   readonly #executors: Executors;
-  readonly #shards: number;
+  readonly #countShardsHere: () => number;
   readonly #loads = new Map<ManagedActor, Load>();
   readonly #bytesByPartition: number[];
   #bytes = 0;
   #isOverfull = false;
 
-  constructor(executors: Executors, shards: number, pace: Pace) {
-    this.#shards = shards;
+  constructor(executors: Executors, countShardsHere: () => number, pace: Pace) {
+    this.#countShardsHere = countShardsHere;
     this.#executors = executors;
     this.pace = pace;
     this.#bytesByPartition = executors.partitions.map(() => 0);
@@ -87,7 +87,7 @@ export class Loads {
 
   #count(partition: number | undefined, change: number): void {
     this.#bytes += change;
-    this.#isOverfull = this.#bytes > (this.#isOverfull ? 0 : STARTING_BYTES_MAX / this.#shards);
+    this.#isOverfull = this.#bytes > (this.#isOverfull ? 0 : STARTING_BYTES_MAX / this.#countShardsHere());
     if (partition !== undefined) this.#bytesByPartition[partition]! += change;
   }
 }
