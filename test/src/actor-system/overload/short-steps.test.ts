@@ -1,8 +1,10 @@
 import { expect } from 'chai';
 import { pause } from '../../../../actors/core/world.ts';
+import { Streams } from '../../../../machines/actor-system/shard/responses/streams.ts';
 import type { ActorSystem } from '../../../../src/index.ts';
 import type { PostgresWorld } from '../../../../src/tools/simulation/protocols/actors/worlds/postgres-world.ts';
 import { moduleBeside } from '../../../files.ts';
+import { patch } from '../../tools/simulation/support/actor-bugs.ts';
 import { useMachines, worldOf } from '../combinations/worlds.ts';
 import { stuck, threeSteps } from './backlog-machines.ts';
 
@@ -45,14 +47,21 @@ describe('short steps on the simulated PostgreSQL', () => {
   it('take one commit each, besides those for the start and the end', async () => {
     for (const seed of [1, 2, 3, 4, 5])
       await simulate(seed, async ({ system, commits, wait }) => {
+        let commitsBeforeRead = 0;
+        const { subscribe } = Streams.prototype;
+        using _ = patch(Streams.prototype, {
+          subscribe(this: Streams, ...given) {
+            commitsBeforeRead = commits.length;
+            return subscribe.apply(this, given);
+          },
+        });
         expect(await (await system.start('threeSteps', { id: 'a', input: 1 })).output()).to.equal(4);
         const { length } = commits;
         await wait(200);
         expect(commits).to.have.length(length);
         // A read that arrives after the last commit has begun needs a fence of its own.
-        expect(commits.map(({ writes }) => (writes ? 'write' : 'fence')).join(' ')).to.match(
-          /^write( write){4}( fence)?$/,
-        );
+        const fences = commitsBeforeRead < 5 ? [] : [false];
+        expect(commits.map(({ writes }) => writes)).to.deep.equal([...Array(5).fill(true), ...fences]);
       });
   });
 
