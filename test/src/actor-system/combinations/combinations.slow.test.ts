@@ -4,7 +4,19 @@ import { isLong } from '../../../long.ts';
 import { hasTypicalSeeds, seeds } from '../../../seeds.ts';
 import { firstViolation } from '../../tools/simulation/support/seek-seeds.ts';
 import * as jobMachines from './job-machines.ts';
-import { deaf, errand, filler, forwarding, job, payout, sink, transfer } from './machines.ts';
+import {
+  deaf,
+  errand,
+  filler,
+  forwarding,
+  inconsistent,
+  job,
+  payout,
+  remembering,
+  sink,
+  throttled,
+  transfer,
+} from './machines.ts';
 import { BUGS } from './planted-bugs.ts';
 import { scenarios } from './scenarios.ts';
 import { Tally } from './tally.ts';
@@ -18,6 +30,7 @@ const oneOf = (seed: number) => ({ seed, numRuns: 1, unbiased: true });
 
 describe('trees of functions under random failures, retries, pauses, cancellations, deploys and restores', () => {
   useMachines({ filler, job, forwarding, deaf, sink, transfer, errand, payout, ...jobMachines });
+  useMachines({ throttled, remembering, inconsistent });
 
   for (const [mode, storage, count] of [
     ['durable', 'a folder', 150],

@@ -87,6 +87,8 @@ export class Ledger {
   readonly haltedJobs = new Set<string>();
   /** Each start of the jobs in `bounded-machines.ts`. */
   readonly longStarts: { id: string; key: string; node: string; atMs: number }[] = [];
+  /** When each attempt of `throttled` first ran. */
+  readonly throttledMs: number[] = [];
   isBroken = true;
   /** Whether the deployed queues have a mistake. */
   isMisdeclared = false;

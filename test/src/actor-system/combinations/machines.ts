@@ -8,6 +8,7 @@ import { ServiceHost } from '../../../../src/actor-system/services/service-host.
 import { connectServices } from '../../../../src/tools/testing/test-executors.ts';
 import { boundedMachines } from './bounded-machines.ts';
 import { type Call, FAULT, Ledger, queueOf } from './ledger.ts';
+import { chartsOf } from './resident-machines.ts';
 import type { Part, Plan, StepPart } from './scenarios.ts';
 
 const query = new URL(import.meta.url).searchParams;
@@ -259,6 +260,9 @@ export const queues = query.get('isMisdeclared') === 'true' ? { work: { concurre
 
 export { campaign, echo, entry, letter, mail, offer } from './job-machines.ts';
 
+export { throttled } from './resident-machines.ts';
+
+export const { remembering, inconsistent } = chartsOf(RELEASE);
 export const { transfer, errand, payout } = boundedMachines(NODE);
 
 /** Fills the queue. Its id ends with its key. */

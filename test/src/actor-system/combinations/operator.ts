@@ -1,6 +1,7 @@
 import { pause } from '../../../../actors/core/world.ts';
 import type { ActorDescription } from '../../../../src/index.ts';
 import type { CodedError } from '../../../errors.ts';
+import type { ConsoleClient } from './console-client.ts';
 import { type Deployment, WAIT } from './deployment.ts';
 import type { Ledger } from './ledger.ts';
 import { Observers } from './observers.ts';
@@ -66,10 +67,13 @@ export class Operator {
   readonly #deployment: Deployment;
   readonly #runs: Runs;
   readonly #ledger: Ledger;
+  /** If set, the operator changes single runs and the queue through the console. */
+  readonly #console: ConsoleClient | undefined;
   readonly #paused = new Set<string>();
   #roots = 0;
 
-  constructor(deployment: Deployment, runs: Runs) {
+  constructor(deployment: Deployment, runs: Runs, consoleClient: ConsoleClient | undefined) {
+    this.#console = consoleClient;
     this.#deployment = deployment;
     this.#runs = runs;
     this.#ledger = deployment.ledger;
@@ -205,12 +209,12 @@ export class Operator {
         );
         return true;
       case 'pause the queue':
-        await queue.pause(WAIT);
+        await (this.#console?.change('pause-queue', { queue: 'work' }) ?? queue.pause(WAIT));
         ledger.facts.startsLeft = (await queue.describe(WAIT)).running;
         return !wasPaused;
       case 'resume the queue':
         ledger.facts.startsLeft = Number.POSITIVE_INFINITY;
-        await queue.resume(WAIT);
+        await (this.#console?.change('resume-queue', { queue: 'work' }) ?? queue.resume(WAIT));
         return wasPaused;
       case 'crash':
       case 'move':
@@ -256,13 +260,15 @@ export class Operator {
   async #actOnRun(action: Action, target: Target): Promise<boolean> {
     const { id, run } = target;
     const actor = this.#runs.actor(id);
+    const name = { machine: this.#ledger.runs.get(id)!.machine, id };
+    const skip = action === 'skip';
     const { facts, disturbed, retried, skipped, isBroken } = this.#ledger;
     const fits = run !== undefined && [run].some(TARGETS[action]!);
     const wasCancelled = facts.cancelled.has(id);
     switch (action) {
       case 'cancel':
         disturbed.add(id);
-        await actor.cancel(WAIT);
+        await (this.#console?.change('cancel', name) ?? actor.cancel(WAIT));
         facts.cancelled.add(id);
         return fits && !wasCancelled;
       case 'send a cancellation':
@@ -280,15 +286,15 @@ export class Operator {
       case 'retry a callee':
       case 'skip':
         retried.add(id);
-        if (action === 'skip') skipped.add(id);
-        await actor.retry({ ...WAIT, skip: action === 'skip' });
+        if (skip) skipped.add(id);
+        await (this.#console?.change('retry', { ...name, skip }) ?? actor.retry({ ...WAIT, skip }));
         return true;
       case 'pause':
-        await actor.pause(WAIT);
+        await (this.#console?.change('pause', name) ?? actor.pause(WAIT));
         if (fits) this.#paused.add(id);
         return fits;
       case 'resume':
-        await actor.resume(WAIT);
+        await (this.#console?.change('resume', name) ?? actor.resume(WAIT));
         return this.#paused.delete(id) || fits;
       case 'go':
         await actor.send({ type: 'go', isHarmful: isBroken }, WAIT);
@@ -308,7 +314,7 @@ export class Operator {
       case 'delete':
         await actor.describe(WAIT);
         disturbed.add(id);
-        await actor.delete(WAIT);
+        await (this.#console?.change('stop', name) ?? actor.delete(WAIT));
         facts.abandoned.add(id);
         return true;
       default:

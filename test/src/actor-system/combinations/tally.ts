@@ -27,6 +27,11 @@ const SITUATIONS = [
   'an interruption with a bound of 0',
   'a repetition after a stored start',
   'a drain with an awaited function',
+  'a punctual chosen back-off',
+  'a deploy that renames a history state',
+  'a deploy of an inconsistent state',
+  'a change through the console',
+  'a run that the console shows',
   'an attempt',
   'a repetition after a fault',
 ] as const;

@@ -4,10 +4,12 @@ import type { ActorDescription } from '../../../../src/index.ts';
 import { Violation } from '../../../../src/tools/simulation/violation.ts';
 import type { CodedError } from '../../../errors.ts';
 import { Bounds } from './bounds.ts';
+import { ConsoleClient } from './console-client.ts';
 import { Deployment, WAIT } from './deployment.ts';
 import { Jobs } from './jobs.ts';
 import { FAULT, type Ledger } from './ledger.ts';
 import { isHandled, Operator } from './operator.ts';
+import { Residents } from './residents.ts';
 import { isReceiving, isRunning, POLL_MS, Runs } from './runs.ts';
 import type { Action, Scenario } from './scenarios.ts';
 import { Tally } from './tally.ts';
@@ -28,7 +30,7 @@ export async function runScenario(
   const deployment = new Deployment(scenario, mode, seed, tally);
   await using world = deployment.world;
   await world.host
-    .runWhile(new Trial(deployment).run(scenario), 3_600_000)
+    .runWhile(new Trial(deployment, seed).run(scenario), 3_600_000)
     .finally(() => world.violations.throwFirst());
   const violations = [...deployment.ledger.violations];
   if (violations.length > 0) throw new Violation(violations[0]!.split(':')[0]!, violations.join('\n'));
@@ -40,18 +42,24 @@ class Trial {
   readonly #ledger: Ledger;
   readonly #runs: Runs;
   readonly #operator: Operator;
+  readonly #residents: Residents | undefined;
+  readonly #console: ConsoleClient | undefined;
 
-  constructor(deployment: Deployment) {
+  constructor(deployment: Deployment, seed: number) {
     this.#deployment = deployment;
     this.#ledger = deployment.ledger;
     this.#runs = new Runs(deployment);
-    this.#operator = new Operator(deployment, this.#runs);
+    // The other seeds cover shards without further actors, and the methods that the console replaces.
+    this.#residents = seed % 2 === 0 ? new Residents(deployment) : undefined;
+    this.#console = seed % 4 === 0 ? new ConsoleClient(deployment) : undefined;
+    this.#operator = new Operator(deployment, this.#runs, this.#console);
   }
 
   async run({ plans, script, doneMs, jobs, bounds }: Scenario): Promise<void> {
     const deployment = this.#deployment;
     await deployment.world.start();
     await deployment.system.start('sink', { id: 'sink' });
+    await this.#residents?.start();
     for (const plan of plans) await this.#operator.start(plan);
     for (const line of script) await this.#operator.perform(line);
     await new Jobs(deployment, (actions) => this.#operator.disrupt(actions)).run(jobs);
@@ -59,10 +67,12 @@ class Trial {
     const runs = await this.#runs.settle();
     await this.#operator.observers.check();
     await this.#countChangingLoads(runs);
+    await this.#console?.checkReads(runs);
     await this.#repair();
     if (this.#operator.fillers > 0) await this.#checkFillers();
     await this.#operator.observers.check();
     if (doneMs !== undefined) await this.#checkRetention();
+    await this.#residents?.check();
   }
 
   async #countChangingLoads(runs: readonly ActorDescription[]): Promise<void> {
@@ -100,7 +110,7 @@ class Trial {
       deployment.release = 3;
     });
     await this.#refusalOf('resume the queue', 'r0');
-    await deployment.system.resume({}, WAIT);
+    await (this.#console?.change('resume-all', { filter: {} }) ?? deployment.system.resume({}, WAIT));
     const failed = (await this.#finish()).filter(({ status }) => status === 'error').map(({ id }) => id);
     ledger.lateFallbacks.clear();
     const refusals = await this.#operator.retryAll();
