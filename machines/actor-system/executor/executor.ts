@@ -371,8 +371,8 @@ export class Executor implements WorkerProgram, ActivationHost {
       }
       this.#queues.finish(queue);
       const activation = this.#activationOf(task);
-      // A queued cancellation goes first, so that it finds its steps unstarted.
-      if (activation?.hasDeferred && queue.cancel === undefined)
+      // Permits stay unused while an accepted cancellation is among the tasks, so that it finds their steps unstarted.
+      if (activation?.hasDeferred && queue.cancelTask === undefined)
         this.#runAs(activation, NO_ENTRY, () => activation.startDeferred());
       activation?.instance?.functions?.releaseHeld();
       this.#drain.update(activation);
@@ -406,7 +406,7 @@ export class Executor implements WorkerProgram, ActivationHost {
       return true;
     }
     const activation = this.#activations.get(task.activation);
-    if (queue.cancel !== undefined) activation?.setCancelQueued(true);
+    if (queue.cancelTask !== undefined) activation?.setCancelQueued(true);
     if (queue.progress?.kind === 'open') {
       const { sequence } = queue.progress;
       if (!this.#continueMacrostep(activation, sequence, queue)) return false;
@@ -474,7 +474,7 @@ export class Executor implements WorkerProgram, ActivationHost {
     if (previous !== undefined) this.#activations.delete(previous.number);
     const activation = new Activation(number, load, this);
     this.#activations.set(number, activation);
-    if (queue.cancel !== undefined) activation.setCancelQueued(true);
+    if (queue.cancelTask !== undefined) activation.setCancelQueued(true);
     if (load.retry !== undefined) this.totals.increment('operator', machineOf(load.key));
     return this.#inMacrostep(activation, NO_ENTRY, queue, () => {
       activation.load(load, previous);
@@ -499,10 +499,10 @@ export class Executor implements WorkerProgram, ActivationHost {
     const hasBegun = queue.progress !== undefined;
     if (!hasBegun && !this.#fireOverdue(activation, task, queue)) return false;
     if (activation.isOver) return true;
-    if (queue.cancel === task) queue.cancel = undefined;
+    if (queue.cancelTask === task) queue.cancelTask = undefined;
     // This cancellation is no longer queued, but another one may follow it.
     if (activation.isCancelQueued && isCancel(task.operation))
-      activation.setCancelQueued(queue.cancel !== undefined);
+      activation.setCancelQueued(queue.cancelTask !== undefined);
     return this.#inMacrostep(activation, task.sequence, queue, () => this.#runEntry(activation, task, queue));
   }
 

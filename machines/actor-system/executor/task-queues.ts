@@ -16,8 +16,8 @@ export interface TaskQueue<Progress> {
   rank: Rank;
   /** What the first task has done before it had to wait. */
   progress: Progress | undefined;
-  /** The last cancellation that has yet to be delivered, unless its caller waits for that. */
-  cancel?: QueuedTask | undefined;
+  /** The last of these tasks that delivers an accepted cancellation. See {@link isAcceptedCancel}. */
+  cancelTask?: QueuedTask | undefined;
 }
 
 /**
@@ -163,11 +163,11 @@ export class TaskQueues<Progress> {
       this.promote(task.activation, rank);
     }
     queue.tasks.push(task);
-    if (isAcceptedCancel(task)) queue.cancel = task;
+    if (isAcceptedCancel(task)) queue.cancelTask = task;
   }
 }
 
-/** A caller that is still waiting for the response to its cancellation has been promised nothing yet. */
+/** A caller that is still waiting for the response to its cancellation has been promised nothing, so an earlier permit may start its step. */
 function isAcceptedCancel(task: QueuedTask): boolean {
   if (task.kind !== 'deliver') return false;
   const isAwaited = task.operation.kind === 'ask' && !task.isAcknowledged;

@@ -92,7 +92,7 @@ const CLAIMS = listOf(
     semaphore: PLAIN,
     concurrencyMax: PLAIN,
     demand: mapOf(),
-    isRepeat: PLAIN,
+    mayHaveRun: PLAIN,
     sinceMs: PLAIN,
     label: tupleOf<JobLabel>({ name: PLAIN, step: PLAIN, key: PLAIN }),
   }),

@@ -267,7 +267,7 @@ export interface Claim {
   /** Set if the logic has more than a `concurrencyMax`. */
   readonly demand?: Omit<Demand, 'concurrencyMax'> | undefined;
   /** Whether an earlier activation may have run the attempt. */
-  readonly isRepeat?: boolean | undefined;
+  readonly mayHaveRun?: boolean | undefined;
   /** See `SavedPlace`. */
   readonly sinceMs: number;
   readonly label: JobLabel;

@@ -33,8 +33,8 @@ export interface PermitRequest extends Limits {
   readonly attempt: number;
   readonly priority: number | undefined;
   readonly total: Limits | undefined;
-  /** See {@link AttemptHost.isRepeat}. */
-  readonly isRepeat: boolean;
+  /** See {@link AttemptHost.mayHaveRun}. */
+  readonly mayHaveRun: boolean;
   /** Undefined if the limits apply to the logic as a whole. */
   readonly key: string | undefined;
   readonly limitName: string | undefined;
@@ -100,7 +100,7 @@ export interface AttemptHost {
   /** Returns whether the result of the actor's current attempt is stored, but has not been delivered. */
   hasResult?(actor: AnyActorRef): boolean;
   /** Returns whether an attempt that begins now may have run before a crash. By default, that of a restored actor may. */
-  isRepeat?(actor: AnyActorRef, attempt: number, isRestored: boolean): boolean;
+  mayHaveRun?(actor: AnyActorRef, attempt: number, isRestored: boolean): boolean;
   traceAttempt?(actor: AnyActorRef, attempt: number): AttemptTrace | undefined;
   /** Calls the code of an attempt. In a race test, that may happen later. */
   call?(create: PromiseCreator, args: Parameters<PromiseCreator>[0], attempt: Scope): unknown;

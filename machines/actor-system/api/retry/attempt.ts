@@ -75,7 +75,7 @@ export interface AttemptOptions extends AttemptCode {
   readonly scope: Pick<AnyActorScope, 'self' | 'system' | 'emit'>;
   readonly input: unknown;
   readonly number: number;
-  readonly isRepeat: boolean;
+  readonly mayHaveRun: boolean;
   /** Called just before the code runs. */
   readonly onStart?: () => void;
 }
@@ -99,7 +99,7 @@ export class Attempt {
 
   constructor(options: AttemptOptions) {
     this.#options = options;
-    this.#isInDoubt = options.isRepeat;
+    this.#isInDoubt = options.mayHaveRun;
   }
 
   get hasStarted(): boolean {
@@ -157,12 +157,12 @@ export class Attempt {
 
   /** Throws like {@link limitKeyOf}. */
   #request(): PermitRequest {
-    const { name: step, policy, input, number: attempt, isRepeat } = this.#options;
+    const { name: step, policy, input, number: attempt, mayHaveRun } = this.#options;
     const { concurrencyMax, rate, total, limitName, queue } = policy;
     const key = limitKeyOf(policy, input);
     const priority = priorityOf(policy, input);
     const start = (): void => this.#run();
-    return { step, attempt, queue, limitName, key, priority, concurrencyMax, rate, total, isRepeat, start };
+    return { step, attempt, queue, limitName, key, priority, concurrencyMax, rate, total, mayHaveRun, start };
   }
 
   #run(): void {

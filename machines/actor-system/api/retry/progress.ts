@@ -84,5 +84,5 @@ export function hasStoredResult(self: AnyActorRef): boolean {
 
 /** Returns whether an attempt that becomes due now may have run before a crash. */
 export function mayHaveRun(self: AnyActorRef, attempt: number, isRestored: boolean): boolean {
-  return gates.get(self.system)?.attempts.isRepeat?.(self, attempt, isRestored) ?? isRestored;
+  return gates.get(self.system)?.attempts.mayHaveRun?.(self, attempt, isRestored) ?? isRestored;
 }

@@ -92,7 +92,7 @@ function retryingLogic(create: PromiseCreator, policy: RetryPolicy): AnyActorLog
     const { self } = scope;
     const { input } = snapshot;
     const number = snapshot.retry.attempt;
-    const isRepeat = mayHaveRun(self, number, restored.has(snapshot));
+    const isInDoubt = mayHaveRun(self, number, restored.has(snapshot));
     const { interruptionsMax } = policy;
     hostOf(scope).countInterruptions?.(self, { step: self.id, attempt: number, interruptionsMax });
     const attempt = new Attempt({
@@ -103,7 +103,7 @@ function retryingLogic(create: PromiseCreator, policy: RetryPolicy): AnyActorLog
       scope,
       input,
       number,
-      isRepeat,
+      mayHaveRun: isInDoubt,
     });
     attempts.set(self, attempt);
     attempt.begin();

@@ -1,7 +1,7 @@
 import type { AnyActorRef } from 'xstate';
 import { isSynodError } from '../../../../actors/support/errors.ts';
 import type { StepOutcome } from '../actor-errors.ts';
-import { type Call, isProtected } from './call.ts';
+import { isProtected } from './call.ts';
 import { isWait } from './definition.ts';
 import { BlockedCancellationError } from './errors.ts';
 import type { StepsHost } from './host.ts';
@@ -31,9 +31,13 @@ interface CancellationOptions {
 }
 
 /**
- * Cancels a function so that its cleanup never overtakes its work. It first interrupts all steps. One that has ended is
- * `withheld`, so that the function sees nothing, even after a crash. When the last has ended, all become `cancelled` at one
- * position among the results, at which every execution aborts the function's signal.
+ * Cancels a function so that its cleanup waits for its work.
+ *
+ * 1. It interrupts all steps, except for the protected ones, which run to their end.
+ * 2. A step that has ended or is lost becomes `withheld`: it gets an `outcome`, but keeps the status `running`. The function
+ *    therefore sees nothing yet, even after a crash.
+ * 3. When the last has ended, all become `cancelled` at one position among the results. At that position, every execution
+ *    aborts the function's signal.
  */
 export class Cancellation {
   readonly #self: AnyActorRef;
@@ -77,20 +81,12 @@ export class Cancellation {
   /** Interrupts the pending calls. Returns whether the function can then continue. */
   advance(): boolean {
     if (!this.#log.isCancelling) return false;
-    const { execution, isBehind } = this.#progress;
-    const keys = this.#hasVisitedAll ? execution.changed : [...this.#log.openKeys.values()];
-    for (const key of keys) this.#visit(key);
-    // A step that a deploy has inserted is like any other once the function has caught up.
-    this.#hasVisitedAll = !isBehind;
-    if (isBehind) return this.#passInsertions();
+    this.#interruptAll();
+    if (this.#progress.isBehind) return this.#passInsertions();
     if (this.#busy.size > 0) return false;
-    if (this.#protected.size > 0 && !this.#mayHaveWithheld) return false;
-    this.#mayHaveWithheld = false;
-    const calls = [...execution.waiting.values()];
-    if (this.#passProtectedResults(calls)) return true;
+    if (this.#passProtectedResults()) return true;
     if (this.#protected.size > 0) return false;
-    this.#rejectAll(calls);
-    return calls.length > 0;
+    return this.#rejectAll();
   }
 
   /** Keeps the result of a step from the function, and returns true, if a cancellation is waiting for the step. */
@@ -110,11 +106,23 @@ export class Cancellation {
     return true;
   }
 
+  #interruptAll(): void {
+    const { execution, isBehind } = this.#progress;
+    const keys = this.#hasVisitedAll ? execution.changed : [...this.#log.openKeys.values()];
+    for (const key of keys) this.#visit(key);
+    // The steps that a deploy has inserted are spared until the function has caught up, and need another visit then.
+    this.#hasVisitedAll = !isBehind;
+  }
+
   /**
    * Gives the function the withheld results of its protected steps, and returns whether there were any. It continues after
    * them, and the cancellation rejects the calls that it makes next.
    */
-  #passProtectedResults(calls: readonly Call[]): boolean {
+  #passProtectedResults(): boolean {
+    // A search for each result of many protected steps would take quadratic time.
+    if (this.#protected.size > 0 && !this.#mayHaveWithheld) return false;
+    this.#mayHaveWithheld = false;
+    const calls = [...this.#progress.execution.waiting.values()];
     const completed = calls.filter((call) => isProtected(call) && hasRunToEnd(this.#log.stepOf(call.key)));
     for (const { key } of completed) {
       const { outcome, error } = this.#log.stepOf(key);
@@ -128,8 +136,9 @@ export class Cancellation {
     return completed.length > 0;
   }
 
-  /** Turns the withheld steps into `cancelled` ones, which the function receives together. */
-  #rejectAll(calls: readonly Call[]): void {
+  /** Turns the withheld steps into `cancelled` ones, which the function receives together. Returns whether there were any. */
+  #rejectAll(): boolean {
+    const calls = [...this.#progress.execution.waiting.values()];
     this.#callees.release('cancelled');
     for (const { key } of calls) {
       const { outcome = 'unknown', error } = this.#log.stepOf(key);
@@ -140,6 +149,7 @@ export class Cancellation {
         outcome,
       });
     }
+    return calls.length > 0;
   }
 
   /**
@@ -193,7 +203,7 @@ export class Cancellation {
   }
 
   /**
-   * Stores a step as `withheld`. The log then stops its child, which gives up its permit or its place in a queue.
+   * Makes a step `withheld` by storing its outcome. The log then stops its child, which gives up its permit or its place in a queue.
    * @param seen The outcome of the step since it last started.
    */
   #withhold(key: string, seen: StepOutcome, result: Omit<Ending, 'status'>): void {

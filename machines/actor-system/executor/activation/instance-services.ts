@@ -49,6 +49,7 @@ export class InstanceServices {
   /** See `DeliverTask.isAcknowledged`. */
   isAcknowledged = false;
   #isCancelQueued: boolean;
+  /** The promises that a start or a retry would run. They wait here for as long as {@link isCancelQueued}. */
   cancelHold: CancelHold | undefined;
   /** See `Load.haltsAfterStart`. */
   protected haltsAfterStart: boolean;
@@ -92,7 +93,10 @@ export class InstanceServices {
     return this.cause.acceptedMs;
   }
 
-  /** Whether a cancellation waits behind the current task. Until it arrives, the actor starts no work that it would abort. */
+  /**
+   * Whether an accepted cancellation is on its way: still in the shard's mailbox, or already the `cancelTask` of the actor's
+   * queue. Until it arrives, the actor starts no new work that it would abort.
+   */
   get isCancelQueued(): boolean {
     return this.#isCancelQueued;
   }

@@ -21,7 +21,7 @@ export function placeOf({ queue, key, priority }: PermitRequest, earlier: SavedP
  * @param locate Returns the name of an inline limit that has no `limitName`.
  */
 export function claimOf(request: PermitRequest, place: SavedPlace, locate: () => string): Claim {
-  const { step, limitName, concurrencyMax, rate, isRepeat } = request;
+  const { step, limitName, concurrencyMax, rate, mayHaveRun } = request;
   const { ticket, sinceMs, queue } = place;
   const { key, priority } = queue === undefined ? request : place;
   const name = queue ?? limitName ?? locate();
@@ -31,7 +31,7 @@ export function claimOf(request: PermitRequest, place: SavedPlace, locate: () =>
     semaphore,
     concurrencyMax,
     demand,
-    isRepeat,
+    mayHaveRun,
     sinceMs,
     label,
   });

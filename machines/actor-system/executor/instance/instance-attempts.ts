@@ -196,9 +196,16 @@ export class InstanceAttempts implements AttemptHost {
     return this.#family.hasResult(child);
   }
 
-  isRepeat(child: AnyActorRef, attempt: number, isRestored: boolean): boolean {
+  /**
+   * Returns whether the code of an attempt may have started before, without leaving a result. A cancellation then reports
+   * `unknown` instead of `notStarted`.
+   */
+  mayHaveRun(child: AnyActorRef, attempt: number, isRestored: boolean): boolean {
     const { isRepeat = false, unstarted } = this.#options;
-    return isRestored ? !unstarted?.has(ticketOf(this.#family.numberOf(child), attempt)) : isRepeat;
+    // A new attempt may have run only if the entry that causes it is being delivered again.
+    if (!isRestored) return isRepeat;
+    // A restored one may have, unless the shard has queued it itself, and has never sent it a permit.
+    return !unstarted?.has(ticketOf(this.#family.numberOf(child), attempt));
   }
 
   /** Starts the attempt with this ticket. Returns false if it was cancelled while the permit was in flight. */

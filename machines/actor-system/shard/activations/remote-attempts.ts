@@ -55,7 +55,11 @@ interface RemoteAttempt extends AttemptRecord {
   readonly holder: Holder;
   readonly number: number;
   readonly releasePermit: Cancel | undefined;
-  /** A `lost` attempt has no record. It keeps its permit until its repetition is queued, so that no later job overtakes that. */
+  /**
+   * - `interrupted`: its function is being cancelled. This is not stored, because the function reports it again after each load.
+   * - `lost`: it has no record. `update` releases its permit with the actor's next state, which has queued the repetition, so
+   *   that no later job overtakes that.
+   */
   state: 'running' | 'interrupted' | 'lost';
 }
 
@@ -315,7 +319,8 @@ export class RemoteAttempts {
     if (event !== undefined && !isLastResult(event)) totals.increment('attempt', machineOf(actor.key));
     mailboxes.store(actor, result);
     this.#deleteRecord(attempt);
-    this.#drop(attempt);
+    this.#forget(attempt);
+    attempt.releasePermit?.();
   }
 
   /** Tells the step that its attempt is not going to have a result. */
@@ -335,18 +340,22 @@ export class RemoteAttempts {
     if (actor.isBlocked) this.#drop(attempt);
   }
 
-  /** Forgets an attempt. If it may still be running, its permit stays taken until the holder has aborted it or gone silent. */
+  /** Gives up an attempt whose result is not wanted. The next verdict omits it, which tells the holder to abort it. */
   #drop(attempt: RemoteAttempt): void {
+    const { holder, number, releasePermit } = attempt;
+    this.#forget(attempt);
+    const mayBeRunning = holder.attempts.has(number);
+    // The next job must wait until the holder has received that verdict, or has gone silent.
+    if (releasePermit !== undefined && mayBeRunning) holder.aborting.set(number, releasePermit);
+    else releasePermit?.();
+    this.#deleteRecord(attempt);
+  }
+
+  #forget(attempt: RemoteAttempt): void {
     const name = uniqueName(attempt.key);
     const attempts = this.#byActor.get(name)!;
     attempts.delete(attempt);
     if (attempts.size === 0) this.#byActor.delete(name);
-    const { holder, number, releasePermit } = attempt;
-    // The next job would otherwise start before the signal of this one is aborted.
-    if (releasePermit !== undefined && holder.attempts.has(number))
-      holder.aborting.set(number, releasePermit);
-    else releasePermit?.();
-    this.#deleteRecord(attempt);
   }
 
   #deleteRecord({ holder, number }: RemoteAttempt): void {

@@ -38,7 +38,9 @@ interface DrainOptions {
  *
  * 1. `settling`: the actors serve calls, but start no further attempt, until the promises that were running have finished.
  * 2. `stopping`: the executors finish their queued tasks, and stop each actor once it has no running promise.
- *    Callers wait during this phase.
+ *    Callers wait during this phase, in which the shard's statechart is in `draining`.
+ *
+ * The `draining` phase of a process (`Departure`) comes before both, and serves all calls.
  */
 export class Drain {
   readonly #options: DrainOptions;

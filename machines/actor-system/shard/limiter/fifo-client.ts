@@ -14,12 +14,15 @@ import {
 import type { QueueRecords } from './queue-records.ts';
 import type { RateRecords } from './rate-records.ts';
 
-/** A request, with the number and the state by which its coordinator knows it. */
+/** A request as its coordinator knows it. `request.ticket` and `request.state` instead concern the request's executor. */
 interface Ticket {
   readonly number: number;
   readonly request: PermitRequest;
   readonly coordinator: string;
-  /** Only a permit that a rate counts is `granted` before it is `started`. */
+  /**
+   * - `granted`: it has a permit, and the coordinator's rate still needs to hear when the code starts.
+   * - `started`: it has a permit, and the coordinator expects only its release. Without a rate, the code may not have begun.
+   */
   state: 'waiting' | 'granted' | 'started';
 }
 

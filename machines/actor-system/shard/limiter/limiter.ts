@@ -168,7 +168,7 @@ export class Limiter {
   unstartedTicketsOf(key: ActorKey): string[] | undefined {
     const requests = this.#claimants.get(uniqueName(key))?.requests;
     return requests
-      ?.filter(({ state, isRepeat }) => (state === 'waiting' || state === 'granted') && !isRepeat)
+      ?.filter(({ state, mayHaveRun }) => (state === 'waiting' || state === 'granted') && !mayHaveRun)
       .map(({ ticket }) => ticket);
   }
 
@@ -203,7 +203,7 @@ export class Limiter {
       client,
       label: permit.label ?? labelOfSemaphore(permit.semaphore),
       hasRate: false,
-      isRepeat: true,
+      mayHaveRun: true,
       state: 'sent',
     };
     const permits = this.#adopted.get(name) ?? new Map();
@@ -251,7 +251,7 @@ export class Limiter {
       const { sinceMs } = stored ?? claim;
       const client = claim.demand === undefined ? this.#counting : this.#fifo;
       requests.push(
-        this.#acquire(actor.key, { ...requestedBy(claim), sinceMs }, client, claim.isRepeat === true),
+        this.#acquire(actor.key, { ...requestedBy(claim), sinceMs }, client, claim.mayHaveRun === true),
       );
     }
     this.#claimants.set(actor.name, { requests, timerMs: dueMs });
@@ -360,8 +360,8 @@ export class Limiter {
 
   /** Replaces a request with a waiting one. The new request is made first, so that the coordinator never sees the place empty. */
   #requeue(request: PermitRequest): PermitRequest {
-    const { key, client, isRepeat, state } = request;
-    const waiting = this.#acquire(key, request, client, isRepeat || state === 'sent');
+    const { key, client, mayHaveRun, state } = request;
+    const waiting = this.#acquire(key, request, client, mayHaveRun || state === 'sent');
     this.#release(request);
     request.successor = waiting;
     return waiting;
@@ -390,14 +390,14 @@ export class Limiter {
     const unheld = waiter.requests.filter(({ ticket }) => !this.#adopted.get(name)?.has(ticket));
     // An actor with a remote attempt is loaded anyway.
     if (unheld.length === 0) return;
-    // The earlier run may have granted a permit without storing that, so each attempt counts as a possible repetition.
+    // The earlier run may have granted a permit without storing that, so each attempt may have run, even after a clean move.
     const requests = unheld.map((request) => this.#acquire(key, request, this.#fifo, true));
     this.#claimants.set(name, { requests, timerMs: waiter.timerMs, isStored: true });
     this.park({ key, name }, actors.wake);
     this.#stored.check(key, requests);
   }
 
-  #acquire(key: ActorKey, stored: StoredRequest, client: PermitClient, isRepeat: boolean): PermitRequest {
+  #acquire(key: ActorKey, stored: StoredRequest, client: PermitClient, mayHaveRun: boolean): PermitRequest {
     const { ticket, semaphore, limits, sinceMs, label } = stored;
     const { process, isMoving } = this.#routeOf(key, limits);
     const request: PermitRequest = {
@@ -410,7 +410,7 @@ export class Limiter {
       client,
       process,
       isMoving,
-      isRepeat,
+      mayHaveRun,
       state: 'waiting',
       grantedMs: undefined,
       hasRate: false,

@@ -51,7 +51,7 @@ export interface PermitRequest {
   /** The request that has taken the place of this one. */
   successor?: PermitRequest;
   /** Whether an earlier activation may have run the attempt. */
-  readonly isRepeat: boolean;
+  readonly mayHaveRun: boolean;
   readonly client: PermitClient;
   /**
    * - `waiting`: the request has no permit yet.

@@ -30,8 +30,8 @@ export class StepAttempts extends ChildReference<Attempts> {
   /** Whether the attempt or the back-off that the snapshot describes has begun. */
   #state: 'restored' | 'due' | 'begun';
   #attempt: Attempt | undefined;
-  /** Whether the due attempt may have run before. That depends on the event that has made it due. */
-  #isRepeat: boolean | undefined;
+  /** Remembers `mayHaveRun` from the macrostep that has made the attempt due. Undefined for a restored attempt. */
+  #dueMayHaveRun: boolean | undefined;
   #isInterrupted = false;
   /** Set if the restored attempt was remote, and has turned out to have no result. */
   #lost: DueAttempt['lost'];
@@ -41,7 +41,7 @@ export class StepAttempts extends ChildReference<Attempts> {
   constructor(parent: AnyActorRef, id: string, restored?: Attempts) {
     super(parent, id, 'step', ATTEMPTS_LOGIC, restored ?? NO_ATTEMPTS);
     this.#state = restored === undefined ? 'due' : 'restored';
-    if (restored === undefined) this.#isRepeat = mayHaveRun(this.ref, 1, false);
+    if (restored === undefined) this.#dueMayHaveRun = mayHaveRun(this.ref, 1, false);
   }
 
   get isRunning(): boolean {
@@ -99,7 +99,7 @@ export class StepAttempts extends ChildReference<Attempts> {
       scope,
       input: undefined,
       number: retry.attempt,
-      isRepeat: this.#mayHaveRun,
+      mayHaveRun: this.#mayHaveRun,
       onStart: () => this.amend({ started: retry.attempt }),
     });
     this.#attempt.begin();
@@ -132,7 +132,7 @@ export class StepAttempts extends ChildReference<Attempts> {
     this.#attempt = undefined;
     this.#state = 'due';
     this.#lost = undefined;
-    this.#isRepeat = mayHaveRun(this.ref, after.retry.attempt, false);
+    this.#dueMayHaveRun = mayHaveRun(this.ref, after.retry.attempt, false);
     this.update(after);
     if (this.#code !== undefined) this.run(this.#code);
   }
@@ -181,6 +181,6 @@ export class StepAttempts extends ChildReference<Attempts> {
 
   /** Whether the code of the current attempt may have started before this load, without leaving a result. */
   get #mayHaveRun(): boolean {
-    return this.#isRepeat ?? mayHaveRun(this.ref, this.getSnapshot().retry.attempt, true);
+    return this.#dueMayHaveRun ?? mayHaveRun(this.ref, this.getSnapshot().retry.attempt, true);
   }
 }

@@ -93,6 +93,10 @@ export class AttemptRelay {
     this.#send(this.#confirmed.sequence, { running: this.#confirmed.running, outputs: NO_OUTPUTS });
   }
 
+  /**
+   * A verdict repeats two numbers of the last status that the shard has applied. `sequence` counts the batches of output,
+   * and `message` counts all transmissions, including heartbeats and repetitions.
+   */
   receive({ sequence, message, wanted, interrupted }: AttemptVerdict): void {
     const pending = this.#pending;
     const isReceipt = pending !== undefined && sequence > this.#confirmed.sequence;
@@ -101,10 +105,11 @@ export class AttemptRelay {
       this.#confirmed = { sequence, running: pending.running };
       this.#pending = undefined;
     } else if (pending?.message !== undefined && message > pending.message) {
+      // A later transmission has arrived without this batch, which therefore has to be sent again.
       pending.message = undefined;
     }
     postTask(this.#options, { kind: 'verdict', wanted, interrupted, isReceipt });
-    this.#confirmAborts(new Set(wanted));
+    this.#omitUnwanted(new Set(wanted));
   }
 
   /** Aborts the attempts that are still running. The results of the others are delivered as before. */
@@ -127,8 +132,11 @@ export class AttemptRelay {
     this.#deny();
   }
 
-  /** The shard keeps the permits of unwanted attempts until a status omits them. */
-  #confirmAborts(wanted: ReadonlySet<number>): void {
+  /**
+   * Lets the shard release the permits of the attempts that it no longer wants. Their executor has been told to abort them, but
+   * may not have done so yet.
+   */
+  #omitUnwanted(wanted: ReadonlySet<number>): void {
     const { sequence, running: before } = this.#confirmed;
     const running = before.filter((number) => wanted.has(number));
     if (running.length === before.length) return;
