@@ -35,6 +35,9 @@ export class TaskQueues<Progress> {
   /** The first task without an activation, and all tasks that have arrived since. */
   readonly #later = new Queue<QueuedTask>();
 
+  /** The activations that were promoted while their tasks may have been among those. */
+  readonly #promotedLater = new Set<number>();
+
   constructor(hasPriorities: boolean) {
     this.#hasPriorities = hasPriorities;
   }
@@ -68,12 +71,10 @@ export class TaskQueues<Progress> {
     this.#later.push(task);
   }
 
-  /** Makes the tasks of an activation at least this urgent. */
-  promote(activation: number, rank: Rank = RANK.called): void {
-    const queue = this.#byActivation.get(activation);
-    if (queue === undefined || queue.rank <= rank) return;
-    queue.rank = rank;
-    if (this.#background.delete(queue)) this.#makeReady(queue);
+  /** Makes the tasks of an activation as urgent as a call. */
+  promote(activation: number): void {
+    if (this.#later.length > 0) this.#promotedLater.add(activation);
+    this.#raiseRank(activation, RANK.called);
   }
 
   /** Returns the queue whose turn it is, if {@link hasReady}. End the turn with {@link finish} or {@link wait}. */
@@ -86,7 +87,12 @@ export class TaskQueues<Progress> {
       this.#add(task);
       this.#later.shift();
     }
-    if (this.#later.length > 0) this.#promoteAll();
+    if (this.#later.length > 0) {
+      this.#promoteAll();
+    } else {
+      for (const activation of this.#promotedLater) this.#raiseRank(activation, RANK.called);
+      this.#promotedLater.clear();
+    }
     return queue;
   }
 
@@ -144,7 +150,14 @@ export class TaskQueues<Progress> {
 
   /** Calls wait behind a task without an activation, and so for all tasks before it. */
   #promoteAll(): void {
-    for (const activation of this.#byActivation.keys()) this.promote(activation);
+    for (const activation of this.#byActivation.keys()) this.#raiseRank(activation, RANK.called);
+  }
+
+  #raiseRank(activation: number, rank: Rank): void {
+    const queue = this.#byActivation.get(activation);
+    if (queue === undefined || queue.rank <= rank) return;
+    queue.rank = rank;
+    if (this.#background.delete(queue)) this.#makeReady(queue);
   }
 
   #makeReady(queue: TaskQueue<Progress>): void {
@@ -160,7 +173,7 @@ export class TaskQueues<Progress> {
       this.#byActivation.set(task.activation, queue);
       this.#makeReady(queue);
     } else if (rank !== undefined) {
-      this.promote(task.activation, rank);
+      this.#raiseRank(task.activation, rank);
     }
     queue.tasks.push(task);
     if (isAcceptedCancel(task)) queue.cancelTask = task;
