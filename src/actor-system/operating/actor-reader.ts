@@ -16,7 +16,7 @@ import type {
   PackedDescription,
 } from '../../../machines/actor-system/messages/inquiries.ts';
 import { withStatus } from '../../../machines/actor-system/messages/legacy/paused-actors.ts';
-import { placeActor } from '../../../machines/actor-system/messages/placement.ts';
+import { placeActor, placeAmong } from '../../../machines/actor-system/messages/placement.ts';
 import {
   type GroupCount,
   hasStatus,
@@ -68,6 +68,15 @@ export interface ActorReaderOptions {
   readonly clock?: Clock;
 }
 
+/** How a listing visits the shards. */
+interface Visit {
+  readonly skipsStarts?: boolean;
+  /** Whether to ask all shards for their first pages at once. These would become outdated behind a slow consumer. */
+  readonly isConcurrent?: boolean;
+  /** The indexes of the only shards that matter. */
+  readonly only?: ReadonlySet<number>;
+}
+
 /** Finds the actors to which a change applies. */
 export type ActorFinder = Pick<ActorReader, 'select' | 'find'>;
 
@@ -97,11 +106,14 @@ export class ActorReader {
     const skipsStarts = clock !== undefined && hasStatus('active', wanted);
     if (skipsStarts) await awaitEarlierStarts({ shards, clock, warn: this.#warn }, wanted, limits);
     const selected = new Set<string>();
-    for await (const actor of this.#list(wanted, filter, limits, skipsStarts))
+    const only = new Set<number>();
+    for await (const actor of this.#list(wanted, filter, limits, { skipsStarts, isConcurrent: true })) {
       selected.add(uniqueName(keyOf(actor)));
+      only.add(placeAmong(keyOf(actor), shards.length));
+    }
     if (selected.size === 0) return;
     const { limit, ...unlimited } = filter;
-    for await (const actor of this.#list(wanted, unlimited, limits, true)) {
+    for await (const actor of this.#list(wanted, unlimited, limits, { skipsStarts: true, only })) {
       if (selected.delete(uniqueName(keyOf(actor)))) yield actor;
       if (selected.size === 0) return;
     }
@@ -111,11 +123,11 @@ export class ActorReader {
     wanted: SummaryFilter,
     filter: ActorFilter | undefined,
     limits: CallLimits,
-    skipsStarts = false,
+    visit: Visit = {},
   ): AsyncGenerator<ActorSummary> {
     // A search by attribute may restart, and must neither repeat an actor nor exceed its limit.
     const yielded = wanted.terms && new Set<string>();
-    for await (const page of this.#pages(wanted, filter ?? {}, limits, skipsStarts))
+    for await (const page of this.#pages(wanted, filter ?? {}, limits, visit))
       for (const actor of page === RESTART ? [] : page) {
         if (yielded !== undefined && yielded.size === filter?.limit) return;
         if (yielded === undefined || addNew(yielded, actor.id)) yield summaryOf(actor);
@@ -241,29 +253,31 @@ export class ActorReader {
     filter: SummaryFilter,
     given: ActorFilter,
     limits: CallLimits,
-    skipsStarts = false,
+    visit: Visit = {},
   ): AsyncGenerator<readonly ListedActor[] | typeof RESTART> {
-    const { shards, clock } = this.#options;
+    const shards = this.#shardsFor(filter, visit);
     let remaining = given.limit ?? Number.POSITIVE_INFINITY;
+    if (remaining === 0) return;
     const check = isSearch(filter) ? new SearchCheck(given, this.#warn) : undefined;
-    const start: Position = { from: undefined, unstartedAfter: 0, skipsStarts };
+    const start: Position = { from: undefined, unstartedAfter: 0, skipsStarts: visit.skipsStarts === true };
     const ask = (shard: InquiredShard, position = start): Promise<ActorPage> => {
       const countMax = Math.min(remaining, position === start ? FIRST_PAGE_ACTORS_MAX : PAGE_ACTORS_MAX);
       return shard.inquire(limits, { kind: 'list', filter, countMax, ...position });
     };
-    const firstPages =
-      filter.terms === undefined || remaining === 0
-        ? undefined
-        : await firstPagesOf(() => Promise.all(shards.map((shard) => ask(shard))), clock, limits.timeoutMs);
+    const askAll = (): Promise<ActorPage[]> => Promise.all(shards.map((shard) => ask(shard)));
+    let firstPages: readonly ActorPage[] = [];
+    if (filter.terms !== undefined)
+      firstPages = await firstPagesOf(askAll, this.#options.clock, limits.timeoutMs);
+    else if (visit.isConcurrent) firstPages = await askAll();
     for (const [index, shard] of shards.entries()) {
       // An actor reappears if it starts during the listing, or in time order, if its state changes.
       const seen = new Set<string>();
       for (let position: Position | undefined = start; position !== undefined; ) {
         if (remaining === 0) return;
-        const result: ActorPage = (position === start && firstPages?.[index]) || (await ask(shard, position));
-        if (firstPages !== undefined && hasOtherCode(firstPages[0]!, result)) {
+        const result: ActorPage = (position === start && firstPages[index]) || (await ask(shard, position));
+        if (filter.terms !== undefined && hasOtherCode(firstPages[0]!, result)) {
           yield RESTART;
-          return yield* this.#pages(filter, given, limits, skipsStarts);
+          return yield* this.#pages(filter, given, limits, visit);
         }
         check?.add(result);
         const { actors, next, unstarted } = result;
@@ -278,6 +292,12 @@ export class ActorReader {
       }
     }
     check?.finish();
+  }
+
+  /** A search visits all shards, because its warnings depend on all their pages. */
+  #shardsFor(filter: SummaryFilter, { only }: Visit): readonly InquiredShard[] {
+    const { shards } = this.#options;
+    return only === undefined || isSearch(filter) ? shards : shards.filter((_, index) => only.has(index));
   }
 
   async #storedGroups(filter: SummaryFilter, limits: CallLimits): Promise<GroupCount[]> {
