@@ -71,7 +71,7 @@ export interface ActorReaderOptions {
 /** How a listing visits the shards. */
 interface Visit {
   readonly skipsStarts?: boolean;
-  /** Whether to ask all shards for their first pages at once. These would become outdated behind a slow consumer. */
+  /** Whether to ask all shards for their first pages concurrently. These would become outdated behind a slow consumer. */
   readonly isConcurrent?: boolean;
   /** The indexes of the only shards that matter. */
   readonly only?: ReadonlySet<number>;

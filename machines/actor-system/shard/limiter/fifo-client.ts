@@ -20,7 +20,7 @@ interface Ticket {
   readonly request: PermitRequest;
   readonly coordinator: string;
   /**
-   * - `granted`: it has a permit, and the coordinator's rate still needs to hear when the code starts.
+   * - `granted`: it has a permit, and the coordinator's rate still needs a report when the code starts.
    * - `started`: it has a permit, and the coordinator expects only its release. Without a rate, the code may not have begun.
    */
   state: 'waiting' | 'granted' | 'started';

@@ -5,7 +5,7 @@ import { ActorReader } from '../../../../src/actor-system/operating/actor-reader
 import { collect } from '../../../../src/tools/simulation/protocols/actors/worlds/collect.ts';
 
 describe('the selection for a bulk action', () => {
-  it('asks all shards at once, and then only those with a match', async () => {
+  it('asks all shards concurrently, and then only those with a match', async () => {
     const failed = { machine: 'job', id: 'a', status: 'error', state: '"run"', enteredAt: 0 };
     const inFlightAtStarts: number[] = [];
     let inFlight = 0;
