@@ -88,9 +88,9 @@ function forRetry<Saved extends SavedInstance>(
     : event && isOutcome(event) && input.parties.sender;
   const child = isAttempt ? input.path : base.children?.find(([, number]) => number === source)?.[0];
   if (child === undefined) return base;
-  // `withRetry` receives its own result, so it has to stay active.
+  // `withRetry` receives its own result, so it has to stay active. A skip clears the mark of a retry that has failed.
   const changes = isSkipping
-    ? { status: 'done' }
+    ? { status: 'done', hasResult: undefined }
     : { hasResult: true, ...(!isAttempt && { status: 'done' }) };
   const snapshot = withChanges(base.snapshot as SavedMachine, child, changes);
   return { ...base, snapshot };

@@ -24,6 +24,27 @@ describe('a failed durable function', () => {
     expect(ran).to.deep.equal(['charge']);
   });
 
+  it('skips the result of an invoked function after a retry has failed again', async () => {
+    const world = { isBroken: true };
+    const { ran, does } = recorder();
+    const src = fromSteps(({ step }) => step('ship', does('ship')));
+    const order = createMachine({
+      initial: 'shipping',
+      states: {
+        shipping: { invoke: { src, onDone: { target: 'shipped', actions: flaky(world) } } },
+        shipped: { type: 'final' },
+      },
+    });
+    const { system } = await started(() => {}, { machines: { order } });
+    const actor = await system.start('order', { id: '1' });
+    await system.advance(100);
+    expect(await rejectionOf(actor.retry())).to.include({ code: 'SYNOD_ACTOR_FAILED' });
+    world.isBroken = false;
+    await actor.retry({ skip: true });
+    expect(await actor.describe()).to.include({ status: 'done' });
+    expect(ran).to.deep.equal(['ship']);
+  });
+
   it('continues without a result on `retry({ skip: true })`', async () => {
     const { actor, output } = await started(async ({ step }) => [
       await step('ship', fails('down'), { attemptsMax: 1 }),
