@@ -23,14 +23,15 @@ describe('createCluster when no node can load its program', () => {
       /no-such/,
     ],
     ['exits the thread', 'process.exit(3)', 'SYNOD_START_FAILED', /node \d did not start: .* code 3/],
-    ['waits forever', 'await new Promise(() => {})', 'SYNOD_START_FAILED', /not ready after 300 ms/],
-    ['loops forever', 'for (;;);', 'SYNOD_START_FAILED', /not ready after 300 ms/],
+    ['waits forever', 'await new Promise(() => {})', 'SYNOD_START_FAILED', /not ready after 1000 ms/],
+    ['loops forever', 'for (;;);', 'SYNOD_START_FAILED', /not ready after 1000 ms/],
   ];
   for (const [how, code, expected, message] of modules) {
     it(`reports the cause if the module ${how}`, async () => {
       const module = `data:text/javascript,${encodeURIComponent(code)}`;
       const application = { name: 'echo', module, apply: () => 1, query: () => 1 };
-      const limit = expected === 'SYNOD_START_FAILED' ? { loadingMsMax: 300 } : {};
+      // The limit must outlast the thread's own imports, during which stopping it can abort Node.js 24 (nodejs/node#63323).
+      const limit = expected === 'SYNOD_START_FAILED' ? { loadingMsMax: 1000 } : {};
       const error = await errorOf(createCluster({ ...options, application, ...limit }));
       expect(error).to.have.property('code', expected);
       expect(error.message).to.match(message);
