@@ -23,6 +23,7 @@ export {
 } from './api/retry/with-retry.ts';
 export { type CurrentActor, currentActor } from './api/scope.ts';
 export type { AsyncServices } from './api/services.ts';
+export { type FromJobOptions, fromJob, type Job } from './api/steps/from-job.ts';
 export { fromSteps } from './api/steps/from-steps.ts';
 export type {
   CallOptions,

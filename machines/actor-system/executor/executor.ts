@@ -24,6 +24,7 @@ import { Activation } from './activation/activation.ts';
 import type { ActivationHost, MachineEntry } from './activation/activation-host.ts';
 import { checkActorKey, reportOfSent } from './activation/conversions.ts';
 import { HeldEmits } from './activation/held-emits.ts';
+import { summaryForShard } from './activation/queued-jobs.ts';
 import { SentReports, traced } from './activation/sent-reports.ts';
 import { lacksQueue } from './activation/stored-queues.ts';
 import { storedTermsOf } from './activation/stored-terms.ts';
@@ -261,7 +262,9 @@ export class Executor implements WorkerProgram, ActivationHost {
   }
 
   reportNow(report: Report): void {
-    if (!this.#isFenced) this.#context.post(packReports({ epoch: this.#epoch, reports: [report] }));
+    // Between macrosteps, the pending reports are complete, and must not wait for blocking code either.
+    const reports = this.#sentInMacrostep === undefined ? [...this.#reports.splice(0), report] : [report];
+    if (!this.#isFenced) this.#context.post(packReports({ epoch: this.#epoch, reports }));
   }
 
   /**
@@ -438,7 +441,7 @@ export class Executor implements WorkerProgram, ActivationHost {
         this.#runAs(activation, NO_ENTRY, () => activation.unload());
         return true;
       case 'permit':
-        activation.addPermit(task.ticket, task.hasRate);
+        activation.addPermit(task);
         return true;
       case 'start':
         this.#runAs(activation, NO_ENTRY, () => activation.noteStartStored(task.child));
@@ -462,7 +465,9 @@ export class Executor implements WorkerProgram, ActivationHost {
     if (this.isDurable) this.attributes.restart();
     this.report({
       kind: 'machines',
-      machines: this.versions.resume(histories),
+      machines: this.versions
+        .resume(histories)
+        .map((summary) => ({ ...summary, job: summaryForShard(summary.machine, this) })),
       queues: this.code.queues.list,
     });
   }

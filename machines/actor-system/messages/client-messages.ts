@@ -219,6 +219,8 @@ export type Change =
 export interface Update {
   readonly subscriptions: readonly number[];
   readonly change: Change;
+  /** Set if the shard has ended these subscriptions, so the client need not. Earlier releases omit and ignore it. */
+  readonly isLast?: boolean | undefined;
 }
 
 export const UPDATE: Format<Update> = tupleOf<Update>({
@@ -230,6 +232,7 @@ export const UPDATE: Format<Update> = tupleOf<Update>({
     absent: {},
     stopped: {},
   }),
+  isLast: PLAIN,
 });
 
 /** A batch of updates. A stream carries the numbered updates for all subscriptions of one client. */

@@ -31,7 +31,7 @@ import { DEPLOYED_VERSION, VERSION_HISTORY } from './versions.ts';
  * The version of these frames. With partitions, they pass between hosts, so raise it with every change that
  * the other side cannot ignore. A leader then leaves out the executors of other releases.
  */
-export const FRAME_VERSION = 11;
+export const FRAME_VERSION = 12;
 
 const FOR_ACTOR = { activation: PLAIN, sequence: PLAIN } as const;
 const FOR_NO_ACTOR = { unused1: { filler: 0 }, unused2: { filler: 0 } } as const;
@@ -69,7 +69,7 @@ const TASKS = listOf(
     resume: { ...FOR_ACTOR, isCancelQueued: PLAIN },
     receipt: FOR_ACTOR,
     start: { ...FOR_ACTOR, child: PLAIN },
-    permit: { ...FOR_ACTOR, ticket: PLAIN, rank: PLAIN, hasRate: PLAIN },
+    permit: { ...FOR_ACTOR, ticket: PLAIN, rank: PLAIN, hasRate: PLAIN, queue: PLAIN },
     release: { ...FOR_NO_ACTOR, count: PLAIN, partitions: PLAIN },
     exempt: FOR_ACTOR,
     promote: FOR_ACTOR,
@@ -114,6 +114,7 @@ const STATE = tupleOf<State>({
   isCancelled: PLAIN,
   remote: listOf(mapOf()),
   ended: PLAIN,
+  isQueuedJob: PLAIN,
 });
 const OF_ACTOR = { activation: PLAIN } as const;
 const WITH_STATE = { ...OF_ACTOR, state: STATE } as const;
@@ -134,6 +135,8 @@ const MACHINE_SUMMARY = tupleOf<MachineSummary>({
   version: DEPLOYED_VERSION,
   fingerprint: PLAIN,
   attributes: PLAIN,
+  isFunction: PLAIN,
+  job: unconverted(),
 });
 const REPORT_FRAME = tupleOf<ReportFrame>({
   epoch: PLAIN,

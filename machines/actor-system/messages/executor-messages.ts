@@ -221,7 +221,13 @@ export type Task =
   /** Confirms that the `starting` record of a child is durable. */
   | (ActorTask & { readonly kind: 'start'; readonly child: number })
   /** Grants the permit for the {@link Claim} with this ticket. If a rate counts it, the executor responds with `started`. */
-  | (WorkTask & { readonly kind: 'permit'; readonly ticket: string; readonly hasRate?: boolean | undefined })
+  | (WorkTask & {
+      readonly kind: 'permit';
+      readonly ticket: string;
+      readonly hasRate?: boolean | undefined;
+      /** Set if the permit accompanies a load, which may show that the attempt is no longer in this queue. */
+      readonly queue?: string | undefined;
+    })
   /**
    * Stops the actors of some partitions, out of `count`. Unlike other tasks, it overtakes the queue, whose tasks for
    * these actors are dropped. The executor responds with `released`.
@@ -238,6 +244,25 @@ export interface MachineSummary {
   readonly fingerprint: string;
   /** The signature of the machine's `attributes` function, if it has one. */
   readonly attributes?: string | undefined;
+  readonly isFunction?: boolean | undefined;
+  /** Set for a job that needs no user code to join its queue. */
+  readonly job?: (JobSummary & JobPlace) | undefined;
+}
+
+/** What all runs of a job with a declared queue have in common. */
+export interface JobSummary {
+  readonly name: string;
+  readonly id: string | undefined;
+  readonly queue: string;
+  /** See `FunctionCode`. */
+  readonly signature: string;
+  readonly features: readonly StoredFeature[];
+}
+
+/** Where in its queue a job waits. */
+export interface JobPlace {
+  readonly key: string | undefined;
+  readonly priority: number | undefined;
 }
 
 /**
@@ -343,6 +368,8 @@ export interface State {
   readonly remote?: readonly { readonly id: string; readonly isInterrupted: boolean }[] | undefined;
   /** The tickets of the attempts whose `StartRecord` is no longer needed. */
   readonly ended?: readonly string[] | undefined;
+  /** Set if a job has joined its queue without an XState actor. It has no activation afterwards. */
+  readonly isQueuedJob?: boolean | undefined;
 }
 
 /** A macrostep that shares the snapshot of a later one, whose {@link StateReport} follows in the same frame. */

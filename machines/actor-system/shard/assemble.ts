@@ -4,7 +4,7 @@ import { Arrivals } from '../../shared/arrivals.ts';
 import { Queue } from '../../shared/queue.ts';
 import type { Writes } from '../data/records.ts';
 import { keyOf } from '../messages/addresses.ts';
-import type { SentReport } from '../messages/executor-messages.ts';
+import type { MachineSummary, SentReport } from '../messages/executor-messages.ts';
 import type { MachineOperation, Operation } from '../messages/operations.ts';
 import { placeActor } from '../messages/placement.ts';
 import { Activations } from './activations/activations.ts';
@@ -27,6 +27,7 @@ import { type Defer, type ExecutorLink, Executors, type ExecutorsListener } from
 import { ranking } from './executors/ranks.ts';
 import { Erasures } from './lifecycle/erasures.ts';
 import { Monitor } from './lifecycle/monitor.ts';
+import { PlainJobs } from './lifecycle/plain-jobs.ts';
 import { Runner } from './lifecycle/runner.ts';
 import { Limiter } from './limiter/limiter.ts';
 import { Mailboxes } from './mailboxes/mailboxes.ts';
@@ -245,7 +246,10 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
       sent: listener.sent,
       isServing: listener.isServing,
     });
+  const summaryOf = (machine: string): MachineSummary | undefined => deploys.deployed?.get(machine);
   const activations = new Activations({
+    mailboxes,
+    summaryOf,
     starts,
     arrivals,
     rankOf,
@@ -277,7 +281,10 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
     },
     advance: (actor) => runner.advance(actor),
   });
-  const runner = new Runner({
+  const runner: Runner = new Runner({
+    limiter,
+    plainJobs: new PlainJobs({ summaryOf, loads, streams, level, timeMs }),
+    applyStart: (actor, state) => reports.applyStart(actor, state),
     handlers: HANDLERS,
     directory,
     mailboxes,

@@ -74,6 +74,11 @@ export class Reports {
     }
   }
 
+  /** Applies the state after a `start` that has needed no executor. */
+  applyStart(actor: ManagedActor, state: State): void {
+    this.#applyState(actor, { kind: 'stepped', state });
+  }
+
   #handleFor(actor: ManagedActor, report: ActorReport): void {
     switch (report.kind) {
       case 'adapting':
@@ -233,7 +238,7 @@ export class Reports {
     monitor.noteEvent(machineOf(actor.key));
   }
 
-  #applyState(actor: ManagedActor, { kind, state }: StateReport): void {
+  #applyState(actor: ManagedActor, { kind, state }: Pick<StateReport, 'kind' | 'state'>): void {
     const { output, notifications, type } = state;
     const { runner, streams, monitor } = this.#options;
     const record = actor.record!;
@@ -264,6 +269,9 @@ export class Reports {
       actor.result = new Uint8Array(output);
       actor.endedByCancel = state.isCancelled === true;
       runner.change(actor, 'finished');
+    } else if (state.isQueuedJob) {
+      this.#options.limiter.noteQueuedJob(actor);
+      runner.change(actor, 'queued');
     } else if (actor.state === 'loading') {
       runner.change(actor, 'loaded');
     }

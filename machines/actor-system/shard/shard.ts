@@ -408,9 +408,7 @@ export class Shard {
         return;
       case 'waiting':
         link.awaited = report.sequence;
-        if (report.sequence <= executors.durable) return;
-        mailboxes.confirm();
-        transaction.hurry();
+        if (report.sequence > executors.durable) mailboxes.hurry();
         return;
       case 'warning':
         transaction.warn(new SynodError(report.code, report.message));

@@ -20,7 +20,7 @@ const UNACKNOWLEDGED = { countMax: 256, bytesMax: 1024 * 1024 };
 
 /** Receives the updates of one subscription. The methods must not throw. */
 export interface ActorObserver {
-  /** Allows the shard to omit the macrosteps after which the actor is still active. */
+  /** Allows the shard to omit the macrosteps after which the actor is still active, and to end the subscription once it is done. */
   readonly skipsActive?: boolean | undefined;
   /** An observer with this method must unsubscribe when the actor fails, because it may miss the base of a patch. */
   snapshot?(packed: Uint8Array): void;
@@ -60,6 +60,8 @@ interface Subscription extends Wait {
   hasSeenAnything: boolean;
   /** Whether the subscription has moved to a new stream and has not yet received an update on it. */
   isResuming: boolean;
+  /** Whether the shard has ended the subscription. */
+  hasEnded: boolean;
 }
 
 export interface SubscriptionsHost {
@@ -112,6 +114,7 @@ export class Subscriptions {
       snapshot: undefined,
       hasSeenAnything: false,
       isResuming: false,
+      hasEnded: false,
     });
     const [machine, actorId] = key;
     return () => {
@@ -120,7 +123,8 @@ export class Subscriptions {
       this.#subscriptions.delete(id);
       const holders = this.#holders.get(uniqueName(key));
       if (holders?.delete(subscription) && holders.size === 0) this.#holders.delete(uniqueName(key));
-      this.#host.submit({ kind: 'unsubscribe', machine, id: actorId, subscription: id });
+      if (!subscription.hasEnded)
+        this.#host.submit({ kind: 'unsubscribe', machine, id: actorId, subscription: id });
     };
   }
 
@@ -154,12 +158,12 @@ export class Subscriptions {
       return;
     }
     for (const update of updates.slice(this.#received + 1 - first)) {
-      const { subscriptions: ids, change } = UPDATE.decode(update);
+      const { subscriptions: ids, change, isLast = false } = UPDATE.decode(update);
       this.#received += 1;
       this.#unacknowledged.count += 1;
       this.#unacknowledged.bytes += bytesOf(change);
       const whole = this.#withoutPatches(ids, change);
-      for (const id of ids) this.#apply(id, whole);
+      for (const id of ids) this.#apply(id, whole, isLast);
     }
     const { count, bytes } = this.#unacknowledged;
     if (count >= UNACKNOWLEDGED.countMax || bytes >= UNACKNOWLEDGED.bytesMax) this.#host.poll();
@@ -237,7 +241,7 @@ export class Subscriptions {
     return held !== undefined && Buffer.compare(held, snapshot) === 0 ? held : snapshot;
   }
 
-  #apply(id: number, change: Change): void {
+  #apply(id: number, change: Change, isLast: boolean): void {
     const subscription = this.#subscriptions.get(id);
     if (subscription === undefined) return;
     const { revision: before, isResuming, hasSeenAnything } = subscription;
@@ -245,6 +249,7 @@ export class Subscriptions {
     if (change.kind !== 'failed') subscription.revision = after;
     subscription.hasSeenAnything = true;
     subscription.isResuming = false;
+    subscription.hasEnded = isLast;
     // Any observer callback may unsubscribe, so check again before each call.
     const observer = () => (this.#subscriptions.has(id) ? subscription.observer : undefined);
     if (isResuming) {

@@ -336,7 +336,7 @@ const KEY: Rule = {
  * Returns the key to which the limits of an invocation apply, or undefined if they apply to the whole logic.
  * @throws BadOptionError if the `key` function returns an invalid value. Also throws what that function throws.
  */
-function limitKeyOf({ key }: RetryPolicy, input: unknown): string | undefined {
+export function limitKeyOf({ key }: RetryPolicy, input: unknown): string | undefined {
   if (key === undefined) return undefined;
   const value = key({ input });
   checkOption(KEY, value, 'key');
@@ -350,7 +350,7 @@ const PRIORITY: Rule = {
 };
 
 /** Throws like {@link limitKeyOf}. */
-function priorityOf({ priority }: RetryPolicy, input: unknown): number | undefined {
+export function priorityOf({ priority }: RetryPolicy, input: unknown): number | undefined {
   if (typeof priority !== 'function') return priority;
   const value = priority({ input });
   checkOption(PRIORITY, value, 'priority');

@@ -1,4 +1,3 @@
-import { derivedRandom } from '../../../../actors/hosts/simulated/seed.ts';
 import { BadOptionError } from '../../../../actors/support/errors.ts';
 import {
   callback,
@@ -192,14 +191,4 @@ function backOffOf({ backOffMs = 0, backOffMsMax }: RetryOptions<never> = {}): P
       return Math.min(Math.max(0, chosenMs), backOffMsMax ?? Number.MAX_SAFE_INTEGER);
     },
   };
-}
-
-/**
- * Returns the wait after a failed attempt. The jitter is derived from the idempotency key, so that it differs
- * between invocations, and a seeded simulation stays deterministic.
- */
-export function backOffAfter({ backOffMs, backOffMsMax }: RetryPolicy, key: string, attempt: number): number {
-  // The doubling overflows after 1,024 attempts, and 0 times Infinity is NaN.
-  const fullMs = backOffMs === 0 ? 0 : Math.min(backOffMs * 2 ** (attempt - 1), backOffMsMax);
-  return (fullMs * (1 + derivedRandom(attempt, key).next())) / 2;
 }

@@ -1,10 +1,8 @@
 /* What happens between the attempts of a step, or of `withRetry`. */
 import type { AnyActorRef, EventObject, PromiseSnapshot } from 'xstate';
-import { scheduleTimer } from '../../../../actors/xstate/actors.ts';
 import { gates, idempotencyKey } from '../gated-machine.ts';
 import type { AttemptEnded, AttemptError } from './attempt.ts';
 import { ATTEMPT_ENDED } from './attempt-host.ts';
-import { backOffAfter, type RetryPolicy } from './policy.ts';
 
 /** The progress of a `withRetry` actor. */
 export interface RetryProgress {
@@ -66,15 +64,6 @@ export function attemptsAfter(
   const { lastError } = result;
   const error = result.kind === 'error' ? result.error : lastError;
   return { ...failed, input: undefined, status: 'error', error, retry: { ...retry, lastError } };
-}
-
-export function beginBackOff(
-  self: AnyActorRef,
-  { attempt, backOffMs }: RetryProgress,
-  policy: RetryPolicy,
-): void {
-  const delayMs = backOffMs ?? backOffAfter(policy, idempotencyKey(self), attempt - 1);
-  scheduleTimer(self, self, BACK_OFF_ENDED, delayMs, BACK_OFF_ENDED.type);
 }
 
 /** Returns whether the result of the current attempt is stored, but has not been delivered. */

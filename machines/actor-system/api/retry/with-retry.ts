@@ -11,13 +11,13 @@ import { checkOption, type Rule } from '../../../../actors/support/options.ts';
 import { gates } from '../gated-machine.ts';
 import { Attempt } from './attempt.ts';
 import type { AttemptHost, PromiseCreator } from './attempt-host.ts';
+import { beginBackOff } from './back-off.ts';
 import { PlainHost } from './plain-host.ts';
 import { type RetryOptions, type RetryPolicy, retryPolicy } from './policy.ts';
 import {
   type Attempts,
   attemptsAfter,
   BACK_OFF_ENDED,
-  beginBackOff,
   hasStoredResult,
   mayHaveRun,
   NO_ATTEMPTS,

@@ -1,5 +1,6 @@
 import type { AnyMachineSnapshot, EventObject } from 'xstate';
 import { CANCEL, enteredStatesOf } from '../../../../actors/xstate/machines.ts';
+import type { RetryPolicy } from '../retry/policy.ts';
 import type { StepKind, StepName, Steps, StepsImplementations } from './types.ts';
 
 /** One version of a durable function. */
@@ -8,6 +9,18 @@ export interface FunctionCode {
   readonly version: string | undefined;
   /** A hash of the version and the text. */
   readonly signature: string;
+  /** Set if `fromJob` has created the function, whose `run` then has the same text as that of any other job. */
+  readonly job: JobCode | undefined;
+}
+
+/** What is known about the only step of a job without running its function. */
+export interface JobCode {
+  readonly step: StepName;
+  readonly policy: RetryPolicy;
+  /** Whether `key` or `priority` is a function of the user. */
+  readonly computesPlace: boolean;
+  /** The text of the handler and the options. */
+  readonly text: string;
 }
 
 /** A durable function, and what `provide` has supplied for it. */
@@ -23,7 +36,7 @@ export type CallName = Omit<StepName, 'kind'> & { readonly kind: StepKind | 'pat
 /** All copies of this module share the symbol, because a TypeScript loader can give user machines a separate copy. */
 export const DEFINITION: unique symbol = Symbol.for('synod.steps');
 
-/** Returns undefined for any logic that `fromSteps` has not created. */
+/** Returns undefined for any logic that neither `fromSteps` nor `fromJob` has created. */
 export function functionOf(logic: unknown): StepsDefinition | undefined {
   return (logic as { readonly [DEFINITION]?: StepsDefinition } | undefined)?.[DEFINITION];
 }
@@ -37,7 +50,8 @@ export function previousOf(logic: unknown, version: string | undefined): Functio
  * Returns the names of a function's steps if its source code proves that there are no others: it destructures `step`, and only ever
  * calls it with a literal name. Otherwise, a helper or a computed name may add steps that are known only once they run.
  */
-export function stepNamesOf({ run }: FunctionCode): string[] | undefined {
+export function stepNamesOf({ run, job }: FunctionCode): string[] | undefined {
+  if (job !== undefined) return [job.step.name];
   const [, parameter, body = ''] = /^[\w\s]*\(\s*\{([\w\s,]*)\}\s*\)(.*)/s.exec(String(run)) ?? [];
   if (parameter === undefined || /\barguments\b/.test(body)) return undefined;
   const names = Array.from(

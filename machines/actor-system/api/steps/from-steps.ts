@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import type { AnyActorScope, AnyEventObject, AnyMachineSnapshot, AnyStateMachine, EventObject } from 'xstate';
 import { BadOptionError } from '../../../../actors/support/errors.ts';
+import type { Rule } from '../../../../actors/support/options.ts';
 import {
   callback,
   checkOption,
@@ -13,19 +14,21 @@ import { createMachine } from '../../../../actors/xstate/library.ts';
 import { acceptEveryEvent } from '../../../../actors/xstate/machines.ts';
 import { overrideMachine } from '../../../../actors/xstate/overrides.ts';
 import { gates } from '../gated-machine.ts';
+import type { FunctionCode, JobCode } from './definition.ts';
 import { DEFINITION, functionOf, previousOf, type StepsDefinition } from './definition.ts';
 import { codeLabelOf, type FunctionSnapshot, Run, runOf } from './run.ts';
 import type { FromStepsOptions, Steps, StepsContext, StepsImplementations, StepsLogic } from './types.ts';
 import { StepAttempts } from './work/step-attempts.ts';
 import { STEP_LOGIC } from './work/step-children.ts';
 
-const OPTIONS = optionsOf<FromStepsOptions>({
+export const VERSION_RULES: Readonly<Record<keyof FromStepsOptions, Rule>> = {
   version: text,
   previous: {
     expected: 'an array of results of fromSteps',
     accepts: (value) => Array.isArray(value) && Array.from(value).every(functionOf),
   },
-});
+};
+const OPTIONS = optionsOf<FromStepsOptions>(VERSION_RULES);
 const SIGNATURE_LENGTH = 8;
 
 /** XState accepts no logic whose event is `never`. */
@@ -64,10 +67,19 @@ export function fromSteps<
 ): StepsLogic<Input, Accepted<Event>, Output, Services, State> {
   checkOption(required(callback), run, 'run');
   checkOptions(OPTIONS, options);
-  const { version } = options ?? {};
-  const previous = (options?.previous ?? []).map((logic) => {
-    const { run, version, signature } = functionOf(logic)!;
-    return { run, version, signature };
+  return logicOfFunction(run as never, options ?? {}, undefined) as never;
+}
+
+/** @throws BadOptionError if two versions are the same. */
+export function logicOfFunction(
+  run: FunctionCode['run'],
+  options: FromStepsOptions,
+  job: JobCode | undefined,
+): AnyStateMachine {
+  const { version } = options;
+  const previous = (options.previous ?? []).map((logic) => {
+    const { run, version, signature, job } = functionOf(logic)!;
+    return { run, version, signature, job };
   });
   const versions = [version, ...previous.map((code) => code.version)];
   if (new Set(versions).size < versions.length)
@@ -77,11 +89,11 @@ export function fromSteps<
       `versions that differ from each other and from the function's own (${version ?? 'none'})`,
     );
   const signature = createHash('sha256')
-    .update(`${version} ${run}`)
+    .update(`${version} ${job?.text ?? run}`)
     .digest('base64url')
     .slice(0, SIGNATURE_LENGTH);
   const config = { id: 'steps', ...(version !== undefined && { version }) };
-  return machineOf(config, { run: run as never, version, signature, previous, identity: run }) as never;
+  return machineOf(config, { run, version, signature, job, previous, identity: run });
 }
 
 /**

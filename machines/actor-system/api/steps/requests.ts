@@ -96,15 +96,17 @@ const WAITING_OPTIONS = optionsOf<WaitingOptions & CancellableOptions>({
   ...WAITING_RULES,
   cancellable: flag,
 });
-const STEP_OPTIONS = optionsOf<StepOptions>({
+/** The options that a step shares with a job. */
+export const STEP_RULES: Readonly<Record<Exclude<keyof StepOptions, 'added' | 'signal'>, Rule>> = {
   ...RETRY_RULES,
-  ...WAITING_RULES,
+  id: ID,
   cancellable: flag,
   key: {
     expected: `${ID.expected}, or a function`,
     accepts: (key) => typeof key === 'function' || ID.accepts(key),
   },
-});
+};
+const STEP_OPTIONS = optionsOf<StepOptions>({ ...STEP_RULES, ...WAITING_RULES });
 const CALL_OPTIONS = optionsOf<CallOptions>({
   ...WAITING_RULES,
   id: text,
@@ -141,7 +143,7 @@ const TO = required({
 });
 const VERDICT: Rule = { expected: 'a boolean, and no promise', accepts: (value) => !types.isPromise(value) };
 /** A name is a state value, and part of the id of a child. */
-const NAME = required({
+export const NAME: Rule = required({
   expected: "a string of 1 to 200 characters other than '__proto__'",
   accepts: (value) =>
     typeof value === 'string' && value !== '' && value.length <= 200 && value !== '__proto__',
@@ -248,7 +250,7 @@ export function methodsFor(
   return methods as Methods;
 }
 
-function policyOf(options: StepOptions | undefined): RetryPolicy {
+export function policyOf(options: StepOptions | undefined): RetryPolicy {
   if (options === undefined) return DEFAULT_POLICY;
   const { id, added, signal, cancellable, key, ...retry } = options;
   return retryPolicy({ ...retry, key: key === undefined || typeof key === 'function' ? key : () => key });

@@ -1,4 +1,5 @@
 import { isSynodError } from '../../../../actors/support/errors.ts';
+import type { Capacity } from '../../messages/executor-messages.ts';
 import { describeCall, labelOf } from './definition.ts';
 import { FunctionTooLargeError } from './errors.ts';
 import type { StepsHost } from './host.ts';
@@ -28,7 +29,7 @@ export class Room {
   constructor(host: StepsHost, log: StepLog, actorId: string) {
     this.#host = host;
     this.#log = log;
-    this.#reservedBytes = SHORT_BYTES + Buffer.byteLength(actorId);
+    this.#reservedBytes = reservedBytesFor(actorId);
   }
 
   /** How large a result can be. */
@@ -41,7 +42,7 @@ export class Room {
    * they take, so that callers cannot make a step fail.
    */
   eventBytes(unreceivedBytes: number): number {
-    return Math.floor(Math.max(this.resultBytes - RESULTS_BYTES, (this.resultBytes - unreceivedBytes) / 2));
+    return eventBytesOf(this.resultBytes, unreceivedBytes);
   }
 
   /** Notes that the function has grown, or shrunk if `bytes` is negative. */
@@ -88,4 +89,18 @@ export class Room {
   get #freeBytes(): number {
     return this.#host.space.spareBytes - this.#log.openKeys.size * this.#reservedBytes;
   }
+}
+
+/** Returns the capacity of a function that waits for its only step, and has no events. */
+export function capacityOfJob(spareBytes: number, actorId: string): Capacity {
+  const resultBytes = spareBytes - reservedBytesFor(actorId) - HEADROOM_BYTES;
+  return { unreceived: 0, bytes: eventBytesOf(resultBytes, 0), awaitedBytes: resultBytes, awaited: [] };
+}
+
+function reservedBytesFor(actorId: string): number {
+  return SHORT_BYTES + Buffer.byteLength(actorId);
+}
+
+function eventBytesOf(resultBytes: number, unreceivedBytes: number): number {
+  return Math.floor(Math.max(resultBytes - RESULTS_BYTES, (resultBytes - unreceivedBytes) / 2));
 }

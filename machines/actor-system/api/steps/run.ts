@@ -106,7 +106,7 @@ export class Run implements HostedRun {
     const reference = gate?.addressOf(self) ?? (parentOf(self) ? self : referenceOf(self));
     const environment: Environment = {
       definition,
-      isStrict: host.strictDeploys,
+      isStrict: host.strictDeploys || definition.job !== undefined,
       isRetried: host.retry !== undefined,
       key: host.key,
       input: context.input,

@@ -26,11 +26,12 @@ import type {
   Report,
   State,
   StateReport,
+  Task,
 } from '../../messages/executor-messages.ts';
 import { childOfTicket } from '../../messages/executor-messages.ts';
 import { LOADED } from '../../messages/history.ts';
 import type { InputOperation } from '../../messages/operations/input.ts';
-import { isResult, type MachineOperation, withTrace } from '../../messages/operations.ts';
+import { bytesOf, isResult, type MachineOperation, withTrace } from '../../messages/operations.ts';
 import { stateTextOf } from '../../messages/summary.ts';
 import type { TraceContext } from '../../messages/trace-context.ts';
 import { isPendingPromise } from '../definitions/logic-kinds.ts';
@@ -48,6 +49,7 @@ import { DeferredStarts } from './deferred-starts.ts';
 import { InstanceServices } from './instance-services.ts';
 import { JoinedMacrosteps } from './joined-macrosteps.ts';
 import { hasAdvanced, prepareLoad, releaseAbandonedWatches } from './loading.ts';
+import { queueJob } from './queued-jobs.ts';
 import type { SentReports } from './sent-reports.ts';
 import { Snapshots } from './snapshots.ts';
 import { EMITTED, StatePacker } from './state-packer.ts';
@@ -204,7 +206,7 @@ export class Activation extends InstanceServices implements InstanceOptions {
 
   /**
    * Runs a macrostep, after which the caller must call {@link finishMacrostep}. If there is no receiver, reports
-   * `skipped` and returns false instead.
+   * `skipped` and returns false instead. It also returns false for a job that has joined its queue.
    */
   macrostep(delivery: Delivery, mode: MacrostepMode, task: DeliverTask): boolean {
     const { isObserved } = task;
@@ -215,6 +217,7 @@ export class Activation extends InstanceServices implements InstanceOptions {
     } else if (this.#instance === undefined) {
       this.#packer.reset(isObserved);
       this.#monitor.begin(delivery, INIT, trace);
+      if (this.#queueJob(delivery.input, task)) return false;
       this.#instance = this.#monitor.tracer.inMacrostep(() => new Instance(this, delivery, mode));
       return true;
     }
@@ -275,8 +278,9 @@ export class Activation extends InstanceServices implements InstanceOptions {
   }
 
   /** Keeps a permit for {@link startDeferred}. */
-  addPermit(ticket: string, hasRate = false): void {
+  addPermit({ ticket, hasRate, queue }: Extract<Task, { readonly kind: 'permit' }>): void {
     if (this.#isPaused || this.haltsAfterStart || this.#instance === undefined) return;
+    if (queue !== undefined && this.#instance.attempts?.queueOf(ticket) !== queue) return;
     const report = (): void => this.host.report({ kind: 'started', activation: this.number, ticket });
     const onStart = (): void => this.starts.afterStart(childOfTicket(ticket), report);
     this.#deferred ??= new DeferredStarts(this.#instance);
@@ -510,6 +514,21 @@ export class Activation extends InstanceServices implements InstanceOptions {
 
   get #name(): string {
     return `${uniqueName(this.key)}@${this.incarnation}`;
+  }
+
+  /** Ends the activation of a job that can wait without an instance. Returns false for any other actor. */
+  #queueJob(input: unknown, { operation, isObserved }: DeliverTask): boolean {
+    // The actor would be loaded again immediately.
+    if (this.isCancelQueued || this.haltsAfterStart) return false;
+    const { key: actor, acceptedMs, isRepeat, macrostepTrace: trace, host } = this;
+    const start = { actor, input, nowMs: host.timeMs(), acceptedMs, isRepeat, isObserved, trace };
+    const queued = queueJob(start, bytesOf(operation), host);
+    if (queued === undefined) return false;
+    for (const feature of queued.job.features) this.useFeature(feature);
+    this.#monitor.end(queued.job.name);
+    this.stop();
+    host.report({ kind: 'stepped', activation: this.number, state: queued.state });
+    return true;
   }
 
   /** Returns false, and discards the macrostep, if the input has no receiver. */

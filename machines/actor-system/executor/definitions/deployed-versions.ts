@@ -1,4 +1,5 @@
 import type { AnyStateMachine } from 'xstate';
+import { functionOf } from '../../api/steps/definition.ts';
 import type { MachineHistory, MachineSummary } from '../../messages/executor-messages.ts';
 import {
   ageOf,
@@ -40,6 +41,7 @@ export class DeployedVersions {
         version: deployed,
         fingerprint: `${fingerprintOf(machine)} ${migrations.has(name)}`,
         ...(attributes && { attributes }),
+        ...(functionOf(machine) && { isFunction: true }),
       };
     });
   }

@@ -89,7 +89,8 @@ function describe(value: unknown, depth: number, reduce: Reduce): string {
     return builtIn === undefined ? reduce(String(value)) : describeProperties(builtIn, depth, reduce);
   }
   if (typeof value !== 'object' || value === null) return String(value);
-  if (functionOf(value)) return describe(functionOf(value)!.run, depth, reduce);
+  const definition = functionOf(value);
+  if (definition !== undefined) return reduce(definition.job?.text ?? String(definition.run));
   if (isMachine(value))
     return describe([value.id, Object.keys(value.states), value.implementations.actors], depth, reduce);
   if ('getInitialSnapshot' in value) return describe((value as AnyActorLogic).config, depth - 1, reduce);

@@ -16,6 +16,7 @@ import { ATTEMPT_ENDED } from '../../api/retry/attempt-host.ts';
 import { attemptOf } from '../../api/retry/attempt-number.ts';
 import { resolveIn, type Scope } from '../../api/scope.ts';
 import type { StepsHost } from '../../api/steps/host.ts';
+import { claimOf, placeOf } from '../../data/queues/claims.ts';
 import type { SavedPlace } from '../../data/saved-machine.ts';
 import type { ActorKey } from '../../messages/addresses.ts';
 import { machineOf } from '../../messages/addresses.ts';
@@ -32,7 +33,6 @@ import type { LogicLocator } from '../definitions/logic-locator.ts';
 import type { DeclaredQueues } from '../module/declared-queues.ts';
 import type { AttemptStarts } from './attempt-starts.ts';
 import { hasEnded, staticPathOf } from './children.ts';
-import { claimOf, placeOf } from './claims.ts';
 import type { Family, Input } from './family.ts';
 import type { Interception } from './interception.ts';
 
@@ -206,6 +206,11 @@ export class InstanceAttempts implements AttemptHost {
     if (!isRestored) return isRepeat;
     // A restored one may have, unless the shard has queued it itself, and has never sent it a permit.
     return !unstarted?.has(ticketOf(this.#family.numberOf(child), attempt));
+  }
+
+  /** Returns the declared queue in which an attempt has a claim, if any. */
+  queueOf(ticket: string): string | undefined {
+    return this.#requests.get(ticket)?.claim.demand?.queue;
   }
 
   /** Starts the attempt with this ticket. Returns false if it was cancelled while the permit was in flight. */

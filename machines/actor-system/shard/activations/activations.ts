@@ -1,14 +1,16 @@
 import type { Arrivals } from '../../../shared/arrivals.ts';
+import { isCancel } from '../../data/event-type.ts';
 import { FORMAT_4_INCARNATION } from '../../data/legacy/format-4-names.ts';
-import { type Caller, callerPath } from '../../messages/addresses.ts';
-import type { Task } from '../../messages/executor-messages.ts';
+import { type Caller, callerPath, machineOf } from '../../messages/addresses.ts';
+import type { Load, MachineSummary } from '../../messages/executor-messages.ts';
 import { NO_ENTRY } from '../../messages/executor-messages.ts';
 import type { EventOperation } from '../../messages/operations/event.ts';
 import { isBarrier, isForMachine, type MachineOperation, type Operation } from '../../messages/operations.ts';
 import type { ShardClock } from '../clock.ts';
-import type { Executors } from '../executors/executors.ts';
+import type { Executors, UnsentTask } from '../executors/executors.ts';
 import type { RankOf } from '../executors/ranks.ts';
 import type { Limiter } from '../limiter/limiter.ts';
+import type { Mailboxes } from '../mailboxes/mailboxes.ts';
 import { retryPartsOf } from '../mailboxes/retries.ts';
 import type { Pace } from '../pace.ts';
 import type { Probation } from '../probation/probation.ts';
@@ -24,6 +26,8 @@ import type { RemoteAttempts } from './remote-attempts.ts';
 import type { StartRecords } from './start-records.ts';
 
 const THROTTLE_CHECK_MS = 100;
+/** The `idleUntil` of a task that travels only with others. */
+const NEVER = Number.POSITIVE_INFINITY;
 
 /** Where an operation comes from. An `operator` resumes or retries an actor, which releases stored work. */
 export type Source = 'caller' | 'actor' | 'inbox' | 'operator';
@@ -34,6 +38,8 @@ interface ActivationsOptions {
   readonly limiter: Limiter;
   readonly remote: RemoteAttempts | undefined;
   readonly starts: StartRecords;
+  readonly mailboxes: Mailboxes;
+  readonly summaryOf: (machine: string) => MachineSummary | undefined;
   readonly replies: Replies;
   readonly streams: Streams;
   readonly probation: Probation | undefined;
@@ -119,23 +125,38 @@ export class Activations {
       ...(recordingFor && { recording: recordingFor(actor) }),
     };
     actor.savesEachStep = false;
-    // Loading resumes the actor's children, so the entries that started them must be durable first.
-    const send = (): void =>
-      executors.assign(key, {
-        kind: 'load',
-        activation,
-        sequence: processed,
-        load,
-        rank: this.#options.rankOf(actor),
-      });
+    const send = (): void => this.#sendLoad(actor, activation, processed, load);
     if (probation === undefined) send();
     else probation.admitLoad(actor, send);
+  }
+
+  /** @param sequence Loading resumes the actor's children, so the entries that started them must be durable first. */
+  #sendLoad(actor: ManagedActor, activation: number, sequence: number, load: Load): void {
+    const { executors, limiter, probation, rankOf } = this.#options;
+    // Without a snapshot, the executor does nothing before the `start`.
+    const idleUntil = load.snapshot === undefined && this.#isFunction(actor) ? NEVER : this.#store(sequence);
+    executors.assign(actor.key, { kind: 'load', activation, sequence, load, rank: rankOf(actor), idleUntil });
+    // A trial must tell the load from the code that follows it.
+    if (!probation?.isActive) limiter.sendWithLoad(actor, idleUntil);
+  }
+
+  /** Commits the entries up to a sequence number without waiting for the executor to ask, and returns that number. */
+  #store(sequence: number): number {
+    if (sequence > this.#options.executors.durable) this.#options.mailboxes.hurry();
+    return sequence;
+  }
+
+  #isFunction({ key }: ManagedActor): boolean {
+    return this.#options.summaryOf(machineOf(key))?.isFunction === true;
   }
 
   deactivate(actor: ManagedActor): void {
     const { key, activation } = actor;
     if (activation === undefined) return;
-    this.#options.executors.assign(key, { kind: 'unload', activation, sequence: NO_ENTRY });
+    // The executor has stopped these actors by itself, and only has to forget them.
+    const hasStopped = actor.state === 'done' || this.#options.limiter.isQueuedJob(actor);
+    const idleUntil = hasStopped ? NEVER : undefined;
+    this.#options.executors.assign(key, { kind: 'unload', activation, sequence: NO_ENTRY, idleUntil });
     this.#byActivation.delete(activation);
     actor.activation = undefined;
   }
@@ -219,13 +240,15 @@ export class Activations {
   }
 
   /** Returns the task that delivers a mailbox entry to the actor's machine. */
-  #deliveryOf(actor: ManagedActor, entry: Entry, operation: MachineOperation): Task {
+  #deliveryOf(actor: ManagedActor, entry: Entry, operation: MachineOperation): UnsentTask {
     const { sequence, producer, incarnation, afterTimersMs, childFloor } = entry;
     const activation = actor.activation!;
     const origin =
       producer === activation ? 'live' : incarnation === FORMAT_4_INCARNATION ? 'format4' : 'stored';
     const sent = origin === 'live' ? withoutData(operation) : withRequester(operation, entry.caller);
-    const task: Task = {
+    // A function sees nothing that is not on disk. A cancellation holds back its steps as soon as it arrives.
+    const waitsForDisk = this.#isFunction(actor) && !isCancel(operation);
+    const task: UnsentTask = {
       kind: 'deliver',
       activation,
       sequence,
@@ -235,6 +258,7 @@ export class Activations {
       isAcknowledged: (operation.kind === 'send' || operation.kind === 'ask') && entry.caller === undefined,
       isRepeat: entry.wasSent,
       acceptedMs: entry.acceptedMs,
+      idleUntil: waitsForDisk ? this.#store(sequence) : undefined,
       rank: this.#options.rankOf(actor),
     };
     return (afterTimersMs ?? childFloor) === undefined ? task : { ...task, afterTimersMs, childFloor };

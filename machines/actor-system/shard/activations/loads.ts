@@ -27,6 +27,7 @@ export class Loads {
   readonly #countShardsHere: () => number;
   readonly #loads = new Map<ManagedActor, Load>();
   readonly #bytesByPartition: number[];
+  readonly #starts = new Set<ManagedActor>();
   #bytes = 0;
   #isOverfull = false;
 
@@ -39,6 +40,11 @@ export class Loads {
 
   get count(): number {
     return this.#loads.size;
+  }
+
+  /** Whether an executor has yet to process the `start` of an actor. */
+  get hasStarts(): boolean {
+    return this.#starts.size > 0;
   }
 
   /** Whether a deploy must wait before it loads another actor, so that due timers and permits go first. */
@@ -71,6 +77,7 @@ export class Loads {
     const partition = isWoken ? this.#executors.partitionOf(actor.key).number : undefined;
     const bytes = LOAD_BYTES + ENTRY_BYTES * actor.mailbox.length + (actor.record!.snapshot?.byteLength ?? 0);
     this.#loads.set(actor, { partition, bytes });
+    if (!actor.hasSnapshot) this.#starts.add(actor);
     this.#count(partition, bytes);
   }
 
@@ -78,6 +85,7 @@ export class Loads {
     const load = this.#loads.get(actor);
     if (load === undefined) return;
     this.#loads.delete(actor);
+    this.#starts.delete(actor);
     this.#count(load.partition, -load.bytes);
   }
 

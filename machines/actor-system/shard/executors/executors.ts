@@ -8,6 +8,11 @@ import { bytesOf } from '../../messages/operations.ts';
 import { placeActor } from '../../messages/placement.ts';
 import type { DataLevel } from '../storage/data-level.ts';
 
+export type UnsentTask = Task & {
+  /** Until the journal is durable up to this number, the executor could do nothing useful, so the task travels only with others. */
+  readonly idleUntil?: number | undefined;
+};
+
 /** The shard's end of the link to one executor. */
 export interface ExecutorLink {
   readonly worker: Pick<NodeWorker, 'post' | 'listen'>;
@@ -15,7 +20,7 @@ export interface ExecutorLink {
   readonly epoch: number;
   /** Identifies the process of the executor among those of the system. */
   readonly process: string;
-  tasks: Task[];
+  tasks: UnsentTask[];
   /** The highest sequence number that the executor has waited for, and the last durable one that it has received. */
   awaited: number;
   notified: number;
@@ -30,7 +35,7 @@ export interface Partition {
   readonly number: number;
   link: ExecutorLink | undefined;
   /** The tasks that have accumulated while the partition had no link. */
-  held: Task[];
+  held: UnsentTask[];
 }
 
 export interface ExecutorsListener {
@@ -159,7 +164,7 @@ export class Executors {
     return ++this.#lastActivation;
   }
 
-  assign(key: ActorKey, task: Task): void {
+  assign(key: ActorKey, task: UnsentTask): void {
     const { link, held } = this.partitionOf(key);
     (link?.tasks ?? held).push(task);
   }
@@ -181,7 +186,8 @@ export class Executors {
   /** Like {@link send}, for one executor, even if its link is paused. */
   sendTo(link: ExecutorLink): boolean {
     const { tasks, awaited, notified } = link;
-    if (tasks.length === 0 && notified >= Math.min(awaited, this.#durable)) return false;
+    const hasWork = tasks.some(({ idleUntil = 0 }) => idleUntil <= this.#durable);
+    if (!hasWork && notified >= Math.min(awaited, this.#durable)) return false;
     link.notified = this.#durable;
     link.tasks = [];
     const { withheld } = this.#level;

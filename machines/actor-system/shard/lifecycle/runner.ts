@@ -2,7 +2,9 @@ import { requesterOf } from '../../api/responses.ts';
 import { isCancel } from '../../data/event-type.ts';
 import type { Reply } from '../../messages/client-messages.ts';
 import type { DeadLetterReason } from '../../messages/dead-letters.ts';
+import type { State } from '../../messages/executor-messages.ts';
 import type { EventOperation } from '../../messages/operations/event.ts';
+import type { StartOperation } from '../../messages/operations/start.ts';
 import {
   detached,
   isBarrier,
@@ -15,6 +17,7 @@ import {
 import { type Activations, isRepeatedRequest } from '../activations/activations.ts';
 import type { ShardClock } from '../clock.ts';
 import type { Durability } from '../durability.ts';
+import type { Limiter } from '../limiter/limiter.ts';
 import type { Mailboxes } from '../mailboxes/mailboxes.ts';
 import { endRetry, holdCancel, holdResponse } from '../mailboxes/retries.ts';
 import type { Watchers } from '../mailboxes/watchers.ts';
@@ -27,6 +30,7 @@ import type { Entry } from '../state/mailbox-entries.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
 import type { Erasures } from './erasures.ts';
 import type { Monitor } from './monitor.ts';
+import type { PlainJobs } from './plain-jobs.ts';
 
 type DiscardReason = Exclude<DeadLetterReason, 'threw' | 'full' | 'rejected' | 'conflict'>;
 
@@ -54,6 +58,10 @@ export interface RunnerOptions {
   readonly clock: ShardClock;
   readonly durability: Durability;
   readonly mailboxMax: number;
+  readonly limiter: Limiter;
+  readonly plainJobs: PlainJobs;
+  /** Applies the state of a plain job, as if an executor had reported it. */
+  readonly applyStart: (actor: ManagedActor, state: State) => void;
 }
 
 /**
@@ -182,19 +190,28 @@ export class Runner {
     if (actor.awaitsUpgrade) return snapshotReplyOf(actor);
     if (state === 'unreadable') return { kind: 'failed', error: result };
     if (state === 'paused' && actor.hasSnapshot) return snapshotReplyOf(actor);
+    if (state === 'evicted' && this.#options.limiter.isQueuedJob(actor)) return snapshotReplyOf(actor);
     const isKnown = state === 'running' || state === 'done' || state === 'failed';
     return isKnown ? snapshotReplyOf(actor) : undefined;
   }
 
   #process(actor: ManagedActor): void {
     const { directory, mailboxes, activations, durability } = this.#options;
-    const head = actor.mailbox.at(0);
-    const staysEvicted = head?.operation.kind === 'pause' && actor.summary?.status === 'active';
-    if (actor.state === 'evicted' && !staysEvicted) this.change(actor, isStop(head) ? 'stop' : 'load');
+    do this.#leaveEviction(actor);
     while (actor.mailbox.length > 0 && this.#handle(actor, nextEntryOf(actor)));
     if (actor.state === 'loading' || actor.state === 'running') activations.dispatch(actor);
     else if (actor.state === 'absent' && actor.stops === 0 && !durability.evicts) directory.forget(actor);
     else mailboxes.park(actor, () => directory.noteChanged(actor));
+  }
+
+  /** Loads or removes an evicted actor, unless the shard can handle its next entry alone. */
+  #leaveEviction(actor: ManagedActor): void {
+    if (actor.state !== 'evicted') return;
+    const head = actor.mailbox.at(0);
+    if (head?.operation.kind === 'pause' && actor.summary?.status === 'active') return;
+    const needsNoCode = head === undefined || roleOf(head.operation) === 'observer';
+    if (needsNoCode && this.#options.limiter.isQueuedJob(actor)) return;
+    this.change(actor, isStop(head) ? 'stop' : 'load');
   }
 
   /** Handles the next entry of the mailbox if possible. Returns whether the mailbox or the actor's state changed. */
@@ -210,12 +227,19 @@ export class Runner {
       if (!isRepeatedRequest(operation)) return false;
       this.#deduplicateRequest(actor, operation);
     } else if (state === 'absent' && operation.kind === 'start') {
-      this.#options.directory.begin(actor, head.incarnation!, operation);
-      this.change(actor, 'load');
+      this.#start(actor, operation, head);
     } else {
       this.discard(actor, state === 'absent' ? 'noActor' : state === 'done' ? 'ended' : 'failed');
     }
     return true;
+  }
+
+  #start(actor: ManagedActor, operation: StartOperation, entry: Entry): void {
+    const { directory, plainJobs, applyStart } = this.#options;
+    directory.begin(actor, entry.incarnation!, operation);
+    const state = plainJobs.stateAfter(actor, operation, entry);
+    if (state === undefined) this.change(actor, 'load');
+    else applyStart(actor, state);
   }
 
   #handleBarrier(actor: ManagedActor, head: Entry): boolean {

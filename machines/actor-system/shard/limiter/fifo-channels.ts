@@ -8,6 +8,8 @@ import { type ProtocolOptions, RESEND_MS, throttle } from './protocol.ts';
 /** Each message repeats the unacknowledged notes. This window keeps it small when a shard has a large backlog. */
 const NOTES_PER_MESSAGE_MAX = 500;
 const BACKLOG_PERIODS = 12;
+/** Fewer notes are acknowledged only by the next message, or in the next period. Their sender repeats them until then. */
+const UNACKNOWLEDGED_MAX = 16;
 
 interface Channel {
   readonly node: string;
@@ -20,6 +22,8 @@ interface Channel {
   /** The number of periods of `RESEND_MS` since the other shard last acknowledged a note. */
   silence: number;
   received: number;
+  /** The value of `received` in the last message. */
+  confirmed: number;
 }
 
 interface ChannelListener {
@@ -82,7 +86,9 @@ export class FifoChannels {
       this.#listener.connected(node);
     }
     this.#hasChanged = true;
-    if (peerEpoch !== this.#epoch || notes.length > 0) this.#due.add(channel);
+    // A message with only known notes shows that their acknowledgement was lost.
+    const isRepeated = notes.length > 0 && offset + notes.length <= channel.received;
+    if (peerEpoch !== this.#epoch || isRepeated || notes.length >= UNACKNOWLEDGED_MAX) this.#due.add(channel);
     if (peerEpoch !== this.#epoch) return;
     if (channel.acknowledged < received) channel.silence = 0;
     for (; channel.acknowledged < received; channel.acknowledged++) channel.unacknowledged.shift();
@@ -105,6 +111,7 @@ export class FifoChannels {
       const count = Math.min(unacknowledged.length, NOTES_PER_MESSAGE_MAX);
       const hasUnsent = offset + count > channel.sent && !(isBulk && channel.sent > offset);
       if (!this.#due.delete(channel) && !hasUnsent) continue;
+      channel.confirmed = received;
       if (hasUnsent) channel.sent = offset + count;
       const notes = hasUnsent ? unacknowledged.slice(0, count) : [];
       const epochs = { epoch: this.#epoch, peerEpoch };
@@ -120,7 +127,7 @@ export class FifoChannels {
   }
 
   #open(node: string, epoch: number): Channel {
-    const counts = { acknowledged: 0, sent: 0, silence: 0, received: 0 };
+    const counts = { acknowledged: 0, sent: 0, silence: 0, received: 0, confirmed: 0 };
     const channel: Channel = { node, epoch, unacknowledged: new Queue(), ...counts };
     this.#channels.set(node, channel);
     this.#due.add(channel);
@@ -133,9 +140,14 @@ export class FifoChannels {
     const mustPoll = this.#options.origin !== 0 && this.#listener.isBusy();
     for (const channel of this.#channels.values()) {
       const { length } = channel.unacknowledged;
-      if (mustPoll || channel.epoch === 0 || length > 0) this.#due.add(channel);
-      // Repeating a long backlog in each period would only slow down a shard that is working it off.
+      const owesAcknowledgement = channel.confirmed < channel.received;
+      if (mustPoll || channel.epoch === 0 || owesAcknowledgement) this.#due.add(channel);
       channel.silence = length === 0 ? 0 : channel.silence + 1;
+      this.#hasChanged ||= length > 0;
+      // An acknowledgement may take a whole period.
+      if (channel.silence < 2) continue;
+      this.#due.add(channel);
+      // Repeating a long backlog in each period would only slow down a shard that is working it off.
       if (length < NOTES_PER_MESSAGE_MAX || channel.silence % BACKLOG_PERIODS === 0)
         channel.sent = channel.acknowledged;
     }

@@ -27,6 +27,8 @@ interface Claimant {
   readonly timerMs: number | undefined;
   /** Set if the requests are from a `StoredWaiter`, until the actor has been loaded. */
   readonly isStored?: boolean | undefined;
+  /** For a job that has never been loaded, the declarations of the code that has queued it. */
+  queuedUnder?: RankedQueues | undefined;
   cancelAlarm?: Cancel;
 }
 
@@ -141,6 +143,32 @@ export class Limiter {
   /** Returns whether an actor is waiting for a permit or holds one. */
   hasClaims(key: ActorKey): boolean {
     return this.#claimants.has(uniqueName(key));
+  }
+
+  /** Notes that the last {@link update} of an actor was for a job that waits without being loaded. */
+  noteQueuedJob({ name }: ManagedActor): void {
+    this.#claimants.get(name)!.queuedUnder = this.queues.own;
+  }
+
+  /** Returns whether loading a job would change nothing: the current code has queued it, and it has no permit yet. */
+  isQueuedJob({ name }: ManagedActor): boolean {
+    const claimant = this.#claimants.get(name);
+    if (claimant?.queuedUnder === undefined) return false;
+    return claimant.queuedUnder === this.queues.own && claimant.requests.every(isWaiting);
+  }
+
+  /**
+   * Sends the permit for which an actor is being loaded right behind that load, which saves a round trip. Mail goes first,
+   * because it may cancel the attempt. Only the load shows whether an inline limit still applies, and a rate would count an unused permit.
+   */
+  sendWithLoad(actor: ManagedActor, idleUntil: number): void {
+    if (actor.mailbox.length > 0 || actor.parked !== undefined) return;
+    this.#followRoutes();
+    for (const request of this.#claimants.get(actor.name)?.requests ?? []) {
+      const { state, limits, hasRate } = request;
+      if (state === 'granted' && limits.queue !== undefined && !hasRate)
+        this.#send(actor, request, { queue: limits.queue, idleUntil });
+    }
   }
 
   /** The number of actors that are waiting for a permit or hold one. */
@@ -419,7 +447,7 @@ export class Limiter {
     return request;
   }
 
-  #send(actor: ManagedActor, request: PermitRequest): void {
+  #send(actor: ManagedActor, request: PermitRequest, withLoad?: { queue: string; idleUntil: number }): void {
     const { key, activation } = actor;
     request.state = 'sent';
     this.census.observe('queueWait', request, request.sinceMs);
@@ -430,6 +458,7 @@ export class Limiter {
       ticket: request.ticket,
       hasRate: request.hasRate,
       rank: this.#options.rankOf(actor),
+      ...withLoad,
     });
   }
 

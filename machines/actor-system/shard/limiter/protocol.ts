@@ -11,7 +11,7 @@ import type { ActorRecords } from '../storage/actor-records.ts';
 import type { Reads } from '../storage/reads.ts';
 import type { Transaction } from '../storage/transaction.ts';
 
-/** A lost message delays a permit by this long. A healthy shard responds sooner, so few resends are needless. */
+/** A lost message delays a permit by up to twice this long. A healthy shard responds sooner, so few resends are needless. */
 export const RESEND_MS = 250;
 
 export interface ProtocolOptions {

@@ -71,6 +71,12 @@ export class Mailboxes {
     if (this.#options.entries.confirm(upTo)) this.#options.transaction.require();
   }
 
+  /** Commits all entries without delay, because an executor cannot continue before they are durable. */
+  hurry(): void {
+    this.confirm();
+    this.#options.transaction.hurry();
+  }
+
   /** Marks an entry to be rewritten. */
   update(entry: Entry): void {
     this.confirm(entry.sequence);

@@ -19,11 +19,10 @@ export const subscribe: Handler<'subscribe'> = {
 
   process(_, actor, { streams }, { subscription }) {
     if (subscription === undefined) return;
-    streams.activate(
-      subscription,
-      firstChangeOf(actor),
-      subscription.skipsActive && actor.state === 'running',
-    );
+    const { skipsActive } = subscription;
+    const { state } = actor;
+    if (skipsActive && state === 'done') streams.finish(subscription, firstChangeOf(actor));
+    else streams.activate(subscription, firstChangeOf(actor), skipsActive && state === 'running');
   },
 };
 

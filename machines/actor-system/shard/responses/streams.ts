@@ -31,6 +31,8 @@ export interface Stream {
   /** The number of the last update that was sent. */
   sent: number;
   bytes: number;
+  /** The number of unacknowledged updates that have ended their subscriptions. */
+  ended: number;
   contactMs: number;
   isLost: boolean;
 }
@@ -99,6 +101,7 @@ export class Streams {
         acknowledged: 0,
         sent: 0,
         bytes: 0,
+        ended: 0,
       };
       stream = { id, address, ...empty, contactMs: 0, isLost: false };
       this.#streams.set(session, stream);
@@ -167,14 +170,25 @@ export class Streams {
       );
   }
 
-  /** Sends the final snapshot of an actor to the subscribers that have skipped its macrosteps. */
+  /** Sends the final snapshot of an actor to the subscribers that have skipped its macrosteps, and ends their subscriptions. */
   publishFinal(actor: string, revision: Revision, snapshot: SnapshotLog): void {
     if (!this.#toEnd.has(actor)) return;
-    this.#publishTo(this.#toEnd.get(actor), {
+    const active = [...this.#toEnd.get(actor)!].filter(({ isActive }) => isActive);
+    const change: Change = {
       kind: 'step',
       revision,
       notifications: [{ kind: 'snapshot', data: snapshot.bytes }],
-    });
+    };
+    this.#publishTo(active, change, true);
+    for (const subscription of active) this.#remove(subscription);
+  }
+
+  /** Like {@link activate}, for a subscription whose first change is also its last. */
+  finish(subscription: Subscription, change: Change): void {
+    const { id, stream } = subscription;
+    if (stream.subscriptions.get(id) !== subscription) return;
+    this.#append(stream, { subscriptions: [id], change, isLast: true });
+    this.#remove(subscription);
   }
 
   /** Handles an acknowledgement. Returns the number of the last update that was sent on the stream. */
@@ -184,8 +198,11 @@ export class Streams {
     stream.contactMs = this.#clock.now();
     if (stream.isLost) this.#reportLoss(stream);
     const { sent } = stream;
-    for (; stream.acknowledged < received && stream.updates.length > 0; stream.acknowledged++)
-      stream.bytes -= backlogBytesOf(stream.updates.shift()!);
+    for (; stream.acknowledged < received && stream.updates.length > 0; stream.acknowledged++) {
+      const update = stream.updates.shift()!;
+      stream.bytes -= backlogBytesOf(update);
+      if (update.isLast) stream.ended -= 1;
+    }
     stream.sent = isMissingUpdates ? stream.acknowledged : Math.max(sent, stream.acknowledged);
     this.#unsent.add(stream);
     return sent;
@@ -214,7 +231,7 @@ export class Streams {
     this.send();
   }
 
-  #publishTo(subscriptions: Iterable<Subscription> | undefined, change: Change): void {
+  #publishTo(subscriptions: Iterable<Subscription> | undefined, change: Change, isLast?: true): void {
     if (subscriptions === undefined) return;
     const byStream = new Map<Stream, number[]>();
     for (const { id, stream, isActive } of subscriptions) {
@@ -222,20 +239,22 @@ export class Streams {
       if (!byStream.has(stream)) byStream.set(stream, []);
       byStream.get(stream)!.push(id);
     }
-    for (const [stream, ids] of byStream) this.#append(stream, { subscriptions: ids, change });
+    for (const [stream, ids] of byStream) this.#append(stream, { subscriptions: ids, change, isLast });
   }
 
   #append(stream: Stream, update: Update, isQuiet = false): void {
     const { updates, subscriptions, contactMs } = stream;
     const bytes = backlogBytesOf(update);
     const isBehind =
-      bytes > 0 && (updates.length >= UPDATES_MAX + subscriptions.size || stream.bytes + bytes > BYTES_MAX);
+      bytes > 0 &&
+      (updates.length - stream.ended >= UPDATES_MAX + subscriptions.size || stream.bytes + bytes > BYTES_MAX);
     if (isBehind || this.#clock.now() - contactMs > SILENT_MS_MAX) {
       this.#drop(stream);
       this.#reportLoss(stream);
       return;
     }
     updates.push(update);
+    if (update.isLast) stream.ended += 1;
     stream.bytes += bytes;
     (isQuiet ? this.#quiet : this.#unsent).add(stream);
   }
@@ -243,12 +262,13 @@ export class Streams {
   #dropSilent(): void {
     const sinceMs = this.#clock.now() - SILENT_MS_MAX;
     for (const stream of this.#streams.values())
-      if (stream.contactMs < sinceMs && stream.subscriptions.size > 0) this.#drop(stream);
+      if (stream.contactMs < sinceMs && stream.subscriptions.size + stream.ended > 0) this.#drop(stream);
   }
 
   #drop(stream: Stream): void {
     for (const subscription of stream.subscriptions.values()) this.#remove(subscription);
     stream.updates.takeAll();
+    stream.ended = 0;
     this.#quiet.delete(stream);
     stream.isLost = true;
   }

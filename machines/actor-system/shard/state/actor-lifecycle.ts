@@ -7,6 +7,8 @@ export type LifecycleEvent =
   | 'missing'
   | 'load'
   | 'loaded'
+  /** A job has joined its queue without an XState actor. */
+  | 'queued'
   | 'unreadable'
   | 'finished'
   /** The machine threw, and the actor will be restarted. */
@@ -73,6 +75,7 @@ export const actorLifecycle: Statechart<
       entry: 'activate',
       on: {
         loaded: 'running',
+        queued: 'evicted',
         unreadable: 'unreadable',
         finished: 'done',
         backOff: 'backingOff',
@@ -116,7 +119,7 @@ export const actorLifecycle: Statechart<
       entry: 'deactivate',
       on: { load: 'loading', evict: 'evicted', pause: 'paused', stop: REMOVE },
     },
-    absent: { entry: 'deactivate', on: { load: 'loading' } },
+    absent: { entry: 'deactivate', on: { load: 'loading', queued: 'evicted' } },
   },
 });
 

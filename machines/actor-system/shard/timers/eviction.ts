@@ -15,6 +15,9 @@ const FREED_FRACTION = 0.1;
 const SWEEP_MS_MIN = 100;
 /** As fractions of `inMemoryMax`: how many actors are not worth a commit to evict, and how many waiters stay loaded. */
 const KEPT = { actors: 0.01, waiters: 0.05 };
+/** Roughly what a loaded waiter needs, and one of which only the record is in memory, without its snapshot. */
+const LOADED_BYTES = 24 * 1024;
+const RECORD_BYTES = 2 * 1024;
 /** How often a shard that is in use looks for actors that it no longer needs. */
 const SPARE_CHECK_MS = 200;
 /** While a queue is long, it also looks whenever this fraction of its capacity has been added. */
@@ -123,6 +126,10 @@ export class Eviction {
     const nowMs = clock.now();
     const soonMs = clock.timeMs() + settings.idleMs;
     const isSpare = (actor: ManagedActor): boolean => {
+      if (actor.state === 'evicted' && limiter.hasClaims(actor.key)) {
+        waitersLeft -= Math.min(1, (RECORD_BYTES + actor.record!.snapshot!.byteLength) / LOADED_BYTES);
+        return waitersLeft < 0;
+      }
       if (actor.state === 'running') {
         if (limiter.claimantCount > 0 && limiter.hasClaims(actor.key)) return waitersLeft-- <= 0;
         return !actor.wasAddressed && (actor.record!.dueMs ?? soonMs) >= soonMs;

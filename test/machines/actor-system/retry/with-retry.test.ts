@@ -1,7 +1,8 @@
 import { expect } from 'chai';
 import { assign, createActor, createMachine, fromCallback, fromPromise, SimulatedClock, setup } from 'xstate';
 import { nextTurn } from '../../../../actors/platform/real-time.ts';
-import { backOffAfter, retryPolicy } from '../../../../machines/actor-system/api/retry/policy.ts';
+import { backOffAfter } from '../../../../machines/actor-system/api/retry/back-off.ts';
+import { retryPolicy } from '../../../../machines/actor-system/api/retry/policy.ts';
 import { RateWindow } from '../../../../machines/actor-system/api/retry/rate-window.ts';
 import {
   attemptOf,

@@ -5,11 +5,11 @@ import { CancelledError, type StepOutcome } from '../../actor-errors.ts';
 import { gates } from '../../gated-machine.ts';
 import { Attempt, type AttemptEnded } from '../../retry/attempt.ts';
 import { ATTEMPT_LOST, type DueAttempt } from '../../retry/attempt-host.ts';
+import { beginBackOff } from '../../retry/back-off.ts';
 import {
   type Attempts,
   attemptsAfter,
   BACK_OFF_ENDED,
-  beginBackOff,
   hasStoredResult,
   mayHaveRun,
   NO_ATTEMPTS,

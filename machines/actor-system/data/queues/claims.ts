@@ -1,14 +1,16 @@
 import { createHash } from 'node:crypto';
 import type { PermitRequest } from '../../api/retry/attempt-host.ts';
-import type { SavedPlace } from '../../data/saved-machine.ts';
 import type { Claim } from '../../messages/executor-messages.ts';
 import { semaphoreOfQueue } from '../../messages/queues.ts';
+import type { SavedPlace } from '../saved-machine.ts';
 
 /** The name of a semaphore is part of journal keys, so a longer one is replaced by its hash. */
 const NAME_LENGTH_MAX = 128;
 
+export type Claimed = Omit<PermitRequest, 'attempt' | 'start'>;
+
 /** Returns the place of an attempt. A stored one stays as it is, unless the code now names another queue. */
-export function placeOf({ queue, key, priority }: PermitRequest, earlier: SavedPlace): SavedPlace {
+export function placeOf({ queue, key, priority }: Claimed, earlier: SavedPlace): SavedPlace {
   if (earlier.queue === queue) return earlier;
   const { ticket, sinceMs } = earlier;
   return queue === undefined
@@ -20,7 +22,7 @@ export function placeOf({ queue, key, priority }: PermitRequest, earlier: SavedP
  * Returns the claim with which the executor asks its shard for the permit of an attempt.
  * @param locate Returns the name of an inline limit that has no `limitName`.
  */
-export function claimOf(request: PermitRequest, place: SavedPlace, locate: () => string): Claim {
+export function claimOf(request: Claimed, place: SavedPlace, locate: () => string): Claim {
   const { step, limitName, concurrencyMax, rate, mayHaveRun } = request;
   const { ticket, sinceMs, queue } = place;
   const { key, priority } = queue === undefined ? request : place;

@@ -1,0 +1,77 @@
+import { limitKeyOf, priorityOf } from '../../api/retry/attempt.ts';
+import type { JobCode } from '../../api/steps/definition.ts';
+import { functionOf } from '../../api/steps/definition.ts';
+import type { JobStart } from '../../data/queues/queued-job.ts';
+import { queuedStateOf } from '../../data/queues/queued-job.ts';
+import type { SavedInstance, SavedMachine } from '../../data/saved-machine.ts';
+import { DATA_BYTES_MAX } from '../../data/user-data.ts';
+import { machineOf } from '../../messages/addresses.ts';
+import type { JobPlace, JobSummary, MachineSummary, State } from '../../messages/executor-messages.ts';
+import type { StoredFeature } from '../../messages/features.ts';
+import type { IndexedValues } from '../../messages/terms.ts';
+import type { ActivationHost } from './activation-host.ts';
+import { Snapshots } from './snapshots.ts';
+
+// The executor's part in queueing a job without an XState actor. The shard does that alone if it needs no user code.
+
+/** Only the function knows whether a larger input leaves room for its step. */
+const INPUT_BYTES_MAX = DATA_BYTES_MAX / 2;
+
+/** Returns what a shard needs to queue the jobs of a machine by itself, or undefined if it cannot. */
+export function summaryForShard(machine: string, host: ActivationHost): MachineSummary['job'] {
+  const job = queuedJobNamed(machine, host);
+  if (job === undefined || job.code.computesPlace || host.attributes.has(machine)) return undefined;
+  return { ...job.summary, ...placeFor(job.code, undefined) };
+}
+
+/**
+ * Evaluates the `key`, the `priority` and the attributes of a job, and returns the state in which it waits. Returns undefined if
+ * the actor has to start as usual: it is no such job, or has a problem that its function reports.
+ */
+export function queueJob(
+  start: Omit<JobStart, 'job'>,
+  inputBytes: number,
+  host: ActivationHost,
+): { readonly state: State; readonly job: JobSummary } | undefined {
+  const { actor, input } = start;
+  const job = queuedJobNamed(machineOf(actor), host);
+  if (job === undefined || inputBytes > INPUT_BYTES_MAX) return undefined;
+  if (job.summary.features.some((feature) => host.withheld?.includes(feature))) return undefined;
+  const { machine } = host.machineNamed(machineOf(actor))!;
+  const snapshots = new Snapshots(actor, host);
+  let attributes: IndexedValues | undefined;
+  const pack = (saved: SavedInstance): Uint8Array => {
+    const bytes = snapshots.pack(saved);
+    const { value, context } = saved.snapshot as SavedMachine;
+    attributes = host.attributes.trackerOf(actor)?.(machine.resolveState({ value, context } as never));
+    return bytes;
+  };
+  try {
+    const state = queuedStateOf({ ...start, job: { ...job.summary, ...placeFor(job.code, input) } }, pack);
+    return snapshots.hasLosses ? undefined : { state: { ...state, ...attributes }, job: job.summary };
+  } catch {
+    // The function meets the same error, and fails in the usual way.
+    return undefined;
+  }
+}
+
+function queuedJobNamed(
+  machine: string,
+  host: ActivationHost,
+): { readonly code: JobCode; readonly summary: JobSummary } | undefined {
+  // An in-memory actor is never unloaded, and a race test follows the XState actors.
+  if (!host.isDurable || host.interception !== undefined) return undefined;
+  const definition = functionOf(host.machineNamed(machine)?.machine);
+  if (definition?.job === undefined) return undefined;
+  const { job: code, signature } = definition;
+  const { queue, interruptionsMax } = code.policy;
+  if (queue === undefined || !host.code.queues.has(queue)) return undefined;
+  const features: StoredFeature[] = Number.isFinite(interruptionsMax)
+    ? ['queues', 'interruptionsMax']
+    : ['queues'];
+  return { code, summary: { name: code.step.name, id: code.step.id, queue, signature, features } };
+}
+
+function placeFor({ policy }: JobCode, input: unknown): JobPlace {
+  return { key: limitKeyOf(policy, input), priority: priorityOf(policy, input) };
+}
