@@ -48,7 +48,7 @@ export interface Wait {
 interface Subscription extends Wait {
   readonly id: number;
   readonly observer: ActorObserver;
-  /** The most recent `subscribe` operation for this subscription. */
+  /** The most recent `subscribe` operation for this subscription, until an update arrives. */
   request: { readonly sends: number } | undefined;
   /**
    * The last revision that the subscription received. Undefined before the first update and while the actor
@@ -248,6 +248,7 @@ export class Subscriptions {
     const after = change.kind === 'current' || change.kind === 'step' ? change.revision : undefined;
     if (change.kind !== 'failed') subscription.revision = after;
     subscription.hasSeenAnything = true;
+    subscription.request = undefined;
     subscription.isResuming = false;
     subscription.hasEnded = isLast;
     // Any observer callback may unsubscribe, so check again before each call.

@@ -1,7 +1,6 @@
 import { AsyncResource } from 'node:async_hooks';
-import type { AnyMachineSnapshot, AnyStateMachine, EventObject } from 'xstate';
-import type { Cancel } from '../../../actors/core/world.ts';
-import { ClosedError, isSynodError, SynodError } from '../../../actors/support/errors.ts';
+import type { AnyStateMachine, EventObject } from 'xstate';
+import { isSynodError, SynodError } from '../../../actors/support/errors.ts';
 import { isolatedCallback } from '../../../actors/support/isolated-callback.ts';
 import {
   callback,
@@ -18,21 +17,13 @@ import { RECEIVE } from '../../../actors/xstate/actors.ts';
 import { RemoteActor } from '../../../machines/actor-system/api/remote-actor.ts';
 import type { ReplyOf, Requests, RequestsOfType } from '../../../machines/actor-system/api/reply-types.ts';
 import { type Response, withOrigin } from '../../../machines/actor-system/api/responses.ts';
-import { isCancelled } from '../../../machines/actor-system/api/steps/definition.ts';
 import type { ActorKey } from '../../../machines/actor-system/messages/addresses.ts';
 import type { Reply, SnapshotReply } from '../../../machines/actor-system/messages/client-messages.ts';
 import type { EventOperation } from '../../../machines/actor-system/messages/operations/event.ts';
 import type { Operation } from '../../../machines/actor-system/messages/operations.ts';
-import { GivenUpError } from '../../errors.ts';
 import type { ActorClient } from '../client/actor-client.ts';
-import {
-  type CallLimits,
-  IDEMPOTENCY_KEY_RULE,
-  limitsOf,
-  TRANSACTION_RULE,
-  WAIT_RULES,
-} from '../client/call-limits.ts';
-import { ActorEndedError, ActorFailedError, CancelledError, NoSuchActorError } from '../client/errors.ts';
+import { IDEMPOTENCY_KEY_RULE, limitsOf, TRANSACTION_RULE, WAIT_RULES } from '../client/call-limits.ts';
+import { NoSuchActorError } from '../client/errors.ts';
 import { describeActor } from '../client/outcomes.ts';
 import type {
   ActorRequestOptions,
@@ -55,6 +46,9 @@ import { retryActor } from '../operating/retry.ts';
 import type { ActorDescription, HistoryEntry, RetryActorOptions } from '../operating/types.ts';
 import { streamEvents } from './event-stream.ts';
 import type { EventsOptions, StreamedEvent, StreamedFrom } from './event-types.ts';
+import type { ObservedActor } from './snapshot-subscription.ts';
+import { SnapshotSubscription } from './snapshot-subscription.ts';
+import { type Goal, OUTPUT, waitForGoal } from './snapshot-wait.ts';
 
 const ROOT: readonly string[] = [];
 
@@ -92,21 +86,6 @@ export type ReadStale = (
   actor: ActorKey,
   options: Pick<SnapshotOptions, 'timeoutMs' | 'node'>,
 ) => Promise<Reply>;
-
-/** The reason why a subscription receives no more snapshots. */
-type End =
-  | { readonly kind: 'done' | 'stopped' | 'closed' | 'absent' }
-  | { readonly kind: 'failed'; readonly error: unknown };
-
-interface SnapshotListener<Snapshot> {
-  next(snapshot: Snapshot): void;
-  end(end: End): void;
-  resync?(): void;
-  /** Whether to keep waiting if the actor does not exist yet. */
-  readonly waitsForStart: boolean;
-  /** Whether `next` needs only the snapshot with which the actor ends. */
-  readonly skipsActive?: boolean;
-}
 
 /**
  * A handle for sending events to an actor and reading its state, on whichever thread or node the actor runs.
@@ -315,8 +294,8 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
     checkOption(OBSERVER, observer, 'observer');
     const target: SnapshotObserver<Machine> = typeof observer === 'function' ? { next: observer } : observer;
     const call = bindToCurrentContext('subscribe');
-    const unsubscribe = this.#listen({
-      next: (snapshot) => call(() => target.next?.(snapshot)),
+    const subscription = new SnapshotSubscription(this.#observed, {
+      next: (snapshot) => call(() => target.next?.(snapshot as SnapshotFrom<Machine>)),
       resync: () => call(() => target.resync?.()),
       end: (end) =>
         call(() => {
@@ -327,7 +306,7 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
         }),
       waitsForStart: target.error === undefined,
     });
-    return { unsubscribe };
+    return { unsubscribe: () => subscription.unsubscribe() };
   }
 
   /**
@@ -406,10 +385,14 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
     condition: (snapshot: SnapshotFrom<Machine>) => boolean,
     options?: WaitOptions,
   ): Promise<SnapshotFrom<Machine>> {
-    const limits = limitsOf(options);
     checkOption(CALLBACK, condition, 'condition');
     const context = new AsyncResource('waitFor');
-    return this.#wait(limits, (snapshot) => context.runInAsyncScope(condition, undefined, snapshot), false);
+    const goal: Goal<SnapshotFrom<Machine>> = {
+      skipsActive: false,
+      isReachedBy: (snapshot) => context.runInAsyncScope(condition, undefined, snapshot),
+      resultOf: (snapshot) => snapshot as SnapshotFrom<Machine>,
+    };
+    return waitForGoal(this.#observed, goal, options);
   }
 
   /**
@@ -423,14 +406,8 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
    * await invoice.send({ type: 'pay' });
    * const receipt = await invoice.output({ timeoutMs: 60_000 });
    */
-  async output(options?: WaitOptions): Promise<OutputFrom<Machine>> {
-    const snapshot: AnyMachineSnapshot = await this.#wait(
-      limitsOf(options),
-      ({ status }) => status === 'done',
-      true,
-    );
-    if (isCancelled(snapshot)) throw new CancelledError(this.#name);
-    return snapshot.output as OutputFrom<Machine>;
+  output(options?: WaitOptions): Promise<OutputFrom<Machine>> {
+    return waitForGoal(this.#observed, OUTPUT as Goal<OutputFrom<Machine>>, options);
   }
 
   /**
@@ -573,6 +550,10 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
     return pauseOrResume(this.#client, { kind: 'resume', machine: this.machine, id: this.id }, options);
   }
 
+  get #observed(): ObservedActor {
+    return { key: this.#key, logic: this.#logic, client: this.#client };
+  }
+
   get #name(): string {
     return describeActor(this.#key);
   }
@@ -593,100 +574,6 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
     const failure = packedError && ({ status: 'error', error: this.#client.unpack(packedError) } as const);
     if (isSynodError(failure?.error)) throw failure.error;
     return this.#client.snapshotOf(this.#logic, this.#key, snapshot, failure) as SnapshotFrom<Machine>;
-  }
-
-  #errorOf(end: End, description: string): Error {
-    if (end.kind === 'failed') {
-      const { error } = end;
-      // An unreadable actor has not failed: it continues once fitting code is deployed.
-      return isSynodError(error) && error.code === 'SYNOD_ACTOR_UNREADABLE'
-        ? error
-        : new ActorFailedError(this.#name, error);
-    }
-    if (end.kind === 'absent') return new NoSuchActorError(this.#name);
-    return end.kind === 'closed'
-      ? new ClosedError(description)
-      : new ActorEndedError(this.#name, end.kind === 'stopped');
-  }
-
-  #wait(
-    { timeoutMs, signal }: CallLimits,
-    isSatisfied: (snapshot: SnapshotFrom<Machine>) => boolean,
-    skipsActive: boolean,
-  ): Promise<SnapshotFrom<Machine>> {
-    const description = `waiting for ${this.#name}`;
-    const { gateway } = this.#client;
-    const cleanups: Cancel[] = [];
-    return new Promise<SnapshotFrom<Machine>>((resolve, reject) => {
-      const settle = (outcome: () => void) => {
-        for (const cleanup of cleanups.splice(0)) cleanup();
-        outcome();
-      };
-      const fail = (error: unknown) => settle(() => reject(error));
-      const abort = () =>
-        fail(new GivenUpError(description, 'its signal was aborted', 'The actor is not affected'));
-      if (signal?.aborted) return abort();
-      const next = (snapshot: SnapshotFrom<Machine>) => {
-        try {
-          if (isSatisfied(snapshot)) settle(() => resolve(snapshot));
-        } catch (error) {
-          fail(error);
-        }
-      };
-      cleanups.push(
-        this.#listen({
-          next,
-          end: (end) => fail(this.#errorOf(end, description)),
-          waitsForStart: false,
-          skipsActive,
-        }),
-      );
-      cleanups.push(gateway.hold(), () => signal?.removeEventListener('abort', abort));
-      signal?.addEventListener('abort', abort);
-      if (timeoutMs !== Number.POSITIVE_INFINITY)
-        cleanups.push(
-          gateway.clock.after(timeoutMs, () =>
-            fail(this.#client.waitError(this.#key, description, timeoutMs)),
-          ),
-        );
-    });
-  }
-
-  /** Subscribes to snapshots, and unsubscribes automatically when the subscription ends for any reason. */
-  #listen(listener: SnapshotListener<SnapshotFrom<Machine>>): Cancel {
-    const client = this.#client;
-    let isListening = true;
-    const stop = () => {
-      isListening = false;
-      unsubscribe();
-    };
-    const end = (end: End) => {
-      if (!isListening) return;
-      stop();
-      listener.end(end);
-    };
-    const unsubscribe = client.subscribe(this.#key, {
-      snapshot: (packed) => {
-        try {
-          const snapshot = listener.skipsActive
-            ? client.finalSnapshotOf(this.#logic, this.#key, packed)
-            : client.sharedSnapshotOf(this.#logic, this.#key, packed);
-          if (snapshot === undefined) return;
-          if (snapshot.status === 'error') throw snapshot.error;
-          listener.next(snapshot as SnapshotFrom<Machine>);
-          if (snapshot.status !== 'active') end({ kind: 'done' });
-        } catch (error) {
-          end({ kind: 'failed', error });
-        }
-      },
-      failed: (packed) => end({ kind: 'failed', error: client.unpack(packed) }),
-      absent: () => listener.waitsForStart || end({ kind: 'absent' }),
-      stopped: () => end({ kind: 'stopped' }),
-      closed: () => end({ kind: 'closed' }),
-      resync: () => listener.resync?.(),
-      skipsActive: listener.skipsActive,
-    });
-    return stop;
   }
 }
 

@@ -213,6 +213,7 @@ export class RemoteAttempts {
 
   /** Sends the verdicts with the next commit, which stores what they acknowledge. */
   send(): void {
+    if (this.#due.size === 0) return;
     for (const { name, address, sequence, message, attempts, aborting } of this.#due) {
       if (attempts.size + aborting.size === 0) this.#holders.delete(name);
       if (address === undefined) continue;

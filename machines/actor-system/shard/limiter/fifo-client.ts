@@ -138,6 +138,7 @@ export class FifoClient implements PermitClient {
 
   /** Tells the coordinators that they have all tickets of this run, so that they drop those of earlier runs. */
   #announceComplete(): void {
+    if (this.#incomplete.size === 0) return;
     for (const node of this.#incomplete)
       this.#channels.push(node, { kind: 'complete', declared: this.#declaredFor(node) });
     this.#incomplete.clear();

@@ -243,6 +243,7 @@ export class Replies {
    * client's next message.
    */
   send(): void {
+    if (this.#sending.size === 0) return;
     for (const [session, channel] of this.#sending) {
       const { address } = channel;
       const sendable = address === undefined ? [] : channel.take(this.#clock.now());
@@ -266,7 +267,7 @@ export class Replies {
       if (retained.source !== undefined && !canRefer(retained)) this.#dropSource(retained);
     }
     this.#discarded = [];
-    this.#unwritten.clear();
+    if (this.#unwritten.size > 0) this.#unwritten.clear();
   }
 
   #retain(retained: RetainedReply): void {

@@ -210,6 +210,7 @@ export class Streams {
 
   /** Adds the new updates to the transaction's messages. */
   send(): void {
+    if (this.#unsent.size === 0) return;
     for (const stream of this.#unsent) {
       const { id, address, sent, acknowledged } = stream;
       const unsent = stream.updates.slice(sent - acknowledged);
@@ -226,6 +227,7 @@ export class Streams {
 
   /** Like {@link send}, for the quiet updates. */
   sendQuiet(): void {
+    if (this.#quiet.size === 0) return;
     for (const stream of this.#quiet) this.#unsent.add(stream);
     this.#quiet.clear();
     this.send();
