@@ -47,6 +47,12 @@ describe('a subscription that skips active states', () => {
     expect(takeReceivers()).to.deep.equal([2]);
   });
 
+  it('ends with that snapshot', () => {
+    const { streams } = subscribed();
+    streams.publishFinal(NAME, REVISION, new SnapshotLog(BYTES));
+    expect([streams.isOutputAwaited(NAME), streams.isObserved(NAME)]).to.deep.equal([false, true]);
+  });
+
   it('receives failures and stops', () => {
     const { streams, takeReceivers } = subscribed();
     streams.publish(NAME, { kind: 'failed', error: BYTES });

@@ -3,7 +3,7 @@
 import { once } from 'node:events';
 import { createMachine, fromPromise } from 'xstate';
 import { pause } from '../../../../actors/core/world.ts';
-import { fromSteps, type Steps, startActor } from '../../../../machines/actor-system/index.ts';
+import { fromJob, fromSteps, type Steps, startActor } from '../../../../machines/actor-system/index.ts';
 import { Ledger } from './ledger.ts';
 
 const ENTRY_MS = 15;
@@ -52,6 +52,16 @@ export const entry = fromSteps(({ input: { key, names }, step }: Steps<EntryInpu
   };
   return Promise.all(names.map((name) => step(name, book(name), { queue: 'line', key })));
 });
+
+/** Like an `entry` with one name and the key `key`. */
+export const booking = fromJob(
+  ({ self }) => {
+    const { jobSteps, clock } = Ledger.current;
+    jobSteps.add(self.id);
+    return pause(clock, ENTRY_MS);
+  },
+  { queue: 'line', key: 'key' },
+);
 
 export const offer = fromSteps(({ input, self, step, sleep }: Steps<number>) => {
   const send = () => Ledger.current.check(false, 'a deadline precedes a later permit', self.id);

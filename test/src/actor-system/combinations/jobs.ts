@@ -10,7 +10,7 @@ import { POLL_MS } from './runs.ts';
 import type { Action, JobScript } from './scenarios.ts';
 
 /** Returns ids that are on the first of up to six shards. */
-function idsFor(machine: string, count: number): string[] {
+export function idsFor(machine: string, count: number): string[] {
   return Array.from({ length: 8000 }, (_, number) => `${machine}-${number}`)
     .filter((id) => placeAmong([machine, id], 60) === 0)
     .slice(0, count);
@@ -114,7 +114,10 @@ export class Jobs {
     );
     const names = inputs.flatMap((input) => input.names);
     await this.#system.queue('line').pause(WAIT);
-    for (const input of inputs) await this.#enqueue('entry', [{ id: input.names[0]!, input }]);
+    for (const [index, input] of inputs.entries()) {
+      const isBooking = isOneKey && index % 3 === 0;
+      await this.#enqueue(isBooking ? 'booking' : 'entry', [{ id: input.names[0]!, input }]);
+    }
     await this.#untilWaiting(names.length);
     await this.#system.get('entry', names[1]!).pause(WAIT);
     await this.#perform(whileWaiting);

@@ -60,6 +60,7 @@ export interface Facts {
 
 /** Records what the functions do, outside of the system, and checks it against the manual. */
 export class Ledger {
+  readonly twinEffects: { id: string; attempt: number; idempotencyKey: string }[] = [];
   /** The ledger of the running scenario. The simulated nodes import the machines into this thread. */
   static current: Ledger;
   readonly clock: Clock;

@@ -10,6 +10,7 @@ import { boundedMachines } from './bounded-machines.ts';
 import { type Call, FAULT, Ledger, queueOf } from './ledger.ts';
 import { chartsOf } from './resident-machines.ts';
 import type { Part, Plan, StepPart } from './scenarios.ts';
+import { twinsOf } from './twin-machines.ts';
 
 const query = new URL(import.meta.url).searchParams;
 const [RELEASE, NODE] = [Number(query.get('release') ?? 1), query.get('node')!];
@@ -252,13 +253,15 @@ export const strictDeploys = true;
 
 const QUEUES = {
   work: queueOf(query.get('isTotalLower') === 'true'),
+  twins: {},
   line: { total: { concurrencyMax: 1 } },
 };
 
 /** With the mistake, one queue is invalid and the other is missing. */
 export const queues = query.get('isMisdeclared') === 'true' ? { work: { concurrencyMax: '1' } } : QUEUES;
 
-export { campaign, echo, entry, letter, mail, offer } from './job-machines.ts';
+export const { plainLeft, plainRight, keyedLeft, keyedRight } = twinsOf(RELEASE);
+export { booking, campaign, echo, entry, letter, mail, offer } from './job-machines.ts';
 
 export { throttled } from './resident-machines.ts';
 

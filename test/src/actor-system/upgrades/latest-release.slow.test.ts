@@ -59,6 +59,23 @@ describe(`this release beside ${LATEST}`, () => {
     expect((await last.call('describe', 'lengthy', '1')).steps![0]!.interruptions).to.be.at.least(1);
   });
 
+  it('stores a job as its function, which that release describes and runs after a rollback', async () => {
+    const options = newSchema();
+    const current = await open(CURRENT, options);
+    await current.call('queue', 'pause');
+    await current.call('start', 'plainJob', 'alone');
+    const oldClient = spawn(latest());
+    await oldClient.call('connect', options);
+    await oldClient.call('enqueue', 'plainJob', 'beside');
+    const { steps } = await oldClient.call('describe', 'plainJob', 'beside');
+    expect(steps![0]).to.include({ name: 'work', phase: 'waiting' });
+    await current.close();
+    const old = await open(latest(), options);
+    await old.call('queue', 'resume');
+    for (const id of ['alone', 'beside']) expect(await old.call('output', 'plainJob', id)).to.equal('served');
+    expect([current.warnings, old.warnings]).to.deep.equal([[], []]);
+  });
+
   it('holds an attempt with interruptionsMax back until that release has exited, and then keeps it out', async () => {
     const options = newSchema();
     await (await open(CURRENT, options)).close();

@@ -1,6 +1,8 @@
 // Runs under this release and the previous one, so it imports only packages.
+
 import { appendFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
+import * as api from 'synod/actor';
 import { fromSteps, type StepContext, type Steps, withRetry } from 'synod/actor';
 import { assign, createMachine, fromPromise } from 'xstate';
 
@@ -75,6 +77,11 @@ export const queued = fromSteps(({ step }: Steps) =>
 export const queues = { work: {} };
 
 export const declared = fromSteps(({ step }: Steps) => step('work', () => 'served', { queue: 'work' }));
+
+/** An earlier release exports the equivalent function. */
+export const plainJob = Reflect.has(api, 'fromJob')
+  ? Reflect.get(api, 'fromJob')(() => 'served', { step: 'work', queue: 'work' })
+  : declared;
 
 export const bounded = fromSteps(({ step }: Steps) => step('work', () => 'served', { interruptionsMax: 0 }));
 
