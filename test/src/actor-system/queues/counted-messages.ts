@@ -2,7 +2,6 @@
 // or the executor at one end, and the shards at the other.
 import { MessagePort } from 'node:worker_threads';
 import { fromSteps, type Steps } from 'synod/actor';
-import { createMachine } from 'xstate';
 
 let count = 0;
 const ports = new WeakSet<MessagePort>();
@@ -18,8 +17,7 @@ MessagePort.prototype.postMessage = function (this: MessagePort, ...values: Para
 
 export const countHere = (): number => count;
 
-export const counter = createMachine({ context: () => ({ count }) });
-
 export const flow = fromSteps(async ({ step }: Steps) => {
   for (const name of ['one', 'two', 'three']) await step(name, async () => {});
+  return count;
 });

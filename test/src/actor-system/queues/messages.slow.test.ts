@@ -20,10 +20,11 @@ describe('a function of three steps on PostgreSQL', () => {
       leaseMs: 60_000,
     };
     await using system = await createActorSystem<typeof Machines>({ machines, postgres, threads: 1 });
-    const count = async (id: string): Promise<number> =>
-      (await (await system.start('counter', { id })).getSnapshot()).context.count + countHere();
-    const before = await count('before');
-    for (let run = 0; run < RUNS; run++) await (await system.start('flow', { id: String(run) })).output();
-    expect(((await count('after')) - before) / RUNS).to.be.within(10, 20);
+    const totals: number[] = [];
+    for (let run = 0; run <= RUNS; run++)
+      totals.push((await (await system.start('flow', { id: String(run) })).output()) + countHere());
+    const counts = totals.slice(1).map((total, run) => total - totals[run]!);
+    const median = counts.sort((one, other) => one - other)[RUNS / 2];
+    expect(median).to.be.within(10, 20);
   });
 });
