@@ -427,7 +427,7 @@ export interface DetachedReport extends ForActivation {
   readonly attempt: number;
 }
 
-/** A `running` or an `interrupted` report overtakes the others, because the code that follows may block the thread. */
+/** A `running` or an `interrupted` report may overtake the others, because the code that follows may block the thread. */
 export interface AttemptReport extends ForActivation {
   readonly kind: 'attempt';
   readonly change: StartChange;

@@ -10,7 +10,7 @@ const WARNED_INTERRUPTIONS = 3;
 
 export interface StartReporter {
   report(report: Report): void;
-  /** Posts a report ahead of the pending ones, before any further code can block the thread. */
+  /** Posts a report before any further code can block the thread. Within a macrostep, it overtakes the pending reports. */
   reportNow(report: Report): void;
 }
 

@@ -44,7 +44,7 @@ export class PlainJobs {
     // The job must not overtake an earlier start, which may be for the same queue.
     if (loads.hasStarts) return undefined;
     // Only executors create spans.
-    if (trace !== undefined || data?.byteLength > INPUT_BYTES_MAX) return undefined;
+    if (trace !== undefined || (data?.byteLength ?? 0) > INPUT_BYTES_MAX) return undefined;
     const { job, version } = summary;
     if (level.withheld.some((feature) => job.features.includes(feature))) return undefined;
     const decoded = this.#decode(data);

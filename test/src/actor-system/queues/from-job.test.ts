@@ -10,6 +10,7 @@ import { createTestSystem, testCrashes, testRaces } from '../../../../src/tools/
 import { rejectionOf } from '../../../errors.ts';
 import { patch } from '../../tools/simulation/support/actor-bugs.ts';
 import { type Any, fails } from '../functions/harness.ts';
+import { TestSdk } from '../monitoring/sdk.ts';
 
 const queues = { work: { total: { concurrencyMax: 1 } }, other: {} };
 const QUEUED = { queue: 'work' };
@@ -50,6 +51,15 @@ function countLoads() {
 }
 
 describe('fromJob', () => {
+  it('continues the trace of its start after it has waited', async () => {
+    using sdk = new TestSdk();
+    await using system = await withPausedQueue({ job: fromJob(() => 'sent', QUEUED) });
+    const job: Any = await sdk.inSpan('call', () => system.start('job', { id: 'a' }));
+    await system.queue('work').resume();
+    expect(await job.output()).to.equal('sent');
+    expect(sdk.paths.filter((path) => /^call > .*attempt step$/.test(path))).to.have.length(1);
+  });
+
   it("passes the step's arguments, self and the services to each attempt", async () => {
     const keys = new Set<string>();
     const job = fromJob(
