@@ -78,6 +78,8 @@ export interface AttemptHost {
    * returned function releases the permit, or withdraws the request.
    */
   acquire(actor: AnyActorRef, request: PermitRequest): Cancel;
+  /** Returns whether an attempt has a stored place in a declared queue, and so keeps its key and its priority. */
+  hasPlace?(actor: AnyActorRef, attempt: number, queue: string): boolean;
   /** If a queue is missing or invalid, strands the actor once its running promises have finished. */
   checkQueue?(actor: AnyActorRef, queue: string): void;
   /** Notes an attempt that has a `limitName`, but no limits. */

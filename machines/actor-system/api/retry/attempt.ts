@@ -159,8 +159,11 @@ export class Attempt {
   #request(): PermitRequest {
     const { name: step, policy, input, number: attempt, mayHaveRun } = this.#options;
     const { concurrencyMax, rate, total, limitName, queue } = policy;
-    const key = limitKeyOf(policy, input);
-    const priority = priorityOf(policy, input);
+    const { host, scope } = this.#options;
+    // The functions of a later deploy might reject the input, although their results would not count.
+    const hasPlace = queue !== undefined && host.hasPlace?.(scope.self, attempt, queue);
+    const key = hasPlace ? undefined : limitKeyOf(policy, input);
+    const priority = hasPlace ? undefined : priorityOf(policy, input);
     const start = (): void => this.#run();
     return { step, attempt, queue, limitName, key, priority, concurrencyMax, rate, total, mayHaveRun, start };
   }

@@ -1,6 +1,6 @@
 import { type Call, isProtected } from './call.ts';
 import { describeCall } from './definition.ts';
-import { type Deviation, StepsChangedError } from './errors.ts';
+import { type Deviation, JobChangedError, StepsChangedError } from './errors.ts';
 import type { Execution, Standstill } from './execution.ts';
 import type { Change } from './host.ts';
 import { isInserted, isOpenInsertion } from './insertions.ts';
@@ -99,10 +99,12 @@ function checkCleanupComesLast(standstill: Standstill): void {
 }
 
 function errorFor(
-  { name, log }: Standstill,
+  { name, log, environment }: Standstill,
   missed: readonly string[],
   deviation: Deviation,
 ): StepsChangedError {
+  const { job } = environment.definition;
+  if (job !== undefined && log.steps.length > 0) return new JobChangedError(name, job.step, log.steps);
   const entries = missed.map((key) => log.entry(key));
   const countIn = (all: readonly Entry[]): number =>
     all.filter((entry) => entry.name === entries[0]?.name).length;

@@ -60,6 +60,23 @@ export class StepsChangedError extends SynodError {
   }
 }
 
+/** The same for a job, which can neither insert nor skip a step. */
+export class JobChangedError extends SynodError {
+  constructor(name: string, step: StepName, stored: readonly Entry[]) {
+    const [first] = stored as [Entry];
+    const id = first.id === undefined ? '' : `, id: ${JSON.stringify(first.id)}`;
+    const isOneStep = stored.length === 1 && first.kind === 'step';
+    const rename = isOneStep
+      ? `If that is the same work, pass { step: ${JSON.stringify(first.name)}${id} } to fromJob. `
+      : '';
+    super(
+      'SYNOD_STEPS_CHANGED',
+      `the job '${name}' has only the ${describeCall(step)}, but this run has stored ${isOneStep ? `the ${describeCall(first)}` : 'other steps'}. ` +
+        `${rename}To keep the old code for this run, raise the version and list the old function in \`previous\``,
+    );
+  }
+}
+
 function problemOf(deviation: Deviation, stored: string): string {
   switch (deviation.kind) {
     case 'starts':

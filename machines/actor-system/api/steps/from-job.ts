@@ -18,7 +18,7 @@ import type { FromStepsOptions, StepContext, StepOptions, Steps, StepsLogic } fr
  * @typeParam Services What `provide` returns as `services`, or else the `AsyncServices` of the system.
  */
 export interface Job<Input = unknown, Services = unknown> extends StepContext<Input> {
-  /** The input with which the job was started or invoked. Each attempt receives its own copy. */
+  /** The input with which the job was started or invoked. Each attempt receives its own copy, except under plain XState. */
   readonly input: Input;
   /** A reference to this job. Its `id` is that of the top-level actor. */
   readonly self: Steps['self'];

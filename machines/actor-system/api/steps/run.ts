@@ -18,6 +18,7 @@ import {
 import {
   BlockedCancellationError,
   CalleeGoneError,
+  JobChangedError,
   StepsChangedError,
   UnrepeatableStepError,
 } from './errors.ts';
@@ -40,6 +41,7 @@ import { StepWork } from './work/step-work.ts';
 
 const REFUSALS = [
   StepsChangedError,
+  JobChangedError,
   BlockedCancellationError,
   UnrepeatableStepError,
   CalleeGoneError,

@@ -26,7 +26,7 @@ export function summaryForShard(machine: string, host: ActivationHost): MachineS
 
 /**
  * Evaluates the `key`, the `priority` and the attributes of a job, and returns the state in which it waits. Returns undefined if
- * the actor has to start as usual: it is no such job, or has a problem that its function reports.
+ * the actor has to start as usual: it is no such job, its attributes read its children, or it has a problem that its function reports.
  */
 export function queueJob(
   start: Omit<JobStart, 'job'>,
@@ -40,15 +40,26 @@ export function queueJob(
   const { machine } = host.machineNamed(machineOf(actor))!;
   const snapshots = new Snapshots(actor, host);
   let attributes: IndexedValues | undefined;
+  let needsChildren = false;
+  const getChildren = (): object => {
+    needsChildren = true;
+    return {};
+  };
   const pack = (saved: SavedInstance): Uint8Array => {
     const bytes = snapshots.pack(saved);
     const { value, context } = saved.snapshot as SavedMachine;
-    attributes = host.attributes.trackerOf(actor)?.(machine.resolveState({ value, context } as never));
+    attributes = host.attributes.trackerOf(actor)?.(
+      Object.defineProperty(machine.resolveState({ value, context } as never), 'children', {
+        get: getChildren,
+      }),
+    );
     return bytes;
   };
   try {
     const state = queuedStateOf({ ...start, job: { ...job.summary, ...placeFor(job.code, input) } }, pack);
-    return snapshots.hasLosses ? undefined : { state: { ...state, ...attributes }, job: job.summary };
+    return snapshots.hasLosses || needsChildren
+      ? undefined
+      : { state: { ...state, ...attributes }, job: job.summary };
   } catch {
     // The function meets the same error, and fails in the usual way.
     return undefined;

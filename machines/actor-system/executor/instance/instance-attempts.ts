@@ -278,6 +278,10 @@ export class InstanceAttempts implements AttemptHost {
     };
   }
 
+  hasPlace(child: AnyActorRef, attempt: number, queue: string): boolean {
+    return this.#places.get(ticketOf(this.#family.numberOf(child), attempt))?.queue === queue;
+  }
+
   checkQueue(child: AnyActorRef, queue: string): void {
     const { queues } = this.#options;
     if (queues?.has(queue) !== false || this.#blocked?.has(child)) return;

@@ -11,6 +11,7 @@ import {
   uniqueName,
 } from '../../messages/addresses.ts';
 import type { StartRecord } from '../../messages/attempts/attempt-starts.ts';
+import { ticketOf } from '../../messages/executor-messages.ts';
 import { detailsOf } from '../../messages/history.ts';
 import type {
   ActorPage,
@@ -145,9 +146,13 @@ export function describeRecord(
   const waits = record.watchers
     .filter((watcher) => typeof watcher?.isForOutput === 'boolean' && isInvocationPath(watcher.path))
     .map(({ path, isForOutput }) => [path[0]!, isForOutput!] as const);
+  const waiting = new Set(tickets.waiting);
+  // An attempt that waits for a permit again is not loaded, so its last interruption has not been counted yet.
+  const isUncounted = ({ child, attempt, state }: StartRecord): boolean =>
+    state !== 'unstarted' && waiting.has(ticketOf(child, attempt));
   const interruptions = starts
-    .filter((start) => start.interruptions > 0)
-    .map((start) => [start.child, start.interruptions] as const);
+    .map((start) => [start.child, start.interruptions + Number(isUncounted(start))] as const)
+    .filter(([, count]) => count > 0);
   return {
     summary,
     snapshot: isBrief ? undefined : snapshot?.bytes,

@@ -51,6 +51,47 @@ function countLoads() {
 }
 
 describe('fromJob', () => {
+  it('keeps the place of a waiter whose input a deployed key would reject', async () => {
+    const codeWith = (options: object) => ({
+      job: fromJob(() => 1, options),
+      plain: asFunction(() => 1, options),
+    });
+    await using system = await withPausedQueue(codeWith(QUEUED));
+    for (const machine of ['job', 'plain']) await system.start(machine, { id: 'a', input: {} });
+    await system.deploy({ machines: { queues, ...codeWith(KEYED) } });
+    await system.queue('work').resume();
+    for (const machine of ['job', 'plain']) expect(await system.get(machine, 'a').output()).to.equal(1);
+  });
+
+  it('names the option that continues the step of an earlier function', async () => {
+    await using system = await withPausedQueue({ job: asFunction(() => 1, { ...QUEUED, step: 'encode' }) });
+    await system.start('job', { id: 'a' });
+    await system.deploy({ machines: { queues, job: fromJob(() => 1, QUEUED) } });
+    const { message } = await rejectionOf(system.get('job', 'a').output());
+    expect(message).to.include('pass { step: "encode" } to fromJob').and.not.include('added');
+  });
+
+  it('shows its step among the children that its attributes read', async () => {
+    const attributes = { job: ({ children }: Any) => ({ pending: Object.keys(children) }) };
+    await using system = await withPausedQueue({ job: fromJob(() => 1, QUEUED), attributes });
+    await system.start('job', { id: 'a' });
+    expect((await system.count({ machine: 'job', attributes: { pending: 'run' } })).total).to.equal(1);
+  });
+
+  it('shows an interruption while it waits for a permit again', async () => {
+    await using system = await withPausedQueue({ job: fromJob(() => new Promise(() => {}), QUEUED) });
+    const job = await system.start('job', { id: 'a' });
+    await system.queue('work').resume();
+    await system.advance(2000);
+    await system.queue('work').pause();
+    await system.crash();
+    await system.advance(1000);
+    expect((await job.describe()).steps[0]).to.include({ phase: 'waiting', interruptions: 1 });
+    await system.queue('work').resume();
+    await system.advance(1000);
+    expect((await job.describe()).steps[0]).to.include({ phase: 'running', interruptions: 1 });
+  });
+
   it('continues the trace of its start after it has waited', async () => {
     using sdk = new TestSdk();
     await using system = await withPausedQueue({ job: fromJob(() => 'sent', QUEUED) });
