@@ -34,7 +34,7 @@ const ENTRY_POINTS: Readonly<Record<string, readonly string[]>> = {
   'machines/actor-system/backends/local': ['msgpackr', 'xstate'],
   'machines/actor-system/executor/worker': ['msgpackr', 'xstate'],
 };
-const FILES_MAX = 64;
+const FILES_MAX = 40;
 
 describe('startup', () => {
   const folder = useTemporaryFolder();

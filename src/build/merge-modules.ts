@@ -20,7 +20,7 @@ const CLI = 'src/cli/main';
 
 /**
  * The entry points whose startup time matters most. Those with one name are loaded together. Otherwise none
- * of them loads a module that it does not import.
+ * of them loads a module that it does not import, except for small ones.
  */
 const ENTRY_POINTS: Readonly<Record<string, readonly string[]>> = {
   // The host of services is imported on demand, and would otherwise share a file with the test tools.
@@ -61,8 +61,12 @@ const TOOLS: Readonly<Record<string, readonly string[]>> = {
   actors: ['src/cli/commands/actors-command'],
 };
 
+/** Parsing this much code takes about as long as locating, reading and linking a file. */
+const SMALL_GROUP_BYTES = 13_000;
+
 const fileOf = (module: string): string => resolve(DIST, `${module}.js`);
 const moduleOf = (file: string): string => relative(DIST, file).replaceAll(sep, '/').replace(/\.js$/, '');
+const ENTRY_FILES = Object.values(ENTRY_POINTS).flat().map(fileOf);
 
 /**
  * Returns, for each file that the entry points import statically, the names of those entry points. A file's
@@ -82,9 +86,44 @@ function groupsOf(entryPoints: typeof ENTRY_POINTS, infoOf: GetModuleInfo): Map<
   return groups;
 }
 
+/**
+ * Moves each small group into one that more entry points need, if those already load all its imports. The groups therefore still
+ * form no cycles.
+ */
+function absorbSmallGroups(groups: Map<string, string>, infoOf: GetModuleInfo): Map<string, string> {
+  const covers = (wide: string, narrow: string): boolean =>
+    namesIn(narrow).every((name) => namesIn(wide).includes(name));
+  const membersOf = (group: string): string[] => files.filter((file) => groups.get(file) === group);
+  const widestFirst = [...new Set(groups.values())].sort((a, b) => namesIn(b).length - namesIn(a).length);
+  const kept: string[] = [];
+  for (const group of widestFirst) {
+    const members = membersOf(group);
+    const size = members.reduce((sum, file) => sum + infoOf(file)!.code!.length, 0);
+    const imports = members
+      .flatMap((file) => infoOf(file)!.importedIds)
+      .filter((file) => !members.includes(file));
+    const fits = (wider: string): boolean =>
+      covers(wider, group) && imports.every((file) => covers(groups.get(file)!, wider));
+    // The module of an entry point may have side effects.
+    const isSmall = size < SMALL_GROUP_BYTES && !members.some((file) => ENTRY_FILES.includes(file));
+    const target = isSmall ? kept.find(fits) : undefined;
+    if (target !== undefined) for (const file of members) groups.set(file, target);
+    // A page should download nothing that it does not need.
+    else if (size > 0 && !namesIn(group).includes('browser')) kept.push(group);
+  }
+  return groups;
+}
+
+function namesIn(group: string): string[] {
+  return group.split('-');
+}
+
 /** Returns the merged file of each grouped module. A file is named after the folder that supplies most of it. */
 function mergedFilesOf(infoOf: GetModuleInfo): Map<string, string> {
-  const groups = new Map([...groupsOf(TOOLS, infoOf), ...groupsOf(ENTRY_POINTS, infoOf)]);
+  const groups = new Map([
+    ...groupsOf(TOOLS, infoOf),
+    ...absorbSmallGroups(groupsOf(ENTRY_POINTS, infoOf), infoOf),
+  ]);
   groups.delete(fileOf(CLI));
   const merged = new Map<string, string>();
   const uses = new Map<string, number>();
