@@ -22,7 +22,12 @@ export const ENGINE_FLAGS = engineFlagsOf(process.version);
 /** Added for simulations. Fewer and longer pauses cost less, and virtual time does not notice them. */
 export const SIMULATION_FLAGS = [
   '--min-semi-space-size=64',
-  '--initial-old-space-size=256',
+  '--initial-old-space-size=1024',
+  '--no-incremental-marking',
+  // All objects of a seed die together, which would otherwise discard the code that the next seed needs.
+  '--retain-maps-for-n-gc=1000',
+  '--no-flush-bytecode',
+  '--no-allocation-site-pretenuring',
   '--always-sparkplug',
   '--single-threaded',
 ];

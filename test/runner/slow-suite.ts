@@ -10,7 +10,7 @@ import { packPackage } from '../packed-package.ts';
 import { PostgresServer } from '../postgres-server.ts';
 import { conclude, type FileResult, type Job, runJobs, stopOnSignals } from './file-runner.ts';
 import { dependsOnRuntime, filesOf, LANES, type Lane, needsPackage, programsOf } from './lanes.ts';
-import { printTimes, recordTimes } from './slowest-files.ts';
+import { longestFirst, printTimes, recordTimes } from './slowest-files.ts';
 
 const given = process.argv.slice(2);
 const firstFlag = given.findIndex((argument) => argument.startsWith('-'));
@@ -51,7 +51,7 @@ stopOnSignals();
 recordTimes();
 await Promise.all([
   runJobs(jobs.filter(({ isBackground }) => !isBackground).values(), report),
-  runJobs(jobs.filter(({ isBackground }) => isBackground).values(), report),
+  runJobs(longestFirst(jobs.filter(({ isBackground }) => isBackground)).values(), report),
 ]);
 printTimes();
 conclude(results);

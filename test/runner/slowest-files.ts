@@ -52,6 +52,13 @@ export const mochaHooks: Mocha.RootHookObject = {
   },
 };
 
+/** Orders files by their committed times, so that no core waits for a long file at the end. A new file goes first. */
+export function longestFirst<Job extends { readonly file: string }>(jobs: readonly Job[]): Job[] {
+  const saved = readFileSync(SAVED, 'utf8');
+  const positionOf = ({ file }: Job): number => saved.indexOf(`\t${file}`);
+  return jobs.toSorted((a, b) => positionOf(a) - positionOf(b));
+}
+
 /** Replaces the rows of these files. CI runs some files in two suites, which differ in their version of Node.js. */
 function saveTimes(times: readonly FileTime[]): void {
   const [header, ...lines] = readFileSync(SAVED, 'utf8').trim().split('\n');
