@@ -50,6 +50,8 @@ const OPTIONS = optionsOf<FromJobOptions>({
  * @throws BadOptionError if an argument is invalid.
  *
  * @example
+ * import { fromJob, type Job } from 'synod/actor';
+ *
  * export const greet = fromJob(({ input }: Job<{ tenant: string; name: string }>) => console.log(`Hello, ${input.name}`), {
  *   queue: 'mail',
  *   key: ({ input }) => input.tenant,
