@@ -47,9 +47,6 @@ const REAL_TIME = new RegExp(
 /** The tests of the code that relies on async hooks, native modules, or the built-in types of the engine. */
 const NEAR_RUNTIME = /\/(?:platform|encoding|support|lmdb|disk|data|services|monitoring|functions|testing)\//;
 
-/** These count the runs that a search needs. The other tests of `testRaces` cover its use of the runtime. */
-const SEARCH_STATISTICS = /\/races\/(?:classic|strategies)\.slow\./;
-
 const sources = new Map<string, string>();
 
 /** Returns the text of a test file, and of the helpers that it imports directly or indirectly. */
@@ -78,7 +75,6 @@ export function needsPackage(file: string): boolean {
 
 /** Returns whether another version of Node.js could change the result of a file. The others only compute. */
 export function dependsOnRuntime(file: string): boolean {
-  if (SEARCH_STATISTICS.test(file)) return false;
   return NEAR_RUNTIME.test(file) || REAL_TIME.test(textOf(file));
 }
 
