@@ -1,5 +1,5 @@
 import type { AnyStateMachine } from 'xstate';
-import type { SavedMachine } from '../../data/saved-machine.ts';
+import type { SavedInstance, SavedMachine } from '../../data/saved-machine.ts';
 import { type ActorKey, machineOf } from '../../messages/addresses.ts';
 import { type IndexedValues, NO_ATTRIBUTES } from '../../messages/terms.ts';
 import type { AttributeFunctions } from '../module/attributes.ts';
@@ -17,15 +17,34 @@ export function storedTermsOf(
 ): IndexedValues | undefined {
   try {
     const snapshots = new Snapshots(key, services);
-    const { value, context, status, output } = snapshots.reconcile(snapshots.unpack(bytes)).saved
-      .snapshot as SavedMachine;
-    const machine: AnyStateMachine = services.code.machines.get(machineOf(key))!;
-    return (
-      attributes.trackerOf(key)?.(machine.resolveState({ value, context, status, output } as never)) ??
-      NO_ATTRIBUTES
-    );
+    const { saved } = snapshots.reconcile(snapshots.unpack(bytes));
+    const machine = services.code.machines.get(machineOf(key))!;
+    const { values = NO_ATTRIBUTES, readsChildren } = attributesOfSaved(key, machine, saved, attributes);
+    if (readsChildren) attributes.noteMissingChildren(key);
+    return values;
   } catch (error) {
     if (attributes.has(machineOf(key))) attributes.noteUnreadable(key, error);
     return undefined;
   }
+}
+
+/** Computes attributes without an XState actor, and therefore without its children. */
+export function attributesOfSaved(
+  key: ActorKey,
+  machine: AnyStateMachine,
+  saved: SavedInstance,
+  attributes: AttributeFunctions,
+): { readonly values: IndexedValues | undefined; readonly readsChildren: boolean } {
+  const { value, context, status, output } = saved.snapshot as SavedMachine;
+  let readsChildren = false;
+  const get = (): object => {
+    readsChildren = true;
+    return {};
+  };
+  const values = attributes.trackerOf(key)?.(
+    Object.defineProperty(machine.resolveState({ value, context, status, output } as never), 'children', {
+      get,
+    }),
+  );
+  return { values, readsChildren };
 }

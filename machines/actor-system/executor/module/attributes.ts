@@ -171,6 +171,14 @@ export class AttributeFunctions {
     );
   }
 
+  noteMissingChildren(key: ActorKey): void {
+    this.#warnOnce(
+      key,
+      'children',
+      'reads `children`, which an actor lacks while Synod indexes it after a deploy. Compute the attributes from `value` and `context`',
+    );
+  }
+
   #compute(key: ActorKey, compute: AttributeFunction, snapshot: AnyMachineSnapshot): Computed {
     const values: Computed['values'] = [];
     let isComplete = true;

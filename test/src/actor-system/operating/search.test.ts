@@ -103,6 +103,16 @@ describe('searching by attribute', () => {
     expect(messagesOf('SYNOD_ACTORS_UNINDEXED')).to.have.length(1);
   });
 
+  it('warns if a deploy indexes stored actors by their children', async () => {
+    await open(undefined, { idle: {} });
+    await deploy({
+      account,
+      attributes: { account: ({ children }: Snapshot) => ({ count: Object.keys(children).length }) },
+    });
+    await find({ count: 0 });
+    expect(messagesOf('SYNOD_BAD_ATTRIBUTES').join()).to.include('reads `children`');
+  });
+
   it('reindexes without running actors, also for a rollback', async () => {
     const input = { customer: 'c-7' };
     await open(undefined, { idle: input, paid: input, done: input, failed: input });
