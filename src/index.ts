@@ -47,6 +47,8 @@ export type { Codec, Codecs } from '../machines/actor-system/data/codec/data-cod
 export { GuardUnavailableError } from '../machines/actor-system/executor/module/errors.ts';
 export type { ExecutorStatus } from '../machines/actor-system/messages/client-messages.ts';
 export type { DeadLetterReason } from '../machines/actor-system/messages/dead-letters.ts';
+export type { QueueWorker } from '../machines/actor-system/messages/queues.ts';
+export type { ProcessLimits } from '../machines/actor-system/settings.ts';
 export type {
   Application,
   ApplicationState,

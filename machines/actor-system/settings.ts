@@ -1,4 +1,6 @@
 /* The options that shards, executors and callers share. CONTRIBUTING.md links to the steps for adding one. */
+
+import { BadOptionError } from '../../actors/support/errors.ts';
 import {
   checkOption,
   countMax,
@@ -57,6 +59,9 @@ export interface CallerSettings {
   readonly strictData?: boolean;
 }
 
+/** The option `perProcess`: the limits that one process has chosen for itself, by the name of their queue. */
+export type ProcessLimits = Readonly<Record<string, { readonly concurrencyMax: number } | undefined>>;
+
 /** Settings that apply to actors in both local and replicated systems. */
 export interface ActorSettings extends CallerSettings {
   /**
@@ -82,6 +87,11 @@ export interface ActorSettings extends CallerSettings {
   readonly emitted?: EmittedSettings | false;
   /** Removes finished and failed actors, and idempotency keys, after some time. By default, all actors are kept. */
   readonly retention?: Partial<RetentionSettings>;
+  /**
+   * This process's own limits, by the name of their queue. Each replaces the `perProcess` of the queue's declaration. If
+   * `queue.set` also gives a number, the lower one applies. On PostgreSQL, 0 leaves the queue's jobs to other workers.
+   */
+  readonly perProcess?: ProcessLimits;
 }
 
 export interface ResolvedSettings extends Required<ActorSettings> {
@@ -114,6 +124,7 @@ export const ACTOR_RULES: Rules<ActorSettings> = {
     accepts: (value) => value === false || EMITTED_OPTIONS.accepts(value),
     checkInside: (value, name) => flag.accepts(value) || EMITTED_OPTIONS.checkInside!(value, name),
   },
+  perProcess: recordOf(optionsOf({ concurrencyMax: required(countMax(0)) })),
   retention: optionsOf<RetentionSettings>({
     doneMs: RETENTION_MS,
     failedMs: RETENTION_MS,
@@ -138,6 +149,34 @@ export function checkRetention({ retention }: ActorSettings, machines: readonly 
     checkOption(oneOf(machines), name, 'retention.machines');
 }
 
+/**
+ * @param hasBorrowers Whether other processes can run the jobs of this one.
+ * @throws BadOptionError if `perProcess` names an unknown queue, or has a 0 under which jobs would never run.
+ */
+export function checkPerProcess(
+  { perProcess = {} }: ActorSettings,
+  queues: readonly (readonly [name: string, limits: unknown])[],
+  hasBorrowers = false,
+): void {
+  const names = queues.map(([name]) => name);
+  for (const [name, limits] of Object.entries(perProcess)) {
+    if (!names.includes(name)) {
+      const known = names.map((other) => `'${other}'`).join(', ') || 'it has none';
+      throw new BadOptionError(
+        'perProcess',
+        name,
+        `the name of a valid entry in the export \`queues\` (${known})`,
+      );
+    }
+    if (limits?.concurrencyMax === 0 && !hasBorrowers)
+      throw new BadOptionError(
+        `perProcess.${name}.concurrencyMax`,
+        0,
+        "at least 1, because only workers on PostgreSQL run each other's jobs. To hold the jobs back, pause the queue",
+      );
+  }
+}
+
 /** Returns the settings of a caller with defaults applied. Unrelated options are dropped. */
 export function callerSettings({ strictData = false }: CallerSettings): Required<CallerSettings> {
   return { strictData };
@@ -154,6 +193,7 @@ export function actorSettings({
   history = true,
   emitted = false,
   retention,
+  perProcess = {},
   ...others
 }: ActorSettings): ResolvedSettings {
   return {
@@ -167,5 +207,6 @@ export function actorSettings({
     history: history !== false && withDefaults(HISTORY, history === true ? undefined : history),
     emitted,
     retention: withDefaults(RETENTION, retention),
+    perProcess,
   };
 }

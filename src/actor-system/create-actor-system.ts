@@ -21,6 +21,7 @@ import {
   ACTOR_RULES,
   type ActorSettings,
   actorSettings,
+  checkPerProcess,
   checkRetention,
 } from '../../machines/actor-system/settings.ts';
 import { GROUP_RULES, NodeGroup } from '../cluster/node-group.ts';
@@ -260,6 +261,7 @@ async function startSystem<Module>(
   const { config, listenMetrics, drainMs, postgres, ...options } = given;
   const { threads, dataDir, onActorFailed, onDeadLetter, onWarning, replicate } = options;
   checkRetention(options, Object.keys(machines));
+  checkPerProcess(options, module.queues ?? [], 'postgres' in given);
   const settings = actorSettings(options);
   const start: BackendOptions = {
     shards: {

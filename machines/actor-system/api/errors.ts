@@ -243,6 +243,18 @@ export class TooManyInterruptionsError extends SynodError {
   }
 }
 
+/** Fails a job without `interruptionsMax` that keeps being lost in other processes, where no probation watches it. */
+export class TooManyLostLoansError extends SynodError {
+  constructor(actor: string, step: string, count: number) {
+    super(
+      'SYNOD_TOO_MANY_INTERRUPTIONS',
+      `'${step}' of ${actor} was interrupted ${count} times on other workers, and may have taken effect. Look in their logs for code that ` +
+        'kills or blocks its process, or throws outside of its promise. Then retry the actor to run it again with the same idempotency key, ' +
+        'or skip it. The option `interruptionsMax` changes this bound (docs/actors/workers.md)',
+    );
+  }
+}
+
 /** Warns of a step or `withRetry` that keeps being interrupted, and has no bound. */
 export class RepeatedInterruptionsError extends SynodError {
   constructor(actor: string, step: string, count: number) {

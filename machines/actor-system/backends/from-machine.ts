@@ -28,6 +28,7 @@ import {
   type ActorSettings,
   type CallerSettings,
   callerSettings,
+  checkPerProcess,
   checkRetention,
   PARTITIONS_RULE,
 } from '../settings.ts';
@@ -138,6 +139,8 @@ export function fromMachine<
   const { module, name = machine.id, migrate, attributes, codecs, provide } = options;
   checkOption(required(NAME), name, 'name');
   checkRetention(options, [name]);
+  const queues = new DeclaredQueues(options.queues);
+  checkPerProcess(options, queues.list);
   const machines = new Map([[name, machine]]);
   const provideByName: AnyProvide | undefined =
     provide && (async (config, context) => ({ [name]: (await provide(config, context)) ?? null }));
@@ -149,7 +152,7 @@ export function fromMachine<
     strictDeploys: options.strictDeploys,
     attributes: attributes && { [name]: attributes },
     schemas: options.schemas && { [name]: options.schemas },
-    queues: new DeclaredQueues(options.queues),
+    queues,
     provide: provideByName,
     exported: { [name]: machine },
   };

@@ -24,7 +24,7 @@ import { Activation } from './activation/activation.ts';
 import type { ActivationHost, MachineEntry } from './activation/activation-host.ts';
 import { checkActorKey, reportOfSent } from './activation/conversions.ts';
 import { HeldEmits } from './activation/held-emits.ts';
-import { summaryForShard } from './activation/queued-jobs.ts';
+import { describeJob } from './activation/queued-jobs.ts';
 import { SentReports, traced } from './activation/sent-reports.ts';
 import { lacksQueue } from './activation/stored-queues.ts';
 import { storedTermsOf } from './activation/stored-terms.ts';
@@ -33,6 +33,7 @@ import type { CallerLink } from './caller/caller-link.ts';
 import { DeployedVersions } from './definitions/deployed-versions.ts';
 import { LogicLocator } from './definitions/logic-locator.ts';
 import { PureEvents } from './definitions/pure-events.ts';
+import { BorrowedJobs } from './handover/borrowed-jobs.ts';
 import { ExecutorDrain } from './handover/executor-drain.ts';
 import type { Delivery } from './instance/family.ts';
 import type { Interception } from './instance/interception.ts';
@@ -67,7 +68,7 @@ type TaskOf<Kind extends QueuedTask['kind']> = Extract<QueuedTask, { readonly ki
 /** The tasks that need their actor in memory. */
 type LoadedActorTask = Exclude<
   Extract<QueuedTask, { readonly activation: number }>,
-  TaskOf<'load' | 'index'>
+  TaskOf<'load' | 'index' | 'borrow' | 'forLoan'>
 >;
 
 /** The saved progress of a task that has to wait. */
@@ -129,6 +130,7 @@ export class Executor implements WorkerProgram, ActivationHost {
   #needed = 0;
   #requested = 0;
   readonly #drain: ExecutorDrain;
+  readonly #borrowed: BorrowedJobs;
   #isStopped = false;
   #isScheduled = false;
 
@@ -159,6 +161,13 @@ export class Executor implements WorkerProgram, ActivationHost {
         this.#post();
         this.#stopAll();
       },
+    });
+    this.#borrowed = new BorrowedJobs({
+      drain: this.#drain,
+      activations: this.#activations,
+      timeMs: context.timeMs,
+      runFor: (activation, run) => this.#runAs(activation, NO_ENTRY, run),
+      shutDown: (activation) => this.#shutDown([activation]),
     });
     this.tracing = new ExecutorTracing(context);
     this.inspection = inspection && new InspectionSender(inspection);
@@ -421,6 +430,10 @@ export class Executor implements WorkerProgram, ActivationHost {
       this.#index(task);
       return true;
     }
+    if (task.kind === 'borrow' || task.kind === 'forLoan') {
+      this.#borrowed.run(task);
+      return true;
+    }
     // A drain or a move may have stopped the actor since the shard sent the task.
     if (activation === undefined) return true;
     this.#saveJoinedBefore(task, activation, queue);
@@ -467,8 +480,9 @@ export class Executor implements WorkerProgram, ActivationHost {
       kind: 'machines',
       machines: this.versions
         .resume(histories)
-        .map((summary) => ({ ...summary, job: summaryForShard(summary.machine, this) })),
+        .map((summary) => ({ ...summary, ...describeJob(summary.machine, this) })),
       queues: this.code.queues.list,
+      perProcess: this.settings.perProcess,
     });
   }
 
@@ -477,6 +491,7 @@ export class Executor implements WorkerProgram, ActivationHost {
     if (!this.#isDurableUpTo(sequence)) return false;
     const previous = load.previous === undefined ? undefined : this.#activations.get(load.previous);
     if (previous !== undefined) this.#activations.delete(previous.number);
+    if (load.history !== undefined) this.versions.resumeOne(machineOf(load.key), load.history);
     const activation = new Activation(number, load, this);
     this.#activations.set(number, activation);
     if (queue.cancelTask !== undefined) activation.setCancelQueued(true);

@@ -1,6 +1,7 @@
 import { pack, unpack } from '../../../actors/encoding/codec.ts';
 import { START_RECORD } from './attempts/attempt-starts.ts';
 import { PACKED_EMIT } from './emitted-events.ts';
+import type { HolderTask } from './executor-messages.ts';
 import {
   CAPACITY,
   type Claim,
@@ -17,6 +18,7 @@ import {
   type TaskFrame,
 } from './executor-messages.ts';
 import type { StoredFeature } from './features.ts';
+import type { Format } from './format.ts';
 import { type Encoded, listOf, mapOf, PLAIN, tupleOf, unconverted, variantsOf } from './format.ts';
 import { TOTALS } from './measurements.ts';
 import type { InputOperation } from './operations/input.ts';
@@ -31,11 +33,12 @@ import { DEPLOYED_VERSION, VERSION_HISTORY } from './versions.ts';
  * The version of these frames. With partitions, they pass between hosts, so raise it with every change that
  * the other side cannot ignore. A leader then leaves out the executors of other releases.
  */
-export const FRAME_VERSION = 12;
+export const FRAME_VERSION = 13;
 
 const FOR_ACTOR = { activation: PLAIN, sequence: PLAIN } as const;
 const FOR_NO_ACTOR = { unused1: { filler: 0 }, unused2: { filler: 0 } } as const;
-const LOAD = mapOf<Load>({
+export const LOAD: Format<Load> = mapOf<Load>({
+  history: VERSION_HISTORY,
   reservations: RESERVATIONS,
   retry: tupleOf<Retry>({
     isSkipping: PLAIN,
@@ -69,7 +72,9 @@ const TASKS = listOf(
     resume: { ...FOR_ACTOR, isCancelQueued: PLAIN },
     receipt: FOR_ACTOR,
     start: { ...FOR_ACTOR, child: PLAIN },
-    permit: { ...FOR_ACTOR, ticket: PLAIN, rank: PLAIN, hasRate: PLAIN, queue: PLAIN },
+    permit: { ...FOR_ACTOR, ticket: PLAIN, rank: PLAIN, hasRate: PLAIN, queue: PLAIN, holder: PLAIN },
+    borrow: { ...FOR_ACTOR, ticket: PLAIN, queue: PLAIN, hasRate: PLAIN, untilMs: PLAIN },
+    forLoan: { ...FOR_ACTOR, task: unconverted<HolderTask>() },
     release: { ...FOR_NO_ACTOR, count: PLAIN, partitions: PLAIN },
     exempt: FOR_ACTOR,
     promote: FOR_ACTOR,
@@ -95,6 +100,7 @@ const CLAIMS = listOf(
     mayHaveRun: PLAIN,
     sinceMs: PLAIN,
     label: tupleOf<JobLabel>({ name: PLAIN, step: PLAIN, key: PLAIN }),
+    isJob: PLAIN,
   }),
 );
 const STATE = tupleOf<State>({
@@ -137,6 +143,7 @@ const MACHINE_SUMMARY = tupleOf<MachineSummary>({
   attributes: PLAIN,
   isFunction: PLAIN,
   job: unconverted(),
+  jobQueue: PLAIN,
 });
 const REPORT_FRAME = tupleOf<ReportFrame>({
   epoch: PLAIN,
@@ -157,7 +164,8 @@ const REPORT_FRAME = tupleOf<ReportFrame>({
       started: { ...OF_ACTOR, ticket: PLAIN },
       attempt: { ...OF_ACTOR, change: PLAIN, record: START_RECORD },
       detached: { ...OF_ACTOR, number: PLAIN, path: PLAIN, child: PLAIN, attempt: PLAIN },
-      holderStatus: { status: mapOf() },
+      lent: { ...OF_ACTOR, holder: PLAIN, path: PLAIN, record: START_RECORD },
+      holderStatus: { status: mapOf(), loan: PLAIN },
       paused: PAUSE,
       resumed: PAUSE,
       threw: FAILURE,
@@ -170,7 +178,7 @@ const REPORT_FRAME = tupleOf<ReportFrame>({
       sentMany: { frame: PLAIN },
       waiting: { sequence: PLAIN },
       warning: { code: PLAIN, message: PLAIN },
-      machines: { machines: listOf(MACHINE_SUMMARY), queues: unconverted() },
+      machines: { machines: listOf(MACHINE_SUMMARY), queues: unconverted(), perProcess: unconverted() },
       attributeNames: { machine: PLAIN, names: PLAIN },
       earlierVersion: { machine: PLAIN, version: PLAIN },
       totals: { totals: TOTALS },

@@ -1,4 +1,5 @@
 import type { WorkerEnd } from '../../../actors/core/worker.ts';
+import type { ProcessLimits } from '../settings.ts';
 import type { ActorKey, ChildPath } from './addresses.ts';
 import type { StartChange, StartRecord } from './attempts/attempt-starts.ts';
 import type { ClosingAttempt, HolderStatus, Verdict } from './attempts/remote-attempts.ts';
@@ -74,8 +75,10 @@ export interface Load {
   readonly savesEachStep?: boolean;
   /** Whether the mailbox holds a cancellation. A function starts no step until that has been delivered. */
   readonly isCancelQueued?: boolean;
-  /** Set if a pause or a deletion follows the `start`. No attempt starts then, unless the actor is resumed. */
+  /** Set if a pause or a deletion follows the `start`, and for a loan. No attempt starts by itself then, unless the actor is resumed. */
   readonly haltsAfterStart?: boolean;
+  /** For a loan, the versions of the machine that have run on its shard. */
+  readonly history?: VersionHistory;
   /** Limits the events that a function has not received. */
   readonly mailboxMax?: number;
   readonly refusal?: Refusal | undefined;
@@ -191,15 +194,31 @@ export type HandoverTask =
    * has arrived, the executor stops all actors and drops its queue. It responds with `drained`.
    */
   | { readonly kind: 'drain'; readonly withinMs: number; readonly detaches: boolean }
+  | HolderTask;
+
+/** A task for the remote attempts of one holder. */
+export type HolderTask =
   /** Each receipt allows one `holderStatus` report. */
   | (Verdict & { readonly kind: 'verdict'; readonly isReceipt: boolean })
   /** Aborts the detached attempts that have not finished. */
   | { readonly kind: 'abandon'; readonly isClosing: boolean };
 
+/** Follows the load of a borrowed job. The first verdict starts its attempt, unless `untilMs` has passed by then. */
+export interface BorrowTask extends ActorTask {
+  readonly kind: 'borrow';
+  readonly ticket: string;
+  readonly queue: string;
+  readonly hasRate: boolean;
+  readonly untilMs: number;
+}
+
 /** A unit of work for an executor. See `TaskQueues` for their order. */
 export type Task =
   | (WorkTask & { readonly kind: 'load'; readonly load: Load })
   | DeliverTask
+  | BorrowTask
+  /** The number of the activation identifies a loan, also after that activation has stopped. */
+  | (ActorTask & { readonly kind: 'forLoan'; readonly task: HolderTask })
   /** Computes the attributes of a stored actor, under a number that no activation has. The response is `indexed`. */
   | (ActorTask & {
       readonly kind: 'index';
@@ -227,6 +246,8 @@ export type Task =
       readonly hasRate?: boolean | undefined;
       /** Set if the permit accompanies a load, which may show that the attempt is no longer in this queue. */
       readonly queue?: string | undefined;
+      /** Set if the permit is for another process. It names the holder, and the executor responds with `lent` instead. */
+      readonly holder?: string | undefined;
     })
   /**
    * Stops the actors of some partitions, out of `count`. Unlike other tasks, it overtakes the queue, whose tasks for
@@ -247,6 +268,8 @@ export interface MachineSummary {
   readonly isFunction?: boolean | undefined;
   /** Set for a job that needs no user code to join its queue. */
   readonly job?: (JobSummary & JobPlace) | undefined;
+  /** Set for every job with a declared queue. */
+  readonly jobQueue?: string | undefined;
 }
 
 /** What all runs of a job with a declared queue have in common. */
@@ -296,6 +319,8 @@ export interface Claim {
   /** See `SavedPlace`. */
   readonly sinceMs: number;
   readonly label: JobLabel;
+  /** Whether the code is the handler of a `fromJob` that is no child, and so needs nothing from this executor. */
+  readonly isJob?: boolean | undefined;
 }
 
 /** Returns the ticket for an attempt of the child with this number. */
@@ -364,7 +389,7 @@ export interface State {
   readonly isFull?: boolean | undefined;
   /** Whether that function has ended by its cancellation. */
   readonly isCancelled?: boolean | undefined;
-  /** Those of {@link Load.remote} for which the actor is still waiting. */
+  /** Those of {@link Load.remote}, and the lent attempts, for which the actor is still waiting. */
   readonly remote?: readonly { readonly id: string; readonly isInterrupted: boolean }[] | undefined;
   /** The tickets of the attempts whose `StartRecord` is no longer needed. */
   readonly ended?: readonly string[] | undefined;
@@ -427,6 +452,15 @@ export interface DetachedReport extends ForActivation {
   readonly attempt: number;
 }
 
+/** A job has stopped claiming its permit, and waits for a remote attempt instead. */
+export interface LentReport extends ForActivation {
+  readonly kind: 'lent';
+  readonly holder: string;
+  readonly path: ChildPath;
+  /** The shard stores it as started once the borrower has accepted. */
+  readonly record: StartRecord;
+}
+
 /** A `running` or an `interrupted` report may overtake the others, because the code that follows may block the thread. */
 export interface AttemptReport extends ForActivation {
   readonly kind: 'attempt';
@@ -473,7 +507,8 @@ export type Report =
   | (ForActivation & { readonly kind: 'started'; readonly ticket: string })
   | AttemptReport
   | DetachedReport
-  | { readonly kind: 'holderStatus'; readonly status: HolderStatus }
+  | LentReport
+  | { readonly kind: 'holderStatus'; readonly status: HolderStatus; readonly loan?: number | undefined }
   | PauseReport
   | FailureReport
   | IndexedReport
@@ -490,7 +525,12 @@ export type Report =
   /** The executor is waiting for the journal to become durable up to this sequence number. */
   | { readonly kind: 'waiting'; readonly sequence: number }
   | { readonly kind: 'warning'; readonly code: `SYNOD_${string}`; readonly message: string }
-  | { readonly kind: 'machines'; readonly machines: readonly MachineSummary[]; readonly queues?: QueueList }
+  | {
+      readonly kind: 'machines';
+      readonly machines: readonly MachineSummary[];
+      readonly queues?: QueueList;
+      readonly perProcess?: ProcessLimits;
+    }
   /** The `attributes` function of a machine has returned a name for the first time. */
   | { readonly kind: 'attributeNames'; readonly machine: string; readonly names: readonly string[] }
   /** A snapshot has a version that is older than the history of its machine. */

@@ -20,6 +20,8 @@ export const FEATURES = {
   queues: 14,
   /** An earlier release would repeat an attempt without counting that. */
   interruptionsMax: 15,
+  /** Jobs that run in another process than their actor. An earlier coordinator also ignores a process's own limits. */
+  loans: 16,
 } as const;
 
 export type Feature = keyof typeof FEATURES;

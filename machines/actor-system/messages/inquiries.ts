@@ -79,8 +79,10 @@ export interface PackedDescription {
   readonly mailboxDepth: number;
   /** The tickets of the attempts that are waiting for a permit. */
   readonly waiting?: readonly string[] | undefined;
-  /** The tickets of those that hold one, and since when. */
-  readonly running?: readonly (readonly [ticket: string, grantedMs: number | undefined])[] | undefined;
+  /** The tickets of those that hold one, since when, and in which process. */
+  readonly running?:
+    | readonly (readonly [ticket: string, grantedMs: number | undefined, process?: string | undefined])[]
+    | undefined;
   /** The counts of the children that have been interrupted. A snapshot lacks them, or may be behind. */
   readonly interruptions?: readonly (readonly [child: number, count: number])[];
   /** Whether each waiting invocation waits for an output, by its address. A shard of an earlier release omits it. */

@@ -29,24 +29,42 @@ export function hasRate({ rate, total }: Limits & { readonly total?: Limits | un
   return (rate ?? total?.rate) !== undefined;
 }
 
+/** Where an attempt of a declared queue may run. */
+export interface Route {
+  /** The process of its actor, or for an attempt that has a permit, the one in which it runs. */
+  readonly process?: string | undefined;
+  /** The limit that this process has chosen for itself. */
+  readonly processMax?: number | undefined;
+  /** The name of the machine, if this is a job that another process may borrow. */
+  readonly job?: string | undefined;
+  /** The processes whose code has turned out not to fit that job. */
+  readonly unfit?: readonly string[] | undefined;
+}
+
 /** A message of the limiter's FIFO protocol. A ticket is a request for a permit, numbered by its shard's run. */
 export type FifoNote =
   /** Announces a ticket to the coordinator. It is waiting, unless one of the two shards has restarted. */
-  | (Demand & {
-      readonly kind: 'opened';
+  | (Demand &
+      Route & {
+        readonly kind: 'opened';
+        readonly ticket: number;
+        /** The name of the semaphore. */
+        readonly pool: string;
+        readonly state: 'waiting' | 'granted' | 'started';
+        /** The place of the attempt in its queue. Release 0.2.0 omits it for a new attempt. */
+        readonly sinceMs?: number | undefined;
+        /** Makes a waiting ticket a placeholder. See `Semaphore`. Release 0.3.0 ignores this, and grants it a permit. */
+        readonly isMoving?: true;
+      })
+  | {
+      readonly kind: 'granted';
       readonly ticket: number;
-      /** The name of the semaphore. */
-      readonly pool: string;
-      readonly state: 'waiting' | 'granted' | 'started';
-      /** The place of the attempt in its queue. Release 0.2.0 omits it for a new attempt. */
-      readonly sinceMs?: number | undefined;
-      /** The process in which an attempt of a declared queue runs. */
-      readonly process?: string | undefined;
-      /** Makes a waiting ticket a placeholder. See `Semaphore`. Release 0.3.0 ignores this, and grants it a permit. */
-      readonly isMoving?: true;
-    })
-  | { readonly kind: 'granted'; readonly ticket: number; readonly hasRate?: boolean }
-  | { readonly kind: 'started' | 'closed'; readonly ticket: number }
+      readonly hasRate?: boolean;
+      readonly borrower?: string;
+    }
+  | { readonly kind: 'started'; readonly ticket: number }
+  /** `unavailable` names a borrower that has declined the ticket's loan, or has not responded. */
+  | { readonly kind: 'closed'; readonly ticket: number; readonly unavailable?: string }
   /**
    * Follows the tickets that the sender had when it learned the epoch of the receiver. It is repeated with the sender's
    * declarations once those are known, because release 0.2.0 would fail on another kind of note.

@@ -20,6 +20,19 @@ export interface QueueLimits {
   readonly perProcess?: Pick<QueueLimits, 'concurrencyMax'> | undefined;
 }
 
+/** A process that runs the attempts of a queue. */
+export interface QueueWorker {
+  /** On PostgreSQL, its `id` in `status().processes`. In a cluster, the number of its node, and otherwise `local`. */
+  readonly process: string;
+  /** Its limit in force. Missing if it has none. */
+  readonly concurrencyMax?: number;
+  /** The number of attempts that hold a permit for this process. */
+  readonly running: number;
+}
+
+/** Why a job cannot start, however many permits are free. */
+export type Obstacle = 'noWorker' | 'upgradePending';
+
 /** The queues of a machines module, in the order of their names. */
 export type QueueList = readonly (readonly [name: string, limits: QueueLimits])[];
 
@@ -57,6 +70,10 @@ export interface QueueReport {
   /** Set by the coordinator, whose `permits` include those in transit. */
   steering?: Steering;
   permits?: number;
+  workers?: readonly QueueWorker[];
+  /** The number of waiting jobs that have an obstacle, and one of those obstacles. */
+  blocked?: number;
+  obstacle?: Obstacle;
 }
 
 export const JOB_PHASES = ['waiting', 'running'] as const;
@@ -74,6 +91,8 @@ export interface JobCursor {
 export interface ListedJob extends JobCursor, Omit<JobLabel, 'name'> {
   /** When the job has received its permit. */
   readonly grantedMs: number | undefined;
+  /** Where it runs, in a system of several processes. */
+  readonly process?: string | undefined;
 }
 
 export function compareJobs(a: JobCursor, b: JobCursor): number {

@@ -8,6 +8,7 @@ import type { MachineSummary, SentReport } from '../messages/executor-messages.t
 import type { MachineOperation, Operation } from '../messages/operations.ts';
 import { placeActor } from '../messages/placement.ts';
 import { Activations } from './activations/activations.ts';
+import { LoanOffers } from './activations/loan-offers.ts';
 import { recordingsOf } from './activations/recordings.ts';
 import { RemoteAttempts } from './activations/remote-attempts.ts';
 import { StartRecords } from './activations/start-records.ts';
@@ -110,7 +111,7 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
   const { partitions = workers.length, supervision, mailboxMax, history, inspection } = settings;
   const { isDurable, fitsKey, snapshot, supports, arrivals = new Arrivals(timeMs) } = backend;
   const { nonce, origin, place } = identityOf(options);
-  const { countShardsHere = () => nodes.length } = backend;
+  const { lending, countShardsHere = () => nodes.length } = backend;
   const pace = paceOf(countShardsHere);
   const clock = new ShardClock(options);
 
@@ -179,6 +180,8 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
   const limiter: Limiter = new Limiter({
     arrivals,
     level,
+    lending,
+    perProcess: settings.perProcess,
     rank: () => backend.process?.rank() ?? 0,
     requestCode: () => deploys.request(),
     rankOf,
@@ -232,6 +235,7 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
     backend.handover &&
     new RemoteAttempts({
       starts,
+      offers: lending && new LoanOffers({ lending, machines, recordingFor, transaction }),
       handover: backend.handover,
       directory,
       mailboxes,

@@ -1,7 +1,9 @@
+import type { Address } from '../../../actors/core/address.ts';
 import type { Journal, JournalKey } from '../../../actors/storage/journal.ts';
 import type { SynodError } from '../../../actors/support/errors.ts';
 import type { Arrivals } from '../../shared/arrivals.ts';
 import type { ActorKey } from '../messages/addresses.ts';
+import type { WorkerProfile } from '../messages/attempts/loans.ts';
 import type { Feature } from '../messages/features.ts';
 import type { Operation } from '../messages/operations.ts';
 import type { TrialLocks } from './probation/trial-locks.ts';
@@ -61,7 +63,46 @@ export interface Handover {
   /** Returns how long the move waits for a blocked executor, whose attempts would otherwise run again. */
   patienceMs(): number;
   /** Called for each attempt that the last commit of this run records. */
-  noteDetached(thread: number, number: number): void;
+  noteDetached(thread: number, number: number, queue: string | undefined): void;
+}
+
+/** A process that runs actors. */
+export interface Peer {
+  readonly process: string;
+  /** Higher for code that has been deployed later. */
+  readonly rank: number;
+  /** False if it is closing, or cannot use the database. */
+  readonly isStaying: boolean;
+  /** Undefined until it has arrived, and for an earlier release. */
+  readonly profile: WorkerProfile | undefined;
+}
+
+/** What the shards of a process know about all processes that may run their jobs. */
+export interface Peers {
+  /** Includes this process. */
+  readonly all: readonly Peer[];
+  /** The queue of each job of this process. Undefined until an executor has described the code. */
+  readonly ownJobs: ReadonlyMap<string, string> | undefined;
+  /** Increases whenever those, or the supported features, may have changed. A turn of the shard follows. */
+  readonly changes: number;
+  /** Emits a warning, unless the process has emitted one on this topic. */
+  warnOnce(topic: string, warning: () => Error): void;
+}
+
+/** The share of one attempt in the limit that its process has chosen. */
+export interface Slot {
+  readonly isAvailable: boolean;
+  release(): void;
+}
+
+/** Lets other processes run the jobs of a shard. See `LoanOffer`. */
+export interface Lending {
+  readonly peers: Peers;
+  /** Set by the shard, and called when the peers have changed. */
+  onChange?: () => void;
+  addressOf(borrower: string, holder: string): Address;
+  /** Calls `available` later, unless the slot is available immediately. */
+  takeSlot(queue: string, available: () => void): Slot;
 }
 
 /** All that a shard knows about the backend that hosts it. */
@@ -111,6 +152,7 @@ export interface ShardBackend {
       }
     | undefined;
   readonly handover?: Handover;
+  readonly lending?: Lending;
   readonly inbox?: Inbox;
   readonly actorTable?: ActorTable;
   /**

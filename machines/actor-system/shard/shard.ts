@@ -418,6 +418,7 @@ export class Shard {
         return;
       case 'machines': {
         const { queues = [] } = report;
+        if (balancer !== undefined) executors.noteLimits(link, report.perProcess);
         // Only the leader's own machines count as deployed.
         if (balancer?.noteMachines(link, report.machines, queues) === false) return;
         deploys.noteMachines(report.machines, queues);

@@ -126,11 +126,17 @@ function calleesOf(root: SavedMachine): ActorKey[] {
 /** Whether each waiting invocation waits for an output, by its address. */
 type Waits = ReadonlyMap<string, boolean>;
 
+interface Permit {
+  readonly phase: 'waiting' | 'running';
+  readonly grantedMs?: number | undefined;
+  readonly process?: string | undefined;
+}
+
 /** What a snapshot does not say about its running children. */
 interface ChildFacts {
   readonly waits: Waits;
-  /** By the snapshot of a child that needs a permit: `waiting`, or the time at which it has received one. */
-  readonly permits: ReadonlyMap<object, 'waiting' | number | undefined>;
+  /** By the snapshot of a child that needs a permit. */
+  readonly permits: ReadonlyMap<object, Permit | undefined>;
   /** By the snapshot of a running child. */
   readonly interruptions: ReadonlyMap<object, number | undefined>;
 }
@@ -141,9 +147,11 @@ function permitsOf(
   { waiting = [], running = [] }: PackedDescription,
 ): ChildFacts['permits'] {
   const placed = [...waiting, ...(stored?.places ?? []).map(({ ticket }) => ticket)];
-  const byTicket = new Map<string, 'waiting' | number | undefined>([
-    ...placed.map((ticket) => [ticket, 'waiting'] as const),
-    ...running,
+  const byTicket = new Map<string, Permit>([
+    ...placed.map((ticket) => [ticket, { phase: 'waiting' }] as const),
+    ...running.map(
+      ([ticket, grantedMs, process]) => [ticket, { phase: 'running', grantedMs, process }] as const,
+    ),
   ]);
   if (stored === undefined || byTicket.size === 0) return new Map();
   return mapChildren(stored, (child, { retry }) => byTicket.get(ticketOf(child, retry?.attempt ?? 1)));
@@ -220,11 +228,12 @@ function stepsOf({ context, children = {} }: SavedMachine, facts: ChildFacts): T
         };
       const permit = permits.get(snapshot);
       const { retry } = snapshot as Partial<Attempts>;
-      const phase = retry?.isBackingOff ? 'backingOff' : permit === 'waiting' ? 'waiting' : 'running';
+      const phase = retry?.isBackingOff ? 'backingOff' : (permit?.phase ?? 'running');
       return {
         attempts: retry?.attempt ?? 1,
         ...(step.status === 'running' && { phase }),
-        ...(typeof permit === 'number' && { permittedAt: Math.floor(permit) }),
+        ...(permit?.process && { process: permit.process }),
+        ...(typeof permit?.grantedMs === 'number' && { permittedAt: Math.floor(permit.grantedMs) }),
         ...interruptionsIn(snapshot, facts),
         ...(retry?.lastError && { lastError: retry.lastError }),
         ...step,
@@ -270,7 +279,7 @@ function* invocationsOf(stored: SavedInstance, facts: ChildFacts): Iterable<Invo
       attempt,
       isBackingOff,
       ...interruptionsIn(snapshot, facts),
-      ...(facts.permits.get(snapshot) === 'waiting' && { isWaitingForPermit: true }),
+      ...(facts.permits.get(snapshot)?.phase === 'waiting' && { isWaitingForPermit: true }),
       ...waitsForOf(snapshot, facts.waits),
       lastError,
       ...(snapshot.value !== undefined && { value: snapshot.value as StateValue, context: snapshot.context }),

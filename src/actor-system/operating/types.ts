@@ -183,6 +183,8 @@ export interface StepDescription
    * next attempt.
    */
   readonly phase?: 'waiting' | 'running' | 'backingOff';
+  /** Where the attempt runs, if it holds a permit of a declared queue, and the system has several processes. */
+  readonly process?: string;
   readonly waitsFor?: AwaitedActor;
 }
 

@@ -17,6 +17,19 @@ import type { JobFilter, QueueDescription, QueuedJob } from './types.ts';
 
 /** The numbers of jobs that all shards together return at first, and then at a time. */
 const PAGE = { first: 1000, later: 4000, ofShardMin: 32 };
+const OBSTACLES = {
+  noWorker: {
+    code: 'SYNOD_NO_WORKER',
+    message:
+      'No worker takes these jobs: each has a perProcess limit of 0 for this queue, is closing, or has code that does not fit them. Start a worker that takes the queue.',
+  },
+  upgradePending: {
+    code: 'SYNOD_UPGRADE_PENDING',
+    message:
+      'These jobs belong to a worker with a perProcess limit of 0 for this queue. They continue once no process or client runs an earlier release of Synod.',
+  },
+} as const;
+
 const JOB_FILTER = optionsOf<JobFilter>({ phase: oneOf(JOB_PHASES), limit: whole(0) });
 
 /** Combines what the shards know about queues. Each has the jobs of its own actors. */
@@ -61,7 +74,7 @@ export class QueueReader {
         !best || (head && compareJobs(head, best) < 0) ? head : best,
       );
       if (job === undefined) return;
-      const { machine, id, step, key, priority, sinceMs, grantedMs } = job;
+      const { machine, id, step, key, priority, sinceMs, grantedMs, process } = job;
       const own: JobPhase = grantedMs === undefined ? 'waiting' : 'running';
       yield {
         machine,
@@ -70,6 +83,7 @@ export class QueueReader {
         key,
         priority,
         since: Math.floor(grantedMs ?? sinceMs),
+        ...(own === 'running' && process && { process }),
         ...(phase === undefined && { phase: own }),
       };
       const shard = heads.indexOf(job);
@@ -111,11 +125,13 @@ function describeQueues(reports: readonly QueueReport[]): QueueDescription[] {
 }
 
 function describeQueue(name: string, reports: readonly QueueReport[]): QueueDescription {
-  const sumOf = (field: JobPhase | 'permits'): number =>
+  const sumOf = (field: JobPhase | 'permits' | 'blocked'): number =>
     reports.reduce((sum, report) => sum + (report[field] ?? 0), 0);
   const { isPaused = false, overrides = {} } = reports.find(({ steering }) => steering)?.steering ?? {};
   const [declared] = reports.flatMap((report) => report.declared ?? []).sort((a, b) => b.rank - a.rank);
   const inline = declared ? undefined : reports.find((report) => report.inline)?.inline;
+  const workers = reports.flatMap((report) => report.workers ?? []);
+  const obstacle = reports.find((report) => report.obstacle)?.obstacle;
   const times = reports.flatMap(({ oldestMs }) => oldestMs ?? []);
   return {
     name,
@@ -125,6 +141,8 @@ function describeQueue(name: string, reports: readonly QueueReport[]): QueueDesc
     oldestWaitingSince: times.length === 0 ? undefined : Math.floor(Math.min(...times)),
     isPaused: isPaused && !inline,
     limits: withoutUnlimited(inline ?? withOverrides(declared?.limits ?? {}, overrides)),
+    ...(workers.length > 0 && { workers }),
+    ...(obstacle && { blocked: { count: sumOf('blocked'), ...OBSTACLES[obstacle] } }),
     ...(inline
       ? { isInline: true }
       : Object.keys(overrides).length > 0 && {

@@ -1,5 +1,5 @@
 import type { AnyStateMachine } from 'xstate';
-import type { JobPhase, QueueLimits } from '../../../machines/actor-system/messages/queues.ts';
+import type { JobPhase, QueueLimits, QueueWorker } from '../../../machines/actor-system/messages/queues.ts';
 import type { ApplicationTransaction, StartOptions, WaitOptions } from '../client/types.ts';
 
 /** The result of `queue.describe()`. The jobs of paused, failed and stranded actors do not count as waiting. */
@@ -14,6 +14,17 @@ export interface QueueDescription {
   readonly isPaused: boolean;
   /** The limits in force. For inline limits, those of one attempt. */
   readonly limits: QueueLimits;
+  /**
+   * The processes that run actors, each with its own limit. Set for a declared queue on PostgreSQL, and elsewhere if the option
+   * `perProcess` names the queue.
+   */
+  readonly workers?: readonly QueueWorker[];
+  /** Set while `count` of the waiting jobs cannot start on any worker. */
+  readonly blocked?: {
+    readonly count: number;
+    readonly code: 'SYNOD_NO_WORKER' | 'SYNOD_UPGRADE_PENDING';
+    readonly message: string;
+  };
   /** The part of the limits that `set` has overridden, if any. */
   readonly overrides?: QueueLimits;
   /** The limits in the code. Set together with `overrides`. */
@@ -35,6 +46,8 @@ export interface QueuedJob {
   readonly priority: number;
   /** When the job began to wait, or to run, in milliseconds since the Unix epoch. */
   readonly since: number;
+  /** For a running job of a declared queue, the `process` of its worker, if the system has several. */
+  readonly process?: string;
   /** Set unless the filter has named a phase. */
   readonly phase?: JobPhase;
 }

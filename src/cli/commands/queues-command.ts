@@ -1,8 +1,9 @@
 import { Command, Option } from 'commander';
+import type { QueueWorker } from '../../../machines/actor-system/messages/queues.ts';
 import { JOB_PHASES } from '../../../machines/actor-system/messages/queues.ts';
 import type { JobFilter } from '../../actor-system/queues/types.ts';
 import { EXIT_OK, UsageError } from '../../support/exit-status.ts';
-import { INCOMPLETE_TEXT, limitsOfQueue } from '../../tools/inspector/api/limits-text.ts';
+import { blockedText, INCOMPLETE_TEXT, limitsOfQueue } from '../../tools/inspector/api/limits-text.ts';
 import type { JsonQueue, QueueAction, QueueName } from '../../tools/inspector/api/operator.ts';
 import type { Json } from '../../web/json.ts';
 import { printItems } from '../actors/read-commands.ts';
@@ -48,6 +49,13 @@ export function queuesCommand(
       .option('--limit <count>', 'at most this many jobs', integer('--limit', 0)),
     ({ phase, limit }, [queue = '']) => jobs({ queue, phase, limit }),
   );
+  addSubcommand(
+    group,
+    new Command('workers')
+      .description('List the workers of a queue, each with its own limit.')
+      .arguments('<queue>'),
+    (_, [queue = '']) => workers({ queue }),
+  );
   for (const action of Object.keys(CHANGES) as QueueAction[])
     addSubcommand(
       group,
@@ -63,10 +71,11 @@ export function queuesCommand(
 function list(request: Partial<QueueName>): Work {
   return async (run) => {
     const heading = ['QUEUE', 'STATUS', 'WAITING', 'RUNNING', 'OLDEST', 'LIMITS'];
-    let isIncomplete = false;
+    const notes = new Set<string>();
     async function* queues(): AsyncGenerator<JsonQueue> {
       for await (const queue of run.operator.queues(request, run.signal)) {
-        isIncomplete ||= queue.isIncomplete === true;
+        if (queue.isIncomplete) notes.add(INCOMPLETE_TEXT);
+        if (queue.blocked) notes.add(blockedText(nameText(queue.name), queue.blocked));
         yield queue;
       }
     }
@@ -81,7 +90,7 @@ function list(request: Partial<QueueName>): Work {
         .join(', ') || 'none',
     ]);
     if (printed === 0) note(run.terminal, 'No queue is declared, and no inline limit has jobs.');
-    if (isIncomplete) note(run.terminal, INCOMPLETE_TEXT);
+    for (const text of notes) note(run.terminal, text);
     return EXIT_OK;
   };
 }
@@ -98,6 +107,21 @@ function jobs(request: QueueName & JobFilter): Work {
       ageText(job.since),
     ]);
     if (printed === 0) note(run.terminal, 'No job matches.');
+    return EXIT_OK;
+  };
+}
+
+function workers(request: QueueName): Work {
+  return async (run) => {
+    async function* all(): AsyncGenerator<QueueWorker> {
+      for await (const queue of run.operator.queues(request, run.signal)) yield* queue.workers ?? [];
+    }
+    const printed = await printItems(run, ['PROCESS', 'RUNNING', 'LIMIT'], all(), (worker) => [
+      nameText(worker.process),
+      String(worker.running),
+      String(worker.concurrencyMax ?? 'none'),
+    ]);
+    if (printed === 0) note(run.terminal, 'No process has a limit of its own for this queue.');
     return EXIT_OK;
   };
 }

@@ -8,7 +8,7 @@ import { actorSystemProgram } from '../../../machines/actor-system/backends/loca
 import { replicatedSystem } from '../../../machines/actor-system/backends/replicated.ts';
 import type { Interception } from '../../../machines/actor-system/executor/instance/interception.ts';
 import type { UserCode } from '../../../machines/actor-system/executor/module/machines-module.ts';
-import { actorSettings, checkRetention } from '../../../machines/actor-system/settings.ts';
+import { actorSettings, checkPerProcess, checkRetention } from '../../../machines/actor-system/settings.ts';
 import type { Transit } from '../../../machines/actor-system/shard/settings.ts';
 import { Arrivals, arrivalMemory } from '../../../machines/shared/arrivals.ts';
 import { LocalBackend } from '../../actor-system/backends/local/local-backend.ts';
@@ -100,6 +100,7 @@ export class TestWorld {
     this.#interference = interference;
     this.#deployment = new Deployment(versionOf(options));
     checkRetention(options, Object.keys(this.#deployment.machines));
+    checkPerProcess(options, this.#deployment.version.code.queues.list);
     const loops = new DelayLoops();
     this.#activity = new Activity((deed) => {
       if (isEffect(deed)) realWork.renew();

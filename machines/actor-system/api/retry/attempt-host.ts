@@ -41,6 +41,8 @@ export interface PermitRequest extends Limits {
   readonly queue: string | undefined;
   /** The name of the step, or the id of the invocation. */
   readonly step: string;
+  /** See `Claim.isJob`. */
+  readonly isJob?: boolean | undefined;
   readonly start: () => void;
 }
 
@@ -54,7 +56,7 @@ export interface DueAttempt {
   /** What the snapshot of a step says. It also covers short attempts, and those of earlier releases. */
   readonly saved?: { readonly interruptions: number; readonly hasStarted: boolean };
   /** Set if the attempt was remote, and is lost. See `StartRecord.state`. */
-  readonly lost?: 'started' | 'stopped' | undefined;
+  readonly lost?: 'unstarted' | 'started' | 'stopped' | undefined;
 }
 
 /** The third argument of `onAttemptFailed`. */
@@ -86,7 +88,7 @@ export interface AttemptHost {
   noteUnlimited?(request: PermitRequest): void;
   /** Holds an attempt without limits back, as while its actor is about to move. Returns undefined if it may start now. */
   hold?(actor: AnyActorRef, attempt: number, start: () => void): Cancel | undefined;
-  /** Returns the id of a restored attempt that still runs where its actor was before. */
+  /** Returns the id of an attempt that is lent, or that still runs where its actor was before. */
   remoteIdOf?(actor: AnyActorRef, attempt: number): string | undefined;
   /**
    * Counts the interruption of an attempt that has started before, and returns the number of all so far. Beyond the bound,

@@ -67,6 +67,8 @@ export interface AttemptCode {
   readonly create: PromiseCreator;
   readonly policy: RetryPolicy;
   readonly host: AttemptHost;
+  /** See `Claim.isJob`. */
+  readonly isJob?: boolean;
   /** Set for a step. Converts its result, which would otherwise fail the actor if it cannot be stored. */
   readonly toStored?: Readonly<Record<'output' | 'error', (value: unknown) => unknown>>;
 }
@@ -157,7 +159,7 @@ export class Attempt {
 
   /** Throws like {@link limitKeyOf}. */
   #request(): PermitRequest {
-    const { name: step, policy, input, number: attempt, mayHaveRun } = this.#options;
+    const { name: step, policy, input, number: attempt, mayHaveRun, isJob } = this.#options;
     const { concurrencyMax, rate, total, limitName, queue } = policy;
     const { host, scope } = this.#options;
     // The functions of a later deploy might reject the input, although their results would not count.
@@ -165,7 +167,20 @@ export class Attempt {
     const key = hasPlace ? undefined : limitKeyOf(policy, input);
     const priority = hasPlace ? undefined : priorityOf(policy, input);
     const start = (): void => this.#run();
-    return { step, attempt, queue, limitName, key, priority, concurrencyMax, rate, total, mayHaveRun, start };
+    return {
+      step,
+      attempt,
+      queue,
+      limitName,
+      key,
+      priority,
+      concurrencyMax,
+      rate,
+      total,
+      mayHaveRun,
+      isJob,
+      start,
+    };
   }
 
   #run(): void {

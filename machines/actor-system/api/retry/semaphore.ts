@@ -1,10 +1,9 @@
 import { PriorityQueue } from '../../../shared/priority-queue.ts';
 import type { Limits } from '../../messages/limiter-messages.ts';
+import { comparePositions, lineOf, nextStart, type ProcessRules, type Waiter } from './next-start.ts';
 import type { RateWindow } from './rate-window.ts';
 
-interface TotalLimits extends Limits {
-  readonly perProcessMax?: number | undefined;
-}
+type TotalLimits = Limits & ProcessRules;
 
 /** The limits of a key, and of all keys together. */
 export interface SemaphoreLimits extends Limits {
@@ -21,36 +20,28 @@ export function isSerial({ concurrencyMax, total }: SemaphoreLimits): boolean {
 /** The distance between two positions in the rotation. It is less than the microsecond between two arrivals. */
 const TURN_MS = 2 ** -11;
 
-interface Waiter {
-  readonly priority?: number | undefined;
-  /** Orders the tickets of one priority. Equal ones keep the order of their arrival. */
-  readonly sinceMs?: number | undefined;
-  /** Where the attempt is going to run. Set it only if all tickets have the same limits, including a total. */
-  readonly process?: string | undefined;
-}
-
-/** Has no empty queue. */
-type ByProcess<Item> = Map<Waiter['process'], PriorityQueue<Item>>;
+/** By the result of `lineOf`. Has no empty queue. */
+type Lines<Item> = Map<string | undefined, PriorityQueue<Item>>;
 
 /**
  * The permits of one key of a limit. Waiters get them by priority, and then by their place. The attempts of an inline
  * limit can bring different numbers, because two versions of the code may run at the same time.
  *
  * With a total, the semaphore of a key grants nothing itself. While its limits allow its next attempt, it waits for its turn in
- * the semaphore of the total. It does so once for each process, so that a full process blocks no other.
+ * the semaphore of the total. It does so once for each line, so that a full process blocks no other, unless the key is serial.
  *
  * A *placeholder* is a waiter that cannot use a permit, because its actor is moving. In a serial key, no later waiter overtakes it.
  */
 export class Semaphore<Ticket extends Waiter> {
   readonly #limitsOf: (ticket: Ticket) => SemaphoreLimits;
   readonly #total: Semaphore<Ticket> | undefined;
-  readonly #waiting: ByProcess<Ticket> = new Map();
+  readonly #waiting: Lines<Ticket> = new Map();
   #placeholders: PriorityQueue<Ticket> | undefined;
   readonly #holding = new Set<Ticket>();
   /** The holders that have a rate, and may start at any time. They count against every window until then. */
   readonly #unstarted = new Set<Ticket>();
   /** Set for a total: the keys whose next attempt waits only for it, and the number of holders in each process. */
-  #offers: ByProcess<Semaphore<Ticket>> | undefined;
+  #offers: Lines<Semaphore<Ticket>> | undefined;
   #running: Map<Waiter['process'], number> | undefined;
   #waitersOfKeys = 0;
   /**
@@ -76,9 +67,13 @@ export class Semaphore<Ticket extends Waiter> {
     );
   }
 
-  /** The next waiter. For a key with waiters in several processes, that of any of them. */
+  /** The next waiter of a key, or for a total, the next one that can start. */
   get first(): Ticket | undefined {
-    return this.#next()?.ticket;
+    if (this.#offers !== undefined) return this.#next()?.ticket;
+    let best: Ticket | undefined;
+    for (const { first } of this.#waiting.values())
+      if (best === undefined || isBefore(first!, best)) best = first;
+    return best;
   }
 
   get holders(): number {
@@ -87,6 +82,11 @@ export class Semaphore<Ticket extends Waiter> {
 
   get unstarted(): number {
     return this.#unstarted.size;
+  }
+
+  /** Returns the number of a total's holders in one process. */
+  runningIn(process: string | undefined): number {
+    return this.#running!.get(process) ?? 0;
   }
 
   enqueue(ticket: Ticket): void {
@@ -138,8 +138,7 @@ export class Semaphore<Ticket extends Waiter> {
   /** Takes a key out of the rotation until its next {@link grant}, because its waiters, holders or limits change. */
   withdraw(): void {
     if (this.#total === undefined) return;
-    for (const process of this.#waiting.keys())
-      remove<Semaphore<Ticket>>(this.#total.#offers!, process, this);
+    for (const line of this.#waiting.keys()) remove<Semaphore<Ticket>>(this.#total.#offers!, line, this);
   }
 
   /**
@@ -155,9 +154,10 @@ export class Semaphore<Ticket extends Waiter> {
     this.#window = window;
     if (this.#total !== undefined) return this.#offer(nowMs);
     for (let next = this.#next(); next !== undefined; next = this.#next()) {
-      const { key, ticket } = next;
+      const { key, ticket, borrower } = next;
       if (this.#limitsOf(ticket).isPaused || this.#followsPlaceholder(ticket)) return undefined;
       if (!this.#allows(ticket, nowMs)) return this.#dueMsOf(ticket);
+      if (borrower !== undefined) ticket.borrower = borrower;
       key.hold(ticket);
       if (key !== this) {
         key.#turn = this.#nextTurn();
@@ -168,18 +168,20 @@ export class Semaphore<Ticket extends Waiter> {
     return undefined;
   }
 
-  #next(): Candidate<Ticket> | undefined {
-    for (const { first } of this.#waiting.values()) return { key: this, ticket: first!, turn: 0 };
-    let best: Candidate<Ticket> | undefined;
-    for (const [process, keys] of this.#offers ?? []) {
-      const key = keys.first!;
-      const ticket = key.#waiting.get(process)!.first!;
-      const { perProcessMax = Number.POSITIVE_INFINITY } = this.#ownLimitsOf(ticket);
-      if ((this.#running!.get(process) ?? 0) >= perProcessMax) continue;
-      const candidate = { key, ticket, turn: key.#turnOf(ticket) };
-      if (best === undefined || isBefore(candidate, best)) best = candidate;
+  #next(): (Candidate<Ticket> & Pick<Waiter, 'borrower'>) | undefined {
+    if (this.#offers === undefined) {
+      const ticket = this.first;
+      return ticket && { key: this, ticket, turn: 0 };
     }
-    return best;
+    if (this.#offers.size === 0) return undefined;
+    const candidates = Array.from(this.#offers, ([line, keys]) => {
+      const key = keys.first!;
+      const ticket = key.#waiting.get(line)!.first!;
+      return { key, ticket, turn: key.#turnOf(ticket) };
+    });
+    return nextStart(candidates, this.#ownLimitsOf(candidates[0]!.ticket), (process) =>
+      this.runningIn(process),
+    );
   }
 
   #turnOf(ticket: Ticket): number {
@@ -194,7 +196,7 @@ export class Semaphore<Ticket extends Waiter> {
   #followsPlaceholder(ticket: Ticket): boolean {
     const placeholder = this.#placeholders?.first;
     if (placeholder === undefined || !isSerial(this.#limitsOf(ticket))) return false;
-    return !isBefore({ ticket, turn: 0 }, { ticket: placeholder, turn: 0 });
+    return !isBefore(ticket, placeholder);
   }
 
   #ownLimitsOf(ticket: Ticket): TotalLimits {
@@ -222,19 +224,23 @@ export class Semaphore<Ticket extends Waiter> {
     this.withdraw();
     if (ticket === undefined) return undefined;
     if (!this.#allows(ticket, nowMs)) return this.#dueMsOf(ticket);
-    for (const { first } of this.#waiting.values())
-      if (!this.#followsPlaceholder(first!))
-        add<Semaphore<Ticket>>(this.#total!.#offers!, first!, this, this.#turnOf(first!));
+    if (this.#followsPlaceholder(ticket)) return undefined;
+    const offered = isSerial(this.#limitsOf(ticket))
+      ? [ticket]
+      : Array.from(this.#waiting.values(), ({ first }) => first!);
+    for (const first of offered)
+      add<Semaphore<Ticket>>(this.#total!.#offers!, first, this, this.#turnOf(first));
     return undefined;
   }
 
   #dequeue(ticket: Ticket): void {
     this.withdraw();
-    const wasQueued = remove(this.#waiting, ticket.process, ticket) || this.#placeholders?.delete(ticket);
+    const wasQueued = remove(this.#waiting, lineOf(ticket), ticket) || this.#placeholders?.delete(ticket);
     if (wasQueued && this.#total !== undefined) this.#total.#waitersOfKeys -= 1;
   }
 
-  #countRunning({ process }: Ticket, change: number): void {
+  #countRunning(ticket: Ticket, change: number): void {
+    const process = ticket.borrower ?? ticket.process;
     const count = (this.#running?.get(process) ?? 0) + change;
     if (count === 0) this.#running?.delete(process);
     else this.#running?.set(process, count);
@@ -247,26 +253,20 @@ interface Candidate<Ticket extends Waiter> {
   readonly turn: number;
 }
 
-type Position = Omit<Candidate<Waiter>, 'key'>;
-
-function isBefore(a: Position, b: Position): boolean {
-  const byPriority = (a.ticket.priority ?? 0) - (b.ticket.priority ?? 0);
-  return (byPriority || a.turn - b.turn || a.ticket.sinceMs! - b.ticket.sinceMs!) < 0;
+/** Compares two waiters of one key. */
+function isBefore(a: Waiter, b: Waiter): boolean {
+  return comparePositions({ ticket: a, turn: 0 }, { ticket: b, turn: 0 }) < 0;
 }
 
-function add<Item>(
-  queues: ByProcess<Item>,
-  { process, priority = 0 }: Waiter,
-  item: Item,
-  position: number | undefined,
-): void {
-  if (!queues.has(process)) queues.set(process, new PriorityQueue());
-  queues.get(process)!.add(item, priority, position);
+function add<Item>(lines: Lines<Item>, waiter: Waiter, item: Item, position: number | undefined): void {
+  const line = lineOf(waiter);
+  if (!lines.has(line)) lines.set(line, new PriorityQueue());
+  lines.get(line)!.add(item, waiter.priority ?? 0, position);
 }
 
-function remove<Item>(queues: ByProcess<Item>, process: Waiter['process'], item: Item): boolean {
-  const queue = queues.get(process);
+function remove<Item>(lines: Lines<Item>, line: string | undefined, item: Item): boolean {
+  const queue = lines.get(line);
   if (!queue?.delete(item)) return false;
-  if (queue.size === 0) queues.delete(process);
+  if (queue.size === 0) lines.delete(line);
   return true;
 }

@@ -23,7 +23,7 @@ export function placeOf({ queue, key, priority }: Claimed, earlier: SavedPlace):
  * @param locate Returns the name of an inline limit that has no `limitName`.
  */
 export function claimOf(request: Claimed, place: SavedPlace, locate: () => string): Claim {
-  const { step, limitName, concurrencyMax, rate, mayHaveRun } = request;
+  const { step, limitName, concurrencyMax, rate, mayHaveRun, isJob } = request;
   const { ticket, sinceMs, queue } = place;
   const { key, priority } = queue === undefined ? request : place;
   const name = queue ?? limitName ?? locate();
@@ -36,6 +36,7 @@ export function claimOf(request: Claimed, place: SavedPlace, locate: () => strin
     mayHaveRun,
     sinceMs,
     label,
+    ...(isJob && { isJob }),
   });
   const ordered = priority !== undefined && { priority };
   if (queue !== undefined)

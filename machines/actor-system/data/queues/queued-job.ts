@@ -44,6 +44,7 @@ export function queuedStateOf(start: JobStart, pack: (saved: SavedInstance) => U
     key,
     priority,
     mayHaveRun: isRepeat,
+    isJob: true,
     concurrencyMax: Number.POSITIVE_INFINITY,
     rate: undefined,
     total: undefined,

@@ -18,6 +18,8 @@ import { ALWAYS_DUE } from '../../data/actor-record.ts';
 import type { SavedInstance, SavedMachine } from '../../data/saved-machine.ts';
 import type { StoredSnapshot } from '../../data/stored-snapshot.ts';
 import { uniqueName } from '../../messages/addresses.ts';
+import { LOAN_NUMBER } from '../../messages/attempts/loans.ts';
+import { remoteIdOf } from '../../messages/attempts/remote-attempts.ts';
 import { INIT, isOutcome } from '../../messages/child-events.ts';
 import type {
   DeliverTask,
@@ -278,13 +280,33 @@ export class Activation extends InstanceServices implements InstanceOptions {
   }
 
   /** Keeps a permit for {@link startDeferred}. */
-  addPermit({ ticket, hasRate, queue }: Extract<Task, { readonly kind: 'permit' }>): void {
+  addPermit({ ticket, hasRate, queue, holder }: Extract<Task, { readonly kind: 'permit' }>): void {
     if (this.#isPaused || this.haltsAfterStart || this.#instance === undefined) return;
     if (queue !== undefined && this.#instance.attempts?.queueOf(ticket) !== queue) return;
-    const report = (): void => this.host.report({ kind: 'started', activation: this.number, ticket });
-    const onStart = (): void => this.starts.afterStart(childOfTicket(ticket), report);
     this.#deferred ??= new DeferredStarts(this.#instance);
-    this.#deferred.addPermit(ticket, hasRate ? onStart : undefined);
+    this.#deferred.addPermit(() =>
+      holder === undefined ? this.#start(ticket, hasRate) : this.#lend(ticket, holder),
+    );
+  }
+
+  #start(ticket: string, hasRate = false): void {
+    const hasStarted = this.#instance?.attempts?.grant(ticket);
+    const report = (): void => this.host.report({ kind: 'started', activation: this.number, ticket });
+    if (hasStarted && hasRate) this.starts.afterStart(childOfTicket(ticket), report);
+  }
+
+  #lend(ticket: string, holder: string): void {
+    const instance = this.#instance!;
+    const step = instance.attempts?.lend(ticket, remoteIdOf(holder, LOAN_NUMBER));
+    if (step === undefined) return;
+    const record = this.starts.noteLent(childOfTicket(ticket), step.getSnapshot().retry.attempt);
+    this.host.report({
+      kind: 'lent',
+      activation: this.number,
+      holder,
+      path: instance.pathOf(step.ref),
+      record,
+    });
   }
 
   /** Starts the attempts and promises that no longer have to wait. Call it between macrosteps. */
@@ -719,7 +741,8 @@ export class Activation extends InstanceServices implements InstanceOptions {
       };
     if (capacity !== undefined) state = { ...state, capacity, isFull: this.isFull };
     if (isCancelled(instance.snapshot)) state = { ...state, isCancelled: true };
-    if (this.remote !== undefined) state = { ...state, remote: instance.attempts!.remote };
+    const remote = instance.attempts?.remote;
+    if (remote !== undefined) state = { ...state, remote };
     const ended = this.usedStarts?.takeEnded((child) => instance.attemptOf(child));
     if (ended?.length) state = { ...state, ended };
     if (kind !== 'loaded') instance.endMacrostep();

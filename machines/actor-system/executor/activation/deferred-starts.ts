@@ -2,8 +2,7 @@ import { Queue } from '../../../shared/queue.ts';
 import type { Instance } from '../instance/instance.ts';
 
 interface UnusedPermit {
-  readonly ticket: string;
-  readonly onStart: (() => void) | undefined;
+  readonly use: () => void;
   readonly haveTimersFired: () => boolean;
 }
 
@@ -22,15 +21,12 @@ export class DeferredStarts {
     return this.#permits.length > 0;
   }
 
-  addPermit(ticket: string, onStart: UnusedPermit['onStart']): void {
-    this.#permits.push({ ticket, onStart, haveTimersFired: this.#instance.markDueTimers() });
+  addPermit(use: () => void): void {
+    this.#permits.push({ use, haveTimersFired: this.#instance.markDueTimers() });
   }
 
   usePermits(): void {
-    while (this.#permits.at(0)?.haveTimersFired()) {
-      const { ticket, onStart } = this.#permits.shift()!;
-      if (this.#instance.attempts?.grant(ticket)) onStart?.();
-    }
+    while (this.#permits.at(0)?.haveTimersFired()) this.#permits.shift()!.use();
   }
 
   startHeld(): void {

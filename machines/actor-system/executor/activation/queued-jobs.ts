@@ -3,25 +3,27 @@ import type { JobCode } from '../../api/steps/definition.ts';
 import { functionOf } from '../../api/steps/definition.ts';
 import type { JobStart } from '../../data/queues/queued-job.ts';
 import { queuedStateOf } from '../../data/queues/queued-job.ts';
-import type { SavedInstance, SavedMachine } from '../../data/saved-machine.ts';
+import type { SavedInstance } from '../../data/saved-machine.ts';
 import { DATA_BYTES_MAX } from '../../data/user-data.ts';
 import { machineOf } from '../../messages/addresses.ts';
 import type { JobPlace, JobSummary, MachineSummary, State } from '../../messages/executor-messages.ts';
 import type { StoredFeature } from '../../messages/features.ts';
-import type { IndexedValues } from '../../messages/terms.ts';
 import type { ActivationHost } from './activation-host.ts';
 import { Snapshots } from './snapshots.ts';
+import { attributesOfSaved } from './stored-terms.ts';
 
 // The executor's part in queueing a job without an XState actor. The shard does that alone if it needs no user code.
 
 /** Only the function knows whether a larger input leaves room for its step. */
 const INPUT_BYTES_MAX = DATA_BYTES_MAX / 2;
 
-/** Returns what a shard needs to queue the jobs of a machine by itself, or undefined if it cannot. */
-export function summaryForShard(machine: string, host: ActivationHost): MachineSummary['job'] {
+/** Returns the queue of a job, and what a shard needs to queue it by itself, if it can. */
+export function describeJob(machine: string, host: ActivationHost): Pick<MachineSummary, 'job' | 'jobQueue'> {
   const job = queuedJobNamed(machine, host);
-  if (job === undefined || job.code.computesPlace || host.attributes.has(machine)) return undefined;
-  return { ...job.summary, ...placeFor(job.code, undefined) };
+  if (job === undefined) return {};
+  const jobQueue = job.summary.queue;
+  if (job.code.computesPlace || host.attributes.has(machine)) return { jobQueue };
+  return { jobQueue, job: { ...job.summary, ...placeFor(job.code, undefined) } };
 }
 
 /**
@@ -39,27 +41,17 @@ export function queueJob(
   if (job.summary.features.some((feature) => host.withheld?.includes(feature))) return undefined;
   const { machine } = host.machineNamed(machineOf(actor))!;
   const snapshots = new Snapshots(actor, host);
-  let attributes: IndexedValues | undefined;
-  let needsChildren = false;
-  const getChildren = (): object => {
-    needsChildren = true;
-    return {};
-  };
+  let attributes!: ReturnType<typeof attributesOfSaved>;
   const pack = (saved: SavedInstance): Uint8Array => {
     const bytes = snapshots.pack(saved);
-    const { value, context } = saved.snapshot as SavedMachine;
-    attributes = host.attributes.trackerOf(actor)?.(
-      Object.defineProperty(machine.resolveState({ value, context } as never), 'children', {
-        get: getChildren,
-      }),
-    );
+    attributes = attributesOfSaved(actor, machine, saved, host.attributes);
     return bytes;
   };
   try {
     const state = queuedStateOf({ ...start, job: { ...job.summary, ...placeFor(job.code, input) } }, pack);
-    return snapshots.hasLosses || needsChildren
+    return snapshots.hasLosses || attributes.readsChildren
       ? undefined
-      : { state: { ...state, ...attributes }, job: job.summary };
+      : { state: { ...state, ...attributes.values }, job: job.summary };
   } catch {
     // The function meets the same error, and fails in the usual way.
     return undefined;

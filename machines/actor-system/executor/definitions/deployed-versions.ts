@@ -1,6 +1,7 @@
 import type { AnyStateMachine } from 'xstate';
 import { functionOf } from '../../api/steps/definition.ts';
 import type { MachineHistory, MachineSummary } from '../../messages/executor-messages.ts';
+import type { DeployedVersion } from '../../messages/versions.ts';
 import {
   ageOf,
   type SnapshotAge,
@@ -33,8 +34,7 @@ export class DeployedVersions {
     for (const [name, history] of stored) this.#histories.set(name, history);
     const { machines, migrations } = this.#code;
     return Array.from(machines, ([name, machine]) => {
-      const deployed = { version: machine.version, hasMigration: migrations.has(name) };
-      this.#histories.set(name, withDeployed(stored.get(name) ?? [], deployed));
+      const deployed = this.resumeOne(name, stored.get(name) ?? []);
       const attributes = attributesSignatureOf(this.#code, name);
       return {
         machine: name,
@@ -44,6 +44,14 @@ export class DeployedVersions {
         ...(functionOf(machine) && { isFunction: true }),
       };
     });
+  }
+
+  /** Continues the stored history of one machine, and returns its last entry. */
+  resumeOne(name: string, history: VersionHistory): DeployedVersion {
+    const { machines, migrations } = this.#code;
+    const deployed = { version: machines.get(name)?.version, hasMigration: migrations.has(name) };
+    this.#histories.set(name, withDeployed(history, deployed));
+    return deployed;
   }
 
   /** Returns an export name of a machine, preferably one that has a migration. */

@@ -5,6 +5,8 @@ import { CancelledError } from '../../api/actor-errors.ts';
 import type { Attempt } from '../../api/retry/attempt.ts';
 import { scope } from '../../api/scope.ts';
 import type { StepAttempts } from '../../api/steps/work/step-attempts.ts';
+import { LOAN_NUMBER } from '../../messages/attempts/loans.ts';
+import type { Decline } from '../../messages/attempts/remote-attempts.ts';
 import {
   ATTEMPT_OUTPUTS,
   type AttemptOutput,
@@ -12,7 +14,7 @@ import {
   type Verdict,
 } from '../../messages/attempts/remote-attempts.ts';
 import { bytesOfEmit, type EmitBatch } from '../../messages/emitted-events.ts';
-import type { Report } from '../../messages/executor-messages.ts';
+import type { DetachedReport, Report } from '../../messages/executor-messages.ts';
 import type { ChildOperation } from '../../messages/operations/input.ts';
 import { bytesOf } from '../../messages/operations.ts';
 import type { Activation } from '../activation/activation.ts';
@@ -27,7 +29,19 @@ export interface DetachedHost {
   runFor(activation: Activation, run: () => void): void;
 }
 
+/** The attempts that share their statuses: those that a shard has left behind, or one loan. */
+interface Holder {
+  readonly loan: number | undefined;
+  readonly attempts: Set<Detached>;
+  /** The attempts that the next status has to mention, or to omit. */
+  readonly changed: Set<Detached>;
+  /** Whether the shard has stored the last status. */
+  mayReport: boolean;
+  reportedResults: number;
+}
+
 interface Detached {
+  readonly holder: Holder;
   readonly number: number;
   /** Has stopped, but still owns the code of the attempt. */
   readonly activation: Activation;
@@ -45,11 +59,7 @@ export class DetachedAttempts {
   readonly #host: DetachedHost;
   readonly #all = new Map<unknown, Detached>();
   readonly #byChild = new WeakMap<AnyActorRef, Detached>();
-  /** The attempts that the next status has to mention, or to omit. */
-  readonly #changed = new Set<Detached>();
-  /** Whether the shard has stored the last status. */
-  #mayReport = false;
-  #reportedResults = 0;
+  readonly #holders = new Map<Holder['loan'], Holder>();
   #lastNumber = 0;
 
   constructor(host: DetachedHost) {
@@ -58,17 +68,48 @@ export class DetachedAttempts {
 
   /** The number of attempts that are running, or whose result the shard has not stored. */
   get count(): number {
-    return this.#all.size + this.#reportedResults;
+    return [...this.#holders.values()].reduce(
+      (sum, { reportedResults }) => sum + reportedResults,
+      this.#all.size,
+    );
   }
 
   /** Takes over the running attempt of a step, whose actor is about to stop. */
   add(activation: Activation, step: StepAttempts): void {
+    const number = ++this.#lastNumber;
+    const { path, child } = this.#detach(activation, step, this.#holderOf(undefined), number);
+    const { attempt } = step.getSnapshot().retry;
+    this.#host.report({ kind: 'detached', activation: activation.number, number, path, child, attempt });
+  }
+
+  /** Takes over the attempt of a borrowed job, which is about to start. Any output tells the shard that it has. */
+  addLoan(activation: Activation, step: StepAttempts, reportsStart: boolean): void {
+    const holder = this.#holderOf(activation.number);
+    holder.mayReport = true;
+    const { detached } = this.#detach(activation, step, holder, LOAN_NUMBER);
+    if (reportsStart) this.#noteChanged(detached);
+  }
+
+  /** Reports the only status of a loan whose code is not going to run. */
+  decline(loan: number, declined: Decline): void {
+    const output = { number: LOAN_NUMBER, sent: [], emitted: undefined, result: undefined, declined };
+    const status = { running: [], outputs: ATTEMPT_OUTPUTS.encode([output]) };
+    this.#host.report({ kind: 'holderStatus', status, loan });
+  }
+
+  #detach(
+    activation: Activation,
+    step: StepAttempts,
+    holder: Holder,
+    number: number,
+  ): Pick<DetachedReport, 'path' | 'child'> & { readonly detached: Detached } {
     const { ref } = step;
     const instance = activation.instance!;
     const path = instance.pathOf(ref);
     const child = instance.knownNumberOf(ref)!;
     const detached: Detached = {
-      number: ++this.#lastNumber,
+      holder,
+      number,
       activation,
       child: ref,
       sent: new Queue(),
@@ -81,9 +122,8 @@ export class DetachedAttempts {
     };
     this.#all.set(detached.attempt, detached);
     this.#byChild.set(ref, detached);
-    const { number } = detached;
-    const { attempt } = step.getSnapshot().retry;
-    this.#host.report({ kind: 'detached', activation: activation.number, number, path, child, attempt });
+    holder.attempts.add(detached);
+    return { detached, path, child };
   }
 
   /** Keeps an event, and returns true, if the running code belongs to one of these attempts. */
@@ -96,23 +136,26 @@ export class DetachedAttempts {
   }
 
   /** Aborts the attempts that the shard no longer wants, and returns their number. */
-  apply(verdict: Verdict, isReceipt: boolean): number {
+  apply(verdict: Verdict, isReceipt: boolean, loan: Holder['loan']): number {
+    const holder = this.#holderOf(loan);
     const wanted = new Set(verdict.wanted);
     const interrupted = new Set(verdict.interrupted);
-    const count = this.#abort(({ number }) => !wanted.has(number));
-    for (const { number, activation, attempt } of this.#all.values())
+    const count = this.#abort(holder.attempts, ({ number }) => !wanted.has(number));
+    for (const { number, activation, attempt } of holder.attempts)
       if (interrupted.has(number))
         this.#host.runFor(activation, () => attempt.interrupt(new CancelledError('the function')));
-    this.#mayReport ||= isReceipt;
-    if (isReceipt || wanted.size === 0) this.#reportedResults = 0;
+    holder.mayReport ||= isReceipt;
+    if (isReceipt || wanted.size === 0) holder.reportedResults = 0;
+    // No further task follows for a loan that has ended.
+    if (loan !== undefined && wanted.size === 0) this.#holders.delete(loan);
     // An executor that has replaced the holder has none of its attempts.
-    if (this.#changed.size > 0 || wanted.size > this.#all.size) this.#report();
+    if (holder.changed.size > 0 || wanted.size > holder.attempts.size) this.#report(holder);
     return count;
   }
 
   /** Aborts the unfinished attempts of an activation, so that they run again elsewhere. */
   abandon(owner: number): void {
-    this.#abort(({ result, activation }) => !result && activation.number === owner);
+    this.#abort(this.#all.values(), ({ result, activation }) => !result && activation.number === owner);
   }
 
   /** Aborts the unfinished attempt of a child for a close. Returns 1, or 0 if there is none. */
@@ -124,36 +167,60 @@ export class DetachedAttempts {
     return 1;
   }
 
-  /** Aborts all unfinished attempts, and returns their number. */
-  abandonAll(isClosing: boolean): number {
-    for (const detached of this.#all.values()) detached.isStopped = isClosing && !detached.result;
-    return this.#abort(({ result }) => !result);
+  /** Aborts the unfinished attempts of one holder, and returns their number. */
+  abandonHolder(isClosing: boolean, loan: Holder['loan']): number {
+    const attempts = this.#holders.get(loan)?.attempts ?? [];
+    for (const detached of attempts) detached.isStopped = isClosing && !detached.result;
+    return this.#abort(attempts, ({ result }) => !result);
   }
 
-  #abort(isAborted: (detached: Detached) => boolean): number {
-    const aborted = [...this.#all.values()].filter(isAborted);
+  /** The same for all holders, because the executor is closing. */
+  abandonAll(): number {
+    return [...this.#holders.keys()].reduce<number>((sum, loan) => sum + this.abandonHolder(true, loan), 0);
+  }
+
+  #holderOf(loan: Holder['loan']): Holder {
+    if (!this.#holders.has(loan))
+      this.#holders.set(loan, {
+        loan,
+        attempts: new Set(),
+        changed: new Set(),
+        mayReport: false,
+        reportedResults: 0,
+      });
+    return this.#holders.get(loan)!;
+  }
+
+  #forget(detached: Detached): void {
+    this.#all.delete(detached.attempt);
+    detached.holder.attempts.delete(detached);
+  }
+
+  #abort(attempts: Iterable<Detached>, isAborted: (detached: Detached) => boolean): number {
+    const aborted = [...attempts].filter(isAborted);
     for (const detached of aborted) this.#abortOne(detached);
     return aborted.length;
   }
 
   #abortOne(detached: Detached): void {
-    this.#all.delete(detached.attempt);
+    this.#forget(detached);
     this.#byChild.delete(detached.child);
     this.#host.runFor(detached.activation, () => detached.attempt.dispose());
     this.#noteChanged(detached);
   }
 
   #noteChanged(detached: Detached): void {
-    if (this.#changed.size === 0) this.#host.clock.soon(() => this.#report());
-    this.#changed.add(detached);
+    const { holder } = detached;
+    if (holder.changed.size === 0) this.#host.clock.soon(() => this.#report(holder));
+    holder.changed.add(detached);
   }
 
-  #report(): void {
-    if (!this.#mayReport) return;
-    this.#mayReport = false;
+  #report(holder: Holder): void {
+    if (!holder.mayReport) return;
+    holder.mayReport = false;
     const outputs: AttemptOutput[] = [];
     let bytes = 0;
-    for (const detached of this.#changed) {
+    for (const detached of holder.changed) {
       if (bytes >= STATUS_BYTES_MAX) break;
       const sent: SentEvent[] = [];
       while (detached.sent.length > 0 && bytes < STATUS_BYTES_MAX) {
@@ -165,17 +232,18 @@ export class DetachedAttempts {
       const result = isComplete ? detached.result : undefined;
       outputs.push({ number: detached.number, sent, emitted, result, isStopped: detached.isStopped });
       for (const event of emitted?.events ?? []) bytes += bytesOfEmit(event);
-      this.#changed.delete(detached);
-      if (!isComplete) this.#changed.add(detached);
+      holder.changed.delete(detached);
+      if (!isComplete) holder.changed.add(detached);
       if (result === undefined) continue;
       bytes += bytesOf(result);
-      this.#reportedResults += 1;
-      this.#all.delete(detached.attempt);
+      holder.reportedResults += 1;
+      this.#forget(detached);
     }
-    const running = Array.from(this.#all.values(), ({ number }) => number);
+    const running = Array.from(holder.attempts, ({ number }) => number);
     this.#host.report({
       kind: 'holderStatus',
       status: { running, outputs: ATTEMPT_OUTPUTS.encode(outputs) },
+      loan: holder.loan,
     });
   }
 }

@@ -1,6 +1,6 @@
 import type { AnyActorRef } from 'xstate';
 import type { Cancel } from '../../../../actors/core/world.ts';
-import type { HandoverTask } from '../../messages/executor-messages.ts';
+import type { HandoverTask, HolderTask } from '../../messages/executor-messages.ts';
 import type { Activation } from '../activation/activation.ts';
 import type { CallerLink } from '../caller/caller-link.ts';
 import { stepOf } from '../definitions/logic-kinds.ts';
@@ -68,23 +68,37 @@ export class ExecutorDrain {
   run(task: HandoverTask): void {
     if (task.kind === 'hold') {
       this.#exempt = new Set();
-      this.#stopListening ??= this.#host.caller?.onHeld((child) => this.#noteStuck(child));
+      this.watchServices();
     } else if (task.kind === 'listAttempts') {
       const attempts = [...this.#host.activations.values()].flatMap(({ key, instance }) =>
         (instance?.runningAttempts ?? []).map((child) => [key, instance!.pathOf(child)] as const),
       );
       this.#host.report({ kind: 'attempts', attempts });
-    } else if (task.kind === 'verdict') {
-      if (this.detached.apply(task, task.isReceipt) > 0) this.hasCleanups = true;
-    } else if (task.kind === 'abandon') {
-      this.#abandon(task.isClosing);
-      this.#host.warnOfAborts();
+    } else if (task.kind === 'verdict' || task.kind === 'abandon') {
+      this.runForHolder(task);
     } else {
       if (task.kind === 'drain') this.phase = 'draining';
       this.#detaches = task.detaches;
       this.#busy = new Set(this.#host.activations.values());
       for (const activation of this.#busy) this.update(activation);
     }
+  }
+
+  /** @param loan Undefined for the attempts that this executor's own shard has left behind. */
+  runForHolder(task: HolderTask, loan?: number): void {
+    if (task.kind === 'verdict') {
+      if (this.detached.apply(task, task.isReceipt, loan) > 0) this.hasCleanups = true;
+      return;
+    }
+    this.#countAbandoned(this.detached.abandonHolder(task.isClosing, loan), task.isClosing);
+    // All loans are abandoned together, and share a warning.
+    if (loan === undefined) this.#host.warnOfAborts();
+    else this.#host.clock.soon(this.#host.warnOfAborts);
+  }
+
+  /** Begins to look for the children whose service cannot finish during a drain. */
+  watchServices(): void {
+    this.#stopListening ??= this.#host.caller?.onHeld((child) => this.#noteStuck(child));
   }
 
   /** Returns whether an actor is still busy. If not, stops waiting for it, and in a drain also stops it. */
@@ -123,7 +137,7 @@ export class ExecutorDrain {
     this.#stopListening?.();
     this.#detaches = false;
     if (this.phase !== 'drained') this.end(false);
-    this.#abandon(true);
+    this.#countAbandoned(this.detached.abandonAll(), true);
   }
 
   /** Call it before the actors stop for a new epoch. They then move, or their whole cluster is closing. */
@@ -170,8 +184,7 @@ export class ExecutorDrain {
     for (const cancel of this.#cancelLimits.splice(0)) cancel();
   }
 
-  #abandon(isClosing: boolean): void {
-    const count = this.detached.abandonAll(isClosing);
+  #countAbandoned(count: number, isClosing: boolean): void {
     if (isClosing) this.abortedAttempts += count;
     this.hasCleanups ||= count > 0;
   }

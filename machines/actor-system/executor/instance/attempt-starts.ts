@@ -64,8 +64,9 @@ export class AttemptStarts {
       this.#records.set(child, { child, attempt, state, ...known, interruptions, charged });
       return this.#records.get(child);
     }
+    const lostLoans = (known?.lostLoans ?? 0) + Number(isCharged && known?.isLent === true);
     this.#reporter.reportNow(
-      this.#change('interrupted', { child, attempt, state: 'unstarted', interruptions, charged }),
+      this.#change('interrupted', { child, attempt, state: 'unstarted', interruptions, charged, lostLoans }),
     );
     if (isCharged && charged === WARNED_INTERRUPTIONS && interruptionsMax === Number.POSITIVE_INFINITY) {
       const { code, message } = new RepeatedInterruptionsError(this.#key.join('/'), step, charged);
@@ -76,6 +77,13 @@ export class AttemptStarts {
 
   noteStart(child: number, attempt: number): void {
     this.#reporter.reportNow(this.#change('running', this.#started(child, attempt)));
+  }
+
+  /** Returns the record for a `LentReport`. Only the shard learns whether the borrower starts the attempt. */
+  noteLent(child: number, attempt: number): StartRecord {
+    const record: StartRecord = { ...this.#started(child, attempt), state: 'unstarted', isLent: true };
+    this.#records.set(child, record);
+    return record;
   }
 
   /** See `AttemptHost.storeStart`. */
@@ -131,8 +139,8 @@ export class AttemptStarts {
   }
 
   #started(child: number, attempt: number): StartRecord {
-    const { interruptions = 0, charged = 0 } = this.#records.get(child) ?? {};
-    return { child, attempt, state: 'started', interruptions, charged };
+    const { interruptions = 0, charged = 0, lostLoans } = this.#records.get(child) ?? {};
+    return { child, attempt, state: 'started', interruptions, charged, lostLoans };
   }
 
   #giveUp(child: number, state: StartRecord['state']): void {

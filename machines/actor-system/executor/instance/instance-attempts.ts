@@ -1,7 +1,12 @@
 import type { AnyActorRef, EventObject } from 'xstate';
 import type { Alarm, Cancel } from '../../../../actors/core/world.ts';
 import { logicOf, scheduledEventsOf } from '../../../../actors/xstate/actors.ts';
-import { QueueMissingError, TooManyInterruptionsError, UpgradePendingError } from '../../api/errors.ts';
+import {
+  QueueMissingError,
+  TooManyInterruptionsError,
+  TooManyLostLoansError,
+  UpgradePendingError,
+} from '../../api/errors.ts';
 import { idempotencyKey } from '../../api/gated-machine.ts';
 import { type AttemptEnded, describeError } from '../../api/retry/attempt.ts';
 import type {
@@ -16,6 +21,7 @@ import { ATTEMPT_ENDED } from '../../api/retry/attempt-host.ts';
 import { attemptOf } from '../../api/retry/attempt-number.ts';
 import { resolveIn, type Scope } from '../../api/scope.ts';
 import type { StepsHost } from '../../api/steps/host.ts';
+import type { StepAttempts } from '../../api/steps/work/step-attempts.ts';
 import { claimOf, placeOf } from '../../data/queues/claims.ts';
 import type { SavedPlace } from '../../data/saved-machine.ts';
 import type { ActorKey } from '../../messages/addresses.ts';
@@ -35,6 +41,9 @@ import type { AttemptStarts } from './attempt-starts.ts';
 import { hasEnded, staticPathOf } from './children.ts';
 import type { Family, Input } from './family.ts';
 import type { Interception } from './interception.ts';
+
+/** A job without `interruptionsMax` fails after this many unplanned losses of a borrower. */
+const LOST_LOANS_MAX = 8;
 
 export interface InstanceAttemptsOptions extends Partial<Pick<StepsHost, 'useFeature'>> {
   readonly key: ActorKey;
@@ -79,7 +88,7 @@ export class InstanceAttempts implements AttemptHost {
   readonly #requests = new Map<string, Request>();
   readonly #places = new Map<string, SavedPlace>();
   /** The ids of the remote attempts by their tickets. */
-  readonly #remoteIds: ReadonlyMap<string, string> | undefined;
+  #remoteIds: Map<string, string> | undefined;
   #held: Set<() => void> | undefined;
   /** The children that cannot start their attempt before a deploy, each with the reason. */
   #blocked: Map<AnyActorRef, Error> | undefined;
@@ -122,8 +131,9 @@ export class InstanceAttempts implements AttemptHost {
 
   /** The remote attempts for which a step is still waiting. */
   get remote(): State['remote'] {
-    return this.#options.remote?.flatMap(({ id, child: number }) => {
-      const child = this.#family.childNumbered(number);
+    if (this.#remoteIds === undefined) return undefined;
+    return [...this.#remoteIds].flatMap(([ticket, id]) => {
+      const child = this.#family.childNumbered(childOfTicket(ticket));
       const step = child === undefined || hasEnded(child) ? undefined : stepOf(child);
       return step?.remoteId === id ? [{ id, isInterrupted: step.isInterrupted }] : [];
     });
@@ -161,13 +171,16 @@ export class InstanceAttempts implements AttemptHost {
     const { key, starts } = this.#options;
     const { step, interruptionsMax = Number.POSITIVE_INFINITY, saved } = due;
     if (Number.isFinite(interruptionsMax)) this.#useFeature(child, 'interruptionsMax');
-    const { interruptions = 0, charged = 0 } = starts?.count(this.#family.numberOf(child), due) ?? {};
+    const {
+      interruptions = 0,
+      charged = 0,
+      lostLoans = 0,
+    } = starts?.count(this.#family.numberOf(child), due) ?? {};
     if (saved !== undefined && interruptions > saved.interruptions) this.#family.hasChanged = true;
-    if (charged > interruptionsMax) {
-      const error = new TooManyInterruptionsError(key.join('/'), step, charged, interruptionsMax);
-      this.#exhausted ??= new Map();
-      this.#exhausted.set(child, error);
-    }
+    if (charged > interruptionsMax)
+      this.#exhaust(child, new TooManyInterruptionsError(key.join('/'), step, charged, interruptionsMax));
+    if (due.interruptionsMax === Number.POSITIVE_INFINITY && lostLoans >= LOST_LOANS_MAX)
+      this.#exhaust(child, new TooManyLostLoansError(key.join('/'), step, lostLoans));
     return interruptions;
   }
 
@@ -221,6 +234,24 @@ export class InstanceAttempts implements AttemptHost {
     request.start = undefined;
     start?.();
     return true;
+  }
+
+  /** Returns the step of a job, if its attempt with this ticket is waiting for a permit. */
+  waitingJobOf(ticket: string): StepAttempts | undefined {
+    const request = this.#requests.get(ticket);
+    return request?.start !== undefined && request.claim.isJob ? stepOf(request.child) : undefined;
+  }
+
+  /** Makes a waiting job expect a remote attempt instead. Returns its step, or undefined if there is no such job. */
+  lend(ticket: string, remoteId: string): StepAttempts | undefined {
+    const step = this.waitingJobOf(ticket);
+    if (step === undefined) return undefined;
+    const place = this.#places.get(ticket)!;
+    step.lend();
+    this.#places.set(ticket, place);
+    // A job has only one attempt at a time.
+    this.#remoteIds = new Map([[ticket, remoteId]]);
+    return step;
   }
 
   after(owner: AnyActorRef, delayMs: number, run: () => void): Cancel {
@@ -322,6 +353,11 @@ export class InstanceAttempts implements AttemptHost {
     const child = this.#family.childNumbered(childOfTicket(ticket));
     if (child === undefined || hasEnded(child) || isPendingPromise(child)) return false;
     return ticket === ticketOf(childOfTicket(ticket), attemptOf(child));
+  }
+
+  #exhaust(child: AnyActorRef, error: Error): void {
+    this.#exhausted ??= new Map();
+    this.#exhausted.set(child, error);
   }
 
   #block(child: AnyActorRef, reason: Error): void {

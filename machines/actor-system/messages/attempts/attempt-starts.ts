@@ -20,6 +20,9 @@ export interface StartRecord {
   readonly interruptions: number;
   /** How many of those count against `interruptionsMax`. */
   readonly charged: number;
+  /** Whether the latest start was that of a loan, and how many unplanned interruptions such starts have had. */
+  readonly isLent?: boolean | undefined;
+  readonly lostLoans?: number | undefined;
 }
 
 export const START_FIELDS = {
@@ -28,6 +31,8 @@ export const START_FIELDS = {
   state: PLAIN,
   interruptions: PLAIN,
   charged: PLAIN,
+  isLent: PLAIN,
+  lostLoans: PLAIN,
 } as const;
 
 export const START_RECORD: Format<StartRecord> = tupleOf<StartRecord>(START_FIELDS);

@@ -16,6 +16,15 @@ export interface SentEvent {
   readonly operation: Operation;
 }
 
+/**
+ * Why the code of a loan has not run.
+ *
+ * - `unavailable`: the borrower is closing, or too slow.
+ * - `unfit`: its code cannot continue this job.
+ * - `withdrawn`: the job was paused or cancelled first.
+ */
+export type Decline = 'unavailable' | 'unfit' | 'withdrawn';
+
 /** What an attempt has produced since the previous status. */
 export interface AttemptOutput {
   /** Identifies the attempt within its holder. */
@@ -25,6 +34,7 @@ export interface AttemptOutput {
   readonly result: ChildOperation | undefined;
   /** Set if the holder has aborted the attempt because it is closing. */
   readonly isStopped?: boolean | undefined;
+  readonly declined?: Decline | undefined;
 }
 
 export interface HolderStatus {
@@ -60,12 +70,18 @@ export const ATTEMPT_OUTPUTS: Format<readonly AttemptOutput[]> = listOf(
     emitted: mapOf<EmitBatch>({ events: listOf(PACKED_EMIT) }),
     result: operationFormat<ChildOperation>(),
     isStopped: PLAIN,
+    declined: PLAIN,
   }),
 );
 
 /** Returns the name of a holder, which is unique within its shard. */
 export function holderOf(run: number, thread: number): string {
   return `${run}.${thread}`;
+}
+
+/** Returns the id by which an actor knows a remote attempt. */
+export function remoteIdOf(holder: string, number: number): string {
+  return `${holder}.${number}`;
 }
 
 export function runOfHolder(holder: string): number {

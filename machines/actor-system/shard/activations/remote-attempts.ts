@@ -7,6 +7,8 @@ import { DataCodec } from '../../data/codec/data-codec.ts';
 import { eventOfOperation } from '../../data/event-type.ts';
 import { putOrRemove, readValue, TABLES, type Writes } from '../../data/records.ts';
 import { type ActorKey, machineOf, namesOf, uniqueName } from '../../messages/addresses.ts';
+import type { StartRecord } from '../../messages/attempts/attempt-starts.ts';
+import { LOAN_NUMBER, LOAN_START_PART } from '../../messages/attempts/loans.ts';
 import {
   ATTEMPT_OUTPUTS,
   type AttemptOutput,
@@ -14,22 +16,25 @@ import {
   type AttemptVerdict,
   type ClosingAttempt,
   holderOf,
+  remoteIdOf,
   runOfHolder,
   type SentEvent,
 } from '../../messages/attempts/remote-attempts.ts';
+import type { LentReport } from '../../messages/executor-messages.ts';
 import { type DetachedReport, type Load, type State, ticketOf } from '../../messages/executor-messages.ts';
 import { mapOf, PLAIN, tupleOf } from '../../messages/format.ts';
 import type { Totals } from '../../messages/measurements.ts';
 import type { Handover } from '../backend.ts';
 import type { ShardClock } from '../clock.ts';
 import type { Executors } from '../executors/executors.ts';
-import type { HeldPermit, Limiter } from '../limiter/limiter.ts';
+import type { HeldPermit, Limiter, RemotePermit } from '../limiter/limiter.ts';
 import type { Mailboxes } from '../mailboxes/mailboxes.ts';
 import type { Directory } from '../state/directory.ts';
 import type { EventLogs } from '../state/event-logs.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
 import type { Reads } from '../storage/reads.ts';
 import type { Transaction } from '../storage/transaction.ts';
+import type { LoanOffers } from './loan-offers.ts';
 import type { StartRecords } from './start-records.ts';
 
 interface AttemptRecord extends Pick<DetachedReport, 'path' | 'child' | 'attempt'> {
@@ -54,7 +59,9 @@ interface RemoteAttempt extends AttemptRecord {
   readonly id: string;
   readonly holder: Holder;
   readonly number: number;
-  readonly releasePermit: Cancel | undefined;
+  readonly remotePermit: RemotePermit | undefined;
+  /** Set for a loan until its borrower has accepted it. Neither this record nor that of the attempt is stored before. */
+  unaccepted?: StartRecord | undefined;
   /**
    * - `interrupted`: its function is being cancelled. This is not stored, because the function reports it again after each load.
    * - `lost`: it has no record. `update` releases its permit with the actor's next state, which has queued the repetition, so
@@ -63,7 +70,7 @@ interface RemoteAttempt extends AttemptRecord {
   state: 'running' | 'interrupted' | 'lost';
 }
 
-/** An executor of an earlier run that still runs attempts. */
+/** An executor of an earlier run that still runs attempts, or the borrower of one loan. */
 interface Holder {
   readonly name: string;
   /** The attempts that have a record, by their number. */
@@ -84,6 +91,7 @@ interface RemoteAttemptsOptions {
   /** Undefined unless the shard keeps emitted events. */
   readonly logs: EventLogs | undefined;
   readonly starts: StartRecords;
+  readonly offers: LoanOffers | undefined;
   readonly limiter: Limiter;
   readonly executors: Executors;
   readonly totals: Totals;
@@ -106,6 +114,8 @@ interface RemoteAttemptsOptions {
  * - If the actor no longer waits for the attempt, the attempt is dropped: the holder aborts it, and discards its result.
  * - If the holder is silent for a lease, or no longer lists the attempt, the attempt is lost. The step then runs again with
  *   the same idempotency key, unless it was interrupted. Losing a record is therefore always safe.
+ *
+ * A loan is a remote attempt that has never run here. See `LoanOffer` for its beginning.
  *
  * The commit that deletes a record also queues the attempt's result or its loss, so exactly one of them counts.
  */
@@ -135,7 +145,9 @@ export class RemoteAttempts {
 
   /** Undefined until each holder has reported its address to this run. */
   get running(): ClosingAttempt[] | undefined {
-    const holders = [...this.#holders.values()].filter(({ attempts }) => attempts.size > 0);
+    const holders = [...this.#holders.values()].filter(
+      ({ attempts }) => attempts.size > 0 && attempts.get(LOAN_NUMBER)?.unaccepted === undefined,
+    );
     if (holders.some(({ address }) => address === undefined)) return undefined;
     return holders.flatMap(({ address, attempts }) =>
       Array.from(attempts.values(), ({ key, path }) => [key, path, nodeOf(address!)] as const),
@@ -152,7 +164,26 @@ export class RemoteAttempts {
     const record = { key, incarnation, path, child, attempt, permit, sequence: 0 };
     this.#write(holderOf(executors.run, thread), number, record);
     this.#options.starts.noteRemote(actor, child, 'started');
-    handover.noteDetached(thread, number);
+    handover.noteDetached(thread, number, permit?.limits.queue);
+  }
+
+  /** Offers the attempt of a job to the borrower that its permit names. */
+  lend(actor: ManagedActor, report: LentReport): void {
+    const { limiter, offers, handover } = this.#options;
+    const { path, record: start } = report;
+    const { incarnation } = actor.record!;
+    const permit = limiter.lend(actor, report.holder);
+    const holder = this.#holderNamed(report.holder);
+    const { child, attempt } = start;
+    const record = { key: actor.key, incarnation, path, child, attempt, permit: permit?.held, sequence: 0 };
+    const loan = this.#track(holder, LOAN_NUMBER, record, permit);
+    loan.unaccepted = start;
+    if (permit === undefined) {
+      this.#lose(loan, actor);
+      return;
+    }
+    offers!.send(actor, report, permit);
+    this.#noteAlive(holder, LOAN_START_PART * handover.leaseMs);
   }
 
   /** Returns the attempts that a new activation must not start. */
@@ -194,13 +225,15 @@ export class RemoteAttempts {
     const byNumber = new Map(ATTEMPT_OUTPUTS.decode(outputs).map((output) => [output.number, output]));
     const live = new Set(running);
     const changed = [...holder.attempts.values()].filter(
-      ({ number }) => byNumber.has(number) || !live.has(number),
+      ({ number, unaccepted }) => byNumber.has(number) || !live.has(number) || unaccepted !== undefined,
     );
     const change = (attempt: RemoteAttempt, actor: ManagedActor): void => {
       const output = byNumber.get(attempt.number);
-      if (output !== undefined && sequence > attempt.sequence) this.#store(attempt, actor, output, sequence);
-      if (!live.has(attempt.number) && holder.attempts.has(attempt.number))
-        this.#lose(attempt, actor, output?.isStopped);
+      const hasRun = output !== undefined && output.declined === undefined;
+      if (hasRun && sequence > attempt.sequence) this.#store(attempt, actor, output, sequence);
+      if (!holder.attempts.has(attempt.number)) return;
+      if (!live.has(attempt.number)) this.#lose(attempt, actor, output);
+      else if (attempt.unaccepted !== undefined) this.#noteAccepted(attempt, actor, attempt.unaccepted);
     };
     this.#change(changed, change, () => {
       this.#releaseAborted(holder, live);
@@ -214,8 +247,11 @@ export class RemoteAttempts {
   /** Sends the verdicts with the next commit, which stores what they acknowledge. */
   send(): void {
     if (this.#due.size === 0) return;
-    for (const { name, address, sequence, message, attempts, aborting } of this.#due) {
-      if (attempts.size + aborting.size === 0) this.#holders.delete(name);
+    for (const { name, address, sequence, message, attempts, aborting, cancelExpiry } of this.#due) {
+      if (attempts.size + aborting.size === 0) {
+        this.#holders.delete(name);
+        cancelExpiry?.();
+      }
       if (address === undefined) continue;
       const wanted = [...attempts.keys()];
       const interrupted = wanted.filter((number) => attempts.get(number)!.state === 'interrupted');
@@ -236,14 +272,36 @@ export class RemoteAttempts {
 
   #restore(holder: Holder, number: number, record: AttemptRecord): void {
     const { key, permit, child } = record;
-    const releasePermit = permit && this.#options.limiter.adopt(key, ticketOf(child, record.attempt), permit);
-    const id = `${holder.name}.${number}`;
-    const attempt: RemoteAttempt = { ...record, id, holder, number, releasePermit, state: 'running' };
+    const adopted = permit && this.#options.limiter.adopt(key, ticketOf(child, record.attempt), permit);
+    this.#track(holder, number, record, adopted);
+  }
+
+  #track(
+    holder: Holder,
+    number: number,
+    record: AttemptRecord,
+    remotePermit: RemotePermit | undefined,
+  ): RemoteAttempt {
+    const id = remoteIdOf(holder.name, number);
+    const attempt: RemoteAttempt = { ...record, id, holder, number, remotePermit, state: 'running' };
     holder.attempts.set(number, attempt);
-    const name = uniqueName(key);
+    const name = uniqueName(record.key);
     const attempts = this.#byActor.get(name) ?? new Set();
     attempts.add(attempt);
     this.#byActor.set(name, attempts);
+    return attempt;
+  }
+
+  /** Stores a loan as started, unless its job has been halted since the offer. The verdict follows that commit. */
+  #noteAccepted(loan: RemoteAttempt, actor: ManagedActor, start: StartRecord): void {
+    const isCancelled = loan.state === 'interrupted' || actor.isCancelQueued;
+    if (isCancelled || actor.isBlocked || actor.executorPause !== undefined) {
+      this.#lose(loan, actor, { declined: 'withdrawn' });
+      return;
+    }
+    loan.unaccepted = undefined;
+    this.#write(loan.holder.name, loan.number, loan);
+    this.#options.starts.noteLent(actor, start);
   }
 
   #holderNamed(name: string): Holder {
@@ -253,10 +311,9 @@ export class RemoteAttempts {
   }
 
   /** Renews the lease of a holder. When the lease expires, all attempts of the holder are lost. */
-  #noteAlive(holder: Holder): void {
-    const { clock, handover } = this.#options;
+  #noteAlive(holder: Holder, leaseMs = this.#options.handover.leaseMs): void {
     holder.cancelExpiry?.();
-    holder.cancelExpiry = clock.after(handover.leaseMs, () =>
+    holder.cancelExpiry = this.#options.clock.after(leaseMs, () =>
       this.#change(
         [...holder.attempts.values()],
         (attempt, actor) => this.#lose(attempt, actor),
@@ -309,6 +366,7 @@ export class RemoteAttempts {
     sequence: number,
   ): void {
     const { directory, mailboxes, logs, totals } = this.#options;
+    attempt.remotePermit?.noteStarted();
     for (const event of sent) this.#options.sent(event);
     if (emitted !== undefined && logs !== undefined) directory.addEmitted(actor, emitted);
     if (result === undefined) {
@@ -321,14 +379,30 @@ export class RemoteAttempts {
     mailboxes.store(actor, result);
     this.#deleteRecord(attempt);
     this.#forget(attempt);
-    attempt.releasePermit?.();
+    attempt.remotePermit?.release();
   }
 
   /** Tells the step that its attempt is not going to have a result. */
-  #lose(attempt: RemoteAttempt, actor: ManagedActor, isStopped = false): void {
+  #lose(
+    attempt: RemoteAttempt,
+    actor: ManagedActor,
+    cause: Pick<AttemptOutput, 'isStopped' | 'declined'> = {},
+  ): void {
     const { id, key, path, child: receiver } = attempt;
-    const data = new DataCodec().pack({ type: ATTEMPT_LOST, id, ...(isStopped && { isStopped }) });
-    if (isStopped) this.#options.starts.noteRemote(actor, receiver, 'stopped');
+    const { starts } = this.#options;
+    const { isStopped } = cause;
+    const declined = cause.declined ?? (attempt.unaccepted && 'unavailable');
+    const data = new DataCodec().pack({
+      type: ATTEMPT_LOST,
+      id,
+      ...(isStopped && { isStopped }),
+      ...(declined && { isDeclined: true }),
+    });
+    if (isStopped) starts.noteRemote(actor, receiver, 'stopped');
+    if (declined !== undefined) {
+      starts.noteRemote(actor, receiver, 'unstarted');
+      attempt.remotePermit?.noteDeclined(declined);
+    }
     this.#options.mailboxes.store(actor, {
       kind: 'outcome',
       ...namesOf(key),
@@ -343,12 +417,14 @@ export class RemoteAttempts {
 
   /** Gives up an attempt whose result is not wanted. The next verdict omits it, which tells the holder to abort it. */
   #drop(attempt: RemoteAttempt): void {
-    const { holder, number, releasePermit } = attempt;
+    const { holder, number, remotePermit, unaccepted } = attempt;
     this.#forget(attempt);
-    const mayBeRunning = holder.attempts.has(number);
+    const isOpen = holder.attempts.has(number);
+    const mayBeRunning = isOpen && unaccepted === undefined;
+    if (isOpen && !mayBeRunning) remotePermit?.noteDeclined('withdrawn');
     // The next job must wait until the holder has received that verdict, or has gone silent.
-    if (releasePermit !== undefined && mayBeRunning) holder.aborting.set(number, releasePermit);
-    else releasePermit?.();
+    if (remotePermit !== undefined && mayBeRunning) holder.aborting.set(number, remotePermit.release);
+    else remotePermit?.release();
     this.#deleteRecord(attempt);
   }
 
@@ -359,9 +435,9 @@ export class RemoteAttempts {
     if (attempts.size === 0) this.#byActor.delete(name);
   }
 
-  #deleteRecord({ holder, number }: RemoteAttempt): void {
+  #deleteRecord({ holder, number, unaccepted }: RemoteAttempt): void {
     if (!holder.attempts.delete(number)) return;
-    this.#write(holder.name, number, undefined);
+    if (unaccepted === undefined) this.#write(holder.name, number, undefined);
     this.#due.add(holder);
   }
 

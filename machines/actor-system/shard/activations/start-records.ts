@@ -88,8 +88,13 @@ export class StartRecords {
     transaction.hurry();
   }
 
+  /** Stores the start of an attempt whose borrower has accepted it. */
+  noteLent(actor: ManagedActor, record: StartRecord): void {
+    this.#storeAs(this.#set(actor, { ...record, incarnation: actor.record!.incarnation }), 'started');
+  }
+
   /** Stores the state of a remote attempt, for which no activation reports. */
-  noteRemote({ name }: ManagedActor, child: number, state: 'started' | 'stopped'): void {
+  noteRemote({ name }: ManagedActor, child: number, state: StartRecord['state']): void {
     const entry = this.#entries.get(name)?.get(child);
     if (entry !== undefined) this.#storeAs(entry, state);
   }
@@ -129,7 +134,7 @@ export class StartRecords {
   /** Gives all children of a failed actor their whole bound again. */
   noteRetry({ name }: ManagedActor): void {
     for (const entry of this.#entries.get(name)?.values() ?? []) {
-      entry.record = { ...excused(entry.record), charged: 0 };
+      entry.record = { ...excused(entry.record), charged: 0, lostLoans: 0 };
       this.#store(entry);
     }
   }

@@ -6,6 +6,7 @@ import { packTasks, unpackReports } from '../../messages/executor-frames.ts';
 import type { Report, Task, TaskFrame } from '../../messages/executor-messages.ts';
 import { bytesOf } from '../../messages/operations.ts';
 import { placeActor } from '../../messages/placement.ts';
+import type { ProcessLimits } from '../../settings.ts';
 import type { DataLevel } from '../storage/data-level.ts';
 
 export type UnsentTask = Task & {
@@ -20,6 +21,8 @@ export interface ExecutorLink {
   readonly epoch: number;
   /** Identifies the process of the executor among those of the system. */
   readonly process: string;
+  /** The limits of that process, if it may differ from that of the shard. */
+  perProcess?: ProcessLimits | undefined;
   tasks: UnsentTask[];
   /** The highest sequence number that the executor has waited for, and the last durable one that it has received. */
   awaited: number;
@@ -65,7 +68,7 @@ export class Executors {
   readonly run: number;
   /** Set once the shard's own host is closing, which holds all executors. See `Shard.quiesce` and `Shard.drain`. */
   closing: 'quiescing' | 'draining' | undefined;
-  /** Increases whenever {@link isHeld} or the link of a partition may have changed. */
+  /** Increases whenever {@link isHeld}, the link of a partition or its limits may have changed. */
   routeChanges = 0;
   readonly #listener: ExecutorsListener;
   readonly #defer: Defer;
@@ -134,6 +137,11 @@ export class Executors {
   hold(link: ExecutorLink): void {
     link.isHeld = true;
     link.tasks.push({ kind: 'hold' });
+    this.routeChanges += 1;
+  }
+
+  noteLimits(link: ExecutorLink, perProcess: ProcessLimits | undefined): void {
+    link.perProcess = perProcess;
     this.routeChanges += 1;
   }
 

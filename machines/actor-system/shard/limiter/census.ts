@@ -1,7 +1,9 @@
 import type { Cancel } from '../../../../actors/core/world.ts';
+import { limitOfProcess } from '../../api/retry/next-start.ts';
 import { idOf, machineOf } from '../../messages/addresses.ts';
 import type { JobsInquiry } from '../../messages/inquiries.ts';
 import { Totals } from '../../messages/measurements.ts';
+import type { QueueWorker } from '../../messages/queues.ts';
 import {
   compareJobs,
   type JobCursor,
@@ -9,8 +11,9 @@ import {
   type QueueReport,
   semaphoreOfQueue,
 } from '../../messages/queues.ts';
-import { coordinatorOf, type PermitRequest, type ProtocolOptions } from './protocol.ts';
+import { coordinatorOf, type PermitRequest, type ProtocolOptions, processOf } from './protocol.ts';
 import type { QueueRecords } from './queue-records.ts';
+import type { Routes } from './routes.ts';
 
 /** A listing that reads no further page for this long has to sort the jobs again. */
 const LISTING_MS = 10_000;
@@ -20,7 +23,8 @@ const INLINE_LABELS_MAX = 100;
 interface CensusOptions extends Pick<ProtocolOptions, 'node' | 'nodes' | 'clock'> {
   readonly queues: QueueRecords;
   requests(): Iterable<PermitRequest>;
-  permitsOf(queue: string): number;
+  readonly routes: Routes;
+  permitsOf(queue: string, process?: string): number;
 }
 
 interface Listing {
@@ -64,7 +68,11 @@ export class Census {
     const reports = new Map<string, QueueReport>();
     for (const name of queues.names) {
       const isHere = coordinatorOf(semaphoreOfQueue(name), nodes) === node;
-      const coordinated = isHere && { steering: queues.steeringOf(name), permits: permitsOf(name) };
+      const coordinated = isHere && {
+        steering: queues.steeringOf(name),
+        permits: permitsOf(name),
+        workers: this.#workersOf(name),
+      };
       reports.set(name, {
         name,
         waiting: 0,
@@ -73,13 +81,20 @@ export class Census {
         ...coordinated,
       });
     }
-    for (const { label, state, sinceMs, limits } of requests()) {
+    const obstacleTo = this.#options.routes.findObstacles();
+    for (const request of requests()) {
+      const { label, state, sinceMs, limits } = request;
       if (state === 'released') continue;
       const report = reports.get(label.name) ?? { name: label.name, waiting: 0, running: 0 };
       reports.set(label.name, report);
       if (limits.queue === undefined) report.inline ??= limits;
       report[state === 'waiting' ? 'waiting' : 'running'] += 1;
-      if (state === 'waiting') report.oldestMs = Math.min(report.oldestMs ?? sinceMs, sinceMs);
+      if (state !== 'waiting') continue;
+      report.oldestMs = Math.min(report.oldestMs ?? sinceMs, sinceMs);
+      const obstacle = obstacleTo(request);
+      if (obstacle === undefined) continue;
+      report.obstacle = obstacle;
+      report.blocked = (report.blocked ?? 0) + 1;
     }
     return [...reports.values()];
   }
@@ -97,12 +112,25 @@ export class Census {
       const request = latestOf(sorted);
       const { label, grantedMs } = request;
       if (!isInPhase(request, phase)) continue;
-      page.push({ ...cursor, step: label.step, key: label.key, grantedMs });
+      page.push({ ...cursor, step: label.step, key: label.key, grantedMs, process: processOf(request) });
     }
     if (page.length < countMax) return page;
     listing.cancelExpiry = this.#options.clock.after(LISTING_MS, () => this.#listings.delete(title));
     this.#listings.set(title, listing);
     return page;
+  }
+
+  #workersOf(queue: string): QueueWorker[] {
+    const { queues, routes, permitsOf } = this.#options;
+    const rules = queues.limitsOf(queue).total!;
+    return routes.processesOf(queue).map((route) => {
+      const concurrencyMax = limitOfProcess(route, rules);
+      return {
+        process: route.process || 'local',
+        ...(Number.isFinite(concurrencyMax) && { concurrencyMax }),
+        running: permitsOf(queue, route.process),
+      };
+    });
   }
 
   #sort(name: string, phase: JobsInquiry['phase']): Listing {

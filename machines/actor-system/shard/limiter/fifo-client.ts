@@ -8,11 +8,13 @@ import {
   type PermitClient,
   type PermitRequest,
   type ProtocolOptions,
+  processOf,
   RESEND_MS,
   throttle,
 } from './protocol.ts';
 import type { QueueRecords } from './queue-records.ts';
 import type { RateRecords } from './rate-records.ts';
+import type { Routes } from './routes.ts';
 
 /** A request as its coordinator knows it. `request.ticket` and `request.state` instead concern the request's executor. */
 interface Ticket {
@@ -32,6 +34,7 @@ export class FifoClient implements PermitClient {
   readonly #channels: FifoChannels;
   readonly #coordinator: FifoCoordinator;
   readonly #queues: QueueRecords;
+  readonly #routes: Routes;
   /** In order of arrival. */
   readonly #byNumber = new Map<number, Ticket>();
   readonly #byRequest = new Map<PermitRequest, Ticket>();
@@ -47,7 +50,8 @@ export class FifoClient implements PermitClient {
   hasAllWaiters = false;
   #lastTicket = 0;
 
-  constructor(options: ProtocolOptions, rates: RateRecords, queues: QueueRecords) {
+  constructor(options: ProtocolOptions, rates: RateRecords, queues: QueueRecords, routes: Routes) {
+    this.#routes = routes;
     this.#queues = queues;
     this.#options = options;
     this.#scheduleTurn = throttle(options.clock, RESEND_MS, () => {});
@@ -70,8 +74,8 @@ export class FifoClient implements PermitClient {
     return this.#byNumber.size + this.#incomplete.size > 0 || !this.#coordinator.isEmpty;
   }
 
-  permitsOf(queue: string): number {
-    return this.#coordinator.permitsOf(queue);
+  permitsOf(queue: string, process?: string): number {
+    return this.#coordinator.permitsOf(queue, process);
   }
 
   /** Sends the declarations of this shard to their coordinators, and to all shards that may still have earlier ones. */
@@ -112,8 +116,9 @@ export class FifoClient implements PermitClient {
     this.#byNumber.delete(ticket.number);
     this.#byRequest.delete(request);
     this.#granted.delete(ticket);
-    if (!this.#withheld.delete(ticket))
-      this.#send(ticket.coordinator, { kind: 'closed', ticket: ticket.number });
+    if (this.#withheld.delete(ticket)) return;
+    const declined = request.declined === 'unavailable' && { unavailable: processOf(request)! };
+    this.#send(ticket.coordinator, { kind: 'closed', ticket: ticket.number, ...declined });
   }
 
   receive(from: string, message: FifoNotes): void {
@@ -126,7 +131,9 @@ export class FifoClient implements PermitClient {
     if (isComplete) this.#announceComplete();
     do {
       if (isComplete)
-        this.#coordinator.grant(({ node, number }, isCounted) => this.#sendPermit(node, number, isCounted));
+        this.#coordinator.grant(({ node, number, borrower }, isCounted) =>
+          this.#sendPermit(node, number, isCounted, borrower),
+        );
       for (const ticket of this.#granted) {
         this.#granted.delete(ticket);
         granted(ticket.request);
@@ -144,10 +151,15 @@ export class FifoClient implements PermitClient {
     this.#incomplete.clear();
   }
 
-  #sendPermit(node: string, ticket: number, isCounted: boolean): void {
+  #sendPermit(node: string, ticket: number, isCounted: boolean, borrower: string | undefined): void {
     const { node: self, origin, transaction } = this.#options;
     const send = (): void =>
-      this.#send(node, { kind: 'granted', ticket, ...(isCounted && { hasRate: true }) });
+      this.#send(node, {
+        kind: 'granted',
+        ticket,
+        ...(isCounted && { hasRate: true }),
+        ...(borrower && { borrower }),
+      });
     // Like a message to another shard, the permit must wait until the rate has counted it on disk.
     if (node === self && origin === 0 && isCounted) transaction.afterDurable(send);
     else send();
@@ -178,7 +190,8 @@ export class FifoClient implements PermitClient {
   }
 
   #announce({ number, request, coordinator, state }: Ticket): void {
-    const { semaphore, limits, sinceMs, process, isMoving } = request;
+    const { semaphore, limits, sinceMs, processMax, job, unfit, isMoving } = request;
+    const process = processOf(request);
     this.#send(coordinator, {
       kind: 'opened',
       ticket: number,
@@ -187,6 +200,9 @@ export class FifoClient implements PermitClient {
       ...limits,
       sinceMs,
       ...(process !== undefined && { process }),
+      ...(processMax !== undefined && { processMax }),
+      ...(job !== undefined && { job }),
+      ...(unfit && { unfit }),
       ...(isMoving && { isMoving }),
     });
   }
@@ -205,11 +221,14 @@ export class FifoClient implements PermitClient {
         this.release(ticket.request);
         return;
       }
+      ticket.request.borrower = note.borrower;
       ticket.request.hasRate = note.hasRate ?? hasRate(ticket.request.limits);
       ticket.state = ticket.request.hasRate ? 'granted' : 'started';
       this.#granted.add(ticket);
       return;
     }
+    if (note.kind === 'closed' && note.unavailable !== undefined)
+      this.#routes.noteUnavailable(note.unavailable);
     if (note.kind === 'opened' && !this.#coordinator.isRecovered) this.#channels.connectAll();
     this.#coordinator.receive(from, note);
   }

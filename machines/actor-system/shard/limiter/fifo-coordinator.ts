@@ -1,4 +1,5 @@
 import type { Cancel } from '../../../../actors/core/world.ts';
+import type { Waiter } from '../../api/retry/next-start.ts';
 import { isSerial, Semaphore, type SemaphoreLimits } from '../../api/retry/semaphore.ts';
 import type { Demand, FifoNote } from '../../messages/limiter-messages.ts';
 import { hasRate } from '../../messages/limiter-messages.ts';
@@ -8,9 +9,8 @@ import type { QueueRecords } from './queue-records.ts';
 import type { RateRecords, StoredWindow } from './rate-records.ts';
 
 /** The coordinator's copy of a request, which is a waiter until it holds a permit. */
-interface Ticket extends Demand {
+interface Ticket extends Demand, Waiter {
   readonly sinceMs: number;
-  readonly process: string | undefined;
   readonly node: string;
   readonly number: number;
   readonly semaphore: CoordinatedSemaphore;
@@ -92,8 +92,10 @@ export class FifoCoordinator {
     return this.#changed.size > 0 && this.isRecovered;
   }
 
-  permitsOf(queue: string): number {
-    return this.#semaphores.get(semaphoreOfQueue(queue))?.holders ?? 0;
+  /** Counts the permits of a queue, or only those for one process. */
+  permitsOf(queue: string, process?: string): number {
+    const total = this.#semaphores.get(semaphoreOfQueue(queue));
+    return (process === undefined ? total?.holders : total?.runningIn(process)) ?? 0;
   }
 
   receive(node: string, note: FifoNote): void {
@@ -190,11 +192,25 @@ export class FifoCoordinator {
   }
 
   #open(node: string, note: Extract<FifoNote, { readonly kind: 'opened' }>): void {
-    const { ticket: number, state, concurrencyMax, rate, priority, total, queue, process } = note;
+    const { ticket: number, state, concurrencyMax, rate, priority, total, queue } = note;
+    const { process, processMax, job, unfit } = note;
     const { sinceMs = this.#options.arrivals.nextMs() } = note;
     const semaphore = this.#semaphoreOf(note.pool, rate, this.#totalOf(note));
     semaphore.declared?.keys.add(semaphore);
-    const ticket = { node, number, semaphore, concurrencyMax, rate, priority, total, sinceMs, process };
+    const ticket = {
+      node,
+      number,
+      semaphore,
+      concurrencyMax,
+      rate,
+      priority,
+      total,
+      sinceMs,
+      process,
+      processMax,
+      job,
+      unfit,
+    };
     const tickets = this.#tickets.get(node) ?? new Map();
     tickets.set(number, ticket);
     this.#tickets.set(node, tickets);

@@ -3,21 +3,25 @@ import type { JournalWrite } from '../../../../actors/storage/journal.ts';
 import { ALWAYS_DUE, type DuePosition } from '../../data/actor-record.ts';
 import type { Writes } from '../../data/records.ts';
 import { type ActorKey, uniqueName } from '../../messages/addresses.ts';
+import { loanHolderOf } from '../../messages/attempts/loans.ts';
+import type { Decline } from '../../messages/attempts/remote-attempts.ts';
 import type { PermitDemand, PermitGrant } from '../../messages/client-messages.ts';
 import { type Claim, childOfTicket, NO_ENTRY } from '../../messages/executor-messages.ts';
 import type { PackedDescription } from '../../messages/inquiries.ts';
 import { labelOfSemaphore } from '../../messages/legacy/semaphore-names.ts';
 import type { Demand, FifoNotes } from '../../messages/limiter-messages.ts';
 import type { QueueList, RankedQueues } from '../../messages/queues.ts';
-import type { Executors } from '../executors/executors.ts';
 import type { RankOf } from '../executors/ranks.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
 import { Census } from './census.ts';
 import { CountingClient } from './counting-client.ts';
 import { FifoClient } from './fifo-client.ts';
 import type { PermitClient, PermitRequest, ProtocolOptions } from './protocol.ts';
+import { processOf } from './protocol.ts';
 import { QueueRecords, type QueueRecordsOptions } from './queue-records.ts';
 import { RateRecords } from './rate-records.ts';
+import type { RoutesOptions } from './routes.ts';
+import { isSameRoute, Routes } from './routes.ts';
 import { laneOf, type StoredRequest, type StoredWaiter, StoredWaiters, termsOf } from './stored-waiters.ts';
 
 /** An actor that has claims. Unlike its `ManagedActor`, this entry stays in memory when it is evicted. */
@@ -38,6 +42,23 @@ export type HeldPermit = Pick<
   'semaphore' | 'limits' | 'sinceMs' | 'label' | 'process' | 'grantedMs'
 >;
 
+/** Controls the permit of a remote attempt. */
+export interface RemotePermit {
+  /** Records that the code has started, or may have. */
+  noteStarted(): void;
+  /** Records that it never will. */
+  noteDeclined(reason: Decline): void;
+  release(): void;
+}
+
+/** The permit of a job that its executor has lent. */
+export interface LentPermit extends RemotePermit, Pick<PermitRequest, 'hasRate' | 'mayHaveRun'> {
+  readonly held: HeldPermit;
+}
+
+/** What a new request takes over from a claim, from the journal or from its predecessor. */
+type Requested = StoredRequest & Pick<PermitRequest, 'mayBeJob' | 'unfit'>;
+
 /** How the limiter reaches the actors that are not loaded. */
 export interface EvictedActors {
   /** Loads an actor if it is evicted, and returns it unless it has to wait for its records or for room. */
@@ -48,8 +69,7 @@ export interface EvictedActors {
   isUnloaded(key: ActorKey): boolean;
 }
 
-interface LimiterOptions extends Omit<ProtocolOptions, 'persist'>, QueueRecordsOptions {
-  readonly executors: Executors;
+interface LimiterOptions extends Omit<ProtocolOptions, 'persist'>, QueueRecordsOptions, RoutesOptions {
   readonly rankOf: RankOf;
 }
 
@@ -72,6 +92,7 @@ interface LimiterOptions extends Omit<ProtocolOptions, 'persist'>, QueueRecordsO
  *
  * When the shard is about to move, its waiting requests become placeholders, which keep their places but get no permit.
  * An attempt that keeps running in the old process is remote, and the next run of the shard {@link adopt}s its permit.
+ * The permit of a job may be for another process, to which the shard then {@link lend}s the attempt.
  *
  * Only the permits of remote attempts are stored, so none can leak in a crash. Instead, an actor with claims is stored as
  * overdue since it began to wait. The next run of the shard makes its requests again from a `StoredWaiter`, or else
@@ -85,11 +106,15 @@ export class Limiter {
   readonly #counting: CountingClient;
   readonly #fifo: FifoClient;
   readonly #rates: RateRecords;
+  readonly #routes: Routes;
   readonly #stored: StoredWaiters;
   readonly #writes: JournalWrite[] = [];
   readonly #claimants = new Map<string, Claimant>();
-  /** The permits of remote attempts, by actor and ticket. */
-  readonly #adopted = new Map<string, Map<string, PermitRequest>>();
+  /** The permits of remote attempts, by actor. */
+  readonly #adopted = new Map<string, Set<PermitRequest>>();
+  /** The requests that have had a permit, and whose slot has become available since. */
+  readonly #withSlot: PermitRequest[] = [];
+  #lastLoan = 0;
   #routeChanges = 0;
   #needsStoredWaiters = false;
   /** The declarations against which the waiters have been checked. */
@@ -102,18 +127,22 @@ export class Limiter {
       options.transaction.require();
     };
     const shared = { ...options, persist };
-    this.queues = new QueueRecords(shared);
+    this.#routes = new Routes(options);
+    this.queues = new QueueRecords(shared, this.#routes);
     this.#rates = new RateRecords(shared, this.queues);
     this.#counting = new CountingClient(shared);
-    this.#fifo = new FifoClient(shared, this.#rates, this.queues);
+    this.#fifo = new FifoClient(shared, this.#rates, this.queues, this.#routes);
     this.census = new Census({
       ...options,
       queues: this.queues,
       requests: () => this.#requests(),
-      permitsOf: (queue) => this.#fifo.permitsOf(queue),
+      routes: this.#routes,
+      permitsOf: (queue, process) => this.#fifo.permitsOf(queue, process),
     });
     this.#stored = new StoredWaiters(shared);
     this.#fifo.hasAllWaiters = options.origin !== 0;
+    if (options.lending !== undefined)
+      options.lending.onChange = () => this.#fifo.isInUse && options.clock.requestTurn();
   }
 
   receive(node: string, message: PermitDemand | PermitGrant | FifoNotes): void {
@@ -188,7 +217,7 @@ export class Limiter {
       waiting: requests.filter(isWaiting).map(({ ticket }) => ticket),
       running: requests
         .filter((request) => !isWaiting(request))
-        .map(({ ticket, grantedMs }) => [ticket, grantedMs]),
+        .map((request) => [request.ticket, request.grantedMs, processOf(request)]),
     };
   }
 
@@ -207,22 +236,16 @@ export class Limiter {
   }
 
   isHeldBy({ name }: ManagedActor): boolean {
-    return this.#claimants.get(name)?.requests.every(isWaiting) === false;
+    return this.#adopted.has(name) || this.#claimants.get(name)?.requests.every(isWaiting) === false;
   }
 
   permitOf({ name }: ManagedActor, ticket: string): HeldPermit | undefined {
     const request = this.#claimants.get(name)?.requests.find((other) => other.ticket === ticket);
-    if (request === undefined) return undefined;
-    const { semaphore, limits, sinceMs, label, process, grantedMs } = request;
-    return { semaphore, limits, sinceMs, label, process, grantedMs };
+    return request && heldPermitOf(request);
   }
 
-  /**
-   * Takes over the permit of a remote attempt, which an earlier run has started. Call it before the first {@link grant}.
-   * @returns A function that releases the permit.
-   */
-  adopt(key: ActorKey, ticket: string, permit: HeldPermit): Cancel {
-    const name = uniqueName(key);
+  /** Takes over the permit of a remote attempt, which an earlier run has started. Call it before the first {@link grant}. */
+  adopt(key: ActorKey, ticket: string, permit: HeldPermit): RemotePermit {
     const client = this.#fifo;
     const request: PermitRequest = {
       ...permit,
@@ -234,15 +257,18 @@ export class Limiter {
       mayHaveRun: true,
       state: 'sent',
     };
-    const permits = this.#adopted.get(name) ?? new Map();
-    permits.set(ticket, request);
-    this.#adopted.set(name, permits);
     client.acquire(request);
-    return () => {
-      this.#release(request);
-      permits.delete(ticket);
-      if (permits.size === 0) this.#adopted.delete(name);
-    };
+    return this.#keep(request);
+  }
+
+  /** Passes the permit of a job to its remote attempt. Returns undefined if that permit has been released meanwhile. */
+  lend({ name }: ManagedActor, holder: string): LentPermit | undefined {
+    // A job has no other request.
+    const [request] = this.#claimants.get(name)?.requests ?? [];
+    if (request?.holder !== holder) return undefined;
+    this.#claimants.delete(name);
+    const { hasRate, mayHaveRun } = request;
+    return { ...this.#keep(request), held: heldPermitOf(request), hasRate, mayHaveRun };
   }
 
   /**
@@ -261,6 +287,10 @@ export class Limiter {
     const requests = this.#retain(actor, (request) => {
       const claim = added.get(request.ticket);
       if (claim === undefined || claim.demand?.queue !== request.limits.queue) return false;
+      // The machine is a job now, but this run keeps `previous` code, whose executor ignores the permit for a loan.
+      const runsHere = request.state === 'sent' && request.borrower === undefined;
+      if (request.job !== undefined && !claim.isJob && !runsHere) return false;
+      request.mayBeJob = claim.isJob === true;
       if (isStored) {
         request.label = claim.label;
         // A deploy may have changed the limits since the request was stored.
@@ -278,9 +308,9 @@ export class Limiter {
       const stored = isStored ? earlier.find(({ ticket }) => ticket === claim.ticket) : undefined;
       const { sinceMs } = stored ?? claim;
       const client = claim.demand === undefined ? this.#counting : this.#fifo;
-      requests.push(
-        this.#acquire(actor.key, { ...requestedBy(claim), sinceMs }, client, claim.mayHaveRun === true),
-      );
+      const unfit = unfitAfter(this.#adoptedOf(actor.name, claim.ticket));
+      const requested = { ...requestedBy(claim), sinceMs, mayBeJob: claim.isJob === true, unfit };
+      requests.push(this.#acquire(actor.key, requested, client, claim.mayHaveRun === true));
     }
     this.#claimants.set(actor.name, { requests, timerMs: dueMs });
     const queued = requests.filter(({ client }) => client === this.#fifo);
@@ -348,8 +378,49 @@ export class Limiter {
       if (actor?.state === 'running') this.#send(actor, request);
     };
     this.#counting.advance(granted);
-    fifo.advance(granted);
+    for (const request of this.#withSlot.splice(0)) if (isWaiting(request)) granted(request);
+    fifo.advance((request) => this.#takeSlot(request) && granted(request));
     if (fifo.hasAllWaiters) this.#checkStored(actors);
+  }
+
+  /** Returns whether the limit of this process lets a request use its permit now. A coordinator of 0.3.0 does not know that limit. */
+  #takeSlot(request: PermitRequest): boolean {
+    const { lending, clock } = this.#options;
+    const { key, limits, processMax, borrower } = request;
+    if (lending === undefined || processMax === undefined || borrower !== undefined) return true;
+    if (processMax === 0) {
+      // The request becomes a placeholder as soon as this process learns of that release.
+      const claimant = this.#claimants.get(uniqueName(key))!;
+      claimant.requests = claimant.requests.map((other) =>
+        other === request ? this.#requeue(other) : other,
+      );
+      return false;
+    }
+    request.slot = lending.takeSlot(limits.queue!, () => clock.defer(() => this.#withSlot.push(request)));
+    return request.slot.isAvailable;
+  }
+
+  #adoptedOf(name: string, ticket: string): PermitRequest | undefined {
+    return [...(this.#adopted.get(name) ?? [])].findLast((request) => request.ticket === ticket);
+  }
+
+  /** Keeps a permit for a remote attempt, whatever its actor claims. */
+  #keep(request: PermitRequest): RemotePermit {
+    const name = uniqueName(request.key);
+    const permits = this.#adopted.get(name) ?? new Set();
+    this.#adopted.set(name, permits.add(request));
+    return {
+      noteStarted: () => this.#fifo.noteStarted(request),
+      noteDeclined: (reason) => {
+        request.declined = reason;
+      },
+      release: () => {
+        if (request.declined === undefined) this.#fifo.noteStarted(request);
+        this.#release(request);
+        permits.delete(request);
+        if (permits.size === 0) this.#adopted.delete(name);
+      },
+    };
   }
 
   *#requests(): IterableIterator<PermitRequest> {
@@ -373,15 +444,15 @@ export class Limiter {
     this.#options.clock.requestTurn();
   }
 
-  /** Replaces the unsent requests of the actors that have moved to another process, or are about to move. */
+  /** Replaces the unsent requests whose route has changed, as when their actors have moved or are about to. */
   #followRoutes(): void {
-    const { executors } = this.#options;
-    if (this.#routeChanges === executors.routeChanges) return;
-    this.#routeChanges = executors.routeChanges;
+    const { changes } = this.#routes;
+    if (this.#routeChanges === changes) return;
+    this.#routeChanges = changes;
     const follow = (request: PermitRequest): PermitRequest => {
       if (!isWaiting(request) && request.state !== 'granted') return request;
-      const { isMoving, process } = this.#routeOf(request.key, request.limits);
-      return request.isMoving === isMoving && request.process === process ? request : this.#requeue(request);
+      const route = this.#routes.routeOf(request.key, request.limits.queue, request.mayBeJob !== false);
+      return isSameRoute(request, route) ? request : this.#requeue(request);
     };
     for (const claimant of this.#claimants.values()) claimant.requests = claimant.requests.map(follow);
   }
@@ -395,17 +466,6 @@ export class Limiter {
     return waiting;
   }
 
-  /**
-   * Returns the process in which an attempt would run, and whether its request is a placeholder. An executor that
-   * prepares for a move starts no attempt, so the permits should go to other processes.
-   */
-  #routeOf(key: ActorKey, { queue }: Demand): Required<Pick<PermitRequest, 'process' | 'isMoving'>> {
-    const { executors } = this.#options;
-    if (queue === undefined) return { process: undefined, isMoving: executors.isHeld(key) };
-    const process = executors.partitionOf(key).link?.process;
-    return { process, isMoving: process === undefined || executors.isHeld(key) };
-  }
-
   /** Queues a waiter of an earlier run at its stored places. If its requests are not stored, loads the actor instead. */
   #restore(key: ActorKey, waiter: StoredWaiter | undefined, actors: EvictedActors): void {
     const name = uniqueName(key);
@@ -415,7 +475,7 @@ export class Limiter {
       actors.wake(key);
       return;
     }
-    const unheld = waiter.requests.filter(({ ticket }) => !this.#adopted.get(name)?.has(ticket));
+    const unheld = waiter.requests.filter(({ ticket }) => this.#adoptedOf(name, ticket) === undefined);
     // An actor with a remote attempt is loaded anyway.
     if (unheld.length === 0) return;
     // The earlier run may have granted a permit without storing that, so each attempt may have run, even after a clean move.
@@ -425,9 +485,9 @@ export class Limiter {
     this.#stored.check(key, requests);
   }
 
-  #acquire(key: ActorKey, stored: StoredRequest, client: PermitClient, mayHaveRun: boolean): PermitRequest {
-    const { ticket, semaphore, limits, sinceMs, label } = stored;
-    const { process, isMoving } = this.#routeOf(key, limits);
+  #acquire(key: ActorKey, requested: Requested, client: PermitClient, mayHaveRun: boolean): PermitRequest {
+    const { ticket, semaphore, limits, sinceMs, label, mayBeJob = true, unfit } = requested;
+    const { process, processMax, job, isMoving = false } = this.#routes.routeOf(key, limits.queue, mayBeJob);
     const request: PermitRequest = {
       key,
       ticket,
@@ -437,6 +497,11 @@ export class Limiter {
       label,
       client,
       process,
+      processMax,
+      job,
+      unfit,
+      mayBeJob,
+      borrower: undefined,
       isMoving,
       mayHaveRun,
       state: 'waiting',
@@ -450,6 +515,8 @@ export class Limiter {
   #send(actor: ManagedActor, request: PermitRequest, withLoad?: { queue: string; idleUntil: number }): void {
     const { key, activation } = actor;
     request.state = 'sent';
+    if (request.borrower !== undefined)
+      request.holder = loanHolderOf(this.#options.executors.run, ++this.#lastLoan);
     this.census.observe('queueWait', request, request.sinceMs);
     this.#options.executors.assign(key, {
       kind: 'permit',
@@ -458,6 +525,7 @@ export class Limiter {
       ticket: request.ticket,
       hasRate: request.hasRate,
       rank: this.#options.rankOf(actor),
+      holder: request.holder,
       ...withLoad,
     });
   }
@@ -480,8 +548,10 @@ export class Limiter {
   }
 
   #release(request: PermitRequest): void {
-    const { state, grantedMs } = request;
-    if (state === 'sent' && grantedMs !== undefined) this.census.observe('queueRun', request, grantedMs);
+    const { state, grantedMs, declined, slot } = request;
+    const hasRun = state === 'sent' && declined === undefined;
+    slot?.release();
+    if (hasRun && grantedMs !== undefined) this.census.observe('queueRun', request, grantedMs);
     if (state !== 'released') request.client.release(request);
     request.state = 'released';
   }
@@ -489,6 +559,16 @@ export class Limiter {
 
 function isWaiting({ state }: PermitRequest): boolean {
   return state === 'waiting';
+}
+
+function heldPermitOf(request: PermitRequest): HeldPermit {
+  const { semaphore, limits, sinceMs, label, grantedMs } = request;
+  return { semaphore, limits, sinceMs, label, process: processOf(request), grantedMs };
+}
+
+/** Returns the processes that should not get an attempt again, after the loan with this request has ended. */
+function unfitAfter(lent: PermitRequest | undefined): PermitRequest['unfit'] {
+  return lent?.declined === 'unfit' ? [...(lent.unfit ?? []), processOf(lent)!] : lent?.unfit;
 }
 
 function requestedBy({ ticket, semaphore, concurrencyMax, demand, sinceMs, label }: Claim): StoredRequest {

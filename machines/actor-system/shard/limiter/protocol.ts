@@ -1,10 +1,11 @@
 import type { JournalView, JournalWrite } from '../../../../actors/storage/journal.ts';
 import type { Arrivals } from '../../../shared/arrivals.ts';
 import type { ActorKey } from '../../messages/addresses.ts';
-import type { Demand } from '../../messages/limiter-messages.ts';
+import type { Decline } from '../../messages/attempts/remote-attempts.ts';
+import type { Demand, Route } from '../../messages/limiter-messages.ts';
 import { placeActor } from '../../messages/placement.ts';
 import type { JobLabel } from '../../messages/queues.ts';
-import type { ShardBackend } from '../backend.ts';
+import type { ShardBackend, Slot } from '../backend.ts';
 import type { ShardClock } from '../clock.ts';
 import type { Pace } from '../pace.ts';
 import type { ActorRecords } from '../storage/actor-records.ts';
@@ -32,7 +33,7 @@ export interface ProtocolOptions {
 }
 
 /** The request of one attempt for a permit. It lasts until the permit is released. */
-export interface PermitRequest {
+export interface PermitRequest extends Route {
   readonly key: ActorKey;
   /** Identifies the attempt within its actor. */
   readonly ticket: string;
@@ -41,12 +42,18 @@ export interface PermitRequest {
   /** The attempt's place in the queue, which survives a restart and a move. See `SavedPlace`. */
   readonly sinceMs: number;
   label: JobLabel;
-  /** Where an attempt of a declared queue runs. */
-  readonly process: string | undefined;
+  /** See `Routes.routeOf`. */
+  mayBeJob?: boolean | undefined;
+  /** Set if the permit is for another process, and once it has been sent, the name of the loan's holder. */
+  borrower?: string | undefined;
+  holder?: string;
+  declined?: Decline;
+  /** Set from the arrival of the permit, if the attempt runs in this process under a limit of its own. */
+  slot?: Slot;
   /** When the permit has arrived, and whether a rate must learn of its use. */
   grantedMs: number | undefined;
   hasRate: boolean;
-  /** Set for a placeholder: a request that keeps its place but gets no permit, because its actor is about to move. */
+  /** Set for a placeholder: a request that keeps its place but gets no permit, because its actor is about to move, or must wait for an upgrade. */
   readonly isMoving?: boolean;
   /** The request that has taken the place of this one. */
   successor?: PermitRequest;
@@ -60,6 +67,11 @@ export interface PermitRequest {
    * - `released`: the request has given up its permit or its place.
    */
   state: 'waiting' | 'granted' | 'sent' | 'released';
+}
+
+/** Returns the process in which a request's attempt runs, or would run without a loan. */
+export function processOf({ borrower, process }: PermitRequest): string | undefined {
+  return borrower ?? process;
 }
 
 /** A shard's side of one protocol. It also hosts the coordinators that the shard runs for that protocol. */

@@ -13,6 +13,7 @@ import {
 } from '../../messages/queues.ts';
 import type { DataLevel } from '../storage/data-level.ts';
 import type { ProtocolOptions } from './protocol.ts';
+import type { Routes } from './routes.ts';
 
 const UNCHANGED: Steering = { isPaused: false, overrides: {} };
 
@@ -28,17 +29,23 @@ export interface QueueRecordsOptions {
  * so the latest code decides even if a coordinator runs an earlier one. What operators change is stored by the coordinator.
  */
 export class QueueRecords {
-  /** Increases whenever {@link limitsOf} may have changed. */
-  changes = 0;
+  #changes = 0;
+  readonly #routes: Routes;
   readonly #options: ProtocolOptions & QueueRecordsOptions;
   /** By shard. */
   readonly #declared = new Map<string, RankedQueues>();
   readonly #steering = new Map<string, Steering>();
 
-  constructor(options: ProtocolOptions & QueueRecordsOptions) {
+  constructor(options: ProtocolOptions & QueueRecordsOptions, routes: Routes) {
+    this.#routes = routes;
     this.#options = options;
     for (const [semaphore, steering] of readTable(options.journal, [TABLES.queue], unconverted<Steering>()))
       this.#steering.set(queueOfSemaphore(String(semaphore)), steering);
+  }
+
+  /** Increases whenever {@link limitsOf} may have changed. */
+  get changes(): number {
+    return this.#changes + this.#routes.borrowerChanges;
   }
 
   /** The queues of this shard's code. Undefined until an executor has described them. */
@@ -64,7 +71,7 @@ export class QueueRecords {
 
   noteDeclared(node: string, declared: RankedQueues): void {
     this.#declared.set(node, declared);
-    this.changes += 1;
+    this.#changes += 1;
   }
 
   /** Returns the declaration of the latest code that has a queue. Among equals, that of this shard counts. */
@@ -87,7 +94,12 @@ export class QueueRecords {
     const declared = this.own && this.declarationOf(name);
     const { isPaused, overrides } = this.steeringOf(name);
     const limits = withOverrides(declared?.limits ?? {}, overrides);
-    const total = { ...limitsOf(limits.total), perProcessMax: limits.perProcess?.concurrencyMax };
+    const total = {
+      ...limitsOf(limits.total),
+      perProcessMax: limits.perProcess?.concurrencyMax,
+      isPerProcessSet: overrides.perProcess !== undefined,
+      borrowers: this.#routes.availableBorrowersOf(name),
+    };
     return { ...limitsOf(limits), total, isPaused: isPaused || declared === undefined };
   }
 
@@ -99,7 +111,7 @@ export class QueueRecords {
     const isPaused = action === 'pause' || (before.isPaused && action !== 'resume');
     const overrides = action === 'reset' ? {} : withOverrides(before.overrides, limits);
     const key = [TABLES.queue, '', id];
-    this.changes += 1;
+    this.#changes += 1;
     if (isPaused || Object.keys(overrides).length > 0) {
       this.#options.level.noteUsed('queues');
       this.#steering.set(name, { isPaused, overrides });

@@ -98,6 +98,10 @@ export class MachineRecords {
     return Array.from(this.#records, ([machine, { history }]) => ({ machine, history }));
   }
 
+  historyOf(machine: string): VersionHistory {
+    return this.#records.get(machine)?.history ?? [];
+  }
+
   reloadOf(machine: string): MachineRecord['reload'] {
     return this.#records.get(machine)?.reload;
   }

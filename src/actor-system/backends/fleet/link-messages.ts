@@ -1,10 +1,15 @@
 // Messages between the thread of a member and the clients in its process. Any of them may be lost.
+import { type Address, addressOf } from '../../../../actors/core/address.ts';
 
 /** The role of a member on its node. */
 export const MEMBER = 'member';
 
 /** Precedes the id of a member in the node part of its holders' addresses. */
 export const HOLDERS = 'holders:';
+
+export function holderAddressOf(member: string, holder: string, shard: number): Address {
+  return addressOf(`${HOLDERS}${member}`, holder, String(shard));
+}
 
 export type ToShardFrame = { readonly type: 'toShard'; readonly shard: number; readonly frame: Uint8Array };
 

@@ -3,7 +3,12 @@ import { HostedNode, type HostedNodeOptions } from '../../../../actors/hosts/hos
 import type { WorkerChannel } from '../../../../actors/hosts/hosted/worker-channels.ts';
 import { shardProgram } from '../../../../machines/actor-system/backends/shard-program.ts';
 import { fitsJournal } from '../../../../machines/actor-system/data/records.ts';
-import type { ActorTable, Handover, ShardBackend } from '../../../../machines/actor-system/shard/backend.ts';
+import type {
+  ActorTable,
+  Handover,
+  Lending,
+  ShardBackend,
+} from '../../../../machines/actor-system/shard/backend.ts';
 import type { TrialLocks } from '../../../../machines/actor-system/shard/probation/trial-locks.ts';
 import type { ShardSettings } from '../../../../machines/actor-system/shard/settings.ts';
 import type { Arrivals } from '../../../../machines/shared/arrivals.ts';
@@ -28,6 +33,7 @@ export interface ShardRunOptions
   readonly countShardsHere: () => number;
   readonly arrivals: Arrivals;
   readonly process: NonNullable<ShardBackend['process']>;
+  readonly lending: Lending;
   readonly handover: Pick<Handover, 'leaseMs' | 'rewoundRun' | 'mayDetach' | 'patienceMs'>;
 }
 
@@ -39,6 +45,7 @@ export class ShardRun {
   readonly channel: WorkerChannel;
   readonly inbox: ShardInbox;
   readonly locks: TrialLocks;
+  readonly lending: Lending;
   readonly node: HostedNode;
   readonly #actorTable: ActorTable = {
     epoch: undefined,
@@ -46,8 +53,8 @@ export class ShardRun {
     findRows: (keys, done) => this.journal.findRows(keys, done),
   };
   readonly #handover: Handover;
-  /** By thread, the numbers of the attempts that outlive this run. */
-  readonly detached: Map<number, number[]> = new Map();
+  /** By thread, the numbers of the attempts that outlive this run, each with its queue. */
+  readonly detached: Map<number, Map<number, string | undefined>> = new Map();
   /** `settling` and `settled`: the member is closing, and the shard has running promises, or no longer has any. */
   state: 'serving' | 'settling' | 'settled' | 'handingOver' = 'serving';
 
@@ -63,6 +70,7 @@ export class ShardRun {
     arrivals,
     process,
     handover,
+    lending,
     ...options
   }: ShardRunOptions) {
     const { journal, run } = options;
@@ -70,11 +78,12 @@ export class ShardRun {
     this.run = run;
     this.journal = journal;
     this.channel = channel;
+    this.lending = lending;
     this.locks = probation.locks;
     this.inbox = new ShardInbox(this.shard, options.services.timeMs, readInbox, convertRows);
-    const noteDetached = (thread: number, number: number): void => {
-      if (!this.detached.has(thread)) this.detached.set(thread, []);
-      this.detached.get(thread)!.push(number);
+    const noteDetached = (thread: number, number: number, queue: string | undefined): void => {
+      if (!this.detached.has(thread)) this.detached.set(thread, new Map());
+      this.detached.get(thread)!.set(number, queue);
     };
     this.#handover = { ...handover, noteDetached, abortAtMs: Number.POSITIVE_INFINITY };
     const program = (context: ProgramContext): Program =>
@@ -88,6 +97,7 @@ export class ShardRun {
         noun: 'shard',
         probation,
         handover: this.#handover,
+        lending,
         inbox: this.inbox,
         actorTable: this.#actorTable,
         leavesToSuccessor,

@@ -44,3 +44,7 @@ function valueText(limit: QueueLimits['concurrencyMax' | 'rate']): string {
 /** Explains `isIncomplete` to an operator. */
 export const INCOMPLETE_TEXT =
   'This is incomplete: some jobs that were accepted have not reached their steps yet.';
+
+export function blockedText(queue: string, { count, message }: NonNullable<JsonQueue['blocked']>): string {
+  return `${count} ${count === 1 ? 'job' : 'jobs'} in the queue '${queue}' cannot start. ${message}`;
+}

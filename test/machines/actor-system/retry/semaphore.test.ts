@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import type { Waiter } from '../../../../machines/actor-system/api/retry/next-start.ts';
 import { Semaphore } from '../../../../machines/actor-system/api/retry/semaphore.ts';
 import fc from '../../../fast-check.ts';
 
@@ -32,8 +33,18 @@ describe('Semaphore', () => {
           [...waiting].some(
             (other) => other.isMoving && other.key === ticket.key && placeOf(other) <= placeOf(ticket),
           );
+        const precedes = (ticket: Ticket, isBefore: (lead: number) => boolean) =>
+          [...waiting].every(
+            (other) =>
+              other === ticket || other.key !== ticket.key || isBefore(placeOf(other) - placeOf(ticket)),
+          );
         const mayRun = (ticket: Ticket) =>
-          !(concurrencyMax === 1 ? followsPlaceholder(ticket) : ticket.isMoving);
+          concurrencyMax === 1
+            ? !followsPlaceholder(ticket) && precedes(ticket, (lead) => lead >= 0)
+            : !ticket.isMoving;
+        // A serial key waits for any one of its first waiters, if they have equal places.
+        const due = () =>
+          eligible().filter((ticket) => concurrencyMax > 1 || precedes(ticket, (lead) => lead > 0));
         const eligible = () =>
           [...waiting]
             .filter(mayRun)
@@ -52,12 +63,64 @@ describe('Semaphore', () => {
           for (const semaphore of [...keys, total])
             semaphore.grant(undefined, 0, (ticket) => {
               expect(eligible()).to.include(ticket);
-              expect(rankOf(ticket)).to.equal(Math.min(...eligible().map(rankOf)));
+              expect(rankOf(ticket)).to.be.at.most(Math.min(...due().map(rankOf)));
               turns.set(ticket.key, ++lastTurn);
               waiting.delete(ticket);
               running.add(ticket);
             });
-          expect(eligible()).to.deep.equal([]);
+          expect(due()).to.deep.equal([]);
+        }
+      }),
+    );
+  });
+
+  it('leaves no job waiting while a process that takes it has room, and keeps all limits', () => {
+    const jobs = fc.record({
+      owner: fc.nat(2),
+      sinceMs: fc.nat(20_000),
+      priority: fc.nat(1),
+      job: fc.constantFrom('a', 'b', undefined),
+    });
+    const workers = fc.array(
+      fc.record({ processMax: fc.nat(2), rank: fc.nat(1), jobs: fc.subarray(['a', 'b']) }),
+      { minLength: 3, maxLength: 3 },
+    );
+    fc.assert(
+      fc.property(workers, fc.array(fc.oneof(jobs, jobs, fc.nat()), { size: 'medium' }), (given, changes) => {
+        const borrowers = given.map((worker, index) => ({ ...worker, process: `${index}` }));
+        const limits = { concurrencyMax: 99, total: { concurrencyMax: 99, borrowers } };
+        const total = new Semaphore<Waiter>(() => limits);
+        const key = new Semaphore<Waiter>(() => limits, total);
+        const waiting = new Set<Waiter>();
+        const running: Waiter[] = [];
+        const takersOf = (ticket: Waiter) =>
+          borrowers
+            .filter(({ process, jobs }) => process === ticket.process || jobs.includes(ticket.job!))
+            .filter(
+              ({ process, processMax }) =>
+                running.filter((other) => (other.borrower ?? other.process) === process).length < processMax,
+            )
+            .map(({ process }) => process);
+        for (const change of changes) {
+          if (typeof change === 'number') {
+            for (const ended of running.splice(change % 3, 1)) key.remove(ended);
+          } else {
+            const ticket = {
+              ...change,
+              process: `${change.owner}`,
+              processMax: given[change.owner]!.processMax,
+            };
+            waiting.add(ticket);
+            key.enqueue(ticket);
+          }
+          for (const semaphore of [key, total])
+            semaphore.grant(undefined, 0, (ticket) => {
+              expect(takersOf(ticket)).to.include(ticket.borrower ?? ticket.process);
+              expect(takersOf(ticket).includes(ticket.process!)).to.equal(ticket.borrower === undefined);
+              waiting.delete(ticket);
+              running.push(ticket);
+            });
+          expect([...waiting].flatMap(takersOf)).to.deep.equal([]);
         }
       }),
     );

@@ -3,7 +3,7 @@ import type { StepContext, StepOptions } from '../../../../machines/actor-system
 import type { ActorSystem } from '../../../../src/index.ts';
 import type { PostgresWorld } from '../../../../src/tools/simulation/protocols/actors/worlds/postgres-world.ts';
 import { moduleBeside } from '../../../files.ts';
-import { worldOf } from '../combinations/worlds.ts';
+import { type WorldOptions, worldOf } from '../combinations/worlds.ts';
 
 export const LEASE_MS = 1200;
 export const WAIT = { timeoutMs: 120_000 };
@@ -40,17 +40,22 @@ export class Fleet {
   readonly starts: Start[] = [];
   release = 1;
 
-  private constructor(seed: number) {
+  private constructor(seed: number, options: Partial<WorldOptions>) {
     this.world = worldOf({
       ...{ mode: 'postgres', seed, nodes: NODES, shards: 3, leaseMs: LEASE_MS, streams: true, lagMs: 0 },
       ...{ restartsMax: 0, retention: false, inMemoryMax: 1000, liveRestores: true, notifications: true },
       machines: String(moduleBeside('./move-machines', import.meta.url)),
       release: () => this.release,
+      ...options,
     }) as PostgresWorld;
   }
 
-  static async run<Result>(script: (fleet: Fleet) => Promise<Result>, seed = 1): Promise<Result> {
-    const fleet = new Fleet(seed);
+  static async run<Result>(
+    script: (fleet: Fleet) => Promise<Result>,
+    seed = 1,
+    options: Partial<WorldOptions> = {},
+  ): Promise<Result> {
+    const fleet = new Fleet(seed, options);
     Fleet.current = fleet;
     await using world = fleet.world;
     const run = async (): Promise<Result> => {
@@ -130,3 +135,12 @@ export class Fleet {
     return start;
   }
 }
+
+export const FAULTS: Record<string, (fleet: Fleet, node: string) => unknown> = {
+  kill: ({ world }, node) => world.group.crash(Number(node)),
+  stall: ({ world }, node) => world.host.pause(node, 2 * LEASE_MS),
+  'cut off': ({ world, nowMs }, node) => world.network.cutUntilMs.set(node, nowMs + 2 * LEASE_MS),
+  'crash an executor of': ({ world }, node) => {
+    for (let index = 0; index < world.executors; index++) world.crashExecutor(node, index);
+  },
+};

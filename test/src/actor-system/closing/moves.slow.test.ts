@@ -5,21 +5,12 @@ import { isLong } from '../../../long.ts';
 import { seeds } from '../../../seeds.ts';
 import { useMachines } from '../combinations/worlds.ts';
 import { TestSdk } from '../monitoring/sdk.ts';
-import { Fleet, LEASE_MS, NODES, type Tick, WAIT } from './fleet.ts';
+import { FAULTS, Fleet, LEASE_MS, NODES, type Tick, WAIT } from './fleet.ts';
 import { inbox, manager, waiter, worker } from './move-machines.ts';
 
 const LONG = { ms: 4 * LEASE_MS };
 const ALONE = { ...LONG, options: { concurrencyMax: 1 } };
 const SOON_MS = 100;
-
-const FAULTS: Record<string, (fleet: Fleet, node: string) => unknown> = {
-  kill: ({ world }, node) => world.group.crash(Number(node)),
-  stall: ({ world }, node) => world.host.pause(node, 2 * LEASE_MS),
-  'cut off': ({ world, nowMs }, node) => world.network.cutUntilMs.set(node, nowMs + 2 * LEASE_MS),
-  'crash an executor of': ({ world }, node) => {
-    for (let index = 0; index < world.executors; index++) world.crashExecutor(node, index);
-  },
-};
 
 async function interruptionsOf(fleet: Fleet, id: string): Promise<unknown> {
   return (await fleet.system.get('worker', id).describe()).steps![0]!.interruptions;

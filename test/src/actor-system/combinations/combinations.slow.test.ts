@@ -11,6 +11,7 @@ import {
   forwarding,
   inconsistent,
   job,
+  loan,
   payout,
   remembering,
   sink,
@@ -30,7 +31,7 @@ const oneOf = (seed: number) => ({ seed, numRuns: 1, unbiased: true });
 
 describe('trees of functions under random failures, retries, pauses, cancellations, deploys and restores', () => {
   useMachines({ filler, job, forwarding, deaf, sink, transfer, errand, payout, ...jobMachines });
-  useMachines({ throttled, remembering, inconsistent });
+  useMachines({ loan, throttled, remembering, inconsistent });
 
   for (const [mode, storage, count] of [
     ['durable', 'a folder', 150],

@@ -48,6 +48,7 @@ export class Deployment {
       failedMs: Number.POSITIVE_INFINITY,
       machines: `${moduleBeside('./machines', import.meta.url)}?isTotalLower=${isTotalLower}`,
       release: () => this.release,
+      limitsOf: (node) => (mode === 'postgres' ? { loans: { concurrencyMax: Number(node) } } : {}),
       query: () => `isMisdeclared=${this.ledger?.isMisdeclared === true}`,
     });
     this.ledger = new Ledger({

@@ -7,7 +7,7 @@ import { type Deployment, WAIT } from './deployment.ts';
 import type { EntryInput } from './job-machines.ts';
 import type { Ledger } from './ledger.ts';
 import { POLL_MS } from './runs.ts';
-import type { Action, JobScript } from './scenarios.ts';
+import type { Action, JobScript, LoanScript } from './scenarios.ts';
 
 /** Returns ids that are on the first of up to six shards. */
 export function idsFor(machine: string, count: number): string[] {
@@ -23,14 +23,17 @@ const LAST_MAILS = [...'abcd'].map((id) => ({ id }));
 /** More steps than are stored with a due time. */
 const WIDE_STEPS = 18;
 const OFFER_MS = 300;
+const LOAN_IDS = [...'abcd'].map((name) => `loan-${name}`);
+
+type Perform = (actions: readonly Action[], node?: string) => Promise<void>;
 
 /** Checks the promises about waiting jobs, while the trees of a scenario are in any state. */
 export class Jobs {
   readonly #deployment: Deployment;
   readonly #ledger: Ledger;
-  readonly #perform: (actions: readonly Action[]) => Promise<void>;
+  readonly #perform: Perform;
 
-  constructor(deployment: Deployment, perform: (actions: readonly Action[]) => Promise<void>) {
+  constructor(deployment: Deployment, perform: Perform) {
     this.#deployment = deployment;
     this.#ledger = deployment.ledger;
     this.#perform = perform;
@@ -43,6 +46,43 @@ export class Jobs {
     else await this.#serveLine(script);
     if (script.kind === 'backlog') await this.#haltUnstarted();
     if (Number.isFinite(this.#deployment.doneMs)) await this.#reuseId();
+  }
+
+  /** Only node 1 takes these jobs, which are spread over the shards. */
+  async lend({ afterMs, actions, node }: LoanScript): Promise<void> {
+    const deployment = this.#deployment;
+    const ledger = this.#ledger;
+    const input = deployment.release === 1 ? {} : { tenant: 'key' };
+    await deployment.recovered();
+    await this.#system.queue('loans').pause(WAIT);
+    for (const id of LOAN_IDS) await this.#enqueue('loan', [{ id, input }]);
+    await this.#untilWaiting(LOAN_IDS.length, 'loans');
+    await this.#system.queue('loans').resume(WAIT);
+    await pause(ledger.clock, afterMs);
+    await this.#perform(actions, node);
+    await this.#finish('loan');
+    const { loanStarts } = ledger;
+    const order = [...new Set(loanStarts.map(({ id }) => id))];
+    ledger.check(`${order}` === `${LOAN_IDS}`, 'a lent job keeps its place', order);
+    ledger.check(
+      loanStarts.every((start) => start.node === '1'),
+      'a limit of 0 takes no job',
+      node,
+    );
+    for (const { id } of await collect(this.#system.list({ machine: 'loan', status: 'error' }, WAIT)))
+      ledger.check(false, 'no fault fails a lent job', id);
+    for (const id of Number.isFinite(deployment.doneMs) ? [] : LOAN_IDS) {
+      const output = await this.#system.get('loan', id).output(WAIT).catch(String);
+      ledger.check(
+        output === loanStarts.findLastIndex((start) => start.id === id),
+        'a loan has one result',
+        `${id}: ${output}`,
+      );
+    }
+    await this.#until('the release of all permits', async () => {
+      const { workers } = await this.#system.queue('loans').describe(WAIT);
+      return workers!.every(({ running }) => running === 0);
+    });
   }
 
   /** A restore replaces the system. */
@@ -171,10 +211,10 @@ export class Jobs {
     await pause(this.#ledger.clock, 2);
   }
 
-  #untilWaiting(count: number): Promise<void> {
+  #untilWaiting(count: number, queue = 'line'): Promise<void> {
     return this.#until(
       `${count} waiting steps`,
-      async () => (await this.#system.queue('line').describe(WAIT)).waiting === count,
+      async () => (await this.#system.queue(queue).describe(WAIT)).waiting === count,
     );
   }
 

@@ -88,6 +88,8 @@ export class Ledger {
   readonly haltedJobs = new Set<string>();
   /** Each start of the jobs in `bounded-machines.ts`. */
   readonly longStarts: { id: string; key: string; node: string; atMs: number }[] = [];
+  /** Each start of the machine `loan`. */
+  readonly loanStarts: { id: string; node: string }[] = [];
   /** When each attempt of `throttled` first ran. */
   readonly throttledMs: number[] = [];
   isBroken = true;

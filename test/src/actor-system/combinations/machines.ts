@@ -2,7 +2,13 @@
 
 import { createMachine, forwardTo } from 'xstate';
 import { pause } from '../../../../actors/core/world.ts';
-import { fromSteps, reply, type StepContext, type Steps } from '../../../../machines/actor-system/index.ts';
+import {
+  fromJob,
+  fromSteps,
+  reply,
+  type StepContext,
+  type Steps,
+} from '../../../../machines/actor-system/index.ts';
 import { actorSettings } from '../../../../machines/actor-system/settings.ts';
 import { ServiceHost } from '../../../../src/actor-system/services/service-host.ts';
 import { connectServices } from '../../../../src/tools/testing/test-executors.ts';
@@ -254,6 +260,7 @@ export const strictDeploys = true;
 const QUEUES = {
   work: queueOf(query.get('isTotalLower') === 'true'),
   twins: {},
+  loans: { concurrencyMax: 1 },
   line: { total: { concurrencyMax: 1 } },
 };
 
@@ -267,6 +274,20 @@ export { throttled } from './resident-machines.ts';
 
 export const { remembering, inconsistent } = chartsOf(RELEASE);
 export const { transfer, errand, payout } = boundedMachines(NODE);
+
+/** Release 2 has a `key` that throws for the input of release 1. */
+export const loan = fromJob<number, { tenant?: string }>(
+  async (job) => {
+    const ledger = Ledger.current;
+    const { id } = job.self;
+    const start = ledger.loanStarts.push({ id, node: NODE }) - 1;
+    await ledger.attempt({ run: id, name: id, isCancellable: true }, job, NODE, () =>
+      pause(ledger.clock, 20),
+    );
+    return start;
+  },
+  { queue: 'loans', key: ({ input }) => (RELEASE === 1 ? 'key' : input.tenant!.trim()) },
+);
 
 /** Fills the queue. Its id ends with its key. */
 export const filler = fromSteps(({ self, step }: Steps) => {

@@ -94,9 +94,9 @@ export class Operator {
   }
 
   /** Performs actions that need no run. */
-  async disrupt(actions: readonly Action[]): Promise<void> {
+  async disrupt(actions: readonly Action[], chosen?: string): Promise<void> {
     const { nodes } = this.#deployment.world;
-    const node = nodes[this.#ledger.runs.size % nodes.length];
+    const node = chosen ?? nodes[this.#ledger.runs.size % nodes.length];
     for (const action of actions) await this.#count(action, { id: 'r0', node });
   }
 

@@ -3,6 +3,7 @@ import { AttemptStarts } from '../../../../machines/actor-system/executor/instan
 import { InstanceTimers } from '../../../../machines/actor-system/executor/instance/instance-timers.ts';
 import { LOADED } from '../../../../machines/actor-system/messages/history.ts';
 import { StartRecords } from '../../../../machines/actor-system/shard/activations/start-records.ts';
+import { Limiter } from '../../../../machines/actor-system/shard/limiter/limiter.ts';
 import { StoredWaiters } from '../../../../machines/actor-system/shard/limiter/stored-waiters.ts';
 import { KeptCallees } from '../../../../machines/actor-system/shard/mailboxes/kept-callees.ts';
 import { UnstartedActors } from '../../../../machines/actor-system/shard/queries/unstarted-actors.ts';
@@ -120,6 +121,19 @@ export const BUGS: readonly Bug[] = [
     invariant: 'a drain waits for an awaited function',
     bounds: { kind: 'awaited' },
     plant: () => patch(DrainedWaits.prototype, { follow: (quiesced) => quiesced }),
+  },
+  {
+    what: 'a loan keeps its permit after its result',
+    mode: 'postgres',
+    invariant: 'jobs make progress',
+    plant() {
+      const { lend } = Limiter.prototype;
+      return patch(Limiter.prototype, {
+        lend(this: Limiter, actor, holder) {
+          return { ...lend.call(this, actor, holder)!, release() {} };
+        },
+      });
+    },
   },
   {
     what: 'only a sweep frees an id',

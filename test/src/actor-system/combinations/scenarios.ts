@@ -247,6 +247,19 @@ const boundScript = fc.record({
 
 export type BoundScript = typeof boundScript extends fc.Arbitrary<infer Value> ? Value : never;
 
+const loanScript = fc.record({
+  /** Covers the first loans, from their permits to their results. */
+  afterMs: fc.nat(120),
+  /** Node 1 borrows. Either may be the owner or the coordinator. */
+  node: kind('0', '1'),
+  actions: fc.oneof(
+    disruption,
+    kind<readonly Action[]>(['crash'], ['stall'], ['cut off'], ['move'], ['end a run']),
+  ),
+});
+
+export type LoanScript = typeof loanScript extends fc.Arbitrary<infer Value> ? Value : never;
+
 export const scenarios = fc.record({
   plans: fc.array(planOf(2), { minLength: 1, maxLength: 3 }),
   /** A blind operator chooses a target without looking at its state, and so does not wait for a recovery either. */
@@ -270,6 +283,7 @@ export const scenarios = fc.record({
   isTotalLower: rarely,
   jobs: jobScript,
   bounds: boundScript,
+  loans: loanScript,
 });
 
 export type Scenario = typeof scenarios extends fc.Arbitrary<infer Value> ? Value : never;

@@ -55,14 +55,16 @@ class Trial {
     this.#operator = new Operator(deployment, this.#runs, this.#console);
   }
 
-  async run({ plans, script, doneMs, jobs, bounds }: Scenario): Promise<void> {
+  async run({ plans, script, doneMs, jobs, bounds, loans }: Scenario): Promise<void> {
     const deployment = this.#deployment;
     await deployment.world.start();
     await deployment.system.start('sink', { id: 'sink' });
     await this.#residents?.start();
     for (const plan of plans) await this.#operator.start(plan);
     for (const line of script) await this.#operator.perform(line);
-    await new Jobs(deployment, (actions) => this.#operator.disrupt(actions)).run(jobs);
+    const waiting = new Jobs(deployment, (actions, node) => this.#operator.disrupt(actions, node));
+    await waiting.run(jobs);
+    if (deployment.mode === 'postgres') await waiting.lend(loans);
     await new Bounds(deployment, (actions) => this.#operator.disrupt(actions)).run(bounds);
     const runs = await this.#runs.settle();
     await this.#operator.observers.check();

@@ -1,4 +1,5 @@
 import type { AnyStateMachine } from 'xstate';
+import type { ProcessLimits } from '../../../../machines/actor-system/settings.ts';
 import type { Rollout } from '../../../../src/tools/simulation/protocols/actors/deploys/rollout.ts';
 import {
   type ActorExperimentSettings,
@@ -15,7 +16,7 @@ import { raftLog } from '../../../../src/tools/simulation/protocols/raft/raft.ts
 
 export type Mode = 'durable' | 'postgres' | 'raft';
 
-interface WorldOptions extends Partial<ActorExperimentSettings> {
+export interface WorldOptions extends Partial<ActorExperimentSettings> {
   readonly mode: Mode;
   readonly seed: number;
   readonly nodes: readonly string[];
@@ -24,10 +25,20 @@ interface WorldOptions extends Partial<ActorExperimentSettings> {
   readonly release: () => number;
   /** Returns further parameters for that query. */
   readonly query?: () => string;
+  readonly limitsOf?: (node: string) => ProcessLimits | undefined;
 }
 
 /** Creates a world of the simulator that runs a test's own machines, and whose client has a process of its own. */
-export function worldOf({ mode, seed, nodes, machines, release, query, ...given }: WorldOptions): ActorWorld {
+export function worldOf({
+  mode,
+  seed,
+  nodes,
+  machines,
+  release,
+  query,
+  limitsOf,
+  ...given
+}: WorldOptions): ActorWorld {
   const settings = {
     ...settingsOf(seed, { mode, partitioned: false }),
     ...{ mailboxMax: 1000, deploys: true, operator: false, liveRestores: false, actorTable: false },
@@ -45,6 +56,7 @@ export function worldOf({ mode, seed, nodes, machines, release, query, ...given 
   const rollout = {
     codeOf: (node: string) => ({
       machines: `${machines}${machines.includes('?') ? '&' : '?'}release=${release()}&node=${node}&${query?.() ?? ''}`,
+      perProcess: limitsOf?.(node),
     }),
     releaseOf: release,
     upgrade() {},

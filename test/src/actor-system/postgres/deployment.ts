@@ -57,6 +57,10 @@ export class Replica {
     });
   }
 
+  get pid(): number {
+    return this.#process.pid!;
+  }
+
   get hasExited(): boolean {
     return (this.#process.exitCode ?? this.#process.signalCode) !== null;
   }

@@ -1,9 +1,12 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { expect } from 'chai';
+import { semaphoreOfQueue } from '../../../../machines/actor-system/messages/queues.ts';
+import { coordinatorOf } from '../../../../machines/actor-system/shard/limiter/protocol.ts';
 import { rejectionOf } from '../../../errors.ts';
 import { usePostgres } from '../../../postgres-server.ts';
 import { until } from '../../../until.ts';
 import { temporaryPaths } from '../harness.ts';
+import { idsByShard, SHARDS } from '../postgres/deployment.ts';
 import { CURRENT, LATEST, type Release, useProcesses, useRelease } from './releases.ts';
 
 const PENDING = 'SYNOD_UPGRADE_PENDING';
@@ -74,6 +77,35 @@ describe(`this release beside ${LATEST}`, () => {
     await old.call('queue', 'resume');
     for (const id of ['alone', 'beside']) expect(await old.call('output', 'plainJob', id)).to.equal('served');
     expect([current.warnings, old.warnings]).to.deep.equal([[], []]);
+  });
+
+  it("keeps a worker's own limit under a coordinator of that release, and lends only once that has exited", async () => {
+    const options = { postgres: { ...newSchema().postgres, shards: SHARDS } };
+    const idle = await open(CURRENT, { ...options, perProcess: { work: { concurrencyMax: 0 } } });
+    const old = await open(latest(), options);
+    const query = `SELECT shards FROM ${options.postgres.schema}.processes WHERE pid = ${idle.pid}`;
+    const shardsOfIdle = async (): Promise<number[]> => (await server().query(query)).rows[0].shards;
+    await until(async () => (await shardsOfIdle()).length === SHARDS / 2);
+    const shards = await shardsOfIdle();
+    expect(shards).to.not.include(
+      Number(coordinatorOf(semaphoreOfQueue('work'), [...Array(SHARDS).keys()].map(String))),
+    );
+    const id = idsByShard('plainJob')[shards[0]!]!;
+    await idle.call('start', 'plainJob', id);
+    for (const shard of shards) await idle.call('start', 'endless', idsByShard('endless')[shard]!);
+    // The coordinator has served the earlier requests by the time that this job has its result.
+    const later = idsByShard('plainJob').find((_, shard) => !shards.includes(shard))!;
+    await idle.call('start', 'plainJob', later);
+    await idle.call('output', 'plainJob', later);
+    await until(async () => (await idle.call('queue', 'describe'))!.running > 0);
+    expect(await idle.call('queue', 'describe')).to.nested.include({
+      running: 1,
+      waiting: 3,
+      'blocked.code': PENDING,
+    });
+    expect([old.warnings, idle.warnings]).to.deep.equal([[], [PENDING, 'SYNOD_ZERO_LIMIT_IGNORED']]);
+    await Promise.all([open(CURRENT, options), old.close()]);
+    expect(await idle.call('output', 'plainJob', id)).to.equal('served');
   });
 
   it('holds an attempt with interruptionsMax back until that release has exited, and then keeps it out', async () => {

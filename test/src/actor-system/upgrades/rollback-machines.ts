@@ -83,6 +83,11 @@ export const plainJob = Reflect.has(api, 'fromJob')
   ? Reflect.get(api, 'fromJob')(() => 'served', { step: 'work', queue: 'work' })
   : declared;
 
+/** Runs until its process ends. */
+export const endless = fromSteps(({ step }: Steps) =>
+  step('work', () => new Promise(() => {}), { queue: 'work' }),
+);
+
 export const bounded = fromSteps(({ step }: Steps) => step('work', () => 'served', { interruptionsMax: 0 }));
 
 const serve = fromPromise(async () => {});

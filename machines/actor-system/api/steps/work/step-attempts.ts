@@ -52,7 +52,7 @@ export class StepAttempts extends ChildReference<Attempts> {
     return this.#isInterrupted;
   }
 
-  /** Set while the step waits for an attempt that still runs where its actor was before. */
+  /** Set while the step waits for an attempt that is lent, or that still runs where its actor was before. */
   get remoteId(): string | undefined {
     const { status, retry } = this.getSnapshot();
     if (this.#state !== 'restored' || this.#lost || status !== 'active') return undefined;
@@ -65,6 +65,15 @@ export class StepAttempts extends ChildReference<Attempts> {
     this.#attempt = undefined;
     attempt.redirect(post);
     return attempt;
+  }
+
+  /** Gives up the attempt that waits for its permit. The step is then as if it had been restored with a remote attempt. */
+  lend(): void {
+    this.#attempt!.dispose();
+    this.#attempt = undefined;
+    this.#state = 'restored';
+    this.#lost = undefined;
+    this.#counted = 0;
   }
 
   /** Lets the host find what keeps the actor from continuing, before any of its steps starts. */
@@ -121,7 +130,7 @@ export class StepAttempts extends ChildReference<Attempts> {
 
   protected receive(event: EventObject): void {
     if (event.type === ATTEMPT_LOST) {
-      if (Reflect.get(event, 'id') === this.remoteId) this.#noteLost('isStopped' in event);
+      if (Reflect.get(event, 'id') === this.remoteId) this.#noteLost(event);
       return;
     }
     const before = this.getSnapshot();
@@ -137,8 +146,13 @@ export class StepAttempts extends ChildReference<Attempts> {
     if (this.#code !== undefined) this.run(this.#code);
   }
 
-  #noteLost(isStopped: boolean): void {
-    this.#lost = isStopped ? 'stopped' : 'started';
+  #noteLost(event: EventObject): void {
+    if ('isDeclined' in event) {
+      this.#lost = 'unstarted';
+    } else {
+      this.#lost = 'isStopped' in event ? 'stopped' : 'started';
+      this.#dueMayHaveRun = true;
+    }
     if (this.#isInterrupted) {
       this.#countLastInterruption();
       const error = new CancelledError('the function');

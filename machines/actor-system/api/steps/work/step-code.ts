@@ -1,4 +1,5 @@
 import type { AnyActorScope } from 'xstate';
+import { parentOf } from '../../../../../actors/xstate/actors.ts';
 import { isLimited } from '../../../messages/limiter-messages.ts';
 import { gates, idempotencyKey } from '../../gated-machine.ts';
 import { type AttemptCode, describeError } from '../../retry/attempt.ts';
@@ -52,6 +53,7 @@ export function codeOf(
   return {
     name,
     holds,
+    isJob: definition.job !== undefined && parentOf(actorScope.self) === undefined,
     host: gate?.attempts ?? plainHostOf(definition.identity, limitName),
     create({ self, signal, emit, inTrace }) {
       const argument: StepContext = {

@@ -1,10 +1,12 @@
 import type { Clock } from '../../../../../actors/core/world.ts';
 import { LINK_BYTES_MAX, pack, unpack } from '../../../../../actors/encoding/codec.ts';
+import type { WorkerProfile } from '../../../../../machines/actor-system/messages/attempts/loans.ts';
 import {
   type Encoded,
   type Format,
   listOf,
   PLAIN,
+  unconverted,
   variantsOf,
 } from '../../../../../machines/actor-system/messages/format.ts';
 import type { Database, Exchanged, InboxPage } from '../database.ts';
@@ -23,8 +25,15 @@ export type Item =
   /** `from` is the node part of the sender's address. */
   | { readonly kind: 'toShard'; readonly shard: number; readonly from: string; readonly frame: Uint8Array }
   | { readonly kind: 'fromShard'; readonly shard: number; readonly run: number; readonly frame: Uint8Array }
-  /** A frame from a shard for the attempts that the receiver still runs. */
+  /** A frame from a shard for the attempts that the receiver still runs, or may borrow. */
   | { readonly kind: 'toHolders'; readonly frame: Uint8Array }
+  /** Introduces a member that runs actors. With `isRequest`, the sender also lacks the profile of the receiver. */
+  | {
+      readonly kind: 'profile';
+      readonly member: string;
+      readonly profile: WorkerProfile;
+      readonly isRequest: boolean;
+    }
   /** The members or the owners have changed. */
   | { readonly kind: 'changed' }
   /** Newcomers keep dying, so the receiver should leave the shards of dead members to the sender. */
@@ -42,6 +51,7 @@ const PARCEL: Format<readonly Item[]> = listOf(
     toShard: { shard: PLAIN, from: PLAIN, frame: PLAIN },
     fromShard: { shard: PLAIN, run: PLAIN, frame: PLAIN },
     toHolders: { frame: PLAIN },
+    profile: { member: PLAIN, profile: unconverted(), isRequest: PLAIN },
     changed: {},
     standBy: {},
     problem: { member: PLAIN, code: PLAIN, message: PLAIN },

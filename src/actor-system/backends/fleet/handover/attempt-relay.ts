@@ -1,27 +1,19 @@
-import type { NodeWorker } from '../../../../../actors/core/worker.ts';
 import type { Clock } from '../../../../../actors/core/world.ts';
-import { SynodError } from '../../../../../actors/support/errors.ts';
-import { AttemptsGivenUpError, ExecutorEndedError } from '../../../../../machines/actor-system/api/errors.ts';
+import { AttemptsGivenUpError } from '../../../../../machines/actor-system/api/errors.ts';
 import {
   ATTEMPT_OUTPUTS,
   type AttemptStatus,
   type AttemptVerdict,
   type HolderStatus,
 } from '../../../../../machines/actor-system/messages/attempts/remote-attempts.ts';
-import { packTasks, unpackReports } from '../../../../../machines/actor-system/messages/executor-frames.ts';
-import type {
-  HandoverTask,
-  Report,
-} from '../../../../../machines/actor-system/messages/executor-messages.ts';
+import type { HolderLink } from './holder-link.ts';
 
 const NO_OUTPUTS = ATTEMPT_OUTPUTS.encode([]);
 /** An owner that has died keeps its shards for one lease, which must not end the attempts. */
 const SILENT_LEASES_MAX = 2;
 
 interface AttemptRelayOptions {
-  readonly worker: NodeWorker;
-  /** The run of the shard that has started the attempts, and their numbers. */
-  readonly run: number;
+  readonly link: HolderLink;
   readonly numbers: readonly number[];
   readonly leaseMs: number;
   readonly clock: Clock;
@@ -32,7 +24,7 @@ interface AttemptRelayOptions {
 }
 
 /**
- * Connects an executor that still runs attempts of a shard with that shard's present owner. It runs on the member's thread,
+ * Connects an executor that runs remote attempts of a shard with that shard's present owner. It runs on the member's thread,
  * so it also confirms an attempt that blocks its executor.
  */
 export class AttemptRelay {
@@ -48,20 +40,24 @@ export class AttemptRelay {
   #isAbandoned = false;
 
   constructor(options: AttemptRelayOptions) {
-    const { worker, numbers, warn } = options;
+    const { link, numbers, wake } = options;
     this.#options = options;
     this.#confirmed = { sequence: 0, running: numbers };
-    worker.listen({
-      receive: (frame) => {
-        for (const report of unpackReports(frame).reports) this.#handle(report, frame.byteLength);
+    link.listen({
+      reported: (status, bytes) => {
+        this.#pending = { ...status, bytes };
+        wake();
       },
-      ended: ({ reason, isReported }) => {
-        if (!isReported) warn(new ExecutorEndedError(undefined, reason));
+      ended: () => {
         // A pending status leads to a receipt, after which the replacement denies the other attempts.
         if (this.#pending === undefined) this.#deny();
       },
     });
-    postTask(options, { kind: 'verdict', wanted: numbers, interrupted: [], isReceipt: true });
+  }
+
+  /** The numbers of the attempts whose end the executor has not reported. */
+  get running(): readonly number[] {
+    return (this.#pending ?? this.#confirmed).running;
   }
 
   get bytesInTransit(): number {
@@ -108,13 +104,13 @@ export class AttemptRelay {
       // A later transmission has arrived without this batch, which therefore has to be sent again.
       pending.message = undefined;
     }
-    postTask(this.#options, { kind: 'verdict', wanted, interrupted, isReceipt });
+    this.#options.link.post({ kind: 'verdict', wanted, interrupted, isReceipt });
     this.#omitUnwanted(new Set(wanted));
   }
 
   /** Aborts the attempts that are still running. The results of the others are delivered as before. */
   abandon(isClosing: boolean): void {
-    if (!this.#isAbandoned) postTask(this.#options, { kind: 'abandon', isClosing });
+    if (!this.#isAbandoned) this.#options.link.post({ kind: 'abandon', isClosing });
     this.#isAbandoned = true;
   }
 
@@ -126,7 +122,7 @@ export class AttemptRelay {
 
   /** Aborts all attempts, and denies them from now on, whether or not they have finished. */
   discard(): void {
-    this.#options.worker.listen(undefined);
+    this.#options.link.listen(undefined);
     this.#pending = undefined;
     this.abandon(false);
     this.#deny();
@@ -149,24 +145,9 @@ export class AttemptRelay {
     this.confirm(this.#ownerRun);
   }
 
-  #handle(report: Report, bytes: number): void {
-    if (report.kind === 'warning') this.#options.warn(new SynodError(report.code, report.message));
-    if (report.kind !== 'holderStatus') return;
-    this.#pending = { ...report.status, bytes };
-    this.#options.wake();
-  }
-
   #send(sequence: number, { running, outputs }: HolderStatus): number {
     const message = ++this.#lastMessage;
     this.#options.send({ type: 'attemptStatus', sequence, message, running, outputs });
     return message;
   }
-}
-
-/** Reaches an executor after the shard has stopped the epoch of its run. */
-export function postTask(
-  { worker, run }: Pick<AttemptRelayOptions, 'worker' | 'run'>,
-  task: HandoverTask,
-): void {
-  worker.post(packTasks({ kind: 'tasks', epoch: run + 1, durable: 0, tasks: [task] }));
 }

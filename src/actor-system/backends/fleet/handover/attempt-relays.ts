@@ -1,18 +1,24 @@
-import { type Address, addressOf } from '../../../../../actors/core/address.ts';
+import { type Address, addressOf, nodeOf, roleOf } from '../../../../../actors/core/address.ts';
 import type { Clock } from '../../../../../actors/core/world.ts';
 import { packFrame, unpackFrame } from '../../../../../actors/encoding/codec.ts';
 import type { WorkerChannel } from '../../../../../actors/hosts/hosted/worker-channels.ts';
+import type { LoanOffer } from '../../../../../machines/actor-system/messages/attempts/loans.ts';
+import { LOAN_NUMBER } from '../../../../../machines/actor-system/messages/attempts/loans.ts';
+import type { AttemptStatus } from '../../../../../machines/actor-system/messages/attempts/remote-attempts.ts';
 import {
+  ATTEMPT_OUTPUTS,
   type AttemptVerdict,
   holderOf,
+  runOfHolder,
 } from '../../../../../machines/actor-system/messages/attempts/remote-attempts.ts';
 import { SHARD } from '../../../../../machines/actor-system/messages/client-messages.ts';
 import { FEATURES } from '../../../../../machines/actor-system/messages/features.ts';
 import type { View } from '../database.ts';
 import { levelOf } from '../leases/plan.ts';
-import { HOLDERS } from '../link-messages.ts';
+import { holderAddressOf } from '../link-messages.ts';
 import type { ShardRun } from '../shard-run.ts';
-import { AttemptRelay, postTask } from './attempt-relay.ts';
+import { AttemptRelay } from './attempt-relay.ts';
+import { type HolderLink, linkAfterMove } from './holder-link.ts';
 
 /** Calls share the exchange, so only small statuses are sent while this much is in transit. */
 const TRANSIT_BYTES = { max: 1024 * 1024, small: 16 * 1024 };
@@ -27,13 +33,19 @@ interface AttemptRelaysOptions {
   readonly wake: () => void;
   /** Called when the executors run no attempt of a run any longer. */
   readonly release: (channel: WorkerChannel) => void;
+  /** Returns undefined if the member takes no further job. */
+  readonly borrow: (offer: LoanOffer) => HolderLink | undefined;
 }
 
-interface Entry extends Pick<ShardRun, 'shard' | 'channel'> {
+interface Entry {
+  readonly shard: number;
+  readonly link: HolderLink;
+  /** The queue of each attempt, by its number. */
+  readonly queues: ReadonlyMap<number, string | undefined>;
   readonly relay: AttemptRelay;
 }
 
-/** The attempts that a member still runs for the shards that it has handed over. */
+/** The attempts that a member still runs for the shards that it has handed over, and those that it has borrowed. */
 export class AttemptRelays {
   readonly #options: AttemptRelaysOptions;
   readonly #entries = new Map<Address, Entry>();
@@ -50,24 +62,31 @@ export class AttemptRelays {
     return [...this.#entries.values()].some((entry) => entry.shard === shard);
   }
 
+  countRunning(queue: string): number {
+    let count = 0;
+    for (const { relay, queues } of this.#entries.values())
+      count += relay.running.filter((number) => queues.get(number) === queue).length;
+    return count;
+  }
+
   /** Takes over the channel of a run that has stopped, and whose last commit has recorded its attempts. */
   add({ shard, run, channel, detached }: ShardRun): void {
-    const { member, leaseMs, clock, sendToShard, warn, wake, release } = this.#options;
-    const node = `${HOLDERS}${member}`;
-    const to = addressOf(String(shard), SHARD);
+    const { member, warn, release } = this.#options;
+    let open = detached.size;
+    const close = (): void => {
+      open -= 1;
+      if (open === 0) release(channel);
+    };
     for (const [thread, worker] of channel.workers.entries()) {
-      const numbers = detached.get(thread);
-      if (numbers === undefined) {
+      const link = linkAfterMove({ worker, run, warn, close });
+      const queues = detached.get(thread);
+      if (queues === undefined) {
         // A blocked executor may still detach attempts, which no commit records any more.
-        postTask({ worker, run }, { kind: 'abandon', isClosing: false });
+        link.post({ kind: 'abandon', isClosing: false });
         continue;
       }
-      const from = addressOf(node, holderOf(run, thread), String(shard));
-      const relay = new AttemptRelay({
-        ...{ worker, run, numbers, leaseMs, clock, warn, wake },
-        send: (message) => sendToShard(shard, node, packFrame([{ to, from, message }])),
-      });
-      this.#entries.set(from, { shard, channel, relay });
+      this.#open(holderAddressOf(member, holderOf(run, thread), shard), { shard, link, queues });
+      link.post({ kind: 'verdict', wanted: [...queues.keys()], interrupted: [], isReceipt: true });
     }
     if (detached.size === 0) release(channel);
   }
@@ -89,7 +108,11 @@ export class AttemptRelays {
   /** Handles a frame from a shard. */
   receive(frame: Uint8Array): void {
     this.#options.wake();
-    for (const { to, message } of unpackFrame(frame)) {
+    for (const { to, from, message } of unpackFrame(frame)) {
+      if (message.type === 'loanOffer') {
+        this.#borrow(to, Number(nodeOf(from)), message as LoanOffer);
+        continue;
+      }
       const entry = this.#entries.get(to);
       const verdict = message as AttemptVerdict;
       entry?.relay.receive(verdict);
@@ -127,9 +150,34 @@ export class AttemptRelays {
     for (const { relay } of this.#entries.values()) relay.discard();
   }
 
-  #delete(address: Address, { channel }: Entry): void {
+  /** Responds to an offer with a first status, which lists the attempt if the member accepts it. */
+  #borrow(address: Address, shard: number, offer: LoanOffer): void {
+    const link = this.#options.borrow(offer);
+    if (link === undefined) {
+      const outputs = ATTEMPT_OUTPUTS.encode([]);
+      this.#send(address, shard, { type: 'attemptStatus', sequence: 0, message: 0, running: [], outputs });
+      return;
+    }
+    const relay = this.#open(address, { shard, link, queues: new Map([[LOAN_NUMBER, offer.queue]]) });
+    relay.confirm(runOfHolder(roleOf(address)));
+  }
+
+  #open(address: Address, entry: Omit<Entry, 'relay'>): AttemptRelay {
+    const { leaseMs, clock, warn, wake } = this.#options;
+    const { shard, link, queues } = entry;
+    const send = (status: AttemptStatus): void => this.#send(address, shard, status);
+    const relay = new AttemptRelay({ link, numbers: [...queues.keys()], leaseMs, clock, warn, wake, send });
+    this.#entries.set(address, { ...entry, relay });
+    return relay;
+  }
+
+  #send(from: Address, shard: number, message: AttemptStatus): void {
+    const to = addressOf(String(shard), SHARD);
+    this.#options.sendToShard(shard, nodeOf(from), packFrame([{ to, from, message }]));
+  }
+
+  #delete(address: Address, { link }: Entry): void {
     this.#entries.delete(address);
-    if (![...this.#entries.values()].some((other) => other.channel === channel))
-      this.#options.release(channel);
+    link.close();
   }
 }

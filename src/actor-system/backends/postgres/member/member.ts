@@ -23,8 +23,11 @@ import { DatabaseClock } from '../../fleet/leases/database-clock.ts';
 import { Fitness } from '../../fleet/leases/fitness.ts';
 import { Lease, type LeaseHolder } from '../../fleet/leases/lease.ts';
 import { commonLevelOf, receiversOf } from '../../fleet/leases/plan.ts';
+import { LoanExecutors } from '../../fleet/lending/loan-executors.ts';
+import { PeerProfiles } from '../../fleet/lending/peer-profiles.ts';
+import { ProcessSlots } from '../../fleet/lending/process-slots.ts';
 import type { FromShardFrame, MemberState, ToShardFrame } from '../../fleet/link-messages.ts';
-import { HOLDERS } from '../../fleet/link-messages.ts';
+import { HOLDERS, holderAddressOf } from '../../fleet/link-messages.ts';
 import { ShardRun } from '../../fleet/shard-run.ts';
 import { ClockSkewError, LeaseLostError, RewoundError, ShardDownError, ShardFailedError } from '../errors.ts';
 import { SharedCommits } from './shared-commits.ts';
@@ -76,6 +79,8 @@ export class Member implements LeaseHolder {
   readonly #exchange: Exchange;
   readonly #channels: WorkerChannels;
   readonly #relays: AttemptRelays;
+  readonly #peers: PeerProfiles;
+  readonly #slots: ProcessSlots;
   readonly #departure: Departure;
   readonly #runs = new Map<number, ShardRun>();
   readonly #effects: Effect[] = [];
@@ -144,7 +149,30 @@ export class Member implements LeaseHolder {
       beginInboxReads: (shards = new Set(this.#runs.keys())) =>
         [...shards].flatMap((shard) => this.#runs.get(shard)?.inbox.beginRead() ?? []),
     });
+    this.#peers = new PeerProfiles({
+      member,
+      send: (other, item) => this.#exchange.send(other, item),
+      warn: (warning) => this.#emit(warn(warning)),
+      changed: () => {
+        for (const { lending } of this.#runs.values()) lending.onChange?.();
+      },
+    });
+    this.#slots = new ProcessSlots({
+      perProcess: actors?.settings.perProcess ?? {},
+      countRemote: (queue) => this.#relays.countRunning(queue),
+    });
+    const loans =
+      actors &&
+      new LoanExecutors({
+        channel: this.#channels.open(),
+        leaseMs,
+        timeMs: this.#time.timeMs,
+        described: (profile) => this.#peers.noteOwn(profile),
+        warn: (warning) => this.#emit(warn(warning)),
+        warnOnce: (topic, warning) => this.#peers.warnOnce(topic, warning),
+      });
     this.#relays = new AttemptRelays({
+      borrow: (offer) => (this.#mayBorrow ? loans?.borrow(offer) : undefined),
       member,
       leaseMs,
       clock,
@@ -182,6 +210,7 @@ export class Member implements LeaseHolder {
     this.#channels.bundle(() => this.#runShards());
     this.#departure.advance();
     this.#relays.advance();
+    this.#slots.advance();
     this.#checkProblem();
     if (this.#databaseClock.hasJumped && !this.#lease.isRefreshing) this.#lease.refresh();
     if (this.#lease.hasEnded && this.#exchange.isIdle) {
@@ -252,6 +281,11 @@ export class Member implements LeaseHolder {
       countShardsHere: () => runs.size,
       arrivals: this.#arrivals,
       process: { id, rank: () => this.#view.members.find((member) => member.id === id)?.rank ?? 0 },
+      lending: {
+        peers: this.#peers,
+        addressOf: (borrower, holder) => holderAddressOf(borrower, holder, shard),
+        takeSlot: (queue, available) => this.#slots.take(started, queue, available),
+      },
       handover: {
         leaseMs: this.#options.leaseMs,
         rewoundRun: this.#viewBeforeRewind?.shards[shard]?.run ?? 0,
@@ -317,6 +351,7 @@ export class Member implements LeaseHolder {
     this.#view = view;
     this.#commonLevel = commonLevelOf(view);
     this.#relays.noteView(view);
+    if (actors !== undefined && !this.#lease.hasEnded) this.#peers.noteView(view);
     this.#failing.noteView(view);
     this.#failing.noteClaims(this.#lease.claimed);
     // An earlier release would not maintain the rows. It cannot join while the table is on.
@@ -333,6 +368,10 @@ export class Member implements LeaseHolder {
     this.#isAwake = true;
     this.#options.wake();
   };
+
+  get #mayBorrow(): boolean {
+    return this.#departure.phase === 'staying' && !this.#lease.hasLapsed && this.#fitness.isFit;
+  }
 
   get #mayDetach(): boolean {
     return this.#commonLevel >= FEATURES.remoteAttempts && this.#departure.phase !== 'stopping';
@@ -366,6 +405,7 @@ export class Member implements LeaseHolder {
     this.#commits.close(run.journal);
     run.node.stop();
     run.locks.close();
+    this.#slots.releaseAll(run);
   }
 
   /** A deploy that adds a machine must not strand its first actors on the processes that it replaces. */
@@ -414,6 +454,7 @@ export class Member implements LeaseHolder {
     if (item.kind === 'changed') this.#lease.refresh();
     if (item.kind === 'standBy') this.#lease.standBy();
     if (item.kind === 'problem') this.#noteProblemOf(item);
+    if (item.kind === 'profile') this.#peers.receive(item);
     if (item.kind === 'toShard') this.#runs.get(item.shard)?.node.receive(item.frame, item.from);
     if (item.kind === 'toHolders') this.#relays.receive(item.frame);
     if (item.kind !== 'fromShard') return;

@@ -6,6 +6,7 @@ import { spanText } from '../../../drawing/timer-text.ts';
 import { Thrown } from '../actor-details.tsx';
 import { serverTime } from '../api.ts';
 import { ActorLink, Awaited, Fact, Time } from '../parts.tsx';
+import { useProcessNames } from '../system/process-names.ts';
 import { ValueTree } from '../value-tree.tsx';
 import { PERIOD_NAMES, type Period, periodsOf } from './periods.ts';
 import { type TimeAxis, timeAxisOf } from './time-axis.ts';
@@ -205,6 +206,7 @@ function Track({
 
 function StepDetails({ step, periods }: Pick<StepProps, 'step' | 'periods'>) {
   const { kind, startedAt, endedAt, dueAt, attempts, waitsFor, callee, output, error, lastError } = step;
+  const nameOf = useProcessNames(step.process !== undefined);
   return (
     <dl class="facts step-details">
       <Fact name="Started">
@@ -213,6 +215,7 @@ function StepDetails({ step, periods }: Pick<StepProps, 'step' | 'periods'>) {
       <Fact name={endedAt === undefined ? 'Due' : 'Ended'}>
         {(endedAt ?? dueAt) !== undefined && <Time at={endedAt ?? dueAt} isExact />}
       </Fact>
+      <Fact name="Worker">{step.process && nameOf(step.process)}</Fact>
       <Fact name="Attempts">{attempts}</Fact>
       <Fact name="Interruptions">{step.interruptions}</Fact>
       <Fact name="Time">

@@ -1,6 +1,7 @@
 import type { ProcessDescription, Processes } from '../../../../../actor-system/system/processes.ts';
 import { usePolled } from '../api.ts';
 import { ActorLink, Failure, Paged, Table } from '../parts.tsx';
+import { nameOf } from './process-names.ts';
 
 const STATES: Readonly<Record<ProcessDescription['state'], readonly [text: string, tone: string]>> = {
   running: ['running', 'active'],
@@ -63,8 +64,8 @@ export function ProcessList() {
         .map((process) => (
           <section key={process.id} class="attempts" aria-label="Attempts">
             <h2>
-              {nameOf(process)} still runs {process.attemptCount.toLocaleString()}{' '}
-              {process.attemptCount === 1 ? 'attempt' : 'attempts'}
+              {nameOf(process)} {process.state === 'leaving' ? 'still runs' : 'runs for other processes:'}{' '}
+              {process.attemptCount.toLocaleString()} {process.attemptCount === 1 ? 'attempt' : 'attempts'}
             </h2>
             <Paged items={process.attempts}>
               {({ step, ...actor }, index) => (
@@ -77,8 +78,4 @@ export function ProcessList() {
         ))}
     </main>
   );
-}
-
-function nameOf({ id, node, host, pid }: ProcessDescription): string {
-  return [node !== undefined && `node ${node}`, host, pid && `pid ${pid}`].filter(Boolean).join(', ') || id;
 }

@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks';
 import type { JobPhase } from '../../../../../../machines/actor-system/messages/queues.ts';
 import type { QueuedJob } from '../../../../../actor-system/queues/types.ts';
-import { INCOMPLETE_TEXT, limitsOfQueue } from '../../../api/limits-text.ts';
+import { blockedText, INCOMPLETE_TEXT, limitsOfQueue } from '../../../api/limits-text.ts';
 import type { JsonQueue, QueueAction } from '../../../api/operator.ts';
 import { features } from '../../features.ts';
 import { linkTo, route } from '../../route.ts';
@@ -9,6 +9,7 @@ import { post, usePolledLines } from '../api.ts';
 import { useChange } from '../dialog.tsx';
 import { ActorLink, Age, Failure, Status, Table } from '../parts.tsx';
 import { LimitsDialog } from './limits-dialog.tsx';
+import { useProcessNames } from './process-names.ts';
 
 const JOBS_MAX = 50;
 /** Each shard sorts its jobs for a listing. */
@@ -22,6 +23,7 @@ export function QueueList() {
   const steer = (action: QueueAction, queue: string) => () =>
     void run(() => post(`${action}-queue`, { queue }).then(() => ''));
   const chosen = queues?.find(({ name }) => name === route.value.queue) ?? queues?.[0];
+  const nameOf = useProcessNames(chosen?.workers !== undefined);
   return (
     <main class="system">
       <Failure failure={failure} />
@@ -39,6 +41,7 @@ export function QueueList() {
                 <td>
                   <a href={linkTo({ queue: name })}>{name}</a>{' '}
                   {isPaused ? <Status status="active" isPaused /> : null}
+                  {queue.blocked ? <span class="status status-error">blocked</span> : null}
                 </td>
                 <td>{waiting.toLocaleString()}</td>
                 <td>{running.toLocaleString()}</td>
@@ -75,16 +78,25 @@ export function QueueList() {
             );
           })}
         </Table>
+        {queues?.map(
+          ({ name, blocked }) =>
+            blocked && (
+              <p key={name} class="notice" role="status">
+                {blockedText(name, blocked)}
+              </p>
+            ),
+        )}
         {queues?.some(({ isIncomplete }) => isIncomplete) ? (
           <p class="notice" role="status">
             {INCOMPLETE_TEXT}
           </p>
         ) : null}
       </section>
+      {chosen?.workers && <Workers queue={chosen} nameOf={nameOf} />}
       {chosen && (
         <div class="pair">
-          <Jobs queue={chosen} phase="running" />
-          <Jobs queue={chosen} phase="waiting" />
+          <Jobs queue={chosen} phase="running" nameOf={nameOf} />
+          <Jobs queue={chosen} phase="waiting" nameOf={nameOf} />
         </div>
       )}
       {edited && <LimitsDialog queue={edited} onClose={() => setEdited(undefined)} />}
@@ -106,7 +118,29 @@ function Limits({ queue }: { readonly queue: JsonQueue }) {
   );
 }
 
-function Jobs({ queue, phase }: { readonly queue: JsonQueue; readonly phase: JobPhase }) {
+interface QueueProps {
+  readonly queue: JsonQueue;
+  readonly nameOf: (process: string) => string;
+}
+
+function Workers({ queue, nameOf }: QueueProps) {
+  return (
+    <section aria-label="Workers">
+      <h2>Workers of {queue.name}</h2>
+      <Table class="workers" columns={['Worker', 'Running', 'Limit']} empty="No worker is running.">
+        {queue.workers!.map(({ process, running, concurrencyMax }) => (
+          <tr key={process}>
+            <td title={process}>{nameOf(process)}</td>
+            <td>{running.toLocaleString()}</td>
+            <td>{concurrencyMax?.toLocaleString() ?? <span class="hint">None</span>}</td>
+          </tr>
+        ))}
+      </Table>
+    </section>
+  );
+}
+
+function Jobs({ queue, phase, nameOf }: QueueProps & { readonly phase: JobPhase }) {
   const query = queue[phase] === 0 ? undefined : { queue: queue.name, phase, limit: JOBS_MAX };
   const { data, failure } = usePolledLines<QueuedJob>('jobs', query, JOBS_INTERVAL_MS);
   const title = phase === 'running' ? 'Running' : 'Waiting';
@@ -118,10 +152,15 @@ function Jobs({ queue, phase }: { readonly queue: JsonQueue; readonly phase: Job
       </h2>
       <Failure failure={failure} />
       <Table class="jobs" columns={['Job', 'Step', 'Key', 'Priority', 'For']} empty={`No job is ${phase}.`}>
-        {(query ? data : [])?.map(({ machine, id, step, key, priority, since }, index) => (
+        {(query ? data : [])?.map(({ machine, id, step, key, priority, since, process }, index) => (
           <tr key={index}>
             <td class="clipped" title={id}>
               <ActorLink machine={machine} id={id} />
+              {process && (
+                <div class="hint clipped" title={nameOf(process)}>
+                  on {nameOf(process)}
+                </div>
+              )}
             </td>
             <td class="clipped" title={step}>
               {step}

@@ -1,6 +1,7 @@
 import { extname } from 'node:path';
 import type { Random } from '../../../../../../actors/core/world.ts';
 import { packConfig } from '../../../../../../machines/actor-system/executor/module/config.ts';
+import type { ProcessLimits } from '../../../../../../machines/actor-system/settings.ts';
 import { pick } from '../../../pick.ts';
 import type { System } from '../../../system.ts';
 import { CONFIG, provide } from './member-machine.ts';
@@ -11,6 +12,7 @@ const LAST_RELEASE = 3;
 export interface NodeCode {
   readonly machines: string;
   readonly config?: Uint8Array | undefined;
+  readonly perProcess?: ProcessLimits;
 }
 
 /** Tracks which release each node starts with, and moves the nodes to later releases. */

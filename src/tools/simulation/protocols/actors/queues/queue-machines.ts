@@ -1,5 +1,7 @@
 // The machines module of runs with `queues`.
-import type { EventObject } from 'xstate';
+
+import type { AnyEventObject, EventObject } from 'xstate';
+import { fromJob } from '../../../../../../machines/actor-system/api/steps/from-job.ts';
 import { fromSteps, type Steps, type StepsLogic } from '../../../../../../machines/actor-system/index.ts';
 import { environmentsOf } from '../simulated-machines.ts';
 import { type JobInput, LIMITS } from './jobs.ts';
@@ -17,4 +19,10 @@ export const queuedJob: StepsLogic<JobInput, EventObject, void> = fromSteps(
       key: tenant,
       priority,
     }),
+);
+
+/** On PostgreSQL, another member may run it. */
+export const lendableJob: StepsLogic<JobInput, AnyEventObject, void> = fromJob<void, JobInput>(
+  ({ input }) => environmentsOf(input.run).work(input.id),
+  { queue: 'spread', key: ({ input }) => input.tenant, priority: ({ input }) => input.priority },
 );

@@ -7,7 +7,7 @@ import { NO_TIMEOUT, OptionalWorkload } from '../optional-workload.ts';
 import type { Job } from './jobs.ts';
 import type { queuedJob } from './queue-machines.ts';
 
-type QueueClient = Pick<Actors<{ readonly queuedJob: typeof queuedJob }>, 'start' | 'queue'>;
+type QueueClient = Pick<Actors<Record<'queuedJob' | 'lendableJob', typeof queuedJob>>, 'start' | 'queue'>;
 
 const JOBS = { ordered: 12, limited: 24 };
 const TENANTS = ['a', 'a', 'b', 'c'];
@@ -58,7 +58,7 @@ export class QueueWorkload extends OptionalWorkload<QueueClient> {
 
   async run(): Promise<void> {
     for (let count = 0; count < JOBS.limited && !this.isStopped; count++) {
-      await Promise.all([this.#enqueue('limited'), this.#enqueue('spread')]);
+      await Promise.all([this.#enqueue('limited'), this.#enqueue('spread', count % 3 > 0)]);
       await pause(this.clock, pick(this.random, [0, 0, 0, 500]));
     }
   }
@@ -76,7 +76,7 @@ export class QueueWorkload extends OptionalWorkload<QueueClient> {
     await this.eventually(patienceMs, async () => assertInvariants(QUEUE_INVARIANTS, observed));
   }
 
-  async #enqueue(queue: Job['queue']): Promise<void> {
+  async #enqueue(queue: Job['queue'], isLendable = false): Promise<void> {
     const id = `job-${this.#jobs.size}`;
     const input = {
       run: this.runName,
@@ -86,6 +86,6 @@ export class QueueWorkload extends OptionalWorkload<QueueClient> {
       priority: this.random.integer(0, 1),
     };
     this.#jobs.set(id, { ...input, runs: [] });
-    await this.client.start('queuedJob', { id, input, ...NO_TIMEOUT });
+    await this.client.start(isLendable ? 'lendableJob' : 'queuedJob', { id, input, ...NO_TIMEOUT });
   }
 }

@@ -27,7 +27,7 @@ import { KEY_MACHINES_URL, till } from '../keys/key-machines.ts';
 import { OVERLOAD_MACHINES_URL, tally } from '../overload/overload-machines.ts';
 import type { LeaseWatch } from '../partitions/lease-watch.ts';
 import { clerk, PAUSE_MACHINES_URL } from '../pauses/pause-machines.ts';
-import { QUEUE_MACHINES_URL, queuedJob } from '../queues/queue-machines.ts';
+import { lendableJob, QUEUE_MACHINES_URL, queuedJob } from '../queues/queue-machines.ts';
 import { groupBy } from '../recorder/evidence.ts';
 import { callError, History, type Observed } from '../recorder/history.ts';
 import type { ActorClient } from '../recorder/sender.ts';
@@ -53,6 +53,7 @@ export const CLIENT_CODE: { readonly machines: Record<string, AnyStateMachine>; 
     narrator,
     ticker,
     queuedJob,
+    lendableJob,
     clerk,
     till,
     patient,
@@ -104,6 +105,7 @@ export function programOptions(
       history: { eventsMax },
       emitted: settings.streams && { eventsMax: 1000 },
       retention: retentionOf(settings),
+      perProcess: code.perProcess ?? {},
     }),
   };
 }

@@ -220,6 +220,11 @@ export class PostgresWorld extends ActorWorld {
     this.#endings.set(node, { turnsLeft: turns, ended });
   }
 
+  /** Returns the node on which a member is running, or has last run. */
+  nodeOf(member: string | null | undefined): string | undefined {
+    return this.nodes.find((node) => this.#members.get(node)?.id === member);
+  }
+
   /** Injects a fault after a delay, unless the faults are over by then. */
   later(ms: number, inject: () => void): void {
     this.host.clock.after(ms, () => this.#phase === 'faulty' && inject());

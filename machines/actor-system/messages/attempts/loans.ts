@@ -1,0 +1,45 @@
+/*
+ * A loan is a remote attempt from its beginning: the shard of a job lets another process, the borrower, run it.
+ *
+ * 1. The coordinator's permit names the borrower, and the job's executor marks the attempt as remote.
+ * 2. The shard sends a `LoanOffer`. Nothing is stored yet, so an offer without a response has no effect.
+ * 3. The borrower accepts with its first status, and the shard stores the attempt as remote and as started.
+ * 4. The verdict on that status lets the borrower run the code. All further messages are those of any remote attempt.
+ *
+ * These messages pass between releases, so only ever add fields.
+ */
+
+import type { ProcessLimits } from '../../settings.ts';
+import type { Load } from '../executor-messages.ts';
+import type { Encoded } from '../format.ts';
+import type { QueueList } from '../queues.ts';
+
+/** Each loan has a holder of its own, whose only attempt has this number. */
+export const LOAN_NUMBER = 1;
+
+/** Both sides give up a loan that has not started after this part of a lease. */
+export const LOAN_START_PART = 0.5;
+
+/** The role in the receiver's address is the name of the holder. */
+export type LoanOffer = {
+  readonly type: 'loanOffer';
+  readonly ticket: string;
+  readonly queue: string;
+  /** Whether a rate must learn when the code starts. */
+  readonly hasRate: boolean;
+  /** The borrower restores its own copy of the actor, which stops once the attempt has started. */
+  readonly load: Encoded<Load>;
+};
+
+/** What a process says about itself to the others. It never changes. */
+export interface WorkerProfile {
+  readonly perProcess: ProcessLimits;
+  readonly queues: QueueList;
+  /** The exported jobs that have a declared queue. */
+  readonly jobs: readonly (readonly [machine: string, queue: string])[];
+}
+
+/** Returns the name for the holder of a loan. No holder of `holderOf` has such a name. */
+export function loanHolderOf(run: number, loan: number): string {
+  return `${run}.loan${loan}`;
+}
