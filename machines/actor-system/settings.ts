@@ -15,6 +15,7 @@ import {
   whole,
   withDefaults,
 } from '../../actors/support/options.ts';
+import { isPlainObject } from './executor/module/config.ts';
 
 /** The restart policy for an actor whose machine throws. */
 export interface Supervision {
@@ -124,7 +125,11 @@ export const ACTOR_RULES: Rules<ActorSettings> = {
     accepts: (value) => value === false || EMITTED_OPTIONS.accepts(value),
     checkInside: (value, name) => flag.accepts(value) || EMITTED_OPTIONS.checkInside!(value, name),
   },
-  perProcess: recordOf(optionsOf({ concurrencyMax: required(countMax(0)) })),
+  perProcess: {
+    ...recordOf(optionsOf({ concurrencyMax: required(countMax(0)) })),
+    expected: 'a plain object',
+    accepts: isPlainObject,
+  },
   retention: optionsOf<RetentionSettings>({
     doneMs: RETENTION_MS,
     failedMs: RETENTION_MS,

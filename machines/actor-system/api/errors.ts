@@ -388,7 +388,7 @@ export class AttemptsAbortedError extends SynodError {
       `${count} running ${count === 1 ? 'attempt was' : 'attempts were'} aborted by a close or a move. A durable system repeats ` +
         'an aborted attempt with its idempotency key. To let attempts finish, set `drainMs` to the duration of your ' +
         'longest step (docs/actors/shutdown.md). On PostgreSQL, a move to another process aborts the promises of ' +
-        'statecharts despite `drainMs`, and also steps while a process runs 0.2.0',
+        'statecharts despite `drainMs`, and also steps while a process runs 0.2.0. A lost lease, as in a database outage, aborts both',
     );
   }
 }

@@ -3,7 +3,7 @@ import { type Chart, chartOf } from '../../../actors/core/inspection/chart.ts';
 import type { WorkerContext, WorkerProgram } from '../../../actors/core/worker.ts';
 import type { Alarm, Cancel } from '../../../actors/core/world.ts';
 import type { SynodError } from '../../../actors/support/errors.ts';
-import { AttemptsAbortedError, UncaughtError } from '../api/errors.ts';
+import { AttemptsAbortedError, UncaughtError, UnhandledRejectionError } from '../api/errors.ts';
 import { rejectionOf, requesterOf } from '../api/responses.ts';
 import { scope } from '../api/scope.ts';
 import { FAILURE } from '../api/steps/definition.ts';
@@ -252,6 +252,9 @@ export class Executor implements WorkerProgram, ActivationHost {
       this.#runAs(activation, NO_ENTRY, () => activation.uncaught(error, isRejection));
       return;
     }
+    const packError = (): Uint8Array =>
+      this.data.packThrown(isRejection ? new UnhandledRejectionError(error) : error);
+    if (this.#drain.detached.failLoan(owner, packError)) return;
     // The promise of such an attempt may never settle, and only its repetition can fail the actor.
     this.#drain.detached.abandon(owner);
     const warning = new UncaughtError(error, this.#config);
@@ -643,6 +646,7 @@ export class Executor implements WorkerProgram, ActivationHost {
       return true;
     }
     const delivery = progress?.kind === 'unpacked' ? progress.delivery : activation.unpack(operation, origin);
+    if (delivery === undefined) return true;
     const isEarly = sequence > this.#durable;
     if (isEarly && !activation.isPure(delivery)) {
       queue.progress = { kind: 'unpacked', delivery };

@@ -246,8 +246,6 @@ export type Task =
       readonly hasRate?: boolean | undefined;
       /** Set if the permit accompanies a load, which may show that the attempt is no longer in this queue. */
       readonly queue?: string | undefined;
-      /** Set if the permit is for another process. It names the holder, and the executor responds with `lent` instead. */
-      readonly holder?: string | undefined;
     })
   /**
    * Stops the actors of some partitions, out of `count`. Unlike other tasks, it overtakes the queue, whose tasks for
@@ -328,6 +326,10 @@ export function ticketOf(child: number, attempt: number): string {
   return `${child}.${attempt}`;
 }
 
+export function attemptOfTicket(ticket: string): number {
+  return Number(ticket.split('.')[1]);
+}
+
 export function childOfTicket(ticket: string): number {
   return Number.parseInt(ticket, 10);
 }
@@ -389,7 +391,7 @@ export interface State {
   readonly isFull?: boolean | undefined;
   /** Whether that function has ended by its cancellation. */
   readonly isCancelled?: boolean | undefined;
-  /** Those of {@link Load.remote}, and the lent attempts, for which the actor is still waiting. */
+  /** Those of {@link Load.remote} for which the actor is still waiting. */
   readonly remote?: readonly { readonly id: string; readonly isInterrupted: boolean }[] | undefined;
   /** The tickets of the attempts whose `StartRecord` is no longer needed. */
   readonly ended?: readonly string[] | undefined;
@@ -452,15 +454,6 @@ export interface DetachedReport extends ForActivation {
   readonly attempt: number;
 }
 
-/** A job has stopped claiming its permit, and waits for a remote attempt instead. */
-export interface LentReport extends ForActivation {
-  readonly kind: 'lent';
-  readonly holder: string;
-  readonly path: ChildPath;
-  /** The shard stores it as started once the borrower has accepted. */
-  readonly record: StartRecord;
-}
-
 /** A `running` or an `interrupted` report may overtake the others, because the code that follows may block the thread. */
 export interface AttemptReport extends ForActivation {
   readonly kind: 'attempt';
@@ -507,7 +500,6 @@ export type Report =
   | (ForActivation & { readonly kind: 'started'; readonly ticket: string })
   | AttemptReport
   | DetachedReport
-  | LentReport
   | { readonly kind: 'holderStatus'; readonly status: HolderStatus; readonly loan?: number | undefined }
   | PauseReport
   | FailureReport

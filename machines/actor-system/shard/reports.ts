@@ -128,7 +128,7 @@ export class Reports {
     if (precedesResult(report, cause)) {
       transaction.lazily(apply);
     } else {
-      if (report.kind !== 'loaded' && report.kind !== 'lent') transaction.hurry();
+      if (report.kind !== 'loaded') transaction.hurry();
       apply();
     }
     supervisor.advance(actor);
@@ -163,9 +163,6 @@ export class Reports {
         return;
       case 'detached':
         this.#options.remote!.add(actor, report);
-        return;
-      case 'lent':
-        this.#options.remote!.lend(actor, report);
         return;
       case 'pinned':
         actor.record!.dueMs = ALWAYS_DUE;

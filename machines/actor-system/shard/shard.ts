@@ -255,6 +255,13 @@ export class Shard {
 
   readonly #evicted: EvictedActors = {
     load: this.#load,
+    reload: (key) => {
+      const { directory, runner } = this.#parts;
+      const actor = directory.inMemory(key);
+      if (actor?.state !== 'running' || actor.isPaused || actor.mailbox.length + actor.heldInputs > 0) return;
+      runner.change(actor, 'evict');
+      runner.advance(actor);
+    },
     wake: (key, lane) => this.#parts.wakeUps.noteInterrupted(key, lane),
     isUnloaded: (key) => {
       const { state = 'evicted' } = this.#parts.directory.inMemory(key) ?? {};

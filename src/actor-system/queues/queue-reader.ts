@@ -21,7 +21,7 @@ const OBSTACLES = {
   noWorker: {
     code: 'SYNOD_NO_WORKER',
     message:
-      'No worker takes these jobs: each has a perProcess limit of 0 for this queue, is closing, or has code that does not fit them. Start a worker that takes the queue.',
+      'No worker takes these jobs: each has a perProcess limit of 0 for this queue, is closing, or has code that does not fit them. Start a worker that takes the queue, or complete the deploy.',
   },
   upgradePending: {
     code: 'SYNOD_UPGRADE_PENDING',

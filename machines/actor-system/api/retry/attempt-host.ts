@@ -57,6 +57,8 @@ export interface DueAttempt {
   readonly saved?: { readonly interruptions: number; readonly hasStarted: boolean };
   /** Set if the attempt was remote, and is lost. See `StartRecord.state`. */
   readonly lost?: 'unstarted' | 'started' | 'stopped' | undefined;
+  /** See `AttemptOutput.failure`. */
+  readonly failure?: Uint8Array | undefined;
 }
 
 /** The third argument of `onAttemptFailed`. */

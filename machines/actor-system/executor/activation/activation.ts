@@ -18,8 +18,6 @@ import { ALWAYS_DUE } from '../../data/actor-record.ts';
 import type { SavedInstance, SavedMachine } from '../../data/saved-machine.ts';
 import type { StoredSnapshot } from '../../data/stored-snapshot.ts';
 import { uniqueName } from '../../messages/addresses.ts';
-import { LOAN_NUMBER } from '../../messages/attempts/loans.ts';
-import { remoteIdOf } from '../../messages/attempts/remote-attempts.ts';
 import { INIT, isOutcome } from '../../messages/child-events.ts';
 import type {
   DeliverTask,
@@ -183,12 +181,19 @@ export class Activation extends InstanceServices implements InstanceOptions {
   }
 
   /**
-   * Returns the unpacked input or event of an operation.
+   * Returns the unpacked input or event of an operation, or undefined if the actor is stranded instead.
    * @throws Error if a codec is missing or throws.
    */
-  unpack(operation: MachineOperation, origin: Origin): Delivery {
+  unpack(operation: MachineOperation, origin: Origin): Delivery | undefined {
     if (operation.kind === 'start') this.#snapshots.spareBytes -= operation.data?.byteLength ?? 0;
-    return origin === 'live' ? this.#arrived!.shift()! : deliveryOf(operation, this.host);
+    try {
+      return origin === 'live' ? this.#arrived!.shift()! : deliveryOf(operation, this.host);
+    } catch (cause) {
+      // During a deploy, the input may come from code that has a further codec.
+      if (operation.kind !== 'start' || !this.host.isDurable) throw cause;
+      this.#reportUnreadable({ snapshot: undefined, version: undefined }, cause);
+      return undefined;
+    }
   }
 
   /**
@@ -280,33 +285,13 @@ export class Activation extends InstanceServices implements InstanceOptions {
   }
 
   /** Keeps a permit for {@link startDeferred}. */
-  addPermit({ ticket, hasRate, queue, holder }: Extract<Task, { readonly kind: 'permit' }>): void {
+  addPermit({ ticket, hasRate, queue }: Extract<Task, { readonly kind: 'permit' }>): void {
     if (this.#isPaused || this.haltsAfterStart || this.#instance === undefined) return;
     if (queue !== undefined && this.#instance.attempts?.queueOf(ticket) !== queue) return;
-    this.#deferred ??= new DeferredStarts(this.#instance);
-    this.#deferred.addPermit(() =>
-      holder === undefined ? this.#start(ticket, hasRate) : this.#lend(ticket, holder),
-    );
-  }
-
-  #start(ticket: string, hasRate = false): void {
-    const hasStarted = this.#instance?.attempts?.grant(ticket);
     const report = (): void => this.host.report({ kind: 'started', activation: this.number, ticket });
-    if (hasStarted && hasRate) this.starts.afterStart(childOfTicket(ticket), report);
-  }
-
-  #lend(ticket: string, holder: string): void {
-    const instance = this.#instance!;
-    const step = instance.attempts?.lend(ticket, remoteIdOf(holder, LOAN_NUMBER));
-    if (step === undefined) return;
-    const record = this.starts.noteLent(childOfTicket(ticket), step.getSnapshot().retry.attempt);
-    this.host.report({
-      kind: 'lent',
-      activation: this.number,
-      holder,
-      path: instance.pathOf(step.ref),
-      record,
-    });
+    const onStart = (): void => this.starts.afterStart(childOfTicket(ticket), report);
+    this.#deferred ??= new DeferredStarts(this.#instance);
+    this.#deferred.addPermit(ticket, hasRate ? onStart : undefined);
   }
 
   /** Starts the attempts and promises that no longer have to wait. Call it between macrosteps. */
@@ -741,8 +726,7 @@ export class Activation extends InstanceServices implements InstanceOptions {
       };
     if (capacity !== undefined) state = { ...state, capacity, isFull: this.isFull };
     if (isCancelled(instance.snapshot)) state = { ...state, isCancelled: true };
-    const remote = instance.attempts?.remote;
-    if (remote !== undefined) state = { ...state, remote };
+    if (this.remote !== undefined) state = { ...state, remote: instance.attempts!.remote };
     const ended = this.usedStarts?.takeEnded((child) => instance.attemptOf(child));
     if (ended?.length) state = { ...state, ended };
     if (kind !== 'loaded') instance.endMacrostep();

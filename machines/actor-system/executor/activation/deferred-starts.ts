@@ -2,7 +2,8 @@ import { Queue } from '../../../shared/queue.ts';
 import type { Instance } from '../instance/instance.ts';
 
 interface UnusedPermit {
-  readonly use: () => void;
+  readonly ticket: string;
+  readonly onStart: (() => void) | undefined;
   readonly haveTimersFired: () => boolean;
 }
 
@@ -21,12 +22,15 @@ export class DeferredStarts {
     return this.#permits.length > 0;
   }
 
-  addPermit(use: () => void): void {
-    this.#permits.push({ use, haveTimersFired: this.#instance.markDueTimers() });
+  addPermit(ticket: string, onStart: UnusedPermit['onStart']): void {
+    this.#permits.push({ ticket, onStart, haveTimersFired: this.#instance.markDueTimers() });
   }
 
   usePermits(): void {
-    while (this.#permits.at(0)?.haveTimersFired()) this.#permits.shift()!.use();
+    while (this.#permits.at(0)?.haveTimersFired()) {
+      const { ticket, onStart } = this.#permits.shift()!;
+      if (this.#instance.attempts?.grant(ticket)) onStart?.();
+    }
   }
 
   startHeld(): void {

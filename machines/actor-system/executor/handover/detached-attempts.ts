@@ -5,7 +5,7 @@ import { CancelledError } from '../../api/actor-errors.ts';
 import type { Attempt } from '../../api/retry/attempt.ts';
 import { scope } from '../../api/scope.ts';
 import type { StepAttempts } from '../../api/steps/work/step-attempts.ts';
-import { LOAN_NUMBER } from '../../messages/attempts/loans.ts';
+import { LOAN_NUMBER, statusOfLoss } from '../../messages/attempts/loans.ts';
 import type { Decline } from '../../messages/attempts/remote-attempts.ts';
 import {
   ATTEMPT_OUTPUTS,
@@ -52,6 +52,7 @@ interface Detached {
   result?: ChildOperation;
   /** See `AttemptOutput`. */
   isStopped?: boolean;
+  failure?: Uint8Array;
 }
 
 /** Runs the attempts that have outlived their actors on this executor, and keeps their output until the shard can take it. */
@@ -92,9 +93,7 @@ export class DetachedAttempts {
 
   /** Reports the only status of a loan whose code is not going to run. */
   decline(loan: number, declined: Decline): void {
-    const output = { number: LOAN_NUMBER, sent: [], emitted: undefined, result: undefined, declined };
-    const status = { running: [], outputs: ATTEMPT_OUTPUTS.encode([output]) };
-    this.#host.report({ kind: 'holderStatus', status, loan });
+    this.#host.report({ kind: 'holderStatus', status: statusOfLoss({ declined }), loan });
   }
 
   #detach(
@@ -151,6 +150,15 @@ export class DetachedAttempts {
     // An executor that has replaced the holder has none of its attempts.
     if (holder.changed.size > 0 || wanted.size > holder.attempts.size) this.#report(holder);
     return count;
+  }
+
+  /** Aborts the attempt of a loan, and lets its job fail. Returns false if no such attempt is running. */
+  failLoan(loan: number, packError: () => Uint8Array): boolean {
+    const [detached] = this.#holders.get(loan)?.attempts ?? [];
+    if (detached === undefined || detached.result !== undefined) return false;
+    detached.failure = packError();
+    this.#abortOne(detached);
+    return true;
   }
 
   /** Aborts the unfinished attempts of an activation, so that they run again elsewhere. */
@@ -230,7 +238,8 @@ export class DetachedAttempts {
       const isComplete = detached.sent.length === 0;
       const emitted = detached.emitted?.take();
       const result = isComplete ? detached.result : undefined;
-      outputs.push({ number: detached.number, sent, emitted, result, isStopped: detached.isStopped });
+      const { number, isStopped, failure } = detached;
+      outputs.push({ number, sent, emitted, result, isStopped, failure });
       for (const event of emitted?.events ?? []) bytes += bytesOfEmit(event);
       holder.changed.delete(detached);
       if (!isComplete) holder.changed.add(detached);

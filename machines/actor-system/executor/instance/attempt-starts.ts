@@ -79,13 +79,6 @@ export class AttemptStarts {
     this.#reporter.reportNow(this.#change('running', this.#started(child, attempt)));
   }
 
-  /** Returns the record for a `LentReport`. Only the shard learns whether the borrower starts the attempt. */
-  noteLent(child: number, attempt: number): StartRecord {
-    const record: StartRecord = { ...this.#started(child, attempt), state: 'unstarted', isLent: true };
-    this.#records.set(child, record);
-    return record;
-  }
-
   /** See `AttemptHost.storeStart`. */
   storeStart(child: number, attempt: number, start: () => void): Cancel {
     this.#starting.set(child, { attempt, callbacks: [start] });

@@ -24,6 +24,7 @@ import type { StepsHost } from '../../api/steps/host.ts';
 import type { StepAttempts } from '../../api/steps/work/step-attempts.ts';
 import { claimOf, placeOf } from '../../data/queues/claims.ts';
 import type { SavedPlace } from '../../data/saved-machine.ts';
+import type { UserData } from '../../data/user-data.ts';
 import type { ActorKey } from '../../messages/addresses.ts';
 import { machineOf } from '../../messages/addresses.ts';
 import {
@@ -48,6 +49,7 @@ const LOST_LOANS_MAX = 8;
 export interface InstanceAttemptsOptions extends Partial<Pick<StepsHost, 'useFeature'>> {
   readonly key: ActorKey;
   readonly logic: LogicLocator;
+  readonly data?: UserData;
   readonly alarm: Alarm;
   readonly interception?: Interception | undefined;
   readonly timeMs: () => number;
@@ -88,11 +90,11 @@ export class InstanceAttempts implements AttemptHost {
   readonly #requests = new Map<string, Request>();
   readonly #places = new Map<string, SavedPlace>();
   /** The ids of the remote attempts by their tickets. */
-  #remoteIds: Map<string, string> | undefined;
+  readonly #remoteIds: ReadonlyMap<string, string> | undefined;
   #held: Set<() => void> | undefined;
   /** The children that cannot start their attempt before a deploy, each with the reason. */
   #blocked: Map<AnyActorRef, Error> | undefined;
-  /** The same for the children that have exceeded their `interruptionsMax`. */
+  /** The same for the children that have exceeded their `interruptionsMax`, or whose loan has a `failure`. */
   #exhausted: Map<AnyActorRef, Error> | undefined;
 
   constructor(options: InstanceAttemptsOptions, family: Family) {
@@ -181,6 +183,8 @@ export class InstanceAttempts implements AttemptHost {
       this.#exhaust(child, new TooManyInterruptionsError(key.join('/'), step, charged, interruptionsMax));
     if (due.interruptionsMax === Number.POSITIVE_INFINITY && lostLoans >= LOST_LOANS_MAX)
       this.#exhaust(child, new TooManyLostLoansError(key.join('/'), step, lostLoans));
+    if (due.failure !== undefined)
+      this.#exhaust(child, this.#options.data!.unpack(due.failure, true) as Error);
     return interruptions;
   }
 
@@ -240,18 +244,6 @@ export class InstanceAttempts implements AttemptHost {
   waitingJobOf(ticket: string): StepAttempts | undefined {
     const request = this.#requests.get(ticket);
     return request?.start !== undefined && request.claim.isJob ? stepOf(request.child) : undefined;
-  }
-
-  /** Makes a waiting job expect a remote attempt instead. Returns its step, or undefined if there is no such job. */
-  lend(ticket: string, remoteId: string): StepAttempts | undefined {
-    const step = this.waitingJobOf(ticket);
-    if (step === undefined) return undefined;
-    const place = this.#places.get(ticket)!;
-    step.lend();
-    this.#places.set(ticket, place);
-    // A job has only one attempt at a time.
-    this.#remoteIds = new Map([[ticket, remoteId]]);
-    return step;
   }
 
   after(owner: AnyActorRef, delayMs: number, run: () => void): Cancel {

@@ -35,6 +35,8 @@ export interface AttemptOutput {
   /** Set if the holder has aborted the attempt because it is closing. */
   readonly isStopped?: boolean | undefined;
   readonly declined?: Decline | undefined;
+  /** The packed error of a loan that has thrown outside of its promise, or has blocked its thread. It fails the job, as on its owner. */
+  readonly failure?: Uint8Array | undefined;
 }
 
 export interface HolderStatus {
@@ -71,6 +73,7 @@ export const ATTEMPT_OUTPUTS: Format<readonly AttemptOutput[]> = listOf(
     result: operationFormat<ChildOperation>(),
     isStopped: PLAIN,
     declined: PLAIN,
+    failure: PLAIN,
   }),
 );
 

@@ -95,8 +95,10 @@ export class Activations {
     actor.hasHeldService = false;
     actor.awaitedFeature = undefined;
     const isBackground = actor.isBackgroundAt(this.#options.clock.now());
-    // A suspect may be held back for a long time, during which others must still be woken.
-    this.loads.add(actor, isBackground && !probation?.accuses(actor));
+    const unstarted = this.#options.limiter.unstartedTicketsOf(key);
+    const isLent = this.#options.remote?.lendIfGranted(actor);
+    // A suspect may be held back for a long time, during which others must still be woken. So may a lent job on a blocked thread.
+    this.loads.add(actor, isBackground && !isLent && !probation?.accuses(actor));
     const isObserved = streams.isObserved(name);
     const refusal = this.hazards.refusalFor(actor);
     const remote = this.#options.remote?.forLoad(actor);
@@ -108,7 +110,7 @@ export class Activations {
       lastChild,
       senders: sendersIn(actor),
       settled: settledIn(actor),
-      unstarted: this.#options.limiter.unstartedTicketsOf(key),
+      unstarted,
       // An overdue actor has been waiting since it became due.
       sinceMs: dueMs && dueMs <= actor.loadMs ? dueMs : this.#options.arrivals.nextMs(),
       ...retryPartsOf(actor),

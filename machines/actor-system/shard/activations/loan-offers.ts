@@ -2,8 +2,6 @@ import { sizeMark } from '../../../shared/limits.ts';
 import { machineOf } from '../../messages/addresses.ts';
 import type { LoanOffer } from '../../messages/attempts/loans.ts';
 import { LOAD } from '../../messages/executor-frames.ts';
-import type { LentReport } from '../../messages/executor-messages.ts';
-import { ticketOf } from '../../messages/executor-messages.ts';
 import type { Lending } from '../backend.ts';
 import type { LentPermit } from '../limiter/limiter.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
@@ -26,11 +24,10 @@ export class LoanOffers {
     this.#options = options;
   }
 
-  send(actor: ManagedActor, { holder, record }: LentReport, { held, hasRate, mayHaveRun }: LentPermit): void {
+  send(actor: ManagedActor, holder: string, { ticket, held, hasRate, mayHaveRun }: LentPermit): void {
     const { lending, machines, recordingFor, transaction } = this.#options;
     const { key } = actor;
     const { incarnation, snapshot, lastChild } = actor.record!;
-    const ticket = ticketOf(record.child, record.attempt);
     const recording = recordingFor?.(actor);
     const load = LOAD.encode({
       key,

@@ -7,8 +7,8 @@ import { DataCodec } from '../../data/codec/data-codec.ts';
 import { eventOfOperation } from '../../data/event-type.ts';
 import { putOrRemove, readValue, TABLES, type Writes } from '../../data/records.ts';
 import { type ActorKey, machineOf, namesOf, uniqueName } from '../../messages/addresses.ts';
-import type { StartRecord } from '../../messages/attempts/attempt-starts.ts';
-import { LOAN_NUMBER, LOAN_START_PART } from '../../messages/attempts/loans.ts';
+import type { LossCause } from '../../messages/attempts/loans.ts';
+import { LOAN_NUMBER, LOAN_START_PART, loanHolderOf } from '../../messages/attempts/loans.ts';
 import {
   ATTEMPT_OUTPUTS,
   type AttemptOutput,
@@ -20,8 +20,14 @@ import {
   runOfHolder,
   type SentEvent,
 } from '../../messages/attempts/remote-attempts.ts';
-import type { LentReport } from '../../messages/executor-messages.ts';
-import { type DetachedReport, type Load, type State, ticketOf } from '../../messages/executor-messages.ts';
+import {
+  attemptOfTicket,
+  childOfTicket,
+  type DetachedReport,
+  type Load,
+  type State,
+  ticketOf,
+} from '../../messages/executor-messages.ts';
 import { mapOf, PLAIN, tupleOf } from '../../messages/format.ts';
 import type { Totals } from '../../messages/measurements.ts';
 import type { Handover } from '../backend.ts';
@@ -60,8 +66,8 @@ interface RemoteAttempt extends AttemptRecord {
   readonly holder: Holder;
   readonly number: number;
   readonly remotePermit: RemotePermit | undefined;
-  /** Set for a loan until its borrower has accepted it. Neither this record nor that of the attempt is stored before. */
-  unaccepted?: StartRecord | undefined;
+  /** Set for a loan until its borrower has accepted it. Nothing is stored before. */
+  isOffered?: boolean;
   /**
    * - `interrupted`: its function is being cancelled. This is not stored, because the function reports it again after each load.
    * - `lost`: it has no record. `update` releases its permit with the actor's next state, which has queued the repetition, so
@@ -126,6 +132,7 @@ export class RemoteAttempts {
   /** The holders that need a verdict. */
   readonly #due = new Set<Holder>();
   readonly #writes: JournalWrite[] = [];
+  #lastLoan = 0;
 
   constructor(options: RemoteAttemptsOptions) {
     this.#options = options;
@@ -146,7 +153,7 @@ export class RemoteAttempts {
   /** Undefined until each holder has reported its address to this run. */
   get running(): ClosingAttempt[] | undefined {
     const holders = [...this.#holders.values()].filter(
-      ({ attempts }) => attempts.size > 0 && attempts.get(LOAN_NUMBER)?.unaccepted === undefined,
+      ({ attempts }) => attempts.size > 0 && !attempts.get(LOAN_NUMBER)?.isOffered,
     );
     if (holders.some(({ address }) => address === undefined)) return undefined;
     return holders.flatMap(({ address, attempts }) =>
@@ -167,23 +174,33 @@ export class RemoteAttempts {
     handover.noteDetached(thread, number, permit?.limits.queue);
   }
 
-  /** Offers the attempt of a job to the borrower that its permit names. */
-  lend(actor: ManagedActor, report: LentReport): void {
-    const { limiter, offers, handover } = this.#options;
-    const { path, record: start } = report;
+  /** Offers the attempt of a job that is about to be loaded, if its permit names a borrower. Returns whether it has. */
+  lendIfGranted(actor: ManagedActor): boolean {
+    const { limiter, starts, executors, offers, handover } = this.#options;
+    const { key, name, mailbox, parked } = actor;
     const { incarnation } = actor.record!;
-    const permit = limiter.lend(actor, report.holder);
-    const holder = this.#holderNamed(report.holder);
-    const { child, attempt } = start;
-    const record = { key: actor.key, incarnation, path, child, attempt, permit: permit?.held, sequence: 0 };
-    const loan = this.#track(holder, LOAN_NUMBER, record, permit);
-    loan.unaccepted = start;
-    if (permit === undefined) {
-      this.#lose(loan, actor);
-      return;
-    }
-    offers!.send(actor, report, permit);
+    // Mail may cancel the attempt, and an earlier start may exceed its bound.
+    const needsLoad =
+      mailbox.length > 0 || parked !== undefined || starts.recordsOf(name, incarnation) !== undefined;
+    const permit = limiter.lend(actor, needsLoad);
+    if (permit === undefined) return false;
+    const holder = this.#holderNamed(loanHolderOf(executors.run, ++this.#lastLoan));
+    const child = childOfTicket(permit.ticket);
+    const attempt = attemptOfTicket(permit.ticket);
+    const record = {
+      key,
+      incarnation,
+      path: [permit.held.label.step],
+      child,
+      attempt,
+      permit: permit.held,
+      sequence: 0,
+    };
+    this.#track(holder, LOAN_NUMBER, record, permit).isOffered = true;
+    starts.noteOffered(actor, child, attempt);
+    offers!.send(actor, holder.name, permit);
     this.#noteAlive(holder, LOAN_START_PART * handover.leaseMs);
+    return true;
   }
 
   /** Returns the attempts that a new activation must not start. */
@@ -225,7 +242,7 @@ export class RemoteAttempts {
     const byNumber = new Map(ATTEMPT_OUTPUTS.decode(outputs).map((output) => [output.number, output]));
     const live = new Set(running);
     const changed = [...holder.attempts.values()].filter(
-      ({ number, unaccepted }) => byNumber.has(number) || !live.has(number) || unaccepted !== undefined,
+      ({ number, isOffered }) => byNumber.has(number) || !live.has(number) || isOffered,
     );
     const change = (attempt: RemoteAttempt, actor: ManagedActor): void => {
       const output = byNumber.get(attempt.number);
@@ -233,7 +250,7 @@ export class RemoteAttempts {
       if (hasRun && sequence > attempt.sequence) this.#store(attempt, actor, output, sequence);
       if (!holder.attempts.has(attempt.number)) return;
       if (!live.has(attempt.number)) this.#lose(attempt, actor, output);
-      else if (attempt.unaccepted !== undefined) this.#noteAccepted(attempt, actor, attempt.unaccepted);
+      else if (attempt.isOffered) this.#noteAccepted(attempt, actor);
     };
     this.#change(changed, change, () => {
       this.#releaseAborted(holder, live);
@@ -293,15 +310,15 @@ export class RemoteAttempts {
   }
 
   /** Stores a loan as started, unless its job has been halted since the offer. The verdict follows that commit. */
-  #noteAccepted(loan: RemoteAttempt, actor: ManagedActor, start: StartRecord): void {
+  #noteAccepted(loan: RemoteAttempt, actor: ManagedActor): void {
     const isCancelled = loan.state === 'interrupted' || actor.isCancelQueued;
     if (isCancelled || actor.isBlocked || actor.executorPause !== undefined) {
       this.#lose(loan, actor, { declined: 'withdrawn' });
       return;
     }
-    loan.unaccepted = undefined;
+    loan.isOffered = false;
     this.#write(loan.holder.name, loan.number, loan);
-    this.#options.starts.noteLent(actor, start);
+    this.#options.starts.noteRemote(actor, loan.child, 'started');
   }
 
   #holderNamed(name: string): Holder {
@@ -383,19 +400,16 @@ export class RemoteAttempts {
   }
 
   /** Tells the step that its attempt is not going to have a result. */
-  #lose(
-    attempt: RemoteAttempt,
-    actor: ManagedActor,
-    cause: Pick<AttemptOutput, 'isStopped' | 'declined'> = {},
-  ): void {
+  #lose(attempt: RemoteAttempt, actor: ManagedActor, cause: LossCause = {}): void {
     const { id, key, path, child: receiver } = attempt;
     const { starts } = this.#options;
-    const { isStopped } = cause;
-    const declined = cause.declined ?? (attempt.unaccepted && 'unavailable');
+    const { isStopped, failure } = cause;
+    const declined = cause.declined ?? (attempt.isOffered ? 'unavailable' : undefined);
     const data = new DataCodec().pack({
       type: ATTEMPT_LOST,
       id,
       ...(isStopped && { isStopped }),
+      ...(failure && { failure }),
       ...(declined && { isDeclined: true }),
     });
     if (isStopped) starts.noteRemote(actor, receiver, 'stopped');
@@ -417,10 +431,10 @@ export class RemoteAttempts {
 
   /** Gives up an attempt whose result is not wanted. The next verdict omits it, which tells the holder to abort it. */
   #drop(attempt: RemoteAttempt): void {
-    const { holder, number, remotePermit, unaccepted } = attempt;
+    const { holder, number, remotePermit, isOffered } = attempt;
     this.#forget(attempt);
     const isOpen = holder.attempts.has(number);
-    const mayBeRunning = isOpen && unaccepted === undefined;
+    const mayBeRunning = isOpen && !isOffered;
     if (isOpen && !mayBeRunning) remotePermit?.noteDeclined('withdrawn');
     // The next job must wait until the holder has received that verdict, or has gone silent.
     if (remotePermit !== undefined && mayBeRunning) holder.aborting.set(number, remotePermit.release);
@@ -435,9 +449,9 @@ export class RemoteAttempts {
     if (attempts.size === 0) this.#byActor.delete(name);
   }
 
-  #deleteRecord({ holder, number, unaccepted }: RemoteAttempt): void {
+  #deleteRecord({ holder, number, isOffered }: RemoteAttempt): void {
     if (!holder.attempts.delete(number)) return;
-    if (unaccepted === undefined) this.#write(holder.name, number, undefined);
+    if (!isOffered) this.#write(holder.name, number, undefined);
     this.#due.add(holder);
   }
 

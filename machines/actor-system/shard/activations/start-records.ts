@@ -88,9 +88,20 @@ export class StartRecords {
     transaction.hurry();
   }
 
-  /** Stores the start of an attempt whose borrower has accepted it. */
-  noteLent(actor: ManagedActor, record: StartRecord): void {
-    this.#storeAs(this.#set(actor, { ...record, incarnation: actor.record!.incarnation }), 'started');
+  /** Prepares the record of a loan, which {@link noteRemote} stores once the borrower has accepted. */
+  noteOffered(actor: ManagedActor, child: number, attempt: number): void {
+    const { incarnation } = actor.record!;
+    const earlier = this.recordsOf(actor.name, incarnation)?.find((record) => record.child === child);
+    this.#set(actor, {
+      interruptions: 0,
+      charged: 0,
+      ...earlier,
+      incarnation,
+      child,
+      attempt,
+      state: 'unstarted',
+      isLent: true,
+    });
   }
 
   /** Stores the state of a remote attempt, for which no activation reports. */

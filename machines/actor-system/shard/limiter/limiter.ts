@@ -3,7 +3,6 @@ import type { JournalWrite } from '../../../../actors/storage/journal.ts';
 import { ALWAYS_DUE, type DuePosition } from '../../data/actor-record.ts';
 import type { Writes } from '../../data/records.ts';
 import { type ActorKey, uniqueName } from '../../messages/addresses.ts';
-import { loanHolderOf } from '../../messages/attempts/loans.ts';
 import type { Decline } from '../../messages/attempts/remote-attempts.ts';
 import type { PermitDemand, PermitGrant } from '../../messages/client-messages.ts';
 import { type Claim, childOfTicket, NO_ENTRY } from '../../messages/executor-messages.ts';
@@ -51,8 +50,8 @@ export interface RemotePermit {
   release(): void;
 }
 
-/** The permit of a job that its executor has lent. */
-export interface LentPermit extends RemotePermit, Pick<PermitRequest, 'hasRate' | 'mayHaveRun'> {
+/** The permit of a job that is lent. */
+export interface LentPermit extends RemotePermit, Pick<PermitRequest, 'ticket' | 'hasRate' | 'mayHaveRun'> {
   readonly held: HeldPermit;
 }
 
@@ -63,6 +62,8 @@ type Requested = StoredRequest & Pick<PermitRequest, 'mayBeJob' | 'unfit'>;
 export interface EvictedActors {
   /** Loads an actor if it is evicted, and returns it unless it has to wait for its records or for room. */
   load(key: ActorKey): ManagedActor | undefined;
+  /** Unloads an actor and loads it again, if it is loaded and has no mail. */
+  reload(key: ActorKey): void;
   /** Loads an actor when there is room. */
   wake(key: ActorKey, lane?: string): void;
   /** Returns whether an actor is evicted or loading, and so has yet to report its claims. */
@@ -114,7 +115,8 @@ export class Limiter {
   readonly #adopted = new Map<string, Set<PermitRequest>>();
   /** The requests that have had a permit, and whose slot has become available since. */
   readonly #withSlot: PermitRequest[] = [];
-  #lastLoan = 0;
+  /** The requests of loaded jobs that have a permit for another process. */
+  readonly #toLend = new Set<PermitRequest>();
   #routeChanges = 0;
   #needsStoredWaiters = false;
   /** The declarations against which the waiters have been checked. */
@@ -261,14 +263,22 @@ export class Limiter {
     return this.#keep(request);
   }
 
-  /** Passes the permit of a job to its remote attempt. Returns undefined if that permit has been released meanwhile. */
-  lend({ name }: ManagedActor, holder: string): LentPermit | undefined {
+  /**
+   * Passes the permit of a job that is about to be loaded to its remote attempt, if that permit is for another process.
+   * @param needsLoad Whether only a load can show that the attempt may start. The loan then begins with a second one.
+   */
+  lend({ name }: ManagedActor, needsLoad: boolean): LentPermit | undefined {
+    this.#followRoutes();
     // A job has no other request.
     const [request] = this.#claimants.get(name)?.requests ?? [];
-    if (request?.holder !== holder) return undefined;
+    if (request?.state !== 'granted' || request.borrower === undefined) return undefined;
+    if (needsLoad && request.lending === undefined) return undefined;
     this.#claimants.delete(name);
-    const { hasRate, mayHaveRun } = request;
-    return { ...this.#keep(request), held: heldPermitOf(request), hasRate, mayHaveRun };
+    this.census.observe('queueWait', request, request.sinceMs);
+    request.state = 'sent';
+    request.lending = 'loading';
+    const { ticket, hasRate, mayHaveRun } = request;
+    return { ...this.#keep(request), held: heldPermitOf(request), ticket, hasRate, mayHaveRun };
   }
 
   /**
@@ -287,9 +297,8 @@ export class Limiter {
     const requests = this.#retain(actor, (request) => {
       const claim = added.get(request.ticket);
       if (claim === undefined || claim.demand?.queue !== request.limits.queue) return false;
-      // The machine is a job now, but this run keeps `previous` code, whose executor ignores the permit for a loan.
-      const runsHere = request.state === 'sent' && request.borrower === undefined;
-      if (request.job !== undefined && !claim.isJob && !runsHere) return false;
+      // The machine is a job now, but this run keeps `previous` code, which no borrower would accept.
+      if (request.job !== undefined && !claim.isJob && request.state !== 'sent') return false;
       request.mayBeJob = claim.isJob === true;
       if (isStored) {
         request.label = claim.label;
@@ -299,6 +308,12 @@ export class Limiter {
       added.delete(request.ticket);
       return true;
     });
+    const loan = this.#takeLoadedLoan(actor);
+    if (loan !== undefined && dueMs === ALWAYS_DUE) {
+      // The loan may not be stored yet. If it never is, the next run must find the job in its place.
+      actor.lane = laneOf({ requests: [loan], timerMs: undefined });
+      return this.#overdueMsOf(actor, undefined);
+    }
     if (claims === undefined) {
       actor.lane = undefined;
       return dueMs;
@@ -317,6 +332,16 @@ export class Limiter {
     // The requests of the counting protocol are not stored, so the next run must load an actor that has any.
     actor.lane = laneOf({ requests: queued, timerMs: queued.length < requests.length ? ALWAYS_DUE : dueMs });
     for (const request of requests) if (request.state === 'granted') this.#send(actor, request);
+    return this.#overdueMsOf(actor, dueMs);
+  }
+
+  #takeLoadedLoan({ name }: ManagedActor): PermitRequest | undefined {
+    const loan = [...(this.#adopted.get(name) ?? [])].find(({ lending }) => lending === 'loading');
+    if (loan !== undefined) loan.lending = undefined;
+    return loan;
+  }
+
+  #overdueMsOf(actor: ManagedActor, dueMs: number | undefined): number {
     const nowMs = Math.max(ALWAYS_DUE + 1, Math.floor(this.#options.clock.timeMs()));
     return Math.min(dueMs ?? nowMs, actor.record!.dueMs || nowMs, nowMs);
   }
@@ -345,7 +370,7 @@ export class Limiter {
       if (request.state === 'sent') request.client.noteStarted?.(request);
       return state === 'evicted' && request.state !== 'released';
     });
-    if (!kept.every(isWaiting))
+    if (!kept.every((request) => isWaiting(request) || request.lending === 'unloading'))
       this.#claimants.get(actor.name)!.requests = kept.map((request) => this.#requeue(request));
   }
 
@@ -381,6 +406,17 @@ export class Limiter {
     for (const request of this.#withSlot.splice(0)) if (isWaiting(request)) granted(request);
     fifo.advance((request) => this.#takeSlot(request) && granted(request));
     if (fifo.hasAllWaiters) this.#checkStored(actors);
+    for (const request of this.#toLend) {
+      if (request.state === 'granted') this.#reload(request, actors);
+      if (request.state !== 'granted') this.#toLend.delete(request);
+    }
+  }
+
+  /** A loan begins only with a load, so that no report of an earlier activation can contradict it. */
+  #reload(request: PermitRequest, actors: EvictedActors): void {
+    request.lending = 'unloading';
+    actors.reload(request.key);
+    if (request.state !== 'sent') request.lending = undefined;
   }
 
   /** Returns whether the limit of this process lets a request use its permit now. A coordinator of 0.3.0 does not know that limit. */
@@ -514,9 +550,11 @@ export class Limiter {
 
   #send(actor: ManagedActor, request: PermitRequest, withLoad?: { queue: string; idleUntil: number }): void {
     const { key, activation } = actor;
+    if (request.borrower !== undefined) {
+      this.#toLend.add(request);
+      return;
+    }
     request.state = 'sent';
-    if (request.borrower !== undefined)
-      request.holder = loanHolderOf(this.#options.executors.run, ++this.#lastLoan);
     this.census.observe('queueWait', request, request.sinceMs);
     this.#options.executors.assign(key, {
       kind: 'permit',
@@ -525,7 +563,6 @@ export class Limiter {
       ticket: request.ticket,
       hasRate: request.hasRate,
       rank: this.#options.rankOf(actor),
-      holder: request.holder,
       ...withLoad,
     });
   }

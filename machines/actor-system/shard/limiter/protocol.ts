@@ -44,9 +44,10 @@ export interface PermitRequest extends Route {
   label: JobLabel;
   /** See `Routes.routeOf`. */
   mayBeJob?: boolean | undefined;
-  /** Set if the permit is for another process, and once it has been sent, the name of the loan's holder. */
+  /** Set if the permit is for another process. */
   borrower?: string | undefined;
-  holder?: string;
+  /** Set while the job is unloaded for its loan, and then until the load with which that loan has begun is complete. */
+  lending?: 'unloading' | 'loading' | undefined;
   declined?: Decline;
   /** Set from the arrival of the permit, if the attempt runs in this process under a limit of its own. */
   slot?: Slot;

@@ -77,7 +77,9 @@ export class Routes {
       peers.warnOnce(`upgrade ${queue}`, () => new UpgradePendingError(use, 'a job'));
       return { ...route, isMoving: true };
     }
-    peers.warnOnce(`zero ${queue} ${machine}`, () => new ZeroIgnoredError(queue, machine));
+    // If a deploy has given a job another queue, the permit only makes it move there.
+    if (!(mayBeJob && peers.ownJobs.has(machine)))
+      peers.warnOnce(`zero ${queue} ${machine}`, () => new ZeroIgnoredError(queue, machine));
     return { ...route, processMax: 1 };
   }
 

@@ -129,8 +129,9 @@ export const BUGS: readonly Bug[] = [
     plant() {
       const { lend } = Limiter.prototype;
       return patch(Limiter.prototype, {
-        lend(this: Limiter, actor, holder) {
-          return { ...lend.call(this, actor, holder)!, release() {} };
+        lend(this: Limiter, actor, needsLoad) {
+          const permit = lend.call(this, actor, needsLoad);
+          return permit && { ...permit, release() {} };
         },
       });
     },

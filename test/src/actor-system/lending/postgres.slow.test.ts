@@ -3,7 +3,7 @@ import { expect } from 'chai';
 import { type ActorSystem, createActorSystem } from 'synod';
 import { openInspector } from 'synod/inspector';
 import { queuesCommand } from '../../../../src/cli/commands/queues-command.ts';
-import { codeOf } from '../../../errors.ts';
+import { codeOf, rejectionOf } from '../../../errors.ts';
 import { moduleBeside } from '../../../files.ts';
 import { usePostgres } from '../../../postgres-server.ts';
 import { PATIENT } from '../../../timeouts.ts';
@@ -102,6 +102,43 @@ describe('workers in real processes', () => {
     expect(linesOf(log)).to.have.length(count);
   });
 
+  it('run the jobs of a worker whose thread is blocked', async () => {
+    await using deployment = new Deployment(server(), { shards: 1 });
+    const system = (await deployment.open({
+      machines,
+      threads: 1,
+      hungMs: 600_000,
+    })) as unknown as ActorSystem;
+    await deployment.open({ machines, threads: 1 });
+    const input = { does: 'blocks', log: newPath(), gate: newPath() };
+    const blocking = run(system, 'rogue', 1, input);
+    await until(() => linesOf(input.log).length === 1);
+    const others = run(system, 'video', 20, { log: input.log });
+    await until(() => linesOf(input.log).length === 21).finally(() => writeFileSync(input.gate, ''));
+    await Promise.all([blocking, others]);
+  });
+
+  it('fail a borrowed job that throws outside of its promise or hangs, but not its neighbour', async () => {
+    await using deployment = new Deployment(server(), { shards: 1 });
+    const system = (await deployment.open({ machines, threads: 1, ...limits(0) })) as unknown as ActorSystem;
+    await deployment.open({ machines, threads: 1, hungMs: 3000, ...limits(2) });
+    const log = newPath();
+    const gate = newPath();
+    const neighbour = run(system, 'video', 1, { log: newPath(), gate });
+    for (const [does, cause] of [
+      ['rejects', /stray/],
+      ['blocks', /POISONOUS/],
+    ] as const) {
+      const rogue = await system.start('rogue', { id: does, input: { does, log, gate }, ...PATIENT });
+      const { code, message } = Object((await rejectionOf(rogue.output(PATIENT))).cause);
+      expect(`${code} ${message}`).to.match(cause);
+    }
+    expect(linesOf(log)).to.deep.equal(['rejects', 'blocks']);
+    writeFileSync(gate, '');
+    await system.get('rogue', 'blocks').retry(PATIENT);
+    await Promise.all([neighbour, system.get('rogue', 'blocks').output(PATIENT)]);
+  });
+
   it("appear in the console and on the command line, and use the borrower's services", async function () {
     await using browser = await startBrowser(this);
     await using deployment = new Deployment(server(), { shards: 1 });
@@ -146,7 +183,12 @@ describe('workers in real processes', () => {
           ...options,
           perProcess,
         } as never) as unknown as Promise<ActorSystem>;
-      for (const bad of [{ video: { concurrencyMax: 0 } }, { vidoe: { concurrencyMax: 1 } }, { video: 2 }])
+      for (const bad of [
+        { video: { concurrencyMax: 0 } },
+        { vidoe: { concurrencyMax: 1 } },
+        { video: 2 },
+        new Map(),
+      ])
         expect(await codeOf(open(bad))).to.equal('SYNOD_BAD_OPTION');
       await using system = await open({ video: { concurrencyMax: 3 } });
       const input = { log: newPath(), gate: newPath() };

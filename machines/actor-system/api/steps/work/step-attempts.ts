@@ -35,6 +35,7 @@ export class StepAttempts extends ChildReference<Attempts> {
   #isInterrupted = false;
   /** Set if the restored attempt was remote, and has turned out to have no result. */
   #lost: DueAttempt['lost'];
+  #failure: DueAttempt['failure'];
   /** The last attempt for which the interruptions were counted. */
   #counted = 0;
 
@@ -65,15 +66,6 @@ export class StepAttempts extends ChildReference<Attempts> {
     this.#attempt = undefined;
     attempt.redirect(post);
     return attempt;
-  }
-
-  /** Gives up the attempt that waits for its permit. The step is then as if it had been restored with a remote attempt. */
-  lend(): void {
-    this.#attempt!.dispose();
-    this.#attempt = undefined;
-    this.#state = 'restored';
-    this.#lost = undefined;
-    this.#counted = 0;
   }
 
   /** Lets the host find what keeps the actor from continuing, before any of its steps starts. */
@@ -147,6 +139,7 @@ export class StepAttempts extends ChildReference<Attempts> {
   }
 
   #noteLost(event: EventObject): void {
+    this.#failure = Reflect.get(event, 'failure');
     if ('isDeclined' in event) {
       this.#lost = 'unstarted';
     } else {
@@ -178,7 +171,7 @@ export class StepAttempts extends ChildReference<Attempts> {
     if (this.#counted === attempt) return;
     this.#counted = attempt;
     const saved = { interruptions: before, hasStarted: started === attempt };
-    const due = { step: name, attempt, interruptionsMax, saved, lost: this.#lost };
+    const due = { step: name, attempt, interruptionsMax, saved, lost: this.#lost, failure: this.#failure };
     const interruptions = host.countInterruptions?.(this.ref, due) ?? before + Number(saved.hasStarted);
     if (interruptions > before) this.amend({ started: undefined, interruptions });
   }

@@ -43,14 +43,17 @@ export class AttemptRelay {
     const { link, numbers, wake } = options;
     this.#options = options;
     this.#confirmed = { sequence: 0, running: numbers };
+    const reported = (status: HolderStatus, bytes: number): void => {
+      this.#pending = { ...status, bytes };
+      wake();
+    };
     link.listen({
-      reported: (status, bytes) => {
-        this.#pending = { ...status, bytes };
-        wake();
-      },
-      ended: () => {
+      reported,
+      ended: (last) => {
         // A pending status leads to a receipt, after which the replacement denies the other attempts.
-        if (this.#pending === undefined) this.#deny();
+        if (this.#pending !== undefined) return;
+        if (last === undefined) this.#deny();
+        else reported(last, 0);
       },
     });
   }

@@ -7,8 +7,8 @@ import type { HolderTask } from '../../../../../machines/actor-system/messages/e
 
 export interface HolderListener {
   reported(status: HolderStatus, bytes: number): void;
-  /** Called when the thread has ended, and with it the attempts. */
-  ended(): void;
+  /** Called when the thread has ended, and with it the attempts. `last` says why, if that is known. */
+  ended(last?: HolderStatus): void;
 }
 
 /** How a relay reaches the executor that runs its attempts. */

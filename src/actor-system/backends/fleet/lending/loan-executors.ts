@@ -2,16 +2,20 @@ import type { NodeWorker, WorkerEnd } from '../../../../../actors/core/worker.ts
 import { ownerFloorOf } from '../../../../../actors/core/worker.ts';
 import type { WorkerChannel } from '../../../../../actors/hosts/hosted/worker-channels.ts';
 import { SynodError } from '../../../../../actors/support/errors.ts';
-import { ExecutorEndedError } from '../../../../../machines/actor-system/api/errors.ts';
+import { ExecutorEndedError, PoisonousEventError } from '../../../../../machines/actor-system/api/errors.ts';
 import { describeThrown } from '../../../../../machines/actor-system/api/thrown.ts';
 import { DataCodec } from '../../../../../machines/actor-system/data/codec/data-codec.ts';
 import type { ActorKey } from '../../../../../machines/actor-system/messages/addresses.ts';
 import { machineOf } from '../../../../../machines/actor-system/messages/addresses.ts';
 import type {
   LoanOffer,
+  LossCause,
   WorkerProfile,
 } from '../../../../../machines/actor-system/messages/attempts/loans.ts';
-import { LOAN_START_PART } from '../../../../../machines/actor-system/messages/attempts/loans.ts';
+import {
+  LOAN_START_PART,
+  statusOfLoss,
+} from '../../../../../machines/actor-system/messages/attempts/loans.ts';
 import {
   LOAD,
   packTasks,
@@ -123,11 +127,22 @@ export class LoanExecutors {
     }
   }
 
-  #noteEnded({ loans }: Thread, { owner, reason, isReported }: WorkerEnd): void {
+  #noteEnded({ loans }: Thread, end: WorkerEnd): void {
+    const { owner, reason, isReported } = end;
     if (!isReported) this.#options.warn(new ExecutorEndedError(loans.get(owner)?.key.join('/'), reason));
     if (!this.#isDescribed) this.#requestDescription();
-    for (const { listener } of loans.values()) listener?.ended();
+    for (const [number, { key, listener }] of loans) listener?.ended(statusOfLoss(causeOf(number, key, end)));
   }
+}
+
+/** Keeps the end of a thread from counting against the neighbours of the code that has caused it. */
+function causeOf(loan: number, key: ActorKey, { owner, reason }: WorkerEnd): LossCause {
+  // Any code may have used the memory.
+  if (owner <= 0 || reason === 'outOfMemory') return {};
+  if (owner !== loan) return { isStopped: true };
+  return reason === 'hung'
+    ? { failure: new DataCodec().pack(new PoisonousEventError(key.join('/'), undefined, reason)) }
+    : {};
 }
 
 /** No other run ever uses the channel, so its epoch stays the same. */
