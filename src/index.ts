@@ -110,6 +110,8 @@ export type * from './actor-system/queues/types.ts';
 export type { ActorReference } from './actor-system/references/actor-reference.ts';
 export type { EventsOptions, StreamedEvent, StreamedFrom } from './actor-system/references/event-types.ts';
 export { fromReference } from './actor-system/references/from-reference.ts';
+export type { ScheduleReference } from './actor-system/references/schedule-reference.ts';
+export type * from './actor-system/schedules/types.ts';
 export type { ActorSystem } from './actor-system/system/actor-system.ts';
 export type { ActorBackup, BackUpOptions, Backups } from './actor-system/system/back-up.ts';
 export type { CloseOptions } from './actor-system/system/closing.ts';

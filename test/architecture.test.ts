@@ -62,7 +62,7 @@ const LAYERS = [
   'src/applications/',
   ...within(
     'src/actor-system/',
-    'client/ operating/ queues/ references/ monitoring/ inspection/ services/ system/ opening/ stored/ backends/',
+    'client/ operating/ queues/ schedules/ references/ monitoring/ inspection/ services/ system/ opening/ stored/ backends/',
   ),
   ...within('src/actor-system/', 'create-actor-system.ts connect-actor-system.ts open-actors.ts'),
   'src/on-demand.ts',

@@ -15,7 +15,7 @@ import {
   whole,
   withDefaults,
 } from '../../actors/support/options.ts';
-import { isPlainObject } from './executor/module/config.ts';
+import { isObjectLiteral } from '../../actors/support/realms.ts';
 
 /** The restart policy for an actor whose machine throws. */
 export interface Supervision {
@@ -128,7 +128,7 @@ export const ACTOR_RULES: Rules<ActorSettings> = {
   perProcess: {
     ...recordOf(optionsOf({ concurrencyMax: required(countMax(0)) })),
     expected: 'a plain object',
-    accepts: isPlainObject,
+    accepts: (value) => Object(value) === value && isObjectLiteral(value as object),
   },
   retention: optionsOf<RetentionSettings>({
     doneMs: RETENTION_MS,

@@ -37,6 +37,7 @@ const COMMANDS: Readonly<
   check: async () => (await import('./commands/check-command.ts')).checkCommand,
   actors: async () => (await import('./commands/actors-command.ts')).actorsCommand,
   queues: async () => (await import('./commands/queues-command.ts')).queuesCommand,
+  schedules: async () => (await import('./commands/schedules-command.ts')).schedulesCommand,
   postgres: async () => (await import('./commands/postgres-command.ts')).postgresCommand,
   bench: async () => (await import('./commands/bench-command.ts')).benchCommand,
   generate: async () => (await import('./commands/generate-command.ts')).generateCommand,

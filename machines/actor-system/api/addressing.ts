@@ -13,7 +13,7 @@ import { isActor, rootOf } from '../../../actors/xstate/actors.ts';
 import { sendCommand } from './commands.ts';
 import { gates } from './gated-machine.ts';
 import { localMachineName, localReference } from './local-actors.ts';
-import type { RemoteActor } from './remote-actor.ts';
+import { RemoteActor, referenceTo } from './remote-actor.ts';
 import { checkNotInBody } from './steps/scope.ts';
 
 type InputOf<Target> = [Target] extends [AnyActorLogic] ? InputFrom<Target> : unknown;
@@ -41,7 +41,8 @@ export const ACTOR_ID: Rule = required({
 });
 
 const SELF = required({
-  expected: 'the `self` argument of an action or of invoked logic',
+  expected:
+    'the `self` argument of an action or of invoked logic. A durable function receives its own `actorOf` and `start`',
   accepts: (value) => typeof value === 'object' && value !== null && isActor(value),
 });
 const MACHINE_NAME = required(text);
@@ -69,12 +70,14 @@ export function actorOf<Target = unknown>(
   machine: string,
   id: string,
 ): RemoteActor<Target> {
-  checkOption(SELF, self, 'self');
+  // The `self` of a function or a job is a reference.
+  const outgoing = RemoteActor.outgoingOf(self);
+  if (outgoing === undefined) checkOption(SELF, self, 'self');
   checkOption(MACHINE_NAME, machine, 'machine');
   checkOption(ACTOR_ID, id, 'id');
-  const gate = gates.get(self.system);
-  gate?.outgoing.checkKey?.([machine, id]);
-  const reference = gate?.referenceTo(machine, id) ?? localReference(self, machine, id);
+  const sender = outgoing ?? gates.get(self.system)?.outgoing;
+  sender?.checkKey?.([machine, id]);
+  const reference = sender ? referenceTo(machine, id, [], sender) : localReference(self, machine, id);
   return reference as RemoteActor<Target>;
 }
 
@@ -104,6 +107,7 @@ export function startActor<Target = unknown>(
 ): RemoteActor<Target> {
   checkNotInBody('the imported `startActor`');
   checkOptions(START_OPTIONS, options);
+  checkOption(SELF, self, 'self');
   const reference = actorOf(self, machine, options.id);
   const by = gates.get(self.system)?.addressOf(self);
   if (by !== undefined) sendCommand(reference, { type: 'synod.start', by, input: options.input });

@@ -13,6 +13,7 @@ export type Command = { readonly by: RemoteActor } /** See `Watcher` for `isCall
     }
   | { readonly type: 'synod.start'; readonly input: unknown; readonly isCall?: true }
   | { readonly type: 'synod.cancelCallee' }
+  | { readonly type: 'synod.probe'; readonly dueAt: number }
   | { readonly type: 'synod.request'; readonly event: EventObject }
 );
 
@@ -22,7 +23,17 @@ const TYPES: ReadonlySet<string> = new Set<Command['type']>([
   'synod.start',
   'synod.cancelCallee',
   'synod.request',
+  'synod.probe',
 ]);
+
+/** An input for `startActor` that has been packed already. */
+export class PackedInput {
+  readonly bytes: Uint8Array;
+
+  constructor(bytes: Uint8Array) {
+    this.bytes = bytes;
+  }
+}
 
 export function sendCommand(to: RemoteActor, command: Command): void {
   to.send(command);

@@ -25,6 +25,10 @@ export interface EventGate {
   childKey(child: AnyActorRef): string;
   /** Returns the time until the next occurrence of a schedule. */
   untilOccurrence(nextMs: Schedule['nextMs']): number;
+  /** Returns the time that the actor's timers follow. */
+  timeMs(): number;
+  hasMachine(name: string): boolean;
+  warnOnce: StepsHost['warnOnce'];
   /** Runs the attempts of `withRetry`. */
   readonly attempts: AttemptHost;
   /** Runs the functions of `fromSteps`. */

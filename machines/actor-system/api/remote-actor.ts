@@ -112,6 +112,11 @@ export class RemoteActor<Target = unknown, Event extends EventObject = EventOf<T
     this.#outgoing?.sent([this.machine, this.id], event, this.path);
   }
 
+  /** Not for direct use. */
+  static outgoingOf(reference: unknown): Outgoing | undefined {
+    return reference instanceof RemoteActor ? reference.#outgoing : undefined;
+  }
+
   /** Called by XState to implement `sendTo`. */
   [RECEIVE](event: EventObject): void {
     this.send(event as Event);

@@ -41,6 +41,7 @@ import { Successors } from './instance/successors.ts';
 import { AttributeFunctions } from './module/attributes.ts';
 import { checkExports } from './module/check-exports.ts';
 import type { UserCode } from './module/machines-module.ts';
+import { machineIn } from './module/machines-module.ts';
 import { ExecutorTracing } from './monitoring/tracing/executor-tracing.ts';
 import { type QueuedTask, type TaskQueue, TaskQueues } from './task-queues.ts';
 
@@ -184,13 +185,15 @@ export class Executor implements WorkerProgram, ActivationHost {
     this.attributes = new AttributeFunctions(code, warn, (machine, names) =>
       this.report({ kind: 'attributeNames', machine, names }),
     );
-    const machines = [...code.machines];
-    for (const [name, machine] of machines)
-      this.#machines.set(name, { machine, pureEvents: new PureEvents(machine), warned: new Set() });
-    this.charts = Object.fromEntries(machines.map(([name, machine]) => [name, chartOf(machine)]));
+    this.charts = Object.fromEntries(
+      Array.from(code.machines, ([name, machine]) => [name, chartOf(machine)]),
+    );
   }
 
   machineNamed(name: string): MachineEntry | undefined {
+    const machine = machineIn(this.code, name);
+    if (machine !== undefined && !this.#machines.has(name))
+      this.#machines.set(name, { machine, pureEvents: new PureEvents(machine), warned: new Set() });
     return this.#machines.get(name);
   }
 
@@ -319,7 +322,7 @@ export class Executor implements WorkerProgram, ActivationHost {
   }
 
   checkKey(key: ActorKey): void {
-    checkActorKey(key, this.#machines);
+    checkActorKey(key, this.code.machines);
   }
 
   warn({ code, message }: SynodError): void {

@@ -14,6 +14,11 @@ export function isOutcome(event: EventObject): event is Outcome {
   );
 }
 
+/** Returns whether the events of a type carry the error of a child, or of a watched actor. */
+export function isChildError(type: string): boolean {
+  return type.startsWith('xstate.error.actor.');
+}
+
 /** Returns the outcome event with the child's id replaced by `id`. */
 export function withActorId(event: Outcome, id: string): Outcome {
   const { type, actorId } = event;

@@ -121,6 +121,7 @@ const STATE = tupleOf<State>({
   remote: listOf(mapOf()),
   ended: PLAIN,
   isQueuedJob: PLAIN,
+  handledError: mapOf(),
 });
 const OF_ACTOR = { activation: PLAIN } as const;
 const WITH_STATE = { ...OF_ACTOR, state: STATE } as const;
@@ -152,7 +153,7 @@ const REPORT_FRAME = tupleOf<ReportFrame>({
       loaded: WITH_STATE,
       stepped: WITH_STATE,
       fired: WITH_STATE,
-      joined: { ...OF_ACTOR, type: PLAIN, value: PLAIN },
+      joined: { ...OF_ACTOR, type: PLAIN, value: PLAIN, handledError: mapOf() },
       interrupted: OF_ACTOR,
       skipped: OF_ACTOR,
       stopped: OF_ACTOR,

@@ -7,6 +7,7 @@ import type { DeadLetterReason } from './dead-letters.ts';
 import type { EmitBatch, Recording } from './emitted-events.ts';
 import type { StoredFeature } from './features.ts';
 import { type Format, listOf, PLAIN, tupleOf } from './format.ts';
+import type { HandledError } from './history.ts';
 import type { Demand } from './limiter-messages.ts';
 import type { Total } from './measurements.ts';
 import type { InputOperation } from './operations/input.ts';
@@ -387,6 +388,7 @@ export interface State {
   readonly hasPromises?: boolean | undefined;
   /** Set if the actor is a function. */
   readonly capacity?: Capacity | undefined;
+  readonly handledError?: HandledError | undefined;
   /** Whether that function had no room for the event of the macrostep. */
   readonly isFull?: boolean | undefined;
   /** Whether that function has ended by its cancellation. */
@@ -400,7 +402,7 @@ export interface State {
 }
 
 /** A macrostep that shares the snapshot of a later one, whose {@link StateReport} follows in the same frame. */
-export interface JoinedReport extends ForActivation, Pick<State, 'type' | 'value'> {
+export interface JoinedReport extends ForActivation, Pick<State, 'type' | 'value' | 'handledError'> {
   readonly kind: 'joined';
 }
 

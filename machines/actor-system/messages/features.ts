@@ -22,6 +22,8 @@ export const FEATURES = {
   interruptionsMax: 15,
   /** Jobs that run in another process than their actor. An earlier coordinator also ignores a process's own limits. */
   loans: 16,
+  /** An earlier release strands a schedule, as it does any actor whose machine it lacks. */
+  schedules: 16,
 } as const;
 
 export type Feature = keyof typeof FEATURES;

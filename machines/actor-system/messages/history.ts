@@ -15,6 +15,17 @@ export const SKIPPED = 'synod.skip';
 /** The type under which the history records a change that a load has made, such as a migration. */
 export const LOADED = 'synod.load';
 
+/** The error of an invocation that a statechart has handled, as with `onError`. */
+export interface HandledError {
+  readonly message: string;
+  readonly name?: string;
+  readonly code?: string | number;
+  readonly stack?: string;
+}
+
+/** What has gone wrong in a macrostep. */
+export type StepErrors = Pick<EventDetails, 'error' | 'handledError'>;
+
 /** Describes an event beyond its type. */
 interface EventDetails {
   /** The descendant that received the event. */
@@ -23,6 +34,7 @@ interface EventDetails {
   readonly operation?: MachineOperation;
   /** The packed error, if the macrostep failed. */
   readonly error?: Uint8Array;
+  readonly handledError?: HandledError;
 }
 
 export interface Step {
@@ -66,8 +78,10 @@ export function detailsOf(operation: MachineOperation, hasPayload: boolean): Eve
 
 /** Returns the approximate packed size of a macrostep in bytes. */
 export function bytesOfStep({ type, state, details }: Step): number {
-  const { operation, error } = details ?? {};
-  return 12 + type.length + state.length + (operation?.data?.byteLength ?? 0) + (error?.byteLength ?? 0);
+  const { operation, error, handledError } = details ?? {};
+  const errorBytes =
+    error?.byteLength ?? (handledError?.message.length ?? 0) + (handledError?.stack?.length ?? 0);
+  return 12 + type.length + state.length + (operation?.data?.byteLength ?? 0) + errorBytes;
 }
 
 /** Yields the number of the first macrostep of each chunk, and the number of macrosteps in the chunk. */

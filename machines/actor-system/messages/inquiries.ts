@@ -83,6 +83,8 @@ export interface PackedDescription {
   readonly running?:
     | readonly (readonly [ticket: string, grantedMs: number | undefined, process?: string | undefined])[]
     | undefined;
+  /** The types of the events for which a function is waiting. */
+  readonly awaitedTypes?: readonly string[];
   /** The counts of the children that have been interrupted. A snapshot lacks them, or may be behind. */
   readonly interruptions?: readonly (readonly [child: number, count: number])[];
   /** Whether each waiting invocation waits for an output, by its address. A shard of an earlier release omits it. */
@@ -140,6 +142,8 @@ export type Inquiry =
       readonly actor: ActorKey;
       readonly isBrief?: true | undefined;
       readonly isAwaited?: true | undefined;
+      /** Has the effect of `isBrief` if the snapshot is larger. */
+      readonly bytesMax?: number | undefined;
     }
   | { readonly kind: 'history'; readonly actor: ActorKey; readonly from: Revision | undefined }
   | { readonly kind: 'deadLetters'; readonly from: number | undefined }
@@ -207,7 +211,7 @@ export type InquiryResult<Kind extends InquiryKind = InquiryKind> = InquiryResul
 export interface Inquiries {
   list(filter: SummaryFilter, from: ListCursor | undefined, countMax: number): InquiryResult<'list'>;
   groups(filter: SummaryFilter): InquiryResult<'groups'>;
-  describe(actor: ActorKey, isBrief?: boolean): InquiryResult<'describe'>;
+  describe(actor: ActorKey, bytesMax?: number): InquiryResult<'describe'>;
   history(actor: ActorKey, from: Revision | undefined): InquiryResult<'history'>;
   deadLetters(from: number | undefined): InquiryResult<'deadLetters'>;
   /** Undefined for a data folder. */
@@ -221,7 +225,7 @@ export function resultOfInquiry(inquiry: Inquiry, inquiries: Inquiries): Inquiry
     case 'groups':
       return inquiries.groups(inquiry.filter);
     case 'describe':
-      return inquiries.describe(inquiry.actor, inquiry.isBrief);
+      return inquiries.describe(inquiry.actor, inquiry.isBrief ? -1 : inquiry.bytesMax);
     case 'history':
       return inquiries.history(inquiry.actor, inquiry.from);
     case 'queues':
@@ -270,7 +274,7 @@ const LISTED_ACTOR = tupleWithStatusOf<ListedActor>({
 const VARIANTS = variantsOf<Inquiry | Measure>({
   list: { filter: mapOf(), from: LIST_CURSOR, countMax: PLAIN, unstartedAfter: PLAIN, skipsStarts: PLAIN },
   groups: { filter: mapOf() },
-  describe: { actor: PLAIN, isBrief: PLAIN, isAwaited: PLAIN },
+  describe: { actor: PLAIN, isBrief: PLAIN, isAwaited: PLAIN, bytesMax: PLAIN },
   history: { actor: PLAIN, from: REVISION },
   deadLetters: { from: PLAIN },
   queues: {},

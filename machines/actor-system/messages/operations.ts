@@ -8,6 +8,7 @@ import { END, type EndOperation, EVENT, type EventOperation } from './operations
 import { FROM_CHILD, type InputOperation, TIMER } from './operations/input.ts';
 import { KEYED } from './operations/keyed.ts';
 import { PAUSE } from './operations/pause.ts';
+import { PROBE } from './operations/probe.ts';
 import { READ } from './operations/read.ts';
 import { RETRY } from './operations/retry.ts';
 import { START, type StartOperation } from './operations/start.ts';
@@ -42,6 +43,7 @@ export const DEFINITIONS = {
   stop: STOP,
   erase: ERASE,
   steer: STEER,
+  probe: PROBE,
   unknown: UNKNOWN,
 } as const;
 

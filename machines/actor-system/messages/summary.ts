@@ -1,6 +1,7 @@
 import type { StateValue } from 'xstate';
 import { type ActorKey, idOf, machineOf } from './addresses.ts';
 import { type Format, PLAIN, tupleOf } from './format.ts';
+import { SCHEDULE_MACHINE } from './schedules.ts';
 import type { Term } from './terms.ts';
 
 export const ACTOR_STATUSES = ['active', 'done', 'error'] as const;
@@ -78,7 +79,12 @@ export function needsState(filter: SummaryFilter): boolean {
 
 /** Returns whether an actor has the machine and the id that a filter asks for. */
 export function matchesKey({ machine, idPrefix = '' }: SummaryFilter, key: ActorKey): boolean {
-  return (machine === undefined || machine === machineOf(key)) && idOf(key).startsWith(idPrefix);
+  return hasMachine(machineOf(key), machine) && idOf(key).startsWith(idPrefix);
+}
+
+/** A filter without a machine selects the user's actors, and so no schedule. */
+function hasMachine(machine: string, wanted: string | undefined): boolean {
+  return wanted === undefined ? machine !== SCHEDULE_MACHINE : machine === wanted;
 }
 
 export function hasStatus(status: IndexStatus, { status: wanted, isPaused }: SummaryFilter): boolean {
@@ -106,7 +112,7 @@ export function groupMatcher(
 ): (machine: string, status: IndexStatus, state: StateText) => boolean {
   const wanted = filter.matches === undefined ? undefined : stateValueOf(filter.matches);
   return (machine, status, state) => {
-    if ((filter.machine ?? machine) !== machine || !hasStatus(status, filter)) return false;
+    if (!hasMachine(machine, filter.machine) || !hasStatus(status, filter)) return false;
     if (wanted === undefined) return true;
     return state !== NO_STATE && hasStates(stateValueOf(state)!, wanted, activeChild);
   };

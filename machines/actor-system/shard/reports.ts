@@ -228,13 +228,13 @@ export class Reports {
 
   #noteMacrostep(
     actor: ManagedActor,
-    { type, value }: Pick<State, 'type' | 'value'>,
+    { type, value, handledError }: Pick<State, 'type' | 'value' | 'handledError'>,
     status: ActorStatus,
     operation: MachineOperation | undefined,
   ): void {
     const { directory, monitor } = this.#options;
     directory.setStatus(actor, status, value);
-    directory.addMacrostep(actor, type, operation);
+    directory.addMacrostep(actor, type, operation, handledError && { handledError });
     monitor.noteEvent(machineOf(actor.key));
   }
 

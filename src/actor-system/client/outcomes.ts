@@ -4,6 +4,7 @@ import { type ActorKey, keyOf } from '../../../machines/actor-system/messages/ad
 import type { Rejection } from '../../../machines/actor-system/messages/client-messages.ts';
 import type { Operation } from '../../../machines/actor-system/messages/operations.ts';
 import { queueOfSemaphore } from '../../../machines/actor-system/messages/queues.ts';
+import { SCHEDULE_MACHINE } from '../../../machines/actor-system/messages/schedules.ts';
 import {
   ActorEndedError,
   ActorFailedError,
@@ -26,12 +27,13 @@ const NAMES: Partial<Record<Operation['kind'], string>> = {
 };
 
 export function describeActor([machine, id]: ActorKey): string {
-  return `${machine} '${id}'`;
+  return `${machine === SCHEDULE_MACHINE ? 'the schedule' : machine} '${id}'`;
 }
 
 export function describeOperation(operation: Operation): string {
   if (operation.kind === 'steer')
     return `the call of \`${operation.action}\` on the queue '${queueOfSemaphore(operation.id)}'`;
+  if (operation.kind === 'probe') return `the call of \`set\` on a schedule for '${operation.machine}'`;
   const fallback = 'data' in operation ? 'an event for' : `the operation '${operation.kind}' on`;
   return `${NAMES[operation.kind] ?? fallback} ${describeActor(keyOf(operation))}`;
 }

@@ -15,10 +15,15 @@ export function isAnalysingRoutes(): boolean {
 
 /**
  * Returns an object in place of a system, because an analysis must not lock the real data or run its actors.
- * `get` and `queue` return a reference, as `createHandler` and many modules need. Everything that would reach an actor throws.
+ * `get`, `queue` and `schedule` return a reference, as `createHandler` and many modules need. Everything that would reach an actor throws.
  */
 export function standInSystem(): unknown {
-  return standIn({ get: () => standIn({}), queue: () => standIn({}), async close() {} });
+  return standIn({
+    get: () => standIn({}),
+    queue: () => standIn({}),
+    schedule: () => standIn({}),
+    async close() {},
+  });
 }
 
 function standIn(methods: Readonly<Record<string, () => unknown>>): unknown {

@@ -17,7 +17,9 @@ import type {
 } from '../../../machines/actor-system/messages/inquiries.ts';
 import { withStatus } from '../../../machines/actor-system/messages/legacy/paused-actors.ts';
 import { placeActor, placeAmong } from '../../../machines/actor-system/messages/placement.ts';
+import { SCHEDULE_MACHINE } from '../../../machines/actor-system/messages/schedules.ts';
 import {
+  actorStatusOf,
   type GroupCount,
   hasStatus,
   isSearch,
@@ -88,6 +90,10 @@ export class ActorReader {
   constructor(options: ActorReaderOptions) {
     this.#options = options;
     this.#warn = withoutRepeats(options.warn);
+  }
+
+  get data(): UserData {
+    return this.#options.data;
   }
 
   async *list(filter?: ActorFilter, options?: WaitOptions): AsyncGenerator<ActorSummary> {
@@ -177,8 +183,26 @@ export class ActorReader {
   }
 
   /** Like {@link describe}, but each step also has the properties of `TimelineStep`. */
-  async describeWithTimeline(key: ActorKey, options?: WaitOptions): Promise<ActorDescription> {
-    return this.#decode(key, await this.find(key, options));
+  async describeWithTimeline(
+    key: ActorKey,
+    options?: WaitOptions,
+  ): Promise<ActorDescription & Pick<PackedDescription, 'awaitedTypes'>> {
+    const packed = await this.find(key, options);
+    return {
+      ...this.#decode(key, packed),
+      ...(packed?.awaitedTypes && { awaitedTypes: packed.awaitedTypes }),
+    };
+  }
+
+  /** Resolves with undefined if the actor does not exist. If its snapshot exceeds `bytesMax`, the result lacks what that has. */
+  async tryDescribe(
+    key: ActorKey,
+    options?: WaitOptions,
+    bytesMax?: number,
+  ): Promise<ActorDescription | undefined> {
+    const inquiry = { kind: 'describe', actor: key, bytesMax } as const;
+    const packed = await placeActor(key, this.#options.shards).inquire(limitsOf(options), inquiry);
+    return packed === null ? undefined : this.#decode(key, packed);
   }
 
   #decode(key: ActorKey, packed: PackedDescription | null): ActorDescription {
@@ -204,10 +228,11 @@ export class ActorReader {
   async problemsOf(
     key: ActorKey,
     options?: WaitOptions,
-  ): Promise<Partial<Pick<ActorDescription, 'error' | 'isStranded'>>> {
+  ): Promise<Partial<Pick<ActorDescription, 'status' | 'error' | 'isStranded'>>> {
     const { summary, error, isStranded = false } = (await this.find(key, options, true)) ?? {};
     return {
       isStranded,
+      ...(summary && { status: actorStatusOf(summary.status) }),
       ...(summary?.status === 'error' && { error: this.#options.data.unpack(error, true) }),
     };
   }
@@ -314,7 +339,7 @@ export class ActorReader {
     const { machines } = this.#options;
     const { machine, matches } = filter ?? {};
     const known = Object.keys(machines);
-    if (known.length === 0) return wanted;
+    if (known.length === 0 || machine === SCHEDULE_MACHINE) return wanted;
     const isStored = async (part: SummaryFilter) => (await this.#storedGroups(part, limits)).length > 0;
     const names = known.filter((name) => name === (machine ?? name));
     if (names.length === 0 && !(await isStored({ machine })))

@@ -46,13 +46,14 @@ export function summaryOf({ machine, id, status, state, enteredAt }: ListedActor
 }
 
 export function historyEntryOf(data: UserData, step: Step): HistoryEntry {
-  const { atMs: at, state, details: { child, error } = {} } = step;
+  const { atMs: at, state, details: { child, error, handledError } = {} } = step;
   return {
     at,
     event: eventOf(data, step),
     ...(child && { child }),
     value: stateValueOf(state),
     ...(error && { error: data.unpack(error, true) }),
+    ...(handledError && { handledError }),
   };
 }
 

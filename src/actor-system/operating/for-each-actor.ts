@@ -34,7 +34,9 @@ export async function forEachActor<Actor>(
 }
 
 /** Yields as many actors at a time as may have a call in flight. */
-export async function* inBatches<Actor>(actors: AsyncIterable<Actor>): AsyncGenerator<Actor[]> {
+export async function* inBatches<Actor>(
+  actors: AsyncIterable<Actor> | Iterable<Actor>,
+): AsyncGenerator<Actor[]> {
   const batch: Actor[] = [];
   for await (const actor of actors) if (batch.push(actor) === IN_FLIGHT_MAX) yield batch.splice(0);
   yield batch;

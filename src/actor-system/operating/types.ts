@@ -108,6 +108,8 @@ export interface HistoryEntry {
   readonly value: StateValue | undefined;
   /** The thrown value. Present only if the event failed. */
   readonly error?: unknown;
+  /** Describes the error of an invocation that the machine has handled, as with `onError`. */
+  readonly handledError?: AttemptError;
 }
 
 /** A pending delay of an actor or of one of its children. */

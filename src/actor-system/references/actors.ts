@@ -40,7 +40,9 @@ import { type EnqueueSettings, enqueue } from '../queues/enqueue.ts';
 import { QueueReader } from '../queues/queue-reader.ts';
 import { QueueReference } from '../queues/queue-reference.ts';
 import type { EnqueueOptions, Job, QueueDescription } from '../queues/types.ts';
+import { ScheduleClient } from '../schedules/schedule-client.ts';
 import { ActorReference, type ReadStale } from './actor-reference.ts';
+import { ScheduleReference } from './schedule-reference.ts';
 
 const START_OPTIONS = required(
   optionsOf<StartOptions<AnyStateMachine>>({
@@ -67,6 +69,7 @@ export class Actors<Module = Record<string, AnyStateMachine>> {
   readonly reader: ActorReader;
   readonly #options: ActorsOptions;
   readonly #queues: QueueReader;
+  readonly #schedules: ScheduleClient;
   readonly #requests: Requests<Inquired | Counted | Measured>;
   #isClosed = false;
 
@@ -88,6 +91,15 @@ export class Actors<Module = Record<string, AnyStateMachine>> {
     );
     this.#queues = new QueueReader(shards);
     this.reader = new ActorReader({ shards, data, machines, warn: this.client.warn, clock: gateway.clock });
+    this.#schedules = new ScheduleClient({
+      client: this.client,
+      reader: this.reader,
+      makeId: options.makeId,
+      checkMachine: (machine) => {
+        // The command line has no machines.
+        if (this.machineNames.length > 0) this.#checkMachine(machine);
+      },
+    });
   }
 
   /** Starts an actor unless the id already exists. Resolves with a reference once the start is stored. */
@@ -125,6 +137,15 @@ export class Actors<Module = Record<string, AnyStateMachine>> {
 
   queues(options?: WaitOptions): Promise<QueueDescription[]> {
     return this.#queues.describeAll(options);
+  }
+
+  schedule(id: string): ScheduleReference<Module> {
+    const { machines, readStale } = this.#options;
+    return new ScheduleReference(
+      id,
+      this.#schedules,
+      (key) => new ActorReference(key, machines[key[0]]!, this.client, this.reader, readStale),
+    );
   }
 
   /** Returns a reference to an actor without checking that the actor exists. */

@@ -1,4 +1,5 @@
 import { NotExportedError, RefusedLoadError } from '../../../machines/actor-system/api/errors.ts';
+import { ScheduleBlockedError } from '../../../machines/actor-system/api/schedules/errors.ts';
 import { functionOf } from '../../../machines/actor-system/api/steps/definition.ts';
 import { describeThrown } from '../../../machines/actor-system/api/thrown.ts';
 import type { SavedMachine } from '../../../machines/actor-system/data/saved-machine.ts';
@@ -6,8 +7,12 @@ import type { StoredSnapshot } from '../../../machines/actor-system/data/stored-
 import { type DryLoad, DryRun } from '../../../machines/actor-system/executor/activation/dry-run.ts';
 import { AttributeFunctions } from '../../../machines/actor-system/executor/module/attributes.ts';
 import type { UserCode } from '../../../machines/actor-system/executor/module/machines-module.ts';
+import { machineIn } from '../../../machines/actor-system/executor/module/machines-module.ts';
 import type { ActorKey } from '../../../machines/actor-system/messages/addresses.ts';
+import { idOf } from '../../../machines/actor-system/messages/addresses.ts';
 import type { MachineHistory, Refusal } from '../../../machines/actor-system/messages/executor-messages.ts';
+import type { ScheduleContext } from '../../../machines/actor-system/messages/schedules.ts';
+import { SCHEDULE_MACHINE } from '../../../machines/actor-system/messages/schedules.ts';
 
 /** A stored actor, as plain data. */
 export interface CheckedActor {
@@ -51,13 +56,16 @@ type Needed = Parameters<DryRun['load']>[4];
 export class ActorChecker {
   readonly #code: UserCode;
   readonly #nowMs: number;
+  readonly #warn: (warning: Error) => void;
+  readonly #missing = new Set<string>();
   readonly #attributes: AttributeFunctions;
   #current: { readonly part: number; readonly dryRun: DryRun } | undefined;
 
-  /** @param onWarning Called with each kind of problem that the `attributes` export has with a machine's actors. */
+  /** @param onWarning Called with each kind of problem that the `attributes` export has with a machine's actors, and for each missing machine of a schedule. */
   constructor(code: UserCode, nowMs: number, onWarning: (warning: Error) => void) {
     this.#code = code;
     this.#nowMs = nowMs;
+    this.#warn = onWarning;
     this.#attributes = new AttributeFunctions(code, onWarning);
     this.#attributes.check();
   }
@@ -83,13 +91,21 @@ export class ActorChecker {
     return { outcome, previous: [...new Map(codes.map((code) => [JSON.stringify(code), code])).values()] };
   }
 
+  /** This is only a warning, because the new code may set the schedule when it starts. */
+  #checkSchedule(id: string, { snapshot }: StoredSnapshot): void {
+    const { machine } = ((snapshot as SavedMachine).context as ScheduleContext).definition;
+    if (this.#code.machines.has(machine) || this.#missing.has(machine)) return;
+    this.#missing.add(machine);
+    this.#warn(ScheduleBlockedError.ofMachine(id, machine));
+  }
+
   async #load(
     dryRun: DryRun,
     { key, incarnation, snapshot, refusal }: CheckedActor,
     needed: Needed,
   ): Promise<Verdict['outcome']> {
     const [name] = key;
-    const machine = this.#code.machines.get(name);
+    const machine = machineIn(this.#code, name);
     let stored: StoredSnapshot | undefined;
     let state: unknown = null;
     try {
@@ -98,6 +114,7 @@ export class ActorChecker {
       if (refusal?.of === 'decoding') throw new RefusedLoadError(refusal);
       stored = dryRun.unpack(key, snapshot);
       state = (stored.snapshot as SavedMachine).value;
+      if (name === SCHEDULE_MACHINE) this.#checkSchedule(idOf(key), stored);
       return await dryRun.load(key, incarnation, stored, refusal, needed);
     } catch (error) {
       const version = stored?.version ?? null;

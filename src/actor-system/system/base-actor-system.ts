@@ -28,6 +28,9 @@ import type {
 import type { QueueOperations, QueueReference } from '../queues/queue-reference.ts';
 import type { EnqueueOptions, Job, QueueDescription } from '../queues/types.ts';
 import type { Actors, Reference } from '../references/actors.ts';
+import type { ScheduleReference } from '../references/schedule-reference.ts';
+import { readSchedules } from '../schedules/read-schedules.ts';
+import type { ScheduleDescription } from '../schedules/types.ts';
 import type { ActorBackup, BackUpOptions, Backups } from './back-up.ts';
 import type { Backend, ClientOptions } from './backend.ts';
 import { type CloseOptions, Closing } from './closing.ts';
@@ -170,6 +173,28 @@ export abstract class BaseActorSystem<Module, Status>
 
   queues(options?: WaitOptions): Promise<QueueDescription[]> {
     return this.#actors.queues(options);
+  }
+
+  /**
+   * Returns a reference to a schedule without checking that it exists. Its `set` creates it.
+   *
+   * @throws BadOptionError if the id is invalid.
+   *
+   * @example
+   * const weekly = system.schedule('weekly');
+   */
+  schedule(id: string): ScheduleReference<Module> {
+    return this.#actors.schedule(id);
+  }
+
+  /**
+   * Describes all schedules, in the order of their ids.
+   *
+   * @example
+   * for await (const { id, nextAt } of system.schedules()) console.log(id, nextAt);
+   */
+  schedules(options?: WaitOptions): AsyncGenerator<ScheduleDescription> {
+    return readSchedules(this.#actors.reader, options);
   }
 
   /**

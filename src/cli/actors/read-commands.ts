@@ -4,7 +4,7 @@ import { DEAD_LETTER_REASONS } from '../../../machines/actor-system/messages/dea
 import type { ActorFilter, DeadLetterFilter } from '../../actor-system/operating/types.ts';
 import { EXIT_OK } from '../../support/exit-status.ts';
 import type { Json } from '../../tools/inspector/api/json-values.ts';
-import type { ActorName } from '../../tools/inspector/api/operator.ts';
+import type { ActorName, JsonHistoryEntry } from '../../tools/inspector/api/operator.ts';
 import { descriptionLines } from './description.ts';
 import { type FilterArguments, filterOf, withFilterOptions } from './filter-arguments.ts';
 import { addSubcommand, type CommandGroup, type Run, type Work } from './subcommand.ts';
@@ -138,11 +138,16 @@ function history(name: ActorName): Work {
       ageText(entry.at),
       eventText({ type: entry.event.type }, entry.child),
       stateText(entry.value),
-      `${entry.error === undefined ? '' : errorText(entry.error)}  ${payloadText(entry.event)}`.trim(),
+      `${problemOf(entry)}  ${payloadText(entry.event)}`.trim(),
     ]);
     if (printed === 0) note(run.terminal, 'The actor has no recorded history.');
     return EXIT_OK;
   };
+}
+
+function problemOf({ error, handledError }: JsonHistoryEntry): string {
+  if (error !== undefined) return errorText(error);
+  return handledError ? `handled: ${handledError.message}` : '';
 }
 
 function deadLetters(filter: DeadLetterFilter): Work {

@@ -7,6 +7,7 @@ import { ATTEMPT_STARTED } from '../../../machines/actor-system/api/retry/attemp
 import { ADVANCE, functionOf } from '../../../machines/actor-system/api/steps/definition.ts';
 import { saysIdle } from '../../../machines/actor-system/executor/definitions/logic-kinds.ts';
 import { isStopped } from '../../../machines/actor-system/executor/instance/children.ts';
+import { FakeUse } from './fake-use.ts';
 import { beginTask } from './machine-scope.ts';
 import type { Task } from './task.ts';
 
@@ -55,6 +56,7 @@ export function isEffect({ kind }: { readonly kind: string }): boolean {
 
 /** Observes what the actors of a test system do, through XState's inspection API. */
 export class Activity {
+  readonly fakes: FakeUse = new FakeUse();
   readonly #listener: (deed: Deed) => void;
   /** The promises, callbacks and observables that were started, and the latest execution of each. */
   readonly #children = new Map<AnyActorRef, RunningChild>();
@@ -99,6 +101,7 @@ export class Activity {
   }
 
   #noteInvocation(actor: string, child: AnyActorRef): void {
+    this.fakes.noteInvocation(child);
     const inputs = [child.id, child.getSnapshot().input];
     const origin = { actor, name: nameOf(child) };
     const running = { ...origin, task: beginTask(origin) };

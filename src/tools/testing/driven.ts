@@ -1,6 +1,7 @@
 import { types } from 'node:util';
 import { QueueReference } from '../../actor-system/queues/queue-reference.ts';
 import { ActorReference } from '../../actor-system/references/actor-reference.ts';
+import { ScheduleReference } from '../../actor-system/references/schedule-reference.ts';
 import { NodeGroup } from '../../cluster/node-group.ts';
 
 /** Makes the calls of a test. */
@@ -27,7 +28,7 @@ export function driven<Target extends object>(target: Target, caller: Caller, ex
     if (name === 'enqueue' && Array.isArray(value))
       return value.map((reference) => driven(reference, caller));
     const hasCalls =
-      [ActorReference, QueueReference, NodeGroup].some((kind) => value instanceof kind) ||
+      [ActorReference, QueueReference, ScheduleReference, NodeGroup].some((kind) => value instanceof kind) ||
       types.isGeneratorObject(value);
     return hasCalls ? driven(value as object, caller) : value;
   };

@@ -5,6 +5,7 @@
  * @module
  */
 
+export { type CrashOptions, type CrashTestResult, testCrashes } from './crashes/test-crashes.ts';
 export { createTestSystem } from './create-test-system.ts';
 export {
   CrashTestFailedError,
@@ -18,7 +19,6 @@ export {
 export { interleave } from './machine-scope.ts';
 export { testRaces } from './races/test-races.ts';
 export type { RaceOptions, RaceTestResult, Snapshots, UncoveredTransition } from './races/types.ts';
-export { type CrashOptions, type CrashTestResult, testCrashes } from './test-crashes.ts';
 export type {
   ReplicatedTestSystem,
   ReplicatedTestSystemOptions,

@@ -11,12 +11,14 @@ import { keyOf, type Result, type StepLog } from './step-log.ts';
 import type { LoggedStep } from './step-states.ts';
 import { hasResult, isOpen } from './step-states.ts';
 import type { NameOptions, StepName, Steps, StoredAnswer } from './types.ts';
+import type { ServiceUse } from './work/service-use.ts';
 
 /** All that an execution needs besides the stored steps. */
 export interface Environment
-  extends Pick<Steps, 'input' | 'services' | 'self' | 'actorOf'>,
+  extends Pick<Steps, 'input' | 'self' | 'actorOf'>,
     Pick<StepsHost, 'key' | 'copy'> {
   readonly definition: StepsDefinition;
+  readonly services: ServiceUse;
   readonly isStrict: boolean;
   /** Whether an operator's retry has loaded the actor. */
   readonly isRetried: boolean;
@@ -179,7 +181,9 @@ export class Execution {
     const steps: Steps = {
       ...methods,
       input: copy(input),
-      services,
+      get services() {
+        return services.read();
+      },
       setState: (state) => this.#setState(state),
       self,
       actorOf,
@@ -197,7 +201,7 @@ export class Execution {
       captureContext().runInAsyncScope(() => scope.run(this.#scope, definition.run, steps));
     new Promise((resolve) => resolve(call())).then(
       (output) => end({ status: 'done', output }),
-      (error) => end({ status: 'error', error }),
+      (error) => end({ status: 'error', error: services.explain(error, this.#scope) }),
     );
   }
 

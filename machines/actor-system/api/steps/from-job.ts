@@ -71,8 +71,16 @@ export function fromJob<Output, Input = unknown, Services = unknown>(
     computesPlace: typeof key === 'function' || typeof priority === 'function',
     text: `'${name}', ${handler}, ${textOf(stepOptions)}`,
   };
-  const run = ({ step, self, services }: Steps): Promise<Output> =>
-    step(name, (context) => handler({ ...context, self, services } as Job<Input, Services>), stepOptions);
+  const run = (steps: Steps): Promise<Output> => {
+    const jobOf = (context: StepContext): Job => ({
+      ...context,
+      self: steps.self,
+      get services() {
+        return steps.services;
+      },
+    });
+    return steps.step(name, (context) => handler(jobOf(context) as Job<Input, Services>), stepOptions);
+  };
   return logicOfFunction(run, { version, previous }, job) as never;
 }
 

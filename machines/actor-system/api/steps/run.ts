@@ -36,6 +36,7 @@ import { StepRegistrar } from './step-registrar.ts';
 import type { Steps, StepsContext } from './types.ts';
 import { UnreceivedEvents } from './unreceived-events.ts';
 import { Callees } from './work/callees.ts';
+import { ServiceUse } from './work/service-use.ts';
 import { StepChildren } from './work/step-children.ts';
 import { StepWork } from './work/step-work.ts';
 
@@ -112,7 +113,7 @@ export class Run implements HostedRun {
       isRetried: host.retry !== undefined,
       key: host.key,
       input: context.input,
-      services: definition.services ?? host.services,
+      services: new ServiceUse(definition.services ?? host.services),
       self: reference as Steps['self'],
       actorOf: (machine, id) => actorOf(self, machine, id),
       copy: (value, subject) => host.copy(value, subject),

@@ -1,4 +1,7 @@
 import type { AnyActorRef } from 'xstate';
+import type { CronDelay } from '../cron.ts';
+import { scheduleOf } from '../schedule.ts';
+import { CronChangedError } from '../schedules/errors.ts';
 import type { Call } from './call.ts';
 import { isProtected } from './call.ts';
 import { CaughtCancellationError, MixedPatchError, TooManyStepsError } from './errors.ts';
@@ -14,6 +17,8 @@ import type { StepChildren } from './work/step-children.ts';
 
 /** Each load runs through all steps, and each snapshot walks them. */
 const STEPS_MAX = 10_000;
+/** A due time stems from two readings of the clock. Occurrences are at least a second apart. */
+const DUE_TOLERANCE_MS = 500;
 
 interface StepRegistrarOptions {
   readonly self: AnyActorRef;
@@ -111,8 +116,18 @@ export class StepRegistrar {
     });
   }
 
+  /** Warns if the stored due time of a sleep is no occurrence of its expression, or if an earlier one is still to come. */
+  #compareCron(until: CronDelay, { name, dueAt = Number.POSITIVE_INFINITY }: StoredStep): void {
+    const schedule = scheduleOf(until)!;
+    const fromMs = dueAt - DUE_TOLERANCE_MS;
+    if (this.#children.dueAtOf(until) >= fromMs && schedule.nextMs(fromMs) <= dueAt + DUE_TOLERANCE_MS)
+      return;
+    this.#host.warnOnce(`cron ${name}`, () => new CronChangedError(this.functionName, name, schedule.name));
+  }
+
   /** Updates a stored step that the function has asked for again. A deploy may add or remove the timeout of a `receive`. */
   #reattach({ key, request: { until } }: Call, stored: LoggedStep): void {
+    if (typeof until === 'function' && isOpen(stored)) this.#compareCron(until, stored);
     const isReceiving = stored.kind === 'receive' && isOpen(stored);
     const hasTimeout = Number.isFinite(until);
     const hadTimeout = stored.dueAt !== undefined;

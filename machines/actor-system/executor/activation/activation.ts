@@ -29,6 +29,7 @@ import type {
   Task,
 } from '../../messages/executor-messages.ts';
 import { childOfTicket } from '../../messages/executor-messages.ts';
+import type { HandledError } from '../../messages/history.ts';
 import { LOADED } from '../../messages/history.ts';
 import type { InputOperation } from '../../messages/operations/input.ts';
 import { bytesOf, isResult, type MachineOperation, withTrace } from '../../messages/operations.ts';
@@ -81,6 +82,7 @@ export class Activation extends InstanceServices implements InstanceOptions {
   #arrived: Input[] | undefined;
   #deferred: DeferredStarts | undefined;
   #eventType = INIT;
+  #handledError: HandledError | undefined;
   /** The overdue timer whose macrostep is running or has thrown. */
   #firing: Input | undefined;
   #isOver = false;
@@ -239,7 +241,9 @@ export class Activation extends InstanceServices implements InstanceOptions {
 
   /** Reports the macrosteps that were joined. Call it only if there are {@link unsavedMacrosteps}. */
   save(): void {
-    this.#eventType = this.#joined.unsaved.pop()!.type;
+    const last = this.#joined.unsaved.pop()!;
+    this.#eventType = last.type;
+    this.#handledError = last.handledError;
     this.#save('stepped', true);
   }
 
@@ -650,6 +654,7 @@ export class Activation extends InstanceServices implements InstanceOptions {
       return;
     }
     this.#checkObstacle(instance);
+    this.#handledError = instance.takeHandledError();
     if (kind === 'stepped' && this.#mayJoin(instance)) {
       const { value } = instance.snapshot;
       if (this.unsavedMacrosteps === undefined) this.host.saveLater(this, this.#joined.waitMs);
@@ -658,6 +663,7 @@ export class Activation extends InstanceServices implements InstanceOptions {
         activation: this.number,
         type: this.#eventType,
         value: stateTextOf(value),
+        handledError: this.#handledError,
       });
       instance.endMacrostep();
       this.#monitor.end(value);
@@ -715,20 +721,7 @@ export class Activation extends InstanceServices implements InstanceOptions {
       fail(cause);
       return;
     }
-    const attributes = this.#changedTerms?.(instance.snapshot);
-    if (attributes !== undefined) state = { ...state, ...attributes };
-    const capacity = instance.functions?.root?.capacity;
-    const isPinnedChart = capacity === undefined && state.dueMs === ALWAYS_DUE;
-    if (this.#reportsPromises || isPinnedChart)
-      state = {
-        ...state,
-        hasPromises: instance.hasRunningPromises || instance.attempts?.hasPending === true,
-      };
-    if (capacity !== undefined) state = { ...state, capacity, isFull: this.isFull };
-    if (isCancelled(instance.snapshot)) state = { ...state, isCancelled: true };
-    if (this.remote !== undefined) state = { ...state, remote: instance.attempts!.remote };
-    const ended = this.usedStarts?.takeEnded((child) => instance.attemptOf(child));
-    if (ended?.length) state = { ...state, ended };
+    state = this.#withDetails(state, instance);
     if (kind !== 'loaded') instance.endMacrostep();
     this.isAdapting = false;
     this.isFull = false;
@@ -744,5 +737,26 @@ export class Activation extends InstanceServices implements InstanceOptions {
     if (emitted !== undefined) this.host.report({ kind: 'emitted', activation: this.number, ...emitted });
     this.host.report({ kind, activation: this.number, state });
     this.#instance?.postQueued();
+  }
+
+  /** Adds the parts of a state that only some actors have. */
+  #withDetails(packed: State, instance: Instance): State {
+    let state = packed;
+    const attributes = this.#changedTerms?.(instance.snapshot);
+    if (attributes !== undefined) state = { ...state, ...attributes };
+    const capacity = instance.functions?.root?.capacity;
+    const isPinnedChart = capacity === undefined && state.dueMs === ALWAYS_DUE;
+    if (this.#reportsPromises || isPinnedChart)
+      state = {
+        ...state,
+        hasPromises: instance.hasRunningPromises || instance.attempts?.hasPending === true,
+      };
+    if (capacity !== undefined) state = { ...state, capacity, isFull: this.isFull };
+    if (isCancelled(instance.snapshot)) state = { ...state, isCancelled: true };
+    if (this.remote !== undefined) state = { ...state, remote: instance.attempts!.remote };
+    const ended = this.usedStarts?.takeEnded((child) => instance.attemptOf(child));
+    if (ended?.length) state = { ...state, ended };
+    if (this.#handledError !== undefined) state = { ...state, handledError: this.#handledError };
+    return state;
   }
 }

@@ -2,7 +2,7 @@
 
 import type { EventObject } from 'xstate';
 import { BadOptionError, isSynodError, type SynodError } from '../../../../actors/support/errors.ts';
-import { type Command, isCommand } from '../../api/commands.ts';
+import { type Command, isCommand, PackedInput } from '../../api/commands.ts';
 import { DataLossError } from '../../api/errors.ts';
 import { type Outgoing, RemoteActor } from '../../api/remote-actor.ts';
 import { checkNotStopEvent, isStopEvent, REPLY_TO, RESPONSE, type Response } from '../../api/responses.ts';
@@ -124,10 +124,13 @@ function operationOfCommand(data: UserData, to: ActorKey, command: Command): Ope
         kind: 'start',
         machine,
         id,
-        data: data.pack(to, command.input, INPUT),
+        data:
+          command.input instanceof PackedInput ? command.input.bytes : data.pack(to, command.input, INPUT),
         owner: command.isCall && ownerOf(watcher),
         ...(command.isCall && { caller: keyOf(watcher) }),
       };
+    case 'synod.probe':
+      return { kind: 'probe', machine, id, occurrence: [by.id, command.dueAt] };
     case 'synod.cancelCallee':
       return { kind: 'cancel', machine, id, caller: watcher, isAwaited: true };
     case 'synod.request': {

@@ -4,6 +4,7 @@ import { isMachine } from '../../../../actors/xstate/machines.ts';
 import { preventStart } from '../../../../actors/xstate/overrides.ts';
 import { type ActorKey, machineOf } from '../../messages/addresses.ts';
 import { Instance } from '../instance/instance.ts';
+import { machineIn } from '../module/machines-module.ts';
 import type { Reconciled } from '../reconcile/reconcile.ts';
 import type { SnapshotServices } from './snapshots.ts';
 
@@ -41,7 +42,7 @@ export function dryInstance({ saved, ...start }: DryStart, services: SnapshotSer
       data,
       logic,
       timeMs,
-      machine: code.machines.get(machineOf(start.key))!,
+      machine: machineIn(code, machineOf(start.key))!,
       queues: code.queues,
       services: code.services,
       strictDeploys: code.strictDeploys === true,

@@ -129,6 +129,10 @@ export class InstanceServices {
     return this.host.timeMs;
   }
 
+  hasMachine(name: string): boolean {
+    return this.host.code.machines.has(name);
+  }
+
   exportNameOf(machine: AnyStateMachine): string | undefined {
     return this.host.versions.nameOf(machine);
   }

@@ -3,6 +3,7 @@ import type { SavedInstance, SavedMachine } from '../../data/saved-machine.ts';
 import { type ActorKey, machineOf } from '../../messages/addresses.ts';
 import { type IndexedValues, NO_ATTRIBUTES } from '../../messages/terms.ts';
 import type { AttributeFunctions } from '../module/attributes.ts';
+import { machineIn } from '../module/machines-module.ts';
 import { type SnapshotServices, Snapshots } from './snapshots.ts';
 
 /**
@@ -18,7 +19,7 @@ export function storedTermsOf(
   try {
     const snapshots = new Snapshots(key, services);
     const { saved } = snapshots.reconcile(snapshots.unpack(bytes));
-    const machine = services.code.machines.get(machineOf(key))!;
+    const machine = machineIn(services.code, machineOf(key))!;
     const { values = NO_ATTRIBUTES, readsChildren } = attributesOfSaved(key, machine, saved, attributes);
     if (readsChildren) attributes.noteMissingChildren(key);
     return values;

@@ -15,7 +15,7 @@ import {
 import { activeTrace } from '../monitoring/tracing/open-telemetry.ts';
 import { PendingCall } from './pending-call.ts';
 import { ServiceData, type ServiceDataOptions } from './service-data.ts';
-import { serviceProxy } from './service-proxy.ts';
+import { notingMisses, serviceProxy } from './service-proxy.ts';
 
 const PENDING_BYTES_MAX = 16 * 1024 * 1024;
 /** The estimated size of a report without its error. */
@@ -45,7 +45,8 @@ export class CallerLink {
     const call = this.#call.bind(this);
     const known = new Set(dataPaths);
     this.services =
-      services && Object.fromEntries(services.map((name) => [name, serviceProxy([name], call, known)]));
+      services &&
+      notingMisses(Object.fromEntries(services.map((name) => [name, serviceProxy([name], call, known)])));
     port.listen((result) => this.#pending.get(result.number)?.(result));
   }
 

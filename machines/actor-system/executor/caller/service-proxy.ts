@@ -1,4 +1,5 @@
 import { inspect } from 'node:util';
+import { scope } from '../../api/scope.ts';
 import { BadServiceCallError, nameOfService } from '../../api/services.ts';
 import { checkNotInBody } from '../../api/steps/scope.ts';
 
@@ -38,4 +39,15 @@ export function serviceProxy(path: readonly string[], call: Call, dataPaths?: Re
   });
   proxies.add(proxy);
   return proxy;
+}
+
+/** Sets `Scope.missingService`. */
+export function notingMisses(services: object): object {
+  return new Proxy(services, {
+    get(target, key) {
+      const store = key in target ? undefined : scope.getStore();
+      if (store !== undefined && typeof key === 'string' && key !== 'then') store.missingService = key;
+      return Reflect.get(target, key);
+    },
+  });
 }

@@ -7,10 +7,11 @@ import { routePromise } from '../../../../actors/xstate/promises.ts';
 import { gateMachine } from '../../api/gated-machine.ts';
 import { type Outgoing, RemoteActor } from '../../api/remote-actor.ts';
 import { waitingAddressOf } from '../../api/responses.ts';
-import { isLastResult, outcomeOfAttempt } from '../../api/retry/attempt.ts';
+import { describeError, isLastResult, outcomeOfAttempt } from '../../api/retry/attempt.ts';
 import type { PromiseCreator } from '../../api/retry/attempt-host.ts';
 import { ATTEMPT_ENDED } from '../../api/retry/attempt-host.ts';
 import { scope } from '../../api/scope.ts';
+import { functionOf } from '../../api/steps/definition.ts';
 import { hasReferences } from '../../data/codec/data-codec.ts';
 import { fixed } from '../../data/patches/shadow.ts';
 import { isRunning, type SavedInstance, type SavedMachine } from '../../data/saved-machine.ts';
@@ -22,6 +23,7 @@ import {
 } from '../../messages/addresses.ts';
 import {
   endingOf,
+  isChildError,
   isOutcome,
   isOwnProgress,
   isSnapshotOfChild,
@@ -30,6 +32,7 @@ import {
 } from '../../messages/child-events.ts';
 import type { Load, StoredResult } from '../../messages/executor-messages.ts';
 import { outcomeCause } from '../../messages/executor-messages.ts';
+import type { HandledError } from '../../messages/history.ts';
 import {
   isIdle,
   isMachineSnapshot,
@@ -138,6 +141,8 @@ export class Family implements ActorHost {
   isInMacrostep = true;
   /** Whether any actor has processed an event. */
   hasChanged = false;
+  /** The last error of a child that a statechart has received. */
+  childError: HandledError | undefined;
   readonly #options: FamilyOptions;
   readonly #hooks = new ActorHooks(this);
   /** Created on demand, because most actors have no children. */
@@ -434,6 +439,9 @@ export class Family implements ActorHost {
     const isDue = this.isInMacrostep && !this.#wouldOvertake(receiver, sender);
     if (isDue) {
       this.hasChanged = true;
+      // A function keeps the errors of its steps itself.
+      if (isChildError(event.type) && !functionOf(logicOf(receiver)))
+        this.childError = describeError(Reflect.get(event, 'error'));
       return true;
     }
     // No saved state depends on the remaining events.

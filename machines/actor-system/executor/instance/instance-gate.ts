@@ -1,4 +1,5 @@
 import type { AnyActorRef, AnyStateNode } from 'xstate';
+import type { SynodError } from '../../../../actors/support/errors.ts';
 import { parentOf } from '../../../../actors/xstate/actors.ts';
 import type { EventGate } from '../../api/gated-machine.ts';
 import { type Outgoing, RemoteActor, referenceTo } from '../../api/remote-actor.ts';
@@ -11,7 +12,9 @@ import { InstanceAttempts, type InstanceAttemptsOptions } from './instance-attem
 import { InstanceFunctions, type InstanceFunctionsOptions } from './instance-functions.ts';
 import type { InstanceSaver } from './instance-saver.ts';
 
-export interface GateOptions extends FamilyOptions, InstanceAttemptsOptions, InstanceFunctionsOptions {}
+export interface GateOptions extends FamilyOptions, InstanceAttemptsOptions, InstanceFunctionsOptions {
+  hasMachine?(name: string): boolean;
+}
 
 /** Serves the calls that the machines of an instance make to their system, such as `actorOf` and `idempotencyKey`. */
 export class InstanceGate implements EventGate {
@@ -63,6 +66,18 @@ export class InstanceGate implements EventGate {
     this.firedMs ??= 0;
     // The clock may have been set back, or the actor may have moved to a host whose clock is behind.
     return nextMs(Math.max(nowMs, this.firedMs)) - nowMs;
+  }
+
+  timeMs(): number {
+    return this.#options.timeMs();
+  }
+
+  hasMachine(name: string): boolean {
+    return this.#options.hasMachine?.(name) === true;
+  }
+
+  warnOnce(topic: string, warning: () => SynodError): void {
+    this.#options.warnOnce?.(topic, warning);
   }
 
   noteFired(dueMs: number): void {

@@ -16,6 +16,7 @@ import type { ChildPath } from '../../messages/addresses.ts';
 import { idOf } from '../../messages/addresses.ts';
 import type { Claim, Reservation } from '../../messages/executor-messages.ts';
 import { timerCause } from '../../messages/executor-messages.ts';
+import type { HandledError } from '../../messages/history.ts';
 import { isPendingPromise, queueOf, runsAttempt } from '../definitions/logic-kinds.ts';
 import type { CatchUp } from '../reconcile/plan.ts';
 import { catchUp } from './catch-up.ts';
@@ -192,6 +193,13 @@ export class Instance {
   /** How many of the user's actions have run. */
   get customActions(): number {
     return this.#family.customActions;
+  }
+
+  /** Call it after each macrostep that has not failed. */
+  takeHandledError(): HandledError | undefined {
+    const { childError } = this.#family;
+    this.#family.childError = undefined;
+    return childError;
   }
 
   get lastChild(): number {

@@ -4,7 +4,9 @@ import { checkOption, flag } from '../../../../actors/support/options.ts';
 import { checkXStateOf } from '../../../../actors/xstate/library.ts';
 import { isMachine } from '../../../../actors/xstate/machines.ts';
 import type { AnyProvide } from '../../api/provide.ts';
+import { scheduleMachine } from '../../api/schedules/schedule-machine.ts';
 import { CODECS_RULE, type Codecs } from '../../data/codec/data-codec.ts';
+import { SCHEDULE_MACHINE } from '../../messages/schedules.ts';
 import { describeType } from './config.ts';
 import { DeclaredQueues } from './declared-queues.ts';
 
@@ -91,4 +93,12 @@ export function machinesOf(exported: ModuleExports): Record<string, AnyStateMach
   );
   for (const [, machine] of entries) checkXStateOf(machine);
   return Object.fromEntries(entries);
+}
+
+/** Returns the machine that runs the actors with a name: an exported one, or the one that Synod has built in. */
+export function machineIn(
+  { machines }: Pick<UserCode, 'machines'>,
+  name: string,
+): AnyStateMachine | undefined {
+  return name === SCHEDULE_MACHINE ? scheduleMachine : machines.get(name);
 }

@@ -20,6 +20,7 @@ import { machineOf } from '../definitions/logic-kinds.ts';
 import type { LogicLocator } from '../definitions/logic-locator.ts';
 import { activeStatesOf, isComplete } from '../definitions/state-tree.ts';
 import type { Migrate, UserCode } from '../module/machines-module.ts';
+import { machineIn } from '../module/machines-module.ts';
 import { providedLogicOf } from '../module/provided-children.ts';
 import { reconcileDelays } from './delays.ts';
 import { fitHistory } from './history.ts';
@@ -77,7 +78,7 @@ interface Subject extends Pick<Comparison, 'machine' | 'path' | 'past' | 'saved'
  */
 export function reconcile(stored: StoredSnapshot, options: ReconcileOptions): Reconciled {
   const { name, code, versions, nowMs, deployedMs } = options;
-  const machine = code.machines.get(name);
+  const machine = machineIn(code, name);
   if (machine === undefined) throw new NotExportedError(name);
   const { version } = stored;
   const past = stored.snapshot as SavedMachine;
@@ -234,7 +235,7 @@ function reconcileChild(
   const alias = child.alias ?? aliasAfterRenaming(id, child, origin, parent);
   if (alias !== undefined) child.alias = alias;
   if (options.logic.isUnnamed(child.src)) return child;
-  const root = options.code.machines.get(options.name)!;
+  const root = machineIn(options.code, options.name)!;
   const found = logicOf(child.src, parent.machine, options.logic);
   const saved = child.snapshot;
   const wasMachine = saved.children !== undefined && 'value' in saved;

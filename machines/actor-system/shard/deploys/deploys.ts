@@ -3,6 +3,7 @@ import { TABLES } from '../../data/records.ts';
 import { type ActorKey, idOf } from '../../messages/addresses.ts';
 import type { MachineSummary } from '../../messages/executor-messages.ts';
 import type { QueueList } from '../../messages/queues.ts';
+import { SCHEDULE_MACHINE } from '../../messages/schedules.ts';
 import type { Loads } from '../activations/loads.ts';
 import type { Durability } from '../durability.ts';
 import type { ExecutorLink, Executors } from '../executors/executors.ts';
@@ -111,8 +112,10 @@ export class Deploys {
   }
 
   *#applyDeploy(exported: ReadonlySet<string>): Work {
+    // An earlier release may have stranded the schedules.
     for (const machine of yield* this.#background.read(() => this.#options.records.machines(), 1))
-      if (!exported.has(machine)) yield* this.#warnOfMissing(machine);
+      if (machine === SCHEDULE_MACHINE) yield* this.#retryStranded(machine);
+      else if (!exported.has(machine)) yield* this.#warnOfMissing(machine);
     for (const machine of exported) yield* this.#retryStranded(machine);
     for (const machine of exported) yield* this.#reload(machine);
   }

@@ -4,6 +4,7 @@ import { callerAt, isKeptPath, keyAddressAt } from '../../messages/addresses.ts'
 import type { Result } from '../../messages/client-messages.ts';
 import type { EndOperation, EventOperation } from '../../messages/operations/event.ts';
 import { bytesOf, isEnd, isEvent } from '../../messages/operations.ts';
+import { SCHEDULE_MACHINE } from '../../messages/schedules.ts';
 import type { IntakeParts } from '../delivery/intake.ts';
 import { isRejected } from '../delivery/stored-operations.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
@@ -30,6 +31,8 @@ export const event: Handler<'send' | 'ask' | 'post' | 'done' | 'error'> = {
   },
 
   accept(operation, actor, { caller }, parts) {
+    // These are Synod's own events, which would only confuse as dead letters.
+    if (operation.machine === SCHEDULE_MACHINE && !actor?.exists) return 'noActor';
     const rejection = rejectEvent(operation, actor, caller, parts);
     if (rejection !== undefined) return rejection;
     const { kind } = operation;

@@ -6,6 +6,7 @@ import type { Handler } from './handler.ts';
 import { input } from './input.ts';
 import { keyed } from './keyed.ts';
 import { pause, resume } from './pause.ts';
+import { probe } from './probe.ts';
 import { read } from './read.ts';
 import { retry } from './retry.ts';
 import { start } from './start.ts';
@@ -39,5 +40,6 @@ export const HANDLERS: { readonly [Some in Kind]: Handler<Some> } = {
   stop,
   erase,
   steer,
+  probe,
   unknown,
 };

@@ -81,7 +81,7 @@ export class Answers implements Inquiries {
       .map(({ machine, status, state, count }) => ({ machine, status, state, count }));
   }
 
-  describe(key: ActorKey, isBrief = false): InquiryResult<'describe'> {
+  describe(key: ActorKey, bytesMax: number = Number.POSITIVE_INFINITY): InquiryResult<'describe'> {
     const { directory, records, fitsKey, timeMs } = this.#options;
     const actor = directory.inMemory(key);
     const isStored = actor === undefined && fitsKey(key);
@@ -89,7 +89,7 @@ export class Answers implements Inquiries {
     if (record === undefined) return null;
     const summary = actor === undefined ? records?.summary(key) : actor.summary;
     return describeRecord(record, {
-      isBrief,
+      isBrief: (record.snapshot?.byteLength ?? 0) > bytesMax,
       summary,
       isStranded: this.#options.lists.isStranded(key),
       mailboxDepth: directory.mailboxDepthOf(key),
@@ -169,6 +169,7 @@ export function describeRecord(
     ...tickets,
     ...(interruptions.length > 0 && { interruptions }),
     ...(waits.length > 0 && { waits }),
+    ...(record.capacity?.awaited.length && { awaitedTypes: record.capacity.awaited }),
     ...(record.caller && { caller: record.caller }),
     ...(error && { relations: relationsOf(record) }),
   };

@@ -1,6 +1,7 @@
 import type { JournalView } from '../../../../actors/storage/journal.ts';
 import { type ActorKey, keyOf, machineOf } from '../../messages/addresses.ts';
 import type { ActorPage, ListCursor, SearchState } from '../../messages/inquiries.ts';
+import { SCHEDULE_MACHINE } from '../../messages/schedules.ts';
 import { isSearch, type SummaryFilter } from '../../messages/summary.ts';
 import type { ShardBackend } from '../backend.ts';
 import type { Deploys } from '../deploys/deploys.ts';
@@ -51,7 +52,8 @@ export class Lists {
     return state === 'unreadable';
   };
 
-  readonly #isMissing = (machine: string): boolean => this.#options.deploys.deployed?.has(machine) === false;
+  readonly #isMissing = (machine: string): boolean =>
+    machine !== SCHEDULE_MACHINE && this.#options.deploys.deployed?.has(machine) === false;
 
   #read(filter: SummaryFilter, from: ListCursor | undefined, countMax: number): ActorPage {
     const { directory, index, records, journal, memory, fitsKey } = this.#options;

@@ -1,6 +1,7 @@
 import { type ActorRow, addRow, tableWrite } from '../../data/actor-row.ts';
 import type { Writes } from '../../data/records.ts';
 import { type ActorKey, machineOf, namesOf } from '../../messages/addresses.ts';
+import { SCHEDULE_MACHINE } from '../../messages/schedules.ts';
 import { actorStatusOf, type Summary } from '../../messages/summary.ts';
 import { NO_ATTRIBUTES } from '../../messages/terms.ts';
 import type { ActorTable } from '../backend.ts';
@@ -41,7 +42,7 @@ export class ActorRows {
    */
   note(key: ActorKey, summary: Summary | undefined, attributes?: string): void {
     const epoch = this.table?.epoch;
-    if (epoch === undefined) return;
+    if (epoch === undefined || machineOf(key) === SCHEDULE_MACHINE) return;
     const { status, state, enteredAt } = summary ?? {};
     addRow(this.#rows, {
       ...namesOf(key),

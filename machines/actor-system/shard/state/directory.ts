@@ -2,6 +2,7 @@ import { type ActorRecord, ALWAYS_DUE, newRecord } from '../../data/actor-record
 import type { Writes } from '../../data/records.ts';
 import { type ActorKey, uniqueName } from '../../messages/addresses.ts';
 import type { EmitBatch } from '../../messages/emitted-events.ts';
+import type { StepErrors } from '../../messages/history.ts';
 import type { MachineOperation } from '../../messages/operations.ts';
 import {
   type ActorStatus,
@@ -209,8 +210,8 @@ export class Directory {
   }
 
   /** See {@link Histories.add}. */
-  addMacrostep(actor: ManagedActor, type: string, operation?: MachineOperation, error?: Uint8Array): void {
-    this.#options.histories.add(actor, type, operation, error);
+  addMacrostep(actor: ManagedActor, type: string, operation?: MachineOperation, errors?: StepErrors): void {
+    this.#options.histories.add(actor, type, operation, errors);
     if (this.#options.logs.noteMacrostep(actor)) this.noteChanged(actor);
   }
 

@@ -2,6 +2,7 @@ import type { JournalView, JournalWrite } from '../../../../actors/storage/journ
 import type { ActorRecord } from '../../data/actor-record.ts';
 import { put, readValue, remove, TABLES, type Writes } from '../../data/records.ts';
 import type { ActorKey, Revision } from '../../messages/addresses.ts';
+import type { StepErrors } from '../../messages/history.ts';
 import { bytesOfStep, chunksOf, detailsOf, type History, STEPS, type Step } from '../../messages/history.ts';
 import type { HistoryPage } from '../../messages/inquiries.ts';
 import type { MachineOperation } from '../../messages/operations.ts';
@@ -27,8 +28,8 @@ export class Histories {
     this.#timeMs = timeMs;
   }
 
-  /** Records a macrostep that has led to the actor's current state, or that has failed with `error`. */
-  add(actor: ManagedActor, type: string, operation: MachineOperation | undefined, error?: Uint8Array): void {
+  /** Records a macrostep that has led to the actor's current state, or that has failed with an `error`. */
+  add(actor: ManagedActor, type: string, operation: MachineOperation | undefined, errors?: StepErrors): void {
     const { history: settings, durability } = this.#settings;
     if (settings === false) {
       this.clear(actor);
@@ -39,7 +40,7 @@ export class Histories {
     const step: Step = { atMs: Math.floor(this.#timeMs()), type, state: actor.summary?.state ?? NO_STATE };
     record.history ??= { end: 0, chunks: [], tail: [] };
     const { history } = record;
-    if (error !== undefined) history.tail.push({ ...step, details: { ...details, error } });
+    if (errors !== undefined) history.tail.push({ ...step, details: { ...details, ...errors } });
     else history.tail.push(details === undefined ? step : { ...step, details });
     history.end += 1;
     if (history.tail.length > settings.eventsMax) {

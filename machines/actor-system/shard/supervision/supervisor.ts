@@ -72,7 +72,7 @@ export class Supervisor {
     const restarts = mayRestart && !isRetry && record.restarts < supervision.restartsMax;
     if (endsEntry && record.snapshot !== undefined)
       record.lastChild = Math.max(record.lastChild, head!.childFloor ?? 0);
-    directory.addMacrostep(actor, eventTypeOf(failed), failed, error);
+    directory.addMacrostep(actor, eventTypeOf(failed), failed, { error });
     if (endsEntry) this.#failEntry(actor, head!, error, restarts);
     monitor.noteFailure(machineOf(actor.key), restarts);
     notices.add({ kind: 'failed', actor: actor.key, error, restarts });

@@ -12,10 +12,13 @@ import type {
   JsonDescription,
   JsonHistoryEntry,
   JsonQueue,
+  JsonSchedule,
   Operator,
   QueueAction,
   QueueName,
   RetryCandidate,
+  ScheduleAction,
+  ScheduleName,
   SendRequest,
   SendResult,
   ValueLimit,
@@ -106,6 +109,14 @@ export class HttpOperator implements Operator, Disposable {
 
   async steer(action: QueueAction, request: QueueName): Promise<void> {
     await this.#json(`${action}-queue`, request);
+  }
+
+  schedules(request: Partial<ScheduleName>, signal?: AbortSignal): AsyncIterable<JsonSchedule> {
+    return this.#lines(`schedules?${queryOf(request)}`, signal);
+  }
+
+  changeSchedule(action: ScheduleAction, request: ScheduleName): Promise<Partial<ActorName>> {
+    return this.#json(`${action}-schedule`, request);
   }
 
   [Symbol.dispose](): void {

@@ -17,6 +17,7 @@ import { namesOf } from '../../../../machines/actor-system/messages/addresses.ts
 import type { Reply } from '../../../../machines/actor-system/messages/client-messages.ts';
 import type { Operation } from '../../../../machines/actor-system/messages/operations.ts';
 import type { QueueLimits } from '../../../../machines/actor-system/messages/queues.ts';
+import { SCHEDULE_MACHINE } from '../../../../machines/actor-system/messages/schedules.ts';
 import {
   actorStatusOf,
   type GroupCount,
@@ -42,9 +43,17 @@ import type {
 } from '../../../actor-system/operating/types.ts';
 import type { QueueOperations } from '../../../actor-system/queues/queue-reference.ts';
 import type { JobFilter, QueuedJob } from '../../../actor-system/queues/types.ts';
+import type { ScheduleReference } from '../../../actor-system/references/schedule-reference.ts';
+import { readSchedule, readSchedules } from '../../../actor-system/schedules/read-schedules.ts';
+import type {
+  ScheduleDefinition,
+  ScheduleDescription,
+  ScheduledRun,
+} from '../../../actor-system/schedules/types.ts';
 import { eventCheck } from '../../../web/requests.ts';
 import { apiErrorOf, ReadOnlyError } from './errors.ts';
 import { fromJson, type Json, type JsonObject, toJson } from './json-values.ts';
+import { reasonOf } from './latest.ts';
 import type {
   ActorName,
   GroupedCounts,
@@ -53,11 +62,15 @@ import type {
   JsonEvent,
   JsonHistoryEntry,
   JsonQueue,
+  JsonRun,
+  JsonSchedule,
   JsonState,
   Operator,
   QueueAction,
   QueueName,
   RetryCandidate,
+  ScheduleAction,
+  ScheduleName,
   SendRequest,
   SendResult,
   ValueLimit,
@@ -71,6 +84,9 @@ const RETRY = required(optionsOf({ ...NAME, skip: flag }));
 const ACTOR = required(optionsOf(NAME));
 const QUEUE = required(optionsOf({ queue: text }));
 const SET_QUEUE = required(optionsOf({ queue: text, limits: required(anything) }));
+const SCHEDULES = required(optionsOf({ schedule: text, valueBytesMax: VALUE_BYTES }));
+const SCHEDULE = required(optionsOf({ schedule: required(text) }));
+const SET_SCHEDULE = required(optionsOf({ schedule: required(text), definition: required(anything) }));
 const ACTOR_CODES: readonly string[] = ['SYNOD_ACTOR_FAILED', 'SYNOD_ACTOR_UNREADABLE'];
 const checkEvent = eventCheck('xstate.');
 
@@ -78,6 +94,7 @@ const checkEvent = eventCheck('xstate.');
 export interface OperatedActors extends Partial<QueueOperations> {
   readonly reader: ActorReader;
   readonly client?: ActorClient;
+  schedule?(id: string): ScheduleReference;
 }
 
 /** Operates actors that this process can reach directly. Validates all arguments. */
@@ -188,6 +205,8 @@ export class LocalOperator implements Operator {
     const client = this.#client;
     const key = keyOf(SEND, request);
     const { machine, id, event, idempotencyKey } = request;
+    if (machine === SCHEDULE_MACHINE)
+      throw new BadOptionError('machine', machine, 'one of your machines. Schedules have their own commands');
     const value = eventFromJson(event);
     const data = client.pack(key, 'event', value);
     const isPaused = await this.#isPaused(key);
@@ -255,6 +274,49 @@ export class LocalOperator implements Operator {
     await (action === 'set'
       ? queue.set(fromJson(request.limits!, 'limits') as QueueLimits)
       : queue[action]());
+  }
+
+  async *schedules(
+    request: Partial<ScheduleName> & ValueLimit,
+    signal?: AbortSignal,
+  ): AsyncGenerator<JsonSchedule> {
+    checkOptions(SCHEDULES, request);
+    const { reader } = this.#actors;
+    const wait = waitOf(signal);
+    const withOutcome = async (run: ScheduledRun, machine: string): Promise<JsonRun> => {
+      const { status, ...problems } = await reader.problemsOf([run.machine ?? machine, run.id], wait);
+      return {
+        ...run,
+        ...(status && { status }),
+        ...('error' in problems && { message: reasonOf(problems.error) }),
+      };
+    };
+    const jsonOf = async (one: ScheduleDescription): Promise<JsonSchedule> => ({
+      ...one,
+      input: one.input === undefined ? undefined : toJson(one.input, request.valueBytesMax),
+      lastRun: one.lastRun && (await withOutcome(one.lastRun, one.machine)),
+    });
+    if (request.schedule !== undefined)
+      yield jsonOf((await readSchedule(reader, request.schedule, wait)).description);
+    else
+      for await (const batch of inBatches(readSchedules(reader, wait)))
+        yield* await Promise.all(batch.map(jsonOf));
+  }
+
+  async changeSchedule(
+    action: ScheduleAction,
+    request: ScheduleName & { readonly definition?: Json },
+  ): Promise<Partial<ActorName>> {
+    checkOptions(action === 'set' ? SET_SCHEDULE : SCHEDULE, request);
+    const schedule = this.#actors.schedule?.(request.schedule);
+    if (schedule === undefined) throw readOnlyFolder();
+    if (action === 'run') return schedule.runNow().then(({ machine, id }) => ({ machine, id }));
+    // A mistyped id must not look like a success.
+    if (action === 'delete') await schedule.describe();
+    if (action === 'set')
+      await schedule.set(fromJson(request.definition!, 'definition') as ScheduleDefinition);
+    else await schedule[action]();
+    return {};
   }
 
   get #queues(): QueueOperations {

@@ -14,6 +14,7 @@ import type {
   TimerDescription,
 } from '../../../actor-system/operating/types.ts';
 import type { JobFilter, QueueDescription, QueuedJob } from '../../../actor-system/queues/types.ts';
+import type { ScheduleDescription, ScheduledRun } from '../../../actor-system/schedules/types.ts';
 import type { ApiError } from './errors.ts';
 import type { Json, JsonObject } from './json-values.ts';
 
@@ -54,6 +55,8 @@ export type JsonDescription = With<
     output: Json | undefined;
     error: Json | undefined;
     failedEvent: JsonEvent | undefined;
+    /** The types of the events for which a function is waiting. */
+    awaitedTypes?: readonly string[];
     timers: readonly With<TimerDescription, { event: JsonEvent }>[];
     invocations: readonly With<InvocationDescription, JsonState>[];
   } & JsonState
@@ -66,6 +69,20 @@ export interface QueueName {
 export type QueueAction = SteerOperation['action'];
 /** An override can be `Infinity`. */
 export type JsonQueue = With<QueueDescription, { overrides?: Json | undefined }>;
+
+export interface ScheduleName {
+  readonly schedule: string;
+}
+
+export type ScheduleAction = 'set' | 'pause' | 'resume' | 'run' | 'delete';
+
+/** `status` is missing if the run has been deleted. `message` is that of its error. */
+export type JsonRun = ScheduledRun & { readonly status?: ActorStatus; readonly message?: string };
+
+export type JsonSchedule = With<
+  ScheduleDescription,
+  { input: Json | undefined; lastRun: JsonRun | undefined }
+>;
 
 export interface SendRequest extends ActorName {
   readonly event: Json;
@@ -113,6 +130,12 @@ export interface Operator {
   erase(request: ActorName): Promise<void>;
   queues(request: Partial<QueueName>, signal?: AbortSignal): AsyncIterable<JsonQueue>;
   jobs(request: QueueName & JobFilter, signal?: AbortSignal): AsyncIterable<QueuedJob>;
+  schedules(request: Partial<ScheduleName> & ValueLimit, signal?: AbortSignal): AsyncIterable<JsonSchedule>;
+  /** Only `set` has a `definition`, and only `run` names an actor. */
+  changeSchedule(
+    action: ScheduleAction,
+    request: ScheduleName & { readonly definition?: Json },
+  ): Promise<Partial<ActorName>>;
   /** Only `set` has `limits`. */
   steer(action: QueueAction, request: QueueName & { readonly limits?: Json }): Promise<void>;
 }

@@ -15,7 +15,7 @@ import { apiErrorOf, readOnlyInspector } from './errors.ts';
 import { failuresOf, latestOf } from './latest.ts';
 import { LocalOperator } from './local-operator.ts';
 import { machineChartsOf } from './machine-charts.ts';
-import type { QueueAction } from './operator.ts';
+import type { QueueAction, ScheduleAction } from './operator.ts';
 import { argumentsOf } from './query.ts';
 
 /** Has room for 100,000 of the longest ids. */
@@ -33,8 +33,16 @@ type ReadAction =
   | 'dead-letters'
   | 'queues'
   | 'jobs'
+  | 'schedules'
   | 'processes';
-type ChangeAction = 'send' | 'stop' | 'erase' | BulkKind | `${BulkKind}-all` | `${QueueAction}-queue`;
+type ChangeAction =
+  | 'send'
+  | 'stop'
+  | 'erase'
+  | BulkKind
+  | `${BulkKind}-all`
+  | `${QueueAction}-queue`
+  | `${ScheduleAction}-schedule`;
 
 /** The name of a route of the HTTP API. */
 export type ApiAction = ReadAction | ChangeAction;
@@ -95,6 +103,7 @@ export class ApiRoutes {
       'dead-letters': operator.deadLetters.bind(operator),
       queues: operator.queues.bind(operator),
       jobs: operator.jobs.bind(operator),
+      schedules: operator.schedules.bind(operator),
       processes: withoutArguments(processes),
     };
     this.#handlers = {
@@ -114,6 +123,11 @@ export class ApiRoutes {
       'resume-queue': (request) => operator.steer('resume', request),
       'set-queue': (request) => operator.steer('set', request),
       'reset-queue': (request) => operator.steer('reset', request),
+      'set-schedule': (request) => operator.changeSchedule('set', request),
+      'pause-schedule': (request) => operator.changeSchedule('pause', request),
+      'resume-schedule': (request) => operator.changeSchedule('resume', request),
+      'run-schedule': (request) => operator.changeSchedule('run', request),
+      'delete-schedule': (request) => operator.changeSchedule('delete', request),
     };
   }
 

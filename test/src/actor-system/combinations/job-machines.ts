@@ -68,6 +68,13 @@ export const offer = fromSteps(({ input, self, step, sleep }: Steps<number>) => 
   return Promise.race([step('send', send, { queue: 'line' }), sleep('deadline', input)]);
 });
 
+/** A run of a schedule, which takes as many milliseconds as its input says. */
+export const occurrence = fromJob<void, number>(({ self, input, idempotencyKey }) => {
+  const { occurrences, clock } = Ledger.current;
+  occurrences.push({ id: self.id, key: idempotencyKey, input, startMs: clock.now() });
+  return pause(clock, input);
+});
+
 export const echo = fromSteps(({ input, step }: Steps<string>) =>
   step('echo', () => {
     Ledger.current.jobSteps.add(input);

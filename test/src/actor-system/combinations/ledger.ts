@@ -90,6 +90,8 @@ export class Ledger {
   readonly longStarts: { id: string; key: string; node: string; atMs: number }[] = [];
   /** Each start of the machine `loan`. */
   readonly loanStarts: { id: string; node: string }[] = [];
+  /** Each start of the machine `occurrence`. */
+  readonly occurrences: { id: string; key: string; input: number; startMs: number }[] = [];
   /** When each attempt of `throttled` first ran. */
   readonly throttledMs: number[] = [];
   isBroken = true;

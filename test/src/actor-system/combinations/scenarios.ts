@@ -260,6 +260,14 @@ const loanScript = fc.record({
 
 export type LoanScript = typeof loanScript extends fc.Arbitrary<infer Value> ? Value : never;
 
+const scheduleScript = fc.record({
+  /** From an occurrence to the actions. */
+  afterMs: fc.integer({ min: -10, max: 40 }),
+  actions: fc.oneof(disruption, kind<readonly Action[]>(['crash'], ['stall'], ['cut off'], ['deploy'])),
+});
+
+export type ScheduleScript = typeof scheduleScript extends fc.Arbitrary<infer Value> ? Value : never;
+
 export const scenarios = fc.record({
   plans: fc.array(planOf(2), { minLength: 1, maxLength: 3 }),
   /** A blind operator chooses a target without looking at its state, and so does not wait for a recovery either. */
@@ -284,6 +292,7 @@ export const scenarios = fc.record({
   jobs: jobScript,
   bounds: boundScript,
   loans: loanScript,
+  schedules: scheduleScript,
 });
 
 export type Scenario = typeof scenarios extends fc.Arbitrary<infer Value> ? Value : never;

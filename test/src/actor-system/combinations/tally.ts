@@ -32,6 +32,7 @@ const SITUATIONS = [
   'a deploy of an inconsistent state',
   'a change through the console',
   'a run that the console shows',
+  'a disrupted schedule',
   'an attempt',
   'a repetition after a fault',
 ] as const;

@@ -12,6 +12,7 @@ import { isHandled, Operator } from './operator.ts';
 import { Residents } from './residents.ts';
 import { isReceiving, isRunning, POLL_MS, Runs } from './runs.ts';
 import type { Action, Scenario } from './scenarios.ts';
+import { Schedules } from './schedules.ts';
 import { Tally } from './tally.ts';
 import type { Mode } from './worlds.ts';
 
@@ -43,6 +44,7 @@ class Trial {
   readonly #runs: Runs;
   readonly #operator: Operator;
   readonly #residents: Residents | undefined;
+  readonly #schedules: Schedules | undefined;
   readonly #console: ConsoleClient | undefined;
 
   constructor(deployment: Deployment, seed: number) {
@@ -53,9 +55,10 @@ class Trial {
     this.#residents = seed % 2 === 0 ? new Residents(deployment) : undefined;
     this.#console = seed % 4 === 0 ? new ConsoleClient(deployment) : undefined;
     this.#operator = new Operator(deployment, this.#runs, this.#console);
+    this.#schedules = seed % 4 === 1 ? new Schedules(deployment, this.#operator) : undefined;
   }
 
-  async run({ plans, script, doneMs, jobs, bounds, loans }: Scenario): Promise<void> {
+  async run({ plans, script, doneMs, jobs, bounds, loans, schedules }: Scenario): Promise<void> {
     const deployment = this.#deployment;
     await deployment.world.start();
     await deployment.system.start('sink', { id: 'sink' });
@@ -66,6 +69,7 @@ class Trial {
     await waiting.run(jobs);
     if (deployment.mode === 'postgres') await waiting.lend(loans);
     await new Bounds(deployment, (actions) => this.#operator.disrupt(actions)).run(bounds);
+    await this.#schedules?.run(schedules);
     const runs = await this.#runs.settle();
     await this.#operator.observers.check();
     await this.#countChangingLoads(runs);

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { assign, createMachine, forwardTo } from 'xstate';
 import { seededRandom } from '../../../../actors/core/world.ts';
 import { fromSteps, type StepContext } from '../../../../machines/actor-system/index.ts';
-import { CrashRun } from '../../../../src/tools/testing/crash-run.ts';
+import { CrashRun } from '../../../../src/tools/testing/crashes/crash-run.ts';
 import type { TestSystem } from '../../../../src/tools/testing/index.ts';
 import { isLong } from '../../../long.ts';
 import { hasTypicalSeeds, seeds } from '../../../seeds.ts';

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { assign, createMachine, enqueueActions } from 'xstate';
 import { Snapshots } from '../../../../machines/actor-system/executor/activation/snapshots.ts';
 import { fromOutput, fromSteps, type Steps, startActor } from '../../../../machines/actor-system/index.ts';
-import { CrashRun } from '../../../../src/tools/testing/crash-run.ts';
+import { CrashRun } from '../../../../src/tools/testing/crashes/crash-run.ts';
 import type { TestSystem } from '../../../../src/tools/testing/index.ts';
 import { patch } from '../../tools/simulation/support/actor-bugs.ts';
 import { type Body, fails, never, started } from './harness.ts';

@@ -108,6 +108,22 @@ describe(`this release beside ${LATEST}`, () => {
     expect(await idle.call('output', 'plainJob', id)).to.equal('served');
   });
 
+  it('sets no schedule beside that release, and continues one that a rollback has stranded', async () => {
+    const options = newSchema();
+    const first = await open(CURRENT, options);
+    await first.call('setSchedule');
+    await first.close();
+    const old = await open(latest(), options);
+    await until(() => old.warnings.includes('SYNOD_ACTOR_UNREADABLE'));
+    const current = await open(CURRENT, options);
+    expect((await rejectionOf(current.call('setSchedule'))).code).to.equal('SYNOD_UNSUPPORTED');
+    expect((await current.call('describeSchedule')).blocked!.message).to.include('earlier release');
+    await old.close();
+    const { total } = await current.call('inBulk', 'count', {});
+    await until(async () => (await current.call('inBulk', 'count', {})).total > total + 1);
+    expect(await current.call('describeSchedule')).to.not.have.property('blocked');
+  });
+
   it('holds an attempt with interruptionsMax back until that release has exited, and then keeps it out', async () => {
     const options = newSchema();
     await (await open(CURRENT, options)).close();

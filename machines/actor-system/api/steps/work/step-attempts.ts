@@ -68,6 +68,11 @@ export class StepAttempts extends ChildReference<Attempts> {
     return attempt;
   }
 
+  /** The name of the step, once it has its code. */
+  get name(): string | undefined {
+    return this.#code?.name;
+  }
+
   /** Lets the host find what keeps the actor from continuing, before any of its steps starts. */
   prepare(code: StepCode): void {
     const { retry } = this.getSnapshot();

@@ -71,7 +71,16 @@ export function codeOf(
       };
       // Only the user's code gets the context of the call. The executor would pass it on to other actors.
       const inStep = { ...scope.getStore(), part: 'step' } as const;
-      const call = (): unknown => resolveIn(inStep, () => run(argument));
+      const rethrow = (error: unknown): never => {
+        throw environment.services.explain(error, inStep);
+      };
+      const call = (): unknown => {
+        try {
+          return resolveIn(inStep, () => run(argument)).catch(rethrow);
+        } catch (error) {
+          return rethrow(error);
+        }
+      };
       return context!.runInAsyncScope(() => (inTrace === undefined ? call() : inTrace(call)));
     },
     policy: {

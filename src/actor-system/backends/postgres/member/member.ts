@@ -8,6 +8,7 @@ import { WorkerChannels } from '../../../../../actors/hosts/hosted/worker-channe
 import type { SynodError } from '../../../../../actors/support/errors.ts';
 import { SYSTEM } from '../../../../../machines/actor-system/messages/client-messages.ts';
 import { FEATURES } from '../../../../../machines/actor-system/messages/features.ts';
+import { SCHEDULE_MACHINE } from '../../../../../machines/actor-system/messages/schedules.ts';
 import { CALLERS_WAIT_MS_MAX } from '../../../../../machines/actor-system/shard/executors/drain.ts';
 import { TrialLocks, trialMemory } from '../../../../../machines/actor-system/shard/probation/trial-locks.ts';
 import type { ShardSettings } from '../../../../../machines/actor-system/shard/settings.ts';
@@ -411,7 +412,7 @@ export class Member implements LeaseHolder {
   /** A deploy that adds a machine must not strand its first actors on the processes that it replaces. */
   #leavesToSuccessor(run: ShardRun, machine: string): boolean {
     const { id, actors, services } = this.#options;
-    if (actors!.release.machines.includes(machine)) return false;
+    if (machine === SCHEDULE_MACHINE || actors!.release.machines.includes(machine)) return false;
     const receivers = receiversOf(this.#view);
     // The caller's process may have joined since the last view. The caller repeats its message.
     if (receivers.length === 0 || receivers.some((member) => member.id === id))

@@ -1,4 +1,4 @@
-import { BadOptionError } from '../../../actors/support/errors.ts';
+import { BadOptionError } from '../../../../actors/support/errors.ts';
 import {
   callback,
   checkOption,
@@ -7,21 +7,21 @@ import {
   optionsOf,
   required,
   whole,
-} from '../../../actors/support/options.ts';
-import { describeThrown } from '../../../machines/actor-system/api/thrown.ts';
-import { accountOfCrash, accountWithoutCrash } from './crash-account.ts';
-import { damageOf } from './crash-damage.ts';
-import { CrashRun, type RunRecord } from './crash-run.ts';
-import { CrashTestFailedError, CrashTestIncompleteError } from './errors.ts';
-import { TEST_RULES } from './options.ts';
-import { type AnyTest, optionsOfRuns, type PerRun, RESET, RUN_MS_MAX } from './repeated-test.ts';
+} from '../../../../actors/support/options.ts';
+import { describeThrown } from '../../../../machines/actor-system/api/thrown.ts';
+import { CrashTestFailedError, CrashTestIncompleteError } from '../errors.ts';
+import { TEST_RULES } from '../options.ts';
+import { type AnyTest, optionsOfRuns, type PerRun, RESET, RUN_MS_MAX } from '../repeated-test.ts';
 import type {
   AnyTestOptions,
   ReplicatedTestSystem,
   ReplicatedTestSystemOptions,
   TestSystem,
   TestSystemOptions,
-} from './types.ts';
+} from '../types.ts';
+import { accountOfCrash, accountWithoutCrash } from './crash-account.ts';
+import { damageOf } from './crash-damage.ts';
+import { CrashRun, type RunRecord } from './crash-run.ts';
 
 /** The options that `testCrashes` accepts in addition to those of `createTestSystem`. */
 export interface CrashOptions {

@@ -1,7 +1,7 @@
-import { describeThrown } from '../../../machines/actor-system/api/thrown.ts';
-import { type Deed, isEffect } from './activity.ts';
+import { describeThrown } from '../../../../machines/actor-system/api/thrown.ts';
+import { type Deed, isEffect } from '../activity.ts';
+import { describeMs } from '../repeated-test.ts';
 import type { CrashPoint, Entry, RunRecord } from './crash-run.ts';
-import { describeMs } from './repeated-test.ts';
 
 /** The number of entries that an account shows before the crash, and after it. */
 const ENTRIES_MAX = 20;

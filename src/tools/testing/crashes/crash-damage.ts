@@ -1,5 +1,5 @@
-import { describeThrown } from '../../../machines/actor-system/api/thrown.ts';
-import type { Deed } from './activity.ts';
+import { describeThrown } from '../../../../machines/actor-system/api/thrown.ts';
+import type { Deed } from '../activity.ts';
 import type { RunRecord } from './crash-run.ts';
 
 /** Why a run with a crash fails. */

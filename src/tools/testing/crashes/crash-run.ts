@@ -1,12 +1,12 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { TraceRecord } from '../../../actors/core/inspection/trace.ts';
-import { emitFailureWarning } from '../../actor-system/client/actor-client.ts';
-import { type Deed, isEffect } from './activity.ts';
-import { type AnyTest, within } from './repeated-test.ts';
-import { replayFunctions } from './replay-functions.ts';
-import type { Task } from './task.ts';
-import { TestWorld } from './test-world.ts';
-import type { AnyTestOptions } from './types.ts';
+import type { TraceRecord } from '../../../../actors/core/inspection/trace.ts';
+import { emitFailureWarning } from '../../../actor-system/client/actor-client.ts';
+import { type Deed, isEffect } from '../activity.ts';
+import { type AnyTest, within } from '../repeated-test.ts';
+import { replayFunctions } from '../replay-functions.ts';
+import type { Task } from '../task.ts';
+import { TestWorld } from '../test-world.ts';
+import type { AnyTestOptions } from '../types.ts';
 
 /** A moment at which a run can crash. */
 export type CrashPoint =

@@ -1,0 +1,90 @@
+/* Describes schedules from their stored snapshots, without loading them. */
+
+import { matchesState } from 'xstate';
+import type { SynodError } from '../../../actors/support/errors.ts';
+import { NoSuchActorError } from '../../../machines/actor-system/api/actor-errors.ts';
+import { ScheduleBlockedError } from '../../../machines/actor-system/api/schedules/errors.ts';
+import type { ScheduleContext, StoredRun } from '../../../machines/actor-system/messages/schedules.ts';
+import { SCHEDULE_MACHINE } from '../../../machines/actor-system/messages/schedules.ts';
+import type { WaitOptions } from '../client/types.ts';
+import type { ActorReader } from '../operating/actor-reader.ts';
+import { inBatches } from '../operating/for-each-actor.ts';
+import type { ActorDescription } from '../operating/types.ts';
+import type { ScheduleDescription, ScheduledRun } from './types.ts';
+
+export interface StoredSchedule {
+  readonly context: ScheduleContext;
+  readonly description: ScheduleDescription;
+}
+
+export function noSuchSchedule(id: string): NoSuchActorError {
+  return new NoSuchActorError(`the schedule '${id}'`, 'check its id, or create it with `set`');
+}
+
+/** @throws NoSuchActorError if the schedule does not exist. */
+export async function readSchedule(
+  reader: ActorReader,
+  id: string,
+  options?: WaitOptions,
+): Promise<StoredSchedule> {
+  const found = await findSchedule(reader, id, options);
+  if (found === undefined) throw noSuchSchedule(id);
+  return found;
+}
+
+export async function* readSchedules(
+  reader: ActorReader,
+  options?: WaitOptions,
+): AsyncGenerator<ScheduleDescription> {
+  const ids: string[] = [];
+  for await (const { id } of reader.list({ machine: SCHEDULE_MACHINE }, options)) ids.push(id);
+  for await (const batch of inBatches(ids.sort()))
+    for (const found of await Promise.all(batch.map((id) => findSchedule(reader, id, options))))
+      if (found !== undefined) yield found.description;
+}
+
+async function findSchedule(
+  reader: ActorReader,
+  id: string,
+  options: WaitOptions | undefined,
+): Promise<StoredSchedule | undefined> {
+  const actor = await reader.tryDescribe([SCHEDULE_MACHINE, id], options);
+  if (actor?.context === undefined) return undefined;
+  const context = actor.context as ScheduleContext;
+  const { definition, nextAt, lastRun, skipped } = context;
+  const { machine, cron, timeZone, overlaps } = definition;
+  const runOf = (run: StoredRun): ScheduledRun =>
+    run.machine === machine ? { id: run.id, at: run.at } : run;
+  const obstacle = obstacleOf(actor, context);
+  const description: ScheduleDescription = {
+    id,
+    machine,
+    input: reader.data.unpack(definition.input, true),
+    cron,
+    timeZone,
+    ...(overlaps && { overlaps }),
+    isPaused: matchesState({ clock: 'paused' }, actor.value!),
+    nextAt,
+    lastRun: lastRun && runOf(lastRun),
+    ...(skipped && { skipped: { ...skipped, activeRun: runOf(skipped.activeRun) } }),
+    ...(obstacle && { blocked: { code: obstacle.code, message: obstacle.message } }),
+  };
+  return { context, description };
+}
+
+function obstacleOf(
+  { id, value, isStranded, isPaused }: ActorDescription,
+  { clockError, definition }: ScheduleContext,
+): SynodError | undefined {
+  if (isStranded)
+    return new ScheduleBlockedError(id, 'its process runs an earlier release of Synod. Upgrade that process');
+  if (isPaused)
+    return new ScheduleBlockedError(
+      id,
+      `its actor is paused. Call system.resume({ machine: '${SCHEDULE_MACHINE}' })`,
+    );
+  if (clockError !== undefined) return ScheduleBlockedError.ofClock(id, clockError);
+  return matchesState({ run: 'blocked' }, value!)
+    ? ScheduleBlockedError.ofMachine(id, definition.machine)
+    : undefined;
+}

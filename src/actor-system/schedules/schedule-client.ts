@@ -1,0 +1,156 @@
+import { freshId } from '../../../actors/platform/real-time.ts';
+import { BadOptionError, SynodError } from '../../../actors/support/errors.ts';
+import { anything, checkOptions, flag, optionsOf, required, text } from '../../../actors/support/options.ts';
+import { cron } from '../../../machines/actor-system/api/cron.ts';
+import { runIdOf } from '../../../machines/actor-system/api/schedules/schedule-machine.ts';
+import { fitsJournal } from '../../../machines/actor-system/data/records.ts';
+import type { ActorKey } from '../../../machines/actor-system/messages/addresses.ts';
+import type { Operation } from '../../../machines/actor-system/messages/operations.ts';
+import type { ScheduleEvent, StoredDefinition } from '../../../machines/actor-system/messages/schedules.ts';
+import { SCHEDULE_MACHINE } from '../../../machines/actor-system/messages/schedules.ts';
+import type { ActorClient } from '../client/actor-client.ts';
+import { type CallLimits, limitsOf } from '../client/call-limits.ts';
+import type { WaitOptions } from '../client/types.ts';
+import type { ActorReader } from '../operating/actor-reader.ts';
+import { noSuchSchedule, readSchedule } from './read-schedules.ts';
+import type { ScheduleDefinition, ScheduleDescription } from './types.ts';
+
+/** Each description transfers the input. */
+const INPUT_BYTES_MAX = 1024 * 1024;
+const DEFINITION = required(
+  optionsOf<ScheduleDefinition>({
+    machine: required(text),
+    input: anything,
+    cron: required(text),
+    timeZone: text,
+    overlaps: flag,
+  }),
+);
+
+interface ScheduleClientOptions {
+  readonly client: ActorClient;
+  readonly reader: ActorReader;
+  readonly makeId: (() => string) | undefined;
+  /** Throws if this process has the machines module, and that lacks the machine. */
+  readonly checkMachine: (machine: string) => void;
+}
+
+/** Implements the methods of `ScheduleReference`. */
+export class ScheduleClient {
+  readonly #options: ScheduleClientOptions;
+  /** The last call for each schedule that has one in progress. It never rejects. */
+  readonly #calls = new Map<string, Promise<unknown>>();
+
+  constructor(options: ScheduleClientOptions) {
+    this.#options = options;
+  }
+
+  async set(id: string, given: ScheduleDefinition, options?: WaitOptions): Promise<void> {
+    const { client } = this.#options;
+    const definition = this.#toStored(id, given);
+    const data = client.pack([SCHEDULE_MACHINE, id], 'input', definition);
+    await this.#inOrder(id, options, async (limits) => {
+      // An earlier release would accept the start.
+      const reply = await client.submit(
+        { kind: 'probe', machine: definition.machine, id: runIdOf(id, 0) },
+        limits,
+      );
+      if (reply?.kind === 'notUpgraded') throw notUpgraded(id);
+      await this.#submit({ kind: 'start', machine: SCHEDULE_MACHINE, id, data }, limits);
+      // If the schedule has been deleted since, that call counts as the later one.
+      await this.#ask(id, { type: 'set', definition }, limits);
+    });
+  }
+
+  describe(id: string, options?: WaitOptions): Promise<ScheduleDescription> {
+    return this.#inOrder(
+      id,
+      options,
+      async () => (await readSchedule(this.#options.reader, id, options)).description,
+    );
+  }
+
+  steer(id: string, type: 'pause' | 'resume', options?: WaitOptions): Promise<void> {
+    return this.#inOrder(id, options, async (limits) => {
+      if (!(await this.#ask(id, { type }, limits))) throw noSuchSchedule(id);
+    });
+  }
+
+  /** The caller starts the run itself, so that the run exists when the call resolves. */
+  runNow(id: string, options?: WaitOptions): Promise<ActorKey> {
+    const { reader, checkMachine, makeId = freshId } = this.#options;
+    return this.#inOrder(id, options, async (limits) => {
+      const { machine, input } = (await readSchedule(reader, id, options)).context.definition;
+      checkMachine(machine);
+      const run = { machine, id: `${id}@manual-${makeId().slice(-12)}` };
+      await this.#submit({ kind: 'start', ...run, data: input }, limits);
+      await this.#ask(id, { type: 'ran', ...run }, limits);
+      return [machine, run.id];
+    });
+  }
+
+  delete(id: string, options?: WaitOptions): Promise<void> {
+    return this.#inOrder(id, options, async (limits) => {
+      await this.#submit({ kind: 'stop', machine: SCHEDULE_MACHINE, id }, limits);
+    });
+  }
+
+  #toStored(id: string, given: ScheduleDefinition): StoredDefinition {
+    const { client, checkMachine } = this.#options;
+    checkOptions(DEFINITION, given);
+    const { machine, timeZone = 'UTC', overlaps = false } = given;
+    checkMachine(machine);
+    cron(given.cron, { timeZone });
+    if (!fitsJournal([machine, runIdOf(id, 0)], true))
+      throw new BadOptionError(
+        'id',
+        id,
+        'a shorter id, which fits into a journal key with the name of the machine',
+      );
+    const input = new Uint8Array(client.pack([machine, id], 'input', given.input));
+    if (input.byteLength > INPUT_BYTES_MAX)
+      throw new BadOptionError(
+        'input',
+        undefined,
+        '',
+        'input: expected at most 1 MiB for a schedule. Let each run load its data instead',
+      );
+    return { machine, input, cron: given.cron, timeZone, overlaps };
+  }
+
+  #ask(id: string, event: ScheduleEvent, limits: CallLimits): Promise<boolean> {
+    const data = this.#options.client.pack([SCHEDULE_MACHINE, id], 'event', event);
+    return this.#submit({ kind: 'ask', machine: SCHEDULE_MACHINE, id, data, path: [] }, limits);
+  }
+
+  /** Resolves with false if the actor does not exist. */
+  async #submit(operation: Operation, limits: CallLimits): Promise<boolean> {
+    const { client } = this.#options;
+    const reply = await client.submit(operation, limits);
+    if (reply?.kind === 'noActor') return false;
+    client.accepted(operation, reply);
+    return true;
+  }
+
+  /** A call takes several operations, between which no later call for the same schedule must come. */
+  async #inOrder<Result>(
+    id: string,
+    options: WaitOptions | undefined,
+    call: (limits: CallLimits) => Promise<Result>,
+  ): Promise<Result> {
+    const limits = limitsOf(options);
+    const result = this.#calls.get(id)?.then(() => call(limits)) ?? call(limits);
+    const ended: Promise<unknown> = result
+      .catch(() => {})
+      .then(() => this.#calls.get(id) === ended && this.#calls.delete(id));
+    this.#calls.set(id, ended);
+    return result;
+  }
+}
+
+function notUpgraded(id: string): SynodError {
+  return new SynodError(
+    'SYNOD_UNSUPPORTED',
+    `the schedule '${id}' was not set, because a worker, a client or a node runs an earlier release of Synod. Finish the upgrade, and add schedules in a later deploy`,
+  );
+}

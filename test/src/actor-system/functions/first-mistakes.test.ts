@@ -1,0 +1,71 @@
+import { expect } from 'chai';
+import { actorOf, fromJob, fromSteps, type Job, type Steps, startActor } from 'synod/actor';
+import { createTestSystem } from 'synod/testing';
+import { rejectionOf } from '../../../errors.ts';
+
+type Services = { mailer: { send(): Promise<void> } };
+const ONCE = { attemptsMax: 1 };
+
+describe('first mistakes with functions', () => {
+  it('accepts the imported actorOf, and explains the imported startActor', async () => {
+    const machines = {
+      strictDeploys: true,
+      inbox: fromSteps(async ({ receive }: Steps) => [
+        await receive('a', { type: 'a' }),
+        await receive('b', { type: 'b' }),
+      ]),
+      sender: fromSteps(({ self, send }: Steps) => send('send', actorOf(self, 'inbox', 'i'), { type: 'a' })),
+      job: fromJob(({ self }) => actorOf(self, 'inbox', 'i').send({ type: 'b' })),
+      starter: fromJob(({ self }) => startActor(self, 'inbox', { id: 'j' }), ONCE),
+    };
+    await using system = await createTestSystem({ machines, onActorFailed() {} });
+    for (const machine of ['inbox', 'sender', 'job', 'starter'] as const)
+      await system.start(machine, { id: 'i' });
+    expect(await system.get('inbox', 'i').output()).to.deep.equal([{ type: 'a' }, { type: 'b' }]);
+    expect((await rejectionOf(system.get('starter', 'i').output())).message).to.include(
+      'its own `actorOf` and `start`',
+    );
+  });
+
+  const job = fromJob(({ services }: Job<unknown, Services>) => services.mailer.send(), ONCE);
+  const inBody = fromSteps(({ services: { mailer }, step }: Steps<unknown, never, Services>) =>
+    step('send', () => mailer.send(), ONCE),
+  );
+  const unrelated = fromJob(({ input }: Job<Services>) => input.mailer, ONCE);
+  for (const [name, machine, services, pattern] of [
+    ['names the missing services of a job', job, undefined, /has no `services`/],
+    ['names the missing services of a function', inBody, undefined, /has no `services`/],
+    ['names one missing service', job, { other: { send() {} } }, /lack 'mailer'/],
+    ['does not blame services for another error', unrelated, undefined, /^(?!.*services)/],
+  ] as const)
+    it(name, async () => {
+      await using system = await createTestSystem({
+        machines: { machine, strictDeploys: true },
+        services,
+        onActorFailed() {},
+      });
+      const actor = await system.start('machine', { id: 'a' });
+      expect((await rejectionOf(actor.output())).message).to.match(pattern);
+    });
+
+  for (const [fakes, warns] of [
+    [['sendMail'], true],
+    [['sendEmail'], false],
+    [['refund'], false],
+    [['sendMail', 'sendEmail'], false],
+  ] as const)
+    it(`${warns ? 'warns' : 'does not warn'} of the fakes ${fakes} for the step sendEmail`, async () => {
+      const warnings: unknown[] = [];
+      const system = await createTestSystem({
+        machines: {
+          strictDeploys: true,
+          order: fromSteps((steps: Steps) => steps.step('sendEmail', () => {})),
+        },
+        provide: { order: { steps: Object.fromEntries(fakes.map((fake) => [fake, () => {}])) } },
+        onWarning: ({ code }) => warnings.push(code),
+      });
+      await (await system.start('order', { id: 'o' })).output();
+      await system.close();
+      expect(warnings).to.deep.equal(warns ? ['SYNOD_FAKE_UNUSED'] : []);
+    });
+});

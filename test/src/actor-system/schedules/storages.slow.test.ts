@@ -1,0 +1,78 @@
+import { spawnSync } from 'node:child_process';
+import { expect } from 'chai';
+import { createActorSystem, restoreBackup } from 'synod';
+import { openInspector } from 'synod/inspector';
+import { schedulesCommand } from '../../../../src/cli/commands/schedules-command.ts';
+import { moduleBeside, nodeArguments } from '../../../files.ts';
+import { usePostgres } from '../../../postgres-server.ts';
+import { PATIENT } from '../../../timeouts.ts';
+import { until } from '../../../until.ts';
+import { runActors } from '../../cli/actors/shop.ts';
+import { temporaryPaths } from '../harness.ts';
+import { Deployment, MACHINES } from '../postgres/deployment.ts';
+
+const machines = moduleBeside('./machines', import.meta.url);
+const MAIN = nodeArguments(moduleBeside('../../../../src/cli/main', import.meta.url));
+const DEFINITION = { machine: 'echo', input: 'a', cron: '* * * * * *' };
+const run = (...args: string[]) => runActors(args, { command: schedulesCommand });
+
+describe('a schedule with real threads', () => {
+  const server = usePostgres();
+  const newPath = temporaryPaths();
+
+  it('is set by a client on PostgreSQL, and continues in a restored folder', async () => {
+    await using deployment = new Deployment(server());
+    await deployment.open({ machines, threads: 1 });
+    const web = await deployment.connect({ machines });
+    await web.schedule('s').set(DEFINITION, PATIENT);
+    await until(async () => (await web.count({ status: 'done' }, PATIENT)).total >= 2);
+    const source = ['--postgres', server().url, '--schema', deployment.schema];
+    expect((await run('run', 's', ...source)).stdout).to.include('has started echo s@manual-');
+    expect((await run('set', 's', '{}', ...source)).stderr).to.include('set needs --url');
+    const file = newPath();
+    const dataDir = newPath();
+    await web.backUp(file, PATIENT);
+    await restoreBackup({ file, dataDir, threads: 1 });
+    {
+      await using system = await createActorSystem({ machines, dataDir });
+      const { total } = await system.count({}, PATIENT);
+      await until(async () => (await system.count({}, PATIENT)).total > total + 1);
+    }
+    expect((await run('list', '--data', dataDir)).stdout).to.match(/^s +echo +\* \* .* UTC/m);
+    expect((await runActors(['check', '--machines', `${machines}`, '--data', dataDir])).status).to.equal(0);
+    expect(
+      spawnSync(
+        process.execPath,
+        [...MAIN, 'actors', 'check', '--machines', `${MACHINES}`, '--data', dataDir],
+        { encoding: 'utf8' },
+      ).stderr,
+    ).to.include("the schedule 's' cannot start");
+    expect(deployment.warnings).to.deep.equal([]);
+  });
+
+  it('is steered by the command line, in memory and under inspection', async () => {
+    const warnings: Error[] = [];
+    await using system = await createActorSystem({
+      machines,
+      threads: 1,
+      onWarning: (warning) => warnings.push(warning),
+      inspect() {},
+    });
+    await using inspector = await openInspector(system);
+    const command = (...args: string[]) => run(...args, '--url', inspector.url);
+    expect((await command('set', 's', JSON.stringify(DEFINITION))).stdout).to.equal(
+      'The schedule s is set.\n',
+    );
+    await until(async () => (await system.count({ status: 'done' }, PATIENT)).total >= 2);
+    await command('pause', 's');
+    await until(async () => /^s +echo .* paused .* done$/m.test((await command('list', 's')).stdout));
+    for (const [status, ...args] of [
+      [0, 'resume', 's'],
+      [2, 'set', 's', '{"machine":"eco","cron":"@daily"}'],
+      [0, 'delete', 's'],
+      [1, 'delete', 's'],
+    ] as const)
+      expect((await command(...args)).status).to.equal(status);
+    expect([(await command('list')).stderr, warnings]).to.deep.equal(['There are no schedules.\n', []]);
+  });
+});
