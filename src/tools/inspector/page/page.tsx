@@ -2,6 +2,8 @@ import './page.css';
 import './console/console.css';
 import './console/tables.css';
 import './console/runs/steps.css';
+import './console/system/overview.css';
+import './console/system/phone.css';
 import { render } from 'preact';
 import { useLayoutEffect } from 'preact/hooks';
 import { ChartView } from './chart/chart-view.tsx';

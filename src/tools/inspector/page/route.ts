@@ -16,8 +16,8 @@ const NAMES = [
 ] as const;
 
 /**
- * `view` is `timeline`, `queues`, `processes`, `dead-letters`, or absent for the actors. `id` selects one actor, and `queue` one
- * queue. The others filter the list: `state` is a path of keys as JSON, and `error` is the message of a group of failures.
+ * `view` is a page, `dead-letters`, or absent for the actors of `machine`. `id` selects one actor, and `queue` one
+ * queue. The others filter the list: `state` is a path of keys as JSON, and `error` is the pattern of a group of failures.
  */
 export type Route = { readonly [Name in (typeof NAMES)[number]]?: string | undefined };
 
@@ -25,6 +25,22 @@ export const route = signal(currentRoute());
 addEventListener('hashchange', () => {
   route.value = currentRoute();
 });
+
+/** The pages of an actor system, with their titles. */
+export const PAGES = {
+  overview: 'Overview',
+  machines: 'Machines',
+  queues: 'Queues',
+  schedules: 'Schedules',
+  processes: 'Processes',
+  timeline: 'Timeline',
+};
+
+export function currentPage(): keyof typeof PAGES {
+  const { view = '' } = route.value;
+  if (Object.hasOwn(PAGES, view)) return view as keyof typeof PAGES;
+  return Object.values(route.value).some(Boolean) ? 'machines' : 'overview';
+}
 
 /** Returns a link to the current route with some changes. */
 export function linkTo(changes: Route): string {
@@ -41,7 +57,7 @@ export function changeRoute(changes: Route): void {
 /** Selects a machine, unless the URL already has one whose `hashchange` event is still pending. */
 export function defaultToMachine(machine: string): void {
   route.value = currentRoute();
-  if (route.value.machine === undefined) changeRoute({ machine });
+  if (route.value.machine === undefined && currentPage() !== 'overview') changeRoute({ machine });
 }
 
 function currentRoute(): Route {

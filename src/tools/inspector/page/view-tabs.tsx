@@ -1,20 +1,19 @@
 import { features } from './features.ts';
-import { linkTo, route } from './route.ts';
-
-const VIEWS = { queues: 'Queues', processes: 'Processes', timeline: 'Timeline' };
+import { currentPage, linkTo, PAGES, route } from './route.ts';
 
 /** Switches between the pages of an actor system. */
 export function ViewTabs() {
   const { hasConsole, isMounted } = features.value;
   if (!hasConsole) return null;
-  const views = Object.entries(VIEWS).filter(([view]) => !(isMounted && view === 'timeline'));
+  const pages = Object.entries(PAGES).filter(([page]) => !(isMounted && page === 'timeline'));
+  const linkOf = (page: string): string => {
+    if (page === 'overview') return '#';
+    return linkTo({ view: page === 'machines' && route.value.machine !== undefined ? undefined : page });
+  };
   return (
     <nav class="segments" aria-label="View">
-      <a href={linkTo({ view: undefined })} aria-current={views.every(([view]) => view !== route.value.view)}>
-        Machines
-      </a>
-      {views.map(([view, title]) => (
-        <a key={view} href={linkTo({ view })} aria-current={view === route.value.view}>
+      {pages.map(([page, title]) => (
+        <a key={page} href={linkOf(page)} aria-current={page === currentPage()}>
           {title}
         </a>
       ))}

@@ -2,15 +2,18 @@ import { useEffect, useMemo } from 'preact/hooks';
 import type { MachineCharts } from '../../api/machine-charts.ts';
 import type { ActorGroup, GroupedCounts } from '../../api/operator.ts';
 import { features } from '../features.ts';
-import { defaultToMachine, route } from '../route.ts';
+import { currentPage, defaultToMachine, route } from '../route.ts';
 import { Theme } from '../theme.tsx';
 import { ViewTabs } from '../view-tabs.tsx';
 import { ActorView } from './actor-view.tsx';
 import { isConnectionLost, overduePolls, usePolled, usePolledFeatures } from './api.ts';
 import { hostedCharts, machineChart } from './charts.ts';
-import { Overview } from './overview.tsx';
+import { MachineView } from './machine-view.tsx';
+import { MachineLinks } from './system/machine-links.tsx';
+import { Overview } from './system/overview.tsx';
 import { ProcessList } from './system/processes.tsx';
 import { QueueList } from './system/queues.tsx';
+import { ScheduleList } from './system/schedules.tsx';
 
 /** Charts change only when the system restarts. */
 const CHARTS_INTERVAL_MS = 30_000;
@@ -32,7 +35,7 @@ export function Console() {
   useEffect(() => {
     if (machine === undefined && first !== undefined) defaultToMachine(first);
     document.title = `${[machine ?? 'Actors', id ?? []].flat().join(' ')} · Synod`;
-  }, [machine, id, first]);
+  }, [view, machine, id, first]);
   const problem = connectionProblem() ?? (counts.failure ?? machines.failure)?.message;
   // The page of processes explains why the counts are missing.
   const explainsProblem = view === 'processes' && !isConnectionLost.value;
@@ -40,21 +43,21 @@ export function Console() {
   const mode = features.value.isReadOnly ? 'read-only' : 'live';
   return (
     <>
-      <header>
+      <header class="console-header">
         <h1>
           Actors <small>{problem === undefined ? mode : 'stale'}</small>
         </h1>
         <ViewTabs />
-        <nav class="machines" aria-label="Machine">
-          {names.map((name) => (
-            <MachineLink key={name} name={name} groups={groups && groupsOf(name)} />
-          ))}
-        </nav>
+        {currentPage() === 'overview' ? (
+          <span class="machines" />
+        ) : (
+          <MachineLinks class="machines" names={names} groups={groups} />
+        )}
         {problem === undefined ? null : <em role="alert">{problem}</em>}
         <Theme />
       </header>
       <div class={isStale ? 'console stale' : 'console'}>
-        <CurrentView charts={charts} groups={groups} hasProblem={problem !== undefined} />
+        <CurrentView names={names} charts={charts} groups={groups} hasProblem={problem !== undefined} />
       </div>
     </>
   );
@@ -68,6 +71,7 @@ function connectionProblem(): string | undefined {
 
 /** Shows the view that the route selects, or a hint until the data for that view has arrived. */
 function CurrentView({
+  names,
   charts,
   groups,
   hasProblem,
@@ -75,46 +79,28 @@ function CurrentView({
   readonly charts: ReturnType<typeof hostedCharts> | undefined;
   readonly groups: readonly ActorGroup[] | undefined;
   readonly hasProblem: boolean;
+  readonly names: readonly string[];
 }) {
   const { view, machine, id } = route.value;
+  if (view === 'schedules') return <ScheduleList />;
   if (view === 'queues') return <QueueList />;
   if (view === 'processes') return <ProcessList />;
   const hint = (
     <p class="hint blank">{hasProblem ? 'The actors cannot be read. See Processes.' : 'Loading…'}</p>
   );
+  if (currentPage() === 'overview')
+    return groups === undefined ? hint : <Overview names={names} groups={groups} />;
   if (charts === undefined || machine === undefined) return hint;
   if (id !== undefined)
     return <ActorView key={JSON.stringify([machine, id])} machine={machine} id={id} charts={charts} />;
   if (groups === undefined) return hint;
   return (
-    <Overview
+    <MachineView
       key={machine}
       machine={machine}
       chart={machineChart(charts, machine)?.chart}
       isFunction={machineChart(charts, machine)?.isFunction}
       groups={groups.filter((group) => group.machine === machine)}
     />
-  );
-}
-
-function MachineLink({
-  name,
-  groups,
-}: {
-  readonly name: string;
-  readonly groups: readonly ActorGroup[] | undefined;
-}) {
-  const total = groups?.reduce((sum, { count }) => sum + count, 0);
-  const failed = groups?.reduce((sum, { status, count }) => sum + (status === 'error' ? count : 0), 0);
-  const paused = groups?.reduce((sum, { isPaused, count }) => sum + (isPaused ? count : 0), 0);
-  return (
-    <a
-      href={`#${new URLSearchParams({ machine: name })}`}
-      aria-current={name === route.value.machine && !['queues', 'processes'].includes(route.value.view ?? '')}
-    >
-      <b>{name}</b> <span>{total?.toLocaleString()}</span>{' '}
-      {paused ? <span class="status status-paused">{paused.toLocaleString()} paused</span> : null}{' '}
-      {failed ? <span class="status status-error">{failed.toLocaleString()} in error</span> : null}
-    </a>
   );
 }

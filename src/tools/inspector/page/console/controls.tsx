@@ -129,7 +129,10 @@ export function SendForm({
   const [type, setType] = useState('');
   const [payload, setPayload] = useState('');
   const { run, outcome } = useChange(WAITING);
-  const types = chart === undefined ? [] : [...eventTypesOf(chart, activeIds(chart, value))];
+  const types = [
+    ...(actor.awaitedTypes ?? []).map((awaited) => [awaited, true] as const),
+    ...(chart === undefined ? [] : eventTypesOf(chart, activeIds(chart, value))),
+  ];
   const send = (event: Event) => {
     event.preventDefault();
     void run(async () => {

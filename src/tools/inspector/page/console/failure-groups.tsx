@@ -21,13 +21,13 @@ export function FailureGroups({
         <p class="hint">Only the latest {GROUPED_MAX.toLocaleString()} failures are grouped.</p>
       ) : null}
       <Paged items={groups} step={20}>
-        {({ message, actors }) => (
+        {({ message, pattern, actors }) => (
           <button
-            key={message}
+            key={pattern}
             type="button"
-            aria-pressed={message === group?.message}
+            aria-pressed={pattern === group?.pattern}
             onClick={() =>
-              changeRoute({ status: 'error', error: message === group?.message ? undefined : message })
+              changeRoute({ status: 'error', error: pattern === group?.pattern ? undefined : pattern })
             }
           >
             <span>{message}</span> <span class="status status-error">{actors.length.toLocaleString()}</span>

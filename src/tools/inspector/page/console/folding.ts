@@ -31,14 +31,14 @@ export function foldFrames(stack: string): FrameGroup[] {
 /** Groups consecutive entries whose rows differ only in their time. A transition that changes the state stays apart. */
 export function foldHistory(entries: readonly JsonHistoryEntry[]): Run[] {
   return runsOf(
-    entries.map(({ event, child, value, error }, index) => {
+    entries.map(({ event, child, value, error, handledError }, index) => {
       const before = entries[Math.max(0, index - 1)]!.value;
       return JSON.stringify([
         event.type,
         child,
         before,
         value,
-        error === undefined ? null : messageOf(error),
+        error === undefined ? handledError?.message : messageOf(error),
       ]);
     }),
   );

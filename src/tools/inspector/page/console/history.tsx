@@ -76,9 +76,7 @@ export function History({ history: { data, failure }, isOfFunction, moment, onSe
             {words ?? type}
             {entry.child && ` (${isOfFunction ? '' : 'child '}${entry.child.join(' › ')})`}
           </b>
-          <span>
-            {entry.error === undefined ? `→ ${stateText(entry.value)}` : `threw: ${messageOf(entry.error)}`}
-          </span>
+          <Outcome {...entry} />
         </button>
         {index === run.last && run.first < run.last ? (
           <button
@@ -112,5 +110,15 @@ export function History({ history: { data, failure }, isOfFunction, moment, onSe
         {first > 0 ? <More onClick={() => setCount(rows.length - first + PAGE_ROWS)} /> : null}
       </div>
     </section>
+  );
+}
+
+function Outcome({ value, error, handledError }: JsonHistoryEntry) {
+  if (error !== undefined) return <span>threw: {messageOf(error)}</span>;
+  return (
+    <span>
+      → {stateText(value)}
+      {handledError && <span class="failing"> ({handledError.message})</span>}
+    </span>
   );
 }

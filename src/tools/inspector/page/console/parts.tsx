@@ -84,8 +84,13 @@ interface TableProps {
 }
 
 export function Table({ class: name, columns, empty, children }: TableProps) {
+  // A phone shows each title beside its cell.
+  const titles = columns.map((title, index) => [
+    `--column-${index + 1}`,
+    title ? JSON.stringify(title) : 'none',
+  ]);
   return (
-    <table class={name}>
+    <table class={`listing ${name}`} style={Object.fromEntries(titles)}>
       <thead>
         <tr>
           {columns.map((column) => (

@@ -12,7 +12,7 @@ import { leavesOf, matchesOf, parsePath } from './states.ts';
 const CONDITION = /(?:"(?:\\.|[^"\\])*"|\S)+/g;
 export const GROUPED_MAX = 1000;
 /** Each poll reads the records of those failures. */
-const FAILURES_INTERVAL_MS = 5000;
+export const FAILURES_INTERVAL_MS = 5000;
 
 export interface ListSelection {
   /** Undefined while the search by attribute is incomplete. */
@@ -65,7 +65,11 @@ export function useSelection(
   const group =
     error === undefined
       ? undefined
-      : (failures.data?.find(({ message }) => message === error) ?? { message: error, actors: [] });
+      : (failures.data?.find(({ message, pattern }) => pattern === error || message === error) ?? {
+          message: error,
+          pattern: error,
+          actors: [],
+        });
   const grouped = failures.data?.reduce((sum, { actors }) => sum + actors.length, 0);
   const hasUngrouped = grouped === GROUPED_MAX && countOf('error') > GROUPED_MAX;
   return {

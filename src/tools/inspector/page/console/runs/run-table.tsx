@@ -4,7 +4,7 @@ import type { ActorRow, LatestActors } from '../../../api/latest.ts';
 import { linkTo } from '../../route.ts';
 import { usePolled } from '../api.ts';
 import { Age, Failure, Status, Table } from '../parts.tsx';
-import type { RowsProps } from '../selection.ts';
+import { FAILURES_INTERVAL_MS, type RowsProps } from '../selection.ts';
 import { stateText } from '../states.ts';
 
 const PAGE_RUNS = 50;
@@ -15,7 +15,7 @@ const paging = signal<{ readonly list: string; readonly ends: readonly ActorRow[
 
 /** Shows the runs that match a filter, or those of a group of failures, latest first. */
 export function RunTable({ filter, group, hint }: RowsProps) {
-  const list = JSON.stringify([filter, group?.message]);
+  const list = JSON.stringify([filter, group?.pattern]);
   const ends = paging.value.list === list ? paging.value.ends : [];
   const setEnds = (next: readonly ActorRow[]): void => {
     paging.value = { list, ends: next };
@@ -23,9 +23,15 @@ export function RunTable({ filter, group, hint }: RowsProps) {
   useEffect(() => setEnds(ends), [list]);
   const after = ends.at(-1);
   // Reading one further run shows whether there is another page.
-  const query = { ...filter, enteredBefore: after?.enteredAt, afterId: after?.id, limit: PAGE_RUNS + 1 };
-  const { data, failure } = usePolled<LatestActors>('latest', group ? undefined : query);
-  const runs: readonly ActorRow[] | undefined = group?.actors.slice(ends.length * PAGE_RUNS) ?? data?.actors;
+  const query = {
+    ...filter,
+    enteredBefore: after?.enteredAt,
+    afterId: after?.id,
+    pattern: group?.pattern,
+    limit: PAGE_RUNS + 1,
+  };
+  const { data, failure } = usePolled<LatestActors>('latest', query, group && FAILURES_INTERVAL_MS);
+  const runs = data?.actors;
   const hasOlder = runs !== undefined && runs.length > PAGE_RUNS;
   return (
     <>
@@ -36,7 +42,7 @@ export function RunTable({ filter, group, hint }: RowsProps) {
         )}
         <Table
           class="runs"
-          columns={['Id', 'Step', 'Status', 'Changed', 'Error']}
+          columns={['Id', 'Step', 'Status', 'Changed', 'Input', 'Error']}
           empty={`No run matches.${hint ? ` ${hint}.` : ''}`}
         >
           {runs
@@ -49,7 +55,9 @@ export function RunTable({ filter, group, hint }: RowsProps) {
                 isPaused,
                 enteredAt,
                 isStranded,
-                message = group?.message ?? (isStranded && STRANDED),
+                activity,
+                input,
+                message = isStranded && STRANDED,
               }) => (
                 <tr key={id}>
                   <td class="clipped" title={id}>
@@ -59,10 +67,17 @@ export function RunTable({ filter, group, hint }: RowsProps) {
                     {stateText(value)}
                   </td>
                   <td>
-                    <Status status={status} isPaused={isPaused} />
+                    {activity ? (
+                      <Activity activity={activity} />
+                    ) : (
+                      <Status status={status} isPaused={isPaused} />
+                    )}
                   </td>
                   <td>
                     <Age at={enteredAt} />
+                  </td>
+                  <td class="clipped" title={input}>
+                    {input}
                   </td>
                   <td class="clipped failing" title={message}>
                     {message}
@@ -94,4 +109,9 @@ export function RunTable({ filter, group, hint }: RowsProps) {
       </nav>
     </>
   );
+}
+
+function Activity({ activity }: Pick<ActorRow, 'activity'>) {
+  if (activity === 'backingOff') return <span class="status status-paused">backing off</span>;
+  return <span class="status status-active">{activity}</span>;
 }

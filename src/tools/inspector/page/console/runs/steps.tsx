@@ -53,7 +53,13 @@ export function Steps({ actor, steps, path, history = [] }: StepsProps) {
   const tabStop = rows.find(({ name }) => name === selected) ?? rows[current - page * PAGE_STEPS] ?? rows[0];
   const list = useRef<HTMLOListElement>(null);
   useLayoutEffect(() => {
-    list.current?.querySelector('[tabindex="0"]')?.scrollIntoView({ block: 'nearest' });
+    // `scrollIntoView` would also scroll the page of a phone away from the error.
+    const row = list.current?.querySelector('[tabindex="0"]');
+    if (row)
+      list.current!.scrollTop += Math.max(
+        0,
+        Math.ceil(row.getBoundingClientRect().bottom - list.current!.getBoundingClientRect().bottom),
+      );
   }, [page]);
   return (
     <section class="steps" aria-label="Steps">

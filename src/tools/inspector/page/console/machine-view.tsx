@@ -10,7 +10,7 @@ import { Paged } from './parts.tsx';
 import { useSelection } from './selection.ts';
 import { countStates, parsePath, pathTo, stateAt } from './states.ts';
 
-interface OverviewProps {
+interface MachineViewProps {
   readonly machine: string;
   /** Undefined if the code does not have the machine. */
   readonly chart: Chart | undefined;
@@ -19,7 +19,7 @@ interface OverviewProps {
 }
 
 /** Shows how the actors of a machine are distributed over its states or steps, and lists them. */
-export function Overview({ machine, chart, isFunction = false, groups }: OverviewProps) {
+export function MachineView({ machine, chart, isFunction = false, groups }: MachineViewProps) {
   const { known, unknown } = useMemo(
     () => countStates(isFunction ? undefined : chart, groups),
     [chart, groups],
