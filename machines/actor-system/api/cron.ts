@@ -1,4 +1,5 @@
-import { Cron, CronPattern } from 'croner';
+import { createRequire } from 'node:module';
+import type * as Croner from 'croner';
 import type { AnyActorRef } from 'xstate';
 import { currentDateMs } from '../../../actors/platform/real-time.ts';
 import { BadOptionError } from '../../../actors/support/errors.ts';
@@ -62,7 +63,12 @@ export function cron(expression: string, options?: CronOptions): CronDelay {
   return Object.assign(delay, { [SCHEDULE]: { name, nextMs } });
 }
 
-function parse(expression: string, timezone: string): Cron {
+/** Loaded on demand, because most threads never parse an expression. */
+let croner: typeof Croner | undefined;
+
+function parse(expression: string, timezone: string): Croner.Cron {
+  croner ??= createRequire(import.meta.url)('croner') as typeof Croner;
+  const { Cron, CronPattern } = croner;
   const invalid = (cause: string): Error =>
     new BadOptionError('expression', expression, `a cron expression such as '0 2 * * *' (${cause})`);
   try {

@@ -55,3 +55,7 @@ export type ScheduleEvent =
   /** The caller of `runNow` has started a run. */
   | { readonly type: 'ran'; readonly machine: string; readonly id: string }
   | ProbedEvent;
+
+export function runIdOf(schedule: string, dueAt: number): string {
+  return `${schedule}@${new Date(dueAt).toISOString().replace('.000', '')}`;
+}

@@ -1,6 +1,5 @@
 /* Describes schedules from their stored snapshots, without loading them. */
 
-import { matchesState } from 'xstate';
 import type { SynodError } from '../../../actors/support/errors.ts';
 import { NoSuchActorError } from '../../../machines/actor-system/api/actor-errors.ts';
 import { ScheduleBlockedError } from '../../../machines/actor-system/api/schedules/errors.ts';
@@ -11,6 +10,8 @@ import type { ActorReader } from '../operating/actor-reader.ts';
 import { inBatches } from '../operating/for-each-actor.ts';
 import type { ActorDescription } from '../operating/types.ts';
 import type { ScheduleDescription, ScheduledRun } from './types.ts';
+
+type Regions = Readonly<Record<'clock' | 'run', string>>;
 
 export interface StoredSchedule {
   readonly context: ScheduleContext;
@@ -63,7 +64,7 @@ async function findSchedule(
     cron,
     timeZone,
     ...(overlaps && { overlaps }),
-    isPaused: matchesState({ clock: 'paused' }, actor.value!),
+    isPaused: (actor.value as Regions).clock === 'paused',
     nextAt,
     lastRun: lastRun && runOf(lastRun),
     ...(skipped && { skipped: { ...skipped, activeRun: runOf(skipped.activeRun) } }),
@@ -84,7 +85,7 @@ function obstacleOf(
       `its actor is paused. Call system.resume({ machine: '${SCHEDULE_MACHINE}' })`,
     );
   if (clockError !== undefined) return ScheduleBlockedError.ofClock(id, clockError);
-  return matchesState({ run: 'blocked' }, value!)
+  return (value as Regions).run === 'blocked'
     ? ScheduleBlockedError.ofMachine(id, definition.machine)
     : undefined;
 }

@@ -100,5 +100,5 @@ export function machineIn(
   { machines }: Pick<UserCode, 'machines'>,
   name: string,
 ): AnyStateMachine | undefined {
-  return name === SCHEDULE_MACHINE ? scheduleMachine : machines.get(name);
+  return name === SCHEDULE_MACHINE ? scheduleMachine() : machines.get(name);
 }

@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import { pause } from '../../../../actors/core/world.ts';
+import { TABLES } from '../../../../machines/actor-system/data/records.ts';
 import type { ActorSystem } from '../../../../src/index.ts';
 import { moduleBeside } from '../../../files.ts';
 import { type Mode, useMachines, worldOf } from '../combinations/worlds.ts';
@@ -54,4 +55,18 @@ describe('a schedule in the simulator', () => {
           await system.get('echo', lastRun!.id).output(),
         ]).to.deep.equal([nextAt, 1, 'old']);
       }));
+
+  it('runs every minute for a week in constant space', () =>
+    inWorld('durable', 600_000, async (system, world) => {
+      await system.schedule('s').set({ machine: 'echo', cron: '* * * * *' });
+      const sizes: number[] = [];
+      for (let day = 0; day < 7; day++) {
+        await pause(world.host.clock, DAY_MS);
+        const { journal } = world.storedOn()[0]!;
+        const records = Object.values(TABLES).flatMap((table) => [...journal.range([table])]);
+        sizes.push(records.reduce((sum, [key, bytes]) => sum + `${key}`.length + bytes.byteLength, 0));
+        expect((await system.count({ status: 'done' })).total).to.be.within(9, 12);
+      }
+      expect(Math.max(...sizes)).to.be.below(1.25 * sizes[0]!);
+    }));
 });
