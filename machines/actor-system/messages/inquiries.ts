@@ -83,6 +83,8 @@ export interface PackedDescription {
   readonly running?:
     | readonly (readonly [ticket: string, grantedMs: number | undefined, process?: string | undefined])[]
     | undefined;
+  /** For a schedule, the machines that a deploy has removed from its shard. */
+  readonly removedMachines?: readonly string[];
   /** The types of the events for which a function is waiting. */
   readonly awaitedTypes?: readonly string[];
   /** The counts of the children that have been interrupted. A snapshot lacks them, or may be behind. */

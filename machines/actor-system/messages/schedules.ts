@@ -59,3 +59,8 @@ export type ScheduleEvent =
 export function runIdOf(schedule: string, dueAt: number): string {
   return `${schedule}@${new Date(dueAt).toISOString().replace('.000', '')}`;
 }
+
+/** Returns the machine that a stored schedule starts. */
+export function scheduledMachineIn({ snapshot }: { readonly snapshot: unknown }): string {
+  return (snapshot as { readonly context: ScheduleContext }).context.definition.machine;
+}

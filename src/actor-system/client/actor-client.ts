@@ -30,6 +30,7 @@ import {
   withTrace,
 } from '../../../machines/actor-system/messages/operations.ts';
 import { placeActor } from '../../../machines/actor-system/messages/placement.ts';
+import { SCHEDULE_MACHINE } from '../../../machines/actor-system/messages/schedules.ts';
 import { type CallerSettings, callerSettings } from '../../../machines/actor-system/settings.ts';
 import type { Gateway, GatewayUser } from '../../client/gateway.ts';
 import { RECOVERY_MS } from '../../client/outages.ts';
@@ -372,7 +373,8 @@ function savedOf(stored: object): SavedMachine {
 
 /** Adds the caller's trace context to an operation that runs a machine. */
 function traced(operation: Operation): Operation {
-  if (operation.trace !== undefined) return operation;
+  // Each timer of a schedule starts the next, so its trace would never end.
+  if (operation.trace !== undefined || operation.machine === SCHEDULE_MACHINE) return operation;
   return isForMachine(operation) || operation.kind === 'retry' || operation.kind === 'keyed'
     ? withTrace(operation, activeTrace())
     : operation;

@@ -3,10 +3,12 @@
 import type { SynodError } from '../../../actors/support/errors.ts';
 import { NoSuchActorError } from '../../../machines/actor-system/api/actor-errors.ts';
 import { ScheduleBlockedError } from '../../../machines/actor-system/api/schedules/errors.ts';
+import type { ActorKey } from '../../../machines/actor-system/messages/addresses.ts';
 import type { ScheduleContext, StoredRun } from '../../../machines/actor-system/messages/schedules.ts';
 import { SCHEDULE_MACHINE } from '../../../machines/actor-system/messages/schedules.ts';
 import type { WaitOptions } from '../client/types.ts';
 import type { ActorReader } from '../operating/actor-reader.ts';
+import { descriptionOf } from '../operating/decoding.ts';
 import { inBatches } from '../operating/for-each-actor.ts';
 import type { ActorDescription } from '../operating/types.ts';
 import type { ScheduleDescription, ScheduledRun } from './types.ts';
@@ -44,19 +46,23 @@ export async function* readSchedules(
       if (found !== undefined) yield found.description;
 }
 
-async function findSchedule(
+export async function findSchedule(
   reader: ActorReader,
   id: string,
   options: WaitOptions | undefined,
 ): Promise<StoredSchedule | undefined> {
-  const actor = await reader.tryDescribe([SCHEDULE_MACHINE, id], options);
-  if (actor?.context === undefined) return undefined;
+  const key: ActorKey = [SCHEDULE_MACHINE, id];
+  const packed = await reader.find(key, options);
+  if (!packed?.snapshot) return undefined;
+  const actor = descriptionOf(reader.data, key, packed);
   const context = actor.context as ScheduleContext;
   const { definition, nextAt, lastRun, skipped } = context;
   const { machine, cron, timeZone, overlaps } = definition;
   const runOf = (run: StoredRun): ScheduledRun =>
     run.machine === machine ? { id: run.id, at: run.at } : run;
-  const obstacle = obstacleOf(actor, context);
+  const obstacle = packed.removedMachines?.includes(machine)
+    ? ScheduleBlockedError.ofMachine(id, machine)
+    : obstacleOf(actor, context);
   const description: ScheduleDescription = {
     id,
     machine,

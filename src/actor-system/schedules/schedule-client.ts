@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { freshId } from '../../../actors/platform/real-time.ts';
 import { BadOptionError, SynodError } from '../../../actors/support/errors.ts';
 import { anything, checkOptions, flag, optionsOf, required, text } from '../../../actors/support/options.ts';
@@ -11,7 +12,7 @@ import type { ActorClient } from '../client/actor-client.ts';
 import { type CallLimits, limitsOf } from '../client/call-limits.ts';
 import type { WaitOptions } from '../client/types.ts';
 import type { ActorReader } from '../operating/actor-reader.ts';
-import { noSuchSchedule, readSchedule } from './read-schedules.ts';
+import { findSchedule, noSuchSchedule, readSchedule } from './read-schedules.ts';
 import type { ScheduleDefinition, ScheduleDescription } from './types.ts';
 
 /** Each description transfers the input. */
@@ -54,7 +55,12 @@ export class ScheduleClient {
         { kind: 'probe', machine: definition.machine, id: runIdOf(id, 0) },
         limits,
       );
-      if (reply?.kind === 'notUpgraded') throw notUpgraded(id);
+      if (reply?.kind === 'notUpgraded') {
+        // After a rollback, the service must be able to start beside that release.
+        const stored = await findSchedule(this.#options.reader, id, options);
+        if (isDeepStrictEqual(stored?.context.definition, definition)) return;
+        throw notUpgraded(id);
+      }
       await this.#submit({ kind: 'start', machine: SCHEDULE_MACHINE, id, data }, limits);
       // If the schedule has been deleted since, that call counts as the later one.
       await this.#ask(id, { type: 'set', definition }, limits);
@@ -70,17 +76,21 @@ export class ScheduleClient {
   }
 
   steer(id: string, type: 'pause' | 'resume', options?: WaitOptions): Promise<void> {
-    return this.#inOrder(id, options, async (limits) => {
+    return this.#afterEarlier(id, options, async (limits) => {
       if (!(await this.#ask(id, { type }, limits))) throw noSuchSchedule(id);
     });
   }
 
   /** The caller starts the run itself, so that the run exists when the call resolves. */
   runNow(id: string, options?: WaitOptions): Promise<ActorKey> {
-    const { reader, checkMachine, makeId = freshId } = this.#options;
+    const { reader, makeId = freshId } = this.#options;
     return this.#inOrder(id, options, async (limits) => {
-      const { machine, input } = (await readSchedule(reader, id, options)).context.definition;
-      checkMachine(machine);
+      const {
+        context,
+        description: { blocked },
+      } = await readSchedule(reader, id, options);
+      const { machine, input } = context.definition;
+      if (blocked !== undefined) throw new SynodError('SYNOD_SCHEDULE_BLOCKED', blocked.message);
       const run = { machine, id: `${id}@manual-${makeId().slice(-12)}` };
       await this.#submit({ kind: 'start', ...run, data: input }, limits);
       await this.#ask(id, { type: 'ran', ...run }, limits);
@@ -89,7 +99,7 @@ export class ScheduleClient {
   }
 
   delete(id: string, options?: WaitOptions): Promise<void> {
-    return this.#inOrder(id, options, async (limits) => {
+    return this.#afterEarlier(id, options, async (limits) => {
       await this.#submit({ kind: 'stop', machine: SCHEDULE_MACHINE, id }, limits);
     });
   }
@@ -99,7 +109,7 @@ export class ScheduleClient {
     checkOptions(DEFINITION, given);
     const { machine, timeZone = 'UTC', overlaps = false } = given;
     checkMachine(machine);
-    cron(given.cron, { timeZone });
+    checkTimes(given.cron, timeZone);
     if (!fitsJournal([machine, runIdOf(id, 0)], true))
       throw new BadOptionError(
         'id',
@@ -131,19 +141,37 @@ export class ScheduleClient {
     return true;
   }
 
-  /** A call takes several operations, between which no later call for the same schedule must come. */
-  async #inOrder<Result>(
+  async #afterEarlier<Result>(
     id: string,
     options: WaitOptions | undefined,
     call: (limits: CallLimits) => Promise<Result>,
   ): Promise<Result> {
     const limits = limitsOf(options);
-    const result = this.#calls.get(id)?.then(() => call(limits)) ?? call(limits);
+    return this.#calls.get(id)?.then(() => call(limits)) ?? call(limits);
+  }
+
+  /** For a call of several operations, between which no later call for the same schedule must come. */
+  async #inOrder<Result>(
+    id: string,
+    options: WaitOptions | undefined,
+    call: (limits: CallLimits) => Promise<Result>,
+  ): Promise<Result> {
+    const result = this.#afterEarlier(id, options, call);
     const ended: Promise<unknown> = result
       .catch(() => {})
       .then(() => this.#calls.get(id) === ended && this.#calls.delete(id));
     this.#calls.set(id, ended);
     return result;
+  }
+}
+
+function checkTimes(expression: string, timeZone: string): void {
+  try {
+    cron(expression, { timeZone });
+  } catch (error) {
+    const { message } = error as Error;
+    if (!message.startsWith('expression:')) throw error;
+    throw new BadOptionError('cron', expression, '', message.replace('expression', 'cron'));
   }
 }
 

@@ -14,6 +14,12 @@ class FakeUnusedError extends SynodError {
   }
 }
 
+function similarName(name: string, known: readonly string[]): string | undefined {
+  // In a short name, two swapped letters are too large a distance.
+  const lettersOf = (text: string): string => [...text].sort().join('');
+  return nearestName(name, known) ?? known.find((other) => lettersOf(other) === lettersOf(name));
+}
+
 /** Finds misspelled fakes. `provide` cannot reject those of a function whose steps are known only once they run. */
 export class FakeUse {
   /** The names of steps, by the identity of their function. */
@@ -32,7 +38,7 @@ export class FakeUse {
   *warnings(): Generator<Error> {
     for (const { fakes, faked, real } of this.#functions.values())
       for (const fake of fakes) {
-        const similar = faked.has(fake) || real.has(fake) ? undefined : nearestName(fake, [...real]);
+        const similar = faked.has(fake) || real.has(fake) ? undefined : similarName(fake, [...real]);
         if (similar !== undefined) yield new FakeUnusedError(fake, similar);
       }
   }

@@ -19,6 +19,8 @@ import type { StepChildren } from './work/step-children.ts';
 const STEPS_MAX = 10_000;
 /** A due time stems from two readings of the clock. Occurrences are at least a second apart. */
 const DUE_TOLERANCE_MS = 500;
+/** On a clock that is behind, a sleep skips the occurrence that has just ended its predecessor. */
+const CLOCK_LAG_MS = 5000;
 
 interface StepRegistrarOptions {
   readonly self: AnyActorRef;
@@ -116,11 +118,14 @@ export class StepRegistrar {
     });
   }
 
-  /** Warns if the stored due time of a sleep is no occurrence of its expression, or if an earlier one is still to come. */
-  #compareCron(until: CronDelay, { name, dueAt = Number.POSITIVE_INFINITY }: StoredStep): void {
+  /** Warns if the stored due time of a sleep is no occurrence of its expression, or not the first. */
+  #compareCron(until: CronDelay, { name, startedAt, dueAt = Number.POSITIVE_INFINITY }: StoredStep): void {
     const schedule = scheduleOf(until)!;
     const fromMs = dueAt - DUE_TOLERANCE_MS;
-    if (this.#children.dueAtOf(until) >= fromMs && schedule.nextMs(fromMs) <= dueAt + DUE_TOLERANCE_MS)
+    if (
+      schedule.nextMs(startedAt + CLOCK_LAG_MS) >= fromMs &&
+      schedule.nextMs(fromMs) <= dueAt + DUE_TOLERANCE_MS
+    )
       return;
     this.#host.warnOnce(`cron ${name}`, () => new CronChangedError(this.functionName, name, schedule.name));
   }

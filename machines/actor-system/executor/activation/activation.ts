@@ -409,6 +409,7 @@ export class Activation extends InstanceServices implements InstanceOptions {
     }
     const lastChild = this.#instance?.lastChild ?? 0;
     const reservations = this.#instance?.reservations;
+    this.host.code.serviceUse?.explain(error, {});
     const bytes = this.host.data.packThrown(error);
     const timer =
       this.#firing && withTrace(operationOfInput(this.key, this.#firing, this.host), this.macrostepTrace);

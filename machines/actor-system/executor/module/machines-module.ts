@@ -5,6 +5,7 @@ import { checkXStateOf } from '../../../../actors/xstate/library.ts';
 import { isMachine } from '../../../../actors/xstate/machines.ts';
 import type { AnyProvide } from '../../api/provide.ts';
 import { scheduleMachine } from '../../api/schedules/schedule-machine.ts';
+import type { ServiceUse } from '../../api/steps/work/service-use.ts';
 import { CODECS_RULE, type Codecs } from '../../data/codec/data-codec.ts';
 import { SCHEDULE_MACHINE } from '../../messages/schedules.ts';
 import { describeType } from './config.ts';
@@ -48,6 +49,8 @@ export interface UserCode {
   readonly provide?: AnyProvide | undefined;
   /** The `services` of the system, which are no export. */
   readonly services?: object | undefined;
+  /** Set once `provide` has been called with those. */
+  readonly serviceUse?: ServiceUse;
   /** All exports of the module. They are searched for the logic of unnamed children. */
   readonly exported: ModuleExports;
 }

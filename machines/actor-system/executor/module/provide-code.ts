@@ -1,6 +1,7 @@
 import type { AnyStateMachine } from 'xstate';
 import { realClock } from '../../../../actors/platform/real-time.ts';
 import type { AnyProvide } from '../../api/provide.ts';
+import { ServiceUse } from '../../api/steps/work/service-use.ts';
 import { describeFailure, redact } from '../../api/thrown.ts';
 import { type CheckedProvided, checkProvided } from './check-provided.ts';
 import { describeType } from './config.ts';
@@ -40,7 +41,8 @@ export async function provideCode(
   const close = (withinMs = CLOSE_MS): Promise<void> => closeAll(closers, config, withinMs);
   if (provide === undefined) return { code, close };
   try {
-    const called = call(provide, config, code.services ?? {}, closers);
+    const { serviceUse = new ServiceUse(code.services) } = code;
+    const called = call(provide, config, serviceUse, closers);
     // The function may be waiting for a connection whose failure caused that error.
     const interrupted = uncaught?.then(({ error }) => {
       const problem = redact(describeFailure(error), config);
@@ -48,7 +50,7 @@ export async function provideCode(
     });
     const provided = await (interrupted === undefined ? called : Promise.race([called, interrupted]));
     checkProvided(provided, code.machines, config);
-    return { code: withProvided(code, provided), close };
+    return { code: withProvided({ ...code, serviceUse }, provided), close };
   } catch (error) {
     // The failure of `provide` is the one to fix first.
     await close().catch(() => {});
@@ -59,7 +61,7 @@ export async function provideCode(
 async function call(
   provide: AnyProvide,
   config: unknown,
-  services: object,
+  serviceUse: ServiceUse,
   closers: (() => unknown)[],
 ): Promise<unknown> {
   const onClose = (closer: () => unknown): void => {
@@ -68,13 +70,20 @@ async function call(
     closers.push(closer);
   };
   try {
-    return await provide(config as never, { onClose, services });
+    return await provide(config as never, {
+      onClose,
+      get services() {
+        return serviceUse.read() ?? {};
+      },
+    });
   } catch (error) {
     const remedy =
       config === undefined && provide.length > 0
         ? 'No config was passed to it: set the config option if it needs one'
         : 'Check its config, and the services that it connects to';
-    throw new ProvideFailedError(`threw: ${redact(describeFailure(error), config)}. ${remedy}`);
+    throw new ProvideFailedError(
+      `threw: ${redact(describeFailure(serviceUse.explain(error, {})), config)}. ${remedy}`,
+    );
   }
 }
 

@@ -1,9 +1,12 @@
 import { MachineMissingError } from '../../api/errors.ts';
+import { ScheduleBlockedError } from '../../api/schedules/errors.ts';
+import { DataCodec } from '../../data/codec/data-codec.ts';
 import { TABLES } from '../../data/records.ts';
+import { fromStored } from '../../data/stored-snapshot.ts';
 import { type ActorKey, idOf } from '../../messages/addresses.ts';
 import type { MachineSummary } from '../../messages/executor-messages.ts';
 import type { QueueList } from '../../messages/queues.ts';
-import { SCHEDULE_MACHINE } from '../../messages/schedules.ts';
+import { SCHEDULE_MACHINE, scheduledMachineIn } from '../../messages/schedules.ts';
 import type { Loads } from '../activations/loads.ts';
 import type { Durability } from '../durability.ts';
 import type { ExecutorLink, Executors } from '../executors/executors.ts';
@@ -62,6 +65,12 @@ export class Deploys {
     return this.#deployed;
   }
 
+  /** The machines that have run on this shard, and that the deployed code lacks. */
+  get removed(): string[] {
+    const names = this.#options.machines.histories.map(({ machine }) => machine);
+    return names.filter((machine) => this.#deployed?.has(machine) === false);
+  }
+
   /** Returns whether the journal has the marks of all actors that the deployed code has stranded. If not, ask again. */
   hasFoundStranded(): boolean {
     if (this.#work === undefined && !this.#isSettled)
@@ -112,12 +121,30 @@ export class Deploys {
   }
 
   *#applyDeploy(exported: ReadonlySet<string>): Work {
-    // An earlier release may have stranded the schedules.
     for (const machine of yield* this.#background.read(() => this.#options.records.machines(), 1))
-      if (machine === SCHEDULE_MACHINE) yield* this.#retryStranded(machine);
+      if (machine === SCHEDULE_MACHINE) yield* this.#checkSchedules();
       else if (!exported.has(machine)) yield* this.#warnOfMissing(machine);
     for (const machine of exported) yield* this.#retryStranded(machine);
     for (const machine of exported) yield* this.#reload(machine);
+  }
+
+  /** Warns of one schedule for each removed machine, because its next occurrence may be weeks away. */
+  *#checkSchedules(): Work {
+    const { directory, transaction } = this.#options;
+    // An earlier release may have stranded them.
+    yield* this.#retryStranded(SCHEDULE_MACHINE);
+    const removed = new Set(this.removed);
+    for (let after: string | undefined; removed.size > 0; yield* this.#background.nextTurn()) {
+      const ids = yield* this.#background.ids(TABLES.actor, SCHEDULE_MACHINE, after, RELOADS_PER_PAGE);
+      if (ids.length === 0) return;
+      for (const [position, id] of ids.entries()) {
+        while (!this.#background.canFind(SCHEDULE_MACHINE, ids, position)) yield;
+        const bytes = directory.recordOf([SCHEDULE_MACHINE, id])?.snapshot?.bytes;
+        const machine = bytes && scheduledMachineIn(fromStored(new DataCodec().unpack(bytes)));
+        if (machine && removed.delete(machine)) transaction.warn(ScheduleBlockedError.ofMachine(id, machine));
+      }
+      after = ids.at(-1);
+    }
   }
 
   *#warnOfMissing(machine: string): Work {

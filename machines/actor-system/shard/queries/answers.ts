@@ -7,6 +7,7 @@ import {
   type ActorKey,
   isInvocationPath,
   keyOf,
+  machineOf,
   type Revision,
   uniqueName,
 } from '../../messages/addresses.ts';
@@ -23,6 +24,7 @@ import type {
   ListCursor,
   PackedDescription,
 } from '../../messages/inquiries.ts';
+import { SCHEDULE_MACHINE } from '../../messages/schedules.ts';
 import type { GroupCount, Summary, SummaryFilter } from '../../messages/summary.ts';
 import type { HistorySettings } from '../../settings.ts';
 import type { StartRecords } from '../activations/start-records.ts';
@@ -88,7 +90,7 @@ export class Answers implements Inquiries {
     const record = isStored ? records?.actor(key)?.record : actor?.record;
     if (record === undefined) return null;
     const summary = actor === undefined ? records?.summary(key) : actor.summary;
-    return describeRecord(record, {
+    const described = describeRecord(record, {
       isBrief: (record.snapshot?.byteLength ?? 0) > bytesMax,
       summary,
       isStranded: this.#options.lists.isStranded(key),
@@ -97,6 +99,8 @@ export class Answers implements Inquiries {
       starts: this.#options.starts.recordsOf(uniqueName(key), record.incarnation),
       nowMs: timeMs(),
     });
+    if (machineOf(key) !== SCHEDULE_MACHINE) return described;
+    return { ...described, removedMachines: this.#options.lists.removedMachines };
   }
 
   history(key: ActorKey, from: Revision | undefined): HistoryPage | null {

@@ -42,6 +42,10 @@ export class Lists {
     return { actors: existing, next, ...(search && { search }) };
   }
 
+  get removedMachines(): readonly string[] {
+    return this.#options.deploys.removed;
+  }
+
   /** Returns whether the code lacks an actor's machine, or the last attempt to load or check the actor has failed. */
   readonly isStranded = (key: ActorKey): boolean => {
     const { directory, records } = this.#options;

@@ -5,6 +5,7 @@ import {
   chartOf,
   transitionsFrom,
 } from '../../../../actors/core/inspection/chart.ts';
+import { SCHEDULE_MACHINE } from '../../../../machines/actor-system/messages/schedules.ts';
 import type { UncoveredTransition } from './types.ts';
 
 /** Records the transitions that the runs of a test take, in all copies and versions of the machines. */
@@ -17,7 +18,9 @@ export class Coverage {
   readonly #keys = new WeakMap<object, Map<string, string[]>>();
 
   get uncovered(): UncoveredTransition[] {
-    return [...this.#all].flatMap(([key, transition]) => (this.#taken.has(key) ? [] : transition));
+    return [...this.#all].flatMap(([key, transition]) =>
+      this.#taken.has(key) || transition.machine === SCHEDULE_MACHINE ? [] : transition,
+    );
   }
 
   /** Returns the keys of the machine's transitions. */

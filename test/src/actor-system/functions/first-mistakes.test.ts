@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { actorOf, fromJob, fromSteps, type Job, type Steps, startActor } from 'synod/actor';
 import { createTestSystem } from 'synod/testing';
+import { createMachine } from 'xstate';
 import { rejectionOf } from '../../../errors.ts';
 
 type Services = { mailer: { send(): Promise<void> } };
@@ -48,8 +49,19 @@ describe('first mistakes with functions', () => {
       expect((await rejectionOf(actor.output())).message).to.match(pattern);
     });
 
+  it('names the missing services of a statechart', async () => {
+    const chart = createMachine({ entry: 'send' });
+    const provide = (_: unknown, { services }: { services: Services }) => ({
+      chart: { actions: { send: () => services.mailer.send() } },
+    });
+    await using system = await createTestSystem({ machines: { chart, provide }, onActorFailed() {} });
+    const actor = await system.start('chart', { id: 'a' });
+    expect((await rejectionOf(actor.output())).message).to.include('has no `services`');
+  });
+
   for (const [fakes, warns] of [
     [['sendMail'], true],
+    [['Emailsend'], true],
     [['sendEmail'], false],
     [['refund'], false],
     [['sendMail', 'sendEmail'], false],

@@ -5,9 +5,10 @@ import { createMachine, fromPromise } from 'xstate';
 import { collect } from '../../../../src/tools/simulation/protocols/actors/worlds/collect.ts';
 
 describe('recurring work without system.schedule', () => {
-  for (const [expression, warns] of [
+  for (const [expression, warns, version = '2'] of [
     ['0 * * * *', true],
     ['0 3 * * *', true],
+    ['0 1,2 * * *', true, '1'],
     ['0 2 * * *', false],
     ['0 2,3 * * *', false],
   ] as const)
@@ -22,7 +23,7 @@ describe('recurring work without system.schedule', () => {
         onWarning: ({ message }) => warnings.push(message),
       });
       const nap = await system.start('nap', { id: 'n' });
-      await system.deploy({ machines: build(expression, '2') });
+      await system.deploy({ machines: build(expression, version) });
       await nap.output({ timeoutMs: 86_400_000 });
       expect(new Date(system.now()).getUTCHours()).to.equal(2);
       expect(warnings.map((message) => message.includes('system.schedule'))).to.deep.equal(

@@ -4,6 +4,7 @@ import { createTestSystem, testCrashes, testRaces } from 'synod/testing';
 import { z } from 'zod';
 import { collect } from '../../../../src/tools/simulation/protocols/actors/worlds/collect.ts';
 import { codeOf } from '../../../errors.ts';
+import { TestSdk } from '../monitoring/sdk.ts';
 
 const HOUR_MS = 3_600_000;
 const START_MS = Date.UTC(2030, 0, 1);
@@ -145,6 +146,11 @@ describe('system.schedule', () => {
       await using system = await open();
       await system.schedule('s').set(HOURLY);
       await system.deploy({ machines: withoutJob });
+      await system.advance(1000);
+      expect([reports.splice(0), await codeOf(system.schedule('s').runNow())]).to.deep.equal([
+        ['SYNOD_SCHEDULE_BLOCKED'],
+        'SYNOD_SCHEDULE_BLOCKED',
+      ]);
       await system.advance(3.5 * HOUR_MS);
       expect((await system.schedule('s').describe()).blocked!.message).to.include("does not export 'job'");
       await (remedy === 'the machine returns'
@@ -154,6 +160,24 @@ describe('system.schedule', () => {
       expect([runs, reports]).to.deep.equal([[`${idAt(1)} a`], ['SYNOD_SCHEDULE_BLOCKED']]);
       expect(await system.schedule('s').describe()).to.not.have.property('blocked');
     });
+
+  it('adds nothing to the trace of set', async () => {
+    using sdk = new TestSdk();
+    await using system = await open();
+    await sdk.inSpan('request', () => system.schedule('s').set(HOURLY));
+    await system.advance(2.5 * HOUR_MS);
+    expect(sdk.paths).to.deep.equal(['request']);
+  });
+
+  it('lets testRaces reorder a pause and a resume, and has no uncovered transitions', async () => {
+    const seen = new Set<boolean>();
+    const { uncovered } = await testRaces({ machines, runs: 10 }, async (system) => {
+      await system.schedule('s').set(HOURLY);
+      await Promise.all([system.client().schedule('s').pause(), system.client().schedule('s').resume()]);
+      seen.add((await system.schedule('s').describe()).isPaused);
+    });
+    expect([seen.size, uncovered]).to.deep.equal([2, []]);
+  });
 
   it('rejects a bad definition, and keeps the earlier one', async () => {
     await using system = await open({ machines: { ...machines, schemas: { job: { input: z.string() } } } });

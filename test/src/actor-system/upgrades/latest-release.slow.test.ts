@@ -111,12 +111,13 @@ describe(`this release beside ${LATEST}`, () => {
   it('sets no schedule beside that release, and continues one that a rollback has stranded', async () => {
     const options = newSchema();
     const first = await open(CURRENT, options);
-    await first.call('setSchedule');
+    await first.call('setSchedule', 's');
     await first.close();
     const old = await open(latest(), options);
     await until(() => old.warnings.includes('SYNOD_ACTOR_UNREADABLE'));
     const current = await open(CURRENT, options);
-    expect((await rejectionOf(current.call('setSchedule'))).code).to.equal('SYNOD_UNSUPPORTED');
+    await current.call('setSchedule', 's');
+    expect((await rejectionOf(current.call('setSchedule', 'new'))).code).to.equal('SYNOD_UNSUPPORTED');
     expect((await current.call('describeSchedule')).blocked!.message).to.include('earlier release');
     await old.close();
     const { total } = await current.call('inBulk', 'count', {});

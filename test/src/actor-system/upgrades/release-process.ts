@@ -43,7 +43,7 @@ const commands = {
         ({ status }) => status === 'done',
         () => false,
       ),
-  setSchedule: () => system.schedule('s').set({ machine: 'plainJob', cron: '* * * * * *' }, PATIENT),
+  setSchedule: (id: string) => system.schedule(id).set({ machine: 'plainJob', cron: '* * * * * *' }, PATIENT),
   describeSchedule: () => system.schedule('s').describe(PATIENT),
   backUp: (file: string) => system.backUp(file, PATIENT),
   restore: (options: object) => restoreBackup(options as never),

@@ -1,7 +1,7 @@
 import { types } from 'node:util';
 import type { Scope } from '../../scope.ts';
 
-/** Hands out the services of a function, and explains the errors that missing ones cause. Code may test for them, so reading one cannot throw. */
+/** Hands out the services for a function or for `provide`, and explains the errors that missing ones cause. Code may test for them, so reading one cannot throw. */
 export class ServiceUse {
   readonly #services: unknown;
   #isRead = false;
@@ -25,7 +25,7 @@ export class ServiceUse {
     const cause = hasNone
       ? 'This system has no `services`'
       : `The \`services\` of this system lack '${missingService}'`;
-    const explained = `${message.replace(/\.$/, '')}. ${cause}: check that option of createActorSystem or createTestSystem (docs/actors/services.md)`;
+    const explained = `${message.replace(/\.$/, '')}. ${cause}. If the code needs that, pass it in this option of createActorSystem or createTestSystem (docs/actors/services.md)`;
     Reflect.set(
       error,
       'stack',

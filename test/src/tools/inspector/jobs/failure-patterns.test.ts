@@ -9,6 +9,7 @@ describe('the pattern of a failure', () => {
     ['no order o-17.', 'no order 123e4567-e89b-12d3-a456-426614174000.', 'no order ….'],
     ['GET https://a.example/x?y: refused', 'GET http://b.example: refused', 'GET …: refused'],
     ['getaddrinfo ENOTFOUND a.example', 'getaddrinfo ENOTFOUND b', 'getaddrinfo ENOTFOUND …'],
+    ['cus_QwErTyUiOpAs at [fe80::abcd]:54', 'cus_9wErTyUiOpAs at 10.0.0.1:54', '… at …'],
     ['cannot bill ann', 'cannot bill bob', 'cannot bill …'],
   ])
     it(`is '${pattern}' for '${first}'`, () => {
