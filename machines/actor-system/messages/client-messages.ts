@@ -55,6 +55,8 @@ export interface Submit extends Numbered {
   readonly awaiting: readonly number[];
   /** Set if all callers that write have chosen to wait for longer than usual. */
   readonly isPatient?: true;
+  /** Set if the operations must follow those that are committed to the inbox. 0.3.0 ignores it. */
+  readonly followsInbox?: true;
 }
 
 /**

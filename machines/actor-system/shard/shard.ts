@@ -108,12 +108,14 @@ export class Shard {
       (decoded ??= hasOperations ? message.operations.map(OPERATION.decode) : []);
     const { inbox, leavesToSuccessor } = this.#options.backend;
     const isInboxRead = inbox?.mark();
+    const followsInbox = message.type === 'submit' && message.followsInbox === true;
     // This requests the read now, so that it overlaps with the load of the records.
-    if (isInboxRead && intake.alwaysNeedsInbox(operations())) isInboxRead();
+    if (isInboxRead && (followsInbox || intake.alwaysNeedsInbox(operations()))) isInboxRead();
     const mayRun = (): boolean => {
       if (!this.isServing) return true;
       if (operations().some(({ machine }) => leavesToSuccessor?.(machine))) return false;
-      return !intake.needsInbox(operations()) || isInboxRead!();
+      const needsInbox = followsInbox || intake.needsInbox(operations());
+      return !needsInbox || isInboxRead!();
     };
     this.#reads.when(
       message.from,

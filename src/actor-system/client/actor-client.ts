@@ -36,7 +36,7 @@ import type { Gateway, GatewayUser } from '../../client/gateway.ts';
 import { RECOVERY_MS } from '../../client/outages.ts';
 import { GivenUpError, TimeoutError } from '../../errors.ts';
 import { type CallLimits, RELAYED, type RelayedOptions } from './call-limits.ts';
-import { ActorFailedError } from './errors.ts';
+import { ActorFailedError, EventDroppedError } from './errors.ts';
 import { EventReads, type PendingPage } from './event-reads.ts';
 import { describeActor, describeOperation, rejectionError } from './outcomes.ts';
 import { ShardConnection, type ShardConnectionOptions } from './shard-connection.ts';
@@ -103,6 +103,7 @@ export class ActorClient implements Outgoing {
   readonly data: UserData;
   readonly warn: (warning: Error) => void;
   readonly schemas: SchemaTable;
+  readonly #warned = new Set<string>();
   readonly #machines: Machines;
   readonly #codecs: CodecSource | undefined;
   readonly #eventReads: EventReads;
@@ -266,6 +267,7 @@ export class ActorClient implements Outgoing {
         'the `transaction` option needs a system on PostgreSQL. Create the system with `postgres`, or omit the option',
       );
     if (signal?.aborted) throw abortErrorOf(operations[0]!);
+    for (const operation of operations) this.#connectionOf(keyOf(operation)).session.noteWritten(operation);
     await this.#writeInTransaction(transaction, operations.map(traced));
   }
 
@@ -310,7 +312,15 @@ export class ActorClient implements Outgoing {
    */
   sent(key: ActorKey, event: EventObject, path: ChildPath): void {
     const [machine, id] = key;
-    const reject = () => this.#onDeadLetter?.({ machine, id }, event, 'rejected');
+    const reject = (cause: unknown): void => {
+      if (this.#onDeadLetter !== undefined) this.#onDeadLetter({ machine, id }, event, 'rejected');
+      // No shard has stored this dead letter, so it would vanish.
+      else
+        this.warnOnce(
+          `dropped ${machine} ${Object(cause).code}`,
+          () => new EventDroppedError(describeActor(key), cause),
+        );
+    };
     try {
       if (typeof event?.type !== 'string') throw new TypeError('not an event');
       // The schemas of a machine do not describe its children.
@@ -318,7 +328,10 @@ export class ActorClient implements Outgoing {
         path.length === 0 ? this.pack(key, 'event', event) : this.#packUnparsed(key, 'event', event);
       const operation: Operation = { kind: 'post', machine, id, data, path };
       // Report a dead letter only if the event was never sent. Otherwise the actor may have processed it.
-      const outcome = { resolve: () => {}, reject: () => submission.sends === 0 && reject() };
+      const outcome = {
+        resolve: () => {},
+        reject: (error: Error) => submission.sends === 0 && reject(error),
+      };
       const submission = this.#connectionOf(key).session.submit(
         traced(operation),
         Number.POSITIVE_INFINITY,
@@ -326,8 +339,14 @@ export class ActorClient implements Outgoing {
       );
     } catch (error) {
       if (error instanceof BadSchemasError) this.warn(error);
-      reject();
+      reject(error);
     }
+  }
+
+  warnOnce(topic: string, warning: () => Error): void {
+    if (this.#warned.has(topic)) return;
+    this.#warned.add(topic);
+    this.warn(warning());
   }
 
   close(): void {

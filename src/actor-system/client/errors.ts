@@ -1,4 +1,5 @@
 import { SynodError } from '../../../actors/support/errors.ts';
+import { describeThrown } from '../../../machines/actor-system/api/thrown.ts';
 import { formatPath } from '../../../machines/actor-system/data/codec/data-loss.ts';
 
 export {
@@ -94,6 +95,27 @@ export class StateUnknownError extends SynodError {
       'SYNOD_STATE_UNKNOWN',
       `${method}() needs the state ${JSON.stringify(value)}, which the caller's version of the machine does not have. ` +
         'Use matches, or deploy the code that runs the actor to this process (docs/actors/versioning.md)',
+    );
+  }
+}
+
+/** A warning that an event from outside the system was rejected, and that no caller or callback has learned of it. */
+export class EventDroppedError extends SynodError {
+  constructor(actor: string, cause: unknown) {
+    super(
+      'SYNOD_EVENT_DROPPED',
+      `an event that XState has sent to ${actor} was dropped: ${describeThrown(cause)}. To learn of every such event, pass \`onDeadLetter\`, or await the reference's \`send\``,
+      { cause },
+    );
+  }
+}
+
+/** A warning that an erasure may have missed its actor. The name of a removed machine is valid, so it cannot be rejected. */
+export class SimilarMachineError extends SynodError {
+  constructor(machine: string, similar: string) {
+    super(
+      'SYNOD_SIMILAR_MACHINE',
+      `system.erase was called for '${machine}', which the machines module does not export. If you meant '${similar}', that actor's data is still stored: repeat the call with that name`,
     );
   }
 }

@@ -29,6 +29,7 @@ import { OverloadedError, SessionExpiredError, TimeoutError } from '../../errors
 import { Backlog, type Outcome, type Submission } from './backlog.ts';
 import { CALL_MS } from './call-limits.ts';
 import { describeOperation } from './outcomes.ts';
+import { TransactionOrder } from './transaction-order.ts';
 
 /**
  * A silent shard is sent only this many of the last operations again. A busy one would have to work through any more,
@@ -85,6 +86,7 @@ export class ShardSession implements GatewayUser {
   #isOpening = false;
   readonly #window: SendWindow;
   readonly #backlog: Backlog;
+  readonly #transactions = new TransactionOrder();
   #lastPosition = 0;
   /** Operations that were sent and not accepted yet, by operation number. Those before the cursor are in flight. */
   readonly #queue = new RetransmissionWindow<Submission>();
@@ -141,9 +143,15 @@ export class ShardSession implements GatewayUser {
       position: 0,
       sends: 0,
       hasReply: false,
+      followsInbox: false,
     };
     if (!this.#link.transit?.holds(submission, () => this.#admit(submission))) this.#admit(submission);
     return submission;
+  }
+
+  /** Makes later calls follow an operation that is written in a transaction of the application. */
+  noteWritten(operation: Operation): void {
+    this.#transactions.noteWritten(operation, this.#now);
   }
 
   /** Stops waiting for the reply to an operation, which may never come. The operation may still be sent. */
@@ -182,10 +190,15 @@ export class ShardSession implements GatewayUser {
         this.#sentBytes += bytesOf(queue.at(queue.nextToSend)!.operation);
       }
     }
+    const nowMs = this.#now;
     const operations: Operation[] = [];
+    let followsInbox = false;
     let isPatient: boolean | undefined;
     for (let number = start; number < queue.nextToSend; number++) {
       const submission = queue.at(number)!;
+      if (submission.sends === 0)
+        submission.followsInbox ||= this.#transactions.noteSending(submission.operation, nowMs);
+      followsInbox ||= submission.followsInbox;
       submission.sends += 1;
       operations.push(submission.operation);
       if (!isReadOnly(submission.operation))
@@ -194,7 +207,7 @@ export class ShardSession implements GatewayUser {
     const mustAcknowledge = this.#receivedBytes >= UNACKNOWLEDGED_BYTES_MAX;
     if (operations.length === 0 && this.#overdue.length === 0 && !mustAcknowledge) return;
     for (const { from, items, bytes } of partsBySize(operations, bytesOf))
-      this.#send(start + from, items, bytes, isPatient);
+      this.#send(start + from, items, bytes, { isPatient, followsInbox });
   }
 
   receive(received: Message, node: string): void {
@@ -300,7 +313,12 @@ export class ShardSession implements GatewayUser {
     this.#link.gateway.noteWaiting();
   }
 
-  #send(first: number, operations: readonly Operation[], bytes: number, isPatient = false): void {
+  #send(
+    first: number,
+    operations: readonly Operation[],
+    bytes: number,
+    { isPatient = false, followsInbox = false } = {},
+  ): void {
     const message: Submit = {
       type: 'submit',
       session: this.#session!,
@@ -311,6 +329,7 @@ export class ShardSession implements GatewayUser {
       received: this.#received.splice(0),
       awaiting: this.#overdue.splice(0),
       ...(isPatient && { isPatient }),
+      ...(followsInbox && { followsInbox }),
       ...sizeMark(bytes),
     };
     this.#receivedBytes = 0;

@@ -8,7 +8,7 @@ import {
   optionsOf,
   required,
 } from '../../../actors/support/options.ts';
-import { describeValue } from '../../../actors/support/wording.ts';
+import { describeValue, nearestName } from '../../../actors/support/wording.ts';
 import { ACTOR_ID } from '../../../machines/actor-system/api/addressing.ts';
 import type { Count, Counted } from '../../../machines/actor-system/messages/client-messages.ts';
 import type { Inquire, Inquired, Measured } from '../../../machines/actor-system/messages/inquiries.ts';
@@ -21,6 +21,7 @@ import type { CallScope } from '../../cluster/call-scope.ts';
 import { BadOptionError } from '../../errors.ts';
 import { ActorClient, type ActorClientOptions } from '../client/actor-client.ts';
 import { CALL_MS, TRANSACTION_RULE } from '../client/call-limits.ts';
+import { SimilarMachineError } from '../client/errors.ts';
 import type { MachineName, MachineOf, StartOptions, WaitOptions } from '../client/types.ts';
 import { ActorReader } from '../operating/actor-reader.ts';
 import { LiveShard } from '../operating/live-shard.ts';
@@ -189,6 +190,10 @@ export class Actors<Module = Record<string, AnyStateMachine>> {
   async erase(machine: string, id: string, options?: DeleteOptions): Promise<void> {
     checkOption(ACTOR_ID, machine, 'machine');
     checkOption(ACTOR_ID, id, 'id');
+    const exported = Object.keys(this.#options.machines);
+    const similar = exported.includes(machine) ? undefined : nearestName(machine, exported);
+    if (similar !== undefined)
+      this.client.warnOnce(`erase ${machine}`, () => new SimilarMachineError(machine, similar));
     await removeActor(this.client, { kind: 'erase', machine, id }, options);
   }
 

@@ -214,7 +214,7 @@ export abstract class BaseActorSystem<Module, Status>
 
   /**
    * Erases an actor like `actor.erase()`, even if its machine is no longer exported. The actor need not exist, so a
-   * mistyped name is not an error.
+   * mistyped name is not an error. One that resembles an export causes a warning.
    *
    * @example
    * await system.erase('retiredMachine', 'r-1');

@@ -62,6 +62,7 @@ async function backUpPostgres(
     await backUpSchema(settings, file, {
       signal,
       onProgress: (part) => progress.update(part, 'reading the schema'),
+      onDoubt: (text) => process.stderr.write(`warning: ${text}\n`),
     });
   }
   process.stdout.write(`${file} contains all actors of the schema ${settings.schema}\n`);

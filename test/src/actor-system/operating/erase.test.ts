@@ -108,6 +108,14 @@ describeEachSystem('erase', (open) => {
     expect(await rejectionOf(system.erase('removed', ''))).to.include({ code: 'SYNOD_BAD_OPTION' });
   });
 
+  it('warns once of a name that resembles an exported machine', async () => {
+    const warnings: string[] = [];
+    await using system = await open({ machines, onWarning: ({ message }) => warnings.push(message) });
+    for (const machine of ['job', 'removed', 'jobs', 'jobs']) await system.erase(machine, 'a');
+    expect(warnings).to.have.length(1);
+    expect(warnings[0]).to.match(/called for 'jobs'.*If you meant 'job'/);
+  });
+
   it('erases the dead letters of an actor that has never existed, and can be repeated', async () => {
     await using system = await open({ machines });
     const actor = system.get('job', 'a');

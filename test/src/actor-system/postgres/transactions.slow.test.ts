@@ -67,6 +67,22 @@ describe("operations in the application's transactions", () => {
     },
   };
 
+  it("precede the same system's later events for their actor", async () => {
+    await using transaction = await server().connect();
+    for (const id of idsByShard('ledger', 'mixed')) {
+      const ledger = await system.start('ledger', { id, ...PATIENT });
+      for (const value of [0, 3, 6]) {
+        await transaction.query('BEGIN');
+        await ledger.send({ type: 'add', value: value + 1 }, { transaction });
+        // A call before the commit neither waits for it, nor ends the need to wait.
+        await ledger.send({ type: 'add', value }, PATIENT);
+        await transaction.query('COMMIT');
+        await ledger.ask({ type: 'add', value: value + 2 }, PATIENT);
+      }
+      expect(await entriesOf(id)).to.deep.equal(numbers(9));
+    }
+  });
+
   for (const [way, { start, add }] of Object.entries(ways))
     describe(`through ${way}`, () => {
       const started = async (name: string) =>

@@ -102,6 +102,17 @@ describe('schemas', () => {
     expect((await other.getSnapshot()).context.events).to.deep.equal([{ type: 'unlisted' }]);
   });
 
+  it('warn once of bad events from plain XState if no callback receives dead letters', async () => {
+    const codes: unknown[] = [];
+    await using system = await createTestSystem({
+      machines,
+      onWarning: ({ code, cause }) => codes.push(code, Object(cause).code),
+    });
+    const target = (await system.start('order', START)) as unknown as AnyActorRef;
+    createActor(createMachine({ entry: [sendTo(target, BAD), sendTo(target, BAD)] })).start();
+    expect(codes).to.deep.equal(['SYNOD_EVENT_DROPPED', 'SYNOD_INVALID_DATA']);
+  });
+
   it('follow a deploy, which does not check accepted events again', async () => {
     await using system = await createTestSystem({ machines: { order } });
     const actor = await system.start('order', START);

@@ -72,6 +72,27 @@ describe('the command line on PostgreSQL', () => {
     expect((await copy.count({ machine: 'note', attributes: { kind: 'note' } }, PATIENT)).total).to.equal(3);
   });
 
+  it('warns that a backup is of a standby, or has calls from SQL that no schema has checked', async () => {
+    await createByHand('doubts');
+    const warningsOf = async (url: string) => {
+      const file = join(workplace.path, 'doubts');
+      const { status, stderr } = await workplace.run([
+        'backup',
+        file,
+        '--postgres',
+        url,
+        '--schema',
+        'doubts',
+      ]);
+      expect(status, stderr).to.equal(0);
+      return stderr.match(/standby|without validation/g) ?? [];
+    };
+    expect(await warningsOf(urlOf('reader'))).to.deep.equal([]);
+    await server().query(`SELECT doubts.send('note', 'a', '{"type": "file"}')`);
+    await using standby = await server().startStandby();
+    expect(await warningsOf(standby.url)).to.deep.equal(['standby', 'without validation']);
+  });
+
   it('serves the HTTP API from a running and from a connected system', async () => {
     await using connected = await connectActorSystem<Machines>(options());
     for (const inspected of [system!, connected]) {

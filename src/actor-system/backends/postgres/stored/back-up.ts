@@ -19,6 +19,16 @@ import type { PostgresSettings } from '../options.ts';
 import { Snapshot } from './snapshot.ts';
 import type { TransactionLimits } from './transaction.ts';
 
+interface BackUpOptions extends TransactionLimits, Progress {
+  /** Receives what a user of the command line must know about the backup. A running system has no such doubts. */
+  readonly onDoubt?: (text: string) => void;
+}
+
+const OF_STANDBY =
+  'the server is a standby, so the backup lacks the calls that it has not replayed yet. To include every acknowledged call, back up the primary';
+const UNCHECKED_ROWS =
+  'the backup has undelivered calls from SQL, which a restored system accepts without validation. If your machines have `schemas`, call system.backUp instead';
+
 /**
  * Writes a backup of a schema, in which each shard takes the place of a thread. A snapshot of the database is a
  * consistent cut, because no message leaves a shard before its commit.
@@ -27,7 +37,7 @@ import type { TransactionLimits } from './transaction.ts';
 export async function backUpSchema(
   settings: PostgresSettings,
   file: string,
-  options: TransactionLimits & Progress,
+  options: BackUpOptions,
   validator?: Validator,
 ): Promise<ActorBackup> {
   checkOption(required(text), file, 'file');
@@ -35,6 +45,9 @@ export async function backUpSchema(
   const time = new Date(timeMs()).toISOString();
   try {
     await using snapshot = await Snapshot.open(settings, options);
+    const { onDoubt } = options;
+    if (onDoubt && (await snapshot.isOfStandby())) onDoubt(OF_STANDBY);
+    if (onDoubt && (await snapshot.hasUncheckedRows())) onDoubt(UNCHECKED_ROWS);
     const current = settings.encryption?.current ?? snapshot.keyName;
     const keyring =
       current === undefined ? undefined : new Keyring({ keys: settings.encryption!.keys, current });
