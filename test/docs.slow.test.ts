@@ -151,6 +151,17 @@ describe('the code blocks of the docs', () => {
     expect(types).to.equal('');
   });
 
+  it('type-check with the configuration of the guide to workers', async () => {
+    const guide = blocksOf('docs/actors/workers.md');
+    const configuration = JSON.parse(guide.find(({ language }) => language === 'json')!.text);
+    const project = join(folder, 'workers.json');
+    writeFileSync(
+      project,
+      JSON.stringify({ ...configuration, files: guide.flatMap(({ file }) => file ?? []) }),
+    );
+    expect(await runNode([TYPESCRIPT, '-p', project], folder)).to.include({ status: 0, printed: '' });
+  });
+
   it('form a web process with workers, whose jobs survive the replacement of a worker', async () => {
     const address = await freeAddress();
     const variables = {
@@ -278,6 +289,27 @@ describe('the pages of the docs', () => {
     if (process.env.SYNOD_PIN) writeFileSync(new URL('llms.txt', ROOT), expected);
     expect(SHIPPED.filter((page) => !expected.includes(`](${page})`))).to.deep.equal([]);
     expect(textOf('llms.txt'), 'llms.txt, which this test rewrites with SYNOD_PIN=1').to.equal(expected);
+  });
+
+  it('name an existing invariant or test file for each guarantee', () => {
+    const [guarantees] = textOf('docs/reference/guarantees.md').split('## What Synod cannot prevent');
+    const simulator = filesUnder('src/tools/simulation').map(textOf).join();
+    const tests = filesUnder('test/src/actor-system');
+    const rows = guarantees!.split('\n').filter((line) => line.includes('**'));
+    expect(rows).not.to.be.empty;
+    const unknown = rows
+      .flatMap((row) =>
+        row
+          .split('|')[2]!
+          .trim()
+          .split(/(?<=["`]), /),
+      )
+      .map((name) => name.slice(1, -1))
+      .filter(
+        (name) =>
+          !name || !(simulator.includes(`'${name}'`) || tests.includes(`test/src/actor-system/${name}`)),
+      );
+    expect(unknown).to.deep.equal([]);
   });
 
   it('mention every fault of the simulator', () => {
