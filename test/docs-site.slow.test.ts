@@ -4,6 +4,7 @@ import { join, posix } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { expect } from 'chai';
+import type { Locator, Page } from 'playwright-core';
 import { textOf } from './doc-pages.ts';
 import { ROOT } from './files.ts';
 import { openPage, startBrowser } from './src/tools/inspector/browser.ts';
@@ -12,6 +13,22 @@ import { until } from './until.ts';
 
 const build = (folder: string) =>
   promisify(execFile)('npm', ['run', '--silent', 'docs', '--', folder], { cwd: ROOT });
+
+/** Searches the site, and returns the first result that contains a text. */
+async function search(page: Page, query: string, hasText = ''): Promise<Locator> {
+  await page.waitForLoadState();
+  await page.locator('#tsd-search-trigger').click();
+  const result = page.locator('#tsd-search-results a', { hasText }).first();
+  // The page ignores a query until it has unpacked its index.
+  await until(async () => {
+    await page.locator('#tsd-search-input').fill(query);
+    return result.waitFor({ timeout: 2000 }).then(
+      () => true,
+      () => false,
+    );
+  });
+  return result;
+}
 
 describe('npm run docs', () => {
   const site = useFolderOnce(async (folder) => void (await build(folder)));
@@ -62,24 +79,54 @@ describe('npm run docs', () => {
       ['terminationGracePeriodSeconds', 'Long steps and shutdown'],
       ['createConsoleHandler', 'createConsoleHandler'],
     ] as const) {
-      await page.waitForLoadState();
-      await page.locator('#tsd-search-trigger').click();
-      const result = page.locator('#tsd-search-results a', { hasText: title }).first();
-      // The page ignores a query until it has unpacked its index.
-      await until(async () => {
-        await page.locator('#tsd-search-input').fill(query);
-        return result.waitFor({ timeout: 2000 }).then(
-          () => true,
-          () => false,
-        );
-      });
-      await result.click();
+      await (await search(page, query, title)).click();
       await page.locator('h1', { hasText: title }).waitFor();
     }
     // Chromium refuses to load the icons from a file, and TypeDoc's script then inlines them.
     expect(faults.filter((fault) => !fault.startsWith(root) && !fault.includes('icons.svg'))).to.deep.equal(
       [],
     );
+  });
+
+  it('lists a guide first for an everyday task, and a function for its name', async function () {
+    await using browser = await startBrowser(this);
+    const { page } = await openPage(browser, `${pathToFileURL(site()).href}/index.html`);
+    const first: string[] = [];
+    for (const query of ['progress', 'enqueue', 'retention', 'createActorSystem']) {
+      await page.reload();
+      first.push(await (await search(page, query)).innerText());
+    }
+    expect(first).to.deep.equal([
+      'Actors.Event streams',
+      'Actors.Jobs and queues',
+      'Actors.Operating actors',
+      'synod.createActorSystem',
+    ]);
+  });
+
+  it('fits every code block of the manual at 1280 pixels, and shows file names and groups', async function () {
+    await using browser = await startBrowser(this);
+    const root = pathToFileURL(site()).href;
+    const { page } = await openPage(browser, `${root}/documents/Actors.A_web_process_with_workers.html`);
+    await page.setViewportSize({ width: 1280, height: 800 });
+    expect(await page.locator('figcaption').allInnerTexts()).to.include.members([
+      'tsconfig.json',
+      'report-web.ts',
+    ]);
+    await page.locator('.site-menu details:has(> summary:has-text("Deploy")) a.current').waitFor();
+
+    // All pages have the same layout, so one page can measure the blocks of all.
+    const blocks = files()
+      .filter((file) => /^(index|documents\/.*)\.html$/.test(file))
+      .flatMap((file) => readFileSync(join(site(), file), 'utf8').match(/<pre>.*?<\/pre>/gs) ?? []);
+    expect(blocks.length).to.be.above(200);
+    const tooWide = await page.locator('.col-content .tsd-typography').evaluate((content, html) => {
+      content.innerHTML = html;
+      return [...content.children]
+        .filter((pre) => pre.scrollWidth > pre.clientWidth)
+        .map((pre) => pre.textContent);
+    }, blocks.join(''));
+    expect(tooWide).to.deep.equal([]);
   });
 
   it('does not empty a folder that has other files', async () => {
