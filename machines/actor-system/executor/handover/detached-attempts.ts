@@ -83,7 +83,7 @@ export class DetachedAttempts {
     this.#host.report({ kind: 'detached', activation: activation.number, number, path, child, attempt });
   }
 
-  /** Takes over the attempt of a borrowed job, which is about to start. Any output tells the shard that it has. */
+  /** Takes over the attempt of a borrowed job, which is about to start. Any output confirms that to the shard. */
   addLoan(activation: Activation, step: StepAttempts, reportsStart: boolean): void {
     const holder = this.#holderOf(activation.number);
     holder.mayReport = true;

@@ -39,7 +39,7 @@ export class LoanOffers {
       haltsAfterStart: true,
       history: machines.historyOf(machineOf(key)),
       unstarted: mayHaveRun ? [] : [ticket],
-      // Readers of the emitted events must be able to tell a repetition from the attempt that was lost.
+      // Readers of the emitted events must be able to distinguish a repetition from the attempt that was lost.
       ...(recording && { recording: { ...recording, run: `${recording.run}.${holder}` } }),
     });
     transaction.send<LoanOffer>(lending.addressOf(held.process!, holder), {

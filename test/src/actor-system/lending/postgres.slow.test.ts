@@ -32,7 +32,7 @@ describe('workers in real processes', () => {
   const connect = async (deployment: Deployment) =>
     (await deployment.connect({ machines })) as unknown as ActorSystem;
 
-  it('run three long jobs at once with a limit of 1 each, and share jobs by their limits', async () => {
+  it('run three long jobs concurrently with a limit of 1 each, and share jobs by their limits', async () => {
     await using deployment = new Deployment(server());
     const [small, ...others] = await Promise.all(
       [0, 1, 2].map(() => deployment.spawn({ machines, threads: 1 })),
