@@ -16,6 +16,7 @@ import { installPackage, packPackage } from './packed-package.ts';
 import { testAgentPage } from './src/web/agent-page.ts';
 import { useFolderOnce } from './temporary-folder.ts';
 import { PROGRAM_MS_MAX } from './timeouts.ts';
+import { until } from './until.ts';
 
 const root = fileURLToPath(ROOT);
 const MOCHA = 'node_modules/mocha/bin/mocha.js';
@@ -212,7 +213,13 @@ function testOrders(folder: () => string): void {
 
     const second = await start(paymentsUrl);
     while ((await second('GET', '/orders/a')).state === 'charging') await sleep(50);
-    expect(await second('POST', '/shipments/a/delivered')).to.include({ state: 'delivered' });
+    // The order's new state can be read before its start of the shipment has reached another thread.
+    await until(async () => {
+      const response = await second('POST', '/shipments/a/delivered');
+      if (response.status === 404) return false;
+      expect(response).to.include({ state: 'delivered' });
+      return true;
+    });
     expect(charges).to.deep.equal(Array(2).fill([charges[0]![0], 'Bearer token']));
     expect(await second('GET', '/orders/nothing')).to.include({ status: 404 });
     service!.kill('SIGTERM');

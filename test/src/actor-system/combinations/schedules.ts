@@ -31,6 +31,8 @@ export class Schedules {
     // A restore closes the client.
     await Promise.all([this.#operator.disrupt(actions), isRestored || this.#setConcurrently()]);
     await deployment.recovered();
+    // Some disruptions take no time, and a gap shows only between occurrences.
+    await pause(ledger.clock, 2 * PERIOD_MS);
     await this.#nearOccurrence(PERIOD_MS / 2);
     const untilMs = ledger.clock.now();
     for (const id of ['free', 'serial']) await deployment.system.schedule(id).delete(WAIT);

@@ -414,7 +414,7 @@ describe('the actor console, on a restarted system', () => {
       Object.assign(window, { counts: 0, isHidden: false });
       Object.defineProperty(document, 'hidden', { get: () => isHidden });
       window.fetch = (url, init) => {
-        if (!url.pathname.endsWith('api/count')) return fetch(url, init);
+        if (!url.pathname.endsWith('api/count') || url.searchParams.has('isStranded')) return fetch(url, init);
         counts += 1;
         return new Promise((resolve) => { window.release = () => resolve(fetch(url, init)); });
       };

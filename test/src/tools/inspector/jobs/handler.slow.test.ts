@@ -75,7 +75,7 @@ describe('createConsoleHandler', () => {
       },
     });
     for (const path of routes) {
-      const isChange = /send|retry|cancel|pause|resume|stop|erase|set-/.test(path);
+      const isChange = /send|retry|cancel|pause|resume|stop|erase|set-|-schedule/.test(path);
       expect((await call(path, {})).status, path).to.equal(isChange ? 403 : 405);
       expect(seen).to.deep.equal({ action: path.slice('api/'.length), isChange });
       if (isChange) expect((await call(path)).status).to.equal(405);
@@ -155,7 +155,11 @@ describe('createConsoleHandler', () => {
       const { json } = clientOf(own);
       const expected = (await all(own.list()))
         .sort(latestFirst)
-        .map((run) => (run.status === 'error' ? { ...run, message: 'full' } : run));
+        .map((run) =>
+          run.status === 'error'
+            ? { ...run, message: 'full', input: '{"error":"full"}' }
+            : { ...run, input: '{}' },
+        );
       for (const search of ['', '&idPrefix=m']) {
         const runs: typeof expected = [];
         for (
