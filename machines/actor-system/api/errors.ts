@@ -287,6 +287,17 @@ export class DelayLostError extends SynodError {
   }
 }
 
+/** Warns that a skip has ended a repeating delay, because its next duration is unknown. */
+export class RepetitionEndedError extends SynodError {
+  constructor(actor: string, type: string) {
+    super(
+      'SYNOD_DELAY_LOST',
+      `${actor} does not repeat the skipped delay '${type}', because its function needs the event or returns no ` +
+        'positive number. Send the actor an event that starts the delay again',
+    );
+  }
+}
+
 /** Warns that dead letters and failures were discarded before any connected system received them. */
 export class NoticesDroppedError extends SynodError {
   constructor() {

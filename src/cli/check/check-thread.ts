@@ -12,7 +12,7 @@ import { functionOf } from '../../../machines/actor-system/api/steps/definition.
 import type { MachineApplication } from '../../../machines/actor-system/backends/from-machine.ts';
 import { ACTORS } from '../../../machines/actor-system/backends/replicated.ts';
 import { serviceProxy } from '../../../machines/actor-system/executor/caller/service-proxy.ts';
-import { checkExports } from '../../../machines/actor-system/executor/module/check-exports.ts';
+import { checkExports } from '../../../machines/actor-system/executor/definitions/check-exports.ts';
 import { type UserCode, userCodeOf } from '../../../machines/actor-system/executor/module/machines-module.ts';
 import {
   type ProvidedCode,

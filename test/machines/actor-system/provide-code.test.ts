@@ -1,5 +1,6 @@
 import { inspect } from 'node:util';
 import { expect } from 'chai';
+import { fromJob } from 'synod/actor';
 import {
   type AnyStateMachine,
   and,
@@ -12,6 +13,7 @@ import {
   spawnChild,
 } from 'xstate';
 import type { AnyProvide } from '../../../machines/actor-system/api/provide.ts';
+import { checkExports } from '../../../machines/actor-system/executor/definitions/check-exports.ts';
 import { packConfig, unpackConfig } from '../../../machines/actor-system/executor/module/config.ts';
 import { userCodeOf } from '../../../machines/actor-system/executor/module/machines-module.ts';
 import { provideCode } from '../../../machines/actor-system/executor/module/provide-code.ts';
@@ -68,6 +70,24 @@ describe('provideCode', () => {
     const replaced = await provideCode(first.code, undefined, signedBy('second'));
     expect(signaturesOf(kept.code.machines.get('parent'))).to.deep.equal(Array(4).fill('first'));
     expect(signaturesOf(replaced.code.machines.get('parent'))).to.deep.equal(Array(4).fill('second'));
+  });
+
+  it('warns of a copy of a child that keeps a placeholder', async () => {
+    const job = fromJob(() => {});
+    const warningsOf = async (src: AnyStateMachine, others = {}) => {
+      const module = userCodeOf({ child, job, parent: createMachine({ invoke: { src } }), ...others });
+      const provide = () => ({ ...signedBy('one')(), job: { services: {} } });
+      const provided = await provideCode(module, undefined, provide);
+      return checkExports(provided.code)
+        .map(({ code, message }) => `${code}: ${message}`)
+        .join();
+    };
+    const copy = child.provide({ delays: { soon: 1 } });
+    expect(await warningsOf(copy)).to.match(/^SYNOD_NOT_PROVIDED: .*parent.*child\.provide.*actions\.sign\./);
+    expect(await warningsOf(job.provide({}))).to.match(/job\.provide.*provided services\./);
+    expect(await warningsOf(copy, { copy })).to.equal('');
+    for (const src of [child, child.provide(signedBy('own')().child), job.provide({ services: {} })])
+      expect(await warningsOf(src)).to.equal('');
   });
 
   it('accepts names that a machine uses without declaring them', async () => {

@@ -5,6 +5,7 @@ import {
   DelayLostError,
   ListenerLostError,
   QueueMissingError,
+  RepetitionEndedError,
   StrandingAheadError,
   UncaughtError,
   UnhandledRejectionError,
@@ -581,7 +582,7 @@ export class Activation extends InstanceServices implements InstanceOptions {
 
   #resume(
     stored: StoredSnapshot,
-    { saved, changes, lostDelays, isLegacy }: Reconciled,
+    { saved, changes, lostDelays, endedDelays, isLegacy }: Reconciled,
     { reservations, senders, settled, isObserved, retry, trace }: Load,
   ): void {
     const isChanged = changes.length > 0;
@@ -594,6 +595,7 @@ export class Activation extends InstanceServices implements InstanceOptions {
       );
       this.host.successors.noteLoaded(this.#name, this.#instance);
       for (const type of lostDelays) this.warnOnce(type, () => new DelayLostError(this.key.join('/'), type));
+      for (const type of endedDelays) this.host.warn(new RepetitionEndedError(this.key.join('/'), type));
       if (isChanged && this.#instance.snapshot.status === 'active')
         releaseAbandonedWatches(this.key, stored.snapshot, this.#instance.save().snapshot, this.host);
     } catch (cause) {

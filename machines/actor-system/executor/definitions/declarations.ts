@@ -114,6 +114,21 @@ export function declarationOf(state: AnyStateNode): Declaration {
   return decodeDeclaration(encodedDeclarationOf(state, false));
 }
 
+/** Returns a machine, and those that it names or invokes directly or indirectly, with their provided implementations. */
+export function reachableMachinesOf(machine: AnyStateMachine): Set<AnyStateMachine> {
+  const machines = new Set([machine]);
+  for (const { root, implementations } of machines) {
+    const invoked = statesOf(root).flatMap((state) =>
+      state.invoke.map((_, index) => invokedLogicOf(state, index)),
+    );
+    for (const logic of [...Object.values(implementations.actors), ...invoked]) {
+      const child = machineOf(logic as AnyActorLogic | undefined);
+      if (child !== undefined) machines.add(providedLogicOf(machine, child));
+    }
+  }
+  return machines;
+}
+
 /**
  * Returns a hash of everything that decides how a machine's stored actors are reconciled: the version, states,
  * delays, invocations and eventless transitions of the machine and of the machines that it names or invokes,
@@ -121,15 +136,9 @@ export function declarationOf(state: AnyStateNode): Declaration {
  * its `previous`.
  */
 export function fingerprintOf(machine: AnyStateMachine): string {
-  const machines = new Set([machine]);
   const parts: unknown[] = [];
-  for (const { root, version, implementations } of machines) {
+  for (const { root, version } of reachableMachinesOf(machine)) {
     const states = statesOf(root);
-    const invoked = states.flatMap((state) => state.invoke.map((_, index) => invokedLogicOf(state, index)));
-    for (const logic of [...Object.values(implementations.actors), ...invoked]) {
-      const child = machineOf(logic as AnyActorLogic | undefined);
-      if (child !== undefined) machines.add(providedLogicOf(machine, child));
-    }
     parts.push(version);
     const definition = functionOf(root.machine);
     if (definition)

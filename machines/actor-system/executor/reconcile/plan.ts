@@ -47,6 +47,7 @@ export class Plan {
   readonly deployedMs: number;
   readonly changes: string[] = [];
   readonly lostDelays: string[] = [];
+  readonly endedDelays: string[] = [];
   readonly catchUps: CatchUp[] = [];
   readonly stored: SavedInstance;
   timers: readonly SavedTimer[];

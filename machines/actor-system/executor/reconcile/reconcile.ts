@@ -57,6 +57,8 @@ export interface Reconciled {
   readonly changes: readonly string[];
   /** The events of cancelled timers of an earlier release, whose successors may or may not have fired. */
   readonly lostDelays: readonly string[];
+  /** The events of repeating delays that cannot start again after a skip. */
+  readonly endedDelays: readonly string[];
   /** Whether the snapshot lacks entry times and declarations, and so is worth storing even without changes. */
   readonly isLegacy: boolean;
   /** Whether the actor runs a durable function, whose changes are not known yet. */
@@ -92,7 +94,7 @@ export function reconcile(stored: StoredSnapshot, options: ReconcileOptions): Re
     plan,
     options,
   );
-  const { timers, lastTimer, lastChild, catchUps, changes, lostDelays } = plan;
+  const { timers, lastTimer, lastChild, catchUps, changes, lostDelays, endedDelays } = plan;
   // Storing a snapshot under a new version would keep a migration that is added later from running.
   const isLegacy = plan.isLegacy && !isNewVersion;
   // The version of a function names the code that runs it, because `previous` selects by it.
@@ -109,6 +111,7 @@ export function reconcile(stored: StoredSnapshot, options: ReconcileOptions): Re
     },
     changes,
     lostDelays,
+    endedDelays,
     isLegacy,
     hasFunctions: plan.hasFunctions,
   };

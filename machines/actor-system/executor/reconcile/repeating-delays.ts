@@ -43,11 +43,11 @@ export function continueAfterSkip(skipped: number, { path, saved, states }: Acti
   };
   const result = asOf(nowMs, () => evaluate(delay.duration, saved.context, self));
   const ms = 'value' in result ? result.value : undefined;
+  if (!isSchedule && !delay.repeats) return;
   // A delay that has already elapsed would only repeat the skipped macrostep.
   const isAhead = typeof ms === 'number' && ms > 0;
-  if (!isAhead) return;
-  if (isSchedule || delay.repeats)
-    plan.replaceTimers([], [{ ...timer, dueMs: nowMs + ms, number: ++plan.lastTimer }]);
+  if (isAhead) plan.replaceTimers([], [{ ...timer, dueMs: nowMs + ms, number: ++plan.lastTimer }]);
+  else plan.endedDelays.push(timer.event.type);
 }
 
 /** Returns the delay of a timer, if the state declares it in `after`, or raises the event again when it receives it. */

@@ -23,6 +23,7 @@ const machineOf = (config: object): AnyStateMachine =>
       hourly: cron('0 * * * *'),
       wrapped: (args) => cron('0 * * * *')(args),
       hour: 60 * MINUTE,
+      byEvent: ({ event }) => (event.type === 'hurry' ? MINUTE : 60 * MINUTE),
       deadline: () => START_MS + 60 * MINUTE - Date.now(),
     },
   }).createMachine(config as never);
@@ -43,7 +44,7 @@ const RETURNS = { invoke: { src: 'job', onDone: 'waiting' } };
 const [ON_SCHEDULE, AFTER_SKIP, DROPPED] = [[60, 120, 180], [60, 150, 210], [60]];
 
 describe('skipping a delay that has failed an actor', () => {
-  const CASES: readonly (readonly [string, AnyStateMachine, number[]])[] = [
+  const CASES: readonly (readonly [string, AnyStateMachine, number[], string[]?])[] = [
     ['continues a cron schedule', cycleOf('hourly', RETURNS), ON_SCHEDULE],
     ['continues a computed cron schedule that needs an event to repeat', cycleOf('wrapped', {}), [60, 120]],
     [
@@ -76,15 +77,23 @@ describe('skipping a delay that has failed an actor', () => {
       cycleOf('hour', { invoke: { src: 'job', onDone: 'other', onError: 'waiting' } }),
       DROPPED,
     ],
-    ['drops a delay whose deadline has passed', cycleOf('deadline', RETURNS), DROPPED],
+    [
+      'warns of a delay whose deadline has passed',
+      cycleOf('deadline', RETURNS),
+      DROPPED,
+      ['SYNOD_DELAY_LOST'],
+    ],
+    ['warns of a delay that needs its event', cycleOf('byEvent', RETURNS), DROPPED, ['SYNOD_DELAY_LOST']],
   ];
-  for (const [title, job, expected] of CASES)
+  for (const [title, job, expected, codes = []] of CASES)
     it(title, async () => {
       runs = [];
+      const warnings: string[] = [];
       await using system = await createTestSystem({
         machines: { job },
         startMs: START_MS,
         onActorFailed() {},
+        onWarning: ({ code }) => warnings.push(code),
       });
       const actor = await system.start('job', { id: 'a' });
       await system.advance(90 * MINUTE);
@@ -92,5 +101,6 @@ describe('skipping a delay that has failed an actor', () => {
       await system.crash();
       await system.advance(125 * MINUTE);
       expect(runs).to.deep.equal(expected);
+      expect(warnings).to.deep.equal(codes);
     });
 });
