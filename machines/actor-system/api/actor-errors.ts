@@ -52,11 +52,10 @@ export class ActorFailedError extends SynodError {
   readonly detail: string | undefined;
 
   constructor(actor: string, cause: unknown) {
-    super(
-      'SYNOD_ACTOR_FAILED',
-      `${actor} has failed: ${describeFailure(cause)}. Fix the machine, and call retry() unless \`supervision\` restarts the actor`,
-      { cause },
-    );
+    const remedy = '. Fix the machine, and call retry() unless `supervision` restarts the actor';
+    // The cause may be the failure of a callee, which has the same remedy.
+    const failure = describeFailure(cause).replace(remedy, '');
+    super('SYNOD_ACTOR_FAILED', `${actor} has failed: ${failure}${remedy}`, { cause });
     this.detail = stackOf(cause);
   }
 }

@@ -42,7 +42,7 @@ export const ACTOR_ID: Rule = required({
 
 const SELF = required({
   expected:
-    'the `self` argument of an action or of invoked logic. A durable function receives its own `actorOf` and `start`',
+    'the `self` argument of an action or of invoked logic. A durable function receives its own `actorOf` and `start`, and a job that starts actors must become one with `fromSteps`',
   accepts: (value) => typeof value === 'object' && value !== null && isActor(value),
 });
 const MACHINE_NAME = required(text);

@@ -85,11 +85,7 @@ function obstacleOf(
 ): SynodError | undefined {
   if (isStranded)
     return new ScheduleBlockedError(id, 'its process runs an earlier release of Synod. Upgrade that process');
-  if (isPaused)
-    return new ScheduleBlockedError(
-      id,
-      `its actor is paused. Call system.resume({ machine: '${SCHEDULE_MACHINE}' })`,
-    );
+  if (isPaused) return new ScheduleBlockedError(id, 'its actor is paused. Set or resume the schedule');
   if (clockError !== undefined) return ScheduleBlockedError.ofClock(id, clockError);
   return (value as Regions).run === 'blocked'
     ? ScheduleBlockedError.ofMachine(id, definition.machine)

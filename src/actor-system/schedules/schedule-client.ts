@@ -127,9 +127,14 @@ export class ScheduleClient {
     return { machine, input, cron: given.cron, timeZone, overlaps };
   }
 
-  #ask(id: string, event: ScheduleEvent, limits: CallLimits): Promise<boolean> {
+  async #ask(id: string, event: ScheduleEvent, limits: CallLimits): Promise<boolean> {
     const data = this.#options.client.pack([SCHEDULE_MACHINE, id], 'event', event);
-    return this.#submit({ kind: 'ask', machine: SCHEDULE_MACHINE, id, data, path: [] }, limits);
+    const [, exists] = await Promise.all([
+      // A bulk pause of release 0.3.0 includes this actor, and a later bulk resume does not.
+      this.#submit({ kind: 'resume', machine: SCHEDULE_MACHINE, id }, limits),
+      this.#submit({ kind: 'ask', machine: SCHEDULE_MACHINE, id, data, path: [] }, limits),
+    ]);
+    return exists;
   }
 
   /** Resolves with false if the actor does not exist. */

@@ -66,8 +66,10 @@ export class JobChangedError extends SynodError {
     const [first] = stored as [Entry];
     const id = first.id === undefined ? '' : `, id: ${JSON.stringify(first.id)}`;
     const isOneStep = stored.length === 1 && first.kind === 'step';
+    const renamed = `name: ${JSON.stringify(step.name)}${first.id === step.id ? '' : `, id: ${JSON.stringify(step.id)}`}`;
     const rename = isOneStep
-      ? `If that is the same work, pass { step: ${JSON.stringify(first.name)}${id} } to fromJob. `
+      ? `If that is the same work, pass { step: ${JSON.stringify(first.name)}${id} } to fromJob. ` +
+        `If runs wait under both names, raise the version instead, and let a migration set context.steps to steps.map((s) => ({ ...s, ${renamed} })). `
       : '';
     super(
       'SYNOD_STEPS_CHANGED',

@@ -71,6 +71,32 @@ describe('fromJob', () => {
     expect(message).to.include('pass { step: "encode" } to fromJob').and.not.include('added');
   });
 
+  it('names the migration that continues the runs of two step names', async () => {
+    const codeWith = (options: object) => ({ queues, job: fromJob(() => 1, { ...QUEUED, ...options }) });
+    await using system = await withPausedQueue(codeWith({ step: 'encode' }));
+    const first = await system.start('job', { id: 'a' });
+    await system.deploy({ machines: codeWith({}) });
+    const second = await system.start('job', { id: 'b' });
+    await system.deploy({ machines: codeWith({ step: 'encode' }) });
+    const { message } = await rejectionOf(second.output());
+    const rename = new Function('steps', `return ${/context\.steps to (.*?\))\. /.exec(message)![1]}`);
+    const job = (saved: Any) => ({
+      ...saved,
+      context: { ...saved.context, steps: rename(saved.context.steps) },
+    });
+    await system.deploy({ machines: { ...codeWith({ step: 'encode', version: '2' }), migrations: { job } } });
+    await system.queue('work').resume();
+    expect([await first.output(), await second.output()]).to.deep.equal([1, 1]);
+  });
+
+  it('gives the remedy once in the error of a failed caller', async () => {
+    const job = fromJob(() => Promise.reject(new Error('planned')), { attemptsMax: 1 });
+    const caller = fromSteps(({ call }) => call('job', 'job'));
+    await using system = await withPausedQueue({ job, caller });
+    const { message } = await rejectionOf((await system.start('caller', { id: 'a' })).output());
+    expect(message.match(/planned|Fix the machine/g)).to.deep.equal(['planned', 'Fix the machine']);
+  });
+
   it('shows its step among the children that its attributes read', async () => {
     const attributes = { job: ({ children }: Any) => ({ pending: Object.keys(children) }) };
     await using system = await withPausedQueue({ job: fromJob(() => 1, QUEUED), attributes });

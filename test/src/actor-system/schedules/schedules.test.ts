@@ -89,6 +89,18 @@ describe('system.schedule', () => {
       expect(await system.schedule('s').describe()).to.not.have.property('skipped');
     });
 
+  for (const method of ['set', 'resume'] as const)
+    it(`continues with ${method} after a bulk pause has included its actor`, async () => {
+      await using system = await open();
+      const schedule = system.schedule('s');
+      await schedule.set(HOURLY);
+      await system.pause({ machine: 'synod.schedule' });
+      expect((await schedule.describe()).blocked?.message).to.include('Set or resume');
+      await (method === 'set' ? schedule.set(HOURLY) : schedule.resume());
+      await system.advance(1.5 * HOUR_MS);
+      expect(runs).to.deep.equal([`${idAt(1)} a`]);
+    });
+
   it('is not blocked by a failed or a deleted run, but by a retried one, unless it overlaps', async () => {
     await using system = await open();
     await system.schedule('s').set({ ...HOURLY, machine: 'waiter' });
