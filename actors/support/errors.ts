@@ -91,7 +91,7 @@ const REPAIR =
 /** A frame exceeds `frameBytesMax` or cannot be decoded. The whole frame is dropped. */
 export class BadFrameError extends SynodError {
   constructor(what: string, options?: ErrorOptions) {
-    super('SYNOD_BAD_FRAME', `${what}; the frame was dropped, and its sender will retry`, options);
+    super('SYNOD_BAD_FRAME', `${what}; the frame was dropped`, options);
   }
 }
 

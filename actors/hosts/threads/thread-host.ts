@@ -481,7 +481,8 @@ export class ThreadHost implements Host {
 
   #launch(name: string, { memory, disks, damage, released }: PreparedNode): NodeIncarnation {
     const { nodes } = this;
-    const links = [...nodes, CLIENTS].map((peer) => this.#links.link(name, peer));
+    const peers = new Set([...nodes, CLIENTS, ...this.#links.brokenPeersOf(name)]);
+    const links = Array.from(peers, (peer) => this.#links.link(name, peer));
     const {
       program,
       flushesItself,

@@ -151,7 +151,7 @@ function enter(
   if (witness === undefined && !isLost && damage === undefined) return { kind: 'start', cluster: view };
   const reason =
     damage?.message ??
-    `the data folder of node ${name} ${state === 'empty' ? 'is empty' : 'holds a backup'}, but the node has run in cluster ${view.roster.cluster}`;
+    `the data folder of node ${name} ${state === 'empty' ? 'is empty' : 'holds a backup or has lost its member.json'}, but the node has run in cluster ${view.roster.cluster}`;
   return rejoin(candidate, reason, view, cluster, peers);
 }
 

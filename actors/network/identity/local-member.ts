@@ -244,12 +244,17 @@ function proposedRecord({
 
 /** Returns the record for a folder that an earlier release has used, or undefined for an empty folder. */
 function upgradedRecord(options: LocalMemberOptions): MemberRecord | undefined {
-  const { name, folder, store, journal, memory, joins, policy } = options;
-  if (journal !== undefined && journal.writes > 0)
+  const { name, folder, store, journal, memory, joins, policy, listed } = options;
+  if (journal !== undefined && journal.writes > 0) {
+    const remedy =
+      policy.canRejoin && listed.length > 2
+        ? 'or move the data folder aside so that the other nodes repair the node'
+        : 'and keep the other files, because the other nodes cannot repair this one';
     throw new SynodError(
       'SYNOD_CORRUPT_FOLDER',
-      `the member.json of node ${name} is missing. Restore the file, or empty the data folder so that the other nodes repair the node`,
+      `the member.json of node ${name} is missing. Restore the file, ${remedy}`,
     );
+  }
   const peers = Object.entries(store.readEarlierPeers());
   const met = peers.flatMap(([peer, { folder: id }]) => (id === undefined ? [] : [[peer, id] as const]));
   if (met.length === 0) return memory === 'kept' && !joins ? proposedRecord(options) : undefined;

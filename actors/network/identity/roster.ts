@@ -38,7 +38,7 @@ export function isSameCluster(one: Roster, other: Roster): boolean {
 export function differenceOf(own: Roster, other: Roster): string {
   if (own.cluster !== other.cluster)
     return `its cluster id is ${other.cluster}, not ${own.cluster}: it was created with other members, or restored from another backup`;
-  return `its cluster ${other.cluster} was created separately, with empty or restored data folders`;
+  return 'its cluster has the same members and id, but was created separately, with empty or restored data folders';
 }
 
 /** Adds the nodes that only `other` knows. */

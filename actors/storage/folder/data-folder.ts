@@ -2,6 +2,7 @@ import { readdirSync, realpathSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
+import { programNameIn } from '../../core/user-programs.ts';
 import { freshId } from '../../platform/real-time.ts';
 import { ensureSupportedRuntime } from '../../platform/runtime.ts';
 import { CorruptFolderError, FolderInUseError, WrongFolderError } from '../../platform/thread-errors.ts';
@@ -252,6 +253,8 @@ function remedyFor(known: ClusterFile, requested: ClusterIdentity): string | und
 }
 
 function differenceOf(known: ClusterFile, requested: ClusterIdentity): string | undefined {
+  if (programNameIn(known.protocol) === requested.protocol && known.nodes.length === 1)
+    return `it holds one node of the program ${requested.protocol}, as \`synod serve\` and joinProgram store it`;
   if (known.protocol !== requested.protocol) return `it runs ${known.protocol}, not ${requested.protocol}`;
   if (known.nodes.length !== requested.nodes.length) {
     const unit = known.protocol === 'actors' ? 'threads' : 'nodes';

@@ -62,8 +62,6 @@ const RETRY_MS = 100;
 /** A node that ignores a query for this long counts as unresponsive. A user's role may block its thread. */
 export const QUERY_MS_MAX = 3000;
 const QUERY_LIMITS = { timeoutMs: QUERY_MS_MAX, retryMs: 500 };
-const NO_RESPONSE =
-  'it may still take effect. Check that the actor exists and sends a response to `event.from`, or increase timeoutMs';
 
 export const ADDRESS: Rule = required({
   expected: "an address such as '0/server'",
@@ -208,6 +206,7 @@ export class ProgramCluster extends NodeGroup {
     if (!this.host.nodes.includes(node)) throw new NoSuchNodeError(node, this.host.nodes);
     const startedMs = gateway.clock.now();
     let sentMs = startedMs;
+    let copies = 1;
     const send = () => gateway.send(name, node, message, to.slice(node.length + 1));
     return new Promise((resolve, reject) => {
       gateway.join(name, {
@@ -217,12 +216,22 @@ export class ProgramCluster extends NodeGroup {
         },
         tick(nowMs) {
           if (nowMs - startedMs >= timeoutMs) {
-            const error = new TimeoutError(`the request "${message.type}" to ${to}`, timeoutMs, NO_RESPONSE);
-            reject(gateway.outages.explain(error, timeoutMs, [node]));
+            const error = new TimeoutError(
+              `the request "${message.type}" to ${to}`,
+              timeoutMs,
+              adviceAfter(copies),
+            );
+            const { outages, replacement } = gateway;
+            reject(
+              replacement
+                ? outages.explainInCode(error, timeoutMs)
+                : outages.explain(error, timeoutMs, [node]),
+            );
             return false;
           }
           if (nowMs - sentMs >= retryMs) {
             sentMs = nowMs;
+            copies += 1;
             send();
           }
           return true;
@@ -231,4 +240,10 @@ export class ProgramCluster extends NodeGroup {
       send();
     });
   }
+}
+
+/** Returns the advice for a request that has timed out. Its copies pile up at an actor that is slower than `retryMs`. */
+function adviceAfter(copies: number): string {
+  const repeated = copies > 1 ? `It was sent ${copies} times, so raise retryMs if the actor is slow. ` : '';
+  return `it may still take effect. ${repeated}Check that the actor exists and sends a response to \`event.from\`, or increase timeoutMs`;
 }

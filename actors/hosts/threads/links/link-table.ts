@@ -37,6 +37,13 @@ export class LinkTable {
     return { peer, outbound: this.direction(node, peer), inbound: this.direction(peer, node) };
   }
 
+  /** Returns the peers with which a node has a broken direction. They may run in other processes. */
+  brokenPeersOf(node: string): string[] {
+    return this.broken
+      .filter(({ from, to }) => from === node || to === node)
+      .map(({ from, to }) => (from === node ? to : from));
+  }
+
   /** Resets a removed node's links, because a later node with the same name is a different node. */
   forget(node: string): void {
     for (const key of [...this.#broken.keys()]) if (key.split('/').includes(node)) this.#broken.delete(key);

@@ -101,10 +101,37 @@ describe('a program with the name of a built-in protocol', () => {
     cpSync(dataOf(2), dataOf('copy'), { recursive: true });
     const again = await start(2);
     await untilKnown(again);
+    await again.request('2/peer', { type: 'write', value: 7 });
     await again.close();
+    rmSync(join(dataOf(2), '2', 'member.json'));
+    expect((await rejectionOf(start(2))).message).to.include('keep the other files');
     rmSync(dataOf(2), { recursive: true });
     for (const dataDir of [dataOf('copy'), dataOf(2)])
       expect((await rejectionOf(start(2, { dataDir }))).message).to.include('cannot repair');
+  });
+
+  it('keeps a link to another process cut when its node restarts', async () => {
+    const [first, second] = await startAll();
+    await untilKnown(first);
+    await first.disconnect(0, 2);
+    await first.fail(0);
+    const greetings = async () =>
+      (Object.values(await first.actors({ roles: ['peer'] }))[0]![0]!.context as { greetings: number })
+        .greetings;
+    await until(async () => (await greetings()) >= 2);
+    // Node 2 would have responded to a greeting before it responds to this.
+    await second.request('2/peer', { type: 'write', value: 7 });
+    expect(await greetings()).to.equal(2);
+  });
+
+  it('tells a client that another cluster has replaced its own', async () => {
+    const all = await startAll();
+    await using client = await connectProgram({ members, ...QUIET });
+    await Promise.all(all.map((member) => member.close()));
+    const read = () => rejectionOf(client.request('0/peer', { type: 'read' }, { timeoutMs: 300 }));
+    await until(async () => (await read()).message.includes('raise retryMs'));
+    await Promise.all([0, 2, 10].map((node) => start(node, { dataDir: dataOf(`new-${node}`) })));
+    await until(async () => (await read()).code === 'SYNOD_CLUSTER_CHANGED');
   });
 
   it('refuses the nodes of another program, and of that protocol', async () => {
