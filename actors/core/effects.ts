@@ -74,6 +74,8 @@ export function sendEarly<M extends Message>(to: Address, message: M): Effect {
 
 /** Publishes each message while the sender's code is on the stack, so that a simulation can locate a wrong address. */
 export const RECIPIENTS = channel('synod:recipient');
+/** Publishes each write likewise, because a simulated journal accepts more than one on disk. */
+export const WRITES = channel('synod:write');
 
 function sendEffect(to: Address, message: Message, when: 'durable' | 'lazy' | 'early'): Effect {
   if (RECIPIENTS.hasSubscribers) RECIPIENTS.publish({ to, message });
@@ -115,6 +117,7 @@ function checkValues(writes: readonly JournalWrite[]): void {
   for (const write of writes as readonly JournalWrite[]) {
     if (typeof write !== 'object' || write === null)
       throw new BadOptionError('write', write, '{ key, value }');
+    if (WRITES.hasSubscribers) WRITES.publish(write);
     if (!('key' in write) || write.value === undefined || types.isUint8Array(write.value)) continue;
     throw new BadOptionError(
       `value of the key [${[write.key].flat().map(describeValue)}]`,

@@ -1,3 +1,4 @@
+import { channel } from 'node:diagnostics_channel';
 import type { AnyStateMachine, AnyStateNode } from 'xstate';
 import { RoleUnsupportedError } from '../support/errors.ts';
 import { isObject } from '../support/realms.ts';
@@ -34,6 +35,9 @@ export function featureOfTarget(target: string): UnsupportedFeature | undefined 
   return target === '#_parent' ? 'sendParent' : 'sendTo';
 }
 
+/** Publishes `{ role, machine }` whenever a node loads a role, for the notes of a simulation. */
+export const ROLES = channel('synod:role');
+
 /** Restarted nodes, and other nodes on the same thread, load the same machines. */
 const checked = new WeakSet<AnyStateMachine>();
 
@@ -43,7 +47,17 @@ const checked = new WeakSet<AnyStateMachine>();
  * @throws XStateUnsupportedError if the role comes from a version of XState that Synod cannot run.
  */
 export function checkRole(role: string, machine: AnyStateMachine): void {
-  if (checked.has(machine)) return;
+  if (!checked.has(machine)) checkDefinition(role, machine);
+  if (ROLES.hasSubscribers) ROLES.publish({ role, machine });
+}
+
+/** Returns the names of the actions that have no implementation, which XState skips. */
+export function missingActionsOf(machine: AnyStateMachine): string[] {
+  const actions = [...statesOf(machine.root)].flatMap(actionsOf);
+  return actions.filter((action) => action && implementationOf(machine, action) === undefined).map(nameOf);
+}
+
+function checkDefinition(role: string, machine: AnyStateMachine): void {
   if (!isObject(machine) || !isObject(machine.root))
     throw new RoleUnsupportedError(role, 'it is not a state machine. Pass the result of createMachine()');
   checkMachinesOf(machine, `the XState that created the role "${role}"`);
@@ -67,7 +81,11 @@ function actionsOf(node: AnyStateNode): readonly unknown[] {
 
 function implementationOf({ implementations }: AnyStateMachine, action: unknown): unknown {
   if (typeof action === 'function') return action;
-  return implementations.actions[isObject(action) && 'type' in action ? String(action.type) : String(action)];
+  return implementations.actions[nameOf(action)];
+}
+
+function nameOf(action: unknown): string {
+  return isObject(action) && 'type' in action ? String(action.type) : String(action);
 }
 
 function featureOf(action: unknown): UnsupportedFeature | undefined {

@@ -100,6 +100,6 @@ function checkedValue(lines: TraceLines, text: string, fail: (problem: string) =
 
 function toOutcome(outcome: RunOutcome): RunOutcome {
   if (!outcome.violated) return { violated: false };
-  const { invariant, message } = outcome;
-  return { violated: true, invariant, message };
+  const { invariant, message, occurredMs } = outcome;
+  return { violated: true, invariant, message, ...(typeof occurredMs === 'number' && { occurredMs }) };
 }

@@ -68,6 +68,8 @@ export type RunOutcome =
       readonly message: string;
       /** The node of the violating step, if the model checker has found it. */
       readonly node?: string;
+      /** The time of the violation, if the run has continued after it. */
+      readonly occurredMs?: number;
     };
 
 /**

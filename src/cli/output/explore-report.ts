@@ -73,7 +73,7 @@ function coverageOf({ isWhole, bySurprises }: Explored, { anyOrder }: World): st
   if (bySurprises.length === 0) return 'incomplete: some runs without surprises were not explored';
   const each = bySurprises.map((states) => states.toLocaleString('en-US')).join(' + ');
   const done = `every run with at most ${counted(bySurprises.length - 1, 'surprise')} (${each} states)`;
-  return isWhole ? `complete: ${done}` : `incomplete: ${done}, and some runs with more`;
+  return isWhole ? `complete: ${done}` : `incomplete: only ${done}, and some runs with more`;
 }
 
 function leftOutOf({ leftOut, bounds }: Explored): string[] {

@@ -48,7 +48,12 @@ export interface Introduction {
   /** Marks a run of `testRaces`, which has steps instead of nodes and playback. */
   readonly isRace?: true;
   /** Set if a recorded run violated an invariant. */
-  readonly violation?: { readonly invariant: string; readonly message: string; readonly node?: string };
+  readonly violation?: {
+    readonly invariant: string;
+    readonly message: string;
+    readonly node?: string;
+    readonly occurredMs?: number;
+  };
 }
 
 /** The time and speed of the system's clock. */

@@ -52,6 +52,7 @@ export class RecordedSession implements Session {
           invariant: outcome.invariant,
           message: outcome.message,
           ...(outcome.node && { node: outcome.node }),
+          ...(outcome.occurredMs !== undefined && { occurredMs: outcome.occurredMs }),
         },
       }),
     };

@@ -114,7 +114,7 @@ export async function outcomeOf(running: Promise<unknown>): Promise<RunOutcome> 
     return { violated: false };
   } catch (error) {
     if (isMistake(error)) throw error;
-    const { invariant, message } = failureOf(error, []);
-    return { violated: true, invariant, message };
+    const { invariant, message, occurredMs } = failureOf(error, []);
+    return { violated: true, invariant, message, ...(occurredMs !== undefined && { occurredMs }) };
   }
 }

@@ -4,6 +4,8 @@ const BRAND = Symbol.for('synod/violation');
 export class Violation extends Error {
   /** The name of the violated invariant. */
   readonly invariant: string;
+  /** The virtual time of the violation, if only a check at the end of the run has found it. */
+  declare readonly occurredMs?: number;
 
   constructor(invariant: string, detail: string) {
     super(`${invariant}: ${detail}`);

@@ -127,6 +127,7 @@ export class ProgramBench {
       notes.push(
         `${unfinished} of ${completed + unfinished} operations did not finish, and may still take effect`,
       );
+    if (unfinished === 0) notes.push(...calls.notes);
     if (completed === 0)
       notes.push('no operation has completed, so the run shows nothing about the protocol');
     if (this.#isFull)

@@ -132,7 +132,8 @@ export function begin(): () => void {
 function openRecorded(): void {
   const { world, violation } = introduction.value ?? {};
   if (world !== 'recorded' || past.value !== undefined) return;
-  past.value = violation === undefined ? timeline.momentAt(timeline.records[0]?.atMs ?? 0) : timeline.end;
+  const atMs = violation === undefined ? (timeline.records[0]?.atMs ?? 0) : violation.occurredMs;
+  past.value = atMs === undefined ? timeline.end : timeline.momentAt(atMs);
 }
 
 function onServerEvent(event: ServerEvent): void {

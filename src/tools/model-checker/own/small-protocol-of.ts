@@ -8,6 +8,7 @@ import type { Call } from '../../checks/linearizability/calls.ts';
 import { tolerates } from '../../simulation/own-protocol/assumptions.ts';
 import type { ClusterSource } from '../../simulation/own-protocol/cluster-states.ts';
 import { ClusterStates } from '../../simulation/own-protocol/cluster-states.ts';
+import { CodeNotes } from '../../simulation/own-protocol/code-notes.ts';
 import type { Assumptions, ProtocolDefinition } from '../../simulation/own-protocol/definition.ts';
 import { BadProtocolError, located, userLocationOf } from '../../simulation/own-protocol/mistakes.ts';
 import {
@@ -102,6 +103,7 @@ class UserProtocol implements OwnProtocol {
   readonly #operations: ClientOperations;
   readonly #copies: StateCopies;
   readonly #recipients: Recipients;
+  readonly #code = new CodeNotes();
   readonly #states: ClusterStates;
   #realTimer: string | undefined;
   #hasAskedForTime = false;
@@ -159,6 +161,7 @@ class UserProtocol implements OwnProtocol {
     // The node reports an invalid program when it loads it.
     if (!Array.isArray(program?.start)) return program;
     const roles = Object.keys(program.roles ?? {});
+    for (const role of roles) this.#code.declare(role, program.roles[role]);
     this.#states.declare(roles);
     this.#recipients.declare(
       roles,
@@ -188,6 +191,7 @@ class UserProtocol implements OwnProtocol {
 
   run(code: () => void): void {
     using _ = this.#recipients.watch();
+    using _code = this.#code.watch();
     using unseeded = new UnseededWatch();
     using timers = new RealTimerWatch();
     code();
@@ -215,7 +219,11 @@ class UserProtocol implements OwnProtocol {
   }
 
   doubts(): string[] {
-    return [...this.#states.notes, ...(this.#realTimer === undefined ? [] : [this.#realTimer])];
+    return [
+      ...this.#states.notes,
+      ...this.#code.notes,
+      ...(this.#realTimer === undefined ? [] : [this.#realTimer]),
+    ];
   }
 
   changes(before: unknown, after: unknown, elapsedMs: number): string[] {

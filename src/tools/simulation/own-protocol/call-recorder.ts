@@ -1,6 +1,17 @@
+import type { Clock } from '../../../../actors/core/world.ts';
 import { BadOptionError } from '../../../errors.ts';
-import { type Call, type EndCall, type History, HistoryRecorder } from '../../checks/history.ts';
+import {
+  type Call,
+  type EndCall,
+  type History,
+  HistoryRecorder,
+  type Operation,
+} from '../../checks/history.ts';
 import type { ProtocolDefinition } from './definition.ts';
+import { BadProtocolError, located, userLocationOf } from './mistakes.ts';
+
+/** Fewer calls of one kind may all have timed out by chance. */
+const UNENDED_MIN = 5;
 
 /** Records the calls that a workload reports with `invoke`. */
 export class CallRecorder {
@@ -9,10 +20,36 @@ export class CallRecorder {
   readonly #model: ProtocolDefinition['model'];
   readonly #recorder = new HistoryRecorder();
   readonly #idleProcesses: number[] = [];
+  readonly #clock: Clock | undefined;
+  /** The time of each event of the history, if there is a clock. */
+  readonly #times: number[] = [];
+  /** The number of calls, by their `f`. */
+  readonly #invoked = new Map<string, number>();
+  readonly #ended = new Set<string>();
   #processes = 0;
 
-  constructor({ model }: ProtocolDefinition) {
+  constructor({ model }: ProtocolDefinition, clock?: Clock) {
     this.#model = model;
+    this.#clock = clock;
+  }
+
+  /** Names the kinds of calls that never ended. Any model accepts those. */
+  get notes(): string[] {
+    return [...this.#invoked]
+      .filter(([f, count]) => count >= UNENDED_MIN && !this.#ended.has(f))
+      .map(
+        ([f]) =>
+          `no "${f}" of a run has ended, so the model could not check one. Call the function that invoke returns`,
+      );
+  }
+
+  /** Returns the times of the first and the last event of some operations. */
+  spanOf(operations: readonly Operation[]): [fromMs: number, toMs: number] {
+    const events = operations
+      .flatMap(({ invoked, completed }) => [invoked, completed])
+      .filter(Number.isFinite);
+    events.sort((one, other) => one - other);
+    return [this.#times[events[0]!]!, this.#times[events.at(-1)!]!];
   }
 
   get history(): History {
@@ -26,9 +63,23 @@ export class CallRecorder {
     this.count += 1;
     const process = this.#idleProcesses.pop() ?? this.#processes++;
     const end = this.#recorder.invoke({ ...call, process });
+    this.#invoked.set(call.f, (this.#invoked.get(call.f) ?? 0) + 1);
+    this.#noteTime();
     return (outcome, ending) => {
+      const isBare = ending !== undefined && typeof ending !== 'object';
+      // The history would lack the result, so a wrong one could pass.
+      if (isBare && outcome === 'ok' && !['write', 'put'].includes(call.f)) {
+        const problem = `the result of "${call.f}" is not an object. Pass it as in end('ok', { value }) or end('ok', { applied })`;
+        throw new BadProtocolError(located(userLocationOf(new Error()), problem));
+      }
       end(outcome, ending);
+      this.#ended.add(call.f);
+      this.#noteTime();
       if (outcome !== 'info') this.#idleProcesses.push(process);
     };
+  }
+
+  #noteTime(): void {
+    if (this.#clock !== undefined) this.#times.push(this.#clock.now());
   }
 }

@@ -5,11 +5,12 @@ import { referenceTo } from '../../../cluster/programs/start-program.ts';
 import { checkLinearizability } from '../../checks/linearizability/linearizability.ts';
 import { RECOVERY_MS_MAX } from '../protocols/experiment-defaults.ts';
 import type { System, SystemOptions } from '../system.ts';
-import { expectOk, type Violation } from '../violation.ts';
+import { expectOk, Violation } from '../violation.ts';
 import { instrumentedProgram } from '../watch/instrumented-program.ts';
 import { ViolationRecorder } from '../watch/violation-recorder.ts';
 import { tolerates } from './assumptions.ts';
 import { ClusterStates } from './cluster-states.ts';
+import { CodeNotes } from './code-notes.ts';
 import type { ClusterState, ProtocolDefinition } from './definition.ts';
 import { hasEventually, invariantChecker, unmetIn } from './properties.ts';
 import { Recipients } from './recipients.ts';
@@ -31,7 +32,8 @@ export class ProgramSystem implements System {
   readonly #recipients: Recipients;
   readonly #states: ClusterStates;
   readonly #clients: SimulatedClients;
-  #watching: Disposable | undefined;
+  readonly #code = new CodeNotes();
+  #watches: readonly Disposable[] = [];
   #checkInvariants = () => {};
   #mustBeSettled = false;
   /** Why a node could not read a frame, which to the protocol looks like a loss. */
@@ -89,7 +91,7 @@ export class ProgramSystem implements System {
   }
 
   async start(): Promise<void> {
-    this.#watching = this.#recipients.watch();
+    this.#watches = [this.#recipients.watch(), this.#code.watch()];
     await this.cluster.start();
     const roles = Object.keys(await this.cluster.charts());
     const actors = this.nodes.flatMap((node) => this.host.stateOf(node)?.actors ?? []);
@@ -146,23 +148,39 @@ export class ProgramSystem implements System {
     // No turn may have followed the last response.
     this.#checkInvariants();
     const { model } = this.#definition;
-    if (model !== undefined)
-      expectOk('linearizability', checkLinearizability(this.#clients.calls.history, model));
+    if (model === undefined) return;
+    const { calls } = this.#clients;
+    const findings = checkLinearizability(calls.history, model);
+    const [anomaly] = findings.violations;
+    if (anomaly === undefined) return expectOk('linearizability', findings);
+    const [fromMs, toMs] = calls.spanOf(anomaly.operations);
+    const when = `these operations ran from ${fromMs.toFixed(1)} ms to ${toMs.toFixed(1)} ms`;
+    throw Object.assign(new Violation('linearizability', `${anomaly.drawing}\n\n${when}`), {
+      occurredMs: toMs,
+    });
   }
 
   diagnose(violation: Violation): void {
     const doubt = this.#recipients.check(violation);
     if (doubt !== undefined && violation.invariant === 'liveness') violation.message += `\n${doubt}`;
     if (this.#droppedFrame !== undefined) violation.message += `\nnote: ${this.#droppedFrame}`;
-    for (const note of this.#states.notes) violation.message += `\nnote: ${note}`;
+    for (const note of [...this.#states.notes, ...this.#code.notes]) violation.message += `\nnote: ${note}`;
   }
 
   get notes(): readonly string[] {
-    return [...this.#states.notes, ...(this.#clients.wasBlocked ? [BLOCKED] : [])];
+    // Under `crashStop`, the simulator itself leaves calls open.
+    const ofCalls = this.#definition.assumes?.crashStop ? [] : this.#clients.calls.notes;
+    return [
+      ...this.#states.notes,
+      ...this.#code.notes,
+      ...this.#recipients.notes,
+      ...ofCalls,
+      ...(this.#clients.wasBlocked ? [BLOCKED] : []),
+    ];
   }
 
   async close(): Promise<void> {
-    this.#watching?.[Symbol.dispose]();
+    for (const watch of this.#watches) watch[Symbol.dispose]();
     this.#clients.stop();
     await this.cluster[Symbol.asyncDispose]();
     this.#instrumented?.[Symbol.dispose]();

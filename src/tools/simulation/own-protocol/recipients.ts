@@ -62,6 +62,16 @@ export class Recipients {
     });
   }
 
+  /** Describes what {@link check} would reject, for a run that has passed all the same. */
+  get notes(): string[] {
+    try {
+      this.check();
+      return [];
+    } catch (error) {
+      return [(error as BadProtocolError).message];
+    }
+  }
+
   /** @throws BadProtocolError if a message had a reserved type. */
   checkTypes(cause?: unknown): void {
     if (this.#reserved !== undefined) throw new BadProtocolError(this.#reserved, { cause });

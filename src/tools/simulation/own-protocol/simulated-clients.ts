@@ -44,7 +44,7 @@ export class SimulatedClients {
     this.#host = host;
     this.#cluster = cluster;
     this.#recipients = recipients;
-    this.calls = new CallRecorder(definition);
+    this.calls = new CallRecorder(definition, host.clock);
     const { clients = CLIENTS_DEFAULT } = definition;
     this.#clients = Array.from({ length: clients }, (_, client) => this.#createClient(seed, client));
   }

@@ -21,7 +21,9 @@ export interface Failure {
   readonly stack: string | undefined;
   /** Set if the error was `SYNOD_BAD_PROTOCOL`. */
   readonly isMistake?: true;
-  /** The last events before the failure was detected, in chronological order. */
+  /** See {@link Violation.occurredMs}. */
+  readonly occurredMs?: number;
+  /** The last events before the failure, in chronological order. */
   readonly lastSteps: readonly ExperimentRecord[];
 }
 
@@ -48,8 +50,9 @@ export async function examine(options: Omit<ExperimentOptions, 'trace'>): Promis
     error = thrown;
   }
   const steps: ExperimentRecord[] = [];
+  const { occurredMs = Number.POSITIVE_INFINITY } = failureOf(error, []);
   const trace = (record: ExperimentRecord) => {
-    if (IMPLIED.includes(record.event)) return;
+    if (IMPLIED.includes(record.event) || record.atMs > occurredMs) return;
     steps.push(record);
     if (steps.length > STEPS_MAX) steps.shift();
   };
@@ -67,7 +70,15 @@ export async function examine(options: Omit<ExperimentOptions, 'trace'>): Promis
 export function failureOf(error: unknown, lastSteps: readonly ExperimentRecord[]): Failure {
   const { message, stack } = isError(error) ? error : new Error(String(error));
   const invariant = error instanceof Violation ? error.invariant : 'error';
-  return { invariant, message, stack, lastSteps, ...(isMistake(error) && { isMistake: true }) };
+  const occurredMs = error instanceof Violation ? error.occurredMs : undefined;
+  return {
+    invariant,
+    message,
+    stack,
+    lastSteps,
+    ...(occurredMs !== undefined && { occurredMs }),
+    ...(isMistake(error) && { isMistake: true }),
+  };
 }
 
 /** Throws a mistake in a protocol again, after it has crossed threads as a failure. No other seed can succeed. */
