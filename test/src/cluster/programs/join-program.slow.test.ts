@@ -124,7 +124,7 @@ describe('a program with the name of a built-in protocol', () => {
     expect(await greetings()).to.equal(2);
   });
 
-  it('tells a client that another cluster has replaced its own', async () => {
+  it('rejects the requests of a client whose cluster has been replaced', async () => {
     const all = await startAll();
     await using client = await connectProgram({ members, ...QUIET });
     await Promise.all(all.map((member) => member.close()));
