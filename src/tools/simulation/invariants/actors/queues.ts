@@ -72,7 +72,9 @@ const prioritiesComeFirst: ActorInvariant<Jobs> = {
   *violations(observed) {
     for (const [first, later] of pairsOf(observed)) {
       const isOlder =
-        first.tenant === later.tenant && observed.jobs.indexOf(later) < observed.jobs.indexOf(first);
+        first.tenant === later.tenant &&
+        observed.jobs.indexOf(later) < observed.jobs.indexOf(first) &&
+        first.calledMs - later.calledMs >= first.skewMs;
       if (later.priority < first.priority || (later.priority === first.priority && isOlder))
         yield `${first.id} has overtaken ${later.id}`;
     }

@@ -60,6 +60,7 @@ export class OverloadWorkload extends OptionalWorkload<TallyClient> {
     const { clock, world } = this;
     const startMs = clock.now();
     const postgres = world instanceof PostgresWorld ? world : undefined;
+    postgres?.server.useRealLimits();
     const countLosses = (): number => postgres?.counts.lostLeases ?? world.failovers;
     let losses = countLosses();
     let [endMs, neighbourMs] = [Number.POSITIVE_INFINITY, 0];

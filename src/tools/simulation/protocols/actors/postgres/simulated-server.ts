@@ -12,8 +12,10 @@ import { pick } from '../../../pick.ts';
 import { Tables } from './tables.ts';
 
 const LOCKED_PROBABILITY = 0.05;
+/** The number of parcels that a real exchange returns at most. */
+const REAL_ROWS_MAX = 64;
 /** Small limits for the results of an exchange let a short run reach them. */
-const ROWS_MAX: readonly number[] = [1, 3, 64];
+const ROWS_MAX: readonly number[] = [1, 3, REAL_ROWS_MAX];
 
 /** Receives the result of a transaction, or undefined if the server has stopped before it could respond. */
 export type Finish<Result> = (result: Result | undefined) => void;
@@ -55,7 +57,7 @@ export class SimulatedServer {
   /** The number of restores. No request outlives one. */
   timeline = 0;
   readonly #options: ServerOptions;
-  readonly #rowsMax: number;
+  #rowsMax: number;
   readonly #parcels = new Map<string, Uint8Array[]>();
   #durable: Tables;
   #unflushed: Unflushed[] = [];
@@ -126,6 +128,11 @@ export class SimulatedServer {
       return { rows, hasMore: rows.length === this.#rowsMax, lastId };
     });
     return { parcels: taken, hasMore: taken.length === this.#rowsMax, inboxes: pages };
+  }
+
+  /** Ends a smaller limit, with which a busy member would read its parcels more slowly than they arrive. */
+  useRealLimits(): void {
+    this.#rowsMax = REAL_ROWS_MAX;
   }
 
   nextInboxId(): number {

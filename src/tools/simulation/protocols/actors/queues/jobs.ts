@@ -24,6 +24,10 @@ export interface JobInput {
 
 export interface Job extends JobInput {
   /** After a crash, the step may run again. `endMs` is `Infinity` until a run has ended. */
+  /** When the client called `start`. */
+  readonly calledMs: number;
+  /** How far the clocks that order the starts may have drifted apart by then. */
+  readonly skewMs: number;
   readonly runs: { readonly process: string; readonly startMs: number; endMs: number }[];
 }
 

@@ -85,7 +85,10 @@ export class QueueWorkload extends OptionalWorkload<QueueClient> {
       tenant: pick(this.random, TENANTS),
       priority: this.random.integer(0, 1),
     };
-    this.#jobs.set(id, { ...input, runs: [] });
+    const calledMs = this.clock.now();
+    // The members compare their clocks with the database's only once a minute.
+    const skewMs = this.world.settings.mode === 'postgres' ? this.world.drift * calledMs : 0;
+    this.#jobs.set(id, { ...input, runs: [], calledMs, skewMs });
     await this.client.start(isLendable ? 'lendableJob' : 'queuedJob', { id, input, ...NO_TIMEOUT });
   }
 }

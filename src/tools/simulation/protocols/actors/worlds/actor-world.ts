@@ -132,6 +132,8 @@ export abstract class ActorWorld extends WatchedWorld {
   readonly host: SimulatedHost;
   readonly history: History;
   readonly settings: ActorExperimentSettings;
+  /** The largest difference between the speeds of two clocks. */
+  readonly drift: number;
   readonly links = new Map<string, SenderLink>();
   /** Used only with `fleet` and `queues`. */
   readonly processes: Processes = new Processes();
@@ -174,6 +176,8 @@ export abstract class ActorWorld extends WatchedWorld {
     const { lagMs } = settings;
     const loadWorker =
       leases?.loadWorker ?? (lagMs > 0 ? laggingExecutors(lagMs, derivedRandom(seed, 'lag')) : undefined);
+    const rates = [1, ...Object.values(world.clockRates ?? {})];
+    this.drift = Math.max(...rates) - Math.min(...rates);
     this.leases = leases;
     this.#seed = seed;
     this.#isReplicated = isReplicated(settings.mode);
