@@ -16,7 +16,6 @@ import { installPackage, packPackage } from './packed-package.ts';
 import { testAgentPage } from './src/web/agent-page.ts';
 import { useFolderOnce } from './temporary-folder.ts';
 import { PROGRAM_MS_MAX } from './timeouts.ts';
-import { until } from './until.ts';
 
 const root = fileURLToPath(ROOT);
 const MOCHA = 'node_modules/mocha/bin/mocha.js';
@@ -42,6 +41,31 @@ describe('with the packed package', () => {
       cpSync(join(root, 'examples', example), join(folder, example), { recursive: true });
       symlinkSync(join(folder, 'node_modules'), join(folder, example, 'node_modules'));
     }
+  });
+
+  // tsx gives the machines and their executor separate copies of Synod.
+  it('stores the reference that a scheduled job gets from actorOf under tsx', async () => {
+    writeFileSync(
+      join(installed(), 'referring.mts'),
+      `import { actorOf, fromJob } from 'synod/actor';
+      export const queues = { work: { concurrencyMax: 1 } };
+      export const job = fromJob(({ self, input }) => actorOf(self, 'job', input), { queue: 'work', attemptsMax: 1 });`,
+    );
+    writeFileSync(
+      join(installed(), 'refer.mts'),
+      `import { createActorSystem } from 'synod';
+      await using system = await createActorSystem({ machines: 'referring.mts', dataDir: 'referring', strictData: true });
+      const schedule = system.schedule('s');
+      await schedule.set({ machine: 'job', input: 'other', cron: '* * * * * *' });
+      while ((await system.count({ status: 'done' })).total + (await system.count({ status: 'error' })).total === 0);
+      await schedule.delete();
+      for await (const { id } of system.list({ status: 'done', limit: 1 }))
+        console.log((await system.get('job', id).output()).id);`,
+    );
+    expect(await runNode(['--import', 'tsx', 'refer.mts'], installed())).to.deep.equal({
+      printed: 'other\n',
+      status: 0,
+    });
   });
 
   describe('the orders example', () => testOrders(() => join(installed(), 'orders')));
@@ -213,13 +237,7 @@ function testOrders(folder: () => string): void {
 
     const second = await start(paymentsUrl);
     while ((await second('GET', '/orders/a')).state === 'charging') await sleep(50);
-    // The order's new state can be read before its start of the shipment has reached another thread.
-    await until(async () => {
-      const response = await second('POST', '/shipments/a/delivered');
-      if (response.status === 404) return false;
-      expect(response).to.include({ state: 'delivered' });
-      return true;
-    });
+    expect(await second('POST', '/shipments/a/delivered')).to.include({ state: 'delivered' });
     expect(charges).to.deep.equal(Array(2).fill([charges[0]![0], 'Bearer token']));
     expect(await second('GET', '/orders/nothing')).to.include({ status: 404 });
     service!.kill('SIGTERM');

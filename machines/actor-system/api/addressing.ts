@@ -1,5 +1,6 @@
 import type { AnyActorLogic, AnyActorRef, InputFrom } from 'xstate';
 import { isWellFormedString } from '../../../actors/encoding/plain-data.ts';
+import { BadOptionError } from '../../../actors/support/errors.ts';
 import {
   anything,
   checkOption,
@@ -13,7 +14,7 @@ import { isActor, rootOf } from '../../../actors/xstate/actors.ts';
 import { sendCommand } from './commands.ts';
 import { gates } from './gated-machine.ts';
 import { localMachineName, localReference } from './local-actors.ts';
-import { RemoteActor, referenceTo } from './remote-actor.ts';
+import { REFER_TO, type RemoteActor } from './remote-actor.ts';
 import { checkNotInBody } from './steps/scope.ts';
 
 type InputOf<Target> = [Target] extends [AnyActorLogic] ? InputFrom<Target> : unknown;
@@ -71,13 +72,18 @@ export function actorOf<Target = unknown>(
   id: string,
 ): RemoteActor<Target> {
   // The `self` of a function or a job is a reference.
-  const outgoing = RemoteActor.outgoingOf(self);
-  if (outgoing === undefined) checkOption(SELF, self, 'self');
+  const isReference = REFER_TO in Object(self);
+  if (!isReference) checkOption(SELF, self, 'self');
   checkOption(MACHINE_NAME, machine, 'machine');
   checkOption(ACTOR_ID, id, 'id');
-  const sender = outgoing ?? gates.get(self.system)?.outgoing;
-  sender?.checkKey?.([machine, id]);
-  const reference = sender ? referenceTo(machine, id, [], sender) : localReference(self, machine, id);
+  if (isReference) {
+    const reference = (self as unknown as RemoteActor)[REFER_TO](machine, id);
+    if (reference === undefined) throw new BadOptionError('self', self, SELF.expected);
+    return reference as RemoteActor<Target>;
+  }
+  const gate = gates.get(self.system);
+  gate?.outgoing.checkKey?.([machine, id]);
+  const reference = gate?.referenceTo(machine, id) ?? localReference(self, machine, id);
   return reference as RemoteActor<Target>;
 }
 

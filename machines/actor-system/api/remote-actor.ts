@@ -51,6 +51,9 @@ interface ActorRefMembers {
  */
 export const SendTarget = class {} as new () => ActorRefMembers;
 
+/** A loader such as tsx may give the machines their own copy of this module, whose references the executor cannot store. */
+export const REFER_TO: unique symbol = Symbol.for('synod/referTo');
+
 let current: Outgoing | undefined;
 
 /**
@@ -112,9 +115,11 @@ export class RemoteActor<Target = unknown, Event extends EventObject = EventOf<T
     this.#outgoing?.sent([this.machine, this.id], event, this.path);
   }
 
-  /** Not for direct use. */
-  static outgoingOf(reference: unknown): Outgoing | undefined {
-    return reference instanceof RemoteActor ? reference.#outgoing : undefined;
+  /** Not for direct use. Returns a reference to another actor of the same system, if this one belongs to a system. */
+  [REFER_TO](machine: string, id: string): RemoteActor | undefined {
+    if (this.#outgoing === undefined) return undefined;
+    this.#outgoing.checkKey?.([machine, id]);
+    return referenceTo(machine, id, [], this.#outgoing);
   }
 
   /** Called by XState to implement `sendTo`. */
