@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { collect } from '../../../../src/tools/simulation/protocols/actors/worlds/collect.ts';
 import { codeOf } from '../../../errors.ts';
-import { hasTypicalSeeds, seeds } from '../../../seeds.ts';
+import { seeds } from '../../../seeds.ts';
 import { FAULTS, LEASE_MS, NODES, type Tick, WAIT } from '../closing/fleet.ts';
 import { useMachines } from '../combinations/worlds.ts';
 import { a, b, c, d, inbox } from './simulated-machines.ts';
@@ -43,6 +43,12 @@ async function lendTwo(workers: Workers, atMs = 0, event?: Event) {
   return { outputs, order, times, starts: fleet.starts };
 }
 
+function pointsAmong(times: readonly number[]): number[] {
+  const points = times.slice(0, 1);
+  for (const atMs of times) if (atMs - points.at(-1)! >= POINT_MS) points.push(atMs);
+  return points;
+}
+
 async function atEveryPoint(
   setup: Setup,
   event: Event,
@@ -54,12 +60,9 @@ async function atEveryPoint(
         lendTwo(workers, atMs, atMs ? event : undefined),
       );
     const { times, starts, order } = await run();
-    const points = times.filter(
-      (atMs, index) => atMs < starts[0]!.endMs! + 15 && !(atMs - times[index - 1]! < POINT_MS),
-    );
+    const points = pointsAmong(times.filter((atMs) => atMs < starts[0]!.endMs! + 15));
     expect(order).to.equal('01');
-    // With another seed, more requests can fall into one point.
-    expect(points.length).to.be.above(hasTypicalSeeds ? 8 : 0);
+    expect(points.length).to.be.above(8);
     for (const atMs of points)
       await run(atMs)
         .then(check)
