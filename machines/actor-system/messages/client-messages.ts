@@ -325,7 +325,7 @@ export interface ExecutorStatus {
   readonly partitions: number;
 }
 
-/** Says that the inbox has new rows. If the message is lost or ignored, the next regular read finds them. */
+/** Says that an `enqueue` has ended, so that the inbox, if any, has new rows. If the message is lost, the shard notices that later. */
 export type ReadInbox = { readonly type: 'readInbox' };
 
 export type ToShard =

@@ -41,6 +41,16 @@ export interface Route {
   readonly unfit?: readonly string[] | undefined;
 }
 
+/** The starts that may become earlier jobs of a queue. See `StartBarrier`. */
+export interface EarlierStarts {
+  readonly queue: string;
+  /** The machines that are known to use the queue. The receiver adds the jobs that its code declares for it. */
+  readonly machines: readonly string[];
+  readonly untilMs: number;
+  /** Where the starts may be: on the way to their shards, or waiting for their executors. */
+  readonly place: 'transit' | 'mailboxes';
+}
+
 /** A message of the limiter's FIFO protocol. A ticket is a request for a permit, numbered by its shard's run. */
 export type FifoNote =
   /** Announces a ticket to the coordinator. It is waiting, unless one of the two shards has restarted. */
@@ -55,6 +65,8 @@ export type FifoNote =
         readonly sinceMs?: number | undefined;
         /** Makes a waiting ticket a placeholder. See `Semaphore`. Release 0.3.0 ignores this, and grants it a permit. */
         readonly isMoving?: true;
+        /** The machine of the actor, if the ticket is for a declared queue, and may have the place of the actor's start. */
+        readonly startOf?: string;
       })
   | {
       readonly kind: 'granted';
@@ -65,11 +77,15 @@ export type FifoNote =
   | { readonly kind: 'started'; readonly ticket: number }
   /** `unavailable` names a borrower that has declined the ticket's loan, or has not responded. */
   | { readonly kind: 'closed'; readonly ticket: number; readonly unavailable?: string }
+  /** Asks for `flushed` once none of these starts is left. Replaces the sender's earlier request for the same queue. */
+  | (EarlierStarts & { readonly kind: 'flush'; readonly number: number })
+  | { readonly kind: 'flushed'; readonly queue: string; readonly number: number }
   /**
    * Follows the tickets that the sender had when it learned the epoch of the receiver. It is repeated with the sender's
-   * declarations once those are known, because release 0.2.0 would fail on another kind of note.
+   * declarations once those are known, because release 0.2.0 would fail on another kind of note. For the same
+   * reason, only a shard that has set `canFlush` is sent a `flush`.
    */
-  | { readonly kind: 'complete'; readonly declared?: RankedQueues | undefined };
+  | { readonly kind: 'complete'; readonly declared?: RankedQueues | undefined; readonly canFlush?: true };
 
 /** Carries the notes that the receiver has not acknowledged, and acknowledges those of the receiver. */
 export type FifoNotes = {

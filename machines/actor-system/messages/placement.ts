@@ -1,3 +1,4 @@
+import { ARRIVAL_GROUPS } from '../../shared/arrivals.ts';
 import type { ActorKey } from './addresses.ts';
 
 /**
@@ -15,4 +16,9 @@ export function placeAmong([machine, id]: ActorKey, count: number): number {
   let hash = 0x811c9dc5;
   for (const character of `${machine}/${id}`) hash = Math.imul(hash ^ character.codePointAt(0)!, 0x01000193);
   return (hash >>> 0) % count;
+}
+
+/** Returns the group in which the starts of a machine reserve their times. See `Arrivals`. */
+export function arrivalGroupOf(machine: string): number {
+  return placeAmong([machine, ''], ARRIVAL_GROUPS);
 }

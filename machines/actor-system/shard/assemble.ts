@@ -178,6 +178,7 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
   // limiter/
   const rankOf = ranking(streams, replies, clock);
   const limiter: Limiter = new Limiter({
+    untilFlushed: (starts) => backlog.untilFlushed(starts),
     arrivals,
     level,
     lending,
@@ -511,6 +512,17 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
     run,
     timeMs,
   });
+  const backlog: Backlog = new Backlog({
+    inbox: backend.inbox,
+    outbox,
+    entries,
+    directory,
+    runner,
+    arrivals,
+    clock,
+    summaryOf,
+    transit: settings.transit,
+  });
   const inquiries = new InquiryServer({
     interruptions,
     awaited: new AwaitedActors({ directory, activations, executors, limiter }),
@@ -523,7 +535,7 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
     directory,
     intake,
     unstarted,
-    backlog: new Backlog({ inbox: backend.inbox, outbox, entries, directory, runner, arrivals, clock }),
+    backlog,
     runner,
     repair,
     transaction,

@@ -30,6 +30,11 @@ export interface Inbox {
    * If not, that function requests a read.
    */
   mark(): () => boolean;
+  /**
+   * Returns the place for a call that has waited for a {@link mark}, if the database has told the time of that read. That time is within
+   * the call, so consecutive calls keep their order however the clocks of their shards differ.
+   */
+  nextPlaceMs(): number | undefined;
   /** The shard has accepted all operations that were committed before this time. */
   readonly acceptedUntilMs: number;
   /** The number of operations that this run of the shard has accepted. */

@@ -10,6 +10,8 @@ export interface Transit {
   connect(route: (operation: Operation) => void): void;
   /** Returns whether the test has taken over an operation. */
   holds(operation: Operation): boolean;
+  /** The operations that it has taken over, and not passed on yet. */
+  readonly held: ReadonlySet<Operation>;
   /** Called when an actor has been deleted, even if it was not in memory. */
   noteRemoved(key: ActorKey): void;
 }

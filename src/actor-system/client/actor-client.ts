@@ -255,6 +255,11 @@ export class ActorClient implements Outgoing {
     return replied.finally(() => signal.removeEventListener('abort', abort!));
   }
 
+  /** Makes each shard check whether the starts that it waits for have arrived. */
+  wakeShards(): void {
+    for (const node of this.gateway.nodes) this.gateway.send(SYSTEM_NAME, node, { type: 'readInbox' });
+  }
+
   /** Writes operations in a transaction of the application, instead of submitting them. */
   async writeIn(
     transaction: ApplicationTransaction,

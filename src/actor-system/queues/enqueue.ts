@@ -8,6 +8,7 @@ import { fitsJournal } from '../../../machines/actor-system/data/records.ts';
 import { activeTrace } from '../../../machines/actor-system/executor/monitoring/tracing/open-telemetry.ts';
 import type { StartOperation } from '../../../machines/actor-system/messages/operations/start.ts';
 import { bytesOf, type Operation, withTrace } from '../../../machines/actor-system/messages/operations.ts';
+import { arrivalGroupOf } from '../../../machines/actor-system/messages/placement.ts';
 import type { Arrivals } from '../../../machines/shared/arrivals.ts';
 import type { ActorClient } from '../client/actor-client.ts';
 import { type CallLimits, limitsOf, TRANSACTION_RULE, WAIT_RULES } from '../client/call-limits.ts';
@@ -42,11 +43,12 @@ export interface EnqueueSettings {
 /** Starts an actor for each job, and returns their ids. If any job is invalid, none is started. */
 export async function enqueue(
   client: ActorClient,
-  { makeId = freshId, arrivals, transit, writeToInbox }: EnqueueSettings,
+  settings: EnqueueSettings,
   machine: string,
   jobs: readonly Job<AnyStateMachine>[],
   options: EnqueueOptions | undefined,
 ): Promise<string[]> {
+  const { makeId = freshId, writeToInbox } = settings;
   const limits = limitsOf(options, OPTIONS);
   checkOption(JOBS, jobs, 'jobs');
   if (jobs.length > BATCH.countMax) throw tooLarge();
@@ -62,15 +64,9 @@ export async function enqueue(
   });
   if (all.length === 0) return [];
   const starts = withoutRepeats(all);
-  const stamp = (): void => {
-    if (arrivals !== undefined)
-      for (const start of starts) Object.assign(start, { acceptedMs: arrivals.nextMs() });
-  };
-  if (transit === undefined) stamp();
-  else transit.noteBatch(starts, stamp);
   if (options?.transaction !== undefined) await client.writeIn(options.transaction, starts, limits.signal);
   else if (writeToInbox !== undefined) await writeToInbox(starts, limits);
-  else await submitAll(client, starts, limits);
+  else await submitAll(client, settings, starts, limits);
   return all.map(({ id }) => id);
 }
 
@@ -81,17 +77,34 @@ function withoutRepeats(starts: readonly StartOperation[]): StartOperation[] {
   return [...byId.values()];
 }
 
-function submitAll(
+/** The starts reach their shards in any order, so they reserve their places first. See `StartBarrier`. */
+async function submitAll(
   client: ActorClient,
+  { arrivals, transit }: EnqueueSettings,
   starts: readonly StartOperation[],
   limits: CallLimits,
 ): Promise<void> {
+  const group = arrivalGroupOf(starts[0]!.machine);
+  let hasEnded = false;
+  const reserve = (): void => {
+    if (arrivals === undefined || hasEnded) return;
+    for (const start of starts) Object.assign(start, { acceptedMs: arrivals.reserveMs(group) });
+  };
+  if (transit === undefined) reserve();
+  else transit.noteBatch(starts, reserve);
   // Each call in flight listens to the signal.
   const signal = limits.signal && AbortSignal.any([limits.signal]);
   if (signal !== undefined) setMaxListeners(0, signal);
-  return forEachActor(starts, async (start) => {
-    client.accepted(start, await client.submit(start, { ...limits, signal }));
-  });
+  try {
+    await forEachActor(starts, async (start) => {
+      client.accepted(start, await client.submit(start, { ...limits, signal }));
+      arrivals?.release(group, start.acceptedMs!);
+    });
+  } finally {
+    hasEnded = true;
+    for (const { acceptedMs } of starts) arrivals?.release(group, acceptedMs!);
+    if (arrivals !== undefined) client.wakeShards();
+  }
 }
 
 function tooLarge(): BadOptionError {

@@ -80,6 +80,7 @@ export class TestWorld {
   /** Resolves when all requested restarts have finished. */
   #restarted: Promise<unknown> = Promise.resolve();
   readonly #arrivalMemory = arrivalMemory();
+  readonly #arrivals = new Arrivals(() => this.now(), this.#arrivalMemory);
   #clients = 0;
   #jobs = 0;
   #closeScope: (() => void) | undefined;
@@ -260,7 +261,7 @@ export class TestWorld {
     if (group instanceof LocalBackend)
       return ActorSystem.open(group, {
         ...options,
-        arrivals: new Arrivals(() => this.now(), this.#arrivalMemory),
+        arrivals: this.#arrivals,
       });
     await group.start();
     const system = await openReplicated(group, options);

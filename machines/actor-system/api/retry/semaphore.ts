@@ -30,7 +30,8 @@ type Lines<Item> = Map<string | undefined, PriorityQueue<Item>>;
  * With a total, the semaphore of a key grants nothing itself. While its limits allow its next attempt, it waits for its turn in
  * the semaphore of the total. It does so once for each line, so that a full process blocks no other, unless the key is serial.
  *
- * A *placeholder* is a waiter that cannot use a permit, because its actor is moving. In a serial key, no later waiter overtakes it.
+ * A *placeholder* is a waiter that cannot use a permit, because its actor is moving, or because earlier waiters may still arrive.
+ * In a serial key, no later waiter overtakes it.
  */
 export class Semaphore<Ticket extends Waiter> {
   readonly #limitsOf: (ticket: Ticket) => SemaphoreLimits;

@@ -22,7 +22,7 @@ export function describeJob(machine: string, host: ActivationHost): Pick<Machine
   const job = queuedJobNamed(machine, host);
   if (job === undefined) return {};
   const jobQueue = job.summary.queue;
-  if (job.code.computesPlace || host.attributes.has(machine)) return { jobQueue };
+  if (loadsAllJobs(host) || job.code.computesPlace || host.attributes.has(machine)) return { jobQueue };
   return { jobQueue, job: { ...job.summary, ...placeFor(job.code, undefined) } };
 }
 
@@ -37,7 +37,7 @@ export function queueJob(
 ): { readonly state: State; readonly job: JobSummary } | undefined {
   const { actor, input } = start;
   const job = queuedJobNamed(machineOf(actor), host);
-  if (job === undefined || inputBytes > INPUT_BYTES_MAX) return undefined;
+  if (job === undefined || loadsAllJobs(host) || inputBytes > INPUT_BYTES_MAX) return undefined;
   if (job.summary.features.some((feature) => host.withheld?.includes(feature))) return undefined;
   const { machine } = host.machineNamed(machineOf(actor))!;
   const snapshots = new Snapshots(actor, host);
@@ -58,12 +58,15 @@ export function queueJob(
   }
 }
 
+/** An in-memory actor is never unloaded, and a race test follows the XState actors. */
+function loadsAllJobs(host: ActivationHost): boolean {
+  return !host.isDurable || host.interception !== undefined;
+}
+
 function queuedJobNamed(
   machine: string,
   host: ActivationHost,
 ): { readonly code: JobCode; readonly summary: JobSummary } | undefined {
-  // An in-memory actor is never unloaded, and a race test follows the XState actors.
-  if (!host.isDurable || host.interception !== undefined) return undefined;
   const definition = functionOf(host.machineNamed(machine)?.machine);
   if (definition?.job === undefined) return undefined;
   const { job: code, signature } = definition;

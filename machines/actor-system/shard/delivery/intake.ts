@@ -290,7 +290,8 @@ export class Intake {
   }
 
   #acceptedMsOf(operation: Operation): number | undefined {
-    return this.#acceptedMs ?? (operation.kind === 'start' ? operation.acceptedMs : undefined);
+    if (operation.kind !== 'start') return this.#acceptedMs;
+    return this.#acceptedMs ?? operation.acceptedMs ?? this.#options.inbox?.nextPlaceMs();
   }
 
   /** Returns the time before which a due timer precedes an operation. No timer may overtake an unread inbox row. */

@@ -1,6 +1,9 @@
 import { UpgradePendingError } from '../../api/errors.ts';
+import { machineOf } from '../../messages/addresses.ts';
+import { ticketOf } from '../../messages/executor-messages.ts';
 import { type FifoNote, type FifoNotes, hasRate } from '../../messages/limiter-messages.ts';
 import { type RankedQueues, semaphoreOfQueue } from '../../messages/queues.ts';
+import type { Work } from '../state/background.ts';
 import { FifoChannels } from './fifo-channels.ts';
 import { FifoCoordinator } from './fifo-coordinator.ts';
 import {
@@ -15,6 +18,9 @@ import {
 import type { QueueRecords } from './queue-records.ts';
 import type { RateRecords } from './rate-records.ts';
 import type { Routes } from './routes.ts';
+
+/** The first attempt of an actor's first step. */
+const FIRST_TICKET = ticketOf(1, 1);
 
 /** A request as its coordinator knows it. `request.ticket` and `request.state` instead concern the request's executor. */
 interface Ticket {
@@ -46,6 +52,13 @@ export class FifoClient implements PermitClient {
   #hasWarned = false;
   /** The shards that wait for all of this shard's tickets, including those of its stored waiters. */
   readonly #incomplete = new Set<string>();
+  /** For each shard whose current run has listed its tickets, whether it understands `flush`. */
+  readonly #canFlush = new Map<string, boolean>();
+  /** The unanswered `flush` of each queue. */
+  readonly #flushes = new Map<
+    string,
+    { readonly from: string; readonly number: number; readonly work: Work }
+  >();
   /** Whether this shard has made requests for all its stored waiters. No permit is granted before. */
   hasAllWaiters = false;
   #lastTicket = 0;
@@ -60,11 +73,19 @@ export class FifoClient implements PermitClient {
       received: (node, note) => this.#handle(node, note),
       isBusy: () => this.#byNumber.size > 0 || !this.#coordinator.isEmpty,
     });
+    this.#canFlush.set(options.node, true);
     const others = options.nodes.filter((node) => node !== options.node);
     this.#coordinator = new FifoCoordinator(
       options,
       rates,
       queues,
+      {
+        canFlush: (node) => {
+          if (!this.#canFlush.has(node)) this.#channels.connectAll();
+          return this.#canFlush.get(node);
+        },
+        send: (node, note) => this.#send(node, note),
+      },
       this.#channels.mayHaveRestarted ? others : [],
     );
   }
@@ -130,6 +151,7 @@ export class FifoClient implements PermitClient {
     const isComplete = knowsReleases && this.hasAllWaiters;
     if (isComplete) this.#announceComplete();
     do {
+      this.#advanceFlushes();
       if (isComplete)
         this.#coordinator.grant(({ node, number, borrower }, isCounted) =>
           this.#sendPermit(node, number, isCounted, borrower),
@@ -138,16 +160,27 @@ export class FifoClient implements PermitClient {
         this.#granted.delete(ticket);
         granted(ticket.request);
       }
-      // An actor that cannot be loaded has just released its permit.
-    } while (isComplete && this.#coordinator.hasChanged);
+      // An actor that cannot be loaded has just released its permit. A barrier may have just asked this shard.
+    } while (isComplete && (this.#coordinator.hasChanged || this.#advanceFlushes()));
     this.#channels.flush(!this.hasAllWaiters);
+  }
+
+  /** Responds to each `flush` whose starts have passed. Returns whether there was any. */
+  #advanceFlushes(): boolean {
+    const { size } = this.#flushes;
+    for (const [queue, { from, number, work }] of this.#flushes) {
+      if (!work.next().done) continue;
+      this.#flushes.delete(queue);
+      this.#send(from, { kind: 'flushed', queue, number });
+    }
+    return this.#flushes.size < size;
   }
 
   /** Tells the coordinators that they have all tickets of this run, so that they drop those of earlier runs. */
   #announceComplete(): void {
     if (this.#incomplete.size === 0) return;
     for (const node of this.#incomplete)
-      this.#channels.push(node, { kind: 'complete', declared: this.#declaredFor(node) });
+      this.#channels.push(node, { kind: 'complete', declared: this.#declaredFor(node), canFlush: true });
     this.#incomplete.clear();
   }
 
@@ -192,6 +225,7 @@ export class FifoClient implements PermitClient {
   #announce({ number, request, coordinator, state }: Ticket): void {
     const { semaphore, limits, sinceMs, processMax, job, unfit, isMoving } = request;
     const process = processOf(request);
+    const isFirst = limits.queue !== undefined && request.ticket === FIRST_TICKET;
     this.#send(coordinator, {
       kind: 'opened',
       ticket: number,
@@ -204,6 +238,7 @@ export class FifoClient implements PermitClient {
       ...(job !== undefined && { job }),
       ...(unfit && { unfit }),
       ...(isMoving && { isMoving }),
+      ...(isFirst && { startOf: machineOf(request.key) }),
     });
   }
 
@@ -227,6 +262,11 @@ export class FifoClient implements PermitClient {
       this.#granted.add(ticket);
       return;
     }
+    if (note.kind === 'flush') {
+      this.#flushes.set(note.queue, { from, number: note.number, work: this.#options.untilFlushed(note) });
+      return;
+    }
+    if (note.kind === 'complete') this.#canFlush.set(from, note.canFlush === true);
     if (note.kind === 'closed' && note.unavailable !== undefined)
       this.#routes.noteUnavailable(note.unavailable);
     if (note.kind === 'opened' && !this.#coordinator.isRecovered) this.#channels.connectAll();
@@ -235,6 +275,8 @@ export class FifoClient implements PermitClient {
 
   /** Lists this shard's tickets again for a new run of another shard, because coordinators do not store them. */
   #connected(node: string): void {
+    this.#canFlush.delete(node);
+    for (const [queue, { from }] of this.#flushes) if (from === node) this.#flushes.delete(queue);
     this.#coordinator.noteNewRun(node);
     for (const ticket of this.#byNumber.values())
       if (ticket.coordinator === node && !this.#withheld.has(ticket)) this.#announce(ticket);

@@ -7,6 +7,7 @@ import { queueOfSemaphore, semaphoreOfQueue } from '../../messages/queues.ts';
 import type { ProtocolOptions } from './protocol.ts';
 import type { QueueRecords } from './queue-records.ts';
 import type { RateRecords, StoredWindow } from './rate-records.ts';
+import { type AllShards, StartBarrier } from './start-barrier.ts';
 
 /** The coordinator's copy of a request, which is a waiter until it holds a permit. */
 interface Ticket extends Demand, Waiter {
@@ -19,6 +20,8 @@ interface Ticket extends Demand, Waiter {
 interface DeclaredQueue {
   limits: SemaphoreLimits;
   readonly keys: Set<CoordinatedSemaphore>;
+  /** Its tickets are placeholders. */
+  readonly barrier: StartBarrier<Ticket>;
 }
 
 /** A semaphore with what its coordinator needs to store its rate and to follow its declaration. */
@@ -62,6 +65,9 @@ export class FifoCoordinator {
   readonly #queues: QueueRecords;
   /** The semaphores for all keys of each declared queue. */
   readonly #totals = new Set<CoordinatedSemaphore>();
+  readonly #shards: AllShards;
+  /** By queue. A barrier outlives its semaphores, so that it never repeats the number of a `flush`. */
+  readonly #barriers = new Map<string, StartBarrier<Ticket>>();
   #queueChanges = 0;
 
   /** @param awaited The shards that may hold permits from an earlier run. */
@@ -69,8 +75,10 @@ export class FifoCoordinator {
     options: ProtocolOptions,
     rates: RateRecords,
     queues: QueueRecords,
+    shards: AllShards,
     awaited: readonly string[],
   ) {
+    this.#shards = shards;
     this.#options = options;
     this.#rates = rates;
     this.#queues = queues;
@@ -98,13 +106,15 @@ export class FifoCoordinator {
     return (process === undefined ? total?.holders : total?.runningIn(process)) ?? 0;
   }
 
-  receive(node: string, note: FifoNote): void {
+  receive(node: string, note: Exclude<FifoNote, { readonly kind: 'granted' | 'flush' }>): void {
     if (note.kind === 'complete') {
       if (note.declared !== undefined) this.#queues.noteDeclared(node, note.declared);
       for (const ticket of this.#inherited.get(node)?.splice(0) ?? []) this.#close(ticket);
       if (this.#awaited.delete(node) && this.isRecovered) this.#rates.begin();
     } else if (note.kind === 'opened') {
       this.#open(node, note);
+    } else if (note.kind === 'flushed') {
+      this.#barriers.get(note.queue)!.noteFlushed(node, note.number);
     } else {
       const ticket = this.#tickets.get(node)!.get(note.ticket)!;
       if (note.kind === 'started') this.#noteStart(ticket);
@@ -122,8 +132,10 @@ export class FifoCoordinator {
     for (const ticket of this.#tickets.get(node)?.values() ?? []) {
       this.#noteStart(ticket);
       if (!ticket.semaphore.isHeldBy(ticket)) ticket.semaphore.reserve(ticket);
+      ticket.semaphore.declared?.barrier.delete(ticket);
       inherited.push(ticket);
     }
+    for (const barrier of this.#barriers.values()) barrier.noteNewRun();
     this.#tickets.delete(node);
   }
 
@@ -131,6 +143,7 @@ export class FifoCoordinator {
   grant(granted: (ticket: Ticket, hasRate: boolean) => void): void {
     const { reads, clock } = this.#options;
     this.#followQueues();
+    if (this.isRecovered) for (const { declared } of this.#totals) this.#advanceBarrier(declared!);
     if (!reads.isLoading) for (const semaphore of this.#loading) this.#noteChanged({ semaphore });
     if (!this.hasChanged) return;
     for (const semaphore of this.#changed) {
@@ -157,6 +170,15 @@ export class FifoCoordinator {
       this.#totals.delete(semaphore);
       declared?.keys.delete(semaphore);
       if (semaphore.window !== undefined) this.#rates.close(semaphore.window);
+    }
+  }
+
+  #advanceBarrier({ barrier, limits }: DeclaredQueue): void {
+    if (barrier.isEmpty || !this.#queues.isReady()) return;
+    for (const ticket of isSerial(limits) ? barrier.takePassed() : barrier.takeAll()) {
+      ticket.semaphore.remove(ticket);
+      ticket.semaphore.enqueue(ticket);
+      this.#noteChanged(ticket);
     }
   }
 
@@ -215,18 +237,35 @@ export class FifoCoordinator {
     tickets.set(number, ticket);
     this.#tickets.set(node, tickets);
     if (note.isMoving) semaphore.reserve(ticket);
-    else if (state === 'waiting') semaphore.enqueue(ticket);
+    else if (state === 'waiting') this.#enqueue(ticket, note.startOf);
     else semaphore.hold(ticket, queue !== undefined);
     // The stored windows have this start already, at least as a pending one.
     if (state === 'started') for (const each of semaphoresOf(ticket)) each.noteStart(ticket);
     this.#noteChanged(ticket);
   }
 
+  #enqueue(ticket: Ticket, startOf: string | undefined): void {
+    const { semaphore } = ticket;
+    if (startOf !== undefined && this.#mayBeSerial(semaphore.declared!)) {
+      semaphore.reserve(ticket);
+      semaphore.declared!.barrier.add(ticket, startOf);
+    } else {
+      semaphore.enqueue(ticket);
+    }
+  }
+
+  #mayBeSerial({ limits }: DeclaredQueue): boolean {
+    const isKnown = this.#queues.own !== undefined && this.#queueChanges === this.#queues.changes;
+    return !isKnown || isSerial(limits);
+  }
+
   #totalOf({ total, queue }: Demand): CoordinatedSemaphore | undefined {
     if (queue === undefined) return total && this.#semaphoreOf(total.pool, total.rate, undefined);
     const name = semaphoreOfQueue(queue);
     if (!this.#semaphores.has(name)) {
-      const declared: DeclaredQueue = { limits: this.#queues.limitsOf(queue), keys: new Set() };
+      const barrier = this.#barriers.get(queue) ?? new StartBarrier(queue, this.#options, this.#shards);
+      this.#barriers.set(queue, barrier);
+      const declared: DeclaredQueue = { limits: this.#queues.limitsOf(queue), keys: new Set(), barrier };
       this.#totals.add(this.#semaphoreOf(name, undefined, undefined, declared));
     }
     return this.#semaphores.get(name);
@@ -262,6 +301,7 @@ export class FifoCoordinator {
   }
 
   #close(ticket: Ticket): void {
+    ticket.semaphore.declared?.barrier.delete(ticket);
     ticket.semaphore.remove(ticket);
     this.#noteChanged(ticket);
   }

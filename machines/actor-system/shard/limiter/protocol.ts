@@ -2,12 +2,13 @@ import type { JournalView, JournalWrite } from '../../../../actors/storage/journ
 import type { Arrivals } from '../../../shared/arrivals.ts';
 import type { ActorKey } from '../../messages/addresses.ts';
 import type { Decline } from '../../messages/attempts/remote-attempts.ts';
-import type { Demand, Route } from '../../messages/limiter-messages.ts';
+import type { Demand, EarlierStarts, Route } from '../../messages/limiter-messages.ts';
 import { placeActor } from '../../messages/placement.ts';
 import type { JobLabel } from '../../messages/queues.ts';
 import type { ShardBackend, Slot } from '../backend.ts';
 import type { ShardClock } from '../clock.ts';
 import type { Pace } from '../pace.ts';
+import type { Work } from '../state/background.ts';
 import type { ActorRecords } from '../storage/actor-records.ts';
 import type { Reads } from '../storage/reads.ts';
 import type { Transaction } from '../storage/transaction.ts';
@@ -28,6 +29,8 @@ export interface ProtocolOptions {
   readonly clock: ShardClock;
   readonly pace: Pace;
   readonly arrivals: Arrivals;
+  /** Waits until none of these starts is left in this shard. */
+  readonly untilFlushed: (starts: EarlierStarts) => Work;
   /** Adds a write to the next commit, which the messages of this turn wait for. */
   readonly persist: (write: JournalWrite) => void;
 }

@@ -143,9 +143,8 @@ export interface ExchangeRequest {
 export type InboxRow = {
   readonly id: number;
   readonly shard: number;
-  /** When the row was written and read, by the database's clock. Unknown before revision 1 of the schema. */
+  /** When the row was written, by the database's clock. Unknown before revision 1 of the schema. */
   readonly writtenMs?: number | null;
-  readonly readMs?: number;
 } & (
   | {
       readonly kind: 'packed';
@@ -170,6 +169,8 @@ export interface InboxPage {
   readonly hasMore: boolean;
   /** If so, none of the rows that were committed before the read has a higher id. */
   readonly lastId?: number | undefined;
+  /** The time of the read, by the database's clock. It may be unknown before revision 3 of the schema. */
+  readonly readMs?: number | undefined;
 }
 
 export interface Exchanged {

@@ -32,6 +32,7 @@ export class Interceptor implements Interference, Transit {
   readonly holder: Scheduler;
   readonly transit: Transit = this;
   readonly calls: HeldCalls;
+  readonly held: Set<Operation> = new Set();
   readonly #actors: ObservedActors;
   readonly #promises: HeldPromises;
   readonly #timers: HeldTimers;
@@ -56,10 +57,13 @@ export class Interceptor implements Interference, Transit {
   holds(operation: Operation): boolean {
     const isForCaller = isEvent(operation) && (callerAt(operation.path) || isKeyPath(operation.path));
     if (isForCaller || this.#released.has(operation)) return false;
-    return this.#holdOperation('message', operation, this.#senderOf(operation), () => {
+    const isHeld = this.#holdOperation('message', operation, this.#senderOf(operation), () => {
       this.#released.add(operation);
+      this.held.delete(operation);
       this.#route(operation);
     });
+    if (isHeld) this.held.add(operation);
+    return isHeld;
   }
 
   noteRemoved(key: ActorKey): void {

@@ -12,8 +12,8 @@ describe('the PostgreSQL schema', () => {
     const hash = createHash('sha256').update(sql.replaceAll(/\s+/g, ' ')).digest('hex').slice(0, 16);
     expect({ version: SCHEMA_VERSION, revision: SCHEMA_REVISION, hash }).to.deep.equal({
       version: 4,
-      revision: 2,
-      hash: 'ee4ad5c3e61d3b80',
+      revision: 3,
+      hash: '969dcf43806f02d2',
     });
   });
 });

@@ -1,6 +1,7 @@
 import type { Semaphore } from '../../../../machines/actor-system/api/retry/semaphore.ts';
 import type { QueueRecords } from '../../../../machines/actor-system/shard/limiter/queue-records.ts';
 import type { StoredWaiters } from '../../../../machines/actor-system/shard/limiter/stored-waiters.ts';
+import type { Backlog } from '../../../../machines/actor-system/shard/queries/backlog.ts';
 import { experiment } from '../../../../src/tools/simulation/experiment.ts';
 import { actors } from '../../../../src/tools/simulation/protocols/actors/actors.ts';
 import { seeds } from '../../../seeds.ts';
@@ -45,6 +46,20 @@ describe('the simulation of queues', () => {
           },
         });
       await firstViolation({ suite: 'queues', what, invariant, plant }, run);
+    });
+
+  for (const place of ['transit', 'mailboxes'])
+    it(`finds the planted bug: a serial queue overlooks the starts in ${place}`, async () => {
+      const backlog = await prototypeOf<Backlog>('shard/queries/backlog', 'Backlog');
+      const { untilFlushed } = backlog;
+      const plant = () =>
+        patch(backlog, {
+          *untilFlushed(this: Backlog, starts) {
+            if (starts.place !== place) yield* untilFlushed.call(this, starts);
+          },
+        });
+      const invariant = 'A limit of 1 runs jobs in the order of their calls';
+      await firstViolation({ suite: 'queues', what: `overlooked starts in ${place}`, invariant, plant }, run);
     });
 
   it('finds the planted bug: a restarted shard overlooks its waiters', async () => {

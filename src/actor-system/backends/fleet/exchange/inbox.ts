@@ -1,5 +1,6 @@
 import type { JournalKey } from '../../../../../actors/storage/journal.ts';
 import type { Inbox, StoredOperation } from '../../../../../machines/actor-system/shard/backend.ts';
+import { Arrivals } from '../../../../../machines/shared/arrivals.ts';
 import { Queue } from '../../../../../machines/shared/queue.ts';
 import type { InboxPage, InboxRow } from '../database.ts';
 import { operationOf, type Validator } from './inbox-rows.ts';
@@ -24,6 +25,7 @@ export const convertRows: ConvertRows = (rows, done) => done(rows.map((row) => s
 interface Read {
   readonly number: number;
   readonly beganMs: number;
+  readonly readMs?: InboxPage['readMs'];
 }
 
 /** Passes the rows of a shard's inbox to the shard. The reads are numbered in the order in which they begin. */
@@ -33,6 +35,7 @@ export class ShardInbox implements Inbox {
   readonly #timeMs: () => number;
   readonly #requestRead: () => void;
   readonly #convert: ConvertRows;
+  readonly #places = new Arrivals(() => this.#accepted.readMs!);
   #accept: Parameters<Inbox['listen']>[0] | undefined;
   #isDelivering = false;
   #begun = 0;
@@ -59,6 +62,10 @@ export class ShardInbox implements Inbox {
     return this.#accepted.beganMs;
   }
 
+  nextPlaceMs(): number | undefined {
+    return this.#accepted.readMs === undefined ? undefined : this.#places.nextMs();
+  }
+
   listen(accept: Parameters<Inbox['listen']>[0]): void {
     this.#accept = accept;
     this.#requestRead();
@@ -78,7 +85,7 @@ export class ShardInbox implements Inbox {
   beginRead(): InboxRead | undefined {
     if (this.#accept === undefined || this.#isDelivering) return undefined;
     const read = { number: ++this.#begun, beganMs: this.#timeMs() };
-    return { shard: this.#shard, deliver: (page) => this.#deliver(read, page) };
+    return { shard: this.#shard, deliver: (page) => this.#deliver({ ...read, readMs: page.readMs }, page) };
   }
 
   #deliver(read: Read, page: InboxPage): void {
@@ -119,7 +126,7 @@ export class ShardInbox implements Inbox {
  * Converts the time of a row to the shard's clock. The two clocks differ at least as much as the database's time of the
  * read is outside its duration.
  */
-function writtenMsOf({ writtenMs, readMs }: InboxRow, { beganMs }: Read, nowMs: number): number | undefined {
+function writtenMsOf({ writtenMs }: InboxRow, { beganMs, readMs }: Read, nowMs: number): number | undefined {
   if (typeof writtenMs !== 'number' || readMs === undefined) return undefined;
   return writtenMs + (Math.min(Math.max(readMs, beganMs), nowMs) - readMs);
 }

@@ -11,7 +11,8 @@ import { keyRoutines, keyTables } from '../encryption/schema.ts';
  * A release rejects a later version, but ignores a later revision. So a change that only adds is a revision, and must
  * keep the routines' signatures and their results for earlier callers. Processes must also run without it, because their
  * role may not own the schema. Revision 1 adds the time of each inbox row, makes `write` check its deletions, and makes
- * `renew` check the version. Revision 2 adds the version of Synod to the view of processes.
+ * `renew` check the version. Revision 2 adds the version of Synod to the view of processes. Revision 3 makes `exchange`
+ * return its time even if the inboxes are empty.
  *
  * The version rises above 4 only when a shard stores data that earlier releases would misread. It is then the feature
  * level of that data, so a future incompatible schema also takes its version from the feature levels.
@@ -22,7 +23,7 @@ import { keyRoutines, keyTables } from '../encryption/schema.ts';
  */
 
 export const SCHEMA_VERSION = 4;
-export const SCHEMA_REVISION = 2;
+export const SCHEMA_REVISION = 3;
 
 /** While a revision waits for the lock on a table, all other users of that table wait behind it. */
 const REVISION_LOCK_TIMEOUT = '500ms';
@@ -522,6 +523,7 @@ CREATE OR REPLACE PROCEDURE ${s}.exchange(
 DECLARE
   knows_keys boolean := inbox_rows IS NOT NULL;
   knows_deletions boolean := knows_keys AND inbox_rows <> 'knows keys';
+  knows_times boolean := inbox_rows = 'knows times';
   read_at timestamptz := clock_timestamp();
 BEGIN
   inbox_rows := NULL;
@@ -571,6 +573,9 @@ BEGIN
     -- Once the member's lease has been removed, even its own machines would look unknown.
     HAVING EXISTS (SELECT FROM ${s}.members WHERE id = member_id)
       AND (knows_deletions OR bool_or(kind = 'delete') IS NOT TRUE);
+    IF knows_times THEN
+      inbox_rows := '{"readMs":' || extract(epoch FROM read_at) * 1000 || ',"rows":' || inbox_rows || '}';
+    END IF;
   END IF;
   COMMIT;
 END $$;

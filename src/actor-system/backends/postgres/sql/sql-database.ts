@@ -41,6 +41,10 @@ const READ_CLOCK = 'SELECT (extract(epoch FROM clock_timestamp()) * 1000)::float
 
 type SizedRow = InboxRow & { readonly size: number };
 
+interface RowsOfInboxes extends Pick<InboxPage, 'readMs'> {
+  readonly rows: readonly SizedRow[];
+}
+
 /** Calls the routines of `schema.ts` on three connections, so that neither commits nor parcels delay a renewal. */
 export class SqlDatabase implements Database {
   isListening = false;
@@ -223,7 +227,7 @@ export class SqlDatabase implements Database {
       null,
       null,
       // Earlier versions of the schema return this value if no inbox is read.
-      inboxes.length === 0 ? null : 'knows deletions',
+      inboxes.length === 0 ? null : 'knows times',
     ];
     const exchange = async (): Promise<Exchanged> => {
       if (inboxes.length > 0 && realClock.now() >= this.#revision.dueMs) await this.#checkRevision();
@@ -234,16 +238,16 @@ export class SqlDatabase implements Database {
         this.#hasUndecodableRows ||= ENCODING_ERRORS.includes(error.sqlState);
         throw error;
       });
-      const rows: SizedRow[] | null = JSON.parse(row!.inbox_rows ?? 'null');
+      const read = inboxReadOf(row!.inbox_rows);
       // A commit could not name a row whose id JavaScript has rounded.
-      const rounded = rows?.filter(({ id }) => !Number.isSafeInteger(id)) ?? [];
+      const rounded = read?.rows.filter(({ id }) => !Number.isSafeInteger(id)) ?? [];
       const shards = new Set(rounded.map(({ shard }) => shard));
       if (shards.size > 0)
         await this.#repairInbox('id = DEFAULT', `shard IN (${[...shards]}) AND id NOT BETWEEN ${SAFE_IDS}`);
       return {
         parcels: parcelsIn(row!.received ?? Buffer.of()),
         hasMore: row!.has_more,
-        inboxes: rows === null ? [] : await this.#withLastIds(pagesOf(inboxes, rows)),
+        inboxes: read === null ? [] : await this.#withLastIds(pagesOf(inboxes, read)),
       };
     };
     settle(exchange(), (exchanged) => exchanged, respond);
@@ -364,13 +368,19 @@ function parcelsIn(received: Buffer): Uint8Array[] {
   return parcels;
 }
 
-function pagesOf(shards: readonly number[], all: readonly SizedRow[]): InboxPage[] {
+function inboxReadOf(json: string | null): RowsOfInboxes | null {
+  const read = JSON.parse(json ?? 'null');
+  // Before revision 3, only the rows have the time.
+  return Array.isArray(read) ? { rows: read, readMs: read[0]?.readMs } : read;
+}
+
+function pagesOf(shards: readonly number[], { rows: all, readMs }: RowsOfInboxes): InboxPage[] {
   return shards.map((shard) => {
     const rows = all.filter((row) => row.shard === shard);
     const bytes = rows.reduce((sum, { size }) => sum + size, 0);
     const named = rows.filter(({ id }) => Number.isSafeInteger(id));
     const hasMore = rows.length === INBOX.countMax || bytes >= INBOX.bytesMax;
-    return { rows: named.map(inboxRowOf), hasMore };
+    return { rows: named.map(inboxRowOf), hasMore, readMs };
   });
 }
 

@@ -72,11 +72,23 @@ const prioritiesComeFirst: ActorInvariant<Jobs> = {
   *violations(observed) {
     for (const [first, later] of pairsOf(observed)) {
       const isOlder =
-        first.tenant === later.tenant &&
-        observed.jobs.indexOf(later) < observed.jobs.indexOf(first) &&
-        first.calledMs - later.calledMs >= first.skewMs;
+        first.tenant === later.tenant && observed.jobs.indexOf(later) < observed.jobs.indexOf(first);
       if (later.priority < first.priority || (later.priority === first.priority && isOlder))
         yield `${first.id} has overtaken ${later.id}`;
+    }
+  },
+};
+
+const serialKeysKeepOrder: ActorInvariant<Jobs> = {
+  name: 'A limit of 1 runs jobs in the order of their calls',
+  *violations({ jobs }) {
+    const startMsOf = ({ runs }: Job): number => runs[0]?.startMs ?? Number.POSITIVE_INFINITY;
+    const lastOfTenant = new Map<string, Job>();
+    for (const job of jobs.filter(({ queue }) => queue === 'serial')) {
+      const earlier = lastOfTenant.get(job.tenant);
+      if (earlier !== undefined && startMsOf(job) < startMsOf(earlier))
+        yield `${job.id} has overtaken ${earlier.id}`;
+      lastOfTenant.set(job.tenant, job);
     }
   },
 };
@@ -102,6 +114,7 @@ export const QUEUE_INVARIANTS: readonly ActorInvariant<Jobs>[] = [
   processesAreLimited,
   pausesHold,
   prioritiesComeFirst,
+  serialKeysKeepOrder,
   keysTakeTurns,
   jobsFinish,
 ];

@@ -1,4 +1,5 @@
 import type { Clock, Random } from '../../../../../../actors/core/world.ts';
+import { Arrivals } from '../../../../../../machines/shared/arrivals.ts';
 import {
   type Exchanged,
   type ExchangeRequest,
@@ -70,6 +71,9 @@ export class SimulatedServer {
     this.#durable = this.tables.copy();
   }
 
+  /** Like `clock_timestamp()`, this advances between any two rows or reads. */
+  readonly clockTimestamps: Arrivals = new Arrivals(() => this.timeMs);
+
   get timeMs(): number {
     return this.#options.timeMs();
   }
@@ -121,11 +125,9 @@ export class SimulatedServer {
     }
     const taken = this.#parcels.get(member)?.splice(0, this.#rowsMax) ?? [];
     const pages = (this.tables.members.has(member) ? inboxes : []).map((shard) => {
-      const rows = this.tables
-        .readInbox(shard, this.#rowsMax)
-        .map((row) => ({ ...row, readMs: this.timeMs }));
+      const rows = this.tables.readInbox(shard, this.#rowsMax);
       const lastId = this.tables.inbox.findLast((row) => row.shard === shard)?.id;
-      return { rows, hasMore: rows.length === this.#rowsMax, lastId };
+      return { rows, hasMore: rows.length === this.#rowsMax, lastId, readMs: this.clockTimestamps.nextMs() };
     });
     return { parcels: taken, hasMore: taken.length === this.#rowsMax, inboxes: pages };
   }

@@ -40,7 +40,7 @@ export class SimulatedTransaction implements SqlTransaction {
     return {
       id: server.nextInboxId(),
       shard: placeAmong(key, server.tables.shards.length),
-      writtenMs: server.timeMs,
+      writtenMs: server.clockTimestamps.nextMs(),
     };
   }
 }

@@ -8,9 +8,11 @@ export const LIMITS = {
   },
 } as const;
 
-/** The same two as declared queues. A pause holds the first one up, instead of a job. */
+/** `paused` and `spread` are the same two as declared queues. A pause holds the first one up, instead of a job. */
 export const DECLARED = {
   paused: LIMITS.ordered,
+  /** Is usually idle when its jobs arrive. */
+  serial: { concurrencyMax: 1 },
   spread: { ...LIMITS.limited, perProcess: { concurrencyMax: 1 } },
 } as const;
 
@@ -24,10 +26,6 @@ export interface JobInput {
 
 export interface Job extends JobInput {
   /** After a crash, the step may run again. `endMs` is `Infinity` until a run has ended. */
-  /** When the client called `start`. */
-  readonly calledMs: number;
-  /** How far the clocks that order the starts may have drifted apart by then. */
-  readonly skewMs: number;
   readonly runs: { readonly process: string; readonly startMs: number; endMs: number }[];
 }
 

@@ -1,8 +1,14 @@
 // The machines module of runs with `queues`.
 
-import type { AnyEventObject, EventObject } from 'xstate';
+import type { AnyEventObject, AnyStateMachine, EventObject } from 'xstate';
+import { setup } from '../../../../../../actors/xstate/library.ts';
 import { fromJob } from '../../../../../../machines/actor-system/api/steps/from-job.ts';
-import { fromSteps, type Steps, type StepsLogic } from '../../../../../../machines/actor-system/index.ts';
+import {
+  fromSteps,
+  type Steps,
+  type StepsLogic,
+  startActor,
+} from '../../../../../../machines/actor-system/index.ts';
 import { environmentsOf } from '../simulated-machines.ts';
 import { type JobInput, LIMITS } from './jobs.ts';
 
@@ -26,3 +32,14 @@ export const lendableJob: StepsLogic<JobInput, AnyEventObject, void> = fromJob<v
   ({ input }) => environmentsOf(input.run).work(input.id),
   { queue: 'spread', key: ({ input }) => input.tenant, priority: ({ input }) => input.priority },
 );
+
+export const serialJob: StepsLogic<JobInput, AnyEventObject, void> = fromJob<void, JobInput>(
+  ({ input }) => environmentsOf(input.run).work(input.id),
+  { queue: 'serial', key: ({ input }) => input.tenant },
+);
+
+export const jobStarter: AnyStateMachine = setup({}).createMachine({
+  entry: ({ self, event }) => {
+    for (const input of event.input as JobInput[]) startActor(self, 'serialJob', { id: input.id, input });
+  },
+});

@@ -4,19 +4,24 @@ import { assertInvariants } from '../../../invariants/actors/invariant.ts';
 import { QUEUE_INVARIANTS } from '../../../invariants/actors/queues.ts';
 import { pick } from '../../../pick.ts';
 import { NO_TIMEOUT, OptionalWorkload } from '../optional-workload.ts';
-import type { Job } from './jobs.ts';
-import type { queuedJob } from './queue-machines.ts';
+import { SimulatedTransaction } from '../postgres/simulated-transaction.ts';
+import { PostgresWorld } from '../worlds/postgres-world.ts';
+import type { Job, JobInput } from './jobs.ts';
+import type { jobStarter, queuedJob } from './queue-machines.ts';
 
-type QueueClient = Pick<Actors<Record<'queuedJob' | 'lendableJob', typeof queuedJob>>, 'start' | 'queue'>;
+type JobMachine = 'queuedJob' | 'lendableJob' | 'serialJob';
+type QueueModule = Record<JobMachine, typeof queuedJob> & { jobStarter: typeof jobStarter };
+type QueueClient = Pick<Actors<QueueModule>, 'start' | 'enqueue' | 'queue'>;
 
-const JOBS = { ordered: 12, limited: 24 };
+const JOBS = { ordered: 12, limited: 24, batches: 12 };
+const BATCH_SIZE = 4;
 const TENANTS = ['a', 'a', 'b', 'c'];
 const WORK_MS_MAX = 120;
 /** Longer than a request takes to reach its coordinator in a healthy system. */
 const ARRIVAL_MS = 150;
 const SETTLE_MS = 2000;
 
-/** Fills two queues before the faults, and serves them afterwards. Two others are served during the faults. */
+/** Fills two queues before the faults, and serves them afterwards. Three others are served during the faults. */
 export class QueueWorkload extends OptionalWorkload<QueueClient> {
   readonly #jobs = new Map<string, Job>();
   readonly #served: Job[] = [];
@@ -45,11 +50,7 @@ export class QueueWorkload extends OptionalWorkload<QueueClient> {
 
   async start(): Promise<void> {
     await this.client.queue('paused').pause(NO_TIMEOUT);
-    for (let count = 0; count < JOBS.ordered; count++) {
-      await this.#enqueue('paused');
-      // The clocks of the members order the starts, and agree only to within a renewal.
-      if (this.world.settings.mode === 'postgres') await pause(this.clock, ARRIVAL_MS);
-    }
+    for (let count = 0; count < JOBS.ordered; count++) await this.#enqueue('paused');
     for (let count = 0; count < JOBS.ordered; count++) {
       await this.#enqueue('ordered');
       await pause(this.clock, ARRIVAL_MS);
@@ -57,6 +58,10 @@ export class QueueWorkload extends OptionalWorkload<QueueClient> {
   }
 
   async run(): Promise<void> {
+    await Promise.all([this.#runLimited(), this.#runSerial()]);
+  }
+
+  async #runLimited(): Promise<void> {
     for (let count = 0; count < JOBS.limited && !this.isStopped; count++) {
       await Promise.all([this.#enqueue('limited'), this.#enqueue('spread', count % 3 > 0)]);
       await pause(this.clock, pick(this.random, [0, 0, 0, 500]));
@@ -77,18 +82,41 @@ export class QueueWorkload extends OptionalWorkload<QueueClient> {
   }
 
   async #enqueue(queue: Job['queue'], isLendable = false): Promise<void> {
-    const id = `job-${this.#jobs.size}`;
-    const input = {
-      run: this.runName,
-      id,
-      queue,
-      tenant: pick(this.random, TENANTS),
-      priority: this.random.integer(0, 1),
-    };
-    const calledMs = this.clock.now();
-    // The members compare their clocks with the database's only once a minute.
-    const skewMs = this.world.settings.mode === 'postgres' ? this.world.drift * calledMs : 0;
-    this.#jobs.set(id, { ...input, runs: [], calledMs, skewMs });
-    await this.client.start(isLendable ? 'lendableJob' : 'queuedJob', { id, input, ...NO_TIMEOUT });
+    const input = this.#addJob(queue, pick(this.random, TENANTS), this.random.integer(0, 1));
+    await this.client.start(isLendable ? 'lendableJob' : 'queuedJob', { id: input.id, input, ...NO_TIMEOUT });
+  }
+
+  /** Starts a few jobs of a new key at a time, in each of the ways that keep their order. */
+  async #runSerial(): Promise<void> {
+    for (let count = 0; count < JOBS.batches && !this.isStopped; count++) {
+      const id = `batch-${count}`;
+      const inputs = Array.from({ length: BATCH_SIZE }, () => this.#addJob('serial', id, 0));
+      const machine = pick(this.random, ['serialJob', 'queuedJob'] as const);
+      const jobs = inputs.map((input) => ({ id: input.id, input }));
+      const way = pick(this.random, ['actor', 'enqueue', 'start']);
+      if (way === 'actor') await this.client.start('jobStarter', { id, input: inputs, ...NO_TIMEOUT });
+      else if (way === 'enqueue') await this.#enqueueBatch(machine, jobs);
+      else for (const job of jobs) await this.client.start(machine, { ...job, ...NO_TIMEOUT });
+      await pause(this.clock, pick(this.random, [0, 500]));
+    }
+  }
+
+  async #enqueueBatch(machine: JobMachine, jobs: readonly { id: string; input: JobInput }[]): Promise<void> {
+    if (!(this.world instanceof PostgresWorld)) {
+      await this.client.enqueue(machine, jobs, NO_TIMEOUT);
+      return;
+    }
+    // A simulated client has no connection of its own to the inbox.
+    for (; ; await pause(this.clock, ARRIVAL_MS)) {
+      const transaction = new SimulatedTransaction(this.world.server);
+      await this.client.enqueue(machine, jobs, { transaction });
+      if (transaction.commit()) return;
+    }
+  }
+
+  #addJob(queue: Job['queue'], tenant: string, priority: number): JobInput {
+    const input = { run: this.runName, id: `job-${this.#jobs.size}`, queue, tenant, priority };
+    this.#jobs.set(input.id, { ...input, runs: [] });
+    return input;
   }
 }

@@ -27,7 +27,13 @@ import { KEY_MACHINES_URL, till } from '../keys/key-machines.ts';
 import { OVERLOAD_MACHINES_URL, tally } from '../overload/overload-machines.ts';
 import type { LeaseWatch } from '../partitions/lease-watch.ts';
 import { clerk, PAUSE_MACHINES_URL } from '../pauses/pause-machines.ts';
-import { lendableJob, QUEUE_MACHINES_URL, queuedJob } from '../queues/queue-machines.ts';
+import {
+  jobStarter,
+  lendableJob,
+  QUEUE_MACHINES_URL,
+  queuedJob,
+  serialJob,
+} from '../queues/queue-machines.ts';
 import { groupBy } from '../recorder/evidence.ts';
 import { callError, History, type Observed } from '../recorder/history.ts';
 import type { ActorClient } from '../recorder/sender.ts';
@@ -54,6 +60,8 @@ export const CLIENT_CODE: { readonly machines: Record<string, AnyStateMachine>; 
     ticker,
     queuedJob,
     lendableJob,
+    serialJob,
+    jobStarter,
     clerk,
     till,
     patient,
@@ -132,8 +140,6 @@ export abstract class ActorWorld extends WatchedWorld {
   readonly host: SimulatedHost;
   readonly history: History;
   readonly settings: ActorExperimentSettings;
-  /** The largest difference between the speeds of two clocks. */
-  readonly drift: number;
   readonly links = new Map<string, SenderLink>();
   /** Used only with `fleet` and `queues`. */
   readonly processes: Processes = new Processes();
@@ -176,8 +182,6 @@ export abstract class ActorWorld extends WatchedWorld {
     const { lagMs } = settings;
     const loadWorker =
       leases?.loadWorker ?? (lagMs > 0 ? laggingExecutors(lagMs, derivedRandom(seed, 'lag')) : undefined);
-    const rates = [1, ...Object.values(world.clockRates ?? {})];
-    this.drift = Math.max(...rates) - Math.min(...rates);
     this.leases = leases;
     this.#seed = seed;
     this.#isReplicated = isReplicated(settings.mode);

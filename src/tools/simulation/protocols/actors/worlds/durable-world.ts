@@ -2,6 +2,7 @@ import { pause } from '../../../../../../actors/core/world.ts';
 import { actorSystemProgram } from '../../../../../../machines/actor-system/backends/local.ts';
 import { SHARD } from '../../../../../../machines/actor-system/messages/client-messages.ts';
 import { trialMemory } from '../../../../../../machines/actor-system/shard/probation/trial-locks.ts';
+import { Arrivals, arrivalMemory } from '../../../../../../machines/shared/arrivals.ts';
 import { LocalBackend } from '../../../../../actor-system/backends/local/local-backend.ts';
 import { Actors } from '../../../../../actor-system/references/actors.ts';
 import { ActorSystem } from '../../../../../actor-system/system/actor-system.ts';
@@ -31,17 +32,21 @@ import { collect } from './collect.ts';
 export class DurableWorld extends ActorWorld {
   readonly group: LocalBackend;
   readonly executors = 1;
+  readonly #arrivals: Arrivals;
   #owner: ActorSystem<RecorderModule> | undefined;
 
   constructor(options: SystemOptions, settings: ActorExperimentSettings, rollout?: Rollout) {
+    const memory = arrivalMemory();
     const programOf = (node: string) =>
       actorSystemProgram({
         ...programOptions(settings, rollout?.codeOf(node)),
         isDurable: true,
+        arrivalMemory: memory,
         // Each node stands for a process.
         trialMemory: trialMemory(options.nodes.length),
       });
     super(options, settings, programOf, options.instruments);
+    this.#arrivals = new Arrivals(() => this.host.timeMs, memory);
     this.group = new LocalBackend(this.host, this.groupOptions);
   }
 
@@ -99,6 +104,7 @@ export class DurableWorld extends ActorWorld {
     this.#owner = await ActorSystem.open(this.group, {
       ...CLIENT_CODE,
       clientId: OWNER,
+      arrivals: this.#arrivals,
       onWarning,
       ...this.history.listener(OWNER),
     });
