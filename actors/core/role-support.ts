@@ -3,7 +3,7 @@ import type { AnyStateMachine, AnyStateNode } from 'xstate';
 import { RoleUnsupportedError } from '../support/errors.ts';
 import { isObject } from '../support/realms.ts';
 import { checkMachinesOf } from '../xstate/compatibility.ts';
-import { asBuiltInAction, statesOf } from '../xstate/machines.ts';
+import { asBuiltInAction, namesUsedBy, statesOf } from '../xstate/machines.ts';
 
 const NO_CHILDREN = 'but a role cannot have XState child actors';
 const USE_SPAWN = 'Make the child a role, and return spawn(role, key, input) from an action';
@@ -85,7 +85,7 @@ function implementationOf({ implementations }: AnyStateMachine, action: unknown)
 }
 
 function nameOf(action: unknown): string {
-  return isObject(action) && 'type' in action ? String(action.type) : String(action);
+  return String(namesUsedBy(action).name);
 }
 
 function featureOf(action: unknown): UnsupportedFeature | undefined {

@@ -127,19 +127,18 @@ export class NodeRun implements World {
     const { journal, store, random, clock } = this;
     const memory = this.#starts === 1 ? 'new' : 'kept';
     const inject = this.#node.inject.bind(this.#node);
-    this.#node.load(
-      await load({
-        node: this.name,
-        nodes: this.#nodes,
-        memory,
-        journal,
-        store,
-        random,
-        clock,
-        timeMs: clock.now,
-        inject,
-      }),
-    );
+    const program = await load({
+      node: this.name,
+      nodes: this.#nodes,
+      memory,
+      journal,
+      store,
+      random,
+      clock,
+      timeMs: clock.now,
+      inject,
+    });
+    this.#runWatched(() => this.#node.load(program));
     this.#turns.push(() => this.#node.begin());
     this.#settle();
   }
@@ -343,8 +342,12 @@ export class NodeRun implements World {
     const [task] = index < length ? this.#turns.splice(index, 1) : this.#flushes.splice(index - length, 1);
     this.tasks.push(kind);
     this.draws.beginTurn();
-    if (this.#own === undefined) task!();
-    else this.#own.run(task!);
+    this.#runWatched(task!);
+  }
+
+  #runWatched(code: () => void): void {
+    if (this.#own === undefined) code();
+    else this.#own.run(code);
   }
 
   #crash(): void {

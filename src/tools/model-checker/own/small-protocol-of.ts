@@ -161,7 +161,6 @@ class UserProtocol implements OwnProtocol {
     // The node reports an invalid program when it loads it.
     if (!Array.isArray(program?.start)) return program;
     const roles = Object.keys(program.roles ?? {});
-    for (const role of roles) this.#code.declare(role, program.roles[role]);
     this.#states.declare(roles);
     this.#recipients.declare(
       roles,

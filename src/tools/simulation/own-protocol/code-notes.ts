@@ -1,8 +1,8 @@
+import type { AnyStateMachine } from 'xstate';
 import { WRITES } from '../../../../actors/core/effects.ts';
 import { missingActionsOf, ROLES } from '../../../../actors/core/role-support.ts';
 import { KEY_BYTES_MAX, keyBytes, keyBytesMax } from '../../../../actors/encoding/key-bytes.ts';
 import { RECORD_BYTES_MAX } from '../../../../actors/encoding/packed-writes.ts';
-import { isMachine } from '../../../../actors/xstate/machines.ts';
 import { located, userLocationOf } from './mistakes.ts';
 
 /** User code may pass anything. */
@@ -33,19 +33,14 @@ export class CodeNotes {
     };
   }
 
-  /** Examines a role. The node reports one that is no machine. */
-  declare(role: string, machine: unknown): void {
-    if (this.#roles.has(role) || !isMachine(machine)) return;
+  readonly #noteRole = (loaded: unknown): void => {
+    const { role, machine } = loaded as { role: string; machine: AnyStateMachine };
+    if (this.#roles.has(role)) return;
     this.#roles.add(role);
     for (const name of missingActionsOf(machine)) {
       const note = `the action "${name}" of ${role} does nothing, because setup({ actions }) lacks it`;
       this.#notes.set(note, note);
     }
-  }
-
-  readonly #noteRole = (loaded: unknown): void => {
-    const { role, machine } = loaded as { role: string; machine: unknown };
-    this.declare(role, machine);
   };
 
   readonly #noteWrite = (write: unknown): void => {
