@@ -391,6 +391,16 @@ export class LimitsDifferError extends SynodError {
   }
 }
 
+/** A warning that a deploy has moved waiting attempts from an inline limit to another limit. */
+export class LimitReplacedError extends SynodError {
+  constructor(name: string) {
+    super(
+      'SYNOD_LIMIT_REPLACED',
+      `a deploy has replaced the inline limit '${name}', by changing its name, \`key\`, \`total\` or \`queue\`. The new limit counts neither the attempts that still run under the old one nor their rate. If that matters, let the work finish before such a deploy (docs/actors/retries.md)`,
+    );
+  }
+}
+
 /** A warning that a close or a move has aborted attempts. Only its message passes between threads, so that starts with their number. */
 export class AttemptsAbortedError extends SynodError {
   constructor(count: number) {

@@ -193,7 +193,12 @@ export class Executor implements WorkerProgram, ActivationHost {
   machineNamed(name: string): MachineEntry | undefined {
     const machine = machineIn(this.code, name);
     if (machine !== undefined && !this.#machines.has(name))
-      this.#machines.set(name, { machine, pureEvents: new PureEvents(machine), warned: new Set() });
+      this.#machines.set(name, {
+        machine,
+        pureEvents: new PureEvents(machine),
+        warned: new Set(),
+        checkedChildren: new WeakSet(),
+      });
     return this.#machines.get(name);
   }
 

@@ -36,7 +36,7 @@ import type { Gateway, GatewayUser } from '../../client/gateway.ts';
 import { RECOVERY_MS } from '../../client/outages.ts';
 import { GivenUpError, TimeoutError } from '../../errors.ts';
 import { type CallLimits, RELAYED, type RelayedOptions } from './call-limits.ts';
-import { ActorFailedError, EventDroppedError } from './errors.ts';
+import { ActorFailedError, DeadLetterError, EventDroppedError } from './errors.ts';
 import { EventReads, type PendingPage } from './event-reads.ts';
 import { describeActor, describeOperation, rejectionError } from './outcomes.ts';
 import { ShardConnection, type ShardConnectionOptions } from './shard-connection.ts';
@@ -372,15 +372,29 @@ export class ActorClient implements Outgoing {
       const { actor, error, restarts } = notice;
       const [machine, id] = actor;
       this.#onActorFailed({ machine, id }, this.unpack(error), restarts);
-    } else if (this.#onDeadLetter !== undefined && isDeadLetter(notice)) {
+    } else if (isDeadLetter(notice)) {
       const { operation, reason } = notice;
-      this.#onDeadLetter(
-        { machine: operation.machine, id: operation.id },
-        this.data.eventOf(operation, true),
-        reason,
-      );
+      const { machine, id } = operation;
+      if (this.#onDeadLetter !== undefined)
+        this.#onDeadLetter({ machine, id }, this.data.eventOf(operation, true), reason);
+      else if (isUnnoticed(operation, reason))
+        this.warnOnce(
+          // A row of the inbox can name any machine.
+          `dead letter ${Object.hasOwn(this.#machines, machine) && machine} ${reason}`,
+          () => new DeadLetterError(describeActor([machine, id]), reason),
+        );
     }
   }
+}
+
+/**
+ * Returns whether only a dead letter shows that an event was lost. A caller or a requester gets an error, and a failure has its own
+ * warning. An event for an actor or a child that has ended is ordinary in XState.
+ */
+function isUnnoticed(operation: Operation, reason: DeadLetterReason): boolean {
+  if (reason === 'conflict' || reason === 'rejected') return true;
+  if (operation.kind !== 'post' || operation.requester !== undefined) return false;
+  return reason === 'full' || (reason === 'noActor' && operation.path.length === 0);
 }
 
 function abortErrorOf(operation: Operation): GivenUpError {

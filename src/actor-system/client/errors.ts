@@ -110,6 +110,16 @@ export class EventDroppedError extends SynodError {
   }
 }
 
+/** A warning of a lost event, of which neither its sender nor a callback learns. */
+export class DeadLetterError extends SynodError {
+  constructor(actor: string, reason: string) {
+    super(
+      'SYNOD_DEAD_LETTER',
+      `an event for ${actor} was not processed (${reason}), and its sender got no error. Read it with \`system.deadLetters()\`, and pass \`onDeadLetter\` to learn of further ones (docs/actors/failures.md#dead-letters)`,
+    );
+  }
+}
+
 /** A warning that an erasure may have missed its actor. The name of a removed machine is valid, so it cannot be rejected. */
 export class SimilarMachineError extends SynodError {
   constructor(machine: string, similar: string) {

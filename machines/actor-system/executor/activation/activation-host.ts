@@ -22,6 +22,8 @@ export interface MachineEntry {
   readonly pureEvents: PureEvents;
   /** The topics of the warnings already emitted for this machine. */
   readonly warned: Set<string>;
+  /** The machines of its children that `checkSpawnedCopy` has seen. */
+  readonly checkedChildren: WeakSet<AnyStateMachine>;
 }
 
 /** The services that an executor provides to its activations. */

@@ -475,6 +475,7 @@ export class Activation extends InstanceServices implements InstanceOptions {
 
   noteChild(child: AnyActorRef, number: number): void {
     this.#monitor.tracer.noteChild(child, number);
+    this.warnOfCopy(child);
   }
 
   traceAttempt(child: AnyActorRef, attempt: number): AttemptTrace {

@@ -1,6 +1,8 @@
-import type { AnyStateMachine, EventObject } from 'xstate';
+import type { AnyActorRef, AnyStateMachine, EventObject } from 'xstate';
 import type { Alarm } from '../../../../actors/core/world.ts';
 import type { SynodError } from '../../../../actors/support/errors.ts';
+import { logicOf } from '../../../../actors/xstate/actors.ts';
+import { isMachine } from '../../../../actors/xstate/machines.ts';
 import {
   ChildLostError,
   ListenerLostError,
@@ -16,6 +18,7 @@ import { type ActorKey, type ChildPath, machineOf } from '../../messages/address
 import type { DeadLetterReason } from '../../messages/dead-letters.ts';
 import type { Load } from '../../messages/executor-messages.ts';
 import { STORED_FEATURES, type StoredFeature } from '../../messages/features.ts';
+import { checkSpawnedCopy } from '../definitions/check-copies.ts';
 import type { LogicLocator } from '../definitions/logic-locator.ts';
 import { AttemptStarts } from '../instance/attempt-starts.ts';
 import { CancelHold } from '../instance/cancel-hold.ts';
@@ -206,6 +209,15 @@ export class InstanceServices {
       const topic = `${kind === 'deferred' ? kind : 'unchecked'} ${name}`;
       this.warnOnce(topic, () => new UncheckedDeployError(name, kind, text));
     }
+  }
+
+  protected warnOfCopy(child: AnyActorRef): void {
+    const logic = logicOf(child);
+    const { checkedChildren } = this.entry!;
+    if (!isMachine(logic) || checkedChildren.has(logic)) return;
+    checkedChildren.add(logic);
+    const warning = checkSpawnedCopy(this.host.code, machineOf(this.key), logic);
+    if (warning !== undefined) this.warnOnce(warning.message, () => warning);
   }
 
   /** Returns whether evicting the actor would lose a part of it. If so, warns that a restart will lose that part. */

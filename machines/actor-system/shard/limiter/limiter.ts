@@ -1,5 +1,6 @@
 import type { Cancel } from '../../../../actors/core/world.ts';
 import type { JournalWrite } from '../../../../actors/storage/journal.ts';
+import { LimitReplacedError } from '../../api/errors.ts';
 import { ALWAYS_DUE, type DuePosition } from '../../data/actor-record.ts';
 import type { Writes } from '../../data/records.ts';
 import { type ActorKey, uniqueName } from '../../messages/addresses.ts';
@@ -118,6 +119,7 @@ export class Limiter {
   /** The requests of loaded jobs that have a permit for another process. */
   readonly #toLend = new Set<PermitRequest>();
   #routeChanges = 0;
+  #hasWarnedOfLimit = false;
   #needsStoredWaiters = false;
   /** The declarations against which the waiters have been checked. */
   #checked: RankedQueues | undefined;
@@ -296,6 +298,7 @@ export class Limiter {
     const added = new Map(claims?.map((claim) => [claim.ticket, claim]));
     const requests = this.#retain(actor, (request) => {
       const claim = added.get(request.ticket);
+      if (claim !== undefined && claim.semaphore !== request.semaphore) this.#noteReplaced(request);
       if (claim === undefined || claim.demand?.queue !== request.limits.queue) return false;
       // The machine is a job now, but this run keeps `previous` code, which no borrower would accept.
       if (request.job !== undefined && !claim.isJob && request.state !== 'sent') return false;
@@ -333,6 +336,15 @@ export class Limiter {
     actor.lane = laneOf({ requests: queued, timerMs: queued.length < requests.length ? ALWAYS_DUE : dueMs });
     for (const request of requests) if (request.state === 'granted') this.#send(actor, request);
     return this.#overdueMsOf(actor, dueMs);
+  }
+
+  #noteReplaced({ limits, label: { name } }: PermitRequest): void {
+    if (limits.queue !== undefined || this.#hasWarnedOfLimit) return;
+    // A `limitName` can come from data, so there is no warning for each name.
+    this.#hasWarnedOfLimit = true;
+    const { lending, transaction } = this.#options;
+    if (lending === undefined) transaction.warn(new LimitReplacedError(name));
+    else lending.peers.warnOnce('replaced limit', () => new LimitReplacedError(name));
   }
 
   #takeLoadedLoan({ name }: ManagedActor): PermitRequest | undefined {

@@ -27,6 +27,8 @@ export class Schedules {
     await this.#setConcurrently();
     await this.#nearOccurrence(-15);
     await this.#setConcurrently();
+    // The next `set` must end this pause, whatever disrupts it.
+    if (!isRestored && afterMs % 2 === 1) await deployment.system.pause({ machine: 'synod.schedule' }, WAIT);
     await this.#nearOccurrence(afterMs);
     // A restore closes the client.
     await Promise.all([this.#operator.disrupt(actions), isRestored || this.#setConcurrently()]);

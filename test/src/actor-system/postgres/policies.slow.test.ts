@@ -67,6 +67,14 @@ describe('a deletion that PostgreSQL silently ignores', () => {
       DROP POLICY IF EXISTS everything ON synod.actors; DROP POLICY IF EXISTS writes ON synod.actors`);
   });
 
+  it('causes a warning after `delete`', async () => {
+    const account = await start('deleted');
+    await server().query(SECURE + ALLOW_WRITES);
+    await account.delete(PATIENT);
+    await until(() => warnings.some((message) => /'deleted' was deleted.*row-level security/.test(message)));
+    expect(await hasRow('deleted')).to.equal(true);
+  });
+
   for (const [name, [keep, release, cause]] of Object.entries(OBSTACLES))
     it(`delays an erasure, but no other actor, while ${name} keeps the row`, async () => {
       const [account, other] = [await start(name), await start('other')];

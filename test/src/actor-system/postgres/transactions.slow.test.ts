@@ -67,6 +67,14 @@ describe("operations in the application's transactions", () => {
     },
   };
 
+  it('cause a warning if their actor is missing, and no callback receives dead letters', async () => {
+    await using own = new Deployment(server());
+    const worker = await own.open();
+    await using transaction = await server().connect();
+    await worker.get('ledger', 'missing').send({ type: 'add', value: 1 }, { transaction });
+    await until(() => own.warnings.some(({ code }) => code === 'SYNOD_DEAD_LETTER'));
+  });
+
   it("precede the same system's later events for their actor", async () => {
     await using transaction = await server().connect();
     for (const id of idsByShard('ledger', 'mixed')) {

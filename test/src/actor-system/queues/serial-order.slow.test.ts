@@ -1,11 +1,17 @@
 import { expect } from 'chai';
 import { type ActorSystem, createActorSystem } from 'synod';
+import { pause } from '../../../../actors/core/world.ts';
+import { placeActor } from '../../../../machines/actor-system/messages/placement.ts';
+import { semaphoreOfQueue } from '../../../../machines/actor-system/messages/queues.ts';
+import { coordinatorOf } from '../../../../machines/actor-system/shard/limiter/protocol.ts';
 import { moduleBeside } from '../../../files.ts';
 import { usePostgres } from '../../../postgres-server.ts';
 import { PATIENT } from '../../../timeouts.ts';
 import { until } from '../../../until.ts';
+import { useMachines, worldOf } from '../combinations/worlds.ts';
 import { temporaryPaths } from '../harness.ts';
 import { Deployment } from '../postgres/deployment.ts';
+import { debit } from './serial-machines.ts';
 
 const machines = moduleBeside('./serial-machines', import.meta.url);
 const BATCHES = 5;
@@ -63,4 +69,38 @@ describe('an idle queue with a limit of 1 on real threads', () => {
     await Promise.all([deployment.open({ machines }), deployment.open({ machines })]);
     await expectOrder((await deployment.connect({ machines })) as unknown as ActorSystem);
   });
+});
+
+describe('a new job of a queue with a limit of 1', () => {
+  useMachines({ debit });
+
+  const REMEDIES = ['the shard returns', 'the limit is raised'];
+  for (const remedy of REMEDIES)
+    it(`waits with a warning while another shard is down, until ${remedy}`, async () => {
+      const nodes = ['0', '1'];
+      const up = coordinatorOf(semaphoreOfQueue('serial'), nodes);
+      const down = nodes.find((node) => node !== up)!;
+      const id = [...'abcd'].find((name) => placeActor(['debit', name], nodes) === up)!;
+      const codes: string[] = [];
+      await using world = worldOf({
+        mode: 'durable',
+        seed: 1,
+        nodes,
+        machines: machines.href,
+        release: () => 1,
+      });
+      Reflect.set(world, 'noteWarning', ({ code }: { code: string }) => codes.push(code));
+      const run = async (): Promise<void> => {
+        await world.start();
+        const system = world.owner as unknown as ActorSystem;
+        await world.group.crash(Number(down));
+        const job = await system.start('debit', { id, input: 'a' });
+        await pause(world.host.clock, 130_000);
+        expect([(await job.describe()).status, ...codes]).to.deep.equal(['active', 'SYNOD_QUEUE_DELAYED']);
+        if (remedy === REMEDIES[0]) await world.restart(down);
+        else await system.queue('serial').set({ concurrencyMax: 2 });
+        expect(await job.output()).to.be.a('number');
+      };
+      await world.host.runWhile(run(), 600_000);
+    });
 });

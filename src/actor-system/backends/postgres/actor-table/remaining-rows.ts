@@ -1,6 +1,12 @@
-import type { ActorKey } from '../../../../../machines/actor-system/messages/addresses.ts';
+import { realClock } from '../../../../../actors/platform/real-time.ts';
+import type { ActorRow } from '../../../../../machines/actor-system/data/actor-row.ts';
+import { type ActorKey, keyOf } from '../../../../../machines/actor-system/messages/addresses.ts';
 import { PostgresError } from '../errors.ts';
 import type { Connection } from '../sql/connection.ts';
+
+const SAMPLE = { countMax: 32, intervalMs: 1000, afterWarningMs: 60_000 };
+const REMEDY =
+  "Let Synod's role read and delete all rows of that table (docs/actors/postgres-tables.md#row-level-security)";
 
 /**
  * Returns an error for each actor that may still have a row in the table of actors, and undefined for the others. A
@@ -21,9 +27,48 @@ export async function findRemainingRows(
       ? undefined
       : new PostgresError(
           'SYNOD_POSTGRES_PRIVILEGE',
-          `the erasure of ${machine} '${id}' is waiting, because its row may remain in ${s}.actors: ${causes[index]}. Let Synod's role read and delete all rows of that table (docs/actors/postgres-tables.md#row-level-security). The erasure then finishes by itself`,
+          `the erasure of ${machine} '${id}' is waiting, because its row may remain in ${s}.actors: ${causes[index]}. ${REMEDY}. The erasure then finishes by itself`,
         ),
   );
+}
+
+/** Warns if deleted actors keep their rows. The cause affects many rows, so samples find it without slowing each commit. */
+export class DeletionSamples {
+  readonly #connection: Pick<Connection, 'query'>;
+  readonly #schema: string;
+  readonly #warn: (warning: PostgresError) => void;
+  #dueMs = 0;
+
+  /** @param schema The name of the schema as an SQL identifier. */
+  constructor(connection: Pick<Connection, 'query'>, schema: string, warn: (warning: PostgresError) => void) {
+    this.#connection = connection;
+    this.#schema = schema;
+    this.#warn = warn;
+  }
+
+  /** Must finish before the next commit, which may start the actors again. */
+  async check(committed: readonly ActorRow[]): Promise<void> {
+    if (realClock.now() < this.#dueMs) return;
+    const keys = committed
+      .filter(({ status }) => status === undefined)
+      .slice(0, SAMPLE.countMax)
+      .map(keyOf);
+    if (keys.length === 0) return;
+    // The commit has succeeded, and the next one reports an outage.
+    const rows = await this.#connection
+      .query<{ cause: string }>(causesSql(this.#schema, keys))
+      .catch(() => []);
+    const index = rows.findIndex(({ cause }) => cause !== '');
+    this.#dueMs = realClock.now() + (index < 0 ? SAMPLE.intervalMs : SAMPLE.afterWarningMs);
+    if (index < 0) return;
+    const [machine, id] = keys[index]!;
+    this.#warn(
+      new PostgresError(
+        'SYNOD_POSTGRES_PRIVILEGE',
+        `${machine} '${id}' was deleted, but its row and others may remain in ${this.#schema}.actors: ${rows[index]!.cause}. ${REMEDY}, and delete the remaining ones`,
+      ),
+    );
+  }
 }
 
 /** No policy hides a row from the primary key, so an insertion that is rolled back shows whether there is one. */

@@ -22,7 +22,7 @@ import {
 } from '../../fleet/database.ts';
 import { encodeRow } from '../actor-table/encode-row.ts';
 import { warnOfRejectedRows } from '../actor-table/rejected-rows.ts';
-import { findRemainingRows } from '../actor-table/remaining-rows.ts';
+import { DeletionSamples, findRemainingRows } from '../actor-table/remaining-rows.ts';
 import type { PostgresSettings } from '../options.ts';
 import { byteaArray } from './bytea-array.ts';
 import type { Connection } from './connection.ts';
@@ -55,6 +55,7 @@ export class SqlDatabase implements Database {
   readonly #renewals: Connection;
   readonly #journals: Connection;
   readonly #exchanges: Connection;
+  readonly #deletions: DeletionSamples;
   readonly #revise: () => Promise<Error | undefined>;
   readonly #warn: (warning: Error) => void;
   #revision = { dueMs: 0, pauseMs: 0 };
@@ -90,6 +91,7 @@ export class SqlDatabase implements Database {
     const settings = { client, leaseMs };
     this.#renewals = connectionFor(settings, 'renewals');
     this.#journals = connectionFor(settings, 'calls', { noticed: warnOfRejectedRows(warn) });
+    this.#deletions = new DeletionSamples(this.#journals, this.#schema, warn);
     this.#exchanges = connectionFor(settings, 'calls', {
       opened: (opened, isDirect) => this.#listenOn(opened, isDirect),
       ended: () => {
@@ -165,6 +167,8 @@ export class SqlDatabase implements Database {
       const [row] = await this.#run<{ accepted: number[] }>(this.#journals, 'CALL', 'write', values);
       for (const check of commits.flatMap(({ rowChecks = [] }) => rowChecks))
         check.causes = await findRemainingRows(this.#journals, this.#schema, check.keys);
+      const accepted = commits.filter(({ shard }) => row!.accepted.includes(shard));
+      await this.#deletions.check(accepted.flatMap(({ table }) => table?.rows ?? []));
       return row!.accepted;
     };
     const shards = commits.map(({ shard }) => shard);
