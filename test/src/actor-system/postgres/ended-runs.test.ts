@@ -36,6 +36,32 @@ describe('a shard whose runs end early', () => {
     return { clock, failing };
   }
 
+  for (const [hasTimedOut, expected] of [
+    [true, /timed out/],
+    [false, /rejects the token/],
+  ] as const)
+    it(`is reported with its cause if ${hasTimedOut ? 'a' : 'no'} commit has timed out`, () => {
+      const causes: string[] = [];
+      const commit: Database['commit'] = (_, respond) => respond([0]);
+      const listener = {
+        committed() {},
+        fenced: (_: number, cause: string) => causes.push(cause),
+        damaged() {},
+        wake() {},
+      };
+      const commits = new SharedCommits(
+        'member',
+        { commit } as Database,
+        { now: () => 0 } as Clock,
+        listener,
+      );
+      const journal = commits.open({ shard: 0, token: 'token', sequence: 0 });
+      journal.commit([], () => {});
+      if (hasTimedOut) journal.abandon(journal.takeBatch(1));
+      commits.advance();
+      expect(causes.join()).to.match(expected);
+    });
+
   it('is reported from its third failure on', () => {
     expect(afterFailures(2).failing.first).to.equal(undefined);
     expect(afterFailures(3).failing.first).to.deep.equal({ shard: 0, cause: 'cause 3' });

@@ -29,7 +29,7 @@ describe("operations in the application's transactions", () => {
   before(async () => {
     deployment = new Deployment(server());
     ({ schema } = deployment);
-    await Promise.all([deployment.open(), deployment.open()]);
+    await Promise.all([1, 2].map(() => deployment.open({ onDeadLetter() {} })));
     system = await deployment.connect({
       onDeadLetter: ({ machine, id }, { type }, reason) =>
         deadLetters.push(`${machine}/${id} ${type}: ${reason}`),

@@ -151,6 +151,11 @@ export class ShardJournal implements Journal, OnDemand {
     };
   }
 
+  /** Whether a batch that was given up may still land. */
+  get hasAbandoned(): boolean {
+    return this.#abandoned > 0;
+  }
+
   /** Queues the transactions of a batch again. If it lands nevertheless, the fence rejects all later requests. */
   abandon({ transactions }: Batch): void {
     this.#abandoned += 1;

@@ -126,11 +126,8 @@ export class Member implements LeaseHolder {
         this.#failing.noteCommitted(fence.shard);
         this.#hasWritten ||= hasWritten;
       },
-      fenced: (shard) => {
-        this.#failing.noteFailure(
-          shard,
-          'the database rejects the token or the sequence number of each new run',
-        );
+      fenced: (shard, cause) => {
+        this.#failing.noteFailure(shard, cause);
         this.stop(shard);
         // Claiming such a shard again without a pause would keep the database busy.
         if (!this.#failing.has(shard)) this.#lease.refresh();

@@ -27,10 +27,13 @@ interface Rejection {
 
 type Selector = (journal: ShardJournal) => boolean;
 
+export const LATE_COMMIT =
+  'a commit has timed out, and was stored afterwards. The database or its standby may be overloaded';
+
 export interface SharedCommitsListener {
   committed(fence: Fence, hasWritten: boolean): void;
   /** Called when the database has rejected the fence of an open journal. */
-  fenced(shard: number): void;
+  fenced(shard: number, cause: string): void;
   /** Called when a load of an open journal has met a record that cannot be read. */
   damaged(shard: number, error: SynodError): void;
   /** Called when a journal has a request to send. */
@@ -169,7 +172,7 @@ export class SharedCommits {
         const batch = batches[index]!;
         if (!this.#unsettled.delete(journal)) continue;
         if (fenced.includes(batch.shard)) {
-          this.#listener.fenced(batch.shard);
+          this.#listener.fenced(batch.shard, fenceCauseOf(journal));
           continue;
         }
         if (this.#rejected.get(journal)?.kind === 'commit') this.#rejected.delete(journal);
@@ -200,7 +203,7 @@ export class SharedCommits {
         const loaded = results[index];
         if (!this.#open.has(journal)) continue;
         if (this.#rejected.get(journal)?.kind === 'load') this.#rejected.delete(journal);
-        if (loaded === undefined) this.#listener.fenced(journal.fence.shard);
+        if (loaded === undefined) this.#listener.fenced(journal.fence.shard, fenceCauseOf(journal));
         else if (isSynodError(loaded)) this.#listener.damaged(journal.fence.shard, loaded);
         else journal.noteLoaded(loaded);
       }
@@ -233,4 +236,8 @@ export class SharedCommits {
       }
     };
   }
+}
+
+function fenceCauseOf({ hasAbandoned }: ShardJournal): string {
+  return hasAbandoned ? LATE_COMMIT : 'the database rejects the token or the sequence number of each new run';
 }

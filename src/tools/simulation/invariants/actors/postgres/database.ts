@@ -1,4 +1,5 @@
 import type { Renewal, View } from '../../../../../actor-system/backends/fleet/database.ts';
+import { LATE_COMMIT } from '../../../../../actor-system/backends/postgres/member/shared-commits.ts';
 import { DEADLINE, type OfferContext } from '../../../protocols/actors/postgres/offer-machine.ts';
 import type { Tables } from '../../../protocols/actors/postgres/tables.ts';
 import { callError, type DeadLetter } from '../../../protocols/actors/recorder/history.ts';
@@ -139,8 +140,9 @@ export const shardsEndUpBalanced: ActorInvariant<{
 /** @throws Violation if a member has warned of something that the faults cannot cause. */
 export function checkWarning(warning: Error, wasRestored: boolean): void {
   const { code, message } = callError(warning);
-  if (code === 'SYNOD_SHARD_FAILED' || code === 'SYNOD_SHARD_DOWN')
-    throw new Violation('Shards do not fail', message);
+  // The faults include commits that time out and land, each of which ends a run.
+  const isDown = code === 'SYNOD_SHARD_DOWN' && !message.includes(LATE_COMMIT);
+  if (code === 'SYNOD_SHARD_FAILED' || isDown) throw new Violation('Shards do not fail', message);
   if (code === 'SYNOD_POSTGRES_REWOUND' && !wasRestored)
     throw new Violation('Only a restore rewinds the database', message);
 }
