@@ -246,12 +246,10 @@ export class FifoCoordinator {
 
   #enqueue(ticket: Ticket, startOf: string | undefined): void {
     const { semaphore } = ticket;
-    if (startOf !== undefined && this.#mayBeSerial(semaphore.declared!)) {
-      semaphore.reserve(ticket);
-      semaphore.declared!.barrier.add(ticket, startOf);
-    } else {
-      semaphore.enqueue(ticket);
-    }
+    const { declared } = semaphore;
+    const mayWait = declared !== undefined && this.#mayBeSerial(declared);
+    if (mayWait && declared.barrier.holds(ticket, startOf)) semaphore.reserve(ticket);
+    else semaphore.enqueue(ticket);
   }
 
   #mayBeSerial({ limits }: DeclaredQueue): boolean {

@@ -34,6 +34,7 @@ export class StartBarrier<Ticket extends { readonly sinceMs: number }> {
   readonly #options: ProtocolOptions;
   readonly #shards: AllShards;
   readonly #machines = new Set<string>();
+  readonly #lastByPlace = new Map<number, Ticket>();
   readonly #scheduleTurn: () => void;
   /** The tickets for the next round. */
   #arrived = new Set<Ticket>();
@@ -52,12 +53,21 @@ export class StartBarrier<Ticket extends { readonly sinceMs: number }> {
     return this.#round === undefined && this.#arrived.size === 0;
   }
 
-  add(ticket: Ticket, machine: string): void {
+  /**
+   * Returns whether a ticket has to wait here. The steps that a function begins together have one place, and only their
+   * arrival orders them, so the others wait with the first.
+   * @param startOf See the note `opened`.
+   */
+  holds(ticket: Ticket, startOf: string | undefined): boolean {
+    if (startOf === undefined && !this.#lastByPlace.has(ticket.sinceMs)) return false;
+    if (startOf !== undefined) this.#machines.add(startOf);
     this.#arrived.add(ticket);
-    this.#machines.add(machine);
+    this.#lastByPlace.set(ticket.sinceMs, ticket);
+    return true;
   }
 
   delete(ticket: Ticket): void {
+    this.#forgetPlace(ticket);
     this.#arrived.delete(ticket);
     this.#round?.tickets.delete(ticket);
     if (this.#round?.tickets.size === 0) this.#endRound();
@@ -77,14 +87,22 @@ export class StartBarrier<Ticket extends { readonly sinceMs: number }> {
     while (!this.isEmpty) {
       this.#round ??= this.#beginRound();
       if (!this.#round.work.next().done) return;
-      yield* this.#endRound();
+      for (const ticket of this.#endRound()) {
+        this.#forgetPlace(ticket);
+        yield ticket;
+      }
     }
   }
 
   takeAll(): Ticket[] {
     const tickets = [...this.#endRound(), ...this.#arrived];
     this.#arrived.clear();
+    this.#lastByPlace.clear();
     return tickets;
+  }
+
+  #forgetPlace(ticket: Ticket): void {
+    if (this.#lastByPlace.get(ticket.sinceMs) === ticket) this.#lastByPlace.delete(ticket.sinceMs);
   }
 
   #beginRound(): Round<Ticket> {
