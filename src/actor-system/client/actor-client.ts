@@ -388,13 +388,13 @@ export class ActorClient implements Outgoing {
 }
 
 /**
- * Returns whether only a dead letter shows that an event was lost. A caller or a requester gets an error, and a failure has its own
- * warning. An event for an actor or a child that has ended is ordinary in XState.
+ * Returns whether only a dead letter shows that an event was lost. A caller or a requester gets an error, an exception has its own
+ * warning, and a deletion or the end of a child is meant to drop events.
  */
 function isUnnoticed(operation: Operation, reason: DeadLetterReason): boolean {
   if (reason === 'conflict' || reason === 'rejected') return true;
   if (operation.kind !== 'post' || operation.requester !== undefined) return false;
-  return reason === 'full' || (reason === 'noActor' && operation.path.length === 0);
+  return reason === 'full' || (reason !== 'threw' && reason !== 'stopped' && operation.path.length === 0);
 }
 
 function abortErrorOf(operation: Operation): GivenUpError {

@@ -324,9 +324,8 @@ export class Intake {
     operation: Operation,
     reason: 'noActor' | 'ended' | 'failed' | 'full',
   ): Result {
-    // The dead letter of a transaction must show that no caller has received the error.
-    const isUnanswered = operation.kind === 'send' && this.#writtenMs !== undefined;
-    this.#options.runner.reject(actor, isUnanswered ? { ...operation, kind: 'post' } : operation, reason);
+    const hasCaller = operation.kind === 'send' && this.#writtenMs === undefined;
+    this.#options.runner.reject(actor, operation, reason, hasCaller);
     return reason;
   }
 }

@@ -155,10 +155,13 @@ export class Runner {
     hasCaller = false,
   ): void {
     const { directory, notices, watchers } = this.#options;
+    // A dead letter of the kind `post` tells the clients that no caller has received the error.
+    const letter: Operation =
+      operation.kind === 'send' && !hasCaller ? { ...operation, kind: 'post' } : operation;
     if (reason === 'failed' && isEvent(operation)) holdResponse(directory, actor!, detached(operation));
     if (reason === 'failed' && !hasCaller && isCancel(operation))
       holdCancel(this.#options, actor!, operation as EventOperation);
-    else if (reason !== 'ended' || !isCancel(operation)) notices.deadLetter(operation, reason);
+    else if (reason !== 'ended' || !isCancel(operation)) notices.deadLetter(letter, reason);
     const error = reason === 'failed' ? actor!.record!.error : undefined;
     if (reason !== 'full' && reason !== 'rejected') watchers.rejectRequest(operation, reason, error);
   }

@@ -102,6 +102,19 @@ describe('a warning', () => {
     expect(codes).to.deep.equal([]);
   });
 
+  it('is given for an accepted event whose actor finishes first', async () => {
+    const order = createMachine({
+      initial: 'open',
+      states: { open: { on: { pay: 'paid' } }, paid: { type: 'final' } },
+    });
+    await using system = await open({ order });
+    const actor = await system.start('order', { id: 'a' });
+    await actor.pause();
+    for (const _ of [1, 2]) await actor.send({ type: 'pay' });
+    await actor.resume();
+    expect(codes).to.deep.equal(['SYNOD_DEAD_LETTER']);
+  });
+
   it('is not given for a dead letter that a callback receives', async () => {
     await using system = await open({ child, sender }, { onDeadLetter: () => codes.push('callback') });
     await (await system.start('sender', { id: 'a' })).ask({ type: 'go' });
