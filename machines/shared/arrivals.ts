@@ -46,9 +46,9 @@ export class Arrivals {
     if (this.#reserved.get(group)?.delete(reservedMs)) this.#publish(group);
   }
 
-  isReservedBefore(group: number, timeMs: number): boolean {
-    const earliest = Atomics.load(this.#reservedMicroseconds, group);
-    return earliest !== 0n && Number(earliest) / 1000 < timeMs;
+  /** Returns `Infinity` if the group has no reservation. */
+  earliestReservedMs(group: number): number {
+    return Number(Atomics.load(this.#reservedMicroseconds, group)) / 1000 || Number.POSITIVE_INFINITY;
   }
 
   #publish(group: number): void {

@@ -79,7 +79,8 @@ export type FifoNote =
   | { readonly kind: 'closed'; readonly ticket: number; readonly unavailable?: string }
   /** Asks for `flushed` once none of these starts is left. Replaces the sender's earlier request for the same queue. */
   | (EarlierStarts & { readonly kind: 'flush'; readonly number: number })
-  | { readonly kind: 'flushed'; readonly queue: string; readonly number: number }
+  /** A shard with a backlog responds early. `pendingMs` is then the earliest place that a remaining start can have. */
+  | { readonly kind: 'flushed'; readonly queue: string; readonly number: number; readonly pendingMs?: number }
   /**
    * Follows the tickets that the sender had when it learned the epoch of the receiver. It is repeated with the sender's
    * declarations once those are known, because release 0.2.0 would fail on another kind of note. For the same

@@ -48,6 +48,7 @@ import { InquiryServer } from './queries/inquiry-server.ts';
 import { Lists } from './queries/lists.ts';
 import { MemoryLists } from './queries/memory-lists.ts';
 import { Meter } from './queries/meter.ts';
+import { PendingStarts } from './queries/pending-starts.ts';
 import { UnstartedActors } from './queries/unstarted-actors.ts';
 import { Reports } from './reports.ts';
 import { Notices } from './responses/notices.ts';
@@ -178,7 +179,7 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
   // limiter/
   const rankOf = ranking(streams, replies, clock);
   const limiter: Limiter = new Limiter({
-    untilFlushed: (starts) => backlog.untilFlushed(starts),
+    untilFlushed: (starts) => pendingStarts.untilFlushed(starts),
     arrivals,
     level,
     lending,
@@ -512,16 +513,14 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
     run,
     timeMs,
   });
-  const backlog: Backlog = new Backlog({
+  const pendingStarts: PendingStarts = new PendingStarts({
     inbox: backend.inbox,
     outbox,
-    entries,
+    transit: settings.transit,
     directory,
     runner,
-    arrivals,
-    clock,
+    wakeUps,
     summaryOf,
-    transit: settings.transit,
   });
   const inquiries = new InquiryServer({
     interruptions,
@@ -535,7 +534,7 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
     directory,
     intake,
     unstarted,
-    backlog,
+    backlog: new Backlog({ inbox: backend.inbox, outbox, entries, directory, runner, arrivals, clock }),
     runner,
     repair,
     transaction,

@@ -31,6 +31,11 @@ export interface Inbox {
    */
   mark(): () => boolean;
   /**
+   * Like {@link mark}, but the function returns the place up to which the shard has accepted those operations: undefined
+   * at first, and `Infinity` in the end.
+   */
+  markProgress(): () => number | undefined;
+  /**
    * Returns the place for a call that has waited for a {@link mark}, if the database has told the time of that read. That time is within
    * the call, so consecutive calls keep their order however the clocks of their shards differ.
    */

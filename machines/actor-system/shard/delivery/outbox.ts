@@ -86,16 +86,23 @@ export class Outbox {
   /** Returns how many of the unacknowledged operations satisfy a condition, for each shard that has any. */
   countsOf(isWanted: (operation: Operation) => boolean): Map<string, number> {
     const counts = new Map<string, number>();
-    for (const { node, operations } of this.#destinations.values())
-      for (const operation of operations)
-        if (isWanted(operation)) counts.set(node, (counts.get(node) ?? 0) + 1);
+    for (const { node, operation } of this.unacknowledged())
+      if (isWanted(operation)) counts.set(node, (counts.get(node) ?? 0) + 1);
     return counts;
   }
 
-  /** Returns a function that checks whether a shard has acknowledged all operations so far. */
-  mark(node: string): () => boolean {
+  /** Yields each operation with its receiver, and with its number for {@link mark}. */
+  *unacknowledged(): Iterable<{ node: string; number: number; operation: Operation }> {
+    for (const { node, operations, acknowledged } of this.#destinations.values()) {
+      let number = acknowledged;
+      for (const operation of operations) yield { node, number: ++number, operation };
+    }
+  }
+
+  /** Returns a function that checks whether a shard has acknowledged all operations so far, or those up to a number. */
+  mark(node: string, upTo?: number): () => boolean {
     const destination = this.#destinations.get(node)!;
-    const last = destination.acknowledged + destination.operations.length;
+    const last = upTo ?? destination.acknowledged + destination.operations.length;
     return () => destination.acknowledged >= last;
   }
 

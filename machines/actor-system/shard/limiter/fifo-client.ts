@@ -3,9 +3,9 @@ import { machineOf } from '../../messages/addresses.ts';
 import { ticketOf } from '../../messages/executor-messages.ts';
 import { type FifoNote, type FifoNotes, hasRate } from '../../messages/limiter-messages.ts';
 import { type RankedQueues, semaphoreOfQueue } from '../../messages/queues.ts';
-import type { Work } from '../state/background.ts';
 import { FifoChannels } from './fifo-channels.ts';
 import { FifoCoordinator } from './fifo-coordinator.ts';
+import { Flushes } from './flushes.ts';
 import {
   coordinatorOf,
   type PermitClient,
@@ -54,11 +54,7 @@ export class FifoClient implements PermitClient {
   readonly #incomplete = new Set<string>();
   /** For each shard whose current run has listed its tickets, whether it understands `flush`. */
   readonly #canFlush = new Map<string, boolean>();
-  /** The unanswered `flush` of each queue. */
-  readonly #flushes = new Map<
-    string,
-    { readonly from: string; readonly number: number; readonly work: Work }
-  >();
+  readonly #flushes: Flushes;
   /** Whether this shard has made requests for all its stored waiters. No permit is granted before. */
   hasAllWaiters = false;
   #lastTicket = 0;
@@ -73,6 +69,7 @@ export class FifoClient implements PermitClient {
       received: (node, note) => this.#handle(node, note),
       isBusy: () => this.#byNumber.size > 0 || !this.#coordinator.isEmpty,
     });
+    this.#flushes = new Flushes(options, (to, note) => this.#send(to, note));
     this.#canFlush.set(options.node, true);
     const others = options.nodes.filter((node) => node !== options.node);
     this.#coordinator = new FifoCoordinator(
@@ -151,7 +148,7 @@ export class FifoClient implements PermitClient {
     const isComplete = knowsReleases && this.hasAllWaiters;
     if (isComplete) this.#announceComplete();
     do {
-      this.#advanceFlushes();
+      this.#flushes.advance();
       if (isComplete)
         this.#coordinator.grant(({ node, number, borrower }, isCounted) =>
           this.#sendPermit(node, number, isCounted, borrower),
@@ -161,19 +158,8 @@ export class FifoClient implements PermitClient {
         granted(ticket.request);
       }
       // An actor that cannot be loaded has just released its permit. A barrier may have just asked this shard.
-    } while (isComplete && (this.#coordinator.hasChanged || this.#advanceFlushes()));
+    } while (isComplete && (this.#coordinator.hasChanged || this.#flushes.advance()));
     this.#channels.flush(!this.hasAllWaiters);
-  }
-
-  /** Responds to each `flush` whose starts have passed. Returns whether there was any. */
-  #advanceFlushes(): boolean {
-    const { size } = this.#flushes;
-    for (const [queue, { from, number, work }] of this.#flushes) {
-      if (!work.next().done) continue;
-      this.#flushes.delete(queue);
-      this.#send(from, { kind: 'flushed', queue, number });
-    }
-    return this.#flushes.size < size;
   }
 
   /** Tells the coordinators that they have all tickets of this run, so that they drop those of earlier runs. */
@@ -263,7 +249,7 @@ export class FifoClient implements PermitClient {
       return;
     }
     if (note.kind === 'flush') {
-      this.#flushes.set(note.queue, { from, number: note.number, work: this.#options.untilFlushed(note) });
+      this.#flushes.add(from, note);
       return;
     }
     if (note.kind === 'complete') this.#canFlush.set(from, note.canFlush === true);
@@ -276,7 +262,7 @@ export class FifoClient implements PermitClient {
   /** Lists this shard's tickets again for a new run of another shard, because coordinators do not store them. */
   #connected(node: string): void {
     this.#canFlush.delete(node);
-    for (const [queue, { from }] of this.#flushes) if (from === node) this.#flushes.delete(queue);
+    this.#flushes.noteNewRun(node);
     this.#coordinator.noteNewRun(node);
     for (const ticket of this.#byNumber.values())
       if (ticket.coordinator === node && !this.#withheld.has(ticket)) this.#announce(ticket);

@@ -114,7 +114,7 @@ export class FifoCoordinator {
     } else if (note.kind === 'opened') {
       this.#open(node, note);
     } else if (note.kind === 'flushed') {
-      this.#barriers.get(note.queue)!.noteFlushed(node, note.number);
+      this.#barriers.get(note.queue)!.noteFlushed(node, note.number, note.pendingMs);
     } else {
       const ticket = this.#tickets.get(node)!.get(note.ticket)!;
       if (note.kind === 'started') this.#noteStart(ticket);

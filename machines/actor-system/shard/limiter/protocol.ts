@@ -8,13 +8,15 @@ import type { JobLabel } from '../../messages/queues.ts';
 import type { ShardBackend, Slot } from '../backend.ts';
 import type { ShardClock } from '../clock.ts';
 import type { Pace } from '../pace.ts';
-import type { Work } from '../state/background.ts';
 import type { ActorRecords } from '../storage/actor-records.ts';
 import type { Reads } from '../storage/reads.ts';
 import type { Transaction } from '../storage/transaction.ts';
 
 /** A lost message delays a permit by up to twice this long. A healthy shard responds sooner, so few resends are needless. */
 export const RESEND_MS = 250;
+
+/** Yields the earliest place that a remaining start can have, or undefined while that is unknown. */
+export type Flushing = Generator<number | undefined, void, void>;
 
 export interface ProtocolOptions {
   readonly node: string;
@@ -30,7 +32,7 @@ export interface ProtocolOptions {
   readonly pace: Pace;
   readonly arrivals: Arrivals;
   /** Waits until none of these starts is left in this shard. */
-  readonly untilFlushed: (starts: EarlierStarts) => Work;
+  readonly untilFlushed: (starts: EarlierStarts) => Flushing;
   /** Adds a write to the next commit, which the messages of this turn wait for. */
   readonly persist: (write: JournalWrite) => void;
 }

@@ -16,9 +16,9 @@ export interface AllShards {
 }
 
 interface Round<Ticket> {
-  readonly tickets: Set<Ticket>;
-  work: Work;
-  readonly cancelWarning: Cancel;
+  readonly tickets: readonly Ticket[];
+  /** Returns the place up to which no earlier start is left. */
+  readonly work: Work<number>;
 }
 
 /**
@@ -27,7 +27,7 @@ interface Round<Ticket> {
  *
  * A round serves all tickets that have arrived before it. It follows the earlier starts on their way: from the caller of
  * `enqueue`, through the inboxes and outboxes, to the mailboxes. A shard responds on the channel that carries its tickets, so
- * those arrive before its response.
+ * those arrive before its response. Behind a backlog, a round passes only the tickets that precede all remaining starts.
  */
 export class StartBarrier<Ticket extends { readonly sinceMs: number }> {
   readonly #queue: string;
@@ -36,11 +36,12 @@ export class StartBarrier<Ticket extends { readonly sinceMs: number }> {
   readonly #machines = new Set<string>();
   readonly #lastByPlace = new Map<number, Ticket>();
   readonly #scheduleTurn: () => void;
-  /** The tickets for the next round. */
-  #arrived = new Set<Ticket>();
+  /** In order of arrival. */
+  readonly #held = new Set<Ticket>();
+  #cancelWarning: Cancel | undefined;
   #round: Round<Ticket> | undefined;
-  /** The number of the last `flush`, and the shards that have not responded to it. */
-  #flush = { number: 0, awaited: new Set<string>() };
+  /** The number of the last `flush`, the shards that have not responded to it, and how far the others have come. */
+  #flush = { number: 0, awaited: new Set<string>(), reachedMs: 0 };
 
   constructor(queue: string, options: ProtocolOptions, shards: AllShards) {
     this.#queue = queue;
@@ -50,7 +51,7 @@ export class StartBarrier<Ticket extends { readonly sinceMs: number }> {
   }
 
   get isEmpty(): boolean {
-    return this.#round === undefined && this.#arrived.size === 0;
+    return this.#held.size === 0;
   }
 
   /**
@@ -61,93 +62,96 @@ export class StartBarrier<Ticket extends { readonly sinceMs: number }> {
   holds(ticket: Ticket, startOf: string | undefined): boolean {
     if (startOf === undefined && !this.#lastByPlace.has(ticket.sinceMs)) return false;
     if (startOf !== undefined) this.#machines.add(startOf);
-    this.#arrived.add(ticket);
+    this.#held.add(ticket);
     this.#lastByPlace.set(ticket.sinceMs, ticket);
     return true;
   }
 
-  delete(ticket: Ticket): void {
-    this.#forgetPlace(ticket);
-    this.#arrived.delete(ticket);
-    this.#round?.tickets.delete(ticket);
-    if (this.#round?.tickets.size === 0) this.#endRound();
+  /** Returns whether the ticket was waiting here. */
+  delete(ticket: Ticket): boolean {
+    if (!this.#held.delete(ticket)) return false;
+    if (this.#lastByPlace.get(ticket.sinceMs) === ticket) this.#lastByPlace.delete(ticket.sinceMs);
+    if (this.isEmpty) {
+      this.#round = undefined;
+      this.#noteProgress();
+    }
+    return true;
   }
 
-  noteFlushed(node: string, number: number): void {
-    if (number === this.#flush.number) this.#flush.awaited.delete(node);
+  noteFlushed(node: string, number: number, pendingMs: number = Number.POSITIVE_INFINITY): void {
+    const flush = this.#flush;
+    if (number !== flush.number) return;
+    flush.awaited.delete(node);
+    flush.reachedMs = Math.min(flush.reachedMs, pendingMs);
   }
 
-  /** Repeats the round, because a new run of a shard has not received its notes, and may process its starts again. */
+  /** Gives up the round, because a new run of a shard has not received its notes, and may process its starts again. */
   noteNewRun(): void {
-    if (this.#round !== undefined) this.#round.work = this.#awaitEarlierStarts(this.#round.tickets);
+    this.#round = undefined;
   }
 
   /** Removes and yields the tickets that no longer have to wait. */
   *takePassed(): Iterable<Ticket> {
     while (!this.isEmpty) {
       this.#round ??= this.#beginRound();
-      if (!this.#round.work.next().done) return;
-      for (const ticket of this.#endRound()) {
-        this.#forgetPlace(ticket);
-        yield ticket;
-      }
+      const { tickets, work } = this.#round;
+      const { done, value: reachedMs } = work.next();
+      if (!done) return;
+      this.#round = undefined;
+      const passed = tickets.filter((ticket) => ticket.sinceMs <= reachedMs && this.delete(ticket));
+      if (passed.length > 0) this.#noteProgress();
+      yield* passed;
     }
   }
 
   takeAll(): Ticket[] {
-    const tickets = [...this.#endRound(), ...this.#arrived];
-    this.#arrived.clear();
-    this.#lastByPlace.clear();
-    return tickets;
+    return [...this.#held].filter((ticket) => this.delete(ticket));
   }
 
-  #forgetPlace(ticket: Ticket): void {
-    if (this.#lastByPlace.get(ticket.sinceMs) === ticket) this.#lastByPlace.delete(ticket.sinceMs);
+  #noteProgress(): void {
+    this.#cancelWarning?.();
+    this.#cancelWarning = undefined;
   }
 
   #beginRound(): Round<Ticket> {
-    const tickets = this.#arrived;
-    this.#arrived = new Set();
-    const cancelWarning = this.#options.clock.after(WARNING_MS, () => this.#warn());
-    return { tickets, work: this.#awaitEarlierStarts(tickets), cancelWarning };
+    const tickets = [...this.#held];
+    this.#cancelWarning ??= this.#options.clock.after(WARNING_MS, () => this.#warn());
+    return { tickets, work: this.#awaitEarlierStarts(tickets.map(({ sinceMs }) => sinceMs)) };
   }
 
-  #endRound(): Iterable<Ticket> {
-    const round = this.#round;
-    this.#round = undefined;
-    round?.cancelWarning();
-    return round?.tickets ?? [];
-  }
-
-  *#awaitEarlierStarts(tickets: ReadonlySet<Ticket>): Work {
+  *#awaitEarlierStarts(places: readonly number[]): Work<number> {
     const { nodes, arrivals } = this.#options;
     const machines = [...this.#machines];
-    let untilMs = 0;
-    for (const { sinceMs } of tickets) untilMs = Math.max(untilMs, sinceMs);
-    for (const group of machines.map(arrivalGroupOf))
-      while (arrivals.isReservedBefore(group, untilMs)) {
-        // The caller causes a turn only at the end of its batch.
-        this.#scheduleTurn();
-        yield;
-      }
+    const firstMs = places.reduce((one, other) => Math.min(one, other));
+    let untilMs = places.reduce((one, other) => Math.max(one, other));
+    for (const machine of machines)
+      untilMs = Math.min(untilMs, arrivals.earliestReservedMs(arrivalGroupOf(machine)));
+    if (untilMs < firstMs) {
+      // The caller causes a turn only at the end of its batch.
+      this.#scheduleTurn();
+      yield;
+      return 0;
+    }
     for (const node of nodes) while (this.#shards.canFlush(node) === undefined) yield;
     for (const place of ['transit', 'mailboxes'] as const)
-      yield* this.#flushAll({ queue: this.#queue, machines, untilMs, place });
+      untilMs = yield* this.#flushAll({ queue: this.#queue, machines, untilMs, place });
+    return untilMs;
   }
 
-  *#flushAll(starts: EarlierStarts): Work {
+  *#flushAll(starts: EarlierStarts): Work<number> {
     const nodes = this.#options.nodes.filter((node) => this.#shards.canFlush(node));
     const number = this.#flush.number + 1;
-    this.#flush = { number, awaited: new Set(nodes) };
+    this.#flush = { number, awaited: new Set(nodes), reachedMs: starts.untilMs };
     for (const node of nodes) this.#shards.send(node, { kind: 'flush', number, ...starts });
     while (this.#flush.awaited.size > 0) yield;
+    return this.#flush.reachedMs;
   }
 
   #warn(): void {
     this.#options.transaction.warn(
       new SynodError(
         'SYNOD_QUEUE_DELAYED',
-        `new jobs of the queue '${this.#queue}' have waited for ${WARNING_MS / 1000} s, because its limit of 1 keeps their order, and earlier jobs may not have reached it yet. ` +
+        `new jobs of the queue '${this.#queue}' have not advanced for ${WARNING_MS / 1000} s, because its limit of 1 keeps their order, and earlier jobs may not have reached it yet. ` +
           'Check `status()` for a shard that is down or a blocked thread. A large `enqueue` or a full `inMemoryMax` also delays starts',
       ),
     );

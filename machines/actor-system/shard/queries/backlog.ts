@@ -1,15 +1,12 @@
 import type { Arrivals } from '../../../shared/arrivals.ts';
-import { type ActorKey, keyOf, machineOf, uniqueName } from '../../messages/addresses.ts';
-import type { MachineSummary } from '../../messages/executor-messages.ts';
+import { type ActorKey, keyOf, uniqueName } from '../../messages/addresses.ts';
 import type { BacklogInquiry, BacklogMark, BacklogReport } from '../../messages/inquiries.ts';
-import type { EarlierStarts } from '../../messages/limiter-messages.ts';
 import type { Operation } from '../../messages/operations.ts';
 import { matchesKey, type SummaryFilter } from '../../messages/summary.ts';
 import type { Inbox } from '../backend.ts';
 import type { ShardClock } from '../clock.ts';
 import type { Outbox } from '../delivery/outbox.ts';
 import type { Runner } from '../lifecycle/runner.ts';
-import type { Transit } from '../settings.ts';
 import type { Work } from '../state/background.ts';
 import type { Directory } from '../state/directory.ts';
 import type { MailboxEntries } from '../state/mailbox-entries.ts';
@@ -18,13 +15,11 @@ import type { ManagedActor } from '../state/managed-actor.ts';
 interface BacklogOptions {
   readonly inbox: Inbox | undefined;
   readonly outbox: Outbox;
-  readonly transit: Transit | undefined;
   readonly entries: MailboxEntries;
   readonly directory: Directory;
   readonly runner: Runner;
   readonly arrivals: Arrivals;
   readonly clock: ShardClock;
-  readonly summaryOf: (machine: string) => MachineSummary | undefined;
 }
 
 /** Waits for the operations that a shard has accepted, but not processed, and measures their progress. */
@@ -46,45 +41,9 @@ export class Backlog {
   }
 
   /** Waits until the other shards have accepted the starts that the actors of this one have sent. */
-  untilForwarded(filter: SummaryFilter): Work {
-    return this.#untilAcknowledged((operation) => isStartFor(filter, operation));
-  }
-
-  /** Waits for the starts that may become earlier jobs of a queue. */
-  *untilFlushed({ queue, machines, untilMs, place }: EarlierStarts): Work {
-    const { entries, runner, transit, summaryOf } = this.#options;
-    const isEarlier = (machine: string, acceptedMs = 0): boolean => {
-      if (acceptedMs > untilMs) return false;
-      const summary = summaryOf(machine);
-      // A new run of the shard may not know its code yet.
-      return summary === undefined || summary.jobQueue === queue || machines.includes(machine);
-    };
-    if (place === 'transit') {
-      const isWanted = (operation: Operation): boolean =>
-        operation.kind === 'start' && isEarlier(operation.machine, operation.acceptedMs);
-      yield* this.untilInboxRead();
-      while ([...(transit?.held ?? [])].some(isWanted)) yield;
-      return yield* this.#untilAcknowledged(isWanted);
-    }
-    const { last, unloaded } = entries;
-    for (const [name, mailbox] of unloaded) {
-      const { key, sequences, startMs } = mailbox;
-      if (sequences[0]! > last) break;
-      if (startMs === undefined) continue;
-      while (isEarlier(machineOf(key), startMs) && unloaded.get(name) === mailbox) yield;
-    }
-    const isStarting = (actor: ManagedActor): boolean => {
-      if (!this.#isBehind(actor, last)) return false;
-      const { operation, acceptedMs } = actor.mailbox.at(0)!;
-      // A start that reuses an id can wait behind the deletion of its predecessor.
-      return (operation.kind === 'start' || actor.stops > 0) && isEarlier(operation.machine, acceptedMs);
-    };
-    for (const actor of [...runner.busy]) while (isStarting(actor)) yield;
-  }
-
-  *#untilAcknowledged(isWanted: (operation: Operation) => boolean): Work {
+  *untilForwarded(filter: SummaryFilter): Work {
     const { outbox } = this.#options;
-    const receivers = [...outbox.countsOf(isWanted).keys()];
+    const receivers = [...outbox.countsOf((operation) => isStartFor(filter, operation)).keys()];
     for (const isAcknowledged of receivers.map((node) => outbox.mark(node))) while (!isAcknowledged()) yield;
   }
 

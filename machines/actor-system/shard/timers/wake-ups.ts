@@ -54,6 +54,8 @@ export class WakeUps {
   #postponedCount = 0;
   /** The actors to wake once the journal has loaded their records, by unique name. */
   readonly #unread = new Map<string, ActorKey>();
+  /** The unique names of the unloaded mailboxes that go before the others. */
+  readonly #preferred = new Set<string>();
   /** No evicted actor is due before this position. */
   #from: DuePosition = { dueMs: 0 };
   #isDue = true;
@@ -78,6 +80,11 @@ export class WakeUps {
   noteInterrupted(key: ActorKey, lane?: string): void {
     if (lane === undefined) this.#interrupted.push(key);
     else this.#lanes.set(lane, (this.#lanes.get(lane) ?? new Map()).set(uniqueName(key), key));
+  }
+
+  /** Moves an unloaded mailbox to the front of the backlog. */
+  prefer(key: ActorKey): void {
+    this.#preferred.add(uniqueName(key));
   }
 
   /**
@@ -119,11 +126,19 @@ export class WakeUps {
       this.#unread.delete(name);
       yield key;
     }
-    for (const { key } of this.#options.directory.unloaded.values()) {
+    for (const key of this.#withMail()) {
       if (!this.#hasRoomForMail()) break;
       yield key;
     }
     if (this.#isMailFirst) yield* this.#withTimers();
+  }
+
+  *#withMail(): IterableIterator<ActorKey> {
+    const { unloaded } = this.#options.directory;
+    for (const name of this.#preferred)
+      if (unloaded.has(name)) yield unloaded.get(name)!.key;
+      else this.#preferred.delete(name);
+    for (const { key } of unloaded.values()) yield key;
   }
 
   /**

@@ -4,6 +4,7 @@ import { InstanceTimers } from '../../../../machines/actor-system/executor/insta
 import { LOADED } from '../../../../machines/actor-system/messages/history.ts';
 import { StartRecords } from '../../../../machines/actor-system/shard/activations/start-records.ts';
 import { Limiter } from '../../../../machines/actor-system/shard/limiter/limiter.ts';
+import { StartBarrier } from '../../../../machines/actor-system/shard/limiter/start-barrier.ts';
 import { StoredWaiters } from '../../../../machines/actor-system/shard/limiter/stored-waiters.ts';
 import { KeptCallees } from '../../../../machines/actor-system/shard/mailboxes/kept-callees.ts';
 import { UnstartedActors } from '../../../../machines/actor-system/shard/queries/unstarted-actors.ts';
@@ -74,7 +75,18 @@ export const BUGS: readonly Bug[] = [
     jobs: { kind: 'one key', whileServed: ['move', 'move back'] },
     mode: 'postgres',
     invariant: 'a job keeps its place',
-    plant: () => patch(Semaphore.prototype, { reserve: Semaphore.prototype.remove }),
+    plant() {
+      const patches = [
+        patch(Semaphore.prototype, { reserve: Semaphore.prototype.remove }),
+        // A barrier needs placeholders too, and would lose its jobs altogether.
+        patch(StartBarrier.prototype, { holds: () => false }),
+      ];
+      return {
+        [Symbol.dispose]() {
+          for (const each of patches) each[Symbol.dispose]();
+        },
+      };
+    },
   },
   {
     what: 'a restart does not wait for a wide function',

@@ -4,6 +4,8 @@ import { pause } from '../../../../actors/core/world.ts';
 import { placeActor } from '../../../../machines/actor-system/messages/placement.ts';
 import { semaphoreOfQueue } from '../../../../machines/actor-system/messages/queues.ts';
 import { coordinatorOf } from '../../../../machines/actor-system/shard/limiter/protocol.ts';
+import { SimulatedTransaction } from '../../../../src/tools/simulation/protocols/actors/postgres/simulated-transaction.ts';
+import type { PostgresWorld } from '../../../../src/tools/simulation/protocols/actors/worlds/postgres-world.ts';
 import { moduleBeside } from '../../../files.ts';
 import { usePostgres } from '../../../postgres-server.ts';
 import { PATIENT } from '../../../timeouts.ts';
@@ -11,7 +13,7 @@ import { until } from '../../../until.ts';
 import { useMachines, worldOf } from '../combinations/worlds.ts';
 import { temporaryPaths } from '../harness.ts';
 import { Deployment } from '../postgres/deployment.ts';
-import { debit } from './serial-machines.ts';
+import { debit, filler, starter, startTime } from './serial-machines.ts';
 
 const machines = moduleBeside('./serial-machines', import.meta.url);
 const BATCHES = 5;
@@ -72,7 +74,43 @@ describe('an idle queue with a limit of 1 on real threads', () => {
 });
 
 describe('a new job of a queue with a limit of 1', () => {
-  useMachines({ debit });
+  useMachines({ debit, filler, starter });
+  const options = { seed: 1, nodes: ['0'], machines: machines.href, release: () => 1, retention: false };
+  const ids = Array.from({ length: 3000 }, (_, number) => String(number));
+
+  it('does not wait until the later jobs of its batch are read', async () => {
+    await using postgres = worldOf({ ...options, mode: 'postgres', shards: 1 }) as PostgresWorld;
+    const run = async (): Promise<void> => {
+      await postgres.start();
+      const { server, host } = postgres;
+      const system = postgres.owner as unknown as ActorSystem;
+      const transaction = new SimulatedTransaction(server);
+      await system.enqueue(
+        'debit',
+        ids.map((id) => ({ id, input: 'a' })),
+        { transaction },
+      );
+      transaction.commit();
+      while (server.tables.inbox.length > 0) await pause(host.clock, 1);
+      const readAt = startTime();
+      expect(await system.get('debit', '0').output()).to.be.below(readAt);
+    };
+    await postgres.host.runWhile(run(), 600_000);
+  });
+
+  it("does not wait for another machine's backlog that precedes an earlier job", async () => {
+    await using folder = worldOf({ ...options, mode: 'durable', inMemoryMax: 100 });
+    const run = async (): Promise<void> => {
+      await folder.start();
+      const system = folder.owner as unknown as ActorSystem;
+      const input = [...ids.map((id) => ({ machine: 'filler', id })), { id: 'earlier', input: 'a' }];
+      await (await system.start('starter', { id: 's', input })).getSnapshot();
+      const startedAt = await (await system.start('debit', { id: 'later', input: 'a' })).output();
+      expect(await system.get('debit', 'earlier').output()).to.be.below(startedAt);
+      expect(await system.get('filler', '2500').output()).to.be.above(startedAt);
+    };
+    await folder.host.runWhile(run(), 600_000);
+  });
 
   const REMEDIES = ['the shard returns', 'the limit is raised'];
   for (const remedy of REMEDIES)

@@ -1,7 +1,7 @@
 import type { Semaphore } from '../../../../machines/actor-system/api/retry/semaphore.ts';
 import type { QueueRecords } from '../../../../machines/actor-system/shard/limiter/queue-records.ts';
 import type { StoredWaiters } from '../../../../machines/actor-system/shard/limiter/stored-waiters.ts';
-import type { Backlog } from '../../../../machines/actor-system/shard/queries/backlog.ts';
+import type { PendingStarts } from '../../../../machines/actor-system/shard/queries/pending-starts.ts';
 import { experiment } from '../../../../src/tools/simulation/experiment.ts';
 import { actors } from '../../../../src/tools/simulation/protocols/actors/actors.ts';
 import { seeds } from '../../../seeds.ts';
@@ -50,11 +50,11 @@ describe('the simulation of queues', () => {
 
   for (const place of ['transit', 'mailboxes'])
     it(`finds the planted bug: a serial queue overlooks the starts in ${place}`, async () => {
-      const backlog = await prototypeOf<Backlog>('shard/queries/backlog', 'Backlog');
-      const { untilFlushed } = backlog;
+      const pending = await prototypeOf<PendingStarts>('shard/queries/pending-starts', 'PendingStarts');
+      const { untilFlushed } = pending;
       const plant = () =>
-        patch(backlog, {
-          *untilFlushed(this: Backlog, starts) {
+        patch(pending, {
+          *untilFlushed(this: PendingStarts, starts) {
             if (starts.place !== place) yield* untilFlushed.call(this, starts);
           },
         });

@@ -43,6 +43,8 @@ export class ShardInbox implements Inbox {
   #accepted: Read = { number: 0, beganMs: 0 };
   /** The later reads that have left rows behind. A steady stream of rows may never let the inbox become empty. */
   readonly #partial = new Queue<Read & { readonly lastId: number }>();
+  /** Rows are read in the order in which they were written, so that read has left none from before its last row. */
+  #lastPage: { readonly read: number; readonly untilMs?: number | undefined } = { read: 0 };
   /** The last read that the shard has waited for. */
   #awaited = 0;
 
@@ -81,6 +83,15 @@ export class ShardInbox implements Inbox {
     };
   }
 
+  markProgress(): () => number | undefined {
+    const before = this.#begun;
+    const isRead = this.mark();
+    return () => {
+      if (isRead()) return Number.POSITIVE_INFINITY;
+      return this.#lastPage.read > before ? this.#lastPage.untilMs : undefined;
+    };
+  }
+
   /** Returns undefined until the earlier rows are durably deleted, so that none is delivered twice. */
   beginRead(): InboxRead | undefined {
     if (this.#accept === undefined || this.#isDelivering) return undefined;
@@ -116,6 +127,7 @@ export class ShardInbox implements Inbox {
   #noteAccepted(read: Read, { rows, hasMore, lastId }: InboxPage): void {
     const partial = this.#partial;
     this.acceptedCount += rows.length;
+    this.#lastPage = { read: read.number, untilMs: rows.at(-1)?.writtenMs ?? 0 };
     partial.push({ ...read, lastId: lastId ?? Number.POSITIVE_INFINITY });
     const reachedId = hasMore ? (rows.at(-1)?.id ?? Number.NEGATIVE_INFINITY) : Number.POSITIVE_INFINITY;
     while (partial.length > 0 && partial.at(0)!.lastId <= reachedId) this.#accepted = partial.shift()!;
