@@ -79,10 +79,18 @@ describe('a new job of a queue with a limit of 1', () => {
   const ids = Array.from({ length: 3000 }, (_, number) => String(number));
 
   it('does not wait until the later jobs of its batch are read', async () => {
-    await using postgres = worldOf({ ...options, mode: 'postgres', shards: 1 }) as PostgresWorld;
+    await using postgres = worldOf({
+      ...options,
+      mode: 'postgres',
+      shards: 1,
+      leaseMs: 30_000,
+    }) as PostgresWorld;
     const run = async (): Promise<void> => {
       await postgres.start();
-      const { server, host } = postgres;
+      const { server, host, network } = postgres;
+      server.useRealLimits();
+      // Reading the batch must take longer than a shard waits before it reports its progress.
+      network.latencyMsMax = 200;
       const system = postgres.owner as unknown as ActorSystem;
       const transaction = new SimulatedTransaction(server);
       await system.enqueue(
