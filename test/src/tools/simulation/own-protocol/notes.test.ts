@@ -30,6 +30,16 @@ describe('a mistake that fails no run', () => {
     ['an action without an implementation', doing('savv'), /"savv" of peer does nothing/],
     ['a long key', storing(['k'.repeat(1977)]), /notes\.test.*over 1978 bytes/],
     ['an undefined part of a key', storing(['log', undefined]), /notes\.test.*neither a string/],
+    [
+      'a Set in a record',
+      doing(() => persist({ key: ['votes'], value: encode({ rounds: [new Set([1])] }) })),
+      /notes\.test.*a record holds a Set/,
+    ],
+    [
+      'a Map in a message',
+      doing(() => send('1/peer', { type: 'hello', clock: new Map([[0, 1]]) })),
+      /notes\.test.*a message holds a Map/,
+    ],
   ] as const)
     it(`gets a note from both tools if it is ${mistake}`, async () => {
       expect(await notesOf(protocol)).to.match(note);
