@@ -18,6 +18,7 @@ interface Timer {
  * longer one is usually the timeout of the test.
  */
 const TEST_TIMER_MS_MAX = 250;
+const FILE_IO = /^(?:FSReq|CloseReq)/;
 const POLL_MS = 1;
 /** Resources that stay open throughout a test, or that are tracked one by one. */
 const NOT_IO = /^(Timeout|Immediate|TTYWrap|PipeWrap|MessagePort|TCPServerWrap|FSEventWrap|StatWatcher)$/;
@@ -67,6 +68,7 @@ export class RealWork {
   /** Whether the test or machine code may have started I/O. That of earlier tests cannot end a wait. */
   #mayHaveIo = false;
   #wait: Wait | undefined;
+  #fileCalls = 0;
 
   constructor(
     waitMsMax: number,
@@ -99,6 +101,14 @@ export class RealWork {
     }
   }
 
+  /** Keeps virtual time still while a call of the system itself uses real files. Its timeouts would expire otherwise. */
+  awaitFilesOf<Result>(call: Promise<Result>): Promise<Result> {
+    this.#fileCalls += 1;
+    return call.finally(() => {
+      this.#fileCalls -= 1;
+    });
+  }
+
   /** Allows a full wait again, because machine code has started something new. */
   renew(): void {
     this.#wait = undefined;
@@ -110,6 +120,7 @@ export class RealWork {
    * which may also come from an interval of machine code or from a timer of the test.
    */
   isPending(isAdvancing: boolean): boolean {
+    if (this.#fileCalls > 0 && visibleIo().some((type) => FILE_IO.test(type))) return true;
     const resources = this.#pendingResources(isAdvancing);
     if (resources.length === 0) {
       this.renew();

@@ -282,7 +282,10 @@ export class TestWorld {
   /** Returns the test system for a new client. */
   #viewOf(system: object): object {
     const plain: Caller = {
-      invoke: (target, _name, method, values) => method.apply(target, values),
+      invoke: (target, name, method, values) => {
+        const result = method.apply(target, values);
+        return name === 'backUp' ? this.#realWork.awaitFilesOf(result as Promise<unknown>) : result;
+      },
       drive: (promise, target) =>
         this.#driver.call(promise.catch((error: unknown) => Promise.reject(this.#explain(error, target)))),
     };

@@ -1,16 +1,37 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { expect } from 'chai';
+import { createActorSystem, restoreBackup } from 'synod';
 import { actorOf, fromRequest, reply, startActor, withRetry } from 'synod/actor';
 import { createTestSystem } from 'synod/testing';
 import { assign, createMachine, raise, setup } from 'xstate';
 import { rejectionOf } from '../../../errors.ts';
+import { moduleBeside } from '../../../files.ts';
 import { isLong } from '../../../long.ts';
 import { seeds } from '../../../seeds.ts';
+import { temporaryPaths } from '../../actor-system/harness.ts';
 import { charging, DAY_MS, order, paidBy } from './machines.ts';
 import { testCrashes } from './patient.ts';
 
 describe('test systems', () => {
+  const newPath = temporaryPaths();
+
+  it('write a backup that a real system can open, without any time passing', async () => {
+    const file = newPath();
+    const dataDir = newPath();
+    await using system = await createTestSystem({ machines: { order }, threads: 2 });
+    const startMs = system.now();
+    await system.start('order', { id: 'a' });
+    await system.backUp(file);
+    expect(system.now()).to.equal(startMs);
+    await restoreBackup({ file, dataDir });
+    await using restored = await createActorSystem({
+      machines: moduleBeside('./machines', import.meta.url),
+      dataDir,
+    });
+    expect((await restored.get('order', 'a').getSnapshot()).value).to.equal('open');
+  });
+
   for (const protocol of ['raft', 'paxos'] as const) {
     it(`end a delay after a failover and a crash of all nodes, with ${protocol}`, async () => {
       await using system = await createTestSystem({ machines: { order }, replicate: { protocol, nodes: 3 } });
