@@ -401,6 +401,21 @@ export class LimitReplacedError extends SynodError {
   }
 }
 
+/** A warning that the new jobs of a queue get no permits. */
+export class QueueDelayedError extends SynodError {
+  /** @param silent The shards that have not responded. If there are none, earlier starts are the cause. */
+  constructor(queue: string, waitedMs: number, silent: readonly string[]) {
+    const cause =
+      silent.length > 0
+        ? `the queue has no response from ${silent.length === 1 ? 'shard' : 'the shards'} ${silent.join(', ')}. A thread or a process is down, stalled or overloaded. On PostgreSQL, the shards of a dead process move after \`leaseMs\``
+        : 'its limit of 1 keeps their order, and earlier jobs have not reached it yet. Those can wait for code that blocks its thread (for up to `hungMs`), for a large `enqueue`, or for room within `inMemoryMax`';
+    super(
+      'SYNOD_QUEUE_DELAYED',
+      `new jobs of the queue '${queue}' have not advanced for ${waitedMs / 1000} s, because ${cause}`,
+    );
+  }
+}
+
 /** A warning that a close or a move has aborted attempts. Only its message passes between threads, so that starts with their number. */
 export class AttemptsAbortedError extends SynodError {
   constructor(count: number) {

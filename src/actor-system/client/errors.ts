@@ -115,7 +115,7 @@ export class DeadLetterError extends SynodError {
   constructor(actor: string, reason: string) {
     super(
       'SYNOD_DEAD_LETTER',
-      `an event for ${actor} was not processed (${reason}), and its sender got no error. Read it with \`system.deadLetters()\`, and pass \`onDeadLetter\` to learn of further ones (docs/actors/failures.md#dead-letters)`,
+      `an event for ${actor} was not processed (${reason}), and its sender got no error. Read it with \`system.deadLetters()\`, and pass \`onDeadLetter\` in this process to learn of further ones (docs/actors/failures.md#dead-letters)`,
     );
   }
 }

@@ -3,11 +3,12 @@ import { Queue } from '../../../shared/queue.ts';
 import { put, readValue, TABLES } from '../../data/records.ts';
 import { SHARD } from '../../messages/client-messages.ts';
 import type { FifoNote, FifoNotes } from '../../messages/limiter-messages.ts';
-import { type ProtocolOptions, RESEND_MS, throttle } from './protocol.ts';
+import { DELAY_WARNING_MS, type ProtocolOptions, RESEND_MS, throttle } from './protocol.ts';
 
 /** Each message repeats the unacknowledged notes. This window keeps it small when a shard has a large backlog. */
 const NOTES_PER_MESSAGE_MAX = 500;
 const BACKLOG_PERIODS = 12;
+const SILENT_PERIODS = DELAY_WARNING_MS / RESEND_MS;
 /** Fewer notes are acknowledged only by the next message, or in the next period. Their sender repeats them until then. */
 const UNACKNOWLEDGED_MAX = 16;
 
@@ -19,7 +20,7 @@ interface Channel {
   acknowledged: number;
   /** The number of notes that were sent, and are not taken for lost. */
   sent: number;
-  /** The number of periods of `RESEND_MS` since the other shard last acknowledged a note. */
+  /** The number of periods of `RESEND_MS` for which the other shard has owed a response. */
   silence: number;
   received: number;
   /** The value of `received` in the last message. */
@@ -30,6 +31,8 @@ interface ChannelListener {
   /** Called for each new run of another shard. All earlier notes from and to that shard are void. */
   connected(node: string): void;
   received(node: string, note: FifoNote): void;
+  /** Called after each `DELAY_WARNING_MS` in which a run of another shard has not responded. */
+  silent(node: string, epoch: number): void;
   /** Returns whether any request may depend on another shard. */
   isBusy(): boolean;
 }
@@ -142,10 +145,11 @@ export class FifoChannels {
       const { length } = channel.unacknowledged;
       const owesAcknowledgement = channel.confirmed < channel.received;
       if (mustPoll || channel.epoch === 0 || owesAcknowledgement) this.#due.add(channel);
-      channel.silence = length === 0 ? 0 : channel.silence + 1;
+      channel.silence = length === 0 && channel.epoch !== 0 ? 0 : channel.silence + 1;
       this.#hasChanged ||= length > 0;
       // An acknowledgement may take a whole period.
       if (channel.silence < 2) continue;
+      if (channel.silence % SILENT_PERIODS === 0) this.#listener.silent(channel.node, channel.epoch);
       this.#due.add(channel);
       // Repeating a long backlog in each period would only slow down a shard that is working it off.
       if (length < NOTES_PER_MESSAGE_MAX || channel.silence % BACKLOG_PERIODS === 0)

@@ -1,4 +1,4 @@
-import { UpgradePendingError } from '../../api/errors.ts';
+import { QueueDelayedError, UpgradePendingError } from '../../api/errors.ts';
 import { machineOf } from '../../messages/addresses.ts';
 import { ticketOf } from '../../messages/executor-messages.ts';
 import { type FifoNote, type FifoNotes, hasRate } from '../../messages/limiter-messages.ts';
@@ -8,6 +8,7 @@ import { FifoCoordinator } from './fifo-coordinator.ts';
 import { Flushes } from './flushes.ts';
 import {
   coordinatorOf,
+  DELAY_WARNING_MS,
   type PermitClient,
   type PermitRequest,
   type ProtocolOptions,
@@ -67,6 +68,7 @@ export class FifoClient implements PermitClient {
     this.#channels = new FifoChannels(options, {
       connected: (node) => this.#connected(node),
       received: (node, note) => this.#handle(node, note),
+      silent: (node, epoch) => this.#warnOfCoordinator(node, epoch),
       isBusy: () => this.#byNumber.size > 0 || !this.#coordinator.isEmpty,
     });
     this.#flushes = new Flushes(options, (to, note) => this.#send(to, note));
@@ -257,6 +259,20 @@ export class FifoClient implements PermitClient {
       this.#routes.noteUnavailable(note.unavailable);
     if (note.kind === 'opened' && !this.#coordinator.isRecovered) this.#channels.connectAll();
     this.#coordinator.receive(from, note);
+  }
+
+  /** A coordinator that is down cannot warn of its own queues. */
+  #warnOfCoordinator(node: string, epoch: number): void {
+    const queues = new Set<string>();
+    for (const { coordinator, state, request } of this.#byNumber.values()) {
+      const { queue } = request.limits;
+      if (coordinator === node && state === 'waiting' && queue !== undefined) queues.add(queue);
+    }
+    for (const queue of queues)
+      this.#options.warnOnce(
+        `silent coordinator ${epoch} ${queue}`,
+        () => new QueueDelayedError(queue, DELAY_WARNING_MS, [node]),
+      );
   }
 
   /** Lists this shard's tickets again for a new run of another shard, because coordinators do not store them. */

@@ -24,6 +24,9 @@ import type { RoutesOptions } from './routes.ts';
 import { isSameRoute, Routes } from './routes.ts';
 import { laneOf, type StoredRequest, type StoredWaiter, StoredWaiters, termsOf } from './stored-waiters.ts';
 
+/** A `limitName` can come from data, so a shard names only this many replaced limits. */
+const REPLACED_NAMES_MAX = 20;
+
 /** An actor that has claims. Unlike its `ManagedActor`, this entry stays in memory when it is evicted. */
 interface Claimant {
   requests: readonly PermitRequest[];
@@ -71,7 +74,10 @@ export interface EvictedActors {
   isUnloaded(key: ActorKey): boolean;
 }
 
-interface LimiterOptions extends Omit<ProtocolOptions, 'persist'>, QueueRecordsOptions, RoutesOptions {
+interface LimiterOptions
+  extends Omit<ProtocolOptions, 'persist' | 'warnOnce'>,
+    QueueRecordsOptions,
+    RoutesOptions {
   readonly rankOf: RankOf;
 }
 
@@ -118,8 +124,9 @@ export class Limiter {
   readonly #withSlot: PermitRequest[] = [];
   /** The requests of loaded jobs that have a permit for another process. */
   readonly #toLend = new Set<PermitRequest>();
+  readonly #warned = new Set<string>();
+  readonly #replacedNames = new Set<string>();
   #routeChanges = 0;
-  #hasWarnedOfLimit = false;
   #needsStoredWaiters = false;
   /** The declarations against which the waiters have been checked. */
   #checked: RankedQueues | undefined;
@@ -130,7 +137,7 @@ export class Limiter {
       this.#writes.push(write);
       options.transaction.require();
     };
-    const shared = { ...options, persist };
+    const shared = { ...options, persist, warnOnce: this.#warnOnce.bind(this) };
     this.#routes = new Routes(options);
     this.queues = new QueueRecords(shared, this.#routes);
     this.#rates = new RateRecords(shared, this.queues);
@@ -339,12 +346,17 @@ export class Limiter {
   }
 
   #noteReplaced({ limits, label: { name } }: PermitRequest): void {
-    if (limits.queue !== undefined || this.#hasWarnedOfLimit) return;
-    // A `limitName` can come from data, so there is no warning for each name.
-    this.#hasWarnedOfLimit = true;
+    if (limits.queue !== undefined || this.#replacedNames.size >= REPLACED_NAMES_MAX) return;
+    this.#replacedNames.add(name);
+    this.#warnOnce(`replaced limit ${name}`, () => new LimitReplacedError(name));
+  }
+
+  #warnOnce(topic: string, warning: () => Error): void {
+    if (this.#warned.has(topic)) return;
+    this.#warned.add(topic);
     const { lending, transaction } = this.#options;
-    if (lending === undefined) transaction.warn(new LimitReplacedError(name));
-    else lending.peers.warnOnce('replaced limit', () => new LimitReplacedError(name));
+    if (lending === undefined) transaction.warn(warning());
+    else lending.peers.warnOnce(topic, warning);
   }
 
   #takeLoadedLoan({ name }: ManagedActor): PermitRequest | undefined {

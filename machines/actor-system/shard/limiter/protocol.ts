@@ -15,6 +15,9 @@ import type { Transaction } from '../storage/transaction.ts';
 /** A lost message delays a permit by up to twice this long. A healthy shard responds sooner, so few resends are needless. */
 export const RESEND_MS = 250;
 
+/** A queue that stands still for this long causes a warning. The shards of a killed process usually move sooner. */
+export const DELAY_WARNING_MS = 60_000;
+
 /** Yields the earliest place that a remaining start can have, or undefined while that is unknown. */
 export type Flushing = Generator<number | undefined, void, void>;
 
@@ -35,6 +38,8 @@ export interface ProtocolOptions {
   readonly untilFlushed: (starts: EarlierStarts) => Flushing;
   /** Adds a write to the next commit, which the messages of this turn wait for. */
   readonly persist: (write: JournalWrite) => void;
+  /** On PostgreSQL, the shards of a process share their topics. */
+  readonly warnOnce: (topic: string, warning: () => Error) => void;
 }
 
 /** The request of one attempt for a permit. It lasts until the permit is released. */

@@ -1,12 +1,12 @@
 import type { Cancel } from '../../../../actors/core/world.ts';
-import { SynodError } from '../../../../actors/support/errors.ts';
+import { QueueDelayedError } from '../../api/errors.ts';
 import type { EarlierStarts, FifoNote } from '../../messages/limiter-messages.ts';
 import { arrivalGroupOf } from '../../messages/placement.ts';
 import type { Work } from '../state/background.ts';
-import { type ProtocolOptions, RESEND_MS, throttle } from './protocol.ts';
+import { DELAY_WARNING_MS, type ProtocolOptions, RESEND_MS, throttle } from './protocol.ts';
 
-/** Longer than the shards of a killed process usually take to move. */
-const WARNING_MS = 60_000;
+/** A running shard responds to a `flush` sooner, at least with its progress. */
+const RESPONSE_MS = 10_000;
 
 /** How a coordinator reaches all shards, including its own. */
 export interface AllShards {
@@ -41,7 +41,7 @@ export class StartBarrier<Ticket extends { readonly sinceMs: number }> {
   #cancelWarning: Cancel | undefined;
   #round: Round<Ticket> | undefined;
   /** The number of the last `flush`, the shards that have not responded to it, and how far the others have come. */
-  #flush = { number: 0, awaited: new Set<string>(), reachedMs: 0 };
+  #flush = { number: 0, awaited: new Set<string>(), reachedMs: 0, sentMs: 0 };
 
   constructor(queue: string, options: ProtocolOptions, shards: AllShards) {
     this.#queue = queue;
@@ -64,6 +64,7 @@ export class StartBarrier<Ticket extends { readonly sinceMs: number }> {
     if (startOf !== undefined) this.#machines.add(startOf);
     this.#held.add(ticket);
     this.#lastByPlace.set(ticket.sinceMs, ticket);
+    if (this.#held.size === 1) this.#restartWarning();
     return true;
   }
 
@@ -73,7 +74,7 @@ export class StartBarrier<Ticket extends { readonly sinceMs: number }> {
     if (this.#lastByPlace.get(ticket.sinceMs) === ticket) this.#lastByPlace.delete(ticket.sinceMs);
     if (this.isEmpty) {
       this.#round = undefined;
-      this.#noteProgress();
+      this.#restartWarning();
     }
     return true;
   }
@@ -99,7 +100,7 @@ export class StartBarrier<Ticket extends { readonly sinceMs: number }> {
       if (!done) return;
       this.#round = undefined;
       const passed = tickets.filter((ticket) => ticket.sinceMs <= reachedMs && this.delete(ticket));
-      if (passed.length > 0) this.#noteProgress();
+      if (passed.length > 0) this.#restartWarning();
       yield* passed;
     }
   }
@@ -108,14 +109,15 @@ export class StartBarrier<Ticket extends { readonly sinceMs: number }> {
     return [...this.#held].filter((ticket) => this.delete(ticket));
   }
 
-  #noteProgress(): void {
+  #restartWarning(): void {
     this.#cancelWarning?.();
-    this.#cancelWarning = undefined;
+    this.#cancelWarning = this.isEmpty
+      ? undefined
+      : this.#options.clock.after(DELAY_WARNING_MS, () => this.#warn());
   }
 
   #beginRound(): Round<Ticket> {
     const tickets = [...this.#held];
-    this.#cancelWarning ??= this.#options.clock.after(WARNING_MS, () => this.#warn());
     return { tickets, work: this.#awaitEarlierStarts(tickets.map(({ sinceMs }) => sinceMs)) };
   }
 
@@ -141,19 +143,20 @@ export class StartBarrier<Ticket extends { readonly sinceMs: number }> {
   *#flushAll(starts: EarlierStarts): Work<number> {
     const nodes = this.#options.nodes.filter((node) => this.#shards.canFlush(node));
     const number = this.#flush.number + 1;
-    this.#flush = { number, awaited: new Set(nodes), reachedMs: starts.untilMs };
+    const sentMs = this.#options.clock.now();
+    this.#flush = { number, awaited: new Set(nodes), reachedMs: starts.untilMs, sentMs };
     for (const node of nodes) this.#shards.send(node, { kind: 'flush', number, ...starts });
     while (this.#flush.awaited.size > 0) yield;
     return this.#flush.reachedMs;
   }
 
   #warn(): void {
-    this.#options.transaction.warn(
-      new SynodError(
-        'SYNOD_QUEUE_DELAYED',
-        `new jobs of the queue '${this.#queue}' have not advanced for ${WARNING_MS / 1000} s, because its limit of 1 keeps their order, and earlier jobs may not have reached it yet. ` +
-          'Check `status()` for a shard that is down or a blocked thread. A large `enqueue` or a full `inMemoryMax` also delays starts',
-      ),
+    const { nodes, clock, transaction } = this.#options;
+    const { awaited, sentMs } = this.#flush;
+    const isOverdue = this.#round !== undefined && clock.now() - sentMs > RESPONSE_MS;
+    const silent = nodes.filter(
+      (node) => this.#shards.canFlush(node) === undefined || (isOverdue && awaited.has(node)),
     );
+    transaction.warn(new QueueDelayedError(this.#queue, DELAY_WARNING_MS, silent));
   }
 }

@@ -138,4 +138,15 @@ describe('a warning', () => {
       await system.advance(5000);
       expect(countOf('SYNOD_LIMIT_REPLACED')).to.equal(count);
     });
+
+  it('is given for each inline limit that a deploy replaces', async () => {
+    const hanging = (limit: StepOptions) =>
+      fromSteps(({ step }: Steps) => step('run', () => new Promise(() => {}), limit));
+    const moduleOf = (limit: StepOptions) => ({ mail: hanging(limit), sms: hanging(limit) });
+    await using system = await open(moduleOf({ concurrencyMax: 1 }));
+    for (const machine of ['mail', 'sms']) await system.enqueue(machine, [{}, {}, {}]);
+    await system.deploy({ machines: moduleOf({ concurrencyMax: 1, key: 'a' }) });
+    await system.advance(5000);
+    expect(countOf('SYNOD_LIMIT_REPLACED')).to.equal(2);
+  });
 });

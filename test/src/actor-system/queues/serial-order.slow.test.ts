@@ -120,14 +120,18 @@ describe('a new job of a queue with a limit of 1', () => {
     await folder.host.runWhile(run(), 600_000);
   });
 
-  const REMEDIES = ['the shard returns', 'the limit is raised'];
-  for (const remedy of REMEDIES)
-    it(`waits with a warning while another shard is down, until ${remedy}`, async () => {
+  for (const [role, remedy] of [
+    ['another shard', 'the shard returns'],
+    ['another shard', 'the limit is raised'],
+    ['its coordinator', 'the shard returns'],
+  ] as const)
+    it(`waits with a warning while ${role} is down, until ${remedy}`, async () => {
       const nodes = ['0', '1'];
-      const up = coordinatorOf(semaphoreOfQueue('serial'), nodes);
-      const down = nodes.find((node) => node !== up)!;
+      const coordinator = coordinatorOf(semaphoreOfQueue('serial'), nodes);
+      const other = nodes.find((node) => node !== coordinator)!;
+      const [up, down] = role === 'its coordinator' ? [other, coordinator] : [coordinator, other];
       const id = [...'abcd'].find((name) => placeActor(['debit', name], nodes) === up)!;
-      const codes: string[] = [];
+      const warnings: { code: string; message: string }[] = [];
       await using world = worldOf({
         mode: 'durable',
         seed: 1,
@@ -135,15 +139,17 @@ describe('a new job of a queue with a limit of 1', () => {
         machines: machines.href,
         release: () => 1,
       });
-      Reflect.set(world, 'noteWarning', ({ code }: { code: string }) => codes.push(code));
+      Reflect.set(world, 'noteWarning', (warning: (typeof warnings)[number]) => warnings.push(warning));
       const run = async (): Promise<void> => {
         await world.start();
         const system = world.owner as unknown as ActorSystem;
         await world.group.crash(Number(down));
         const job = await system.start('debit', { id, input: 'a' });
         await pause(world.host.clock, 130_000);
-        expect([(await job.describe()).status, ...codes]).to.deep.equal(['active', 'SYNOD_QUEUE_DELAYED']);
-        if (remedy === REMEDIES[0]) await world.restart(down);
+        expect((await job.describe()).status).to.equal('active');
+        expect(warnings.map(({ code }) => code)).to.deep.equal(['SYNOD_QUEUE_DELAYED']);
+        expect(warnings[0]!.message).to.include(`no response from shard ${down}.`);
+        if (remedy === 'the shard returns') await world.restart(down);
         else await system.queue('serial').set({ concurrencyMax: 2 });
         expect(await job.output()).to.be.a('number');
       };
