@@ -61,6 +61,17 @@ export class WrongFolderError extends SynodError {
   }
 }
 
+/** The data folder of a host is that of another node. */
+export class WrongNodeFolderError extends SynodError {
+  constructor(folder: string, owner: string, node: string) {
+    super(
+      'SYNOD_WRONG_FOLDER',
+      `the data folder ${folder} belongs to node ${owner}, not to node ${node}. ` +
+        `The folder was not modified; start node ${node} with its own folder, or correct the number of the node`,
+    );
+  }
+}
+
 /** A node's files are intact, but older than its latest state. */
 export class OldCopyError extends SynodError {
   constructor(folder: string) {

@@ -3,6 +3,7 @@ import { NodeRemovedError, OutdatedNodeError, RejoinRequest } from './errors.ts'
 import { contradictionOf, type MemberList } from './member-list.ts';
 import type { ClusterView, MemberRecord } from './member-record.ts';
 import { differenceOf, isSameCluster, sortedNames } from './roster.ts';
+import { reaches } from './runs.ts';
 import { isEstablished, type NodeStatus, type Standing } from './standing.ts';
 
 /*
@@ -40,6 +41,8 @@ export interface Candidate extends MemberList {
   readonly isLost: boolean;
   /** The error that prevents the node's files from being opened, if any. */
   readonly damage: Error | undefined;
+  /** The number of transactions in the node's journal. */
+  readonly writes: number;
   readonly waitedMs: number;
   /** How long the node has listened without a handshake from a member of any cluster. */
   readonly quietMs: number;
@@ -123,16 +126,37 @@ function resume(
   cluster: readonly RespondingPeer[],
   peers: readonly PeerReport[],
 ): Verdict {
-  const { name, record, isLost, damage } = candidate;
+  const { name, record, policy, isLost, damage } = candidate;
   if (damage !== undefined) return rejoin(candidate, damage.message, record, cluster, peers);
-  if (!isLost && record.outdated === undefined) return { kind: 'start' };
-  return rejoin(
-    candidate,
-    record.outdated?.reason ?? `node ${name} has lost its journal`,
-    record,
-    cluster,
-    peers,
+  if (isLost || (record.outdated !== undefined && !isRestoredWithAll(candidate, cluster)))
+    return rejoin(
+      candidate,
+      record.outdated?.reason ?? `node ${name} has lost its journal`,
+      record,
+      cluster,
+      peers,
+    );
+  // A node that needs a majority cannot serve the data of another cluster, but the actors of a program run alone.
+  const strangers = peers.filter((peer) => peer.standing && isEstablished(peer.name, peer.standing));
+  if (!policy.needsAll || cluster.length > 0 || strangers.length === 0) return { kind: 'start' };
+  return wait(
+    'waiting',
+    `it reaches only members of another cluster: ${describePeers(strangers, record)}. Check the data folders, beginning with its own`,
   );
+}
+
+/**
+ * Returns whether a copy that was refused fits all other members by now, because they were restored too. If nodes can rejoin,
+ * a peer may instead have forgotten the later writes together with its own data.
+ */
+function isRestoredWithAll(
+  { name, record, policy, writes }: Candidate,
+  cluster: readonly RespondingPeer[],
+): boolean {
+  const fits = ({ status, remembered }: Standing): boolean =>
+    status === 'serving' && (remembered === undefined || reaches(record.runs, writes, remembered));
+  const fitting = [name, ...cluster.filter(({ standing }) => fits(standing)).map((peer) => peer.name)];
+  return policy.needsAll && record.members.every((member) => fitting.includes(member));
 }
 
 /** Decides for a node that has no identity and has discovered its cluster. */
@@ -171,7 +195,8 @@ function rejoin(
   if (!policy.canRejoin || others.length <= members.length / 2) {
     const remedy =
       'The other nodes cannot repair it: restore the latest copy of its folder, or restore all nodes together';
-    return fail(damage ?? new OutdatedNodeError(reason, remedy));
+    const order = policy.needsAll ? ', and start this one last' : ', including this one again';
+    return fail(damage ?? new OutdatedNodeError(reason, record.outdated ? remedy + order : remedy));
   }
   const serving = cluster.filter((peer) => peer.standing.status === 'serving' && others.includes(peer.name));
   if (serving.length <= members.length / 2) {

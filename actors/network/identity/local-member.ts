@@ -95,12 +95,9 @@ export class LocalMember {
 
   decide(peers: readonly PeerReport[], waitedMs: number, quietMs: number): Verdict {
     const { name, listed, joins, policy, damage } = this.#options;
-    const [record, state, isLost] = [this.#record, this.#state, this.#isLost];
-    const listedFirst = state === 'empty' ? undefined : (record.listed ?? listed);
-    return admit(
-      { name, listed, listedFirst, policy, record, state, joins, isLost, damage, waitedMs, quietMs },
-      peers,
-    );
+    const own = { record: this.#record, state: this.#state, isLost: this.#isLost, writes: this.writes };
+    const listedFirst = own.state === 'empty' ? undefined : (own.record.listed ?? listed);
+    return admit({ ...own, name, listed, listedFirst, policy, joins, damage, waitedMs, quietMs }, peers);
   }
 
   /** Stores the node's identity and its new run. */

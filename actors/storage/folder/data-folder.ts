@@ -5,7 +5,12 @@ import { isDeepStrictEqual } from 'node:util';
 import { programNameIn } from '../../core/user-programs.ts';
 import { freshId } from '../../platform/real-time.ts';
 import { ensureSupportedRuntime } from '../../platform/runtime.ts';
-import { CorruptFolderError, FolderInUseError, WrongFolderError } from '../../platform/thread-errors.ts';
+import {
+  CorruptFolderError,
+  FolderInUseError,
+  WrongFolderError,
+  WrongNodeFolderError,
+} from '../../platform/thread-errors.ts';
 import { diskErrorOf } from '../disk/disk-errors.ts';
 import { closedIncarnation, type Incarnations, nextIncarnation } from '../lmdb/incarnation.ts';
 import { type ClusterFile, folderNameOf, readClusterFile, writeClusterFile } from './cluster-file.ts';
@@ -39,6 +44,8 @@ export async function openDataFolder(directory: string, identity: ClusterIdentit
   const { path, claimed } = claim(directory);
   try {
     const known = readClusterFile(path) ?? initialize(path, identity);
+    if (isOtherNode(known, identity))
+      throw new WrongNodeFolderError(path, known.nodes[0]!, identity.nodes[0]!);
     const difference = differenceOf(known, identity);
     if (difference !== undefined) throw new WrongFolderError(path, difference, remedyFor(known, identity));
     return new DataFolder(path, claimed, known);
@@ -250,6 +257,12 @@ function remedyFor(known: ClusterFile, requested: ClusterIdentity): string | und
     'to change `threads`, or to add or remove `replicate`, open it with its previous options, call ' +
     '`system.backUp(file)`, and restore the file to a new folder with `restoreBackup` or `synod restore`'
   );
+}
+
+/** On several hosts, each folder holds one node. */
+function isOtherNode(known: ClusterFile, requested: ClusterIdentity): boolean {
+  if (known.protocol !== requested.protocol) return false;
+  return known.nodes.length === 1 && requested.nodes.length === 1 && known.nodes[0] !== requested.nodes[0];
 }
 
 function differenceOf(known: ClusterFile, requested: ClusterIdentity): string | undefined {

@@ -110,6 +110,42 @@ describe('a program with the name of a built-in protocol', () => {
       expect((await rejectionOf(start(2, { dataDir }))).message).to.include('cannot repair');
   });
 
+  it('accepts a refused copy once all other nodes are restored too', async () => {
+    const closeAll = (all: readonly ProgramCluster[]) => Promise.all(all.map((member) => member.close()));
+    const copyOf = (node: number) => ({ dataDir: dataOf(`copy-${node}`) });
+    await closeAll(await startAll());
+    for (const node of [0, 2, 10]) cpSync(dataOf(node), copyOf(node).dataDir, { recursive: true });
+    const later = await startAll();
+    await untilKnown(later[0]);
+    await later[1].close();
+    expect((await rejectionOf(start(2, copyOf(2)))).message).to.include('start this one last');
+    await closeAll(later);
+    await start(0, copyOf(0));
+    expect(await codeOf(start(2, copyOf(2)))).to.equal('SYNOD_OLD_COPY');
+    await start(10, copyOf(10));
+    await start(2, copyOf(2));
+  });
+
+  it('runs no actors on the folder of another node or cluster', async () => {
+    const staging = await Promise.all(
+      [0, 2, 10].map((node) => start(node, { dataDir: dataOf(`b-${node}`) })),
+    );
+    await Promise.all(staging.map((member) => member.close()));
+    const [, second] = await startAll();
+    await second.close();
+    expect((await rejectionOf(start(2, { dataDir: dataOf('b-0') }))).message).to.include(
+      'belongs to node 0, not to node 2',
+    );
+    let warnings = '';
+    const onWarning = ({ message }: Error) => {
+      warnings += message;
+    };
+    const ended = codeOf(start(2, { dataDir: dataOf('b-2'), onWarning }));
+    await until(() => warnings.includes('reaches only members of another cluster'));
+    stopping.abort();
+    expect(await ended).to.equal('SYNOD_CLOSED');
+  });
+
   it('keeps a link to another process cut when its node restarts', async () => {
     const [first, second] = await startAll();
     await untilKnown(first);
