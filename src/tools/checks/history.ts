@@ -199,7 +199,8 @@ export interface Call {
   readonly process: Process;
   readonly f: string;
   readonly key?: Value;
-  readonly value?: Value;
+  /** A plain object or a `Map` is recorded as a map, and a `Set` as a set. */
+  readonly value?: Value | object;
 }
 
 const CALL = required(
@@ -208,7 +209,7 @@ const CALL = required(
 
 /** The result of a call; see {@link HistoryEvent.applied}. */
 export interface Ending {
-  readonly value?: Value;
+  readonly value?: Value | object;
   readonly applied?: boolean;
 }
 

@@ -1,4 +1,6 @@
+import { types } from 'node:util';
 import { BadOptionError } from '../../../actors/support/errors.ts';
+import { isObject, isObjectLiteral } from '../../../actors/support/realms.ts';
 import { type Edn, EdnLiteral, EdnMap, EdnSet, Keyword, writeEdn } from './formats/edn.ts';
 
 /**
@@ -33,11 +35,19 @@ export function toValue(given: unknown): Value {
       'integers of 2^53 and above as strings or bigints, so that they stay exact',
     );
   if (isEdn(given)) return canonical(given);
+  if (types.isSet(given)) return canonical(new EdnSet([...given].map(toValue)));
+  if (types.isMap(given)) return mapOf([...given]);
+  if (isObject(given) && isObjectLiteral(given))
+    return mapOf(Object.entries(given).filter(([, item]) => item !== undefined));
   throw new BadOptionError(
     'value',
     given,
-    'null, true, false, numbers, strings, keywords, and lists, sets and maps of these',
+    'null, true, false, numbers, strings, keywords, and arrays, sets, maps and plain objects of these',
   );
+}
+
+function mapOf(entries: readonly (readonly [unknown, unknown])[]): Value {
+  return canonical(new EdnMap(entries.map(([key, item]) => [toValue(key), toValue(item)])));
 }
 
 /** Returns the value with its sets and maps sorted, so that equal values serialize identically. */

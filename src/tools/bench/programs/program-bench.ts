@@ -128,6 +128,7 @@ export class ProgramBench {
         `${unfinished} of ${completed + unfinished} operations did not finish, and may still take effect`,
       );
     if (unfinished === 0) notes.push(...calls.notes);
+    notes.push(...calls.doubts);
     if (completed === 0)
       notes.push('no operation has completed, so the run shows nothing about the protocol');
     if (this.#isFull)

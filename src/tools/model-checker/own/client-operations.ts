@@ -17,6 +17,7 @@ import type { Call } from '../../checks/linearizability/calls.ts';
 import { checkLinearizability } from '../../checks/linearizability/linearizability.ts';
 import { type Action, actionOf } from '../../checks/linearizability/sequential-models.ts';
 import { textOf, toValue } from '../../checks/values.ts';
+import { READS } from '../../simulation/own-protocol/call-recorder.ts';
 import type { ClientOperation, ProtocolDefinition } from '../../simulation/own-protocol/definition.ts';
 import { BadProtocolError, located, userLocationOf } from '../../simulation/own-protocol/mistakes.ts';
 import { showMessage } from '../counterexamples/node-actions.ts';
@@ -44,7 +45,6 @@ const RESULT = required(
 );
 /** A misspelled field would otherwise count as a read of no value. */
 const READ_VALUE = required({ ...anything, expected: 'the value that was read, or null for none' });
-const READS = ['read', 'get'];
 
 /** An action that remembers its response, so that a history can be drawn. */
 type EndedAction = Action & { readonly ending?: Ending };

@@ -90,12 +90,19 @@ export class StateCopies {
     const prototype: object | null = Object.getPrototypeOf(value);
     if (prototype !== null && !isObjectLiteral(value))
       throw incomparable(path, `is an instance of ${classNameOf(prototype) ?? 'a class'}`);
+    if (hasSymbolKey(value)) throw incomparable(path, 'has a symbol as a key');
     const fields = Object.entries(value).map(([name, field]) => {
       this.unusedTimes.delete(name);
       return [name, this.#copy(field, `${path}.${name}`, isTime || this.#times?.has(name) === true)];
     });
     return Object.fromEntries(fields);
   }
+}
+
+function hasSymbolKey(value: object): boolean {
+  return Object.getOwnPropertySymbols(value).some((key) =>
+    Object.prototype.propertyIsEnumerable.call(value, key),
+  );
 }
 
 function incomparable(path: string, problem: string): BadProtocolError {

@@ -3,12 +3,16 @@ import { BadOptionError } from '../../../errors.ts';
 import {
   type Call,
   type EndCall,
+  type Ending,
   type History,
   HistoryRecorder,
   type Operation,
 } from '../../checks/history.ts';
 import type { ProtocolDefinition } from './definition.ts';
 import { BadProtocolError, located, userLocationOf } from './mistakes.ts';
+
+/** The operations of the models whose result is a value. */
+export const READS: readonly string[] = ['read', 'get'];
 
 /** Fewer calls of one kind may all have timed out by chance. */
 const UNENDED_MIN = 5;
@@ -26,6 +30,8 @@ export class CallRecorder {
   /** The number of calls, by their `f`. */
   readonly #invoked = new Map<string, number>();
   readonly #ended = new Set<string>();
+  /** By `f`: the note on a result without a `value`, or undefined once one has had it. */
+  readonly #valueless = new Map<string, string | undefined>();
   #processes = 0;
 
   constructor({ model }: ProtocolDefinition, clock?: Clock) {
@@ -41,6 +47,11 @@ export class CallRecorder {
         ([f]) =>
           `no "${f}" of a run has ended, so the model could not check one. Call the function that invoke returns`,
       );
+  }
+
+  /** Names the kinds of reads whose results had other fields, but never a `value`. The history has them as nil. */
+  get doubts(): string[] {
+    return [...this.#valueless.values()].filter((note) => note !== undefined);
   }
 
   /** Returns the times of the first and the last event of some operations. */
@@ -72,11 +83,20 @@ export class CallRecorder {
         const problem = `the result of "${call.f}" is not an object. Pass it as in end('ok', { value }) or end('ok', { applied })`;
         throw new BadProtocolError(located(userLocationOf(new Error()), problem));
       }
+      if (outcome === 'ok' && READS.includes(call.f)) this.#noteRead(call.f, ending);
       end(outcome, ending);
       this.#ended.add(call.f);
       this.#noteTime();
       if (outcome !== 'info') this.#idleProcesses.push(process);
     };
+  }
+
+  #noteRead(f: string, ending: Ending = {}): void {
+    if ('value' in ending) this.#valueless.set(f, undefined);
+    const fields = Object.keys(ending);
+    if (this.#valueless.has(f) || fields.length === 0) return;
+    const problem = `"${f}" ends with { ${fields.join(', ')} }, so it counts as nil. Pass its result as in end('ok', { value })`;
+    this.#valueless.set(f, located(userLocationOf(new Error()), problem));
   }
 
   #noteTime(): void {

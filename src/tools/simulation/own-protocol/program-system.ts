@@ -164,7 +164,8 @@ export class ProgramSystem implements System {
     const doubt = this.#recipients.check(violation);
     if (doubt !== undefined && violation.invariant === 'liveness') violation.message += `\n${doubt}`;
     if (this.#droppedFrame !== undefined) violation.message += `\nnote: ${this.#droppedFrame}`;
-    for (const note of [...this.#states.notes, ...this.#code.notes]) violation.message += `\nnote: ${note}`;
+    const notes = [...this.#states.notes, ...this.#code.notes, ...this.#clients.calls.doubts];
+    for (const note of notes) violation.message += `\nnote: ${note}`;
   }
 
   get notes(): readonly string[] {

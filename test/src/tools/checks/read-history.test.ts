@@ -66,6 +66,13 @@ describe('reading and writing histories', () => {
     );
   });
 
+  it('records plain objects, sets and maps regardless of their order', () => {
+    const recorder = new HistoryRecorder();
+    const value = { b: new Set([2, 1]), a: new Map([[1, { c: null }]]), d: undefined };
+    recorder.invoke({ process: 0, f: 'write', value });
+    expect(writeEdnLines(recorder.history.events)).to.include(':value {"a" {1 {"c" nil}}, "b" #{1 2}}');
+  });
+
   it("writes one event per line in Jepsen's format", () => {
     const recorder = new HistoryRecorder();
     recorder.invoke({ process: 0, f: 'put', key: 'x', value: '1' })('ok');

@@ -368,6 +368,7 @@ describe("exploring a user's protocol", () => {
     const cases: Record<string, [LoadProgram, RegExp]> = {
       'an instance of a class': [holding(new Log()), /^0\/peer: context\.a\[0\]\.b is an instance of Log/],
       'a function': [holding(() => 1), /context\.a\[0\]\.b is a function/],
+      'a symbol as a key': [holding({ [Symbol('c')]: 1 }), /context\.a\[0\]\.b has a symbol as a key/],
       'a circular reference': [holding(circular), /context\.a\[0\]\.b\.list\[0\] is a circular/],
       'Math.random': [
         reacting(() => Math.random()),

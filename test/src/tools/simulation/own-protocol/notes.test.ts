@@ -63,6 +63,22 @@ describe('a mistake that fails no run', () => {
 });
 
 describe('a history that is not linearizable', () => {
+  it('has a note if its reads end without a `value`', async () => {
+    const protocol = define(
+      { on: { go: { actions: respond } } },
+      {
+        model: 'register',
+        async workload({ request, invoke }) {
+          invoke({ f: 'write', value: 1 })('ok');
+          await request('0/peer', { type: 'go' });
+          invoke({ f: 'read' })('ok', { result: 1 } as Any);
+        },
+      },
+    );
+    const { message } = await rejectionOf(experiment({ protocol, seed: 1 }));
+    expect(message).to.match(/note: .*notes\.test.*"read" ends with \{ result \}/);
+  });
+
   it('is reported at the time of its operations, instead of at the end of the run', async () => {
     const options = { protocol: reading((end) => end('ok', { value: 99 })), seed: 1 };
     const { message, lastSteps, occurredMs } = (await examine(options)).failure!;
