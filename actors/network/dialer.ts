@@ -53,6 +53,7 @@ export class Dialer {
   /** The number of attempts since the last successful connection. */
   #attempts = 0;
   #address = '';
+  #hasTriedAll = false;
   /** The reason in the last warning, kept to suppress the repeat that every retry would cause. */
   #warned: string | undefined;
   #failure: string | undefined;
@@ -80,6 +81,11 @@ export class Dialer {
   /** Why there is no connection. Undefined while connected, and until the first attempt has failed. */
   get failure(): string | undefined {
     return this.#failure;
+  }
+
+  /** Whether each address has had an attempt, or a connection has existed. */
+  get hasTriedAll(): boolean {
+    return this.#hasTriedAll;
   }
 
   /** The address of the latest attempt. */
@@ -120,8 +126,12 @@ export class Dialer {
     this.#connection?.end();
   }
 
+  get #addresses(): string[] {
+    return [...new Set(this.#handlers.addresses())].filter((address) => address !== undefined);
+  }
+
   #dial(): void {
-    const addresses = [...new Set(this.#handlers.addresses())].filter((address) => address !== undefined);
+    const addresses = this.#addresses;
     this.#address = addresses[this.#attempts++ % addresses.length] ?? '';
     this.#rejected = undefined;
     const socket = this.#transport.dial(this.#address, this.#handlers.hello().from, (isNode) => {
@@ -203,6 +213,7 @@ export class Dialer {
     this.#isUp = false;
     if (this.#isClosed) return;
     this.#failure = this.#rejected?.reason ?? reason?.message ?? 'the connection was closed';
+    this.#hasTriedAll ||= wasUp || this.#attempts >= this.#addresses.length;
     this.#retries.later();
     if (wasUp) this.#handlers.down(reason);
     else this.#handlers.failed?.(this.#rejected?.answer);

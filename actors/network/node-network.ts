@@ -339,7 +339,10 @@ export class NodeNetwork {
 
   #noteStanding(name: string, standing: Standing): void {
     const peer = this.#peers.get(name);
-    if (peer !== undefined) peer.standing = standing;
+    if (peer !== undefined) {
+      peer.standing = standing;
+      peer.isStranger = isEstablished(name, standing) && !this.member.trusts(standing);
+    }
     if (isEstablished(name, standing)) this.#quietSinceMs = this.#world.clock.now();
     this.member.noteStanding(name, standing);
     if (!this.member.trusts(standing)) return;

@@ -11,6 +11,7 @@ export class PeerLinks {
   /** The standing that the peer reported in the latest handshake. Undefined if the peer is unreachable. */
   standing: Standing | undefined;
   knowsOtherFolder = false;
+  isStranger = false;
   #incoming: { readonly connection: FrameSocket; readonly run: number | undefined } | undefined;
   /**
    * The write count that was last sent to the peer. Undefined if its release does not support progress
@@ -24,9 +25,18 @@ export class PeerLinks {
   }
 
   get report(): PeerReport {
-    const { name, standing, knowsOtherFolder, dialer } = this;
-    const { address, failure } = dialer;
-    return { name, address, knowsOtherFolder, ...(standing && { standing }), ...(failure && { failure }) };
+    const { name, standing, knowsOtherFolder, isStranger, dialer } = this;
+    const { address } = dialer;
+    // The stored address may be outdated, or come from another cluster's folder.
+    const failure = dialer.hasTriedAll && dialer.failure;
+    return {
+      name,
+      address,
+      knowsOtherFolder,
+      isStranger,
+      ...(standing && { standing }),
+      ...(failure && { failure }),
+    };
   }
 
   /** The id of the peer's run that is sending to this node. */

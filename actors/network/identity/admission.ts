@@ -25,6 +25,8 @@ export interface PeerReport {
    * this node.
    */
   readonly knowsOtherFolder?: boolean;
+  /** Whether the peer's last response, however long ago, came from a member of another cluster. */
+  readonly isStranger?: boolean;
 }
 
 /** A node that is waiting to be admitted. */
@@ -137,11 +139,11 @@ function resume(
       peers,
     );
   // A node that needs a majority cannot serve the data of another cluster, but the actors of a program run alone.
-  const strangers = peers.filter((peer) => peer.standing && isEstablished(peer.name, peer.standing));
+  const strangers = peers.filter(({ isStranger }) => isStranger).map((peer) => `node ${peer.name}`);
   if (!policy.needsAll || cluster.length > 0 || strangers.length === 0) return { kind: 'start' };
   return wait(
     'waiting',
-    `it reaches only members of another cluster: ${describePeers(strangers, record)}. Check the data folders, beginning with its own`,
+    `it has reached only members of another cluster (${strangers.join(', ')}). Check the data folders, beginning with its own`,
   );
 }
 

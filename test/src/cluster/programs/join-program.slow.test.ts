@@ -127,8 +127,9 @@ describe('a program with the name of a built-in protocol', () => {
   });
 
   it('runs no actors on the folder of another node or cluster', async () => {
+    const elsewhere = { 0: await freeAddress(), 2: await freeAddress(), 10: await freeAddress() };
     const staging = await Promise.all(
-      [0, 2, 10].map((node) => start(node, { dataDir: dataOf(`b-${node}`) })),
+      [0, 2, 10].map((node) => start(node, { members: elsewhere, dataDir: dataOf(`b-${node}`) })),
     );
     await Promise.all(staging.map((member) => member.close()));
     const [, second] = await startAll();
@@ -141,7 +142,7 @@ describe('a program with the name of a built-in protocol', () => {
       warnings += message;
     };
     const ended = codeOf(start(2, { dataDir: dataOf('b-2'), onWarning }));
-    await until(() => warnings.includes('reaches only members of another cluster'));
+    await until(() => warnings.includes('reached only members of another cluster'));
     stopping.abort();
     expect(await ended).to.equal('SYNOD_CLOSED');
   });
