@@ -22,16 +22,24 @@ const UNITS = [
   ['s', 1000],
 ] as const;
 
-/** Returns a function that resolves with the checked options of the next run. All runs share their expired waits. */
+/**
+ * Returns a function that resolves with the checked options of the next run. All runs share their expired waits, and
+ * print each warning only once.
+ */
 export function optionsOfRuns<Options extends AnyTestOptions>(
   source: object,
   rule: Rule,
 ): () => Promise<Options> {
   const expiredWaits = new ExpiredWaits();
+  const printed = new Set<string>();
+  const printOnce = (warning: Error): void => {
+    if (!printed.has(warning.message)) process.emitWarning(warning);
+    printed.add(warning.message);
+  };
   return async () => {
     const options: Options = typeof source === 'function' ? await source() : source;
     checkOptions(rule, options);
-    return { ...options, expiredWaits };
+    return { ...options, onWarning: options.onWarning ?? printOnce, expiredWaits };
   };
 }
 

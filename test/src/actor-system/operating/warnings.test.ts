@@ -7,8 +7,9 @@ import {
   type StepOptions,
   type Steps,
 } from '../../../../machines/actor-system/index.ts';
-import { createTestSystem } from '../../../../src/tools/testing/index.ts';
+import { createTestSystem, testRaces } from '../../../../src/tools/testing/index.ts';
 import { codeOf } from '../../../errors.ts';
+import { patch } from '../../tools/simulation/support/actor-bugs.ts';
 import type { Any } from '../functions/harness.ts';
 
 /** What can happen to an actor before the cause of a warning. */
@@ -113,6 +114,16 @@ describe('a warning', () => {
     for (const _ of [1, 2]) await actor.send({ type: 'pay' });
     await actor.resume();
     expect(codes).to.deep.equal(['SYNOD_DEAD_LETTER']);
+  });
+
+  it('is printed once for all runs of a race test', async () => {
+    const printed: unknown[] = [];
+    using _ = patch(process, { emitWarning: ({ code }: Any) => void printed.push(code) });
+    await testRaces({ machines: { child, sender }, runs: 3 }, async (system) => {
+      await (await system.start('sender', { id: 'a' })).ask({ type: 'go' });
+      await system.advance(60_000);
+    });
+    expect(printed).to.deep.equal(['SYNOD_DEAD_LETTER']);
   });
 
   it('is not given for a dead letter that a callback receives', async () => {
