@@ -44,11 +44,11 @@ test('an order is charged and shipped once, wherever the process crashes', async
 });
 
 test('a cancelled order is never charged, in any order of events', async () => {
-  const search = () => ({ ...options(), runs: 50 });
+  const search = () => ({ ...options(), runs: 50, onDeadLetter() {} });
   await testRaces(search, async (system) => {
     const actor = await system.start('order', BOOK);
     const otherTab = system.client().get('order', BOOK.id);
-    // The later call rejects if the order has already ended.
+    // If the order has already ended, the later call rejects or becomes a dead letter.
     await Promise.allSettled([otherTab.send({ type: 'cancel' }), actor.send(PAY)]);
     await system.advance(DAY_MS);
     const isCancelled = (await actor.getSnapshot()).matches('cancelled');

@@ -38,6 +38,8 @@ async function startWorkload(server: PostgresServer, connectionString = server.u
         'SYNOD_POSTGRES_UNAVAILABLE',
         'SYNOD_ACTOR_SUSPECTED',
         'SYNOD_PROBATION',
+        // Only the clients have `onDeadLetter`.
+        'SYNOD_DEAD_LETTER',
       ];
       expect(warnings.filter((code) => !expected.includes(code))).to.deep.equal([]);
     };
