@@ -51,7 +51,7 @@ export interface ProgramContext {
   readonly alarm?: Alarm;
   /**
    * Makes the releases that do not know a format refuse to start on this node's data. It takes effect on each disk before
-   * any later commit does. Undefined if no other release can open the data.
+   * any later commit does. Undefined if the data is in no folder.
    */
   readonly raiseFormat?: ((format: number) => void) | undefined;
   /** Starts a worker. Call it only while the program loads. Provided by every host. */

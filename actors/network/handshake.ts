@@ -24,10 +24,7 @@ export interface Hello {
   readonly from: string;
   /** The intended node, or {@link ANY_NODE} to accept whichever node is at the address. */
   readonly to: string;
-  /**
-   * The id of the sending node. Releases that send no {@link Standing} use it to detect a node that has lost
-   * its data.
-   */
+  /** The id of the sending node. */
   readonly folder?: string;
   /** The address of the sending node. */
   readonly address?: string;

@@ -19,12 +19,7 @@ import { RejoiningError, WaitingError } from './identity/errors.ts';
 import { type Admission, LocalMember, type LocalMemberOptions } from './identity/local-member.ts';
 import type { MemberPolicy } from './identity/member-list.ts';
 import { sortedNames } from './identity/roster.ts';
-import {
-  isEstablished,
-  type NodeStatus,
-  type Standing,
-  standingOfEarlierRelease,
-} from './identity/standing.ts';
+import { isEstablished, type NodeStatus, type Standing } from './identity/standing.ts';
 import { Listener } from './listener.ts';
 import { PeerLinks } from './peer-links.ts';
 import type { FrameSocket } from './transports/frame-socket.ts';
@@ -300,8 +295,8 @@ export class NodeNetwork {
       },
       failed: (answer) => this.#guarded(() => this.#noteFailure(peer, answer)),
       frame: () => {},
-      up: ({ standing }) => {
-        peer.noteDialed(standing);
+      up: () => {
+        peer.noteDialed();
         this.#guarded(() => this.#react());
       },
       updated: () => {},
@@ -319,8 +314,8 @@ export class NodeNetwork {
 
   #judgeWelcome(peer: PeerLinks, welcome: Welcome): Objection | undefined {
     const { standing, folder } = welcome;
-    peer.knowsOtherFolder = false;
-    this.#noteStanding(peer.name, standing ?? standingOfEarlierRelease(welcome, this.member.view));
+    if (standing === undefined) return tooOld(peer.name);
+    this.#noteStanding(peer.name, standing);
     if (this.#status !== 'serving') return this.#notServing;
     const reason = this.member.objectionTo(peer.name, folder, standing);
     if (reason !== undefined) return { reason };
@@ -331,7 +326,6 @@ export class NodeNetwork {
   #noteFailure(peer: PeerLinks, answer: Welcome | Refusal | undefined): void {
     if (answer?.synod !== 'welcome') {
       peer.standing = undefined;
-      peer.knowsOtherFolder = answer?.standing === undefined && EARLIER_REFUSALS.test(answer?.reason ?? '');
       if (answer?.standing !== undefined) this.#noteStanding(peer.name, answer.standing);
     }
     this.#react();
@@ -413,15 +407,11 @@ export class NodeNetwork {
   }
 
   #judgeHello({ from, folder, standing }: Hello): Objection | undefined {
-    if (standing !== undefined) {
-      this.#noteStanding(from, standing);
-      this.#react();
-    }
+    if (standing === undefined) return tooOld(from);
+    this.#noteStanding(from, standing);
+    this.#react();
     if (this.#status !== 'serving') return this.#notServing;
-    if (standing !== undefined && standing.status !== 'serving')
-      return { reason: `node ${from} is still starting`, isTemporary: true };
-    if (standing === undefined && this.#peers.get(from)?.knowsOtherFolder === true)
-      return { reason: `node ${from} rejects node ${this.#options.name}, so it belongs to another cluster` };
+    if (standing.status !== 'serving') return { reason: `node ${from} is still starting`, isTemporary: true };
     const reason = this.member.objectionTo(from, folder!, standing);
     if (reason !== undefined) return { reason };
     this.member.accept(from, folder!, standing);
@@ -446,11 +436,12 @@ export class NodeNetwork {
 
 const STOPPED: Objection = { reason: 'the node is stopping', isTemporary: true };
 
-/**
- * Matches the reasons with which releases that send no standing reject a node that has lost its data or was
- * removed.
- */
-const EARLIER_REFUSALS = /comes with another data folder|was removed from the cluster/;
+/** Only the releases up to data format 5 send no standing. */
+function tooOld(node: string): Objection {
+  return {
+    reason: `node ${node} runs a release of Synod that is too old. Stop all nodes, and upgrade them together`,
+  };
+}
 
 /** Returns why the sender of a hello is incompatible with this node, regardless of its data. */
 function mismatchOf(hello: Hello, mayBeNode: boolean, own: NodeNetworkOptions): string | undefined {

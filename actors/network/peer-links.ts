@@ -10,13 +10,9 @@ export class PeerLinks {
   readonly dialer: Dialer;
   /** The standing that the peer reported in the latest handshake. Undefined if the peer is unreachable. */
   standing: Standing | undefined;
-  knowsOtherFolder = false;
   isStranger = false;
   #incoming: { readonly connection: FrameSocket; readonly run: number | undefined } | undefined;
-  /**
-   * The write count that was last sent to the peer. Undefined if its release does not support progress
-   * messages.
-   */
+  /** The number of writes that the current connection has announced. */
   #sentWrites: number | undefined;
 
   constructor(name: string, dialer: Dialer) {
@@ -25,14 +21,13 @@ export class PeerLinks {
   }
 
   get report(): PeerReport {
-    const { name, standing, knowsOtherFolder, isStranger, dialer } = this;
+    const { name, standing, isStranger, dialer } = this;
     const { address } = dialer;
     // The stored address may be outdated, or come from another cluster's folder.
     const failure = dialer.hasTriedAll && dialer.failure;
     return {
       name,
       address,
-      knowsOtherFolder,
       isStranger,
       ...(standing && { standing }),
       ...(failure && { failure }),
@@ -50,8 +45,8 @@ export class PeerLinks {
     return !this.dialer.isUp || this.#incoming === undefined;
   }
 
-  noteDialed(standing: Standing | undefined): void {
-    this.#sentWrites = standing && -1;
+  noteDialed(): void {
+    this.#sentWrites = undefined;
   }
 
   /**
@@ -76,7 +71,7 @@ export class PeerLinks {
   }
 
   sendProgress(writes: number): boolean {
-    if (this.#sentWrites === undefined || this.#sentWrites === writes) return true;
+    if (this.#sentWrites === writes) return true;
     if (!this.dialer.send(packHandshake({ synod: 'progress', writes }))) return false;
     this.#sentWrites = writes;
     return true;

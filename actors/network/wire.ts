@@ -1,5 +1,5 @@
 import type { Envelope, Message } from '../core/address.ts';
-import { packFrames, unpack, unpackFrame } from '../encoding/codec.ts';
+import { packFrames, unpackFrame } from '../encoding/codec.ts';
 import { isForConnection } from './handshake.ts';
 
 /** Converts between the messages of a wire version and those that the roles of this release use. */
@@ -18,22 +18,8 @@ export interface Wire {
   forms: Readonly<Record<number, WireForm>>;
 }
 
-/**
- * Version 1 has no packed query batches. Unpacked queries get unpacked responses, so responses need no
- * conversion.
- */
-const VERSION_1: WireForm = {
-  toWire(message) {
-    const { questions } = message as { readonly questions?: { application?: string; queries?: Uint8Array } };
-    if (message.type !== 'query' || questions?.queries === undefined) return message;
-    const queries = unpack(questions.queries) as unknown[];
-    return { ...message, questions: queries.map((query) => [questions.application, query]) };
-  },
-  fromWire: (message) => message,
-};
-
 /** Mutable, so that upgrade tests can change it before a node starts. */
-export const WIRE: Wire = { min: 1, max: 2, forms: { 1: VERSION_1 } };
+export const WIRE: Wire = { min: 2, max: 2, forms: {} };
 
 /** Returns the highest version that both sides support, or undefined if there is none. */
 export function commonVersion({ min, max }: Pick<Wire, 'min' | 'max'>): number | undefined {

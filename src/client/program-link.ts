@@ -1,6 +1,13 @@
 import type { Envelope, Message } from '../../actors/core/address.ts';
 import { packFrames } from '../../actors/encoding/codec.ts';
-import type { FromProgram, ToProgram } from '../../machines/replication/primary/messages.ts';
+import type { SynodError } from '../../actors/support/errors.ts';
+import { type OldestPeer, OldNodeError } from '../../machines/replication/application/oldest-peer.ts';
+import type {
+  FromProgram,
+  ToProgram,
+  VersionReport,
+  VersionRequest,
+} from '../../machines/replication/primary/messages.ts';
 import { HOSTED } from '../../machines/replication/primary/messages.ts';
 import { programRoleOf } from '../../machines/replication/primary/replicated-program.ts';
 import { sizeMark } from '../../machines/shared/limits.ts';
@@ -22,6 +29,9 @@ export interface ProgramLinkOptions {
    * leadership.
    */
   readonly isRead: (message: Message) => boolean;
+  /** The link sends no frame to a node of an older release, which could misread it. */
+  readonly oldestPeer: OldestPeer;
+  readonly warn: (warning: Error) => void;
 }
 
 const NO_FRAME = new Uint8Array();
@@ -36,6 +46,8 @@ export class ProgramLink implements GatewayUser {
   readonly #cluster: Gateway;
   readonly #options: ProgramLinkOptions;
   readonly #backoff: Backoff;
+  /** The release of each node that has responded since its start. */
+  readonly #releases = new Map<string, 'supported' | 'old'>();
   /** The latest known run, and the node that hosts it. */
   #run = 0;
   #node = '';
@@ -62,6 +74,7 @@ export class ProgramLink implements GatewayUser {
       },
     };
     this.gateway = new Gateway(host, options.clientRole, cluster.outages);
+    cluster.outages.programCauses.add(this.#causeOf);
     cluster.join(options.name, this);
     this.#probeAll();
   }
@@ -73,6 +86,7 @@ export class ProgramLink implements GatewayUser {
 
   receive(message: Message, node: string): void {
     if (message.type === 'runsElsewhere' && node === this.#node) this.#disconnect();
+    if (message.type === 'versionReport') this.#noteVersion(node, message as VersionReport);
     if (message.type !== 'fromProgram') return;
     const { run, envelopes } = message as FromProgram;
     // Ignore a late message from a previous run.
@@ -96,16 +110,34 @@ export class ProgramLink implements GatewayUser {
   }
 
   nodeStarted(node: string): void {
+    this.#releases.delete(node);
     this.#probe(node);
   }
 
   nodeEnded(node: string): void {
+    this.#releases.delete(node);
     if (node === this.#node) this.#disconnect();
   }
 
   close(): void {
     this.gateway.close();
+    this.#cluster.outages.programCauses.delete(this.#causeOf);
     this.#cluster.leave(this.#options.name);
+  }
+
+  readonly #causeOf = (needed: readonly string[]): SynodError | undefined => {
+    if (this.#isConnected || !needed.includes(HOSTED)) return undefined;
+    const old = this.#cluster.nodes.find((node) => this.#releases.get(node) === 'old');
+    return old === undefined ? undefined : new OldNodeError(old, this.#options.oldestPeer);
+  };
+
+  #noteVersion(node: string, { version }: VersionReport): void {
+    const { oldestPeer, warn } = this.#options;
+    const release = version >= oldestPeer.level ? 'supported' : 'old';
+    if (this.#releases.get(node) === release) return;
+    this.#releases.set(node, release);
+    if (release === 'old') warn(new OldNodeError(node, oldestPeer));
+    else this.#probe(node);
   }
 
   #disconnect(): void {
@@ -124,7 +156,9 @@ export class ProgramLink implements GatewayUser {
   }
 
   #probe(node: string): void {
-    this.#post(node, { type: 'toProgram', run: 0, frame: NO_FRAME, isRead: false });
+    if (this.#releases.get(node) === 'supported')
+      this.#post(node, { type: 'toProgram', run: 0, frame: NO_FRAME, isRead: false });
+    else this.#post(node, { type: 'versionRequest' });
   }
 
   #send(envelopes: readonly Envelope[]): void {
@@ -142,7 +176,7 @@ export class ProgramLink implements GatewayUser {
     }
   }
 
-  #post(node: string, message: ToProgram): void {
+  #post(node: string, message: ToProgram | VersionRequest): void {
     const { name, application } = this.#options;
     if (!this.#isWaiting) this.#backoff.reset(this.#cluster.clock.now());
     this.#isWaiting = true;

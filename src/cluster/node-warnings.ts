@@ -25,7 +25,6 @@ const REPEATED: ReadonlySet<string> = new Set([
   'SYNOD_BAD_QUEUES',
   'SYNOD_BAD_SCHEMAS',
   'SYNOD_STEPS_CHANGED',
-  'SYNOD_UPGRADE_PENDING',
 ]);
 
 function emitUnlessQuiet(warning: Warning): void {

@@ -20,11 +20,6 @@ export interface PeerReport {
   readonly standing?: Standing;
   /** Why the attempt failed. */
   readonly failure?: string;
-  /**
-   * Whether the peer runs a release that sends no {@link Standing} and remembers a different data folder for
-   * this node.
-   */
-  readonly knowsOtherFolder?: boolean;
   /** Whether the peer's last response, however long ago, came from a member of another cluster. */
   readonly isStranger?: boolean;
 }
@@ -94,17 +89,7 @@ export function admit(candidate: Candidate, peers: readonly PeerReport[]): Verdi
       `node ${witness.name} is connected to another process that runs node ${name}. Stop one of the two`,
     );
   if (state === 'established') return resume(candidate, cluster, peers);
-  const legacyPeer = peers.find(({ knowsOtherFolder }) => knowsOtherFolder);
-  if (
-    cluster.length > 0 &&
-    (legacyPeer === undefined || cluster.some(({ standing }) => isEstablished(name, standing)))
-  )
-    return enter(candidate, cluster, peers);
-  if (legacyPeer !== undefined)
-    return wait(
-      'waiting',
-      `node ${legacyPeer.name} runs an earlier release and rejects it: ${legacyPeer.failure}`,
-    );
+  if (cluster.length > 0) return enter(candidate, cluster, peers);
   return bootstrap(candidate, responding, peers);
 }
 

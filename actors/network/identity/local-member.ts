@@ -165,16 +165,16 @@ export class LocalMember {
     if (this.#isAdmitted) throw new OutdatedNodeError(reason, RAN_OUTDATED);
   }
 
-  /** Returns why a serving peer must not exchange messages with this node. `standing` is undefined for earlier releases. */
-  objectionTo(peer: string, id: string, standing: Standing | undefined): string | undefined {
+  /** Returns why a serving peer must not exchange messages with this node. */
+  objectionTo(peer: string, id: string, standing: Standing): string | undefined {
     const { roster, removed } = this.#record;
-    if (standing !== undefined && !isSameCluster(roster, standing.roster))
+    if (!isSameCluster(roster, standing.roster))
       return `node ${peer} does not belong to the cluster of node ${this.#options.name}: ${differenceOf(roster, standing.roster)}`;
     if (removed.includes(peer)) return new NodeRemovedError(peer).message;
     if ((roster.nodes[peer] ?? id) !== id)
-      return `node ${peer} comes with another data folder than before. Restore its previous folder, or upgrade the node`;
+      return `node ${peer} comes with another data folder than before. Restore its previous folder`;
     const mark = this.#options.journal?.markOf(peer);
-    if (mark === undefined || standing === undefined) return undefined;
+    if (mark === undefined) return undefined;
     // Ignore the write count, because another connection may have delivered a newer one than this handshake.
     // The peer checks its own count.
     if (reaches(standing.runs, Number.POSITIVE_INFINITY, mark)) return undefined;
@@ -182,10 +182,10 @@ export class LocalMember {
   }
 
   /** Records a peer's identity. Must be called before any of its messages is processed. */
-  accept(peer: string, id: string, standing: Standing | undefined): void {
-    const nodes = { ...standing?.roster.nodes, [peer]: id };
+  accept(peer: string, id: string, standing: Standing): void {
+    const nodes = { ...standing.roster.nodes, [peer]: id };
     this.#update({ ...this.#record, roster: mergeRosters(this.#record.roster, { nodes }) });
-    if (standing !== undefined) this.#options.journal?.noteMark(peer, markOf(standing.runs, standing.writes));
+    this.#options.journal?.noteMark(peer, markOf(standing.runs, standing.writes));
   }
 
   /** Records that a connected peer has flushed more transactions. */

@@ -1,5 +1,4 @@
-import type { Addresses, ClusterView } from './member-record.ts';
-import { upgradedClusterId } from './roster.ts';
+import type { ClusterView } from './member-record.ts';
 import type { Mark, Run } from './runs.ts';
 
 const STATUSES = ['checking', 'founding', 'waiting', 'serving'] as const;
@@ -35,31 +34,6 @@ export interface Standing extends ClusterView {
 /** Returns whether the node has been admitted to its cluster before. */
 export function isEstablished(name: string, { roster }: ClusterView): boolean {
   return Object.hasOwn(roster.nodes, name);
-}
-
-/**
- * Synthesizes the standing of a node that runs an earlier release and reports only its id. The node is
- * assumed to share the receiver's view.
- */
-export function standingOfEarlierRelease(
-  welcome: {
-    readonly node: string;
-    readonly folder: string;
-    readonly addresses: Addresses;
-    readonly removed?: readonly string[];
-  },
-  { founders, members }: ClusterView,
-): Standing {
-  const { node, folder, addresses, removed = [] } = welcome;
-  const nodes = { [node]: folder };
-  const view = {
-    roster: { cluster: upgradedClusterId(nodes), nodes },
-    founders,
-    members,
-    removed,
-    addresses,
-  };
-  return { ...view, status: 'serving', hasData: true, hasQuorum: true, runs: [], writes: 0 };
 }
 
 /** Validates the shape of a standing received from the network. */

@@ -16,8 +16,8 @@ import { pathExists } from './files.ts';
 const FORMAT_VERSION = 8;
 
 /**
- * The further versions that this release reads. A folder gets one only when an actor system stores data that earlier
- * releases would misread, and it is the feature level of that data.
+ * The further versions that this release reads. Only the data of actor systems has them, also in a schema or a backup.
+ * A system raises its folder to the last one when it starts.
  */
 export const RAISED_FORMATS: readonly number[] = [11, 12, 14, 15];
 

@@ -338,18 +338,6 @@ export class ListenerLostError extends SynodError {
   }
 }
 
-export class UpgradePendingError extends SynodError {
-  /** @param use Completes "a function that ...". */
-  constructor(use: string, subject = 'a function') {
-    super(
-      'SYNOD_UPGRADE_PENDING',
-      `${subject} that ${use} is waiting, because a process with an earlier release of Synod would misread its data. ` +
-        'It continues by itself once all processes and clients run this release. If a call was rejected, repeat it ' +
-        'then. A member of a cluster that is down counts until it has returned or been removed (docs/upgrading.md)',
-    );
-  }
-}
-
 /** The reason why an actor is unreadable if it names a queue that the code lacks. */
 export class QueueMissingError extends Error {
   constructor(queue: string, problem: string) {
@@ -424,7 +412,7 @@ export class AttemptsAbortedError extends SynodError {
       `${count} running ${count === 1 ? 'attempt was' : 'attempts were'} aborted by a close or a move. A durable system repeats ` +
         'an aborted attempt with its idempotency key. To let attempts finish, set `drainMs` to the duration of your ' +
         'longest step (docs/actors/shutdown.md). On PostgreSQL, a move to another process aborts the promises of ' +
-        'statecharts despite `drainMs`, and also steps while a process runs 0.2.0. A lost lease, as in a database outage, aborts both',
+        'statecharts despite `drainMs`. A lost lease, as in a database outage, aborts both',
     );
   }
 }

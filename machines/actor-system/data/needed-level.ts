@@ -4,9 +4,9 @@ import { OPEN_LEVEL, STORED_LEVEL } from '../messages/features.ts';
 import { TABLES } from './records.ts';
 
 /*
- * The record of the feature level that a shard's data needs. It is committed with the first such data, and follows that
- * into every replica, snapshot and backup. Earlier releases cannot decode it, and decode its whole table before they run
- * a shard or restore one. That stops even a process that was already running, or that has caught up from the log.
+ * The record of the feature level that a shard's data needs. A shard commits it before it runs an actor, and it follows the data
+ * into every replica, snapshot and backup. A release with a lower level fails on it before it runs a shard or restores one.
+ * That stops even a process that was already running, or that has caught up from the log.
  */
 export const NEEDED_LEVEL: JournalKey = [TABLES.machine, ''];
 

@@ -19,13 +19,6 @@ interface Stored {
   weight: number;
 }
 
-export interface CollectOptions {
-  /** False while an earlier release may still have to read the actor. */
-  readonly mayStoreApart: boolean;
-  /** The number of replies that refer to the records, and that must be rewritten if the records are replaced. */
-  readonly referrers: number;
-}
-
 /**
  * The packed snapshot of an actor, as its shard holds and stores it. A small snapshot is part of the actor's record. A
  * large one has records of its own, to which each macrostep appends a patch. Once the patches outweigh the
@@ -103,8 +96,11 @@ export class SnapshotLog {
     if (this.#unappliedWeight > this.byteLength) this.#applyPatches();
   }
 
-  /** Adds the writes that bring the records up to date. Returns whether earlier records were deleted. */
-  collect(key: ActorKey, writes: JournalWrite[], { mayStoreApart, referrers }: CollectOptions): boolean {
+  /**
+   * Adds the writes that bring the records up to date. Returns whether earlier records were deleted.
+   * @param referrers The number of replies that refer to the records, and that must be rewritten if the records are replaced.
+   */
+  collect(key: ActorKey, writes: JournalWrite[], referrers: number): boolean {
     const stored = this.#stored;
     const patches = this.#unwritten;
     if (patches?.length === 0) return false;
@@ -116,7 +112,7 @@ export class SnapshotLog {
       }
     }
     this.delete(key, writes);
-    if (mayStoreApart && this.byteLength >= PATCHED_BYTES_MIN) {
+    if (this.byteLength >= PATCHED_BYTES_MIN) {
       writes.push({ key: keyOfVersion(key, this.version), value: this.bytes });
       this.#stored = { first: this.version, last: this.version, weight: 0 };
       this.#unwritten = [];

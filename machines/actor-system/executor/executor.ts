@@ -108,7 +108,6 @@ export class Executor implements WorkerProgram, ActivationHost {
   readonly clock: WorkerContext['clock'];
   /** When the first frame of the current epoch has arrived. */
   deployedMs: number | undefined;
-  withheld: ActivationHost['withheld'];
   readonly #context: WorkerContext;
   readonly #config: unknown;
   readonly #stopAnnouncing: Cancel | undefined;
@@ -217,7 +216,6 @@ export class Executor implements WorkerProgram, ActivationHost {
     if (frame.kind === 'stop' || this.#drain.phase === 'drained') return;
     if (frame.durable > this.#durable) this.#queues.noteDurable(frame.durable);
     this.#durable = frame.durable;
-    this.withheld = frame.withheld;
     for (const task of frame.tasks) {
       if (task.kind === 'release') this.#release(task.count, task.partitions);
       else if (task.kind === 'promote') this.#queues.promote(task.activation);

@@ -1,6 +1,6 @@
 import { addressOf } from '../../../actors/core/address.ts';
 import { CLIENTS } from '../../../actors/core/host.ts';
-import { type ActorKey, REVISION, type Revision } from './addresses.ts';
+import { REVISION, type Revision } from './addresses.ts';
 import type { AttemptStatus, ClosingAttempt } from './attempts/remote-attempts.ts';
 import type { BackupRequest, BackupResponse } from './backup-messages.ts';
 import type { Notice } from './dead-letters.ts';
@@ -55,7 +55,7 @@ export interface Submit extends Numbered {
   readonly awaiting: readonly number[];
   /** Set if all callers that write have chosen to wait for longer than usual. */
   readonly isPatient?: true;
-  /** Set if the operations must follow those that are committed to the inbox. 0.3.0 ignores it. */
+  /** Set if the operations must follow those that are committed to the inbox. */
   readonly followsInbox?: true;
 }
 
@@ -90,7 +90,7 @@ export type RetryRejection = 'notFailed' | 'restarting' | 'noSnapshot' | 'noInpu
 
 /**
  * The shard's immediate result for an operation: null if it is stored, `pending` if a {@link Reply} will
- * follow, or a rejection. `accepted` takes the place of null for a disguised operation.
+ * follow, or a rejection. `accepted` takes the place of null for the kinds that 0.4.0 disguises.
  */
 export type Result = null | 'accepted' | 'pending' | Rejection;
 
@@ -102,7 +102,7 @@ export interface SnapshotReply {
 }
 
 /** The packed `Response` that a machine has given to a request. */
-interface ResponseReply {
+export interface ResponseReply {
   readonly kind: 'response';
   readonly data: Uint8Array;
 }
@@ -221,7 +221,7 @@ export type Change =
 export interface Update {
   readonly subscriptions: readonly number[];
   readonly change: Change;
-  /** Set if the shard has ended these subscriptions, so the client need not. Earlier releases omit and ignore it. */
+  /** Set if the shard has ended these subscriptions, so the client need not. */
   readonly isLast?: boolean | undefined;
 }
 
@@ -275,7 +275,7 @@ export type Poll = {
    * poll.
    */
   readonly notices: number | undefined;
-  /** The `run` of the page from which the client has that number. Earlier releases do not send it. */
+  /** The `run` of the page from which the client has that number. */
   readonly run?: number | undefined;
 };
 export interface Polled extends NoticePage {
@@ -286,15 +286,6 @@ export interface Polled extends NoticePage {
   /** The number of the last update that the shard has sent. */
   readonly sent: number;
 }
-
-/** Sent only by the clients of earlier releases. Current clients send an `Inquire`. */
-export type List = { readonly type: 'list'; readonly id: number; readonly after: ActorKey | undefined };
-export type Listed = {
-  readonly type: 'listed';
-  readonly id: number;
-  readonly actors: readonly ActorKey[];
-  readonly isLast: boolean;
-};
 
 export type Count = { readonly type: 'count'; readonly id: number; readonly withAttempts?: true };
 export type Counted = {
@@ -334,7 +325,6 @@ export type ToShard =
   | CloseSession
   | Submit
   | Poll
-  | List
   | Inquire
   | ReadEvents
   | Count
@@ -355,7 +345,6 @@ export type FromShard =
   | StreamLost
   | NewNotices
   | Polled
-  | Listed
   | Inquired
   | EventsRead
   | ReadsLost

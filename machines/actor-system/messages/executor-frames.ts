@@ -17,7 +17,6 @@ import {
   type Task,
   type TaskFrame,
 } from './executor-messages.ts';
-import type { StoredFeature } from './features.ts';
 import type { Format } from './format.ts';
 import { type Encoded, listOf, mapOf, PLAIN, tupleOf, unconverted, variantsOf } from './format.ts';
 import { TOTALS } from './measurements.ts';
@@ -33,7 +32,7 @@ import { DEPLOYED_VERSION, VERSION_HISTORY } from './versions.ts';
  * The version of these frames. With partitions, they pass between hosts, so raise it with every change that
  * the other side cannot ignore. A leader then leaves out the executors of other releases.
  */
-export const FRAME_VERSION = 13;
+export const FRAME_VERSION = 14;
 
 const FOR_ACTOR = { activation: PLAIN, sequence: PLAIN } as const;
 const FOR_NO_ACTOR = { unused1: { filler: 0 }, unused2: { filler: 0 } } as const;
@@ -160,7 +159,6 @@ const REPORT_FRAME = tupleOf<ReportFrame>({
       serviceHeld: OF_ACTOR,
       pinned: OF_ACTOR,
       adapting: OF_ACTOR,
-      feature: { ...OF_ACTOR, feature: PLAIN, isWithheld: PLAIN },
       emitted: { ...OF_ACTOR, dropped: PLAIN, events: listOf(PACKED_EMIT), wantsReceipt: PLAIN },
       started: { ...OF_ACTOR, ticket: PLAIN },
       attempt: { ...OF_ACTOR, change: PLAIN, record: START_RECORD },
@@ -197,25 +195,14 @@ export function packTasks(frame: TaskFrame): Uint8Array<ArrayBuffer> {
   return pack(
     frame.kind === 'stop'
       ? [frame.epoch + STOP_OFFSET, 0, []]
-      : [frame.epoch, frame.durable, TASKS.encode(frame.tasks), ...(frame.withheld ?? [])],
+      : [frame.epoch, frame.durable, TASKS.encode(frame.tasks)],
   );
 }
 
 export function unpackTasks(bytes: Uint8Array): TaskFrame {
-  const [epoch, durable, tasks, ...withheld] = unpack(bytes) as readonly [
-    number,
-    number,
-    Encoded<readonly Task[]>,
-    ...StoredFeature[],
-  ];
+  const [epoch, durable, tasks] = unpack(bytes) as readonly [number, number, Encoded<readonly Task[]>];
   if (!Number.isInteger(epoch)) return { kind: 'stop', epoch: epoch - STOP_OFFSET };
-  return {
-    kind: 'tasks',
-    epoch,
-    durable,
-    tasks: TASKS.decode(tasks),
-    ...(withheld.length > 0 && { withheld }),
-  };
+  return { kind: 'tasks', epoch, durable, tasks: TASKS.decode(tasks) };
 }
 
 export function packReports(frame: ReportFrame): Uint8Array<ArrayBuffer> {

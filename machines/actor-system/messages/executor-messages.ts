@@ -5,7 +5,6 @@ import type { StartChange, StartRecord } from './attempts/attempt-starts.ts';
 import type { ClosingAttempt, HolderStatus, Verdict } from './attempts/remote-attempts.ts';
 import type { DeadLetterReason } from './dead-letters.ts';
 import type { EmitBatch, Recording } from './emitted-events.ts';
-import type { StoredFeature } from './features.ts';
 import { type Format, listOf, PLAIN, tupleOf } from './format.ts';
 import type { HandledError } from './history.ts';
 import type { Demand } from './limiter-messages.ts';
@@ -278,7 +277,6 @@ export interface JobSummary {
   readonly queue: string;
   /** See `FunctionCode`. */
   readonly signature: string;
-  readonly features: readonly StoredFeature[];
 }
 
 /** Where in its queue a job waits. */
@@ -298,8 +296,6 @@ export type TaskFrame =
       readonly epoch: number;
       readonly durable: number;
       readonly tasks: readonly Task[];
-      /** The features that no actor may begin to use. */
-      readonly withheld?: readonly StoredFeature[];
     }
   /** Stops the activations of this epoch too, and makes the executor ignore its later frames. */
   | { readonly kind: 'stop'; readonly epoch: number };
@@ -433,7 +429,7 @@ interface FailureReport extends ForActivation {
   readonly timer: InputOperation | undefined;
   /** The state before the first event, if the actor has failed there. Matters only if it has no snapshot yet. */
   readonly failedStart: Uint8Array | undefined;
-  /** See `ActorRecord.ignoresCancel`. An executor of an earlier release omits it. */
+  /** See `ActorRecord.ignoresCancel`. */
   readonly ignoresCancel?: boolean;
   /** Set if a child was interrupted too often. It stands for that child's result, so that a retry can skip it. */
   readonly exhausted?: InputOperation | undefined;
@@ -490,12 +486,6 @@ export type Report =
   | (ForActivation & { readonly kind: 'serviceHeld' })
   /** Until its next report, the actor runs code that counts as `ADAPTING`, also in promise jobs. */
   | (ForActivation & { readonly kind: 'adapting' })
-  /** The actor's next state uses a feature. If that is withheld, the actor is reported as `unreadable` instead. */
-  | (ForActivation & {
-      readonly kind: 'feature';
-      readonly feature: StoredFeature;
-      readonly isWithheld: boolean;
-    })
   /** The events of a macrostep directly precede its {@link StateReport}, so one transaction stores both. */
   | (ForActivation & EmitBatch & { readonly kind: 'emitted' })
   /** The attempt of a {@link Claim} with a rate has started. */

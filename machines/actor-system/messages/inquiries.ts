@@ -38,7 +38,7 @@ export interface ActorPage {
   readonly actors: readonly ListedActor[];
   /** Undefined if this is the last page. */
   readonly next: ListCursor | undefined;
-  /** Set if the filter is a search. A shard of an earlier release omits it, and has ignored the conditions. */
+  /** Set if the filter is a search. */
   readonly search?: SearchState;
   /** Set if these are unstarted actors. The listing continues with `next` as `unstartedAfter`, and the index may repeat them. */
   readonly unstarted?: { readonly next: number | undefined };
@@ -56,7 +56,7 @@ export type SearchState =
       readonly unindexedId?: string | undefined;
     }
   | { readonly kind: 'noFunction' }
-  /** The shard is computing attributes, loading actors after a deploy, or waiting for members of an earlier release. */
+  /** The shard is computing attributes, or loading actors after a deploy. A leader of 0.4.0 also waits for the levels of its members. */
   | { readonly kind: 'indexing' | 'reloading' | 'upgrading' };
 
 export interface HistoryPage {
@@ -89,12 +89,12 @@ export interface PackedDescription {
   readonly awaitedTypes?: readonly string[];
   /** The counts of the children that have been interrupted. A snapshot lacks them, or may be behind. */
   readonly interruptions?: readonly (readonly [child: number, count: number])[];
-  /** Whether each waiting invocation waits for an output, by its address. A shard of an earlier release omits it. */
+  /** Whether each waiting invocation waits for an output, by its address. */
   readonly waits?: readonly (readonly [address: string, isForOutput: boolean])[];
   readonly caller?: ActorKey;
-  /** Set if the actor has failed. A shard of an earlier release omits it. */
+  /** Set if the actor has failed. */
   readonly relations?: FailedRelations;
-  /** The response to `isAwaited`. A shard of an earlier release omits it. */
+  /** The response to `isAwaited`. */
   readonly progress?: AwaitedProgress;
 }
 
@@ -200,11 +200,9 @@ interface InquiryResults {
   readonly describe: PackedDescription | null;
   readonly history: HistoryPage | null;
   readonly deadLetters: DeadLetterPage;
-  /** The result from an earlier release lacks the list. */
-  readonly queues: { readonly list?: readonly QueueReport[]; readonly isIncomplete?: boolean };
-  readonly jobs: { readonly list?: readonly ListedJob[] };
-  /** The result from an earlier release lacks the report. */
-  readonly backlog: { readonly report?: BacklogReport };
+  readonly queues: { readonly list: readonly QueueReport[]; readonly isIncomplete?: boolean };
+  readonly jobs: { readonly list: readonly ListedJob[] };
+  readonly backlog: { readonly report: BacklogReport };
 }
 
 export type InquiryResult<Kind extends InquiryKind = InquiryKind> = InquiryResults[Kind];
@@ -285,20 +283,9 @@ const VARIANTS = variantsOf<Inquiry | Measure>({
   measure: {},
 });
 
-const NO_DEAD_LETTERS = ['deadLetters', Number.MAX_SAFE_INTEGER];
-/** The kinds that release 0.2.0 reads. Never add one. */
-const PLAIN_KINDS: readonly string[] = ['list', 'groups', 'describe', 'history', 'deadLetters', 'measure'];
-
-/**
- * A shard of release 0.2.0 or 0.3.0 fails on a kind that it does not know, so a later kind follows a request for no dead
- * letters. Release 0.3.0 reads the first item after that request, so only its own kinds may be there.
- */
+/** A client of 0.4.0 appends the later kinds to a request for no dead letters. The last known kind counts. */
 export const INQUIRY: Format<Inquiry | Measure> = formatOf<Inquiry | Measure, unknown>(
-  (inquiry) => {
-    const data = VARIANTS.encode(inquiry);
-    if (PLAIN_KINDS.includes(inquiry.kind)) return data;
-    return isAboutQueues(inquiry) ? [...NO_DEAD_LETTERS, data] : [...NO_DEAD_LETTERS, NO_DEAD_LETTERS, data];
-  },
+  VARIANTS.encode,
   (data) => {
     const [kind, , ...appended] = data as unknown[];
     const isKnown = (later: unknown): boolean => Object.hasOwn(RESULTS, (later as string[])[0]!);

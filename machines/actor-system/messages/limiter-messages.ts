@@ -61,9 +61,9 @@ export type FifoNote =
         /** The name of the semaphore. */
         readonly pool: string;
         readonly state: 'waiting' | 'granted' | 'started';
-        /** The place of the attempt in its queue. Release 0.2.0 omits it for a new attempt. */
-        readonly sinceMs?: number | undefined;
-        /** Makes a waiting ticket a placeholder. See `Semaphore`. Release 0.3.0 ignores this, and grants it a permit. */
+        /** The place of the attempt in its queue. */
+        readonly sinceMs: number;
+        /** Makes a waiting ticket a placeholder. See `Semaphore`. */
         readonly isMoving?: true;
         /** The machine of the actor, if the ticket is for a declared queue, and may have the place of the actor's start. */
         readonly startOf?: string;
@@ -83,10 +83,9 @@ export type FifoNote =
   | { readonly kind: 'flushed'; readonly queue: string; readonly number: number; readonly pendingMs?: number }
   /**
    * Follows the tickets that the sender had when it learned the epoch of the receiver. It is repeated with the sender's
-   * declarations once those are known, because release 0.2.0 would fail on another kind of note. For the same
-   * reason, only a shard that has set `canFlush` is sent a `flush`.
+   * declarations once those are known. A coordinator of 0.4.0 sends `flush` only to a shard that has set `canFlush`.
    */
-  | { readonly kind: 'complete'; readonly declared?: RankedQueues | undefined; readonly canFlush?: true };
+  | { readonly kind: 'complete'; readonly declared?: RankedQueues | undefined; readonly canFlush: true };
 
 /** Carries the notes that the receiver has not acknowledged, and acknowledges those of the receiver. */
 export type FifoNotes = {

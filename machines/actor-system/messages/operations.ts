@@ -1,6 +1,6 @@
 import { type ChildPath, isInvocationPath, isKeyPath } from './addresses.ts';
 import { type Format, formatOf, variantsOf } from './format.ts';
-import { disguised, undisguised } from './legacy/disguise.ts';
+import { undisguised } from './legacy/disguise.ts';
 import { CANCEL_ACTOR } from './operations/cancel.ts';
 import type { Addressed, Definition, Role } from './operations/definition.ts';
 import { ERASE } from './operations/erase.ts';
@@ -67,7 +67,7 @@ const VARIANTS = variantsOf<Operation>(
 );
 
 export const OPERATION: Format<Operation> = formatOf<Operation, Data>(
-  (operation) => disguised(VARIANTS.encode(operation) as never),
+  (operation) => VARIANTS.encode(operation) as never,
   (stored) => {
     const data = undisguised(stored);
     return Object.hasOwn(DEFINITIONS, data[0])

@@ -31,7 +31,7 @@ export interface QueueWorker {
 }
 
 /** Why a job cannot start, however many permits are free. */
-export type Obstacle = 'noWorker' | 'upgradePending';
+export type Obstacle = 'noWorker';
 
 /** The queues of a machines module, in the order of their names. */
 export type QueueList = readonly (readonly [name: string, limits: QueueLimits])[];

@@ -65,7 +65,6 @@ import { IndexRepair } from './state/legacy/index-repair.ts';
 import { MailboxEntries } from './state/mailbox-entries.ts';
 import type { StoredMail } from './state/stored-mail.ts';
 import { ActorRecords } from './storage/actor-records.ts';
-import { DataLevel } from './storage/data-level.ts';
 import { InterruptionTotals } from './storage/interruption-totals.ts';
 import { KeyRecords, keysInMemory } from './storage/key-records.ts';
 import { MachineRecords } from './storage/machine-records.ts';
@@ -110,7 +109,7 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
   const { journal } = reads;
   const { node, nodes, backend, settings, workers, workerPool: pool, run, random, timeMs, tracer } = options;
   const { partitions = workers.length, supervision, mailboxMax, history, inspection } = settings;
-  const { isDurable, fitsKey, snapshot, supports, arrivals = new Arrivals(timeMs) } = backend;
+  const { isDurable, fitsKey, snapshot, arrivals = new Arrivals(timeMs) } = backend;
   const { nonce, origin, place } = identityOf(options);
   const { lending, countShardsHere = () => nodes.length } = backend;
   const pace = paceOf(countShardsHere);
@@ -121,15 +120,6 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
   const durability = isDurable ? durable(transaction) : IN_MEMORY;
   const records = new ActorRecords(journal);
   const machines = new MachineRecords(journal, transaction);
-  const { raiseFormat } = options;
-  const level = new DataLevel({
-    journal,
-    transaction,
-    clock,
-    supports,
-    raiseFormat,
-    resume: () => deploys.repeat(),
-  });
   const keyRecords = isDurable ? new KeyRecords({ journal, records, transaction, clock }) : keysInMemory();
 
   // responses/
@@ -170,7 +160,6 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
       channel: workers[0]?.channel,
       durable: isDurable ? entries.last : Number.POSITIVE_INFINITY,
       partitions,
-      level,
     },
     listener,
     defer,
@@ -181,7 +170,6 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
   const limiter: Limiter = new Limiter({
     untilFlushed: (starts) => pendingStarts.untilFlushed(starts),
     arrivals,
-    level,
     lending,
     perProcess: settings.perProcess,
     rank: () => backend.process?.rank() ?? 0,
@@ -197,7 +185,6 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
     transaction,
     executors,
     clock,
-    supports,
   });
 
   // probation/, mailboxes/, activations/, lifecycle/, supervision/ and deploys/
@@ -289,7 +276,7 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
   });
   const runner: Runner = new Runner({
     limiter,
-    plainJobs: new PlainJobs({ summaryOf, loads, streams, level, timeMs }),
+    plainJobs: new PlainJobs({ summaryOf, loads, streams, timeMs }),
     applyStart: (actor, state) => reports.applyStart(actor, state),
     handlers: HANDLERS,
     directory,
@@ -319,7 +306,6 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
     records,
     rows,
     reads,
-    supports,
   });
   const supervisor = new Supervisor({
     supervision,
@@ -335,7 +321,6 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
   const reports = new Reports({
     stranded,
     remote,
-    level,
     directory,
     activations,
     runner,
@@ -437,7 +422,6 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
     replies,
     streams,
     clock,
-    supports,
     mailboxMax,
     durability,
     fitsKey,
@@ -584,7 +568,6 @@ export function assemble(options: ShardOptions, reads: Reads, mail: StoredMail, 
     starts,
     interruptions,
     machines,
-    level,
     stranded,
     suspects,
     keyRecords,
@@ -660,7 +643,7 @@ interface StateCollaborators {
 function assembleState({ backend, settings, run, timeMs }: ShardOptions, collaborators: StateCollaborators) {
   const { reads, mail, records, machines, replies, transaction, durability, clock, arrivals, nonce } =
     collaborators;
-  const { isDurable, mayHaveUnindexedRuns, supports } = backend;
+  const { isDurable, mayHaveUnindexedRuns } = backend;
   const { journal } = reads;
   const entries = new MailboxEntries(journal, mail, {
     nonce,
@@ -696,7 +679,6 @@ function assembleState({ backend, settings, run, timeMs }: ShardOptions, collabo
     transaction,
     reads,
     replies,
-    supports,
   });
   return { entries, rows, index, repair, histories, eventsMax, logs, directory };
 }

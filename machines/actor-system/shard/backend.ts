@@ -4,7 +4,6 @@ import type { SynodError } from '../../../actors/support/errors.ts';
 import type { Arrivals } from '../../shared/arrivals.ts';
 import type { ActorKey } from '../messages/addresses.ts';
 import type { WorkerProfile } from '../messages/attempts/loans.ts';
-import type { Feature } from '../messages/features.ts';
 import type { Operation } from '../messages/operations.ts';
 import type { TrialLocks } from './probation/trial-locks.ts';
 
@@ -68,12 +67,12 @@ export interface Handover {
   abortAtMs: number;
   /** Set by the shard, and called when that time or one of the next two answers has changed. */
   onChange?: () => void;
-  /** Returns whether the process is going to keep running, and all others understand remote attempts. */
+  /** Returns whether the process is going to keep running. */
   mayDetach(): boolean;
   /** Returns how long the move waits for a blocked executor, whose attempts would otherwise run again. */
   patienceMs(): number;
   /** Called for each attempt that the last commit of this run records. */
-  noteDetached(thread: number, number: number, queue: string | undefined): void;
+  noteDetached(thread: number, number: number): void;
 }
 
 /** A process that runs actors. */
@@ -83,7 +82,7 @@ export interface Peer {
   readonly rank: number;
   /** False if it is closing, or cannot use the database. */
   readonly isStaying: boolean;
-  /** Undefined until it has arrived, and for an earlier release. */
+  /** Undefined until it has arrived. */
   readonly profile: WorkerProfile | undefined;
 }
 
@@ -93,16 +92,10 @@ export interface Peers {
   readonly all: readonly Peer[];
   /** The queue of each job of this process. Undefined until an executor has described the code. */
   readonly ownJobs: ReadonlyMap<string, string> | undefined;
-  /** Increases whenever those, or the supported features, may have changed. A turn of the shard follows. */
+  /** Increases whenever those may have changed. A turn of the shard follows. */
   readonly changes: number;
   /** Emits a warning, unless the process has emitted one on this topic. */
   warnOnce(topic: string, warning: () => Error): void;
-}
-
-/** The share of one attempt in the limit that its process has chosen. */
-export interface Slot {
-  readonly isAvailable: boolean;
-  release(): void;
 }
 
 /** Lets other processes run the jobs of a shard. See `LoanOffer`. */
@@ -111,8 +104,6 @@ export interface Lending {
   /** Set by the shard, and called when the peers have changed. */
   onChange?: () => void;
   addressOf(borrower: string, holder: string): Address;
-  /** Calls `available` later, unless the slot is available immediately. */
-  takeSlot(queue: string, available: () => void): Slot;
 }
 
 /** All that a shard knows about the backend that hosts it. */
@@ -125,15 +116,15 @@ export interface ShardBackend {
    */
   readonly hasSuccessor: boolean;
   /**
-   * Whether a release without an index may have run between two runs that have one, as in a rolling upgrade. After
+   * Whether a release without an index may have written the data between two runs that have one. After
    * a gap in the run numbers, the shard then compares the index with all its actors.
    */
   readonly mayHaveUnindexedRuns: boolean;
   /**
-   * Returns whether every process that may own this shard has announced a feature, or undefined if that depends on one
-   * that has not responded yet. Called at each commit.
+   * Returns whether every process that may own this shard has announced a feature level, or undefined if that depends on one
+   * that has not responded yet. A feature above the level of `OLDEST_PEER` must wait for this.
    */
-  readonly supports: (feature: Feature) => boolean | undefined;
+  readonly supports: (level: number) => boolean | undefined;
   /** Returns whether the journal can store the records of an actor with this key. */
   readonly fitsKey: (key: ActorKey) => boolean;
   /** Takes a snapshot of the journal for a backup. Undefined if the backend makes its backups without the shard. */

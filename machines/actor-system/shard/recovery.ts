@@ -1,7 +1,10 @@
+import type { ProgramContext } from '../../../actors/core/program.ts';
 import type { JournalKey, JournalView, JournalWrite } from '../../../actors/storage/journal.ts';
 import { convertFormat4 } from '../data/legacy/format-4.ts';
+import { neededLevelWrite, readNeededLevel } from '../data/needed-level.ts';
 import { TABLES } from '../data/records.ts';
 import { keyOf } from '../messages/addresses.ts';
+import { STORED_LEVEL } from '../messages/features.ts';
 import type { Operation } from '../messages/operations.ts';
 import type { ShardBackend } from './backend.ts';
 import type { Acceptor } from './delivery/intake.ts';
@@ -78,6 +81,17 @@ export function canRecover(
   };
   const hasFirstRecords = hasFirstActor && hasOldestKey && hasOldestRate;
   return reads.isReady(probe, Number.POSITIVE_INFINITY) && hasMail && hasFirstRecords;
+}
+
+/**
+ * Shuts the releases that would misread a shard's data out of its data folder. Returns the writes that do the same for its journal.
+ * @throws SynodError if a later release has written the journal.
+ */
+export function raiseLevel(journal: JournalView, raiseFormat: ProgramContext['raiseFormat']): JournalWrite[] {
+  const level = readNeededLevel(journal);
+  // Even a current journal may have come from another kind of backend.
+  raiseFormat?.(STORED_LEVEL);
+  return level < STORED_LEVEL ? [neededLevelWrite(STORED_LEVEL)] : [];
 }
 
 /** Returns the writes that upgrade a journal or initialize an empty one, or none if the journal is current. */

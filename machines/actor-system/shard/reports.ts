@@ -24,7 +24,6 @@ import type { Streams } from './responses/streams.ts';
 import type { Directory } from './state/directory.ts';
 import type { Entry } from './state/mailbox-entries.ts';
 import type { ManagedActor } from './state/managed-actor.ts';
-import type { DataLevel } from './storage/data-level.ts';
 import type { Transaction } from './storage/transaction.ts';
 import type { StrandedActors } from './supervision/stranded-actors.ts';
 import type { Supervisor } from './supervision/supervisor.ts';
@@ -46,7 +45,6 @@ export interface ReportsOptions {
   readonly monitor: Monitor;
   readonly transaction: Transaction;
   readonly durability: Durability;
-  readonly level: DataLevel;
   readonly timeMs: () => number;
 }
 
@@ -59,13 +57,11 @@ export class Reports {
   }
 
   handle(report: ActorReport): void {
-    const { activations, reindex, level, transaction } = this.#options;
+    const { activations, reindex, transaction } = this.#options;
     const actor = activations.actorOf(report.activation);
     // These reports matter even if their activation has ended.
     if (report.kind === 'indexed') {
       reindex.noteIndexed(report);
-    } else if (report.kind === 'feature' && !report.isWithheld) {
-      level.noteUsed(report.feature);
     } else if (report.kind === 'failed' && !isActive(actor)) {
       const error = new DataCodec(undefined, { isLenient: true }).unpack(report.error);
       transaction.warn(new UncaughtError(error));
@@ -86,9 +82,6 @@ export class Reports {
         return;
       case 'serviceHeld':
         actor.hasHeldService = true;
-        return;
-      case 'feature':
-        actor.awaitedFeature = report.feature;
         return;
       case 'started':
         this.#options.limiter.noteStarted(actor, report.ticket);
@@ -170,7 +163,6 @@ export class Reports {
         return;
       case 'unreadable':
         supervisor.strand(actor, new Uint8Array(report.error));
-        if (actor.awaitsUpgrade) this.#options.level.noteAwaited(actor.awaitedFeature!);
         return;
     }
   }
@@ -249,7 +241,7 @@ export class Reports {
     const published = updateSnapshot(
       record,
       isChangedByLoad ? withLastSnapshot(state) : state,
-      streams.formsFor(actor.name),
+      streams.isObserved(actor.name),
     );
     const operation = kind === 'stepped' ? (actor.mailbox.at(0)!.operation as MachineOperation) : undefined;
     if (kind === 'loaded') {
@@ -261,7 +253,7 @@ export class Reports {
     if (state.terms !== undefined) this.#options.reindex.noteTerms(actor, state.terms, state.json);
     const isStep = kind !== 'loaded' || isChangedByLoad || notifications.length > 0;
     if (isStep) record.steps += 1;
-    if (published !== undefined && (isStep || published.patched.length > 0))
+    if (published !== undefined && (isStep || published.length > 0))
       streams.publishMacrostep(actor.name, revisionOf(record), published);
     if (output !== undefined) streams.publishFinal(actor.name, revisionOf(record), record.snapshot!);
     if (operation !== undefined) this.#completeEntry(actor, operation, state);

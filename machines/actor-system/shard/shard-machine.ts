@@ -6,7 +6,7 @@ import type { Statechart } from '../../shared/statechart.ts';
 import { SHARD, type ToShard } from '../messages/client-messages.ts';
 import type { ShardOptions } from './assemble.ts';
 import { beginRun } from './probation/records.ts';
-import { canRecover, upgradeJournal } from './recovery.ts';
+import { canRecover, raiseLevel, upgradeJournal } from './recovery.ts';
 import { Shard } from './shard.ts';
 import { StoredMail } from './state/stored-mail.ts';
 import { Reads } from './storage/reads.ts';
@@ -54,7 +54,6 @@ const WORK = [
   'submit',
   'openSession',
   'forward',
-  'list',
   'inquire',
   'readEvents',
   'readInbox',
@@ -86,7 +85,9 @@ export const shardMachine: Statechart<ShardContext, Arguments['event'], ShardInp
       reads.load();
       if (context.isReading && !reads.isLoading) options.clock.after(0, options.wake);
       if (context.isReading) return [];
-      const writes = backend.isDurable ? upgradeJournal(reads.journal, nodes) : [];
+      const writes = backend.isDurable
+        ? [...raiseLevel(reads.journal, options.raiseFormat), ...upgradeJournal(reads.journal, nodes)]
+        : [];
       if (backend.probation)
         writes.push(
           ...beginRun(reads.journal, backend.probation.mayFollowDeath, backend.probation.processId),

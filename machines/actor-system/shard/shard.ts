@@ -300,9 +300,6 @@ export class Shard {
       case 'attemptStatus':
         this.#parts.remote?.receive(message);
         return;
-      case 'list':
-        inquiries.listKeys(message);
-        return;
       case 'inquire':
         inquiries.inquire(message);
         return;

@@ -35,7 +35,7 @@ export type FromProgram = {
  */
 export type RunsElsewhere = { readonly type: 'runsElsewhere' };
 
-/** Sent by the leader to the same role on a member. Releases up to data format 7 ignore it. */
+/** Sent by the leader or a client to the role that runs the program on a member. Releases up to data format 7 ignore it. */
 export type VersionRequest = { readonly type: 'versionRequest' };
 
 /** The latest version of the program's journal that a member reads. */

@@ -98,6 +98,7 @@ export class ProgramRun {
     this.#proposals.add([application, ['begin'] satisfies JournalOperation], (run) =>
       this.#afterFlush(() => {
         this.#run = run as number;
+        this.#upgrade = new UpgradeCheck(options);
       }),
     );
   }
@@ -105,6 +106,11 @@ export class ProgramRun {
   /** Whether previous runs are fenced off and all their writes have been applied on this node. */
   get hasBegun(): boolean {
     return this.#run !== undefined;
+  }
+
+  /** Whether the run has begun, and no member of an older release keeps the program from starting. */
+  get mayStart(): boolean {
+    return this.#upgrade?.allowsStart === true;
   }
 
   /** Whether a later run has begun or the cluster has dropped the session. */
@@ -124,7 +130,6 @@ export class ProgramRun {
   start(clients: ReadonlySet<Address>): Effect[] {
     const { node, program, services, workers, state, runs } = this.#options;
     const run = this.#run!;
-    this.#upgrade = new UpgradeCheck(this.#options);
     this.#hosted = new HostedNode({
       name: HOSTED,
       nodes: [HOSTED],
@@ -196,7 +201,8 @@ export class ProgramRun {
   }
 
   noteVersion(report: Received<VersionReport>): Effect[] {
-    const operation = this.#upgrade?.receive(report, this.#run!);
+    this.#effects.push(...this.#upgrade!.warningsFor(report));
+    const operation = this.#upgrade!.receive(report, this.#run!);
     if (operation !== undefined) this.#commit([operation], () => {});
     return this.#takeEffects();
   }

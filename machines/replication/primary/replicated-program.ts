@@ -18,7 +18,10 @@ export const PROGRAM_KEEP_ALIVES = ['leaseHeartbeat', 'versionRequest', 'version
 
 /** A program that survives the loss of its node. */
 export interface ReplicatedProgram<Query, Answer>
-  extends Pick<Application, 'name' | 'module' | 'workers' | 'sharedWorkers' | 'graceMs' | 'journalVersion'> {
+  extends Pick<
+    Application,
+    'name' | 'module' | 'workers' | 'sharedWorkers' | 'graceMs' | 'journalVersion' | 'oldestPeer'
+  > {
   /** Creates the program, which runs only on the leader. Its journal is replicated. */
   readonly program: NonNullable<Application['program']>;
   /** Answers a query from the program's journal. Can run on any node. */
@@ -74,6 +77,7 @@ export async function programsOf(
         workers: references = [],
         sharedWorkers,
         journalVersion = 0,
+        oldestPeer,
       }): Promise<ProgramRunOptions> => {
         const role = programRoleOf(name);
         const runs = (hosted: HostedNode | undefined) => {
@@ -85,6 +89,7 @@ export async function programsOf(
         const data = {
           application: name,
           journalVersion,
+          oldestPeer,
           state: () => state.reader(name),
           version: () => state.version(name),
         };

@@ -1,17 +1,22 @@
 import { addressOf, nodeOf, type Received } from '../../../actors/core/address.ts';
-import { type Effect, sendEarly } from '../../../actors/core/effects.ts';
+import { type Effect, sendEarly, warn } from '../../../actors/core/effects.ts';
 import type { ReadableState } from '../application/application.ts';
-import type { JournalOperation } from './journal-operations.ts';
+import { type OldestPeer, OldNodeError } from '../application/oldest-peer.ts';
+import { FORMAT, formatOf, type JournalOperation } from './journal-operations.ts';
 import type { VersionReport, VersionRequest } from './messages.ts';
 
-/** The key of the journal version that all members read. Earlier releases replicate this record, and never read it. */
+/** The key of the journal version that all members read. */
 const VERSION = 'version';
+
+/** A member counts as down once it has ignored this many requests. They take as long as the shortest lease of a worker. */
+const UNANSWERED_MAX = 8;
 
 export interface UpgradeCheckOptions {
   /** The role that runs the program, which has this name on every member. */
   readonly role: string;
   /** The latest version of the program's journal that this node reads. */
   readonly journalVersion: number;
+  readonly oldestPeer?: OldestPeer | undefined;
   /** Returns the current members, including those that do not vote. */
   readonly members: () => readonly string[];
   /** Returns the application's state on this node. */
@@ -25,6 +30,8 @@ export interface UpgradeCheckOptions {
 export class UpgradeCheck {
   readonly #options: UpgradeCheckOptions;
   readonly #reported = new Map<string, number>();
+  /** The number of requests since the last response of each member. */
+  readonly #unanswered = new Map<string, number>();
   #stored: number;
 
   /** The node must have applied the writes of all previous runs. */
@@ -40,9 +47,31 @@ export class UpgradeCheck {
     return this.#options.members().some(isEarlier) ? false : undefined;
   }
 
+  /**
+   * Whether the program may start. Its first start raises the format, which must wait until every member is new enough or down.
+   * From then on, an older member cannot run the program, so it must not be able to stop the cluster by returning.
+   */
+  get allowsStart(): boolean {
+    const { oldestPeer, members, state } = this.#options;
+    if (oldestPeer === undefined || formatOf(state().get(FORMAT)) >= oldestPeer.format) return true;
+    return members().every(
+      (member) => this.#isDown(member) || (this.#reported.get(member) ?? 0) >= oldestPeer.level,
+    );
+  }
+
+  /** Returns a warning if a report is the first since an older member has come up. Call it before {@link receive}. */
+  warningsFor({ version, from }: Received<VersionReport>): Effect[] {
+    const { oldestPeer } = this.#options;
+    const member = nodeOf(from);
+    if (oldestPeer === undefined || version >= oldestPeer.level) return [];
+    const isKnown = this.#reported.get(member) === version && !this.#isDown(member);
+    return isKnown ? [] : [warn(new OldNodeError(member, oldestPeer))];
+  }
+
   /** Asks all members, including this node. */
   ask(): Effect[] {
     const { members, role } = this.#options;
+    for (const member of members()) this.#unanswered.set(member, (this.#unanswered.get(member) ?? 0) + 1);
     return members().map((member) =>
       sendEarly<VersionRequest>(addressOf(member, role), { type: 'versionRequest' }),
     );
@@ -52,6 +81,7 @@ export class UpgradeCheck {
   receive({ version, from }: Received<VersionReport>, run: number): JournalOperation | undefined {
     const { journalVersion, members } = this.#options;
     this.#reported.set(nodeOf(from), version);
+    this.#unanswered.delete(nodeOf(from));
     const common = Math.min(
       journalVersion,
       ...members().map((member) => this.#reported.get(member) ?? this.#stored),
@@ -59,5 +89,9 @@ export class UpgradeCheck {
     if (common === this.#stored) return undefined;
     this.#stored = common;
     return ['write', run, true, [[VERSION, Uint8Array.of(common)]]];
+  }
+
+  #isDown(member: string): boolean {
+    return (this.#unanswered.get(member) ?? 0) > UNANSWERED_MAX;
   }
 }

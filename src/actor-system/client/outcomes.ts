@@ -73,7 +73,7 @@ export function rejectionError(operation: Operation, rejection: Rejection, cause
     case 'notUpgraded':
       return new SynodError(
         'SYNOD_UNSUPPORTED',
-        `${describeOperation(operation)} was rejected, because ${operation.kind === 'keyed' ? 'it has an idempotency key' : 'it is new in this release'}, and a member runs an earlier release of Synod or has never reported its release. Upgrade and start all members, and repeat the call`,
+        `${describeOperation(operation)} was rejected, because a member runs a release of Synod without it, or has never reported its release. Upgrade and start all members, and repeat the call`,
       );
     case 'keysFull':
       return new SynodError(

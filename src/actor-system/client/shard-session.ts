@@ -9,14 +9,12 @@ import {
   type Submitted,
   type ToShard,
 } from '../../../machines/actor-system/messages/client-messages.ts';
-import { isDisguised } from '../../../machines/actor-system/messages/legacy/disguise.ts';
 import {
   bytesOf,
   isReadOnly,
   isSubscription,
   OPERATION,
   type Operation,
-  roleOf,
 } from '../../../machines/actor-system/messages/operations.ts';
 import { graceMs, SendWindow } from '../../../machines/actor-system/messages/send-window.ts';
 import { SESSION_RESULTS_MAX } from '../../../machines/replication/sessions/session-table.ts';
@@ -354,8 +352,6 @@ export class ShardSession implements GatewayUser {
       finished += isReadOnly(submission.operation) ? READ_WEIGHT : 1;
       if (submission.hasReply) continue;
       if (result === 'pending') this.#awaiting.set(number, submission);
-      else if (result === null && isDisguised(submission.operation.kind))
-        this.#settle(submission, { kind: 'notUpgraded' });
       else this.#settle(submission, result === null || result === 'accepted' ? null : { kind: result });
     }
     const nowMs = this.#now;
@@ -388,9 +384,6 @@ export class ShardSession implements GatewayUser {
     if (reply?.kind === 'forgotten' && isReadOnly(operation)) this.#enqueue({ ...submission, sends: 0 });
     else if (reply?.kind === 'forgotten' && operation.kind === 'keyed')
       this.#enqueue({ ...submission, operation: { ...operation, isRepeated: true }, sends: 0 });
-    // An earlier release has taken the shard over, and has treated the waiting entry as a read.
-    else if (reply?.kind === 'snapshot' && roleOf(operation) === 'control')
-      submission.resolve({ kind: 'notUpgraded' });
     else submission.resolve(reply);
     submission.hasReply = true;
   }

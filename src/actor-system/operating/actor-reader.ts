@@ -15,7 +15,6 @@ import type {
   ListedActor,
   PackedDescription,
 } from '../../../machines/actor-system/messages/inquiries.ts';
-import { withStatus } from '../../../machines/actor-system/messages/legacy/paused-actors.ts';
 import { placeActor, placeAmong } from '../../../machines/actor-system/messages/placement.ts';
 import { SCHEDULE_MACHINE } from '../../../machines/actor-system/messages/schedules.ts';
 import {
@@ -110,7 +109,7 @@ export class ActorReader {
     const limits = limitsOf(options);
     const wanted = await this.#resolve(filter, limits);
     const skipsStarts = clock !== undefined && hasStatus('active', wanted);
-    if (skipsStarts) await awaitEarlierStarts({ shards, clock, warn: this.#warn }, wanted, limits);
+    if (skipsStarts) await awaitEarlierStarts({ shards, clock }, wanted, limits);
     const selected = new Set<string>();
     const only = new Set<number>();
     for await (const actor of this.#list(wanted, filter, limits, { skipsStarts, isConcurrent: true })) {
@@ -308,9 +307,7 @@ export class ActorReader {
         const { actors, next, unstarted } = result;
         const mayRepeat =
           seen.size > 0 || unstarted !== undefined || (position.from ?? next)?.kind === 'time';
-        const page = withStatus(actors, filter).filter(
-          (actor) => !mayRepeat || addNew(seen, uniqueName(keyOf(actor))),
-        );
+        const page = actors.filter((actor) => !mayRepeat || addNew(seen, uniqueName(keyOf(actor))));
         yield page.slice(0, remaining);
         remaining = Math.max(0, remaining - page.length);
         position = positionAfter(result);
@@ -327,7 +324,7 @@ export class ActorReader {
 
   async #storedGroups(filter: SummaryFilter, limits: CallLimits): Promise<GroupCount[]> {
     const asked = this.#options.shards.map((shard) => shard.inquire(limits, { kind: 'groups', filter }));
-    return withStatus((await Promise.all(asked)).flat(), filter);
+    return (await Promise.all(asked)).flat();
   }
 
   /**

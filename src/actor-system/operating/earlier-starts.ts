@@ -1,5 +1,4 @@
 import type { Clock } from '../../../actors/core/world.ts';
-import { SynodError } from '../../../actors/support/errors.ts';
 import type {
   BacklogInquiry,
   BacklogReport,
@@ -26,7 +25,6 @@ interface BacklogShard {
 interface EarlierStartsOptions {
   readonly shards: readonly BacklogShard[];
   readonly clock: Clock;
-  readonly warn: (warning: Error) => void;
 }
 
 /**
@@ -43,7 +41,7 @@ export async function awaitEarlierStarts(
 }
 
 async function awaitEmpty(
-  { shards, clock, warn }: EarlierStartsOptions,
+  { shards, clock }: EarlierStartsOptions,
   wanted: Pick<BacklogInquiry, 'filter' | 'place'>,
   limits: CallLimits,
 ): Promise<void> {
@@ -59,10 +57,9 @@ async function awaitEmpty(
       mark: before?.mark,
       waitMs,
     });
-    if (report === undefined) warn(earlierReleaseWarning());
-    if (report?.progress !== before?.progress) progressMs = clock.now();
-    if (report?.isEmpty === false) behind.set(shard, report);
-    else behind.delete(shard);
+    if (report.progress !== before?.progress) progressMs = clock.now();
+    if (report.isEmpty) behind.delete(shard);
+    else behind.set(shard, report);
   };
   for (;;) {
     await Promise.all([...behind.keys()].map(poll));
@@ -74,11 +71,4 @@ async function awaitEmpty(
         ADVICE[wanted.place],
       );
   }
-}
-
-function earlierReleaseWarning(): SynodError {
-  return new SynodError(
-    'SYNOD_UPGRADE_PENDING',
-    'a bulk action may miss jobs that have not started yet, because a process with an earlier release of Synod runs some of the actors. Repeat it once all processes run this release',
-  );
 }

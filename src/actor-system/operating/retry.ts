@@ -81,7 +81,7 @@ export async function retryActors(
       ...check,
     };
     const reply = await client.submit(operation, limits);
-    // A shard of 0.3.0 names the callees only in this response.
+    // The actor may have failed again, with callees, since it was checked.
     if (reply?.kind === 'response') {
       callers.push({ actor, callees: client.data.unpack(reply.data) as ActorKey[] });
       return;

@@ -12,8 +12,7 @@ const CAUSES = {
   indexing:
     'the actors are being reindexed after a deploy. Try again later, or raise timeoutMs. A stopped system must run to finish this',
   reloading: 'the actors are being reloaded after a start or a deploy. Try again later, or raise timeoutMs',
-  upgrading:
-    'a member runs an earlier release of Synod, or has not responded yet. Start and upgrade all members',
+  upgrading: 'a member has not reported its release to the leader yet. Start all members',
   mixed:
     'a deploy is changing the attributes function, or the version or migration of its machine. Try again when all processes run the same code, or raise timeoutMs',
 };
@@ -80,7 +79,8 @@ export async function firstPagesOf(
   }
 }
 
-function assertNotPending({ search = { kind: 'upgrading' } }: ActorPage): void {
+function assertNotPending({ search }: ActorPage): void {
+  if (search === undefined) return;
   if (search.kind !== 'ready' && search.kind !== 'noFunction') throw new IndexNotReadyError(search.kind);
 }
 

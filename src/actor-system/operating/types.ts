@@ -130,7 +130,7 @@ export interface TimerDescription {
 export interface AwaitedActor {
   readonly machine: string;
   readonly id: string;
-  /** The awaited result. Absent if it is unknown, for example while a member runs an earlier release. */
+  /** The awaited result. Absent if it is unknown. */
   readonly result?: 'reply' | 'output';
 }
 

@@ -1,4 +1,4 @@
-import { BadOptionError, SynodError } from '../../../actors/support/errors.ts';
+import { BadOptionError } from '../../../actors/support/errors.ts';
 import { checkOptions, oneOf, optionsOf, whole } from '../../../actors/support/options.ts';
 import type { JobsInquiry } from '../../../machines/actor-system/messages/inquiries.ts';
 import {
@@ -23,11 +23,6 @@ const OBSTACLES = {
     message:
       'No worker takes these jobs: each has a perProcess limit of 0 for this queue, is closing, or has code that does not fit them. Start a worker that takes the queue, or complete the deploy.',
   },
-  upgradePending: {
-    code: 'SYNOD_UPGRADE_PENDING',
-    message:
-      'These jobs belong to a worker with a perProcess limit of 0 for this queue. They continue once no process or client runs an earlier release of Synod.',
-  },
 } as const;
 
 const JOB_FILTER = optionsOf<JobFilter>({ phase: oneOf(JOB_PHASES), limit: whole(0) });
@@ -43,7 +38,7 @@ export class QueueReader {
   async describeAll(options?: WaitOptions): Promise<QueueDescription[]> {
     const limits = limitsOf(options);
     const results = await Promise.all(this.#shards.map((shard) => shard.inquire(limits, { kind: 'queues' })));
-    const queues = describeQueues(results.flatMap(listIn));
+    const queues = describeQueues(results.flatMap(({ list }) => list));
     if (!results.some(({ isIncomplete }) => isIncomplete)) return queues;
     return queues.map((queue) => ({ ...queue, isIncomplete: true }));
   }
@@ -101,20 +96,12 @@ export class QueueReader {
         PAGE.ofShardMin,
         Math.ceil((from ? PAGE.later : PAGE.first) / this.#shards.length),
       );
-      const page = listIn(await shard.inquire(limits, { kind: 'jobs', ...wanted, from, countMax }));
+      const { list: page } = await shard.inquire(limits, { kind: 'jobs', ...wanted, from, countMax });
       yield* page;
       if (page.length < countMax) return undefined;
       from = page.at(-1);
     }
   }
-}
-
-function listIn<Item>({ list }: { readonly list?: readonly Item[] }): readonly Item[] {
-  if (list !== undefined) return list;
-  throw new SynodError(
-    'SYNOD_UNSUPPORTED',
-    'queues cannot be read, because a process with an earlier release of Synod runs some of the actors. Upgrade all processes, and repeat the call',
-  );
 }
 
 /** Adds up the reports of some shards. The result is sorted by name. */

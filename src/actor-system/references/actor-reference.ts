@@ -1,6 +1,6 @@
 import { AsyncResource } from 'node:async_hooks';
 import type { AnyStateMachine, EventObject } from 'xstate';
-import { isSynodError, SynodError } from '../../../actors/support/errors.ts';
+import { isSynodError } from '../../../actors/support/errors.ts';
 import { isolatedCallback } from '../../../actors/support/isolated-callback.ts';
 import {
   callback,
@@ -18,7 +18,11 @@ import { RemoteActor } from '../../../machines/actor-system/api/remote-actor.ts'
 import type { ReplyOf, Requests, RequestsOfType } from '../../../machines/actor-system/api/reply-types.ts';
 import { type Response, withOrigin } from '../../../machines/actor-system/api/responses.ts';
 import type { ActorKey } from '../../../machines/actor-system/messages/addresses.ts';
-import type { Reply, SnapshotReply } from '../../../machines/actor-system/messages/client-messages.ts';
+import type {
+  Reply,
+  ResponseReply,
+  SnapshotReply,
+} from '../../../machines/actor-system/messages/client-messages.ts';
 import type { EventOperation } from '../../../machines/actor-system/messages/operations/event.ts';
 import type { Operation } from '../../../machines/actor-system/messages/operations.ts';
 import type { ActorClient } from '../client/actor-client.ts';
@@ -233,12 +237,7 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
         ? { ...asked, wantsResponse: true }
         : this.#client.withKey(asked, event, key, 'response', options);
     const reply = this.#client.accepted(operation, await this.#client.submit(operation, limits));
-    if (reply?.kind !== 'response')
-      throw new SynodError(
-        'SYNOD_UNSUPPORTED',
-        `${this.#name} has processed the event, but runs on an earlier release of Synod, which cannot deliver the reply. Finish the upgrade before you use \`request\``,
-      );
-    const { kind, value } = this.#client.data.unpack(reply.data) as Response;
+    const { kind, value } = this.#client.data.unpack((reply as ResponseReply).data) as Response;
     if (kind === 'reply') return value as Value;
     throw withOrigin(value, 'reply');
   }
@@ -439,7 +438,6 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
    * become dead letters. Dead letters and the replies of idempotency keys outlive the actor: see {@link erase}.
    *
    * @throws NoSuchActorError if the actor does not exist, unless `transaction` is set.
-   * @throws SynodError with the code `SYNOD_UNSUPPORTED` if `transaction` is set while a process runs an earlier release.
    * @throws TimeoutError if there is no response within `timeoutMs`. The actor may still be deleted.
    *
    * @example

@@ -84,7 +84,10 @@ function obstacleOf(
   { clockError, definition }: ScheduleContext,
 ): SynodError | undefined {
   if (isStranded)
-    return new ScheduleBlockedError(id, 'its process runs an earlier release of Synod. Upgrade that process');
+    return new ScheduleBlockedError(
+      id,
+      'its actor is stranded. If that lasts, delete the schedule, and set it again',
+    );
   if (isPaused) return new ScheduleBlockedError(id, 'its actor is paused. Set or resume the schedule');
   if (clockError !== undefined) return ScheduleBlockedError.ofClock(id, clockError);
   return (value as Regions).run === 'blocked'

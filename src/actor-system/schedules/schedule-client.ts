@@ -1,4 +1,3 @@
-import { isDeepStrictEqual } from 'node:util';
 import { freshId } from '../../../actors/platform/real-time.ts';
 import { BadOptionError, SynodError } from '../../../actors/support/errors.ts';
 import { anything, checkOptions, flag, optionsOf, required, text } from '../../../actors/support/options.ts';
@@ -12,7 +11,7 @@ import type { ActorClient } from '../client/actor-client.ts';
 import { type CallLimits, limitsOf } from '../client/call-limits.ts';
 import type { WaitOptions } from '../client/types.ts';
 import type { ActorReader } from '../operating/actor-reader.ts';
-import { findSchedule, noSuchSchedule, readSchedule } from './read-schedules.ts';
+import { noSuchSchedule, readSchedule } from './read-schedules.ts';
 import type { ScheduleDefinition, ScheduleDescription } from './types.ts';
 
 /** Each description transfers the input. */
@@ -50,17 +49,6 @@ export class ScheduleClient {
     const definition = this.#toStored(id, given);
     const data = client.pack([SCHEDULE_MACHINE, id], 'input', definition);
     await this.#inOrder(id, options, async (limits) => {
-      // An earlier release would accept the start.
-      const reply = await client.submit(
-        { kind: 'probe', machine: definition.machine, id: runIdOf(id, 0) },
-        limits,
-      );
-      if (reply?.kind === 'notUpgraded') {
-        // After a rollback, the service must be able to start beside that release.
-        const stored = await findSchedule(this.#options.reader, id, options);
-        if (isDeepStrictEqual(stored?.context.definition, definition)) return;
-        throw notUpgraded(id);
-      }
       await this.#submit({ kind: 'start', machine: SCHEDULE_MACHINE, id, data }, limits);
       // If the schedule has been deleted since, that call counts as the later one.
       await this.#ask(id, { type: 'set', definition }, limits);
@@ -130,7 +118,7 @@ export class ScheduleClient {
   async #ask(id: string, event: ScheduleEvent, limits: CallLimits): Promise<boolean> {
     const data = this.#options.client.pack([SCHEDULE_MACHINE, id], 'event', event);
     const [, exists] = await Promise.all([
-      // A bulk pause of release 0.3.0 includes this actor, and a later bulk resume does not.
+      // Release 0.3.0 may have stored this actor as paused, and a bulk resume leaves it out.
       this.#submit({ kind: 'resume', machine: SCHEDULE_MACHINE, id }, limits),
       this.#submit({ kind: 'ask', machine: SCHEDULE_MACHINE, id, data, path: [] }, limits),
     ]);
@@ -178,11 +166,4 @@ function checkTimes(expression: string, timeZone: string): void {
     if (!message.startsWith('expression:')) throw error;
     throw new BadOptionError('cron', expression, '', message.replace('expression', 'cron'));
   }
-}
-
-function notUpgraded(id: string): SynodError {
-  return new SynodError(
-    'SYNOD_UNSUPPORTED',
-    `the schedule '${id}' was not set, because a worker, a client or a node runs an earlier release of Synod. Finish the upgrade, and add schedules in a later deploy`,
-  );
 }

@@ -33,12 +33,6 @@ const FATAL_CODES: readonly string[] = [
   'SYNOD_UNSUPPORTED',
 ];
 
-/** What an application does if its release lacks a kind of listing. */
-const LACKS = {
-  listForChange: 'may miss jobs that have not started yet',
-  listForRetry: 'also retries callees whose failure was handled',
-} as const;
-
 export interface Change {
   readonly outcome:
     | 'sent'
@@ -97,7 +91,7 @@ async function select(run: Run, filter: ActorFilter): Promise<Set<string>> {
   const { terminal } = run;
   const selected = new Set<string>();
   const groups = new Map<string, number>();
-  for await (const actor of listWith('listForChange', run, filter)) {
+  for await (const actor of run.operator.listForChange(filter, run.signal)) {
     const { machine, id, value } = actor;
     selected.add(uniqueName([machine, id]));
     const group = JSON.stringify([nameText(machine), statusText(actor), stateText(value)]);
@@ -189,25 +183,9 @@ async function* stillMatching(
 ): AsyncGenerator<RetryCandidate> {
   const { operator, signal } = run;
   if (selected.size === 0) return;
-  for await (const actor of list ? listWith(list, run, filter) : operator.list(filter, signal)) {
+  for await (const actor of operator[list ?? 'list'](filter, signal)) {
     if (selected.delete(nameOf(actor))) yield actor;
     if (selected.size === 0 || signal.aborted) return;
-  }
-}
-
-async function* listWith(
-  method: keyof typeof LACKS,
-  { operator, terminal, signal }: Run,
-  filter: ActorFilter,
-): AsyncGenerator<RetryCandidate> {
-  try {
-    yield* operator[method](filter, signal);
-  } catch (error) {
-    if (!isSynodError(error) || error.code !== 'SYNOD_BAD_OPTION') throw error;
-    // This rejects the filter too, unless only the new argument was unknown.
-    await operator.count({ ...filter, limit: 1 }, signal);
-    note(terminal, `Warning: the application runs an earlier release of Synod, which ${LACKS[method]}.`);
-    yield* operator.list(filter, signal);
   }
 }
 

@@ -6,10 +6,11 @@ import { pack, unpack } from '../../../actors/encoding/codec.ts';
 import type { Roster } from '../../../actors/network/identity/roster.ts';
 import { FolderNotWritableError } from '../../../actors/platform/thread-errors.ts';
 import { diskErrorOf } from '../../../actors/storage/disk/disk-errors.ts';
+import { RAISED_FORMATS } from '../../../actors/storage/folder/cluster-file.ts';
 import { flushFolder, renameWithRetry } from '../../../actors/storage/folder/files.ts';
 import { isError } from '../../../actors/support/realms.ts';
 import { neededLevelIn } from '../../../machines/actor-system/data/needed-level.ts';
-import { isStoredLevel, OPEN_LEVEL } from '../../../machines/actor-system/messages/features.ts';
+import { OPEN_LEVEL } from '../../../machines/actor-system/messages/features.ts';
 import type { SnapshotChunk } from '../../../machines/replication/snapshots/snapshot.ts';
 import { BadBackupError, BadOptionError } from '../../errors.ts';
 import type { Keyring } from '../../support/keyring.ts';
@@ -28,7 +29,7 @@ import { type Progress, throwIfAborted } from './progress.ts';
  * would drop. Format 3 is written only for encrypted data. Each frame after its header is encrypted, and bound to the
  * header and its position. The last of them is empty, so that missing frames are detected.
  *
- * If earlier releases would misread the data, the format is the feature level that it needs, with either layout. Its
+ * If the data records a feature level that it needs, the format is that level, with either layout. Its
  * second digit replaces the line break.
  */
 const SIGNATURE = /^synod backup (\d+)/;
@@ -218,7 +219,7 @@ async function* framesOf(
     const [, format] =
       SIGNATURE.exec(Buffer.from(await reader.read(signatureOf(FORMATS.plain).length)).toString()) ?? [];
     if (format === undefined) throw new BadBackupError(path, 'it does not start with a backup header');
-    const neededLevel = isStoredLevel(Number(format)) ? Number(format) : undefined;
+    const neededLevel = RAISED_FORMATS.includes(Number(format)) ? Number(format) : undefined;
     if (neededLevel === undefined && !['1', '2', '3'].includes(format))
       throw new BadBackupError(
         path,

@@ -3,10 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { seededRandom } from '../../../actors/core/world.ts';
-import { pack, unpack } from '../../../actors/encoding/codec.ts';
 import { freeAddress } from '../../../actors/hosts/processes/free-address.ts';
 import { Dialer } from '../../../actors/network/dialer.ts';
-import type { Refusal, Welcome } from '../../../actors/network/handshake.ts';
+import type { Welcome } from '../../../actors/network/handshake.ts';
 import { Listener } from '../../../actors/network/listener.ts';
 import { openTransport } from '../../../actors/network/transports/open-transport.ts';
 import { realClock } from '../../../actors/platform/real-time.ts';
@@ -20,19 +19,18 @@ describe('a peer of an earlier release whose handshake has no standing', () => {
   });
 
   /** Starts node 0, which is empty, and node 1, which uses the handshake of releases up to data format 5. */
-  async function startBoth(refusal?: Refusal) {
+  async function startBoth() {
     const nodeFolder = join(mkdtempSync(join(tmpdir(), 'synod-test-')), '0');
     const addresses = { 0: await freeAddress(), 1: await freeAddress() };
     const world = { clock: realClock, random: seededRandom(1) };
-    const received = { 0: [] as unknown[], 1: [] as unknown[] };
     const reasons: string[] = [];
     const nothing = (): void => {};
     const transport = openTransport({ kind: 'tcp' }, world, nothing);
     const earlier = { protocol: 'raft', folder: 'folder of 1' };
     const welcome: Welcome = { synod: 'welcome', version: 2, node: '1', addresses, ...earlier };
     const listener = new Listener(realClock, transport, {
-      answer: () => refusal ?? welcome,
-      frame: (frame) => received[1].push(unpack(frame)),
+      answer: () => welcome,
+      frame: nothing,
       ...{ opened: nothing, closed: nothing, refused: nothing },
     });
     await listener.listen(addresses[1]);
@@ -62,7 +60,7 @@ describe('a peer of an earlier release whose handshake has no standing', () => {
       '0',
       { ...settings, folder: 'folder of 0', nodeFolder },
       {
-        receive: (frame) => received[0].push(unpack(frame)),
+        receive: nothing,
         ...{ down: nothing, warn: nothing },
       },
     );
@@ -71,27 +69,15 @@ describe('a peer of an earlier release whose handshake has no standing', () => {
       rmSync(join(nodeFolder, '..'), { recursive: true });
     });
     await network.open();
-    return { network, dialer, received, reasons };
+    return { network, reasons };
   }
 
-  it('exchanges frames with the legacy peer and sends it no progress messages', async () => {
-    const { network, dialer, received } = await startBoth();
-    await until(() => network.reaches('1') && dialer.isUp);
-    network.send('1', pack(['there']));
-    dialer.send(pack(['back']));
-    await until(() => received[0].length > 0 && received[1].length > 0);
-    expect(received).to.deep.equal({ 0: [['back']], 1: [['there']] });
-    expect(network.member.view.roster.nodes).to.deep.equal({ 0: 'folder of 0', 1: 'folder of 1' });
-  });
-
-  it('does not start an empty node if the legacy peer remembers another data folder for it', async () => {
-    const { network, reasons } = await startBoth({
-      synod: 'refusal',
-      reason: 'node 0 comes with another data folder than before',
-    });
+  it('is refused in both directions, and told to upgrade', async () => {
+    const { network, reasons } = await startBoth();
     await until(() =>
-      reasons.some((reason) => reason.includes('node 1 runs an earlier release and rejects it')),
+      reasons.some((reason) => reason.includes('node 1 runs a release of Synod that is too old')),
     );
-    expect(network.member.view.roster.nodes).to.deep.equal({});
+    expect(network.reaches('1')).to.equal(false);
+    expect(network.member.view.roster.nodes).to.not.have.property('1');
   });
 });

@@ -29,9 +29,16 @@ function itEncodes<Value>(what: string, format: Format<Value>, value: Value, rel
   });
 }
 
+function itDecodes<Value>(what: string, format: Format<Value>, value: Value, released: unknown): void {
+  it(`decode ${what} as 0.4.0 encodes it`, () => {
+    for (const data of [released, format.encode(value)])
+      expect(format.decode(data as never)).to.deep.equal(value);
+  });
+}
+
 describe('the formats of messages and records', () => {
   itEncodes('a start', OPERATION, { kind: 'start', ...to, data }, ['start', 'm', 'i', data]);
-  itEncodes(
+  itDecodes(
     'the count of paused actors, with a flag,',
     resultFormat('groups'),
     [{ machine: 'm', status: 'paused', state: '"a"', count: 2 }],
@@ -53,8 +60,8 @@ describe('the formats of messages and records', () => {
     { kind: 'post', ...to, data, path, requester: watcher, isRepeated: true, trace },
     ['post', 'm', 'i', data, path, WATCHER, true, TRACE],
   );
-  itEncodes(
-    'a call with a key, which must look like the end of an unknown subscription,',
+  itDecodes(
+    'a call with a key, which looks like the end of an unknown subscription,',
     OPERATION,
     { kind: 'keyed', ...to, data, hash: 'h', digest: 'd', trace, awaits: 'response' },
     ['unsubscribe', 'm', 'i', 'keyed', data, 'h', 'd', TRACE, 'response'],

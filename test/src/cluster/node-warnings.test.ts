@@ -34,7 +34,7 @@ describe('the warnings of nodes without onWarning', () => {
   });
 
   it('report a pending upgrade once for all shards, and every lost lease', () => {
-    const names = ['UPGRADE_PENDING', 'UPGRADE_PENDING', 'LEASE_LOST', 'LEASE_LOST'];
+    const names = ['BAD_QUEUES', 'BAD_QUEUES', 'LEASE_LOST', 'LEASE_LOST'];
     expect(emitted(names)).to.deep.equal(names.slice(1));
   });
 });

@@ -170,7 +170,7 @@ function detachAnswers({ ahead }: Execution, log: StepLog): void {
   }
 }
 
-export function isAdded({ request }: Call): boolean {
+function isAdded({ request }: Call): boolean {
   return request.options?.added === true;
 }
 

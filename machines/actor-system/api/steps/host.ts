@@ -3,7 +3,6 @@ import type { SynodError } from '../../../../actors/support/errors.ts';
 import type { ActorKey } from '../../messages/addresses.ts';
 import type { DeadLetterReason } from '../../messages/dead-letters.ts';
 import type { Capacity, Retry } from '../../messages/executor-messages.ts';
-import type { StoredFeature } from '../../messages/features.ts';
 
 /** How many bytes an actor can still grow by. Functions subtract what they add, and each save corrects the figure. */
 export interface Space {
@@ -69,11 +68,6 @@ export interface StepsHost {
    * Returns false, and strands it now, if such code has already hung too often.
    */
   beginAdapting(): boolean;
-  /**
-   * Announces that the step is going to store the data of a feature.
-   * @throws UpgradePendingError if the function has to wait instead.
-   */
-  useFeature(feature: StoredFeature): void;
   /** Reports why the function cannot continue from its stored steps. Returns false if the host cannot strand an actor. */
   refuse(error: unknown): boolean;
   noteChange(actor: AnyActorRef, change: Change): void;

@@ -25,7 +25,6 @@ export const PLAIN_HOST: StepsHost = {
   nameOf: () => '',
   deadLetter: ignore,
   beginAdapting: () => true,
-  useFeature: ignore,
   refuse: () => false,
   noteChange: ignore,
   noteHeld: ignore,

@@ -1,6 +1,6 @@
 import type { AnyActorRef } from 'xstate';
-import { type Call, receivesEvent, startsCallee } from './call.ts';
-import { checkPath, isAdded } from './changes.ts';
+import { type Call, receivesEvent } from './call.ts';
+import { checkPath } from './changes.ts';
 import { isWait } from './definition.ts';
 import type { Environment } from './execution.ts';
 import { Execution } from './execution.ts';
@@ -86,7 +86,6 @@ export class Progress {
     const execution = yield* this.#catchUp(isLoading);
     const held = this.#needsCheck ? new Set(yield* this.#check(isLoading)) : undefined;
     const { calls } = execution;
-    this.#announceFeatures();
     execution.calls = held === undefined ? [] : calls.filter((call) => held.has(call));
     for (const call of calls) if (!held?.has(call)) this.#registrar.register(call, execution);
     for (const answer of execution.answers.splice(0))
@@ -138,14 +137,6 @@ export class Progress {
     // An inserted wait may never end, so it postpones no timer of another branch.
     const isBlocked = ahead.has(key) || openSteps.some((step) => isInserted(step) && !isWait(step.kind));
     return isBlocked && openSteps.some((step) => step.kind === 'receive' && ahead.has(keyOf(step)));
-  }
-
-  /** @throws UpgradePendingError if the new calls need data that a running release would misread. */
-  #announceFeatures(): void {
-    const { answers, calls, isBehind } = this.execution;
-    if (answers.length + this.#log.answers.indexes.size > 0) this.#host.useFeature('patched');
-    if (calls.some(startsCallee)) this.#host.useFeature('call');
-    if (isBehind && this.execution.newCalls.some(isAdded)) this.#host.useFeature('added');
   }
 
   #newExecution(): Execution {

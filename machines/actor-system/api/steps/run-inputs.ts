@@ -14,9 +14,6 @@ import type { UnreceivedEvents } from './unreceived-events.ts';
 import type { Callees } from './work/callees.ts';
 import type { StepChildren } from './work/step-children.ts';
 
-/** An earlier release turns further unreceived events into dead letters. A function must wait before it gets the next. */
-const EARLIER_EVENTS_MAX = 1000;
-
 interface RunInputsOptions {
   readonly host: StepsHost;
   readonly log: StepLog;
@@ -116,12 +113,10 @@ export class RunInputs {
     // One event at a time, because the winner of a race may abort another `receive`.
     do yield* this.#progress.continue(isLoading);
     while (this.#passNext());
-    if (this.#events.list.length >= EARLIER_EVENTS_MAX) this.#host.useFeature('manyEvents');
   }
 
   #passNext(): boolean {
     if (this.#events.hasCancel) {
-      this.#host.useFeature('cancel');
       this.#events.removeCancels();
       this.#cancellation.request();
     }

@@ -3,7 +3,6 @@ import { logicOf, parentOf } from '../../../../actors/xstate/actors.ts';
 import type { Capacity } from '../../messages/executor-messages.ts';
 import { CancelledError } from '../actor-errors.ts';
 import { actorOf, referenceOf } from '../addressing.ts';
-import { UpgradePendingError } from '../errors.ts';
 import { gates } from '../gated-machine.ts';
 import { Cancellation } from './cancellation.ts';
 import {
@@ -46,7 +45,6 @@ const REFUSALS = [
   BlockedCancellationError,
   UnrepeatableStepError,
   CalleeGoneError,
-  UpgradePendingError,
 ];
 
 /**

@@ -5,7 +5,6 @@ import type { Outgoing } from '../../api/remote-actor.ts';
 import type { ActorKey, ChildPath } from '../../messages/addresses.ts';
 import type { DeadLetterReason } from '../../messages/dead-letters.ts';
 import type { Report } from '../../messages/executor-messages.ts';
-import type { StoredFeature } from '../../messages/features.ts';
 import type { ResolvedSettings } from '../../settings.ts';
 import type { CallerLink } from '../caller/caller-link.ts';
 import type { PureEvents } from '../definitions/pure-events.ts';
@@ -35,8 +34,6 @@ export interface ActivationHost extends Outgoing, MonitorHost, SnapshotServices 
   readonly heldEmits: HeldEmits;
   readonly attributes: AttributeFunctions;
   readonly alarm: Alarm;
-  /** See `TaskFrame`. */
-  readonly withheld: readonly StoredFeature[] | undefined;
   /** Returns whether an activation must start no further attempt without a permit. */
   holdsAttempts(activation: number): boolean;
   machineNamed(name: string): MachineEntry | undefined;

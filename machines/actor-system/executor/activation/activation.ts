@@ -10,7 +10,6 @@ import {
   UncaughtError,
   UnhandledRejectionError,
   UnreadableActorError,
-  UpgradePendingError,
 } from '../../api/errors.ts';
 import type { AttemptTrace } from '../../api/retry/attempt-host.ts';
 import { ignoresCancel, isCancellation, isCancelled } from '../../api/steps/definition.ts';
@@ -538,7 +537,6 @@ export class Activation extends InstanceServices implements InstanceOptions {
     const start = { actor, input, nowMs: host.timeMs(), acceptedMs, isRepeat, isObserved, trace };
     const queued = queueJob(start, bytesOf(operation), host);
     if (queued === undefined) return false;
-    for (const feature of queued.job.features) this.useFeature(feature);
     this.#monitor.end(queued.job.name);
     this.stop();
     host.report({ kind: 'stepped', activation: this.number, state: queued.state });
@@ -622,9 +620,7 @@ export class Activation extends InstanceServices implements InstanceOptions {
 
   #reportUnreadable(stored: Pick<StoredSnapshot, 'snapshot' | 'version'>, cause: unknown): void {
     this.#refuseLoad(
-      cause instanceof UpgradePendingError
-        ? cause
-        : new UnreadableActorError(this.key.join('/'), stored, this.entry?.machine.version, cause),
+      new UnreadableActorError(this.key.join('/'), stored, this.entry?.machine.version, cause),
     );
   }
 

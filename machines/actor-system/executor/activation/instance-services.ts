@@ -3,12 +3,7 @@ import type { Alarm } from '../../../../actors/core/world.ts';
 import type { SynodError } from '../../../../actors/support/errors.ts';
 import { logicOf } from '../../../../actors/xstate/actors.ts';
 import { isMachine } from '../../../../actors/xstate/machines.ts';
-import {
-  ChildLostError,
-  ListenerLostError,
-  RefusedLoadError,
-  UpgradePendingError,
-} from '../../api/errors.ts';
+import { ChildLostError, ListenerLostError, RefusedLoadError } from '../../api/errors.ts';
 import type { Outgoing } from '../../api/remote-actor.ts';
 import { REPLY_TO } from '../../api/responses.ts';
 import type { FailedAttempt, PermitRequest } from '../../api/retry/attempt-host.ts';
@@ -17,7 +12,6 @@ import type { UserData } from '../../data/user-data.ts';
 import { type ActorKey, type ChildPath, machineOf } from '../../messages/addresses.ts';
 import type { DeadLetterReason } from '../../messages/dead-letters.ts';
 import type { Load } from '../../messages/executor-messages.ts';
-import { STORED_FEATURES, type StoredFeature } from '../../messages/features.ts';
 import { checkSpawnedCopy } from '../definitions/check-copies.ts';
 import type { LogicLocator } from '../definitions/logic-locator.ts';
 import { AttemptStarts } from '../instance/attempt-starts.ts';
@@ -67,8 +61,6 @@ export class InstanceServices {
   /** Whether the current macrostep tries new code on a function, and whether a function had no room for its event. */
   protected isAdapting = false;
   protected isFull = false;
-  /** The features whose use the shard knows about. */
-  #features: Set<StoredFeature> | undefined;
 
   constructor(number: number, load: Load, host: ActivationHost) {
     const { key, incarnation } = load;
@@ -183,14 +175,6 @@ export class InstanceServices {
     if (!this.isAdapting) this.host.report({ kind: 'adapting', activation: this.number });
     this.isAdapting = true;
     return undefined;
-  }
-
-  useFeature(feature: StoredFeature): void {
-    if (this.#features?.has(feature)) return;
-    const isWithheld = this.host.withheld?.includes(feature) === true;
-    this.host.report({ kind: 'feature', activation: this.number, feature, isWithheld });
-    if (isWithheld) throw new UpgradePendingError(STORED_FEATURES[feature]);
-    this.#features = new Set(this.#features).add(feature);
   }
 
   deadLetter(path: ChildPath, event: EventObject, reason: DeadLetterReason): void {

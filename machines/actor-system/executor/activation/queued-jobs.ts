@@ -7,7 +7,6 @@ import type { SavedInstance } from '../../data/saved-machine.ts';
 import { DATA_BYTES_MAX } from '../../data/user-data.ts';
 import { machineOf } from '../../messages/addresses.ts';
 import type { JobPlace, JobSummary, MachineSummary, State } from '../../messages/executor-messages.ts';
-import type { StoredFeature } from '../../messages/features.ts';
 import type { ActivationHost } from './activation-host.ts';
 import { Snapshots } from './snapshots.ts';
 import { attributesOfSaved } from './stored-terms.ts';
@@ -38,7 +37,6 @@ export function queueJob(
   const { actor, input } = start;
   const job = queuedJobNamed(machineOf(actor), host);
   if (job === undefined || loadsAllJobs(host) || inputBytes > INPUT_BYTES_MAX) return undefined;
-  if (job.summary.features.some((feature) => host.withheld?.includes(feature))) return undefined;
   const { machine } = host.machineNamed(machineOf(actor))!;
   const snapshots = new Snapshots(actor, host);
   let attributes!: ReturnType<typeof attributesOfSaved>;
@@ -70,12 +68,9 @@ function queuedJobNamed(
   const definition = functionOf(host.machineNamed(machine)?.machine);
   if (definition?.job === undefined) return undefined;
   const { job: code, signature } = definition;
-  const { queue, interruptionsMax } = code.policy;
+  const { queue } = code.policy;
   if (queue === undefined || !host.code.queues.has(queue)) return undefined;
-  const features: StoredFeature[] = Number.isFinite(interruptionsMax)
-    ? ['queues', 'interruptionsMax']
-    : ['queues'];
-  return { code, summary: { name: code.step.name, id: code.step.id, queue, signature, features } };
+  return { code, summary: { name: code.step.name, id: code.step.id, queue, signature } };
 }
 
 function placeFor({ policy }: JobCode, input: unknown): JobPlace {

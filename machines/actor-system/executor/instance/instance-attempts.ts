@@ -1,12 +1,7 @@
 import type { AnyActorRef, EventObject } from 'xstate';
 import type { Alarm, Cancel } from '../../../../actors/core/world.ts';
 import { logicOf, scheduledEventsOf } from '../../../../actors/xstate/actors.ts';
-import {
-  QueueMissingError,
-  TooManyInterruptionsError,
-  TooManyLostLoansError,
-  UpgradePendingError,
-} from '../../api/errors.ts';
+import { QueueMissingError, TooManyInterruptionsError, TooManyLostLoansError } from '../../api/errors.ts';
 import { idempotencyKey } from '../../api/gated-machine.ts';
 import { type AttemptEnded, describeError } from '../../api/retry/attempt.ts';
 import type {
@@ -20,7 +15,6 @@ import type {
 import { ATTEMPT_ENDED } from '../../api/retry/attempt-host.ts';
 import { attemptOf } from '../../api/retry/attempt-number.ts';
 import { resolveIn, type Scope } from '../../api/scope.ts';
-import type { StepsHost } from '../../api/steps/host.ts';
 import type { StepAttempts } from '../../api/steps/work/step-attempts.ts';
 import { claimOf, placeOf } from '../../data/queues/claims.ts';
 import type { SavedPlace } from '../../data/saved-machine.ts';
@@ -34,7 +28,6 @@ import {
   type State,
   ticketOf,
 } from '../../messages/executor-messages.ts';
-import type { StoredFeature } from '../../messages/features.ts';
 import { isPendingPromise, stepOf } from '../definitions/logic-kinds.ts';
 import type { LogicLocator } from '../definitions/logic-locator.ts';
 import type { DeclaredQueues } from '../module/declared-queues.ts';
@@ -46,7 +39,7 @@ import type { Interception } from './interception.ts';
 /** A job without `interruptionsMax` fails after this many unplanned losses of a borrower. */
 const LOST_LOANS_MAX = 8;
 
-export interface InstanceAttemptsOptions extends Partial<Pick<StepsHost, 'useFeature'>> {
+export interface InstanceAttemptsOptions {
   readonly key: ActorKey;
   readonly logic: LogicLocator;
   readonly data?: UserData;
@@ -172,7 +165,6 @@ export class InstanceAttempts implements AttemptHost {
   countInterruptions(child: AnyActorRef, due: DueAttempt): number {
     const { key, starts } = this.#options;
     const { step, interruptionsMax = Number.POSITIVE_INFINITY, saved } = due;
-    if (Number.isFinite(interruptionsMax)) this.#useFeature(child, 'interruptionsMax');
     const {
       interruptions = 0,
       charged = 0,
@@ -276,13 +268,9 @@ export class InstanceAttempts implements AttemptHost {
   acquire(child: AnyActorRef, request: PermitRequest): Cancel {
     const { acceptedMs = this.#options.timeMs(), timerMs = acceptedMs } = this.#options;
     const { attempt, queue, start } = request;
-    if (queue !== undefined) {
-      this.checkQueue(child, queue);
-      this.#useFeature(child, 'queues');
-    }
+    if (queue !== undefined) this.checkQueue(child, queue);
     // A missing queue is still claimed, so that the shard stores the place.
-    const mayClaim =
-      !this.#exhausted?.has(child) && !(this.#blocked?.get(child) instanceof UpgradePendingError);
+    const mayClaim = !this.#exhausted?.has(child);
     this.#options.compareLimits?.(request);
     const ticket = ticketOf(this.#family.numberOf(child), attempt);
     // A retry joins the end, even if its back-off was due earlier.
@@ -355,14 +343,6 @@ export class InstanceAttempts implements AttemptHost {
   #block(child: AnyActorRef, reason: Error): void {
     this.#blocked ??= new Map();
     this.#blocked.set(child, reason);
-  }
-
-  #useFeature(child: AnyActorRef, feature: StoredFeature): void {
-    try {
-      this.#options.useFeature?.(feature);
-    } catch (error) {
-      this.#block(child, error as Error);
-    }
   }
 
   /**

@@ -7,7 +7,6 @@ import { HEADROOM_BYTES } from '../../api/steps/room.ts';
 import { DATA_BYTES_MAX, type PackOptions, type UserData } from '../../data/user-data.ts';
 import type { ActorKey, ChildPath } from '../../messages/addresses.ts';
 import type { DeadLetterReason } from '../../messages/dead-letters.ts';
-import type { StoredFeature } from '../../messages/features.ts';
 import type { LogicLocator } from '../definitions/logic-locator.ts';
 import type { Addresses } from './addresses.ts';
 
@@ -27,7 +26,6 @@ export interface InstanceFunctionsOptions
       | 'isAcknowledged'
       | 'isCancelQueued'
       | 'unsavedMacrosteps'
-      | 'useFeature'
       | 'warnOnce'
     >
   > {
@@ -144,10 +142,6 @@ export class InstanceFunctions implements StepsHost {
   beginAdapting(): boolean {
     const error = this.#options.beginAdapting?.();
     return error === undefined || !this.refuse(error);
-  }
-
-  useFeature(feature: StoredFeature): void {
-    this.#options.useFeature?.(feature);
   }
 
   refuse(error: unknown): boolean {

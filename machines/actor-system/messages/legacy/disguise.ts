@@ -1,30 +1,22 @@
 /*
- * Needed by `23aa630a` and earlier releases, which crash on a kind of operation that they do not know. They read a
- * disguised operation as the end of a subscription that does not exist, and return null. A sender cannot know which
- * release will own a shard when its message arrives, so it disguises every later kind.
+ * Needed by `3e78fdb7` and earlier releases, which disguise the later kinds of operations as the end of a subscription, both in
+ * messages and in stored mailboxes. This release only decodes that form.
  */
 
 type Data = readonly [kind: string, machine: string, id: string, ...fields: unknown[]];
 
 const MASK = 'unsubscribe';
 
-/** The kinds that `af85779` reads. Never add one. */
+/** The kinds that those releases do not disguise. Never add one. */
 const PLAIN_KINDS: ReadonlySet<string> = new Set(
   'start send ask post done error outcome input timer read subscribe unsubscribe watch unwatch retry stop'.split(
     ' ',
   ),
 );
 
-/** The result of such an operation must never be null, which means that the shard has ignored it. */
+/** The result of such an operation must never be null, because a client of 0.4.0 would report a rejection. */
 export function isDisguised(kind: string): boolean {
   return !PLAIN_KINDS.has(kind);
-}
-
-export function disguised(data: Data): Data {
-  if (!isDisguised(data[0])) return data;
-  const [kind, machine, id, ...fields] = data;
-  // `23aa630a` reads the fields of `keyed` in place. Others are nested, so that none is mistaken for a trace.
-  return [MASK, machine, id, kind, ...(kind === 'keyed' ? fields : [fields])];
 }
 
 export function undisguised(data: Data): Data {

@@ -3,7 +3,7 @@ import { type Addressed, BARE, type Definition } from './definition.ts';
 
 /**
  * Asks whether a run is active. Unlike a watch, it bypasses the mailbox, which a pause blocks, and it notices a retry.
- * A client sends one without an `occurrence` to learn whether all processes support schedules.
+ * A client of 0.4.0 sends one without an `occurrence` to learn whether all processes support schedules.
  */
 export interface ProbeOperation extends Addressed {
   readonly kind: 'probe';

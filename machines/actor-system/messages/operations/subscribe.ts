@@ -4,9 +4,9 @@ import { ADDRESSED, type Addressed, type Definition, TRACE_AFTER_6 } from './def
 export interface SubscribeOperation extends Addressed {
   readonly kind: 'subscribe' | 'unsubscribe';
   readonly subscription: number;
-  /** Whether the subscriber needs no macrostep but the last. Earlier releases ignore it and send all macrosteps. */
+  /** Whether the subscriber needs no macrostep but the last. */
   readonly skipsActive?: boolean;
-  /** False for the clients of earlier releases, which need whole snapshots. */
+  /** Without this, a shard of 0.4.0 sends only whole snapshots. */
   readonly acceptsPatches?: boolean;
 }
 

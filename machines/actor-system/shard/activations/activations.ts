@@ -93,7 +93,6 @@ export class Activations {
     actor.executorPause = undefined;
     actor.isAdapting = false;
     actor.hasHeldService = false;
-    actor.awaitedFeature = undefined;
     const isBackground = actor.isBackgroundAt(this.#options.clock.now());
     const unstarted = this.#options.limiter.unstartedTicketsOf(key);
     const isLent = this.#options.remote?.lendIfGranted(actor);

@@ -171,7 +171,7 @@ export class RemoteAttempts {
     const record = { key, incarnation, path, child, attempt, permit, sequence: 0 };
     this.#write(holderOf(executors.run, thread), number, record);
     this.#options.starts.noteRemote(actor, child, 'started');
-    handover.noteDetached(thread, number, permit?.limits.queue);
+    handover.noteDetached(thread, number);
   }
 
   /** Offers the attempt of a job that is about to be loaded, if its permit names a borrower. Returns whether it has. */

@@ -1,7 +1,6 @@
 import type { Caller } from '../../messages/addresses.ts';
 import { type ActorKey, keyOf, uniqueName } from '../../messages/addresses.ts';
 import type { Reply, Result } from '../../messages/client-messages.ts';
-import type { Feature } from '../../messages/features.ts';
 import type { InputOperation } from '../../messages/operations/input.ts';
 import { isEvent, isReadOnly, type Kind, type Operation } from '../../messages/operations.ts';
 import type { Activations, Source } from '../activations/activations.ts';
@@ -24,9 +23,6 @@ import type { HeldInputs } from './held-inputs.ts';
 /** A crowded shard loads this many actors per turn for the operations of other actors, and postpones the rest. */
 const CROWDED_LOADS_MAX = 16;
 
-/** A shard that has just started learns within this time what the running members support. */
-const FEATURE_CHECK_MS = 5000;
-
 /** Who has sent an operation. Only a client has a `caller` and a stream. */
 export interface Call {
   readonly source: Source;
@@ -44,8 +40,6 @@ export interface Acceptor<Op> {
     key?(operation: Op): string | undefined;
     /** When the operations that were committed to the inbox earlier must come first. They may start the actor. */
     readonly inbox: 'always' | 'ifMissing' | 'never';
-    /** Returns the feature that every process which may own the shard must have. Otherwise, the call is rejected. */
-    feature?(operation: Op): Feature | undefined;
   };
   /** Whether a crowded shard may queue the operation without calling `accept`, if another actor has sent it. */
   readonly isPostponable: boolean;
@@ -81,7 +75,6 @@ interface IntakeOptions {
   readonly replies: Replies;
   readonly streams: Streams;
   readonly clock: ShardClock;
-  readonly supports: ShardBackend['supports'];
   readonly mailboxMax: number;
   readonly durability: Durability;
   readonly fitsKey: ShardBackend['fitsKey'];
@@ -92,7 +85,6 @@ interface IntakeOptions {
 /** Passes each arriving operation to its handler, and provides the steps that handlers share. */
 export class Intake {
   readonly #options: IntakeParts;
-  readonly #startMs: number;
   #incarnations = 0;
   #crowdedLoads = 0;
   /** Set while {@link acceptStored} runs. */
@@ -101,7 +93,6 @@ export class Intake {
 
   constructor(options: IntakeOptions) {
     this.#options = { ...options, intake: this };
-    this.#startMs = options.clock.now();
   }
 
   /** Makes the reads with which operations are accepted. See `Reads`. */
@@ -148,12 +139,6 @@ export class Intake {
     });
   }
 
-  /** Returns whether it is too early to accept or reject an operation. Its sender repeats it. */
-  isTooEarly(operation: Operation): boolean {
-    const isUnknown = this.#isSupported(operation) === undefined;
-    return isUnknown && this.#options.clock.now() < this.#startMs + FEATURE_CHECK_MS;
-  }
-
   /** Accepts an operation from a client or from another actor. Operations from actors have no `caller`. */
   accept(operation: Operation, caller?: Caller, openStream?: Call['openStream']): Result {
     const parts = this.#options;
@@ -163,7 +148,6 @@ export class Intake {
     const call = { caller, openStream, source: this.#sourceOf(operation, caller) };
     const intercepted = handler.intercept?.(operation, call, parts);
     if (intercepted !== undefined) return intercepted;
-    if (!this.#isSupported(operation)) return 'notUpgraded';
     const key = keyOf(operation);
     const needsActor = handler.needs.actor && fitsKey(key);
     const mayPostpone = needsActor && handler.isPostponable && caller === undefined;
@@ -232,11 +216,6 @@ export class Intake {
     const { handlers, fitsKey } = this.#options;
     const keys = operations.filter(({ kind }) => handlers[kind].needs.actor).map(keyOf);
     return [...new Map(keys.map((key) => [uniqueName(key), key])).values()].filter(fitsKey);
-  }
-
-  #isSupported(operation: Operation): boolean | undefined {
-    const feature = this.#options.handlers[operation.kind].needs.feature?.(operation);
-    return feature === undefined || this.#options.supports(feature);
   }
 
   /**

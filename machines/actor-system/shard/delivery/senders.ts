@@ -90,7 +90,6 @@ export class Senders {
     const { transaction, intake, entries, replies, streams } = this.#options;
     const { session, first, acknowledged, stream, received, awaiting, from } = message;
     const operations = message.operations.map(OPERATION.decode);
-    if (operations.some((operation) => intake.isTooEarly(operation))) return;
     const openStream = () => streams.open(session, stream, from);
     let tentative = 0;
     const applied = this.#clients.apply(session, { first, acknowledged, operations }, (operation, number) => {

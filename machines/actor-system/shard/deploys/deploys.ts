@@ -104,11 +104,11 @@ export class Deploys {
     const names = queues.map(([name]) => name);
     changed.push(...summaries.filter(({ machine }) => machines.noteQueues(machine, names)));
     const hasLostJobs = reindex.noteMachines(summaries);
-    if (isFirst || changed.length > 0 || hasLostJobs) this.repeat();
+    if (isFirst || changed.length > 0 || hasLostJobs) this.#repeat();
   }
 
   /** Starts the background work from its beginning, which includes trying the stranded actors again. */
-  repeat(): void {
+  #repeat(): void {
     if (this.#deployed === undefined) return;
     this.#isSettled = false;
     this.#work = this.#applyDeploy(new Set(this.#deployed.keys()));
@@ -209,10 +209,6 @@ export class Deploys {
       if (actor === undefined) {
         loaded?.([machine, id], false);
         continue;
-      }
-      if (actor.awaitsUpgrade) {
-        runner.change(actor, 'load');
-        runner.advance(actor);
       }
       loading.add(actor);
       settle(actor);

@@ -4,7 +4,6 @@ import { type ActorKey, machineOf, uniqueName } from '../../messages/addresses.t
 import { type IndexedReport, type MachineSummary, NO_ENTRY } from '../../messages/executor-messages.ts';
 import type { SearchState } from '../../messages/inquiries.ts';
 import { type IndexedValues, NO_ATTRIBUTES, type Term, unindexedTermOf } from '../../messages/terms.ts';
-import type { ShardBackend } from '../backend.ts';
 import type { Executors } from '../executors/executors.ts';
 import type { Probation } from '../probation/probation.ts';
 import type { ActorRows } from '../state/actor-rows.ts';
@@ -44,7 +43,6 @@ interface ReindexOptions {
   readonly records: ActorRecords;
   readonly rows: ActorRows;
   readonly reads: Reads;
-  readonly supports: ShardBackend['supports'];
 }
 
 /**
@@ -61,8 +59,6 @@ export class Reindex {
   readonly #culprits = new Map<string, number>();
   #work: Work | undefined;
   #hasBegun = false;
-  #isUpgraded = false;
-  #hasIgnoredReports = false;
 
   constructor(options: ReindexOptions) {
     this.#options = options;
@@ -70,7 +66,6 @@ export class Reindex {
 
   /** Returns whether the index has the attributes of all actors of a machine. */
   stateOf(machine: string): SearchState {
-    if (this.#waitsForUpgrade(machine)) return { kind: 'upgrading' };
     return searchStateOf(this.#options.machines.attributesOf(machine));
   }
 
@@ -129,8 +124,7 @@ export class Reindex {
   noteTerms({ key, name, summary }: ManagedActor, terms: readonly Term[], json: string | undefined): void {
     this.#jobs.delete(name);
     this.#options.rows.note(key, summary, json);
-    if (this.#waitsForUpgrade(machineOf(key))) this.#hasIgnoredReports = true;
-    else this.#options.directory.setTerms(key, terms);
+    this.#options.directory.setTerms(key, terms);
   }
 
   noteIndexed({ activation, terms, json }: IndexedReport): void {
@@ -160,15 +154,6 @@ export class Reindex {
     this.#work.next();
   }
 
-  /** A shard of an earlier release would leave the records of terms behind. The pass that follows covers all actors. */
-  #waitsForUpgrade(machine: string): boolean {
-    const { machines, supports } = this.#options;
-    this.#isUpgraded ||= supports('format8') === true;
-    if (this.#isUpgraded) return false;
-    const pass = machines.attributesOf(machine)?.pass;
-    return pass !== undefined && pass.afterId === undefined;
-  }
-
   *#run(names: readonly string[]): Work {
     const { machines } = this.#options;
     const complete = names.filter((machine) => machines.attributesOf(machine)!.pass === undefined);
@@ -180,7 +165,6 @@ export class Reindex {
     const { background, machines, records } = this.#options;
     let { pass } = machines.attributesOf(machine)!;
     if (pass === undefined) return;
-    while (this.#waitsForUpgrade(machine)) yield;
     // The pass finds only the actors that are on disk.
     yield* background.untilDurable();
     records.settle();
@@ -245,8 +229,7 @@ export class Reindex {
   #begin(key: ActorKey, isForRows: boolean): number {
     const { directory, machines } = this.#options;
     const hasFunction = machines.attributesOf(machineOf(key))?.signature !== undefined;
-    const hasReported =
-      hasFunction && !this.#hasIgnoredReports && directory.inMemory(key)?.state === 'running';
+    const hasReported = hasFunction && directory.inMemory(key)?.state === 'running';
     if (hasReported && !isForRows) return 0;
     const record = directory.recordOf(key);
     if (record === undefined) return 0;

@@ -7,7 +7,6 @@ import type { Report, Task, TaskFrame } from '../../messages/executor-messages.t
 import { bytesOf } from '../../messages/operations.ts';
 import { placeActor } from '../../messages/placement.ts';
 import type { ProcessLimits } from '../../settings.ts';
-import type { DataLevel } from '../storage/data-level.ts';
 
 export type UnsentTask = Task & {
   /** Until the journal is durable up to this number, the executor could do nothing useful, so the task travels only with others. */
@@ -55,7 +54,6 @@ interface ExecutorsOptions {
   readonly channel: number | undefined;
   readonly durable: number;
   readonly partitions: number;
-  readonly level: DataLevel;
 }
 
 /**
@@ -72,13 +70,12 @@ export class Executors {
   routeChanges = 0;
   readonly #listener: ExecutorsListener;
   readonly #defer: Defer;
-  readonly #level: DataLevel;
   /** The journal is durable up to this sequence number. */
   #durable: number;
   #lastActivation: number;
 
   constructor(
-    { run, channel, durable, partitions, level }: ExecutorsOptions,
+    { run, channel, durable, partitions }: ExecutorsOptions,
     listener: ExecutorsListener,
     defer: Defer,
   ) {
@@ -86,7 +83,6 @@ export class Executors {
     this.#durable = durable;
     this.#listener = listener;
     this.#defer = defer;
-    this.#level = level;
     this.#lastActivation = ownerFloorOf(channel ?? run);
     this.partitions = Array.from({ length: partitions }, (_, number) => ({
       number,
@@ -198,11 +194,8 @@ export class Executors {
     if (!hasWork && notified >= Math.min(awaited, this.#durable)) return false;
     link.notified = this.#durable;
     link.tasks = [];
-    const { withheld } = this.#level;
     for (const { items } of partsBySize(tasks, sizeOf))
-      link.worker.post(
-        packTasks({ kind: 'tasks', epoch: link.epoch, durable: this.#durable, tasks: items, withheld }),
-      );
+      link.worker.post(packTasks({ kind: 'tasks', epoch: link.epoch, durable: this.#durable, tasks: items }));
     return tasks.some(({ kind }) => kind === 'deliver' || kind === 'load' || kind === 'stop');
   }
 

@@ -9,7 +9,6 @@ import type { Loads } from '../activations/loads.ts';
 import type { Streams } from '../responses/streams.ts';
 import type { Entry } from '../state/mailbox-entries.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
-import type { DataLevel } from '../storage/data-level.ts';
 
 /** A larger input is decoded on an executor, because leases and heartbeats share the shard's thread. */
 const INPUT_BYTES_MAX = 2048;
@@ -18,7 +17,6 @@ interface PlainJobsOptions {
   readonly summaryOf: (machine: string) => MachineSummary | undefined;
   readonly loads: Loads;
   readonly streams: Streams;
-  readonly level: DataLevel;
   readonly timeMs: () => number;
 }
 
@@ -38,7 +36,7 @@ export class PlainJobs {
     { data, trace }: StartOperation,
     { acceptedMs, wasSent }: Entry,
   ): State | undefined {
-    const { summaryOf, loads, streams, level, timeMs } = this.#options;
+    const { summaryOf, loads, streams, timeMs } = this.#options;
     const summary = summaryOf(machineOf(key));
     if (summary?.job === undefined) return undefined;
     // The job must not overtake an earlier start, which may be for the same queue.
@@ -46,10 +44,8 @@ export class PlainJobs {
     // Only executors create spans.
     if (trace !== undefined || (data?.byteLength ?? 0) > INPUT_BYTES_MAX) return undefined;
     const { job, version } = summary;
-    if (level.withheld.some((feature) => job.features.includes(feature))) return undefined;
     const decoded = this.#decode(data);
     if (decoded === undefined) return undefined;
-    for (const feature of job.features) level.noteUsed(feature);
     const start: JobStart = {
       actor: key,
       job,

@@ -178,7 +178,7 @@ export class Runner {
       else this.#options.mailboxes.finish(entry, { kind: 'failed', error: actor.result });
   }
 
-  /** Responds to the callers that need not wait until a paused or waiting actor continues. */
+  /** Responds to the callers that need not wait until a paused actor continues. */
   releaseCallers(actor: ManagedActor): void {
     this.#options.mailboxes.acknowledgeSends(actor);
     const isReader = (entry: Entry): boolean =>
@@ -190,7 +190,6 @@ export class Runner {
   read(actor: ManagedActor): Reply | undefined {
     const { state, result } = actor;
     if (state === 'absent') return { kind: 'noActor' };
-    if (actor.awaitsUpgrade) return snapshotReplyOf(actor);
     if (state === 'unreadable') return { kind: 'failed', error: result };
     if (state === 'paused' && actor.hasSnapshot) return snapshotReplyOf(actor);
     if (state === 'evicted' && this.#options.limiter.isQueuedJob(actor)) return snapshotReplyOf(actor);

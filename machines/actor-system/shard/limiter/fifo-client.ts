@@ -1,4 +1,4 @@
-import { QueueDelayedError, UpgradePendingError } from '../../api/errors.ts';
+import { QueueDelayedError } from '../../api/errors.ts';
 import { machineOf } from '../../messages/addresses.ts';
 import { ticketOf } from '../../messages/executor-messages.ts';
 import { type FifoNote, type FifoNotes, hasRate } from '../../messages/limiter-messages.ts';
@@ -13,8 +13,6 @@ import {
   type PermitRequest,
   type ProtocolOptions,
   processOf,
-  RESEND_MS,
-  throttle,
 } from './protocol.ts';
 import type { QueueRecords } from './queue-records.ts';
 import type { RateRecords } from './rate-records.ts';
@@ -47,14 +45,10 @@ export class FifoClient implements PermitClient {
   readonly #byRequest = new Map<PermitRequest, Ticket>();
   /** The tickets whose permits have arrived in this turn. */
   readonly #granted = new Set<Ticket>();
-  /** The tickets that an earlier release would misread, for as long as a process may run one. */
-  readonly #withheld = new Set<Ticket>();
-  readonly #scheduleTurn: () => void;
-  #hasWarned = false;
   /** The shards that wait for all of this shard's tickets, including those of its stored waiters. */
   readonly #incomplete = new Set<string>();
-  /** For each shard whose current run has listed its tickets, whether it understands `flush`. */
-  readonly #canFlush = new Map<string, boolean>();
+  /** The shards whose current run has listed its tickets. */
+  readonly #listed = new Set<string>();
   readonly #flushes: Flushes;
   /** Whether this shard has made requests for all its stored waiters. No permit is granted before. */
   hasAllWaiters = false;
@@ -64,7 +58,6 @@ export class FifoClient implements PermitClient {
     this.#routes = routes;
     this.#queues = queues;
     this.#options = options;
-    this.#scheduleTurn = throttle(options.clock, RESEND_MS, () => {});
     this.#channels = new FifoChannels(options, {
       connected: (node) => this.#connected(node),
       received: (node, note) => this.#handle(node, note),
@@ -72,16 +65,16 @@ export class FifoClient implements PermitClient {
       isBusy: () => this.#byNumber.size > 0 || !this.#coordinator.isEmpty,
     });
     this.#flushes = new Flushes(options, (to, note) => this.#send(to, note));
-    this.#canFlush.set(options.node, true);
+    this.#listed.add(options.node);
     const others = options.nodes.filter((node) => node !== options.node);
     this.#coordinator = new FifoCoordinator(
       options,
       rates,
       queues,
       {
-        canFlush: (node) => {
-          if (!this.#canFlush.has(node)) this.#channels.connectAll();
-          return this.#canFlush.get(node);
+        hasListed: (node) => {
+          if (!this.#listed.has(node)) this.#channels.connectAll();
+          return this.#listed.has(node);
         },
         send: (node, note) => this.#send(node, note),
       },
@@ -108,7 +101,7 @@ export class FifoClient implements PermitClient {
   }
 
   acquire(request: PermitRequest): void {
-    const { total, priority, queue } = request.limits;
+    const { total, queue } = request.limits;
     // All keys of a total have the same coordinator.
     const root = queue === undefined ? (total?.pool ?? request.semaphore) : semaphoreOfQueue(queue);
     const coordinator = coordinatorOf(root, this.#options.nodes);
@@ -116,10 +109,7 @@ export class FifoClient implements PermitClient {
     const ticket: Ticket = { number: ++this.#lastTicket, request, coordinator, state };
     this.#byNumber.set(ticket.number, ticket);
     this.#byRequest.set(request, ticket);
-    const isNew = queue === undefined && (total ?? priority) !== undefined;
-    if (isNew && (this.#withheld.size > 0 || !this.#options.supports('fairQueues')))
-      this.#withheld.add(ticket);
-    else this.#announce(ticket);
+    this.#announce(ticket);
   }
 
   noteStarted(request: PermitRequest): void {
@@ -136,7 +126,6 @@ export class FifoClient implements PermitClient {
     this.#byNumber.delete(ticket.number);
     this.#byRequest.delete(request);
     this.#granted.delete(ticket);
-    if (this.#withheld.delete(ticket)) return;
     const declined = request.declined === 'unavailable' && { unavailable: processOf(request)! };
     this.#send(ticket.coordinator, { kind: 'closed', ticket: ticket.number, ...declined });
   }
@@ -146,8 +135,7 @@ export class FifoClient implements PermitClient {
   }
 
   advance(granted: (request: PermitRequest) => void): void {
-    const knowsReleases = this.#announceWithheld();
-    const isComplete = knowsReleases && this.hasAllWaiters;
+    const isComplete = this.hasAllWaiters;
     if (isComplete) this.#announceComplete();
     do {
       this.#flushes.advance();
@@ -193,23 +181,6 @@ export class FifoClient implements PermitClient {
     return own && { rank: own.rank, queues: own.queues.filter(([name]) => isThere(name)) };
   }
 
-  /** Returns false while it is unknown which releases are running. */
-  #announceWithheld(): boolean {
-    if (this.#withheld.size === 0) return true;
-    const isSupported = this.#options.supports('fairQueues');
-    if (isSupported) {
-      for (const ticket of this.#withheld) this.#announce(ticket);
-      this.#withheld.clear();
-      return true;
-    }
-    this.#scheduleTurn();
-    if (isSupported === undefined) return false;
-    if (!this.#hasWarned)
-      this.#options.transaction.warn(new UpgradePendingError('uses `total` or `priority`', 'an attempt'));
-    this.#hasWarned = true;
-    return true;
-  }
-
   #announce({ number, request, coordinator, state }: Ticket): void {
     const { semaphore, limits, sinceMs, processMax, job, unfit, isMoving } = request;
     const process = processOf(request);
@@ -239,11 +210,6 @@ export class FifoClient implements PermitClient {
     if (note.kind === 'granted') {
       const ticket = this.#byNumber.get(note.ticket);
       if (ticket === undefined) return;
-      if (ticket.request.isMoving) {
-        // The coordinator runs an earlier release, which has no placeholders.
-        this.release(ticket.request);
-        return;
-      }
       ticket.request.borrower = note.borrower;
       ticket.request.hasRate = note.hasRate ?? hasRate(ticket.request.limits);
       ticket.state = ticket.request.hasRate ? 'granted' : 'started';
@@ -254,7 +220,7 @@ export class FifoClient implements PermitClient {
       this.#flushes.add(from, note);
       return;
     }
-    if (note.kind === 'complete') this.#canFlush.set(from, note.canFlush === true);
+    if (note.kind === 'complete') this.#listed.add(from);
     if (note.kind === 'closed' && note.unavailable !== undefined)
       this.#routes.noteUnavailable(note.unavailable);
     if (note.kind === 'opened' && !this.#coordinator.isRecovered) this.#channels.connectAll();
@@ -277,11 +243,10 @@ export class FifoClient implements PermitClient {
 
   /** Lists this shard's tickets again for a new run of another shard, because coordinators do not store them. */
   #connected(node: string): void {
-    this.#canFlush.delete(node);
+    this.#listed.delete(node);
     this.#flushes.noteNewRun(node);
     this.#coordinator.noteNewRun(node);
-    for (const ticket of this.#byNumber.values())
-      if (ticket.coordinator === node && !this.#withheld.has(ticket)) this.#announce(ticket);
+    for (const ticket of this.#byNumber.values()) if (ticket.coordinator === node) this.#announce(ticket);
     this.#incomplete.add(node);
   }
 }

@@ -216,7 +216,7 @@ export class FifoCoordinator {
   #open(node: string, note: Extract<FifoNote, { readonly kind: 'opened' }>): void {
     const { ticket: number, state, concurrencyMax, rate, priority, total, queue } = note;
     const { process, processMax, job, unfit } = note;
-    const { sinceMs = this.#options.arrivals.nextMs() } = note;
+    const { sinceMs } = note;
     const semaphore = this.#semaphoreOf(note.pool, rate, this.#totalOf(note));
     semaphore.declared?.keys.add(semaphore);
     const ticket = {

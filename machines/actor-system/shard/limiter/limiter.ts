@@ -92,7 +92,7 @@ interface LimiterOptions
  * - Logic with any option but `concurrencyMax`, or a step, uses `FifoClient`. It sends each request over `FifoChannels` to
  *   `FifoCoordinator`, which serves the waiters in order. `RateRecords` stores the sliding window of each rate.
  * - Other logic uses `CountingClient`. It sends only the number of its waiters to `CountingCoordinator`, which
- *   serves the shards round-robin. Earlier releases use this protocol for such logic, and the protocols share no
+ *   serves the shards round-robin. Release 0.4.0 uses this protocol for such logic, and the protocols share no
  *   permits, so changing it would allow twice the limit during a rolling deploy.
  *
  * No message cancels a request. Each state that an executor reports lists all claims of the actor, and {@link update}
@@ -120,8 +120,6 @@ export class Limiter {
   readonly #claimants = new Map<string, Claimant>();
   /** The permits of remote attempts, by actor. */
   readonly #adopted = new Map<string, Set<PermitRequest>>();
-  /** The requests that have had a permit, and whose slot has become available since. */
-  readonly #withSlot: PermitRequest[] = [];
   /** The requests of loaded jobs that have a permit for another process. */
   readonly #toLend = new Set<PermitRequest>();
   readonly #warned = new Set<string>();
@@ -427,8 +425,7 @@ export class Limiter {
       if (actor?.state === 'running') this.#send(actor, request);
     };
     this.#counting.advance(granted);
-    for (const request of this.#withSlot.splice(0)) if (isWaiting(request)) granted(request);
-    fifo.advance((request) => this.#takeSlot(request) && granted(request));
+    fifo.advance(granted);
     if (fifo.hasAllWaiters) this.#checkStored(actors);
     for (const request of this.#toLend) {
       if (request.state === 'granted') this.#reload(request, actors);
@@ -441,23 +438,6 @@ export class Limiter {
     request.lending = 'unloading';
     actors.reload(request.key);
     if (request.state !== 'sent') request.lending = undefined;
-  }
-
-  /** Returns whether the limit of this process lets a request use its permit now. A coordinator of 0.3.0 does not know that limit. */
-  #takeSlot(request: PermitRequest): boolean {
-    const { lending, clock } = this.#options;
-    const { key, limits, processMax, borrower } = request;
-    if (lending === undefined || processMax === undefined || borrower !== undefined) return true;
-    if (processMax === 0) {
-      // The request becomes a placeholder as soon as this process learns of that release.
-      const claimant = this.#claimants.get(uniqueName(key))!;
-      claimant.requests = claimant.requests.map((other) =>
-        other === request ? this.#requeue(other) : other,
-      );
-      return false;
-    }
-    request.slot = lending.takeSlot(limits.queue!, () => clock.defer(() => this.#withSlot.push(request)));
-    return request.slot.isAvailable;
   }
 
   #adoptedOf(name: string, ticket: string): PermitRequest | undefined {
@@ -609,9 +589,8 @@ export class Limiter {
   }
 
   #release(request: PermitRequest): void {
-    const { state, grantedMs, declined, slot } = request;
+    const { state, grantedMs, declined } = request;
     const hasRun = state === 'sent' && declined === undefined;
-    slot?.release();
     if (hasRun && grantedMs !== undefined) this.census.observe('queueRun', request, grantedMs);
     if (state !== 'released') request.client.release(request);
     request.state = 'released';

@@ -5,7 +5,6 @@ import type { Decline } from '../../messages/attempts/remote-attempts.ts';
 import type { Demand, EarlierStarts, Route } from '../../messages/limiter-messages.ts';
 import { placeActor } from '../../messages/placement.ts';
 import type { JobLabel } from '../../messages/queues.ts';
-import type { ShardBackend, Slot } from '../backend.ts';
 import type { ShardClock } from '../clock.ts';
 import type { Pace } from '../pace.ts';
 import type { ActorRecords } from '../storage/actor-records.ts';
@@ -29,7 +28,6 @@ export interface ProtocolOptions {
   readonly journal: JournalView;
   readonly reads: Reads;
   readonly records: Pick<ActorRecords, 'settle' | 'due'>;
-  readonly supports: ShardBackend['supports'];
   readonly transaction: Transaction;
   readonly clock: ShardClock;
   readonly pace: Pace;
@@ -59,12 +57,10 @@ export interface PermitRequest extends Route {
   /** Set while the job is unloaded for its loan, and then until the load with which that loan has begun is complete. */
   lending?: 'unloading' | 'loading' | undefined;
   declined?: Decline;
-  /** Set from the arrival of the permit, if the attempt runs in this process under a limit of its own. */
-  slot?: Slot;
   /** When the permit has arrived, and whether a rate must learn of its use. */
   grantedMs: number | undefined;
   hasRate: boolean;
-  /** Set for a placeholder: a request that keeps its place but gets no permit, because its actor is about to move, or must wait for an upgrade. */
+  /** Set for a placeholder: a request that keeps its place but gets no permit, because its actor is about to move. */
   readonly isMoving?: boolean;
   /** The request that has taken the place of this one. */
   successor?: PermitRequest;

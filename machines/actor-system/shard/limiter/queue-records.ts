@@ -11,14 +11,12 @@ import {
   type Steering,
   withOverrides,
 } from '../../messages/queues.ts';
-import type { DataLevel } from '../storage/data-level.ts';
 import type { ProtocolOptions } from './protocol.ts';
 import type { Routes } from './routes.ts';
 
 const UNCHANGED: Steering = { isPaused: false, overrides: {} };
 
 export interface QueueRecordsOptions {
-  readonly level: Pick<DataLevel, 'noteUsed'>;
   readonly rank: () => number;
   /** Makes an executor describe its code, unless one has been asked already. */
   readonly requestCode: () => void;
@@ -113,7 +111,6 @@ export class QueueRecords {
     const key = [TABLES.queue, '', id];
     this.#changes += 1;
     if (isPaused || Object.keys(overrides).length > 0) {
-      this.#options.level.noteUsed('queues');
       this.#steering.set(name, { isPaused, overrides });
       this.#options.persist(put(key, { isPaused, overrides }));
     } else {

@@ -1,5 +1,4 @@
 import { SynodError } from '../../../../actors/support/errors.ts';
-import { UpgradePendingError } from '../../api/errors.ts';
 import { type Borrower, mayBorrow } from '../../api/retry/next-start.ts';
 import type { ActorKey } from '../../messages/addresses.ts';
 import { machineOf } from '../../messages/addresses.ts';
@@ -23,7 +22,7 @@ class ZeroIgnoredError extends SynodError {
   }
 }
 
-export interface RoutesOptions extends Pick<ProtocolOptions, 'supports' | 'clock'> {
+export interface RoutesOptions extends Pick<ProtocolOptions, 'clock'> {
   readonly executors: Executors;
   readonly lending: Lending | undefined;
   readonly perProcess: ProcessLimits;
@@ -58,7 +57,7 @@ export class Routes {
    * @param mayBeJob False if a load has shown that the attempt is no job's, whatever its machine is now.
    */
   routeOf(key: ActorKey, queue: string | undefined, mayBeJob: boolean): RequestRoute {
-    const { executors, lending, perProcess, supports } = this.#options;
+    const { executors, lending, perProcess } = this.#options;
     const isMoving = executors.isHeld(key);
     if (queue === undefined) return { process: undefined, isMoving };
     const { link } = executors.partitionOf(key);
@@ -70,13 +69,8 @@ export class Routes {
     if (peers.ownJobs === undefined) return { ...route, isMoving: true };
     const machine = machineOf(key);
     const isJob = mayBeJob && peers.ownJobs.get(machine) === queue;
-    if (isJob && supports('loans')) return { ...route, job: machine };
+    if (isJob) return { ...route, job: machine };
     if (processMax !== 0) return route;
-    if (isJob) {
-      const use = `the option perProcess keeps from this worker, in the queue '${queue}',`;
-      peers.warnOnce(`upgrade ${queue}`, () => new UpgradePendingError(use, 'a job'));
-      return { ...route, isMoving: true };
-    }
     // If a deploy has given a job another queue, the permit only makes it move there.
     if (!(mayBeJob && peers.ownJobs.has(machine)))
       peers.warnOnce(`zero ${queue} ${machine}`, () => new ZeroIgnoredError(queue, machine));
@@ -117,7 +111,6 @@ export class Routes {
     const byQueue = new Map<string, Borrower[]>();
     return (request) => {
       if (request.processMax !== 0) return undefined;
-      if (!this.#options.supports('loans')) return 'upgradePending';
       const queue = request.limits.queue!;
       const borrowers = byQueue.get(queue) ?? this.#borrowersOf(queue);
       byQueue.set(queue, borrowers);
@@ -126,8 +119,8 @@ export class Routes {
   }
 
   #borrowersOf(queue: string): Borrower[] {
-    const { lending, supports } = this.#options;
-    if (lending === undefined || !supports('loans')) return [];
+    const { lending } = this.#options;
+    if (lending === undefined) return [];
     return lending.peers.all.flatMap(({ process, rank, isStaying, profile }) => {
       if (!isStaying || profile === undefined) return [];
       const jobs = profile.jobs.filter(([, other]) => other === queue).map(([machine]) => machine);

@@ -9,8 +9,7 @@ import type { ManagedActor } from '../state/managed-actor.ts';
 import type { Handler } from './handler.ts';
 
 export const cancel: Handler<'cancel'> = {
-  // A `call` has shut out the earlier releases, and would not repeat a rejected operation.
-  needs: { actor: true, inbox: 'ifMissing', feature: ({ caller }) => (caller ? undefined : 'cancel') },
+  needs: { actor: true, inbox: 'ifMissing' },
   isPostponable: false,
 
   /** No limit of the mailbox applies, because a backlog is a common reason to cancel. */
@@ -60,7 +59,7 @@ function deliver(
   if (caller !== undefined && state === 'failed')
     return intake.reply(caller, actor, { kind: 'failed', error: actor.record!.error });
   // An actor that only lacks its queue can be loaded for a cancellation. Any other load rejects the caller.
-  if (state === 'unreadable' && !actor.awaitsUpgrade) runner.change(actor, 'evict');
+  if (state === 'unreadable') runner.change(actor, 'evict');
   // Only its macrostep shows whether a statechart handles the event, but that of a paused actor may never come.
   return caller === undefined || (state !== undefined && actor.isBlocked)
     ? intake.enqueue(actor, event, undefined)

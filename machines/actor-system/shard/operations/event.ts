@@ -65,7 +65,7 @@ export function rejectEvent(
   // apply.
   const state = actor.stops === 0 ? actor.state : undefined;
   if (state === 'done') return intake.reject(actor, operation, 'ended');
-  const hasError = state === 'failed' || (state === 'unreadable' && !actor.awaitsUpgrade);
+  const hasError = state === 'failed' || state === 'unreadable';
   if (waiting !== undefined && hasError)
     return intake.reply(waiting, actor, { kind: 'failed', error: record?.error ?? actor.result });
   if (state === 'failed') return intake.reject(actor, operation, 'failed');

@@ -3,13 +3,7 @@ import { rejectEvent } from './event.ts';
 import type { Handler } from './handler.ts';
 
 export const keyed: Handler<'keyed'> = {
-  needs: {
-    actor: true,
-    inbox: 'ifMissing',
-    key: ({ hash }) => hash,
-    // An earlier release that took the shard over would lose the outcome. It would leave the keys intact.
-    feature: ({ awaits }) => (awaits === 'acceptance' ? undefined : 'format8'),
-  },
+  needs: { actor: true, inbox: 'ifMissing', key: ({ hash }) => hash },
   // A rejected event must leave its key free, and that decision needs the record of the actor.
   isPostponable: false,
 

@@ -6,7 +6,7 @@ import type { Handler } from './handler.ts';
  */
 
 export const pause: Handler<'pause'> = {
-  needs: { actor: true, inbox: 'ifMissing', feature: () => 'pause' },
+  needs: { actor: true, inbox: 'ifMissing' },
   isPostponable: false,
 
   accept(operation, actor, { caller }, { intake }) {

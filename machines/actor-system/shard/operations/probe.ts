@@ -4,11 +4,7 @@ import { SCHEDULE_MACHINE } from '../../messages/schedules.ts';
 import type { Handler } from './handler.ts';
 
 export const probe: Handler<'probe'> = {
-  needs: {
-    actor: true,
-    inbox: 'never',
-    feature: ({ occurrence }) => (occurrence === undefined ? 'schedules' : undefined),
-  },
+  needs: { actor: true, inbox: 'never' },
   isPostponable: false,
   accept({ id: run, occurrence }, actor, _call, { watchers }) {
     if (occurrence === undefined) return null;

@@ -36,8 +36,8 @@ export const unsubscribe: Handler<'unsubscribe'> = {
   },
 };
 
-function firstChangeOf({ state, record, result, awaitsUpgrade }: ManagedActor): Change {
-  const error = state === 'unreadable' && !awaitsUpgrade ? result : record?.error;
+function firstChangeOf({ state, record, result }: ManagedActor): Change {
+  const error = state === 'unreadable' ? result : record?.error;
   if (error !== undefined) return { kind: 'failed', error };
   if (record?.snapshot === undefined) return { kind: 'absent' };
   return { kind: 'current', revision: revisionOf(record), snapshot: record.snapshot.bytes };

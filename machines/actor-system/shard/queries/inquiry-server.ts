@@ -2,9 +2,7 @@ import type { Address, Received } from '../../../../actors/core/address.ts';
 import type { Cancel } from '../../../../actors/core/world.ts';
 import { sizeMark } from '../../../shared/limits.ts';
 import { type ActorKey, uniqueName } from '../../messages/addresses.ts';
-import type { List } from '../../messages/client-messages.ts';
 import type {
-  ActorPage,
   Inquire,
   Inquired,
   Inquiry,
@@ -13,7 +11,6 @@ import type {
   PackedDescription,
 } from '../../messages/inquiries.ts';
 import { INQUIRY, isAboutQueues, resultFormat, resultOfInquiry } from '../../messages/inquiries.ts';
-import { inquiryFor, listedFrom } from '../../messages/legacy/key-lists.ts';
 import { MEASUREMENT } from '../../messages/measurements.ts';
 import type { Activations } from '../activations/activations.ts';
 import type { ShardBackend } from '../backend.ts';
@@ -98,13 +95,6 @@ export class InquiryServer {
       wait,
       () => !intake.isFree(actor) || isInboxRead(),
     );
-  }
-
-  listKeys(request: Received<List>): void {
-    this.#wait(inquiryFor(request), (page) => {
-      if (page !== undefined)
-        this.#options.transaction.send(request.from, listedFrom(request, page as ActorPage));
-    });
   }
 
   /** Responds to the inquiries that no longer have to wait. Called on every turn. */

@@ -4,23 +4,16 @@ import { SnapshotLog } from '../../data/snapshot-log.ts';
 import type { Notification } from '../../messages/client-messages.ts';
 import type { State } from '../../messages/executor-messages.ts';
 
-/** The notifications of one macrostep, in the forms that the subscribers of its actor need. */
-export interface MacrostepNotifications {
-  /** Has each new version of the snapshot, as a patch if the executor has made one. */
-  readonly patched: Notification[];
-  /** Has only whole snapshots. Undefined unless a subscriber of an earlier release needs it. */
-  readonly whole: Notification[] | undefined;
-}
-
 /**
  * Applies the snapshots that an executor has reported to the record of their actor.
- * @param forms Receives the notifications. Undefined if the actor has no subscribers.
+ * @returns The notifications for the subscribers, if the actor has any. A snapshot is a patch if the executor has made one.
  */
 export function updateSnapshot(
   record: ActorRecord,
   { snapshot, notifications }: Pick<State, 'snapshot' | 'notifications'>,
-  forms: MacrostepNotifications | undefined,
-): MacrostepNotifications | undefined {
+  isObserved: boolean,
+): Notification[] | undefined {
+  const published: Notification[] | undefined = isObserved ? [] : undefined;
   let unapplied = snapshot;
   const update = (view: Uint8Array): Uint8Array => {
     // A view would keep the whole frame in memory.
@@ -33,11 +26,10 @@ export function updateSnapshot(
     const view = data ?? unapplied;
     if (data === undefined) unapplied = undefined;
     const copy = kind === 'emitted' ? new Uint8Array(data!) : view && update(view);
-    forms?.patched.push({ kind, data: copy ?? record.snapshot!.bytes });
-    forms?.whole?.push({ kind, data: kind === 'emitted' ? copy! : record.snapshot!.bytes });
+    published?.push({ kind, data: copy ?? record.snapshot!.bytes });
   }
-  if (unapplied === undefined) return forms;
+  if (unapplied === undefined) return published;
   const data = update(unapplied);
-  if (record.snapshot!.byteLength >= PATCHED_BYTES_MIN) forms?.patched.push({ kind: 'silent', data });
-  return forms;
+  if (record.snapshot!.byteLength >= PATCHED_BYTES_MIN) published?.push({ kind: 'silent', data });
+  return published;
 }

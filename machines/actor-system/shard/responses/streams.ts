@@ -7,10 +7,9 @@ import type { SnapshotLog } from '../../data/snapshot-log.ts';
 import type { Revision } from '../../messages/addresses.ts';
 import { keyOf, uniqueName } from '../../messages/addresses.ts';
 import type { Change, Poll, StreamLost, Update, Updates } from '../../messages/client-messages.ts';
-import { UPDATE } from '../../messages/client-messages.ts';
+import { type Notification, UPDATE } from '../../messages/client-messages.ts';
 import type { SubscribeOperation } from '../../messages/operations/subscribe.ts';
 import type { Transaction } from '../storage/transaction.ts';
-import type { MacrostepNotifications } from './macrostep-notifications.ts';
 
 /** A client that falls further behind than these limits loses its stream and is resynchronized. */
 const UPDATES_MAX = 10_000;
@@ -44,7 +43,6 @@ export interface Subscription {
   readonly stream: Stream;
   /** Whether the only macrostep that the subscriber receives is the one that reaches a final state. */
   readonly skipsActive: boolean;
-  readonly acceptsPatches: boolean;
   /** False while earlier operations are still queued in the actor's mailbox. */
   isActive: boolean;
 }
@@ -122,10 +120,10 @@ export class Streams {
    * Adds an inactive subscription. Returns undefined if the stream already has a subscription with this id.
    */
   subscribe(stream: Stream, operation: SubscribeOperation): Subscription | undefined {
-    const { subscription: id, skipsActive = false, acceptsPatches = false } = operation;
+    const { subscription: id, skipsActive = false } = operation;
     const actor = uniqueName(keyOf(operation));
     if (stream.subscriptions.has(id)) return undefined;
-    const subscription = { id, actor, stream, skipsActive, acceptsPatches, isActive: false };
+    const subscription = { id, actor, stream, skipsActive, isActive: false };
     stream.subscriptions.set(id, subscription);
     const byActor = skipsActive ? this.#toEnd : this.#toMacrosteps;
     byActor.set(actor, (byActor.get(actor) ?? new Set()).add(subscription));
@@ -154,20 +152,8 @@ export class Streams {
     this.#publishTo(this.#toEnd.get(actor), change);
   }
 
-  /** Returns an empty list for each form in which the subscribers of an actor need its macrosteps. */
-  formsFor(actor: string): MacrostepNotifications | undefined {
-    if (!this.isObserved(actor)) return undefined;
-    const needsWhole = [...this.#toMacrosteps.get(actor)!].some(({ acceptsPatches }) => !acceptsPatches);
-    return { patched: [], whole: needsWhole ? [] : undefined };
-  }
-
-  publishMacrostep(actor: string, revision: Revision, { patched, whole }: MacrostepNotifications): void {
-    const subscriptions = [...(this.#toMacrosteps.get(actor) ?? [])];
-    for (const notifications of whole === undefined ? [patched] : [patched, whole])
-      this.#publishTo(
-        subscriptions.filter(({ acceptsPatches }) => acceptsPatches === (notifications === patched)),
-        { kind: 'step', revision, notifications },
-      );
+  publishMacrostep(actor: string, revision: Revision, notifications: readonly Notification[]): void {
+    this.#publishTo([...(this.#toMacrosteps.get(actor) ?? [])], { kind: 'step', revision, notifications });
   }
 
   /** Sends the final snapshot of an actor to the subscribers that have skipped its macrosteps, and ends their subscriptions. */

@@ -12,7 +12,6 @@ import {
   withTerms,
 } from '../../messages/summary.ts';
 import { haveSameTerms, type Term } from '../../messages/terms.ts';
-import type { ShardBackend } from '../backend.ts';
 import type { Replies } from '../responses/replies.ts';
 import type { ActorRecords } from '../storage/actor-records.ts';
 import type { Reads } from '../storage/reads.ts';
@@ -36,7 +35,6 @@ interface DirectoryOptions {
   readonly transaction: Transaction;
   readonly reads: Reads;
   readonly replies: Pick<Replies, 'countReferrers' | 'detach'>;
-  readonly supports: ShardBackend['supports'];
 }
 
 /**
@@ -247,10 +245,9 @@ export class Directory {
 
   collect(writes: Writes): void {
     if (writes === undefined || this.#changed.size === 0) return;
-    const { replies, supports } = this.#options;
-    const mayStoreApart = supports('format8') === true;
+    const { replies } = this.#options;
     for (const actor of this.#changed)
-      if (actor.collect(writes, { mayStoreApart, referrers: replies.countReferrers(actor.name) }))
+      if (actor.collect(writes, replies.countReferrers(actor.name)))
         replies.detach(actor.name, actor.record?.snapshot);
     this.#changed.clear();
   }

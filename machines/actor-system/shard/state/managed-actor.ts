@@ -10,7 +10,6 @@ import {
 } from '../../data/actor-record.ts';
 import { isCancel } from '../../data/event-type.ts';
 import { put, putOrRemove, remove, TABLES } from '../../data/records.ts';
-import type { CollectOptions } from '../../data/snapshot-log.ts';
 import {
   type ActorKey,
   isInvocationPath,
@@ -18,7 +17,6 @@ import {
   WATCHER,
   type Watcher,
 } from '../../messages/addresses.ts';
-import type { StoredFeature } from '../../messages/features.ts';
 import { bytesOf, isEvent, OPERATION, type Operation, roleOf } from '../../messages/operations.ts';
 import type { Summary } from '../../messages/summary.ts';
 import type { LifecycleState } from './actor-lifecycle.ts';
@@ -65,8 +63,6 @@ export class ManagedActor {
   hasHeldService = false;
   /** See `Load.savesEachStep`. */
   savesEachStep = false;
-  /** Set if the current activation has needed a feature that is withheld. */
-  awaitedFeature: StoredFeature | undefined;
   /** Whether the current activation was instructed to start no attempts, and whether it has responded. */
   executorPause: 'requested' | 'confirmed' | undefined;
   /** The sequence number of the last entry that changed the record. */
@@ -118,11 +114,6 @@ export class ManagedActor {
 
   get isPaused(): boolean {
     return this.record?.isPaused === true;
-  }
-
-  /** Whether the actor is stranded only until all processes are upgraded. Its callers wait instead of being rejected. */
-  get awaitsUpgrade(): boolean {
-    return this.state === 'unreadable' && this.awaitedFeature !== undefined;
   }
 
   /** Whether the actor is paused, and no entry of its mailbox will change that. */
@@ -236,13 +227,13 @@ export class ManagedActor {
   }
 
   /** Adds the writes that bring the journal up to date. Returns whether records of a snapshot may have been deleted. */
-  collect(writes: JournalWrite[], options: CollectOptions): boolean {
+  collect(writes: JournalWrite[], referrers: number): boolean {
     const { key, record, lane } = this;
     const { snapshot, dueMs, watchers = [], failedOperation, heldResponses } = record ?? {};
     const stored = this.#stored;
     const replaced = stored.snapshot === snapshot ? undefined : stored.snapshot;
     replaced?.delete(key, writes);
-    const isCompacted = snapshot?.collect(key, writes, options) === true;
+    const isCompacted = snapshot?.collect(key, writes, referrers) === true;
     writes.push(record === undefined ? remove([TABLES.actor, ...key]) : actorWrite(key, record));
     if (dueMs !== stored.dueMs && stored.dueMs !== undefined)
       writes.push(remove(dueKey({ dueMs: stored.dueMs, key })));

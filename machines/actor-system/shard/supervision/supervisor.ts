@@ -121,11 +121,6 @@ export class Supervisor {
     }
     actor.result = error;
     runner.change(actor, 'unreadable');
-    if (actor.awaitsUpgrade) {
-      runner.releaseCallers(actor);
-      stranded.mark(actor.key);
-      return;
-    }
     streams.publish(actor.name, { kind: 'failed', error });
     runner.rejectWaiting(actor);
     stranded.add(actor);

@@ -30,8 +30,6 @@ export interface ShardCommit extends Fence {
   /** The ids of the inbox rows to delete. */
   readonly delivered: readonly number[];
   readonly table?: TableChanges | undefined;
-  /** The feature level that the records need. The commit counts as fenced if a member with a lower one has a lease. */
-  readonly format?: number | undefined;
   readonly rowChecks?: readonly RowCheck[];
   /**
    * The number of larger commits that were given up at this fence. Each commit leads to a number of its own, so at most
@@ -104,8 +102,6 @@ export interface MemberRow {
   /** Higher for a release that has joined later. Null for a member that runs no actors. */
   readonly rank: number | null;
   readonly isLeaving: boolean;
-  /** True for a release before 0.2.0. Undefined if the schema lacks revision 2. */
-  readonly lacksVersion?: boolean;
 }
 
 export interface ShardRow {

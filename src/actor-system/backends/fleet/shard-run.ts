@@ -53,8 +53,8 @@ export class ShardRun {
     findRows: (keys, done) => this.journal.findRows(keys, done),
   };
   readonly #handover: Handover;
-  /** By thread, the numbers of the attempts that outlive this run, each with its queue. */
-  readonly detached: Map<number, Map<number, string | undefined>> = new Map();
+  /** By thread, the numbers of the attempts that outlive this run. */
+  readonly detached: Map<number, number[]> = new Map();
   /** `settling` and `settled`: the member is closing, and the shard has running promises, or no longer has any. */
   state: 'serving' | 'settling' | 'settled' | 'handingOver' = 'serving';
 
@@ -81,13 +81,13 @@ export class ShardRun {
     this.lending = lending;
     this.locks = probation.locks;
     this.inbox = new ShardInbox(this.shard, options.services.timeMs, readInbox, convertRows);
-    const noteDetached = (thread: number, number: number, queue: string | undefined): void => {
-      if (!this.detached.has(thread)) this.detached.set(thread, new Map());
-      this.detached.get(thread)!.set(number, queue);
+    const noteDetached = (thread: number, number: number): void => {
+      if (!this.detached.has(thread)) this.detached.set(thread, []);
+      this.detached.get(thread)!.push(number);
     };
     this.#handover = { ...handover, noteDetached, abortAtMs: Number.POSITIVE_INFINITY };
     const program = (context: ProgramContext): Program =>
-      shardProgram({ ...context, raiseFormat: (format) => journal.raiseFormat(format) }, settings, {
+      shardProgram(context, settings, {
         isDurable: true,
         hasSuccessor: true,
         mayHaveUnindexedRuns: false,

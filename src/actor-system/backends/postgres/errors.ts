@@ -1,10 +1,33 @@
 import { SynodError } from '../../../../actors/support/errors.ts';
+import { OLDEST_PEER } from '../../../../machines/actor-system/messages/features.ts';
 
 /** PostgreSQL cannot be reached, or has rejected a request. The code says which, and the message has the remedy. */
 export class PostgresError extends SynodError {}
 
 /** The code of a statement that the server has cancelled, usually because it took too long. */
 export const STATEMENT_TIMEOUT = 'SYNOD_POSTGRES_TIMEOUT';
+
+export const OLD_RELEASE_CAUSE: string = `a release of Synod before ${OLDEST_PEER.release} still uses the schema`;
+export const OLD_RELEASE_REMEDY =
+  'Nothing was changed. Stop all workers and clients of that release, and try again (docs/upgrading.md)';
+
+/** Processes of a release that is too old are running on the schema. */
+export class OldProcessError extends PostgresError {
+  constructor(names: readonly string[]) {
+    super('SYNOD_OLD_RELEASE', `${OLD_RELEASE_CAUSE}: ${names.join(', ')}. ${OLD_RELEASE_REMEDY}`);
+  }
+}
+
+/** Warns that a start waits for the leases of old processes, which may have been killed. */
+export class UpgradePendingError extends SynodError {
+  constructor(names: readonly string[], remainingMs: number) {
+    super(
+      'SYNOD_UPGRADE_PENDING',
+      `waiting up to ${Math.ceil(remainingMs / 1000)} s, because a release of Synod before ${OLDEST_PEER.release} still has a lease: ` +
+        `${names.join(', ')}. The start continues when that lease expires, and fails if it is renewed`,
+    );
+  }
+}
 
 /** Warns that the clock of this process differs from that of the database. */
 export class ClockSkewError extends SynodError {

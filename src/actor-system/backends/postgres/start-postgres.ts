@@ -1,5 +1,6 @@
 import { freshId } from '../../../../actors/platform/real-time.ts';
 import { BadOptionError } from '../../../../actors/support/errors.ts';
+import { warningCallback } from '../../../../actors/support/isolated-callback.ts';
 import { executorOf } from '../../../../machines/actor-system/backends/shard-program.ts';
 import { actorSettings } from '../../../../machines/actor-system/settings.ts';
 import { startOnThreads } from '../../../cluster/start-on-threads.ts';
@@ -59,7 +60,7 @@ async function openMember<Module>(
 ): Promise<PostgresActorSystem<Module>> {
   const { schema, leaseMs, encryption, client } = settings;
   const runsActors = actors !== undefined;
-  const shards = await openSchema(settings, runsActors);
+  const shards = await openSchema(settings, runsActors, { warn: warningCallback(host.onWarning) });
   const id = runsActors ? freshId() : clientIdOf(freshId());
   const inbox = new InboxConnection(settings);
   const bridge =

@@ -261,22 +261,6 @@ describe('calls with an idempotency key', () => {
     expect(await lose('expired', KEYS_MS)).to.equal('SYNOD_RESULT_FORGOTTEN');
   });
 
-  it('are rejected without effect by an earlier release', async () => {
-    await using test = await withDesk();
-    const { world, desk } = test;
-    // An earlier release reads only the fields that it knows.
-    world.drops = ({ message }) => {
-      if (message.type !== 'submit') return false;
-      const { operations } = message as unknown as Numbered<unknown[]>;
-      for (const operation of operations) if (operation[3] === 'keyed') operation[3] = -1;
-      return false;
-    };
-    expect(await world.until(codeOf(desk.send({ type: 'count' }, keyed('key'))))).to.equal(
-      'SYNOD_UNSUPPORTED',
-    );
-    expect(await world.until(desk.request({ type: 'count' }))).to.equal(1);
-  });
-
   it('are rejected in the same way as an operation of a later release, which blocks no other call', async () => {
     await using test = await withDesk();
     const { world, desk } = test;

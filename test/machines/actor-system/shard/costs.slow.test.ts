@@ -1,7 +1,5 @@
 import { expect } from 'chai';
 import { pack } from '../../../../actors/encoding/codec.ts';
-import type { Submit } from '../../../../machines/actor-system/messages/client-messages.ts';
-import { OPERATION } from '../../../../machines/actor-system/messages/operations.ts';
 import { ShardWorld } from '../shard-world.ts';
 
 const ITEMS = Array.from({ length: 100 }, (_, index) => `${index} `.repeat(400));
@@ -81,29 +79,24 @@ describe('the cost of a transition of a large actor', () => {
       );
     });
 
-  for (const acceptsPatches of [true, false])
-    it(`is ${acceptsPatches ? 'a small update for a subscriber' : 'a whole snapshot for a subscriber of an earlier release'}`, async () => {
-      await using world = await ShardWorld.start();
-      const echo = await world.until(world.system.start('echo', { id: 'a' }));
-      let bytes = 0;
-      world.drops = ({ message }) => {
-        if (message.type === 'updates') bytes += pack(message).length;
-        if (message.type !== 'submit' || acceptsPatches) return false;
-        const operations = (message as unknown as Submit).operations.map((operation) =>
-          OPERATION.encode({ ...OPERATION.decode(operation), acceptsPatches } as never),
-        );
-        return !Object.assign(message, { operations });
-      };
-      const seen = range(2).map((): number[] => []);
-      for (const counts of seen)
-        echo.subscribe(({ context }) => counts.push(context.text.length + context.count));
-      await world.pass(100);
-      bytes = 0;
-      for (const _ of range(3)) await world.until(echo.ask({ type: 'ping' }));
-      await world.pass(100);
-      for (const counts of seen) expect(counts).to.deep.equal(range(7).map((count) => 20_000 + count));
-      expect(bytes).to.be.within(...((acceptsPatches ? [1, 2000] : [120_000, 130_000]) as [number, number]));
-    });
+  it('is a small update for a subscriber', async () => {
+    await using world = await ShardWorld.start();
+    const echo = await world.until(world.system.start('echo', { id: 'a' }));
+    let bytes = 0;
+    world.drops = ({ message }) => {
+      if (message.type === 'updates') bytes += pack(message).length;
+      return false;
+    };
+    const seen = range(2).map((): number[] => []);
+    for (const counts of seen)
+      echo.subscribe(({ context }) => counts.push(context.text.length + context.count));
+    await world.pass(100);
+    bytes = 0;
+    for (const _ of range(3)) await world.until(echo.ask({ type: 'ping' }));
+    await world.pass(100);
+    for (const counts of seen) expect(counts).to.deep.equal(range(7).map((count) => 20_000 + count));
+    expect(bytes).to.be.within(1, 2000);
+  });
 });
 
 describe('pure events under load', () => {

@@ -41,7 +41,7 @@ function subscribed() {
 describe('a subscription that skips active states', () => {
   it('receives the final snapshot instead of the transitions', () => {
     const { streams, takeReceivers } = subscribed();
-    streams.publishMacrostep(NAME, REVISION, streams.formsFor(NAME)!);
+    streams.publishMacrostep(NAME, REVISION, []);
     expect(takeReceivers()).to.deep.equal([1]);
     streams.publishFinal(NAME, REVISION, new SnapshotLog(BYTES));
     expect(takeReceivers()).to.deep.equal([2]);

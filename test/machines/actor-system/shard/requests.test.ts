@@ -1,6 +1,4 @@
 import { expect } from 'chai';
-import type { Submit } from '../../../../machines/actor-system/messages/client-messages.ts';
-import { OPERATION } from '../../../../machines/actor-system/messages/operations.ts';
 import { codeOf, rejectionOf } from '../../../errors.ts';
 import { ShardWorld, type ShardWorldOptions } from '../shard-world.ts';
 
@@ -113,20 +111,5 @@ describe('actor.request', () => {
     const [timeout] = await test.world.until(Promise.all(calls));
     expect(timeout!.message).to.contain('has not replied');
     expect(warnings[0]!.message).to.contain('reply is a symbol');
-  });
-
-  it('says that the event was processed if an earlier release has treated it as an ask', async () => {
-    await using test = await withDesk();
-    test.world.drops = ({ message }) => {
-      if (message.type !== 'submit') return false;
-      const { operations } = message as unknown as Submit;
-      const asks = operations.map((operation) =>
-        OPERATION.encode({ ...OPERATION.decode(operation), wantsResponse: undefined } as never),
-      );
-      return !Object.assign(message, { operations: asks });
-    };
-    const error = await test.world.until(rejectionOf(test.desk.request({ type: 'count' })));
-    expect(error.code).to.equal('SYNOD_UNSUPPORTED');
-    expect(error.message).to.contain('has processed the event');
   });
 });

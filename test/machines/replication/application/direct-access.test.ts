@@ -1,6 +1,5 @@
 import { expect } from 'chai';
-import { pack, packFrame, unpack, unpackFrame } from '../../../../actors/encoding/codec.ts';
-import { framesToWire } from '../../../../actors/network/wire.ts';
+import { pack, unpack } from '../../../../actors/encoding/codec.ts';
 import { packRun } from '../../../../actors/storage/lmdb/packed-transaction.ts';
 import { MemoryJournal } from '../../../../actors/storage/memory-journal.ts';
 import type { Application } from '../../../../machines/replication/application/application.ts';
@@ -117,11 +116,5 @@ describe('DirectAccess', () => {
       expect(apply(chunk.subarray(0, end))[0]!.kind).to.equal('malformed');
     expect(answers([[0, 'a']])).to.deep.equal([null]);
     expect(ask(pack([[0, 'a']]).subarray(0, -1))).to.deep.equal([]);
-  });
-
-  it('converts encoded queries to individual queries for a node on wire version 1', () => {
-    const message = { type: 'query', questions: { application: 'kv', queries: pack([[0, 'a']]) } };
-    const [frame] = framesToWire(packFrame([{ to: '0/replica', from: 'clients/a', message }]), 1);
-    expect(unpackFrame(frame!)[0]!.message).to.deep.equal({ type: 'query', questions: [['kv', [0, 'a']]] });
   });
 });

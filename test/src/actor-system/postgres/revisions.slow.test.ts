@@ -35,9 +35,8 @@ describe('a revision of the PostgreSQL schema', () => {
     return server().query(`DROP SCHEMA IF EXISTS synod CASCADE; ${released(4)}`);
   });
 
-  it('keeps the version, and gives a time only to later rows', async () => {
+  it('gives a time only to later rows', async () => {
     await server().query(`${migrationSql('synod')} ${SEND}`);
-    expect(await rowsOf('SELECT version FROM synod.settings')).to.deep.equal([{ version: 4 }]);
     const rows = await rowsOf('SELECT written_at FROM synod.inbox ORDER BY id');
     expect(rows.map(({ written_at }) => written_at !== null)).to.deep.equal([false, false, true]);
   });
@@ -52,7 +51,7 @@ describe('a revision of the PostgreSQL schema', () => {
     const report = async () => (await workplace.run(['status', '--postgres', server().url])).stdout;
     expect(await report()).to.equal('schema 4, revision 0\n');
     await using system = await open();
-    expect(await report()).to.equal('schema 4, revision 3\n');
+    expect(await report()).to.equal('schema 15, revision 4\n');
     const { version } = await system.status();
     await until(async () => (await rowsOf('SELECT version FROM synod.processes'))[0]?.version === version);
   });
@@ -70,8 +69,8 @@ describe('a revision of the PostgreSQL schema', () => {
 
   it('is added later by a process that shares the shards with one of the previous release', async () => {
     await server().query(`
-      INSERT INTO synod.releases VALUES ('old.10', 0, '{}');
-      INSERT INTO synod.members VALUES ('old', 'old.10', false, now() + interval '1 hour');
+      INSERT INTO synod.releases VALUES ('old.16', 0, '{}');
+      INSERT INTO synod.members VALUES ('old', 'old.16', false, now() + interval '1 hour');
       UPDATE synod.shards SET owner = 'old', token = 'old' WHERE shard = 0`);
     await using transaction = await server().connect();
     await transaction.query(`BEGIN; ${SEND}`);

@@ -11,9 +11,9 @@ describe('the PostgreSQL schema', () => {
     const sql = schemaSql('synod', 2).replaceAll(/^ *--.*\n/gm, '');
     const hash = createHash('sha256').update(sql.replaceAll(/\s+/g, ' ')).digest('hex').slice(0, 16);
     expect({ version: SCHEMA_VERSION, revision: SCHEMA_REVISION, hash }).to.deep.equal({
-      version: 4,
-      revision: 3,
-      hash: '969dcf43806f02d2',
+      version: 15,
+      revision: 4,
+      hash: 'fa7272d9b01c007c',
     });
   });
 });

@@ -29,7 +29,7 @@ for (const kind of ['durable', 'raft'])
     const newPath = temporaryPaths();
     const fixture = new URL(`test/src/actor-system/upgrades/released-data/large-7-${kind}.br`, ROOT);
 
-    it('continues through events, evictions and a restart, in a folder of format 8', async () => {
+    it('continues through events, evictions and a restart, in a folder of format 15', async () => {
       const dataDir = newPath();
       unpackFolder(fixture, dataDir);
       const format = () => JSON.parse(readFileSync(join(dataDir, 'cluster.json'), 'utf8')).formatVersion;
@@ -39,8 +39,8 @@ for (const kind of ['durable', 'raft'])
         await using system = await (kind === 'raft'
           ? createActorSystem<Machines>({ ...OPTIONS, dataDir, replicate: { protocol: 'raft', nodes: 3 } })
           : createActorSystem<Machines>({ ...OPTIONS, dataDir }));
-        expect(format()).to.equal(8);
         await expectMessages(system, 'small', 1);
+        expect(format()).to.equal(15);
         for (const _ of ['before an eviction', 'after it']) {
           await expectMessages(system, 'large', count);
           for (const end = count + MESSAGES_PER_LOAD; count < end; )
@@ -57,12 +57,12 @@ for (const kind of ['durable', 'raft'])
     it('is restored from its backup, and then makes backups that earlier releases reject', async () => {
       const [file, dataDir] = [newPath(), newPath()];
       writeFileSync(file, unpackFolder<{ backup: Uint8Array }>(fixture, newPath()).backup);
-      const signature = () => readFileSync(file, 'latin1').split('\n', 1)[0];
+      const signature = () => readFileSync(file, 'latin1').match(/^synod backup \d+/)![0];
       expect(signature()).to.equal('synod backup 1');
       await restoreBackup({ file, dataDir, threads: 1 });
       await using system = await createActorSystem<Machines>({ ...OPTIONS, dataDir });
       await expectMessages(system, 'large', STORED.backup);
       await system.backUp(file, PATIENT);
-      expect(signature()).to.equal('synod backup 2');
+      expect(signature()).to.equal('synod backup 15');
     });
   });

@@ -1,7 +1,14 @@
 import { readFileSync } from 'node:fs';
 import { expect } from 'chai';
 import { connectActorSystem, createActorSystem } from 'synod';
-import { migrationSql, schemaSql } from '../../../../src/actor-system/backends/postgres/sql/schema.ts';
+import { postgresSettings } from '../../../../src/actor-system/backends/postgres/options.ts';
+import { openSchema } from '../../../../src/actor-system/backends/postgres/sql/open-schema.ts';
+import {
+  migrationSql,
+  revisionOf,
+  revisionSql,
+  schemaSql,
+} from '../../../../src/actor-system/backends/postgres/sql/schema.ts';
 import { rejectionOf } from '../../../errors.ts';
 import { moduleBeside, ROOT } from '../../../files.ts';
 import { usePostgres } from '../../../postgres-server.ts';
@@ -17,7 +24,7 @@ const encryption = { keys: { k1: Buffer.alloc(32, 1).toString('base64') }, curre
 const released = (version: number): string =>
   readFileSync(new URL(`test/src/actor-system/upgrades/released-data/postgres-${version}.sql`, ROOT), 'utf8');
 
-describe('the migration of a PostgreSQL schema to version 4', () => {
+describe('the migration of a PostgreSQL schema', () => {
   const server = usePostgres();
   const rowsOf = async (text: string) => (await server().query(text)).rows;
   const optionsOf = (postgres: object = {}) => ({
@@ -34,7 +41,7 @@ describe('the migration of a PostgreSQL schema to version 4', () => {
   beforeEach(() => server().query(`DROP SCHEMA IF EXISTS synod CASCADE; ${released(3)}`));
 
   for (const version of [1, 3, 4])
-    it(`turns version ${version} into a new schema, apart from the procedure that its processes still call`, async () => {
+    it(`turns version ${version} into a new schema, apart from one unused procedure`, async () => {
       const dumpOf = async (sql: string): Promise<string[]> => {
         await server().query(`DROP SCHEMA synod CASCADE; ${sql}`);
         const dump = await server().run('pg_dump', '--schema-only', server().url);
@@ -72,15 +79,9 @@ describe('the migration of a PostgreSQL schema to version 4', () => {
     expect((await rejectionOf(analyst.query('DELETE FROM synod.actors'))).code).to.equal('42501');
   });
 
-  it('is needed by a client that encrypts or deletes in a transaction', async () => {
+  it('is needed by a client that encrypts', async () => {
     const error = await rejectionOf(connectActorSystem(optionsOf({ encryption })));
     expect(error.message).to.contain('encryption needs version 4');
-    await using client = await connectActorSystem<Machines>(
-      optionsOf({ encryption: { keys: encryption.keys } }),
-    );
-    await using transaction = await server().connect();
-    const { message } = await rejectionOf(client.get('recorder', 'a').erase({ transaction }));
-    expect(message).to.contain('has not been migrated to version 4');
   });
 
   it('is needed to turn the table of actors off', async () => {
@@ -89,52 +90,49 @@ describe('the migration of a PostgreSQL schema to version 4', () => {
     expect(stderr).to.contain('has no table of actors to turn off');
   });
 
-  for (const method of ['delete', 'erase'] as const)
-    it(`rejects ${method} in a transaction while a process of version 3 runs actors, and keeps the shard from one that returns`, async () => {
-      await server().query(`DELETE FROM synod.inbox; ${migrationSql('synod')}`);
-      await renewEarlier('earlier client', 'NULL');
-      await renewEarlier('earlier', "'0123456789ab.9'");
-      await using client = await connectActorSystem<Machines>(optionsOf());
-      await using transaction = await server().connect();
-      const remove = () => client.get('recorder', 'a')[method]({ transaction });
-      const read = `CALL synod.exchange('earlier', '{}', '{}', '{0, 1}', NULL, NULL, 'knows keys')`;
-      expect((await rejectionOf(remove())).code).to.equal('SYNOD_UNSUPPORTED');
-      expect(await rowsOf('SELECT FROM synod.inbox')).to.deep.equal([]);
-      expect((await rowsOf(read))[0]!.inbox_rows).to.equal('[]');
-      await server().query(`DELETE FROM synod.members WHERE id = 'earlier'`);
-      await remove();
-      await server().query(`UPDATE synod.shards SET owner = 'earlier', token = shard`);
-      await renewEarlier('earlier', "'0123456789ab.9'");
-      expect(await rowsOf('SELECT shard FROM synod.shards WHERE owner IS NULL')).to.deep.equal(
-        await rowsOf('SELECT shard FROM synod.inbox'),
-      );
-      expect((await rowsOf(read))[0]!.inbox_rows).to.equal(null);
+  it('delivers a deletion that a client has written before it', async () => {
+    await using client = await connectActorSystem<Machines>(optionsOf());
+    await using transaction = await server().connect();
+    await client.get('recorder', 'busy').erase({ transaction });
+    await using system = await createActorSystem<Machines>(optionsOf());
+    await until(
+      async () => (await system.count({ machine: 'recorder', idPrefix: 'busy' }, PATIENT)).total === 0,
+    );
+  });
+
+  for (const [kind, release] of [
+    ['client', 'NULL'],
+    ['worker', "'0123456789ab.9'"],
+  ] as const) {
+    it(`waits for the lease of a killed ${kind}, which cannot return afterwards`, async () => {
+      await renewEarlier('earlier', release);
+      const warnings: string[] = [];
+      const opening = openSchema(postgresSettings(server().url), true, {
+        warn: ({ message }) => warnings.push(message),
+      });
+      await until(() => warnings.length > 0);
+      expect(warnings[0])
+        .to.match(/waiting up to \d+ s/)
+        .and.to.include(`the ${kind} with the id earlier`);
+      expect(await rowsOf('SELECT version FROM synod.settings')).to.deep.equal([{ version: 3 }]);
+      await server().query('UPDATE synod.members SET expires_at = now()');
+      await opening;
+      expect((await rejectionOf(renewEarlier('earlier', release))).message).to.contain('Upgrade it');
     });
 
-  it('fills the table of actors only after the last process of version 3 has left', async () => {
-    await server().query(migrationSql('synod'));
-    await renewEarlier('earlier', "'0123456789ab.9'");
-    await using system = await createActorSystem<Machines>(optionsOf({ actorTable: true, leaseMs: 6000 }));
-    await (await system.start('recorder', { id: 'new', ...PATIENT })).getSnapshot(PATIENT);
-    expect(await rowsOf('SELECT FROM synod.actors')).to.deep.equal([]);
-    await renewEarlier('earlier', "'0123456789ab.9'");
-    await server().query(`DELETE FROM synod.members WHERE id = 'earlier'`);
-    await until(async () => (await rowsOf('SELECT FROM synod.actor_table WHERE is_complete')).length === 1);
-    expect((await rowsOf('SELECT FROM synod.actors')).length).to.equal(
-      (await system.count({}, PATIENT)).total,
-    );
-    expect((await rejectionOf(renewEarlier('earlier', "'0123456789ab.9'"))).message).to.contain(
-      'table of actors',
-    );
-  });
-
-  it('allows no current key while a process of version 3 has a lease, and no such process afterwards', async () => {
-    await renewEarlier('earlier', 'NULL');
-    const error = await rejectionOf(createActorSystem(optionsOf({ encryption })));
-    expect(error.message).to.contain('a process with an earlier release lacks it');
-    expect(await rowsOf('SELECT version FROM synod.settings')).to.deep.equal([{ version: 3 }]);
-    await server().query('DELETE FROM synod.members');
-    await using _system = await createActorSystem(optionsOf({ encryption }));
-    expect((await rejectionOf(renewEarlier('earlier', 'NULL'))).message).to.contain('"k1", which is missing');
-  });
+    it(`changes nothing if an old ${kind} joins at the same moment`, async () => {
+      await using joining = await server().connect();
+      await joining.query(
+        `BEGIN; INSERT INTO synod.members VALUES ('earlier', ${release}, false, now() + interval '1 hour')`,
+      );
+      const rejected = rejectionOf(openSchema(postgresSettings(server().url), true));
+      await until(async () => (await rowsOf('SELECT FROM pg_locks WHERE NOT granted')).length === 1);
+      await joining.query('COMMIT');
+      expect((await rejected).code).to.equal('SYNOD_OLD_RELEASE');
+      // psql would continue with this part of the migration.
+      await server().query(revisionSql('synod'));
+      const state = `SELECT version, ${revisionOf('synod')} AS revision, to_regclass('synod.keys') AS keys FROM synod.settings`;
+      expect(await rowsOf(state)).to.deep.equal([{ version: 3, revision: 0, keys: null }]);
+    });
+  }
 });

@@ -20,6 +20,9 @@ const commands = {
   async connect(options: object) {
     system = (await connectActorSystem({ ...options, machines, onWarning } as never)) as never;
   },
+  setVariable(name: string, value: string) {
+    process.env[name] = value;
+  },
   close: () => system.close(),
   start: async (machine: string, id: string) => void (await system.start(machine, { id, ...PATIENT })),
   enqueue: async (machine: string, id: string) => void (await system.enqueue(machine, [{ id }], PATIENT)),
@@ -32,19 +35,13 @@ const commands = {
   describe: (machine: string, id: string) => system.get(machine, id).describe(PATIENT),
   state: async (machine: string, id: string) => (await system.get(machine, id).getSnapshot(PATIENT)).value,
   output: (machine: string, id: string) => system.get(machine, id).output(PATIENT),
-  steps: async (machine: string, id: string) =>
-    (await system.get(machine, id).describe(PATIENT)).steps?.map(({ name, status }) => `${name} ${status}`) ??
-    [],
-  hasLocally: (machine: string, id: string, node: number) =>
-    system
-      .get(machine, id)
-      .getSnapshot({ consistency: 'stale', node, ...PATIENT })
-      .then(
-        ({ status }) => status === 'done',
-        () => false,
-      ),
-  setSchedule: (id: string) => system.schedule(id).set({ machine: 'plainJob', cron: '* * * * * *' }, PATIENT),
+  setSchedule: (id: string) => system.schedule(id).set({ machine: 'ledger', cron: '0 0 1 1 *' }, PATIENT),
   describeSchedule: () => system.schedule('s').describe(PATIENT),
+  tryStart: async (machine: string, id: string) => void (await system.start(machine, { id, timeoutMs: 500 })),
+  sendOnce: (id: string, event: object, idempotencyKey: string) =>
+    system.get('ledger', id).send(event as never, { idempotencyKey, ...PATIENT }),
+  control: (method: 'pause' | 'resume' | 'erase', machine: string, id: string) =>
+    system.get(machine, id)[method](PATIENT),
   backUp: (file: string) => system.backUp(file, PATIENT),
   restore: (options: object) => restoreBackup(options as never),
 };

@@ -9,14 +9,11 @@ import { needs } from '../../../requirements.ts';
 import { temporaryPaths } from '../harness.ts';
 import type { Commands } from './release-process.ts';
 
-/** Release 0.3.0. */
-export const LATEST = 'dd82d683';
+/** Release 0.4.0, which runs beside this one. */
+export const PREVIOUS = '3e78fdb7';
 
-/** Release 0.2.0, to which a deployment without declared queues can be rolled back. */
-export const PREVIOUS = '33d0a70e';
-
-/** The last release that lacks features whose data it would misread. */
-export const WITHOUT_FEATURES = '0275c026';
+/** Release 0.3.0, the last one that must not. */
+export const TOO_OLD = 'dd82d683';
 
 /** The `node` arguments that run `release-process.ts` on a release. */
 export type Release = readonly string[];
@@ -35,22 +32,28 @@ export function useRelease(commit: string, { isMerged = true } = {}): () => Rele
     const isInHistory =
       spawnSync('git', ['cat-file', '-e', `${commit}^{commit}`], { cwd: root }).status === 0;
     needs(this, `the commit ${commit} in the history of the repository (git fetch --unshallow)`, isInHistory);
-    const [cwd, archive] = [newPath(), newPath()];
-    mkdirSync(cwd);
-    const paths = ['actors', 'machines', 'src', 'package.json', 'tsconfig.json'];
-    execFileSync('git', ['archive', '--output', archive, commit, ...paths], { cwd: root });
-    execFileSync('tar', ['-xf', archive], { cwd });
-    symlinkSync(realpathSync(join(root, 'node_modules')), join(cwd, 'node_modules'), 'junction');
-    // Within that package, `synod` refers to the package itself.
-    for (const file of ['release-process.ts', 'rollback-machines.ts'])
-      copyFileSync(join(root, 'test/src/actor-system/upgrades', file), join(cwd, 'src', file));
-    const tsc = ['node_modules/typescript/bin/tsc', '-p', 'src', '--noCheck', '--declaration', 'false'];
-    execFileSync(process.execPath, [...tsc, '--removeComments'], { cwd });
-    // Each thread would otherwise load hundreds of files.
-    if (isMerged) execFileSync(process.execPath, [...ENGINE_FLAGS, mergeScriptIn(cwd)], { cwd });
-    release = [...ENGINE_FLAGS, join(cwd, 'dist/src/release-process.js')];
+    release = buildRelease(commit, newPath(), isMerged);
   });
   return () => release;
+}
+
+/** Builds an earlier release in a new folder. */
+export function buildRelease(commit: string, cwd: string, isMerged: boolean): Release {
+  const root = fileURLToPath(ROOT);
+  const archive = join(cwd, 'sources.tar');
+  mkdirSync(cwd);
+  const paths = ['actors', 'machines', 'src', 'package.json', 'tsconfig.json'];
+  execFileSync('git', ['archive', '--output', archive, commit, ...paths], { cwd: root });
+  execFileSync('tar', ['-xf', archive], { cwd });
+  symlinkSync(realpathSync(join(root, 'node_modules')), join(cwd, 'node_modules'), 'junction');
+  // Within that package, `synod` refers to the package itself.
+  for (const file of ['release-process.ts', 'rollback-machines.ts'])
+    copyFileSync(join(root, 'test/src/actor-system/upgrades', file), join(cwd, 'src', file));
+  const tsc = ['node_modules/typescript/bin/tsc', '-p', 'src', '--noCheck', '--declaration', 'false'];
+  execFileSync(process.execPath, [...tsc, '--removeComments'], { cwd });
+  // Each thread would otherwise load hundreds of files.
+  if (isMerged) execFileSync(process.execPath, [...ENGINE_FLAGS, mergeScriptIn(cwd)], { cwd });
+  return [...ENGINE_FLAGS, join(cwd, 'dist/src/release-process.js')];
 }
 
 /** Up to release 0.3.0, the build's scripts were among the tools. */

@@ -1,12 +1,16 @@
-// Runs under this release and the previous one, so it imports only packages.
+// Runs under this release and earlier ones, so it imports only packages.
 
 import { appendFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
+import type { StepContext, Steps } from 'synod/actor';
 import * as api from 'synod/actor';
-import { fromSteps, type StepContext, type Steps, withRetry } from 'synod/actor';
-import { assign, createMachine, fromPromise } from 'xstate';
+import { assign, createMachine } from 'xstate';
 
-const HOUR_MS = 3_600_000;
+/** The stored data of earlier releases has these timers, so they must never become due. */
+const CENTURY_MS = 100 * 365 * 86_400_000;
+
+/** A release without functions exports an idle machine instead. */
+const fromSteps: typeof api.fromSteps = Reflect.get(api, 'fromSteps') ?? (() => createMachine({}));
 
 export const ledger = createMachine({
   context: { numbers: [] as number[] },
@@ -35,7 +39,7 @@ export const collector = fromSteps(async ({ receive, step }: Steps) => {
 export const order = createMachine({
   initial: 'pending',
   states: {
-    pending: { on: { end: 'cooling' }, after: { [HOUR_MS]: 'expired' } },
+    pending: { on: { end: 'cooling' }, after: { [CENTURY_MS]: 'expired' } },
     cooling: { after: { 10: 'approved' } },
     approved: { type: 'final' },
     expired: {},
@@ -45,34 +49,10 @@ export const order = createMachine({
 
 export const approval = fromSteps(async ({ receive, sleep, step }: Steps) => {
   const result = await step('prepare', () => 'approved');
-  await receive('decision', { type: 'end', timeoutMs: HOUR_MS });
+  await receive('decision', { type: 'end', timeoutMs: CENTURY_MS });
   await sleep('cooling', 10);
   return result;
 });
-
-export const patching = fromSteps(async (steps: Steps) => {
-  const result = steps.patched?.('audit') ? await steps.step('audit', () => 'patched') : 'unpatched';
-  await steps.receive('end', { type: 'end' });
-  return result;
-});
-
-/** `SCREENING` stands for a deploy that inserts a step into the branch that has won, without declaring it. */
-export const race = fromSteps(async ({ receive, step }: Steps) => {
-  const { SCREENING } = process.env;
-  const pay = async (): Promise<string> => {
-    if (SCREENING) await step('screen', () => (SCREENING === 'hangs' ? new Promise(() => {}) : null));
-    return step('pay', () => 'paid');
-  };
-  const winner = await Promise.race([pay(), receive('cancel', { type: 'cancel' }).then(() => 'cancelled')]);
-  await receive('end', { type: 'end' });
-  return winner;
-});
-
-export const calling = fromSteps(({ call }: Steps) => call('approval', 'queued'));
-
-export const queued = fromSteps(({ step }: Steps) =>
-  step('work', () => 'served', { total: { concurrencyMax: 1 } }),
-);
 
 export const queues = { work: {} };
 
@@ -82,25 +62,6 @@ export const declared = fromSteps(({ step }: Steps) => step('work', () => 'serve
 export const plainJob = Reflect.has(api, 'fromJob')
   ? Reflect.get(api, 'fromJob')(() => 'served', { step: 'work', queue: 'work' })
   : declared;
-
-/** Runs until its process ends. */
-export const endless = fromSteps(({ step }: Steps) =>
-  step('work', () => new Promise(() => {}), { queue: 'work' }),
-);
-
-export const bounded = fromSteps(({ step }: Steps) => step('work', () => 'served', { interruptionsMax: 0 }));
-
-const serve = fromPromise(async () => {});
-export const declaring = createMachine({
-  initial: 'waiting',
-  states: {
-    waiting: {
-      invoke: { src: process.env.HAS_QUEUES ? withRetry(serve, { queue: 'work' }) : serve, onDone: 'served' },
-    },
-    served: { type: 'final' },
-  },
-  output: () => 'served',
-});
 
 /** Returns code that records its key in the file `KEYS`, and has a fault in a process with `BROKEN`. */
 function recorded(name: string, fault?: () => unknown) {
@@ -122,7 +83,7 @@ export const everything = fromSteps(async ({ self: { id }, step, sleep, receive,
   const limit = { limitName: id, concurrencyMax: 1 };
   const controller = new AbortController();
   try {
-    void sleep('aborted', HOUR_MS, { signal: controller.signal });
+    void sleep('aborted', CENTURY_MS, { signal: controller.signal });
     const pending = [
       run('running', () => new Promise(() => {}), limit),
       run('queued', undefined, limit),
@@ -132,7 +93,7 @@ export const everything = fromSteps(async ({ self: { id }, step, sleep, receive,
     await run('handled', rejects, { attemptsMax: 1 }).catch(() => controller.abort());
     await run('done');
     if (id === 'failed') await call('fragile', 'fragile', { id });
-    await Promise.all([...pending, receive('end', { type: 'end', timeoutMs: HOUR_MS })]);
+    await Promise.all([...pending, receive('end', { type: 'end', timeoutMs: CENTURY_MS })]);
     return 'done';
   } catch (error) {
     if (!signal.aborted) throw error;

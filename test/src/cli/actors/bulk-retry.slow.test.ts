@@ -1,6 +1,3 @@
-import { once } from 'node:events';
-import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { expect } from 'chai';
 import { createActorSystem } from 'synod';
 import { openInspector } from 'synod/inspector';
@@ -53,19 +50,5 @@ describe('synod actors retry with a filter', () => {
     const response = await fetch(new URL('api/retry-all', inspector.url), request);
     expect(await response.json()).to.deep.equal({ retried: 0, failed: 0, handled: 1, failures: [] });
     expect(shipped).to.deep.equal(['open']);
-  });
-
-  it('warns if the application runs a release that cannot detect handled callees', async () => {
-    const actor = { machine: 'order', id: '1', status: 'error', value: 'open' };
-    const error = { code: 'SYNOD_BAD_OPTION', message: 'forRetry is unknown' };
-    await using server = createServer(({ url }, response) => {
-      const [status, body] = url!.includes('forRetry') ? [400, { error }] : [200, actor];
-      response.writeHead(status, { 'content-type': 'application/json' }).end(`${JSON.stringify(body)}\n`);
-    });
-    await once(server.listen(0, '127.0.0.1'), 'listening');
-    const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
-    const { stdout, stderr } = await runActors(['retry', '--all', '--yes', '--url', url]);
-    expect(stderr).to.include('an earlier release');
-    expect(stdout).to.equal('1 retried, 0 failed\n');
   });
 });

@@ -36,7 +36,7 @@ describe('releases with different wire versions', () => {
     await processes.end(2, 'SIGTERM');
     processes.preloaded = ['./wire-4.js'];
     const refused = processes.start(2).catch(() => {});
-    const reason = 'it supports wire versions 4 to 4, but node 0 supports 1 to 2';
+    const reason = 'it supports wire versions 4 to 4, but node 0 supports 2 to 2';
     const hasWarned = (node: number) =>
       processes.warnings.some((warning) => warning.startsWith(`node ${node}`) && warning.includes(reason));
     while (!hasWarned(0) || !hasWarned(2)) await pause(10);

@@ -130,7 +130,6 @@ function unpacked(bytes: Uint8Array, labels: Labels): Operation {
   const { kind, machine, id, trace } = operation;
   Object.assign(labels, { machine, id });
   if (kind === 'stop') return { kind, machine, id };
-  // No caller could repeat an `erase` that was rejected during an upgrade.
   if (kind === 'erase') return { kind: 'stop', machine, id, erases: true };
   if (kind !== 'start' && kind !== 'send' && kind !== 'post' && kind !== 'keyed') throw invalid();
   const { data } = operation;

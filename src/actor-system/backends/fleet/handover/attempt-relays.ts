@@ -12,9 +12,7 @@ import {
   runOfHolder,
 } from '../../../../../machines/actor-system/messages/attempts/remote-attempts.ts';
 import { SHARD } from '../../../../../machines/actor-system/messages/client-messages.ts';
-import { FEATURES } from '../../../../../machines/actor-system/messages/features.ts';
 import type { View } from '../database.ts';
-import { levelOf } from '../leases/plan.ts';
 import { holderAddressOf } from '../link-messages.ts';
 import type { ShardRun } from '../shard-run.ts';
 import { AttemptRelay } from './attempt-relay.ts';
@@ -40,8 +38,8 @@ interface AttemptRelaysOptions {
 interface Entry {
   readonly shard: number;
   readonly link: HolderLink;
-  /** The queue of each attempt, by its number. */
-  readonly queues: ReadonlyMap<number, string | undefined>;
+  /** The numbers of the attempts. */
+  readonly numbers: readonly number[];
   readonly relay: AttemptRelay;
 }
 
@@ -62,13 +60,6 @@ export class AttemptRelays {
     return [...this.#entries.values()].some((entry) => entry.shard === shard);
   }
 
-  countRunning(queue: string): number {
-    let count = 0;
-    for (const { relay, queues } of this.#entries.values())
-      count += relay.running.filter((number) => queues.get(number) === queue).length;
-    return count;
-  }
-
   /** Takes over the channel of a run that has stopped, and whose last commit has recorded its attempts. */
   add({ shard, run, channel, detached }: ShardRun): void {
     const { member, warn, release } = this.#options;
@@ -79,14 +70,14 @@ export class AttemptRelays {
     };
     for (const [thread, worker] of channel.workers.entries()) {
       const link = linkAfterMove({ worker, run, warn, close });
-      const queues = detached.get(thread);
-      if (queues === undefined) {
+      const numbers = detached.get(thread);
+      if (numbers === undefined) {
         // A blocked executor may still detach attempts, which no commit records any more.
         link.post({ kind: 'abandon', isClosing: false });
         continue;
       }
-      this.#open(holderAddressOf(member, holderOf(run, thread), shard), { shard, link, queues });
-      link.post({ kind: 'verdict', wanted: [...queues.keys()], interrupted: [], isReceipt: true });
+      this.#open(holderAddressOf(member, holderOf(run, thread), shard), { shard, link, numbers });
+      link.post({ kind: 'verdict', wanted: numbers, interrupted: [], isReceipt: true });
     }
     if (detached.size === 0) release(channel);
   }
@@ -122,16 +113,10 @@ export class AttemptRelays {
 
   /** Confirms the attempts to the owners of their shards. */
   noteView({ members, shards }: View): void {
-    for (const [address, entry] of this.#entries) {
+    for (const entry of this.#entries.values()) {
       const { owner: id, run } = shards[entry.shard]!;
       const owner = members.find((member) => member.id === id);
-      if (owner === undefined || levelOf(owner) >= FEATURES.remoteAttempts) {
-        entry.relay.confirm(owner && run);
-      } else {
-        // An earlier release repeats the attempts, and never responds.
-        entry.relay.abandon(false);
-        this.#delete(address, entry);
-      }
+      entry.relay.confirm(owner && run);
     }
   }
 
@@ -158,15 +143,15 @@ export class AttemptRelays {
       this.#send(address, shard, { type: 'attemptStatus', sequence: 0, message: 0, running: [], outputs });
       return;
     }
-    const relay = this.#open(address, { shard, link, queues: new Map([[LOAN_NUMBER, offer.queue]]) });
+    const relay = this.#open(address, { shard, link, numbers: [LOAN_NUMBER] });
     relay.confirm(runOfHolder(roleOf(address)));
   }
 
   #open(address: Address, entry: Omit<Entry, 'relay'>): AttemptRelay {
     const { leaseMs, clock, warn, wake } = this.#options;
-    const { shard, link, queues } = entry;
+    const { shard, link, numbers } = entry;
     const send = (status: AttemptStatus): void => this.#send(address, shard, status);
-    const relay = new AttemptRelay({ link, numbers: [...queues.keys()], leaseMs, clock, warn, wake, send });
+    const relay = new AttemptRelay({ link, numbers, leaseMs, clock, warn, wake, send });
     this.#entries.set(address, { ...entry, relay });
     return relay;
   }

@@ -50,8 +50,6 @@ export class ShardJournal implements Journal, OnDemand {
   readonly #wake: (journal: ShardJournal) => void;
   #fence: Fence;
   #abandoned = 0;
-  /** See {@link ShardCommit.format}. Set until a commit has stored it. */
-  #format: number | undefined;
   #cache = new RecordCache();
   /** Whether no commit has followed the last load. A starting shard reads that load again after one commit. */
   #isCacheNew = false;
@@ -101,10 +99,6 @@ export class ShardJournal implements Journal, OnDemand {
     this.#wake(this);
   }
 
-  raiseFormat(format: number): void {
-    this.#format = format;
-  }
-
   /** Adds a check to the next commit, so that it follows all earlier ones. */
   findRows(keys: RowCheck['keys'], done: (causes: RowCheck['causes']) => void): void {
     const rowCheck: RowCheck = { keys, causes: [] };
@@ -143,7 +137,6 @@ export class ShardJournal implements Journal, OnDemand {
       records,
       delivered,
       table,
-      format: this.#format,
       rowChecks,
       abandoned: this.#abandoned,
       bytes,
@@ -171,7 +164,6 @@ export class ShardJournal implements Journal, OnDemand {
     }
     if (this.#cache.bytes > CACHE_BYTES_MAX && !this.#isCacheNew) this.#cache = new RecordCache();
     this.#isCacheNew = false;
-    if (batch.format === this.#format) this.#format = undefined;
     this.#cache.apply(batch.records);
     for (const { durable } of batch.transactions) durable();
   }

@@ -1,9 +1,5 @@
 import { compareKeys } from '../../../../../actors/storage/cache/key-order.ts';
-import {
-  FEATURE_LEVEL,
-  FEATURES,
-  OPEN_LEVEL,
-} from '../../../../../machines/actor-system/messages/features.ts';
+import { FEATURE_LEVEL, OLDEST_PEER } from '../../../../../machines/actor-system/messages/features.ts';
 import type { MemberRow, View } from '../database.ts';
 
 /** Returns the id of a release from a name for its code, without dots. Up to data format 7, the id was only that name. */
@@ -19,12 +15,13 @@ export function commonLevelOf({ members }: View): number {
   return Math.min(FEATURE_LEVEL, ...members.map(levelOf));
 }
 
-export function levelOf({ id, release, lacksVersion }: MemberRow): number {
-  if (release !== null) return Number(release.split('.')[1] ?? 0);
-  // An old client would take a cancelled function for a successful one, and could not connect again.
-  if (lacksVersion !== false) return lacksVersion ? OPEN_LEVEL : FEATURE_LEVEL;
-  // A client of 0.2.0 announces no level, and takes no part in moves.
-  return Number(id.split('.')[1] ?? FEATURES.remoteAttempts);
+function levelOf({ id, release }: MemberRow): number {
+  return Number((release ?? id).split('.')[1] ?? 0);
+}
+
+/** Returns whether a member runs actors with a release that could misread the frames of this one. */
+export function isOldWorker(member: MemberRow): boolean {
+  return member.release !== null && levelOf(member) < OLDEST_PEER.level;
 }
 
 /** Returns the members that shards may move to: those that stay, and that run the latest release among such members. */

@@ -2,12 +2,11 @@ import { isDeepStrictEqual } from 'node:util';
 import { compareKeys } from '../../../../../actors/storage/cache/key-order.ts';
 import { SynodError } from '../../../../../actors/support/errors.ts';
 import type { WorkerProfile } from '../../../../../machines/actor-system/messages/attempts/loans.ts';
-import { FEATURES } from '../../../../../machines/actor-system/messages/features.ts';
 import type { QueueLimits } from '../../../../../machines/actor-system/messages/queues.ts';
 import type { Peer, Peers } from '../../../../../machines/actor-system/shard/backend.ts';
 import type { View } from '../database.ts';
 import type { Item } from '../exchange/exchange.ts';
-import { commonLevelOf, isStaying, levelOf } from '../leases/plan.ts';
+import { isStaying } from '../leases/plan.ts';
 
 class LimitRaisedError extends SynodError {
   constructor(queue: string, own: number, other: number) {
@@ -36,7 +35,6 @@ export class PeerProfiles implements Peers {
   readonly #profiles = new Map<string, WorkerProfile>();
   readonly #warned = new Set<string>();
   #view: View = { members: [], shards: [] };
-  #commonLevel = 0;
 
   constructor(options: PeerProfilesOptions) {
     this.#options = options;
@@ -58,8 +56,7 @@ export class PeerProfiles implements Peers {
     this.#view = view;
     for (const id of this.#profiles.keys()) if (!live.has(id)) this.#profiles.delete(id);
     for (const member of view.members) {
-      const hasProfile = member.release !== null && levelOf(member) >= FEATURES.loans;
-      if (hasProfile && !this.#profiles.has(member.id)) this.#introduceTo(member.id, true);
+      if (member.release !== null && !this.#profiles.has(member.id)) this.#introduceTo(member.id, true);
     }
     this.#update();
   }
@@ -86,10 +83,8 @@ export class PeerProfiles implements Peers {
         isStaying: isStaying(member),
         profile: this.#profiles.get(member.id),
       }));
-    const commonLevel = commonLevelOf(this.#view);
-    if (commonLevel === this.#commonLevel && isDeepStrictEqual(all, this.all)) return;
+    if (isDeepStrictEqual(all, this.all)) return;
     this.all = all;
-    this.#commonLevel = commonLevel;
     this.changes += 1;
     this.#options.changed();
     this.#warnOfRaisedLimits();

@@ -37,7 +37,7 @@ export async function reencryptSchema(
 ): Promise<number> {
   const cipher = new SchemaCipher(settings.encryption);
   const { current, verifiers } = cipher.keyring;
-  const shards = await openSchema(settings, false, true);
+  const shards = await openSchema(settings, false, { mayAddKey: true });
   const s = quoted(settings.schema);
   const prefix = prefixOf(current!);
   const hasOtherKey = (value: string): string =>

@@ -7,14 +7,13 @@ import { SharedTime } from '../../../../../actors/hosts/hosted/shared-time.ts';
 import { WorkerChannels } from '../../../../../actors/hosts/hosted/worker-channels.ts';
 import type { SynodError } from '../../../../../actors/support/errors.ts';
 import { SYSTEM } from '../../../../../machines/actor-system/messages/client-messages.ts';
-import { FEATURES } from '../../../../../machines/actor-system/messages/features.ts';
 import { SCHEDULE_MACHINE } from '../../../../../machines/actor-system/messages/schedules.ts';
 import { CALLERS_WAIT_MS_MAX } from '../../../../../machines/actor-system/shard/executors/drain.ts';
 import { TrialLocks, trialMemory } from '../../../../../machines/actor-system/shard/probation/trial-locks.ts';
 import type { ShardSettings } from '../../../../../machines/actor-system/shard/settings.ts';
 import { Arrivals } from '../../../../../machines/shared/arrivals.ts';
 import { sizeMark } from '../../../../../machines/shared/limits.ts';
-import type { Database, Fence, Release, View } from '../../fleet/database.ts';
+import type { Database, Fence, MemberRow, Release, View } from '../../fleet/database.ts';
 import { Exchange, type Item } from '../../fleet/exchange/exchange.ts';
 import type { ConvertRows } from '../../fleet/exchange/inbox.ts';
 import { FailingShards } from '../../fleet/failing-shards.ts';
@@ -23,14 +22,20 @@ import { Departure } from '../../fleet/handover/departure.ts';
 import { DatabaseClock } from '../../fleet/leases/database-clock.ts';
 import { Fitness } from '../../fleet/leases/fitness.ts';
 import { Lease, type LeaseHolder } from '../../fleet/leases/lease.ts';
-import { commonLevelOf, receiversOf } from '../../fleet/leases/plan.ts';
+import { commonLevelOf, isOldWorker, receiversOf } from '../../fleet/leases/plan.ts';
 import { LoanExecutors } from '../../fleet/lending/loan-executors.ts';
 import { PeerProfiles } from '../../fleet/lending/peer-profiles.ts';
-import { ProcessSlots } from '../../fleet/lending/process-slots.ts';
 import type { FromShardFrame, MemberState, ToShardFrame } from '../../fleet/link-messages.ts';
 import { HOLDERS, holderAddressOf } from '../../fleet/link-messages.ts';
 import { ShardRun } from '../../fleet/shard-run.ts';
-import { ClockSkewError, LeaseLostError, RewoundError, ShardDownError, ShardFailedError } from '../errors.ts';
+import {
+  ClockSkewError,
+  LeaseLostError,
+  OldProcessError,
+  RewoundError,
+  ShardDownError,
+  ShardFailedError,
+} from '../errors.ts';
 import { SharedCommits } from './shared-commits.ts';
 
 /** Each shard has its own executor object, so all of them may report a problem of the machines within this time. */
@@ -81,7 +86,6 @@ export class Member implements LeaseHolder {
   readonly #channels: WorkerChannels;
   readonly #relays: AttemptRelays;
   readonly #peers: PeerProfiles;
-  readonly #slots: ProcessSlots;
   readonly #departure: Departure;
   readonly #runs = new Map<number, ShardRun>();
   readonly #effects: Effect[] = [];
@@ -94,7 +98,8 @@ export class Member implements LeaseHolder {
   readonly #warned = new Map<string, number>();
   #view: View = { members: [], shards: [] };
   #viewBeforeRewind: View | undefined;
-  #commonLevel = 0;
+  /** A client does not migrate the schema, so a worker of an older release can still join after it. */
+  #oldWorker: MemberRow | undefined;
   #problem: SynodError | undefined;
   /** Whether a commit has written since the last renewal. */
   #hasWritten = false;
@@ -155,10 +160,6 @@ export class Member implements LeaseHolder {
         for (const { lending } of this.#runs.values()) lending.onChange?.();
       },
     });
-    this.#slots = new ProcessSlots({
-      perProcess: actors?.settings.perProcess ?? {},
-      countRemote: (queue) => this.#relays.countRunning(queue),
-    });
     const loans =
       actors &&
       new LoanExecutors({
@@ -208,7 +209,6 @@ export class Member implements LeaseHolder {
     this.#channels.bundle(() => this.#runShards());
     this.#departure.advance();
     this.#relays.advance();
-    this.#slots.advance();
     this.#checkProblem();
     if (this.#databaseClock.hasJumped && !this.#lease.isRefreshing) this.#lease.refresh();
     if (this.#lease.hasEnded && this.#exchange.isIdle) {
@@ -274,7 +274,7 @@ export class Member implements LeaseHolder {
       },
       readInbox: () => this.#exchange.readInbox(shard),
       convertRows: this.#options.convertRows,
-      supports: (feature) => this.#commonLevel >= FEATURES[feature],
+      supports: (level) => commonLevelOf(this.#view) >= level,
       leavesToSuccessor: (machine) => this.#leavesToSuccessor(started, machine),
       countShardsHere: () => runs.size,
       arrivals: this.#arrivals,
@@ -282,7 +282,6 @@ export class Member implements LeaseHolder {
       lending: {
         peers: this.#peers,
         addressOf: (borrower, holder) => holderAddressOf(borrower, holder, shard),
-        takeSlot: (queue, available) => this.#slots.take(started, queue, available),
       },
       handover: {
         leaseMs: this.#options.leaseMs,
@@ -305,7 +304,7 @@ export class Member implements LeaseHolder {
   handOver(shard: number): void {
     const run = this.#runs.get(shard)!;
     if (run.state === 'handingOver') return;
-    // Beside an earlier release, the attempts of a closing member can only finish while it has their shard.
+    // The attempts of a member that is stopping can only finish while it has their shard.
     const mustKeepShard = run.state === 'settling' && !this.#mayDetach && !run.isHurried;
     if (mustKeepShard) return;
     run.state = 'handingOver';
@@ -347,14 +346,12 @@ export class Member implements LeaseHolder {
     if (actors !== undefined) fitness.update(error, this.#runs.size > 0, this.#commits.hasProbeFailed);
     if (fitness.isFit !== isFit) this.#lease.refresh();
     this.#view = view;
-    this.#commonLevel = commonLevelOf(view);
+    this.#oldWorker = view.members.find(isOldWorker);
     this.#relays.noteView(view);
     if (actors !== undefined && !this.#lease.hasEnded) this.#peers.noteView(view);
     this.#failing.noteView(view);
     this.#failing.noteClaims(this.#lease.claimed);
-    // An earlier release would not maintain the rows. It cannot join while the table is on.
-    const actorTable = this.#commonLevel >= FEATURES.actorTable ? view.actorTable : undefined;
-    for (const run of this.#runs.values()) run.noteActorTable(actorTable);
+    for (const run of this.#runs.values()) run.noteActorTable(view.actorTable);
     for (const { id: other } of hasChanged || this.#lease.hasEnded ? view.members : [])
       if (other !== id) this.#exchange.send(other, { kind: 'changed' });
     if (!this.#checkProblem() && this.#problem !== undefined) this.#announceProblem();
@@ -372,7 +369,7 @@ export class Member implements LeaseHolder {
   }
 
   get #mayDetach(): boolean {
-    return this.#commonLevel >= FEATURES.remoteAttempts && this.#departure.phase !== 'stopping';
+    return this.#departure.phase !== 'stopping';
   }
 
   /** A thread that stays blocked for `hungMs` is replaced. The end of the drain cuts the wait short. */
@@ -403,7 +400,6 @@ export class Member implements LeaseHolder {
     this.#commits.close(run.journal);
     run.node.stop();
     run.locks.close();
-    this.#slots.releaseAll(run);
   }
 
   /** A deploy that adds a machine must not strand its first actors on the processes that it replaces. */
@@ -462,15 +458,18 @@ export class Member implements LeaseHolder {
 
   #ownerOf(shard: number): string | undefined {
     const { members, shards } = this.#view;
-    return members.find(({ id }) => id === shards[shard]?.owner)?.id;
+    const owner = members.find(({ id }) => id === shards[shard]?.owner);
+    return owner === undefined || isOldWorker(owner) ? undefined : owner.id;
   }
 
   /** Returns whether the member has a new kind of problem, or no longer has any. */
   #checkProblem(): boolean {
     const previous = this.#problem;
     const failing = this.#failing.first;
+    const old = this.#oldWorker;
     this.#problem =
       this.#lease.lane.problem ??
+      (old && new OldProcessError([`the process with the id ${old.id}`])) ??
       this.#commits.problem ??
       this.#exchange.lane.problem ??
       this.#fitness.problem ??

@@ -1,5 +1,6 @@
 import { KEY_ERROR } from '../encryption/schema.ts';
-import { PostgresError, STATEMENT_TIMEOUT } from '../errors.ts';
+import { OLD_RELEASE_REMEDY, PostgresError, STATEMENT_TIMEOUT } from '../errors.ts';
+import { OLD_RELEASE_ERROR } from './schema.ts';
 
 type Code = `SYNOD_${string}`;
 
@@ -47,6 +48,7 @@ const EXPLANATIONS: Readonly<Record<string, readonly [code: Code, remedy: string
     "Look for a transaction that locks Synod's tables, or a synchronous standby that is down",
   ],
   '57014': TIMEOUT,
+  [OLD_RELEASE_ERROR]: ['SYNOD_OLD_RELEASE', OLD_RELEASE_REMEDY],
   [KEY_ERROR]: ['SYNOD_ENCRYPTION_KEY', 'See docs/actors/postgres-encryption.md'],
 };
 

@@ -1,5 +1,6 @@
+import { RAISED_FORMATS } from '../../../../../actors/storage/folder/cluster-file.ts';
 import { BadOptionError } from '../../../../../actors/support/errors.ts';
-import { isStoredLevel } from '../../../../../machines/actor-system/messages/features.ts';
+import { warningCallback } from '../../../../../actors/support/isolated-callback.ts';
 import { enableActorTable } from '../actor-table/switch.ts';
 import { assertKeysFit, keySql } from '../encryption/needed-keys.ts';
 import { PostgresError } from '../errors.ts';
@@ -7,29 +8,36 @@ import { DEFAULT_SHARDS, type PostgresSettings } from '../options.ts';
 import type { Connection } from './connection.ts';
 import { connectionFor } from './connections.ts';
 import { explain } from './explain.ts';
+import { awaitOldMembers } from './old-members.ts';
 import { reviseSchema } from './revise-schema.ts';
-import { quoted, SCHEMA_VERSION, schemaSql, versionSql } from './schema.ts';
+import { quoted, SCHEMA_VERSION, schemaSql, TABLES_VERSION, versionSql } from './schema.ts';
 
 /** The SQLSTATEs with which creating the schema fails if another process has been faster. */
 export const DUPLICATES = ['23505', '42P06', '42P07', '42710', '42723'];
 
+interface OpenOptions {
+  /** Whether the caller will put its current key into use if that is new. */
+  readonly mayAddKey?: boolean;
+  readonly warn?: (warning: Error) => void;
+}
+
 /**
  * Checks that a process can run on the schema, and returns its number of shards.
  * @param runsActors Whether to create the schema if it is missing, and to migrate it if it has an earlier version.
- * @param mayAddKey Whether the caller will put its current key into use if that is new.
- * @throws PostgresError if the database, the schema or the keys cannot be used.
+ * @throws PostgresError if the database, the schema or the keys cannot be used, or if an old release is running.
  * @throws BadOptionError if the schema has another number of shards than the settings.
  */
 export async function openSchema(
   settings: PostgresSettings,
   runsActors: boolean,
-  mayAddKey = runsActors,
+  { mayAddKey = runsActors, warn = warningCallback(undefined) }: OpenOptions = {},
 ): Promise<number> {
   await using connection = connectionFor(settings);
   await assertWritable(connection);
   const found = await findSchema(connection, settings);
   if (found === undefined && !runsActors) throw noSchemaError(settings);
   const shards = found ?? (await createSchema(connection, settings));
+  await awaitOldMembers(connection, settings.schema, warn);
   if (runsActors) await migrateSchema(connection, settings);
   await assertKeysFit(connection, settings, mayAddKey);
   // If this fails, the member warns and tries again.
@@ -53,8 +61,8 @@ async function createSchema(connection: Connection, settings: PostgresSettings):
 }
 
 /**
- * Migrates the schema. Processes of earlier releases no longer start then, but running ones continue.
- * @throws PostgresError if the role lacks the privilege, or the keys are rejected. The schema is then unchanged.
+ * Migrates the schema. No release before `OLDEST_PEER` can use it afterwards.
+ * @throws PostgresError if the role lacks the privilege, the keys are rejected, or such a release has a lease. The schema is then unchanged.
  */
 export async function migrateSchema(
   connection: Pick<Connection, 'query'>,
@@ -67,7 +75,7 @@ export async function migrateSchema(
   try {
     // At a higher isolation level, the update would fail in all but one of the processes that start together.
     await connection.query(
-      `SET TRANSACTION ISOLATION LEVEL READ COMMITTED; ${versionSql(schema)} ${keySql('admit_key', settings)}`,
+      `SET TRANSACTION ISOLATION LEVEL READ COMMITTED; ${versionSql(schema, keySql('admit_key', settings))}`,
     );
   } catch (error) {
     if ((error as { code?: string }).code !== 'SYNOD_POSTGRES_PRIVILEGE') throw error;
@@ -95,7 +103,7 @@ export async function findSchema(
   );
   if (stored === undefined && (await exists('shards'))) throw emptiedSchemaError(schema);
   if (typeof stored?.version !== 'number') throw foreignSchemaError(schema);
-  if (stored.version > SCHEMA_VERSION && !isStoredLevel(stored.version))
+  if (stored.version > TABLES_VERSION && !RAISED_FORMATS.includes(stored.version))
     throw new PostgresError(
       'SYNOD_POSTGRES_SCHEMA',
       `the schema ${schema} has version ${stored.version}, but this release of Synod uses version ${SCHEMA_VERSION}. Upgrade Synod`,

@@ -25,6 +25,6 @@ export async function reviseSchema(
   if (!(await isMissing())) return undefined;
   return new PostgresError(
     'SYNOD_POSTGRES_SCHEMA',
-    `the schema ${schema} lacks revision ${SCHEMA_REVISION}, so jobs that are started milliseconds apart can swap. Without revision 1, a timer can also overtake an event that a transaction has committed before it was due. ${obstacle}`,
+    `the schema ${schema} lacks revision ${SCHEMA_REVISION}, so a stalled client of an old release can return. Without revision 3, jobs that are started milliseconds apart can swap. Without revision 1, a timer can also overtake an event that a transaction has committed before it was due. ${obstacle}`,
   );
 }

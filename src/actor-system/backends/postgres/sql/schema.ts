@@ -1,6 +1,7 @@
-import { OPEN_LEVEL } from '../../../../../machines/actor-system/messages/features.ts';
+import { OLDEST_PEER, STORED_LEVEL } from '../../../../../machines/actor-system/messages/features.ts';
 import { actorRoutines, actorTables, writeActors } from '../actor-table/schema.ts';
 import { keyRoutines, keyTables } from '../encryption/schema.ts';
+import { OLD_RELEASE_CAUSE, OLD_RELEASE_REMEDY } from '../errors.ts';
 
 /*
  * The tables and routines of the schema. They are stored data: a change needs a new version or a new revision.
@@ -12,18 +13,24 @@ import { keyRoutines, keyTables } from '../encryption/schema.ts';
  * keep the routines' signatures and their results for earlier callers. Processes must also run without it, because their
  * role may not own the schema. Revision 1 adds the time of each inbox row, makes `write` check its deletions, and makes
  * `renew` check the version. Revision 2 adds the version of Synod to the view of processes. Revision 3 makes `exchange`
- * return its time even if the inboxes are empty.
+ * return its time even if the inboxes are empty. Revision 4 makes `renew` check the version for clients too, and drops
+ * the branches for releases that can no longer join.
  *
- * The version rises above 4 only when a shard stores data that earlier releases would misread. It is then the feature
- * level of that data, so a future incompatible schema also takes its version from the feature levels.
+ * A version above 4 has the tables of version 4, and is the feature level that the data needs. A future incompatible schema
+ * must therefore also take its version from the feature levels.
  *
  * Every write is a call of a procedure that commits by itself. The server therefore never waits for a client while it
  * holds a lock, not even for the last message of the extended protocol. Nothing relies on the state of a session, which
  * a pooler would not keep.
  */
 
-export const SCHEMA_VERSION = 4;
-export const SCHEMA_REVISION = 3;
+export const SCHEMA_VERSION: number = STORED_LEVEL;
+export const SCHEMA_REVISION = 4;
+/** The last version that has added tables. */
+export const TABLES_VERSION = 4;
+
+/** The SQLSTATE with which a migration fails while an old process has a lease. */
+export const OLD_RELEASE_ERROR = 'P0S02';
 
 /** While a revision waits for the lock on a table, all other users of that table wait behind it. */
 const REVISION_LOCK_TIMEOUT = '500ms';
@@ -55,9 +62,21 @@ export function quoted(schema: string): string {
   return `"${schema}"`;
 }
 
-/** Returns an SQL expression for the feature level in the id of a release. It is NULL for a process without actors. */
-export function levelSql(release: string): string {
-  return `('0' || split_part(${release}, '.', 2))::integer`;
+/** Returns an SQL expression for the feature level of a member. See `levelOf`. */
+function levelSql(release: string, member: string): string {
+  return `('0' || split_part(coalesce(${release}, ${member}), '.', 2))::integer`;
+}
+
+/**
+ * Returns a query for the `id`, `name` and `expires_at` of the members that have a lease, and are too old for this release.
+ * @param hasDetails False for a schema before version 4. Before revision 2, the details lack the version.
+ */
+export function oldMembersSql(s: string, hasDetails: boolean): string {
+  const described = `(SELECT format('with the pid %s on %s (%s)', d.pid, d.host, coalesce(to_jsonb(d) ->> 'version', 'unknown version'))
+    FROM ${s}.member_details d WHERE d.id = m.id)`;
+  return `SELECT id, expires_at, CASE WHEN release IS NULL THEN 'the client ' ELSE 'the worker ' END
+    || coalesce(${hasDetails ? described : 'NULL'}, 'with the id ' || id) AS name
+  FROM ${s}.members m WHERE expires_at > clock_timestamp() AND ${levelSql('release', 'id')} < ${OLDEST_PEER.level}`;
 }
 
 /** Returns the inbox as a subquery. Before revision 1, the name `written_at` refers to the outer column. */
@@ -84,16 +103,31 @@ export function migrationSql(schema: string): string {
   return `${versionSql(schema)}\n${revisionSql(schema)}`;
 }
 
-/** Returns the SQL that migrates a schema of an earlier version. It does nothing otherwise. */
-export function versionSql(schema: string): string {
+/**
+ * Returns the SQL that migrates a schema of an earlier version. It does nothing otherwise, and fails without an effect while an
+ * old process has a lease.
+ * @param check A statement that needs the new tables, and can make the migration fail too.
+ */
+export function versionSql(schema: string, check = ''): string {
   const name = quoted(schema);
   return `-- Migrates Synod's schema to version ${SCHEMA_VERSION}.
-DO $migration$ DECLARE command text; BEGIN
-UPDATE ${name}.settings SET version = ${SCHEMA_VERSION} WHERE version < ${SCHEMA_VERSION};
+DO $migration$ DECLARE command text; stored integer; old_members text; BEGIN
+SELECT version INTO stored FROM ${name}.settings WHERE version < ${SCHEMA_VERSION} FOR UPDATE;
 IF NOT FOUND THEN RETURN; END IF;
+IF stored < ${TABLES_VERSION} THEN
 
 ${additions(name)}
 ${inheritPrivileges(name)}
+END IF;
+${check && `EXECUTE $check$ ${check} $check$;`}
+-- A renewal either precedes this lock, or sees the new version. It takes its other locks first too.
+LOCK ${name}.members IN SHARE MODE;
+SELECT string_agg(name, ', ' ORDER BY name) INTO old_members FROM (${oldMembersSql(name, true)}) listed;
+IF old_members IS NOT NULL THEN
+  RAISE USING ERRCODE = '${OLD_RELEASE_ERROR}', MESSAGE = '${OLD_RELEASE_CAUSE}: ' || old_members,
+    HINT = '${OLD_RELEASE_REMEDY}';
+END IF;
+UPDATE ${name}.settings SET version = ${SCHEMA_VERSION};
 END $migration$;
 `;
 }
@@ -101,12 +135,13 @@ END $migration$;
 /** Returns the SQL that applies the missing revisions. If a table stays in use, it only warns, and changes nothing. */
 export function revisionSql(schema: string): string {
   const name = quoted(schema);
-  return `-- Adds revision ${SCHEMA_REVISION} to Synod's schema. Earlier releases can still use the schema afterwards.
+  return `-- Adds revision ${SCHEMA_REVISION} to Synod's schema. Release ${OLDEST_PEER.release} can still use the schema afterwards.
 DO $revision$ DECLARE usual_timeout text := current_setting('lock_timeout'); BEGIN
 PERFORM set_config('lock_timeout', '${REVISION_LOCK_TIMEOUT}', true);
 -- This mode excludes another migration, but no reader or writer.
 LOCK ${name}.settings IN SHARE UPDATE EXCLUSIVE MODE;
-IF ${lacksRevision(schema)} THEN
+-- psql continues after a migration that has failed.
+IF ${lacksRevision(schema)} AND (SELECT version FROM ${name}.settings) >= ${SCHEMA_VERSION} THEN
 
 ${revisions(name)}
 ${replaceable(name)}
@@ -364,7 +399,7 @@ BEGIN
   END IF;
 END $$;
 
--- The argument result holds the details of the member as JSON. An earlier release passes NULL.
+-- The argument result holds the details of the member as JSON.
 CREATE OR REPLACE PROCEDURE ${s}.renew(
   shard_count integer, member_id text, release_id text, machine_names text[], is_joining boolean, leaving boolean,
   lease_ms float8,
@@ -379,12 +414,7 @@ BEGIN
     RAISE invalid_schema_definition USING MESSAGE = format('the schema no longer has %s shards', shard_count);
   END IF;
   has_lease := lease_ms = 0 OR EXISTS (SELECT FROM ${s}.members WHERE id = member_id AND expires_at > clock_timestamp());
-  IF details IS NULL AND NOT has_lease THEN
-    PERFORM ${s}.use_key('{}', '', false);
-    IF release_id IS NOT NULL AND (SELECT epoch FROM ${s}.actor_table) IS NOT NULL THEN
-      RAISE invalid_schema_definition USING MESSAGE = 'this release of Synod cannot maintain the table of actors. Upgrade it';
-    END IF;
-  ELSIF details IS NOT NULL AND lease_ms > 0
+  IF details IS NOT NULL AND lease_ms > 0
     AND NOT (has_lease AND EXISTS (SELECT FROM ${s}.member_details WHERE id = member_id)) THEN
     PERFORM ${s}.use_key(details -> 'verifiers', details ->> 'current', release_id IS NOT NULL);
     INSERT INTO ${s}.member_details
@@ -419,14 +449,9 @@ BEGIN
     FOR UPDATE OF s SKIP LOCKED
   ) c
   WHERE s.shard = c.shard;
-  -- A process of an earlier release may return after a stall. This check follows the claims, so it sees all their data.
-  IF lease_ms > 0 AND EXISTS (SELECT FROM ${s}.settings WHERE version > ${OPEN_LEVEL} AND version > ${levelSql('release_id')}) THEN
+  -- An old process may return after a stall. This check follows the insert, which waits for a migration.
+  IF lease_ms > 0 AND EXISTS (SELECT FROM ${s}.settings WHERE version > ${levelSql('release_id', 'member_id')}) THEN
     RAISE invalid_schema_definition USING MESSAGE = 'this release of Synod would misread data that a later one has stored. Upgrade it';
-  END IF;
-  -- A process of an earlier release may return after a stall. It would let later starts overtake a deletion.
-  IF details IS NULL THEN
-    UPDATE ${s}.shards s SET owner = NULL, token = NULL
-    WHERE owner = member_id AND (SELECT true FROM ${s}.inbox i WHERE i.shard = s.shard AND kind = 'delete' LIMIT 1);
   END IF;
 
   DELETE FROM ${s}.members
@@ -448,8 +473,9 @@ BEGIN
     'members', (
       SELECT coalesce(json_agg(json_build_object(
         'id', m.id, 'release', m.release, 'rank', r.rank, 'isLeaving', m.is_leaving,
-        'lacksVersion', d.version IS NULL) ORDER BY m.id), '[]')
-      FROM ${s}.members m LEFT JOIN ${s}.releases r ON r.id = m.release LEFT JOIN ${s}.member_details d ON d.id = m.id
+        -- Release 0.4.0 reads the level of a client only if this is false.
+        'lacksVersion', false) ORDER BY m.id), '[]')
+      FROM ${s}.members m LEFT JOIN ${s}.releases r ON r.id = m.release
       WHERE m.expires_at > clock_timestamp()),
     'shards', (
       SELECT json_agg(json_build_object('owner', owner, 'token', token, 'run', run, 'sequence', sequence) ORDER BY shard)
@@ -513,17 +539,12 @@ BEGIN
   COMMIT;
 END $$;
 
--- Each received parcel is preceded by its length. The notification only wakes a receiver. The argument inbox_rows
--- says which kinds of rows the process knows. For an earlier release, each inbox ends before its first keyed row.
--- If such a process meets a deletion, it gets no inboxes, until its next renewal takes that shard away.
+-- Each received parcel is preceded by its length. The notification only wakes a receiver.
 CREATE OR REPLACE PROCEDURE ${s}.exchange(
   member_id text, receivers text[], payloads bytea[], inbox_shards integer[],
   INOUT received bytea, INOUT has_more boolean, INOUT inbox_rows text
 ) LANGUAGE plpgsql AS $$
 DECLARE
-  knows_keys boolean := inbox_rows IS NOT NULL;
-  knows_deletions boolean := knows_keys AND inbox_rows <> 'knows keys';
-  knows_times boolean := inbox_rows = 'knows times';
   read_at timestamptz := clock_timestamp();
 BEGIN
   inbox_rows := NULL;
@@ -553,7 +574,6 @@ BEGIN
     SELECT coalesce(json_agg(i ORDER BY id), '[]') INTO inbox_rows FROM (
       SELECT id, shard, size, encode(operation, 'base64') AS operation, machine, actor, json_text AS "json",
         written_ms AS "writtenMs", extract(epoch FROM read_at) * 1000 AS "readMs", CASE
-        WHEN kind = 'delete' AND NOT knows_deletions THEN kind
         WHEN operation IS NOT NULL THEN 'packed'
         WHEN kind = 'start' AND NOT EXISTS (
           SELECT FROM ${s}.members m JOIN ${s}.releases r ON r.id = m.release WHERE machine = ANY (r.machines)
@@ -561,21 +581,18 @@ BEGIN
         ELSE kind
       END AS kind
       FROM (
-        SELECT *, sum(size) OVER earlier - size AS size_before, bool_or(kind = 'keyed' AND NOT knows_keys) OVER earlier AS is_withheld
+        SELECT *, sum(size) OVER earlier - size AS size_before
         FROM unnest(inbox_shards) wanted, LATERAL (
           SELECT *, coalesce(length(operation), octet_length(json_text), 0) AS size
           FROM ${inboxRows(s)} WHERE shard = wanted ORDER BY id LIMIT ${INBOX.countMax}
         ) i
         WINDOW earlier AS (PARTITION BY shard ORDER BY id)
       ) i
-      WHERE size_before < ${INBOX.bytesMax} AND is_withheld IS NOT TRUE
+      WHERE size_before < ${INBOX.bytesMax}
     ) i
     -- Once the member's lease has been removed, even its own machines would look unknown.
-    HAVING EXISTS (SELECT FROM ${s}.members WHERE id = member_id)
-      AND (knows_deletions OR bool_or(kind = 'delete') IS NOT TRUE);
-    IF knows_times THEN
-      inbox_rows := '{"readMs":' || extract(epoch FROM read_at) * 1000 || ',"rows":' || inbox_rows || '}';
-    END IF;
+    HAVING EXISTS (SELECT FROM ${s}.members WHERE id = member_id);
+    inbox_rows := '{"readMs":' || extract(epoch FROM read_at) * 1000 || ',"rows":' || inbox_rows || '}';
   END IF;
   COMMIT;
 END $$;

@@ -1,7 +1,6 @@
 import { hostname } from 'node:os';
 import type { Client } from 'pg';
 import { realClock } from '../../../../../actors/platform/real-time.ts';
-import { isSynodError } from '../../../../../actors/support/errors.ts';
 import { transitMs } from '../../../../../machines/actor-system/messages/client-messages.ts';
 import { Keyring } from '../../../../support/keyring.ts';
 import { versionOfPackage } from '../../../../support/version.ts';
@@ -28,7 +27,7 @@ import { byteaArray } from './bytea-array.ts';
 import type { Connection } from './connection.ts';
 import { connectionFor } from './connections.ts';
 import { reviseSchema } from './revise-schema.ts';
-import { INBOX, levelSql, quoted } from './schema.ts';
+import { INBOX, quoted } from './schema.ts';
 import { decodable, ENCODING_ERRORS, findUndecodable, IS_UNDECODABLE } from './undecodable-rows.ts';
 
 const LIMIT_MAX = 2 ** 31 - 1;
@@ -118,32 +117,6 @@ export class SqlDatabase implements Database {
   }
 
   commit(commits: readonly ShardCommit[], respond: Respond<readonly number[]>): void {
-    if (commits.every(({ format }) => format === undefined)) this.#write(commits, respond);
-    else
-      settle(
-        this.#raiseVersion(commits),
-        (admitted) => admitted,
-        (admitted) => (isSynodError(admitted) ? respond(admitted) : this.#write(admitted, respond)),
-      );
-  }
-
-  /** Raises the schema's version to the formats of the commits. One that must not be stored loses its token. */
-  async #raiseVersion(commits: readonly ShardCommit[]): Promise<ShardCommit[]> {
-    const s = this.#schema;
-    for (const { format, token } of commits)
-      if (format !== undefined)
-        await this.#journals.query(
-          `UPDATE ${s}.settings SET version = $1 WHERE version < $1 AND EXISTS (SELECT FROM ${s}.shards WHERE token = $2)
-          AND NOT EXISTS (SELECT FROM ${s}.members WHERE expires_at > clock_timestamp() AND ${levelSql('release')} < $1)`,
-          [format, token],
-        );
-    const [stored] = await this.#journals.query<{ version: number }>(`SELECT version FROM ${s}.settings`);
-    return commits.map((commit) =>
-      (commit.format ?? 0) > (stored?.version ?? 0) ? { ...commit, token: '' } : commit,
-    );
-  }
-
-  #write(commits: readonly ShardCommit[], respond: Respond<readonly number[]>): void {
     const puts = { shards: [] as number[], keys: [] as string[], values: [] as Uint8Array[] };
     const deletes = { shards: [] as number[], keys: [] as string[] };
     for (const { shard, records } of commits)
@@ -230,7 +203,7 @@ export class SqlDatabase implements Database {
       inboxes,
       null,
       null,
-      // Earlier versions of the schema return this value if no inbox is read.
+      // Before revision 4, the procedure needs this flag. Version 1 of the schema returns it if no inbox is read.
       inboxes.length === 0 ? null : 'knows times',
     ];
     const exchange = async (): Promise<Exchanged> => {

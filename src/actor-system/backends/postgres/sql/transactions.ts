@@ -1,28 +1,20 @@
 import { pack } from '../../../../../actors/encoding/codec.ts';
 import { freshId } from '../../../../../actors/platform/real-time.ts';
-import { SynodError } from '../../../../../actors/support/errors.ts';
 import { CANCEL_DATA } from '../../../../../machines/actor-system/data/event-type.ts';
 import { keyOf } from '../../../../../machines/actor-system/messages/addresses.ts';
-import { FEATURES } from '../../../../../machines/actor-system/messages/features.ts';
-import {
-  type Kind,
-  OPERATION,
-  type Operation,
-} from '../../../../../machines/actor-system/messages/operations.ts';
+import { OPERATION, type Operation } from '../../../../../machines/actor-system/messages/operations.ts';
 import { placeAmong } from '../../../../../machines/actor-system/messages/placement.ts';
 import type { EncryptionOptions } from '../../../../support/keyring.ts';
 import { poolError, transactionError } from '../../../client/call-limits.ts';
 import { type Orm, type OrmTransaction, ormOf } from '../../../client/orms.ts';
 import type { ApplicationTransaction, SqlTransaction, WriteInTransaction } from '../../../client/types.ts';
 import { SchemaCipher } from '../encryption/schema-cipher.ts';
-import { PostgresError } from '../errors.ts';
 import type { PostgresSettings } from '../options.ts';
 import type { Connection } from './connection.ts';
 import { LONG_STATEMENT_MS } from './connections.ts';
 import { explain, hasRemedy, sqlStateOf } from './explain.ts';
-import { levelSql, quoted } from './schema.ts';
+import { quoted } from './schema.ts';
 
-const NOT_NULL_VIOLATION = '23502';
 const INVALID_TEXT_REPRESENTATION = '22P02';
 
 /** A statement with `$n` parameters. */
@@ -36,53 +28,6 @@ const SET_MARK = `SELECT set_config('synod.mark', $1, $2 = 'transaction')`;
 /** Zero if the connection has the mark, and otherwise an error. Wrappers return rows in any form, but pass errors on. */
 const checkMark = (mark: string): string =>
   `(CASE WHEN current_setting('synod.mark', true) = ${mark} THEN '0' ELSE 'Synod: no open transaction' END)::integer`;
-
-/** An operation that earlier releases lack. */
-interface LaterKind {
-  /** The `kind` of its row, which keeps the row from their processes. */
-  readonly kind: string;
-  /** Returns the condition on the table `settings` under which the row may be written. */
-  conditionIn(s: string): string;
-  errorIn(schema: string): SynodError;
-}
-
-const KEYED: LaterKind = {
-  kind: "'keyed'",
-  conditionIn: () => 'version >= 3',
-  errorIn: (schema) =>
-    new PostgresError(
-      'SYNOD_POSTGRES_SCHEMA',
-      `an idempotency key needs version 3 of the schema ${schema}. Upgrade Synod in the processes that run the actors`,
-    ),
-};
-const DELETION: LaterKind = {
-  kind: "'delete'",
-  // The transaction's snapshot may lack recent renewals, so a member counts until its expired lease has been removed.
-  conditionIn: (s) => `version >= 4 AND NOT EXISTS (
-    SELECT FROM ${s}.members WHERE ${levelSql('release')} < ${FEATURES.erase})`,
-  errorIn: (schema) =>
-    new SynodError(
-      'SYNOD_UNSUPPORTED',
-      `a deletion in a transaction was rejected, because a process with an earlier release of Synod has a lease, or the schema ${schema} has not been migrated to version 4. Upgrade all processes that run actors, and repeat the transaction`,
-    ),
-};
-/** Its row has an ordinary event, which even an earlier release keeps for a function. */
-const CANCELLATION: LaterKind = {
-  kind: 'NULL',
-  conditionIn: (s) =>
-    `NOT EXISTS (SELECT FROM ${s}.members WHERE ${levelSql('release')} < ${FEATURES.cancel})`,
-  errorIn: () =>
-    new SynodError(
-      'SYNOD_UNSUPPORTED',
-      'a cancellation in a transaction was rejected, because a process with an earlier release of Synod has a lease. Upgrade all processes that run actors, and repeat the transaction',
-    ),
-};
-const LATER_KINDS: Partial<Record<Kind, LaterKind>> = {
-  keyed: KEYED,
-  cancel: CANCELLATION,
-  stop: DELETION,
-  erase: DELETION,
-};
 
 /** Takes the name of the key to write with, or undefined if the schema is too old to have keys. */
 export type InboxWriter = (
@@ -100,12 +45,9 @@ function statementOf(
   cipher.keyring.current = keyName || cipher.keyring.current;
   // The key may have been retired while this process was stalled. A retirement waits for the inserts that have passed.
   const guard = keyName === undefined ? '' : `${s}.assert_active('${cipher.keyring.current ?? ''}'),`;
-  const later = LATER_KINDS[operations[0]!.kind];
-  const [kind, condition] = later ? [later.kind, later.conditionIn(s)] : ['NULL', 'true'];
-  // A restore may have changed the number of shards since this process has started. If the condition fails, the rows
-  // get no shard, which is an error.
-  const textOf = (offset: string): string => `INSERT INTO ${s}.inbox (shard, operation, kind)
-    SELECT ${offset} + hash::bigint % (SELECT shards FROM ${s}.settings WHERE ${condition}), decode(packed, 'base64'), ${kind}
+  // A restore may have changed the number of shards since this process has started.
+  const textOf = (offset: string): string => `INSERT INTO ${s}.inbox (shard, operation)
+    SELECT ${offset} + hash::bigint % (SELECT shards FROM ${s}.settings), decode(packed, 'base64')
     FROM ${guard} unnest(string_to_array($1, ','), string_to_array($2, ',')) WITH ORDINALITY given (hash, packed, number)
     ORDER BY number`;
   const packed = operations.map((operation) => {
@@ -142,13 +84,11 @@ export function ownInboxWriter(
 export function inboxWriter(schema: string, encryption?: EncryptionOptions): InboxWriter {
   const cipher = new SchemaCipher(encryption);
   return async (transaction, operations, keyName) => {
-    const later = LATER_KINDS[operations[0]!.kind];
     const statement = statementOf(schema, cipher, operations, keyName);
     try {
       await insert(transaction, statement);
     } catch (error) {
       const cause = serverErrorOf(error);
-      if (later !== undefined && sqlStateOf(cause) === NOT_NULL_VIOLATION) throw later.errorIn(schema);
       // The application may repeat its transaction after other errors, such as a serialization failure.
       throw hasRemedy(cause) ? explain(cause, 'the transaction') : error;
     }

@@ -61,10 +61,6 @@ export async function restoreSchema(options: RestorePostgresOptions): Promise<Re
       settings,
       'backend' in header ? header.threads : DEFAULT_SHARDS,
     );
-    if (source.neededLevel !== undefined)
-      await transaction.query(`UPDATE ${transaction.schema}.settings SET version = $1 WHERE version < $1`, [
-        source.neededLevel,
-      ]);
     for await (const writes of shardWritesOf(source, shards, notActorsError))
       await insert(transaction, cipher, writes);
     await transaction.commit().catch(explainCommit);

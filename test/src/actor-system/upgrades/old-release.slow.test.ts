@@ -1,0 +1,131 @@
+import { hostname } from 'node:os';
+import { fileURLToPath } from 'node:url';
+import { expect } from 'chai';
+import { freeAddress } from '../../../../actors/hosts/processes/free-address.ts';
+import { readFolderFormat } from '../../../../actors/storage/folder/cluster-file.ts';
+import { migrationSql } from '../../../../src/actor-system/backends/postgres/sql/schema.ts';
+import { codeOf, rejectionOf } from '../../../errors.ts';
+import { moduleBeside } from '../../../files.ts';
+import { usePostgres } from '../../../postgres-server.ts';
+import { until } from '../../../until.ts';
+import { Workplace } from '../../cli/synod-process.ts';
+import { temporaryPaths } from '../harness.ts';
+import { CURRENT, type Release, type ReleaseProcess, TOO_OLD, useProcesses, useRelease } from './releases.ts';
+
+const OLD_RELEASE = 'SYNOD_OLD_RELEASE';
+const MACHINES = fileURLToPath(moduleBeside('./rollback-machines', import.meta.url));
+
+describe('a live process of release 0.3.0', () => {
+  const tooOld = useRelease(TOO_OLD);
+  const server = usePostgres();
+  const spawn = useProcesses();
+  const newPath = temporaryPaths();
+  const newSchema = () => ({
+    postgres: { connectionString: server().url, schema: server().newSchema(), shards: 1, leaseMs: 12_000 },
+  });
+  const dumpOf = async (schema: string) => [
+    (await server().run('pg_dump', '--schema-only', '-n', schema, server().url)).replaceAll(/^\\.*/gm, ''),
+    (await server().query(`SELECT * FROM ${schema}.settings, ${schema}.releases`)).rows,
+  ];
+
+  async function open(release: Release, options: object): Promise<ReleaseProcess> {
+    const started = spawn(release);
+    await started.call('open', { threads: 1, ...options });
+    return started;
+  }
+
+  async function runReadingCommands(...source: string[]): Promise<void> {
+    using workplace = new Workplace();
+    for (const command of [['status'], ['backup', newPath()], ['actors', 'check', MACHINES]]) {
+      const { status, stderr } = await workplace.run([...command, ...source]);
+      expect(status, stderr).to.equal(0);
+    }
+  }
+
+  it('keeps this release from changing or joining its schema, and cannot return once it has stalled', async () => {
+    const options = newSchema();
+    const { schema } = options.postgres;
+    const current = spawn(CURRENT);
+    const oldClient = spawn(tooOld());
+    const old = await open(tooOld(), options);
+    await oldClient.call('connect', options);
+    await old.call('start', 'ledger', 'a');
+    const before = await dumpOf(schema);
+    const names = `the client with the pid ${oldClient.pid} on ${hostname()} (0.3.0), the worker with the pid ${old.pid} on`;
+    for (const method of ['open', 'connect'] as const) {
+      const { code, message } = await rejectionOf(current.call(method, options));
+      expect(code).to.equal(OLD_RELEASE);
+      expect(message).to.include(names).and.to.include('Stop all workers and clients');
+    }
+    expect((await rejectionOf(server().query(migrationSql(schema)))).message).to.include(names);
+    await runReadingCommands('--postgres', server().url, '--schema', schema);
+    expect(await dumpOf(schema)).to.deep.equal(before);
+
+    for (const stalled of [old, oldClient]) stalled.signal('SIGSTOP');
+    const renewing = `SELECT FROM pg_stat_activity WHERE state = 'active' AND query LIKE 'CALL%renew%'`;
+    await until(async () => (await server().query(renewing)).rowCount === 0);
+    await current.call('open', options);
+    for (const stalled of [old, oldClient]) stalled.signal('SIGCONT');
+    await until(() => [old, oldClient].every(({ warnings }) => warnings.includes('SYNOD_POSTGRES_SCHEMA')));
+    expect((await server().query(`SELECT pid FROM ${schema}.processes`)).rows).to.deep.equal([
+      { pid: current.pid },
+    ]);
+    expect(await current.call('state', 'ledger', 'a')).to.equal('open');
+  });
+
+  it('gets no call from a client of this release that has connected first', async () => {
+    const options = newSchema();
+    const client = spawn(CURRENT);
+    const old = await open(tooOld(), options);
+    await old.call('close');
+    await client.call('connect', options);
+    await old.call('open', options);
+    await until(() => client.warnings.includes(OLD_RELEASE));
+    expect((await rejectionOf(client.call('tryStart', 'ledger', 'a'))).message).to.include('before 0.4.0');
+    expect(await old.call('inBulk', 'count', {})).to.include({ total: 0 });
+  });
+
+  it('cannot start on a schema, a folder or a backup of this release, whatever features they use', async () => {
+    const schema = newSchema();
+    const folder = { dataDir: newPath(), threads: 1 };
+    const file = newPath();
+    const current = spawn(CURRENT);
+    const old = await open(tooOld(), folder);
+    await old.call('start', 'ledger', 'a');
+    await old.call('close');
+    await runReadingCommands('--data', folder.dataDir);
+    expect(readFolderFormat(folder.dataDir)).to.equal(8);
+    await current.call('open', folder);
+    await current.call('backUp', file);
+    await current.call('close');
+    expect((await rejectionOf(old.call('open', folder))).message).to.include('format is 15');
+    expect(await codeOf(old.call('restore', { file, dataDir: newPath() }))).to.equal('SYNOD_BAD_BACKUP');
+    await current.call('open', schema);
+    for (const method of ['open', 'connect'] as const)
+      expect((await rejectionOf(old.call(method, schema))).message).to.include('has version 15');
+  });
+
+  it('keeps a cluster from running actors until it is killed, and loses its folder to format 15 if it returns', async () => {
+    const members = { 0: await freeAddress(), 1: await freeAddress(), 2: await freeAddress() };
+    // The old node must not become the leader.
+    const patient = { electionTimeoutMs: 600_000, quorumTimeoutMs: 1_200_000 };
+    const places = [0, 1, 2].map((node) => ({
+      dataDir: newPath(),
+      replicate: { protocol: 'raft', node, members, settings: node === 2 ? patient : {} },
+    }));
+    const formats = () => places.map(({ dataDir }) => readFolderFormat(dataDir));
+    const [first, old] = await Promise.all([open(CURRENT, places[0]!), open(tooOld(), places[2]!)]);
+    const second = await open(CURRENT, places[1]!);
+    await until(() => [first, second].every(({ warnings }) => warnings.includes(OLD_RELEASE)));
+    expect((await rejectionOf(second.call('tryStart', 'ledger', 'a'))).message).to.include('Stop node 2');
+    expect(formats()).to.deep.equal([8, 8, 8]);
+    await old.kill();
+    await first.call('start', 'ledger', 'b');
+
+    const returned = await open(tooOld(), places[2]!);
+    await until(() => formats().every((format) => format === 15));
+    expect(await second.call('state', 'ledger', 'b')).to.equal('open');
+    await returned.call('close');
+    expect(await codeOf(returned.call('open', places[2]!))).to.equal('SYNOD_WRONG_FOLDER');
+  });
+});
