@@ -41,7 +41,7 @@ const LAYERS = [
   ),
   ...within(
     'machines/actor-system/shard/',
-    'delivery/ operations/ timers/ queries/ recovery.ts assemble.ts shard',
+    'delivery/ operations/ timers/ queries/ recovery.ts assembly/ assemble.ts shard',
   ),
   ...within(
     'machines/actor-system/executor/',

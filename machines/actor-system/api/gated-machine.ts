@@ -3,7 +3,7 @@ import { freshId } from '../../../actors/platform/real-time.ts';
 import { checkXStateOf, createActor } from '../../../actors/xstate/library.ts';
 import { watchCreations, watchEntries } from '../../../actors/xstate/machines.ts';
 import type { Outgoing, RemoteActor } from './remote-actor.ts';
-import type { AttemptHost } from './retry/attempt-host.ts';
+import type { DurableAttemptHost } from './retry/attempt-host.ts';
 import type { Schedule } from './schedule.ts';
 import type { StepsHost } from './steps/host.ts';
 
@@ -30,7 +30,7 @@ export interface EventGate {
   hasMachine(name: string): boolean;
   warnOnce: StepsHost['warnOnce'];
   /** Runs the attempts of `withRetry`. */
-  readonly attempts: AttemptHost;
+  readonly attempts: DurableAttemptHost;
   /** Runs the functions of `fromSteps`. */
   readonly functions: StepsHost;
 }

@@ -4,7 +4,7 @@ import type { ReadyToStop } from '../../../actors/core/program.ts';
 import { setup } from '../../../actors/xstate/library.ts';
 import type { Statechart } from '../../shared/statechart.ts';
 import { SHARD, type ToShard } from '../messages/client-messages.ts';
-import type { ShardOptions } from './assemble.ts';
+import type { ShardOptions } from './assembly/setup.ts';
 import { beginRun } from './probation/records.ts';
 import { canRecover, raiseLevel, upgradeJournal } from './recovery.ts';
 import { Shard } from './shard.ts';

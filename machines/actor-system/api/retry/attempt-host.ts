@@ -29,11 +29,11 @@ export interface AttemptTrace {
 }
 
 /** An attempt that needs a permit. */
-export interface PermitRequest extends Limits {
+export interface LimitedAttempt extends Limits {
   readonly attempt: number;
   readonly priority: number | undefined;
   readonly total: Limits | undefined;
-  /** See {@link AttemptHost.mayHaveRun}. */
+  /** See {@link DurableAttemptHost.mayHaveRun}. */
   readonly mayHaveRun: boolean;
   /** Undefined if the limits apply to the logic as a whole. */
   readonly key: string | undefined;
@@ -81,36 +81,40 @@ export interface AttemptHost {
    * Calls `start` once the limits of the actor's logic and key allow it, but never before it has returned. The
    * returned function releases the permit, or withdraws the request.
    */
-  acquire(actor: AnyActorRef, request: PermitRequest): Cancel;
+  acquire(actor: AnyActorRef, request: LimitedAttempt): Cancel;
   /** Returns whether an attempt has a stored place in a declared queue, and so keeps its key and its priority. */
-  hasPlace?(actor: AnyActorRef, attempt: number, queue: string): boolean;
+  hasPlace(actor: AnyActorRef, attempt: number, queue: string): boolean;
   /** If a queue is missing or invalid, strands the actor once its running promises have finished. */
-  checkQueue?(actor: AnyActorRef, queue: string): void;
+  checkQueue(actor: AnyActorRef, queue: string): void;
   /** Notes an attempt that has a `limitName`, but no limits. */
-  noteUnlimited?(request: PermitRequest): void;
+  noteUnlimited(request: LimitedAttempt): void;
   /** Holds an attempt without limits back, as while its actor is about to move. Returns undefined if it may start now. */
-  hold?(actor: AnyActorRef, attempt: number, start: () => void): Cancel | undefined;
-  /** Returns the id of an attempt that is lent, or that still runs where its actor was before. */
-  remoteIdOf?(actor: AnyActorRef, attempt: number): string | undefined;
+  hold(actor: AnyActorRef, attempt: number, start: () => void): Cancel | undefined;
   /**
    * Counts the interruption of an attempt that has started before, and returns the number of all so far. Beyond the bound,
    * the host lets the attempt wait, and fails the actor.
    */
-  countInterruptions?(actor: AnyActorRef, attempt: DueAttempt): number;
+  countInterruptions(actor: AnyActorRef, attempt: DueAttempt): number;
   /** Notes that the code of an attempt runs now. */
-  noteStart?(actor: AnyActorRef, attempt: number): void;
+  noteStart(actor: AnyActorRef, attempt: number): void;
   /** Calls `start` once the attempt is stored as started. The returned function takes that back, unless it is too late. */
-  storeStart?(actor: AnyActorRef, attempt: number, start: () => void): Cancel | undefined;
+  storeStart(actor: AnyActorRef, attempt: number, start: () => void): Cancel | undefined;
   /** Restarts the back-off of a restored actor by calling `schedule`, or ends it by sending `due`. */
   resumeBackOff(actor: AnyActorRef, schedule: () => void, due: EventObject): void;
-  /** Returns whether the result of the actor's current attempt is stored, but has not been delivered. */
-  hasResult?(actor: AnyActorRef): boolean;
-  /** Returns whether an attempt that begins now may have run before a crash. By default, that of a restored actor may. */
-  mayHaveRun?(actor: AnyActorRef, attempt: number, isRestored: boolean): boolean;
-  traceAttempt?(actor: AnyActorRef, attempt: number): AttemptTrace | undefined;
+  traceAttempt(actor: AnyActorRef, attempt: number): AttemptTrace | undefined;
   /** Calls the code of an attempt. In a race test, that may happen later. */
-  call?(create: PromiseCreator, args: Parameters<PromiseCreator>[0], attempt: Scope): unknown;
-  noteFailure?(error: unknown, attempt: FailedAttempt): void;
+  call(create: PromiseCreator, args: Parameters<PromiseCreator>[0], attempt: Scope): unknown;
+  noteFailure(error: unknown, attempt: FailedAttempt): void;
+}
+
+/** What an actor system also knows about an attempt, from its journal. */
+export interface DurableAttemptHost extends AttemptHost {
+  /** Returns the id of an attempt that is lent, or that still runs where its actor was before. */
+  remoteIdOf(actor: AnyActorRef, attempt: number): string | undefined;
+  /** Returns whether the result of the actor's current attempt is stored, but has not been delivered. */
+  hasResult(actor: AnyActorRef): boolean;
+  /** Returns whether an attempt that begins now may have run before a crash. */
+  mayHaveRun(actor: AnyActorRef, attempt: number, isRestored: boolean): boolean;
 }
 
 /** The type of the action that inspectors see when an attempt starts. */

@@ -13,7 +13,7 @@ import {
   ATTEMPT_STARTED,
   type AttemptHost,
   type AttemptTrace,
-  type PermitRequest,
+  type LimitedAttempt,
   type PromiseCreator,
 } from './attempt-host.ts';
 import type { RetryPolicy } from './policy.ts';
@@ -114,12 +114,12 @@ export class Attempt {
       return;
     }
     try {
-      if (this.#options.policy.limitName) this.#options.host.noteUnlimited?.(this.#request());
+      if (this.#options.policy.limitName) this.#options.host.noteUnlimited(this.#request());
     } catch {
       // Without a limit, an invalid key has no effect.
     }
     const { host, scope, number } = this.#options;
-    this.#release = host.hold?.(scope.self, number, () => this.#run());
+    this.#release = host.hold(scope.self, number, () => this.#run());
     if (this.#release === undefined) this.#run();
   }
 
@@ -158,12 +158,12 @@ export class Attempt {
   }
 
   /** Throws like {@link limitKeyOf}. */
-  #request(): PermitRequest {
+  #request(): LimitedAttempt {
     const { name: step, policy, input, number: attempt, mayHaveRun, isJob } = this.#options;
     const { concurrencyMax, rate, total, limitName, queue } = policy;
     const { host, scope } = this.#options;
     // The functions of a later deploy might reject the input, although their results would not count.
-    const hasPlace = queue !== undefined && host.hasPlace?.(scope.self, attempt, queue);
+    const hasPlace = queue !== undefined && host.hasPlace(scope.self, attempt, queue);
     const key = hasPlace ? undefined : limitKeyOf(policy, input);
     const priority = hasPlace ? undefined : priorityOf(policy, input);
     const start = (): void => this.#run();
@@ -186,8 +186,8 @@ export class Attempt {
   #run(): void {
     const { host, scope, number, policy } = this.#options;
     if (Number.isFinite(policy.interruptionsMax))
-      this.#cancelStart = host.storeStart?.(scope.self, number, () => this.#start());
-    else host.noteStart?.(scope.self, number);
+      this.#cancelStart = host.storeStart(scope.self, number, () => this.#start());
+    else host.noteStart(scope.self, number);
     if (this.#cancelStart === undefined) this.#start();
   }
 
@@ -200,7 +200,7 @@ export class Attempt {
     const { host, scope, number, onStart } = this.#options;
     this.#cancelStart = undefined;
     onStart?.();
-    this.#trace = host.traceAttempt?.(scope.self, number);
+    this.#trace = host.traceAttempt(scope.self, number);
     if (this.#trace === undefined) this.#call();
     else this.#trace.run(() => this.#call());
   }
@@ -232,11 +232,7 @@ export class Attempt {
       else this.#fail(unnoticed.error);
     };
     new Promise((resolve) =>
-      resolve(
-        host.call === undefined
-          ? create(args)
-          : host.call(create, args, { step: name, attempt: number, child: self, owner: this, refusals }),
-      ),
+      resolve(host.call(create, args, { step: name, attempt: number, child: self, owner: this, refusals })),
     ).then(
       (output) => {
         // The code has taken effect, even if the attempt still fails.
@@ -305,7 +301,7 @@ export class Attempt {
     if (this.#isDisposed) return;
     const { name, host, scope, number, toStored } = this.#options;
     if (result.kind !== 'done' && !(this.#isLast && isAbort(result.lastError)))
-      host.noteFailure?.(error, { step: name, attempt: number, willRetry: result.kind === 'retry' });
+      host.noteFailure(error, { step: name, attempt: number, willRetry: result.kind === 'retry' });
     const key = idempotencyKey(scope.self);
     const stored =
       result.kind === 'error' && toStored ? { ...result, error: toStored.error(result.error) } : result;

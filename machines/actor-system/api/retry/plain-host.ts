@@ -2,11 +2,11 @@ import type { AnyActorRef, EventObject } from 'xstate';
 import type { Cancel } from '../../../../actors/core/world.ts';
 import { currentDateMs } from '../../../../actors/platform/real-time.ts';
 import { clockOf } from '../../../../actors/xstate/actors.ts';
-import type { AttemptHost, PermitRequest } from './attempt-host.ts';
+import type { AttemptHost, DueAttempt, LimitedAttempt, PromiseCreator } from './attempt-host.ts';
 import { RateWindow } from './rate-window.ts';
 import { Semaphore, type SemaphoreLimits } from './semaphore.ts';
 
-interface Ticket extends PermitRequest {
+interface Ticket extends LimitedAttempt {
   readonly actor: AnyActorRef;
   readonly semaphore: LocalSemaphore;
 }
@@ -45,7 +45,7 @@ export class PlainHost implements AttemptHost {
     actor.send(event);
   }
 
-  acquire(actor: AnyActorRef, request: PermitRequest): Cancel {
+  acquire(actor: AnyActorRef, request: LimitedAttempt): Cancel {
     const semaphore = this.#semaphores.get(request.key) ?? this.#addSemaphore(actor, request);
     const ticket = { ...request, actor, semaphore };
     const grantSoon = (): void => this.#grantSoon(semaphore);
@@ -62,7 +62,30 @@ export class PlainHost implements AttemptHost {
     schedule();
   }
 
-  #addSemaphore(actor: AnyActorRef, request: PermitRequest): LocalSemaphore {
+  call(create: PromiseCreator, args: Parameters<PromiseCreator>[0]): unknown {
+    return create(args);
+  }
+
+  /** Only a snapshot can show an interruption. */
+  countInterruptions(_actor: AnyActorRef, { saved }: DueAttempt): number {
+    return saved === undefined ? 0 : saved.interruptions + Number(saved.hasStarted);
+  }
+
+  // Plain XState has no declared queues, stores nothing, moves no actor, and has no observers of attempts.
+
+  hasPlace(): boolean {
+    return false;
+  }
+
+  checkQueue(): void {}
+  noteUnlimited(): void {}
+  hold(): undefined {}
+  noteStart(): void {}
+  storeStart(): undefined {}
+  traceAttempt(): undefined {}
+  noteFailure(): void {}
+
+  #addSemaphore(actor: AnyActorRef, request: LimitedAttempt): LocalSemaphore {
     const { key, total } = request;
     if (this.#semaphores.size >= this.#sweepSize) {
       const nowMs = timeOf(actor);

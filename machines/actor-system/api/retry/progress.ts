@@ -68,10 +68,10 @@ export function attemptsAfter(
 
 /** Returns whether the result of the current attempt is stored, but has not been delivered. */
 export function hasStoredResult(self: AnyActorRef): boolean {
-  return self.getSnapshot().hasResult === true || gates.get(self.system)?.attempts.hasResult?.(self) === true;
+  return self.getSnapshot().hasResult === true || gates.get(self.system)?.attempts.hasResult(self) === true;
 }
 
 /** Returns whether an attempt that becomes due now may have run before a crash. */
 export function mayHaveRun(self: AnyActorRef, attempt: number, isRestored: boolean): boolean {
-  return gates.get(self.system)?.attempts.mayHaveRun?.(self, attempt, isRestored) ?? isRestored;
+  return gates.get(self.system)?.attempts.mayHaveRun(self, attempt, isRestored) ?? isRestored;
 }

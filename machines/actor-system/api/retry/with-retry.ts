@@ -94,7 +94,7 @@ function retryingLogic(create: PromiseCreator, policy: RetryPolicy): AnyActorLog
     const number = snapshot.retry.attempt;
     const isInDoubt = mayHaveRun(self, number, restored.has(snapshot));
     const { interruptionsMax } = policy;
-    hostOf(scope).countInterruptions?.(self, { step: self.id, attempt: number, interruptionsMax });
+    hostOf(scope).countInterruptions(self, { step: self.id, attempt: number, interruptionsMax });
     const attempt = new Attempt({
       name: self.id,
       create,

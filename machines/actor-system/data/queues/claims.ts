@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import type { PermitRequest } from '../../api/retry/attempt-host.ts';
+import type { LimitedAttempt } from '../../api/retry/attempt-host.ts';
 import type { Claim } from '../../messages/executor-messages.ts';
 import { semaphoreOfQueue } from '../../messages/queues.ts';
 import type { SavedPlace } from '../saved-machine.ts';
@@ -7,7 +7,7 @@ import type { SavedPlace } from '../saved-machine.ts';
 /** The name of a semaphore is part of journal keys, so a longer one is replaced by its hash. */
 const NAME_LENGTH_MAX = 128;
 
-export type Claimed = Omit<PermitRequest, 'attempt' | 'start'>;
+export type Claimed = Omit<LimitedAttempt, 'attempt' | 'start'>;
 
 /** Returns the place of an attempt. A stored one stays as it is, unless the code now names another queue. */
 export function placeOf({ queue, key, priority }: Claimed, earlier: SavedPlace): SavedPlace {

@@ -6,7 +6,7 @@ import { isMachine } from '../../../../actors/xstate/machines.ts';
 import { ChildLostError, ListenerLostError, RefusedLoadError } from '../../api/errors.ts';
 import type { Outgoing } from '../../api/remote-actor.ts';
 import { REPLY_TO } from '../../api/responses.ts';
-import type { FailedAttempt, PermitRequest } from '../../api/retry/attempt-host.ts';
+import type { FailedAttempt, LimitedAttempt } from '../../api/retry/attempt-host.ts';
 import { UncheckedDeployError } from '../../api/steps/errors.ts';
 import type { UserData } from '../../data/user-data.ts';
 import { type ActorKey, type ChildPath, machineOf } from '../../messages/addresses.ts';
@@ -136,7 +136,7 @@ export class InstanceServices {
     return this.host.code.queues;
   }
 
-  compareLimits(request: PermitRequest): void {
+  compareLimits(request: LimitedAttempt): void {
     const warning = Namesakes.of(this.queues).compare(request);
     if (warning !== undefined) this.host.warn(warning);
   }

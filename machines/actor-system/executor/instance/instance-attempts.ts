@@ -5,11 +5,11 @@ import { QueueMissingError, TooManyInterruptionsError, TooManyLostLoansError } f
 import { idempotencyKey } from '../../api/gated-machine.ts';
 import { type AttemptEnded, describeError } from '../../api/retry/attempt.ts';
 import type {
-  AttemptHost,
   AttemptTrace,
   DueAttempt,
+  DurableAttemptHost,
   FailedAttempt,
-  PermitRequest,
+  LimitedAttempt,
   PromiseCreator,
 } from '../../api/retry/attempt-host.ts';
 import { ATTEMPT_ENDED } from '../../api/retry/attempt-host.ts';
@@ -61,7 +61,7 @@ export interface InstanceAttemptsOptions {
   readonly acceptedMs?: number | undefined;
   readonly timerMs?: number | undefined;
   readonly queues?: DeclaredQueues;
-  compareLimits?(request: PermitRequest): void;
+  compareLimits?(request: LimitedAttempt): void;
   attemptFailed?(error: unknown, attempt: FailedAttempt): void;
   traceAttempt?(child: AnyActorRef, attempt: number): AttemptTrace;
 }
@@ -77,7 +77,7 @@ interface Request {
  * Hosts the steps and `withRetry` children of an instance. It sends no message to acquire or release a permit. Instead,
  * each reported state lists the current claims, so a permit cannot outlive the state that needs it.
  */
-export class InstanceAttempts implements AttemptHost {
+export class InstanceAttempts implements DurableAttemptHost {
   readonly #options: InstanceAttemptsOptions;
   readonly #family: Family;
   readonly #requests = new Map<string, Request>();
@@ -265,7 +265,7 @@ export class InstanceAttempts implements AttemptHost {
     return this.#options.traceAttempt?.(child, attempt);
   }
 
-  acquire(child: AnyActorRef, request: PermitRequest): Cancel {
+  acquire(child: AnyActorRef, request: LimitedAttempt): Cancel {
     const { acceptedMs = this.#options.timeMs(), timerMs = acceptedMs } = this.#options;
     const { attempt, queue, start } = request;
     if (queue !== undefined) this.checkQueue(child, queue);
@@ -301,7 +301,7 @@ export class InstanceAttempts implements AttemptHost {
     this.#block(child, new QueueMissingError(queue, queues.problemOf(queue)));
   }
 
-  noteUnlimited(request: PermitRequest): void {
+  noteUnlimited(request: LimitedAttempt): void {
     this.#options.compareLimits?.(request);
   }
 

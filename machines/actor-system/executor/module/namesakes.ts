@@ -1,5 +1,5 @@
 import { LimitsDifferError } from '../../api/errors.ts';
-import type { PermitRequest } from '../../api/retry/attempt-host.ts';
+import type { LimitedAttempt } from '../../api/retry/attempt-host.ts';
 import { isLimited, type Limits } from '../../messages/limiter-messages.ts';
 import type { DeclaredQueues } from './declared-queues.ts';
 
@@ -26,7 +26,7 @@ export class Namesakes {
   }
 
   /** Returns a warning for the first attempt under a name that disagrees with an earlier one. */
-  compare(request: PermitRequest): LimitsDifferError | undefined {
+  compare(request: LimitedAttempt): LimitsDifferError | undefined {
     const { limitName: name, step, key, total } = request;
     if (!name || this.#warned.has(name) || this.#warned.size >= WARNINGS_MAX) return undefined;
     if (this.#queues.has(name))

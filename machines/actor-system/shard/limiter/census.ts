@@ -11,7 +11,8 @@ import {
   type QueueReport,
   semaphoreOfQueue,
 } from '../../messages/queues.ts';
-import { coordinatorOf, type PermitRequest, type ProtocolOptions, processOf } from './protocol.ts';
+import { type PermitRequest, processOf } from './permit-request.ts';
+import { coordinatorOf, type ProtocolOptions } from './protocol.ts';
 import type { QueueRecords } from './queue-records.ts';
 import type { Routes } from './routes.ts';
 
@@ -46,7 +47,7 @@ export class Census {
 
   get waitingCount(): number {
     let count = 0;
-    for (const { state } of this.#options.requests()) if (state === 'waiting') count += 1;
+    for (const { state } of this.#options.requests()) if (state.kind === 'waiting') count += 1;
     return count;
   }
 
@@ -84,12 +85,12 @@ export class Census {
     const obstacleTo = this.#options.routes.findObstacles();
     for (const request of requests()) {
       const { label, state, sinceMs, limits } = request;
-      if (state === 'released') continue;
+      if (state.kind === 'released') continue;
       const report = reports.get(label.name) ?? { name: label.name, waiting: 0, running: 0 };
       reports.set(label.name, report);
       if (limits.queue === undefined) report.inline ??= limits;
-      report[state === 'waiting' ? 'waiting' : 'running'] += 1;
-      if (state !== 'waiting') continue;
+      report[state.kind === 'waiting' ? 'waiting' : 'running'] += 1;
+      if (state.kind !== 'waiting') continue;
       report.oldestMs = Math.min(report.oldestMs ?? sinceMs, sinceMs);
       const obstacle = obstacleTo(request);
       if (obstacle === undefined) continue;
@@ -110,7 +111,8 @@ export class Census {
     for (let index = indexAfter(jobs, from); index < jobs.length && page.length < countMax; index++) {
       const { request: sorted, ...cursor } = jobs[index]!;
       const request = latestOf(sorted);
-      const { label, grantedMs } = request;
+      const { label, state } = request;
+      const grantedMs = state.permit?.grantedMs;
       if (!isInPhase(request, phase)) continue;
       page.push({ ...cursor, step: label.step, key: label.key, grantedMs, process: processOf(request) });
     }
@@ -152,11 +154,12 @@ export class Census {
 }
 
 function latestOf(request: PermitRequest): PermitRequest {
-  return request.successor === undefined ? request : latestOf(request.successor);
+  const { state } = request;
+  return state.kind === 'released' && state.successor !== undefined ? latestOf(state.successor) : request;
 }
 
 function isInPhase({ state }: PermitRequest, phase: JobsInquiry['phase']): boolean {
-  return state !== 'released' && phase !== (state === 'waiting' ? 'running' : 'waiting');
+  return state.kind !== 'released' && phase !== (state.kind === 'waiting' ? 'running' : 'waiting');
 }
 
 function indexAfter(jobs: readonly JobCursor[], cursor: JobCursor | undefined): number {

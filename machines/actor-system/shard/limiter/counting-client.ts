@@ -4,7 +4,8 @@ import { Queue } from '../../../shared/queue.ts';
 import { put, readValue, TABLES } from '../../data/records.ts';
 import { type PermitDemand, type PermitGrant, SHARD } from '../../messages/client-messages.ts';
 import { CountingCoordinator } from './counting-coordinator.ts';
-import type { PermitClient, PermitRequest, ProtocolOptions } from './protocol.ts';
+import type { OnGranted, PermitClient, PermitRequest } from './permit-request.ts';
+import type { ProtocolOptions } from './protocol.ts';
 import { coordinatorOf, RESEND_MS, throttle } from './protocol.ts';
 
 /** This shard's part of one semaphore. */
@@ -47,7 +48,7 @@ export class CountingClient implements PermitClient {
 
   acquire(request: PermitRequest): void {
     // This protocol has no order among shards, and so no placeholders.
-    if (request.isMoving) return;
+    if (request.isPlaceholder) return;
     const semaphore = this.#semaphoreNamed(request.semaphore);
     semaphore.limit = request.limits.concurrencyMax;
     semaphore.waiters.add(request, 0, request.sinceMs);
@@ -55,7 +56,7 @@ export class CountingClient implements PermitClient {
   }
 
   release(request: PermitRequest): void {
-    if (request.isMoving) return;
+    if (request.isPlaceholder) return;
     const semaphore = this.#semaphoreNamed(request.semaphore);
     if (!semaphore.waiters.delete(request)) semaphore.held -= 1;
     this.#changed.add(semaphore);
@@ -65,7 +66,7 @@ export class CountingClient implements PermitClient {
     this.#inbox.push({ from, message });
   }
 
-  advance(granted: (request: PermitRequest) => void): void {
+  advance(granted: OnGranted): void {
     if (this.#inbox.length === 0 && this.#changed.size === 0) return;
     if (this.#mustStoreEpoch) this.#options.persist(put([TABLES.permitEpoch], this.#epoch));
     this.#mustStoreEpoch = false;
@@ -81,7 +82,7 @@ export class CountingClient implements PermitClient {
     if (this.#options.nodes.length > 1) this.#scheduleResend();
   }
 
-  #accept(grant: PermitGrant, granted: (request: PermitRequest) => void): void {
+  #accept(grant: PermitGrant, granted: OnGranted): void {
     const { epoch, homeEpoch } = grant;
     const semaphore = this.#semaphoreNamed(grant.pool);
     if (homeEpoch < semaphore.homeEpoch) return;
@@ -93,7 +94,7 @@ export class CountingClient implements PermitClient {
       semaphore.waiters.delete(request);
       semaphore.received += 1;
       semaphore.held += 1;
-      granted(request);
+      granted(request, { hasRate: false });
     }
     // Permits that no waiter needs any more count as received but not held, which returns them.
     semaphore.received = Math.max(semaphore.received, grant.granted);

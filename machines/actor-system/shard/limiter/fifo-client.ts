@@ -7,13 +7,15 @@ import { FifoChannels } from './fifo-channels.ts';
 import { FifoCoordinator } from './fifo-coordinator.ts';
 import { Flushes } from './flushes.ts';
 import {
-  coordinatorOf,
-  DELAY_WARNING_MS,
+  type Grant,
+  isDeclinedAs,
+  isSent,
+  type OnGranted,
   type PermitClient,
   type PermitRequest,
-  type ProtocolOptions,
   processOf,
-} from './protocol.ts';
+} from './permit-request.ts';
+import { coordinatorOf, DELAY_WARNING_MS, type ProtocolOptions } from './protocol.ts';
 import type { QueueRecords } from './queue-records.ts';
 import type { RateRecords } from './rate-records.ts';
 import type { Routes } from './routes.ts';
@@ -21,7 +23,7 @@ import type { Routes } from './routes.ts';
 /** The first attempt of an actor's first step. */
 const FIRST_TICKET = ticketOf(1, 1);
 
-/** A request as its coordinator knows it. `request.ticket` and `request.state` instead concern the request's executor. */
+/** A request as its coordinator knows it. `request.state` instead concerns the request's executor. */
 interface Ticket {
   readonly number: number;
   readonly request: PermitRequest;
@@ -44,7 +46,7 @@ export class FifoClient implements PermitClient {
   readonly #byNumber = new Map<number, Ticket>();
   readonly #byRequest = new Map<PermitRequest, Ticket>();
   /** The tickets whose permits have arrived in this turn. */
-  readonly #granted = new Set<Ticket>();
+  readonly #granted = new Map<Ticket, Grant>();
   /** The shards that wait for all of this shard's tickets, including those of its stored waiters. */
   readonly #incomplete = new Set<string>();
   /** The shards whose current run has listed its tickets. */
@@ -105,7 +107,7 @@ export class FifoClient implements PermitClient {
     // All keys of a total have the same coordinator.
     const root = queue === undefined ? (total?.pool ?? request.semaphore) : semaphoreOfQueue(queue);
     const coordinator = coordinatorOf(root, this.#options.nodes);
-    const state = request.state === 'sent' ? 'started' : 'waiting';
+    const state = isSent(request) ? 'started' : 'waiting';
     const ticket: Ticket = { number: ++this.#lastTicket, request, coordinator, state };
     this.#byNumber.set(ticket.number, ticket);
     this.#byRequest.set(request, ticket);
@@ -126,7 +128,7 @@ export class FifoClient implements PermitClient {
     this.#byNumber.delete(ticket.number);
     this.#byRequest.delete(request);
     this.#granted.delete(ticket);
-    const declined = request.declined === 'unavailable' && { unavailable: processOf(request)! };
+    const declined = isDeclinedAs(request, 'unavailable') && { unavailable: processOf(request)! };
     this.#send(ticket.coordinator, { kind: 'closed', ticket: ticket.number, ...declined });
   }
 
@@ -134,7 +136,7 @@ export class FifoClient implements PermitClient {
     this.#channels.receive(from, message);
   }
 
-  advance(granted: (request: PermitRequest) => void): void {
+  advance(granted: OnGranted): void {
     const isComplete = this.hasAllWaiters;
     if (isComplete) this.#announceComplete();
     do {
@@ -143,9 +145,9 @@ export class FifoClient implements PermitClient {
         this.#coordinator.grant(({ node, number, borrower }, isCounted) =>
           this.#sendPermit(node, number, isCounted, borrower),
         );
-      for (const ticket of this.#granted) {
+      for (const [ticket, grant] of this.#granted) {
         this.#granted.delete(ticket);
-        granted(ticket.request);
+        granted(ticket.request, grant);
       }
       // An actor that cannot be loaded has just released its permit. A barrier may have just asked this shard.
     } while (isComplete && (this.#coordinator.hasChanged || this.#flushes.advance()));
@@ -181,9 +183,10 @@ export class FifoClient implements PermitClient {
     return own && { rank: own.rank, queues: own.queues.filter(([name]) => isThere(name)) };
   }
 
-  #announce({ number, request, coordinator, state }: Ticket): void {
-    const { semaphore, limits, sinceMs, processMax, job, unfit, isMoving } = request;
-    const process = processOf(request);
+  #announce(ticket: Ticket): void {
+    const { number, request, coordinator, state } = ticket;
+    const { semaphore, limits, sinceMs, processMax, job, unfit, isPlaceholder } = request;
+    const process = this.#granted.get(ticket)?.borrower ?? processOf(request);
     const isFirst = limits.queue !== undefined && request.ticket === FIRST_TICKET;
     this.#send(coordinator, {
       kind: 'opened',
@@ -196,7 +199,7 @@ export class FifoClient implements PermitClient {
       ...(processMax !== undefined && { processMax }),
       ...(job !== undefined && { job }),
       ...(unfit && { unfit }),
-      ...(isMoving && { isMoving }),
+      ...(isPlaceholder && { isMoving: true }),
       ...(isFirst && { startOf: machineOf(request.key) }),
     });
   }
@@ -210,10 +213,9 @@ export class FifoClient implements PermitClient {
     if (note.kind === 'granted') {
       const ticket = this.#byNumber.get(note.ticket);
       if (ticket === undefined) return;
-      ticket.request.borrower = note.borrower;
-      ticket.request.hasRate = note.hasRate ?? hasRate(ticket.request.limits);
-      ticket.state = ticket.request.hasRate ? 'granted' : 'started';
-      this.#granted.add(ticket);
+      const grant = { hasRate: note.hasRate ?? hasRate(ticket.request.limits), borrower: note.borrower };
+      ticket.state = grant.hasRate ? 'granted' : 'started';
+      this.#granted.set(ticket, grant);
       return;
     }
     if (note.kind === 'flush') {

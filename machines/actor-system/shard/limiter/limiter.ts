@@ -16,8 +16,21 @@ import type { ManagedActor } from '../state/managed-actor.ts';
 import { Census } from './census.ts';
 import { CountingClient } from './counting-client.ts';
 import { FifoClient } from './fifo-client.ts';
-import type { PermitClient, PermitRequest, ProtocolOptions } from './protocol.ts';
-import { processOf } from './protocol.ts';
+import {
+  changeState,
+  isDeclinedAs,
+  isSent,
+  isUnsent,
+  isWaiting,
+  keptPermitOf,
+  type OnGranted,
+  type Permit,
+  type PermitClient,
+  type PermitRequest,
+  processOf,
+  WAITING,
+} from './permit-request.ts';
+import type { ProtocolOptions } from './protocol.ts';
 import { QueueRecords, type QueueRecordsOptions } from './queue-records.ts';
 import { RateRecords } from './rate-records.ts';
 import type { RoutesOptions } from './routes.ts';
@@ -40,10 +53,8 @@ interface Claimant {
 }
 
 /** The permit of a remote attempt, as it is stored. */
-export type HeldPermit = Pick<
-  PermitRequest,
-  'semaphore' | 'limits' | 'sinceMs' | 'label' | 'process' | 'grantedMs'
->;
+export type HeldPermit = Pick<PermitRequest, 'semaphore' | 'limits' | 'sinceMs' | 'label' | 'process'> &
+  Pick<Permit, 'grantedMs'>;
 
 /** Controls the permit of a remote attempt. */
 export interface RemotePermit {
@@ -55,7 +66,8 @@ export interface RemotePermit {
 }
 
 /** The permit of a job that is lent. */
-export interface LentPermit extends RemotePermit, Pick<PermitRequest, 'ticket' | 'hasRate' | 'mayHaveRun'> {
+export interface LentPermit extends RemotePermit, Pick<PermitRequest, 'ticket' | 'mayHaveRun'> {
+  readonly hasRate: boolean;
   readonly held: HeldPermit;
 }
 
@@ -122,6 +134,8 @@ export class Limiter {
   readonly #adopted = new Map<string, Set<PermitRequest>>();
   /** The requests of loaded jobs that have a permit for another process. */
   readonly #toLend = new Set<PermitRequest>();
+  /** The requests of loans, until the load with which each has begun is complete. */
+  readonly #loadingLoans = new WeakSet<PermitRequest>();
   readonly #warned = new Set<string>();
   readonly #replacedNames = new Set<string>();
   #routeChanges = 0;
@@ -203,9 +217,9 @@ export class Limiter {
     if (actor.mailbox.length > 0 || actor.parked !== undefined) return;
     this.#followRoutes();
     for (const request of this.#claimants.get(actor.name)?.requests ?? []) {
-      const { state, limits, hasRate } = request;
-      if (state === 'granted' && limits.queue !== undefined && !hasRate)
-        this.#send(actor, request, { queue: limits.queue, idleUntil });
+      const { queue } = request.limits;
+      if (queue !== undefined && !request.state.permit?.hasRate)
+        this.#send(actor, request, { queue, idleUntil });
     }
   }
 
@@ -226,7 +240,7 @@ export class Limiter {
       waiting: requests.filter(isWaiting).map(({ ticket }) => ticket),
       running: requests
         .filter((request) => !isWaiting(request))
-        .map((request) => [request.ticket, request.grantedMs, processOf(request)]),
+        .map((request) => [request.ticket, request.state.permit?.grantedMs, processOf(request)]),
     };
   }
 
@@ -234,7 +248,7 @@ export class Limiter {
   unstartedTicketsOf(key: ActorKey): string[] | undefined {
     const requests = this.#claimants.get(uniqueName(key))?.requests;
     return requests
-      ?.filter(({ state, mayHaveRun }) => (state === 'waiting' || state === 'granted') && !mayHaveRun)
+      ?.filter((request) => isUnsent(request) && !request.mayHaveRun)
       .map(({ ticket }) => ticket);
   }
 
@@ -254,17 +268,16 @@ export class Limiter {
   }
 
   /** Takes over the permit of a remote attempt, which an earlier run has started. Call it before the first {@link grant}. */
-  adopt(key: ActorKey, ticket: string, permit: HeldPermit): RemotePermit {
+  adopt(key: ActorKey, ticket: string, { grantedMs, ...held }: HeldPermit): RemotePermit {
     const client = this.#fifo;
     const request: PermitRequest = {
-      ...permit,
+      ...held,
       key,
       ticket,
       client,
-      label: permit.label ?? labelOfSemaphore(permit.semaphore),
-      hasRate: false,
+      label: held.label ?? labelOfSemaphore(held.semaphore),
       mayHaveRun: true,
-      state: 'sent',
+      state: { kind: 'sent', permit: { grantedMs, hasRate: false } },
     };
     client.acquire(request);
     return this.#keep(request);
@@ -278,14 +291,22 @@ export class Limiter {
     this.#followRoutes();
     // A job has no other request.
     const [request] = this.#claimants.get(name)?.requests ?? [];
-    if (request?.state !== 'granted' || request.borrower === undefined) return undefined;
-    if (needsLoad && request.lending === undefined) return undefined;
+    if (request === undefined) return undefined;
+    const permit = keptPermitOf(request);
+    if (permit?.borrower === undefined) return undefined;
+    if (needsLoad && request.state.kind !== 'unloading') return undefined;
     this.#claimants.delete(name);
     this.census.observe('queueWait', request, request.sinceMs);
-    request.state = 'sent';
-    request.lending = 'loading';
-    const { ticket, hasRate, mayHaveRun } = request;
-    return { ...this.#keep(request), held: heldPermitOf(request), ticket, hasRate, mayHaveRun };
+    changeState(request, { kind: 'sent', permit });
+    this.#loadingLoans.add(request);
+    const { ticket, mayHaveRun } = request;
+    return {
+      ...this.#keep(request),
+      held: heldPermitOf(request),
+      ticket,
+      hasRate: permit.hasRate,
+      mayHaveRun,
+    };
   }
 
   /**
@@ -306,7 +327,7 @@ export class Limiter {
       if (claim !== undefined && claim.semaphore !== request.semaphore) this.#noteReplaced(request);
       if (claim === undefined || claim.demand?.queue !== request.limits.queue) return false;
       // The machine is a job now, but this run keeps `previous` code, which no borrower would accept.
-      if (request.job !== undefined && !claim.isJob && request.state !== 'sent') return false;
+      if (request.job !== undefined && !claim.isJob && !isSent(request)) return false;
       request.mayBeJob = claim.isJob === true;
       if (isStored) {
         request.label = claim.label;
@@ -339,7 +360,7 @@ export class Limiter {
     const queued = requests.filter(({ client }) => client === this.#fifo);
     // The requests of the counting protocol are not stored, so the next run must load an actor that has any.
     actor.lane = laneOf({ requests: queued, timerMs: queued.length < requests.length ? ALWAYS_DUE : dueMs });
-    for (const request of requests) if (request.state === 'granted') this.#send(actor, request);
+    for (const request of requests) this.#send(actor, request);
     return this.#overdueMsOf(actor, dueMs);
   }
 
@@ -358,9 +379,7 @@ export class Limiter {
   }
 
   #takeLoadedLoan({ name }: ManagedActor): PermitRequest | undefined {
-    const loan = [...(this.#adopted.get(name) ?? [])].find(({ lending }) => lending === 'loading');
-    if (loan !== undefined) loan.lending = undefined;
-    return loan;
+    return [...(this.#adopted.get(name) ?? [])].find((request) => this.#loadingLoans.delete(request));
   }
 
   #overdueMsOf(actor: ManagedActor, dueMs: number | undefined): number {
@@ -370,14 +389,16 @@ export class Limiter {
 
   noteStarted({ name }: ManagedActor, ticket: string): void {
     const request = this.#claimants.get(name)?.requests.find((other) => other.ticket === ticket);
-    if (request?.state === 'sent') request.client.noteStarted?.(request);
+    if (request?.state.kind === 'sent') request.client.noteStarted?.(request);
   }
 
   /** Releases the permit of an attempt once its result is stored. An actor with many claims reports them only now and then. */
   noteResult({ name }: ManagedActor, child: number): void {
     const { requests = [] } = this.#claimants.get(name) ?? {};
     if (requests.length < 2) return;
-    const request = requests.find(({ state, ticket }) => state === 'sent' && childOfTicket(ticket) === child);
+    const request = requests.find(
+      ({ state, ticket }) => state.kind === 'sent' && childOfTicket(ticket) === child,
+    );
     if (request !== undefined) this.#options.transaction.afterDurable(() => this.#release(request));
   }
 
@@ -389,10 +410,10 @@ export class Limiter {
     // An actor that is evicted, or has lost its executor, keeps its places.
     const kept = this.#retain(actor, (request) => {
       // The executor may have exited before it could report the start.
-      if (request.state === 'sent') request.client.noteStarted?.(request);
-      return state === 'evicted' && request.state !== 'released';
+      if (isSent(request)) request.client.noteStarted?.(request);
+      return state === 'evicted' && request.state.kind !== 'released';
     });
-    if (!kept.every((request) => isWaiting(request) || request.lending === 'unloading'))
+    if (!kept.every((request) => isWaiting(request) || request.state.kind === 'unloading'))
       this.#claimants.get(actor.name)!.requests = kept.map((request) => this.#requeue(request));
   }
 
@@ -418,9 +439,9 @@ export class Limiter {
       // An inquiry may be waiting for the census.
       if (fifo.hasAllWaiters) this.#options.clock.requestTurn();
     }
-    const granted = (request: PermitRequest): void => {
-      request.state = 'granted';
-      request.grantedMs = this.#options.clock.timeMs();
+    const granted: OnGranted = (request, { hasRate, borrower }) => {
+      const permit = { hasRate, borrower, grantedMs: this.#options.clock.timeMs() };
+      changeState(request, { kind: 'granted', permit });
       const actor = actors.load(request.key);
       if (actor?.state === 'running') this.#send(actor, request);
     };
@@ -428,16 +449,16 @@ export class Limiter {
     fifo.advance(granted);
     if (fifo.hasAllWaiters) this.#checkStored(actors);
     for (const request of this.#toLend) {
-      if (request.state === 'granted') this.#reload(request, actors);
-      if (request.state !== 'granted') this.#toLend.delete(request);
+      if (request.state.kind === 'granted') this.#reload(request, request.state.permit, actors);
+      if (request.state.kind !== 'granted') this.#toLend.delete(request);
     }
   }
 
   /** A loan begins only with a load, so that no report of an earlier activation can contradict it. */
-  #reload(request: PermitRequest, actors: EvictedActors): void {
-    request.lending = 'unloading';
+  #reload(request: PermitRequest, permit: Permit, actors: EvictedActors): void {
+    changeState(request, { kind: 'unloading', permit });
     actors.reload(request.key);
-    if (request.state !== 'sent') request.lending = undefined;
+    if (request.state.kind === 'unloading') changeState(request, { kind: 'granted', permit });
   }
 
   #adoptedOf(name: string, ticket: string): PermitRequest | undefined {
@@ -452,10 +473,12 @@ export class Limiter {
     return {
       noteStarted: () => this.#fifo.noteStarted(request),
       noteDeclined: (reason) => {
-        request.declined = reason;
+        const { state } = request;
+        if (state.kind === 'sent' || state.kind === 'declined')
+          changeState(request, { kind: 'declined', permit: state.permit, reason });
       },
       release: () => {
-        if (request.declined === undefined) this.#fifo.noteStarted(request);
+        if (isSent(request)) this.#fifo.noteStarted(request);
         this.#release(request);
         permits.delete(request);
         if (permits.size === 0) this.#adopted.delete(name);
@@ -490,7 +513,7 @@ export class Limiter {
     if (this.#routeChanges === changes) return;
     this.#routeChanges = changes;
     const follow = (request: PermitRequest): PermitRequest => {
-      if (!isWaiting(request) && request.state !== 'granted') return request;
+      if (!isUnsent(request)) return request;
       const route = this.#routes.routeOf(request.key, request.limits.queue, request.mayBeJob !== false);
       return isSameRoute(request, route) ? request : this.#requeue(request);
     };
@@ -499,10 +522,9 @@ export class Limiter {
 
   /** Replaces a request with a waiting one. The new request is made first, so that the coordinator never sees the place empty. */
   #requeue(request: PermitRequest): PermitRequest {
-    const { key, client, mayHaveRun, state } = request;
-    const waiting = this.#acquire(key, request, client, mayHaveRun || state === 'sent');
-    this.#release(request);
-    request.successor = waiting;
+    const { key, client, mayHaveRun } = request;
+    const waiting = this.#acquire(key, request, client, mayHaveRun || isSent(request));
+    this.#release(request, waiting);
     return waiting;
   }
 
@@ -527,7 +549,12 @@ export class Limiter {
 
   #acquire(key: ActorKey, requested: Requested, client: PermitClient, mayHaveRun: boolean): PermitRequest {
     const { ticket, semaphore, limits, sinceMs, label, mayBeJob = true, unfit } = requested;
-    const { process, processMax, job, isMoving = false } = this.#routes.routeOf(key, limits.queue, mayBeJob);
+    const {
+      process,
+      processMax,
+      job,
+      isPlaceholder = false,
+    } = this.#routes.routeOf(key, limits.queue, mayBeJob);
     const request: PermitRequest = {
       key,
       ticket,
@@ -541,31 +568,31 @@ export class Limiter {
       job,
       unfit,
       mayBeJob,
-      borrower: undefined,
-      isMoving,
+      isPlaceholder,
       mayHaveRun,
-      state: 'waiting',
-      grantedMs: undefined,
-      hasRate: false,
+      state: WAITING,
     };
     client.acquire(request);
     return request;
   }
 
+  /** Passes on the permit that the shard keeps for a request, if any. */
   #send(actor: ManagedActor, request: PermitRequest, withLoad?: { queue: string; idleUntil: number }): void {
     const { key, activation } = actor;
-    if (request.borrower !== undefined) {
+    const permit = keptPermitOf(request);
+    if (permit === undefined) return;
+    if (permit.borrower !== undefined) {
       this.#toLend.add(request);
       return;
     }
-    request.state = 'sent';
+    changeState(request, { kind: 'sent', permit });
     this.census.observe('queueWait', request, request.sinceMs);
     this.#options.executors.assign(key, {
       kind: 'permit',
       activation: activation!,
       sequence: NO_ENTRY,
       ticket: request.ticket,
-      hasRate: request.hasRate,
+      hasRate: permit.hasRate,
       rank: this.#options.rankOf(actor),
       ...withLoad,
     });
@@ -588,27 +615,33 @@ export class Limiter {
     return requests;
   }
 
-  #release(request: PermitRequest): void {
-    const { state, grantedMs, declined } = request;
-    const hasRun = state === 'sent' && declined === undefined;
-    if (hasRun && grantedMs !== undefined) this.census.observe('queueRun', request, grantedMs);
-    if (state !== 'released') request.client.release(request);
-    request.state = 'released';
+  #release(request: PermitRequest, successor?: PermitRequest): void {
+    const { kind, permit } = request.state;
+    if (kind === 'released') return;
+    if (kind === 'sent' && permit.grantedMs !== undefined)
+      this.census.observe('queueRun', request, permit.grantedMs);
+    request.client.release(request);
+    changeState(request, { kind: 'released', permit, successor });
   }
 }
 
-function isWaiting({ state }: PermitRequest): boolean {
-  return state === 'waiting';
-}
-
 function heldPermitOf(request: PermitRequest): HeldPermit {
-  const { semaphore, limits, sinceMs, label, grantedMs } = request;
-  return { semaphore, limits, sinceMs, label, process: processOf(request), grantedMs };
+  const { semaphore, limits, sinceMs, label, state } = request;
+  return {
+    semaphore,
+    limits,
+    sinceMs,
+    label,
+    process: processOf(request),
+    grantedMs: state.permit?.grantedMs,
+  };
 }
 
 /** Returns the processes that should not get an attempt again, after the loan with this request has ended. */
 function unfitAfter(lent: PermitRequest | undefined): PermitRequest['unfit'] {
-  return lent?.declined === 'unfit' ? [...(lent.unfit ?? []), processOf(lent)!] : lent?.unfit;
+  return lent !== undefined && isDeclinedAs(lent, 'unfit')
+    ? [...(lent.unfit ?? []), processOf(lent)!]
+    : lent?.unfit;
 }
 
 function requestedBy({ ticket, semaphore, concurrencyMax, demand, sinceMs, label }: Claim): StoredRequest {

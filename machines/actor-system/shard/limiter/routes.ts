@@ -7,7 +7,8 @@ import type { Obstacle } from '../../messages/queues.ts';
 import type { ProcessLimits } from '../../settings.ts';
 import type { Lending } from '../backend.ts';
 import type { Executors } from '../executors/executors.ts';
-import type { PermitRequest, ProtocolOptions } from './protocol.ts';
+import type { PermitRequest } from './permit-request.ts';
+import type { ProtocolOptions } from './protocol.ts';
 
 /** A process that has declined a loan gets no other for this long, so that the job can go elsewhere. */
 const UNAVAILABLE_MS = 1000;
@@ -28,7 +29,7 @@ export interface RoutesOptions extends Pick<ProtocolOptions, 'clock'> {
   readonly perProcess: ProcessLimits;
 }
 
-export type RequestRoute = Pick<PermitRequest, 'process' | 'processMax' | 'job' | 'isMoving'>;
+export type RequestRoute = Pick<PermitRequest, 'process' | 'processMax' | 'job' | 'isPlaceholder'>;
 
 /** Knows the processes in which attempts may run, and the limits that these have chosen. */
 export class Routes {
@@ -58,15 +59,15 @@ export class Routes {
    */
   routeOf(key: ActorKey, queue: string | undefined, mayBeJob: boolean): RequestRoute {
     const { executors, lending, perProcess } = this.#options;
-    const isMoving = executors.isHeld(key);
-    if (queue === undefined) return { process: undefined, isMoving };
+    const isPlaceholder = executors.isHeld(key);
+    if (queue === undefined) return { process: undefined, isPlaceholder };
     const { link } = executors.partitionOf(key);
-    if (link === undefined) return { process: undefined, isMoving: true };
+    if (link === undefined) return { process: undefined, isPlaceholder: true };
     const processMax = (link.perProcess ?? perProcess)[queue]?.concurrencyMax;
-    const route = { process: link.process, processMax, isMoving };
+    const route = { process: link.process, processMax, isPlaceholder };
     if (lending === undefined) return route;
     const { peers } = lending;
-    if (peers.ownJobs === undefined) return { ...route, isMoving: true };
+    if (peers.ownJobs === undefined) return { ...route, isPlaceholder: true };
     const machine = machineOf(key);
     const isJob = mayBeJob && peers.ownJobs.get(machine) === queue;
     if (isJob) return { ...route, job: machine };
@@ -130,6 +131,6 @@ export class Routes {
 }
 
 export function isSameRoute(a: RequestRoute, b: RequestRoute): boolean {
-  if (a.isMoving !== b.isMoving || a.job !== b.job) return false;
+  if (a.isPlaceholder !== b.isPlaceholder || a.job !== b.job) return false;
   return a.process === b.process && a.processMax === b.processMax;
 }

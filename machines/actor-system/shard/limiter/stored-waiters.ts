@@ -7,7 +7,8 @@ import { type ActorKey, uniqueName } from '../../messages/addresses.ts';
 import { labelOfSemaphore } from '../../messages/legacy/semaphore-names.ts';
 import type { Demand, Limits } from '../../messages/limiter-messages.ts';
 import type { JobLabel } from '../../messages/queues.ts';
-import type { PermitRequest, ProtocolOptions } from './protocol.ts';
+import type { PermitRequest } from './permit-request.ts';
+import type { ProtocolOptions } from './protocol.ts';
 
 /** All shards together load this many waiters for their terms in each period, so that the checks delay no permit. */
 const CHECKS = { count: 256, perMs: 1000 };

@@ -9,7 +9,7 @@ const tickets = fc.record({
   priority: fc.nat(1),
   sinceMs: fc.nat(50),
   process: fc.constantFrom('p', 'q', 'r'),
-  isMoving: fc.constantFrom(false, false, false, true),
+  isPlaceholder: fc.constantFrom(false, false, false, true),
 });
 type Ticket = typeof tickets extends fc.Arbitrary<infer Value> ? Value : never;
 
@@ -31,7 +31,7 @@ describe('Semaphore', () => {
         const placeOf = ({ priority, sinceMs }: Ticket) => priority * 100 + sinceMs;
         const followsPlaceholder = (ticket: Ticket) =>
           [...waiting].some(
-            (other) => other.isMoving && other.key === ticket.key && placeOf(other) <= placeOf(ticket),
+            (other) => other.isPlaceholder && other.key === ticket.key && placeOf(other) <= placeOf(ticket),
           );
         const precedes = (ticket: Ticket, isBefore: (lead: number) => boolean) =>
           [...waiting].every(
@@ -41,7 +41,7 @@ describe('Semaphore', () => {
         const mayRun = (ticket: Ticket) =>
           concurrencyMax === 1
             ? !followsPlaceholder(ticket) && precedes(ticket, (lead) => lead >= 0)
-            : !ticket.isMoving;
+            : !ticket.isPlaceholder;
         // A serial key waits for any one of its first waiters, if they have equal places.
         const due = () =>
           eligible().filter((ticket) => concurrencyMax > 1 || precedes(ticket, (lead) => lead > 0));
@@ -56,8 +56,8 @@ describe('Semaphore', () => {
             const ticket = typeof change === 'number' ? [...running, ...waiting][change % 8] : { ...change };
             if (ticket === undefined) continue;
             const isKnown = running.delete(ticket) || waiting.delete(ticket);
-            keys[ticket.key]![isKnown ? 'remove' : ticket.isMoving ? 'reserve' : 'enqueue'](ticket);
-            if (!isKnown && !ticket.isMoving) lastTurn = Math.max(lastTurn, ticket.sinceMs * 1000);
+            keys[ticket.key]![isKnown ? 'remove' : ticket.isPlaceholder ? 'reserve' : 'enqueue'](ticket);
+            if (!isKnown && !ticket.isPlaceholder) lastTurn = Math.max(lastTurn, ticket.sinceMs * 1000);
             if (!isKnown) waiting.add(ticket);
           }
           for (const semaphore of [...keys, total])

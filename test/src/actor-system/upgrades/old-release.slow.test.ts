@@ -36,7 +36,7 @@ describe('a live process of release 0.3.0', () => {
 
   async function runReadingCommands(...source: string[]): Promise<void> {
     using workplace = new Workplace();
-    for (const command of [['status'], ['backup', newPath()], ['actors', 'check', MACHINES]]) {
+    for (const command of [['status'], ['backup', newPath()], ['actors', 'check', '--machines', MACHINES]]) {
       const { status, stderr } = await workplace.run([...command, ...source]);
       expect(status, stderr).to.equal(0);
     }

@@ -57,7 +57,7 @@ export class StepAttempts extends ChildReference<Attempts> {
   get remoteId(): string | undefined {
     const { status, retry } = this.getSnapshot();
     if (this.#state !== 'restored' || this.#lost || status !== 'active') return undefined;
-    return gates.get(this.system)?.attempts.remoteIdOf?.(this.ref, retry.attempt);
+    return gates.get(this.system)?.attempts.remoteIdOf(this.ref, retry.attempt);
   }
 
   /** Gives up the running attempt, which then passes its result to `post`. */
@@ -78,7 +78,7 @@ export class StepAttempts extends ChildReference<Attempts> {
     const { retry } = this.getSnapshot();
     if (!this.#needsAttempt) return;
     const { queue } = code.policy;
-    if (queue !== undefined) code.host.checkQueue?.(this.ref, queue);
+    if (queue !== undefined) code.host.checkQueue(this.ref, queue);
     if (this.#state !== 'begun' && !retry.isBackingOff && !code.holds()) this.#countInterruptions(code);
   }
 
@@ -177,7 +177,7 @@ export class StepAttempts extends ChildReference<Attempts> {
     this.#counted = attempt;
     const saved = { interruptions: before, hasStarted: started === attempt };
     const due = { step: name, attempt, interruptionsMax, saved, lost: this.#lost, failure: this.#failure };
-    const interruptions = host.countInterruptions?.(this.ref, due) ?? before + Number(saved.hasStarted);
+    const interruptions = host.countInterruptions(this.ref, due);
     if (interruptions > before) this.amend({ started: undefined, interruptions });
   }
 
