@@ -15,7 +15,7 @@ export const TABLES = {
   actor: 'actor',
   /** `[machine, id, version]`: a large snapshot of the actor, or a patch for the previous version. See `SnapshotLog`. */
   snapshot: 'dat',
-  /** `[time, machine, id]`: the actor must be in memory from this time on. The value is its lane, or empty. */
+  /** `[time, machine, id]`: the actor must be in memory from this time on. The value is its `claimsNote`, or empty. */
   due: 'due',
   /** `[machine, id, index]`: a watcher of the actor. */
   watcher: 'by',

@@ -20,6 +20,7 @@ export interface SavedTimer {
 
 /** The place of an attempt that waits for a permit or holds one. In a declared queue, that includes its key and priority. */
 export interface SavedPlace {
+  /** The id of the attempt, under the name that 0.4.0 reads. */
   readonly ticket: string;
   /** When the event that has led to the attempt was accepted, or when its timer was due. */
   readonly sinceMs: number;

@@ -7,17 +7,18 @@ export interface PackedEmit {
   readonly data: Uint8Array;
   /** The ids that lead to the child that has emitted the event, joined by `/`. Null for the root. */
   readonly source: string | null;
-  readonly run: string;
+  /** Identifies one execution of that source. Readers receive it as `run`. */
+  readonly emitterId: string;
 }
 
 export const PACKED_EMIT: Format<PackedEmit> = tupleOf<PackedEmit>({
   data: PLAIN,
   source: PLAIN,
-  run: PLAIN,
+  emitterId: PLAIN,
 });
 
-export function bytesOfEmit({ data, source, run }: PackedEmit): number {
-  return data.byteLength + (source?.length ?? 0) + run.length;
+export function bytesOfEmit({ data, source, emitterId }: PackedEmit): number {
+  return data.byteLength + (source?.length ?? 0) + emitterId.length;
 }
 
 /** Consecutive events of one activation. */
@@ -34,7 +35,7 @@ export interface Recording {
   readonly eventsMax: number;
   /** The interval at which to report the events that are emitted between macrosteps. */
   readonly batchMs: number;
-  /** Unique across all activations of all shards. */
+  /** Unique across all activations of all shards. Each `emitterId` starts with it. Loans carry this name to 0.4.0. */
   readonly run: string;
 }
 

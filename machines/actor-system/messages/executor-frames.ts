@@ -71,8 +71,8 @@ const TASKS = listOf(
     resume: { ...FOR_ACTOR, isCancelQueued: PLAIN },
     receipt: FOR_ACTOR,
     start: { ...FOR_ACTOR, child: PLAIN },
-    permit: { ...FOR_ACTOR, ticket: PLAIN, rank: PLAIN, hasRate: PLAIN, queue: PLAIN },
-    borrow: { ...FOR_ACTOR, ticket: PLAIN, queue: PLAIN, hasRate: PLAIN, untilMs: PLAIN },
+    permit: { ...FOR_ACTOR, attemptId: PLAIN, rank: PLAIN, hasRate: PLAIN, queue: PLAIN },
+    borrow: { ...FOR_ACTOR, attemptId: PLAIN, queue: PLAIN, hasRate: PLAIN, untilMs: PLAIN },
     forLoan: { ...FOR_ACTOR, task: unconverted<HolderTask>() },
     release: { ...FOR_NO_ACTOR, count: PLAIN, partitions: PLAIN },
     exempt: FOR_ACTOR,
@@ -92,7 +92,7 @@ const TASKS = listOf(
 
 const CLAIMS = listOf(
   tupleOf<Claim>({
-    ticket: PLAIN,
+    attemptId: PLAIN,
     semaphore: PLAIN,
     concurrencyMax: PLAIN,
     demand: mapOf(),
@@ -160,7 +160,7 @@ const REPORT_FRAME = tupleOf<ReportFrame>({
       pinned: OF_ACTOR,
       adapting: OF_ACTOR,
       emitted: { ...OF_ACTOR, dropped: PLAIN, events: listOf(PACKED_EMIT), wantsReceipt: PLAIN },
-      started: { ...OF_ACTOR, ticket: PLAIN },
+      started: { ...OF_ACTOR, attemptId: PLAIN },
       attempt: { ...OF_ACTOR, change: PLAIN, record: START_RECORD },
       detached: { ...OF_ACTOR, number: PLAIN, path: PLAIN, child: PLAIN, attempt: PLAIN },
       holderStatus: { status: mapOf(), loan: PLAIN },

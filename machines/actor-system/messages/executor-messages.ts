@@ -59,7 +59,7 @@ export interface Load {
   readonly senders?: readonly number[] | undefined;
   /** The results in the mailbox. Their promises do not run again. */
   readonly settled?: readonly StoredResult[] | undefined;
-  /** The tickets of the waiting attempts that are known never to have started. */
+  /** The ids of the waiting attempts that are known never to have started. */
   readonly unstarted?: readonly string[] | undefined;
   readonly starts?: readonly StartRecord[] | undefined;
   /** The place of the attempts that have no stored one. */
@@ -206,7 +206,7 @@ export type HolderTask =
 /** Follows the load of a borrowed job. The first verdict starts its attempt, unless `untilMs` has passed by then. */
 export interface BorrowTask extends ActorTask {
   readonly kind: 'borrow';
-  readonly ticket: string;
+  readonly attemptId: string;
   readonly queue: string;
   readonly hasRate: boolean;
   readonly untilMs: number;
@@ -239,10 +239,10 @@ export type Task =
   | (ActorTask & { readonly kind: 'receipt' })
   /** Confirms that the `starting` record of a child is durable. */
   | (ActorTask & { readonly kind: 'start'; readonly child: number })
-  /** Grants the permit for the {@link Claim} with this ticket. If a rate counts it, the executor responds with `started`. */
+  /** Grants the permit for the {@link Claim} with this id. If a rate counts it, the executor responds with `started`. */
   | (WorkTask & {
       readonly kind: 'permit';
-      readonly ticket: string;
+      readonly attemptId: string;
       readonly hasRate?: boolean | undefined;
       /** Set if the permit accompanies a load, which may show that the attempt is no longer in this queue. */
       readonly queue?: string | undefined;
@@ -303,7 +303,7 @@ export type TaskFrame =
 /** An attempt of a step or of `withRetry` that holds a permit or is waiting for one. */
 export interface Claim {
   /** Identifies the attempt within its actor. */
-  readonly ticket: string;
+  readonly attemptId: string;
   /** Identifies the limit, and the key if there is one, within the system. */
   readonly semaphore: string;
   readonly concurrencyMax: number;
@@ -318,17 +318,17 @@ export interface Claim {
   readonly isJob?: boolean | undefined;
 }
 
-/** Returns the ticket for an attempt of the child with this number. */
-export function ticketOf(child: number, attempt: number): string {
+/** Returns the id for an attempt of the child with this number. */
+export function attemptIdOf(child: number, attempt: number): string {
   return `${child}.${attempt}`;
 }
 
-export function attemptOfTicket(ticket: string): number {
-  return Number(ticket.split('.')[1]);
+export function numberOfAttempt(attemptId: string): number {
+  return Number(attemptId.split('.')[1]);
 }
 
-export function childOfTicket(ticket: string): number {
-  return Number.parseInt(ticket, 10);
+export function childOfAttempt(attemptId: string): number {
+  return Number.parseInt(attemptId, 10);
 }
 
 /**
@@ -391,7 +391,7 @@ export interface State {
   readonly isCancelled?: boolean | undefined;
   /** Those of {@link Load.remote} for which the actor is still waiting. */
   readonly remote?: readonly { readonly id: string; readonly isInterrupted: boolean }[] | undefined;
-  /** The tickets of the attempts whose `StartRecord` is no longer needed. */
+  /** The ids of the attempts whose `StartRecord` is no longer needed. */
   readonly ended?: readonly string[] | undefined;
   /** Set if a job has joined its queue without an XState actor. It has no activation afterwards. */
   readonly isQueuedJob?: boolean | undefined;
@@ -489,7 +489,7 @@ export type Report =
   /** The events of a macrostep directly precede its {@link StateReport}, so one transaction stores both. */
   | (ForActivation & EmitBatch & { readonly kind: 'emitted' })
   /** The attempt of a {@link Claim} with a rate has started. */
-  | (ForActivation & { readonly kind: 'started'; readonly ticket: string })
+  | (ForActivation & { readonly kind: 'started'; readonly attemptId: string })
   | AttemptReport
   | DetachedReport
   | { readonly kind: 'holderStatus'; readonly status: HolderStatus; readonly loan?: number | undefined }

@@ -77,11 +77,11 @@ export interface PackedDescription {
   /** The time of the next supervised restart, if the actor is waiting for one. */
   readonly restartAt: number | undefined;
   readonly mailboxDepth: number;
-  /** The tickets of the attempts that are waiting for a permit. */
+  /** The ids of the attempts that are waiting for a permit. */
   readonly waiting?: readonly string[] | undefined;
-  /** The tickets of those that hold one, since when, and in which process. */
+  /** The ids of those that hold one, since when, and in which process. */
   readonly running?:
-    | readonly (readonly [ticket: string, grantedMs: number | undefined, process?: string | undefined])[]
+    | readonly (readonly [attemptId: string, grantedMs: number | undefined, process?: string | undefined])[]
     | undefined;
   /** For a schedule, the machines that a deploy has removed from its shard. */
   readonly removedMachines?: readonly string[];

@@ -85,6 +85,7 @@ export interface JobCursor {
   readonly sinceMs: number;
   readonly machine: string;
   readonly id: string;
+  /** The id of the attempt, under the name that 0.4.0 reads. */
   readonly ticket: string;
 }
 

@@ -84,7 +84,7 @@ export class Reports {
         actor.hasHeldService = true;
         return;
       case 'started':
-        this.#options.limiter.noteStarted(actor, report.ticket);
+        this.#options.limiter.noteStarted(actor, report.attemptId);
         return;
       case 'attempt':
         if (isActive(actor)) this.#options.activations.starts.apply(actor, report);

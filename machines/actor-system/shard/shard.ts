@@ -265,7 +265,7 @@ export class Shard {
       runner.change(actor, 'evict');
       runner.advance(actor);
     },
-    wake: (key, lane) => this.#parts.wakeUps.noteInterrupted(key, lane),
+    wake: (key, loadGroup) => this.#parts.wakeUps.noteInterrupted(key, loadGroup),
     isUnloaded: (key) => {
       const { state = 'evicted' } = this.#parts.directory.inMemory(key) ?? {};
       return state === 'evicted' || state === 'loading';
@@ -479,7 +479,8 @@ export class Shard {
     }
     if (balancer === undefined) deploys.introduce(link);
     else balancer.noteEnded(link);
-    for (const { key, lane } of crashes.executorEnded(end, link)) wakeUps.noteInterrupted(key, lane);
+    for (const { key, claimsNote } of crashes.executorEnded(end, link))
+      wakeUps.noteInterrupted(key, claimsNote);
     this.#parts.reindex.interrupt(end);
     this.#noteSettled(link);
   }

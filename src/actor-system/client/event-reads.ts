@@ -29,7 +29,7 @@ interface Pending {
 }
 
 /** The reads for one shard. */
-interface Lane {
+interface ShardReads {
   readonly pending: Map<number, Pending>;
   readonly unsent: Set<number>;
   isPollDue: boolean;
@@ -46,7 +46,7 @@ export class EventReads implements GatewayUser {
   readonly #gateway: Gateway;
   readonly #name: string;
   /** By node. Has only the shards that had reads at the last poll or since. */
-  readonly #lanes = new Map<string, Lane>();
+  readonly #byShard = new Map<string, ShardReads>();
   #lastId: number | undefined;
   #cancelPoll: Cancel | undefined;
   #isClosed = false;
@@ -60,9 +60,14 @@ export class EventReads implements GatewayUser {
   /** @throws OverloadedError if too many reads are waiting for the shard. */
   read({ node, session }: ShardConnection, actor: ActorKey, cursor: EventCursor): PendingPage {
     if (this.#isClosed) throw new ClosedError(WHAT);
-    const lane: Lane = this.#lanes.get(node) ?? { pending: new Map(), unsent: new Set(), isPollDue: false };
-    if (lane.pending.size >= READS_MAX) throw new OverloadedError(WHAT, READS_MAX, 'End some of its readers');
-    this.#lanes.set(node, lane);
+    const shardReads: ShardReads = this.#byShard.get(node) ?? {
+      pending: new Map(),
+      unsent: new Set(),
+      isPollDue: false,
+    };
+    if (shardReads.pending.size >= READS_MAX)
+      throw new OverloadedError(WHAT, READS_MAX, 'End some of its readers');
+    this.#byShard.set(node, shardReads);
     // The shard may still hold the reads of an earlier client with the same address.
     const id = (this.#lastId ?? this.#gateway.random.integer(0, 2 ** 31 - 1)) + 1;
     this.#lastId = id;
@@ -71,20 +76,20 @@ export class EventReads implements GatewayUser {
       const pending = { read: { id, actor, ...cursor }, resolve, reject, isSendable: false };
       const send = (): void => {
         pending.isSendable = true;
-        this.#send(lane, [id]);
+        this.#send(shardReads, [id]);
       };
-      lane.pending.set(id, pending);
+      shardReads.pending.set(id, pending);
       if (cursor.writer === undefined) session.afterAccepted(send);
       else send();
     });
     this.#cancelPoll ??= this.#gateway.clock.poll(POLL_MS, () => this.#poll());
-    return { page: page.finally(release), cancel: () => settle(lane, id, undefined) };
+    return { page: page.finally(release), cancel: () => settle(shardReads, id, undefined) };
   }
 
   flush(): void {
-    if (this.#lanes.size === 0) return;
-    for (const [node, lane] of this.#lanes) {
-      const { pending, unsent, isPollDue } = lane;
+    if (this.#byShard.size === 0) return;
+    for (const [node, shardReads] of this.#byShard) {
+      const { pending, unsent, isPollDue } = shardReads;
       if (unsent.size === 0 && !isPollDue) continue;
       const reads = [...unsent].flatMap((id) => pending.get(id) ?? []).filter(({ isSendable }) => isSendable);
       const message: ReadEvents = {
@@ -94,33 +99,33 @@ export class EventReads implements GatewayUser {
       };
       this.#gateway.send(this.#name, node, message);
       unsent.clear();
-      lane.isPollDue = false;
-      if (isPollDue && pending.size === 0) this.#lanes.delete(node);
+      shardReads.isPollDue = false;
+      if (isPollDue && pending.size === 0) this.#byShard.delete(node);
     }
   }
 
   receive(received: Message, node: string): void {
-    const lane = this.#lanes.get(node);
+    const shardReads = this.#byShard.get(node);
     const message = received as FromShard;
-    if (lane === undefined) return;
-    if (message.type === 'eventsRead') settle(lane, message.id, EVENT_PAGE.decode(message.page));
-    else if (message.type === 'readsLost') this.#send(lane, message.ids);
+    if (shardReads === undefined) return;
+    if (message.type === 'eventsRead') settle(shardReads, message.id, EVENT_PAGE.decode(message.page));
+    else if (message.type === 'readsLost') this.#send(shardReads, message.ids);
   }
 
   nodeStarted(node: string): void {
-    const lane = this.#lanes.get(node);
-    if (lane !== undefined) this.#send(lane, lane.pending.keys());
+    const shardReads = this.#byShard.get(node);
+    if (shardReads !== undefined) this.#send(shardReads, shardReads.pending.keys());
   }
 
   close(): void {
     this.#isClosed = true;
     this.#cancelPoll?.();
-    for (const { pending } of this.#lanes.values())
+    for (const { pending } of this.#byShard.values())
       for (const { reject } of pending.values()) reject(new ClosedError(WHAT));
-    this.#lanes.clear();
+    this.#byShard.clear();
   }
 
-  #send({ unsent }: Lane, ids: Iterable<number>): void {
+  #send({ unsent }: ShardReads, ids: Iterable<number>): void {
     if (this.#isClosed) return;
     for (const id of ids) unsent.add(id);
     this.#gateway.requestFlush();
@@ -128,14 +133,14 @@ export class EventReads implements GatewayUser {
 
   #poll(): void {
     this.#cancelPoll = undefined;
-    if (this.#lanes.size === 0) return;
-    for (const lane of this.#lanes.values()) lane.isPollDue = true;
+    if (this.#byShard.size === 0) return;
+    for (const shardReads of this.#byShard.values()) shardReads.isPollDue = true;
     this.#gateway.requestFlush();
     this.#cancelPoll = this.#gateway.clock.poll(POLL_MS, () => this.#poll());
   }
 }
 
-function settle({ pending }: Lane, id: number, page: EventPage | undefined): void {
+function settle({ pending }: ShardReads, id: number, page: EventPage | undefined): void {
   pending.get(id)?.resolve(page);
   pending.delete(id);
 }

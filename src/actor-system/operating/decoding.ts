@@ -15,7 +15,7 @@ import { decodeDeclaration } from '../../../machines/actor-system/executor/defin
 import type { ActorKey } from '../../../machines/actor-system/messages/addresses.ts';
 import { namesOf, uniqueName } from '../../../machines/actor-system/messages/addresses.ts';
 import type { DeadLetterNotice } from '../../../machines/actor-system/messages/dead-letters.ts';
-import { ticketOf } from '../../../machines/actor-system/messages/executor-messages.ts';
+import { attemptIdOf } from '../../../machines/actor-system/messages/executor-messages.ts';
 import type { Step } from '../../../machines/actor-system/messages/history.ts';
 import type { ListedActor, PackedDescription } from '../../../machines/actor-system/messages/inquiries.ts';
 import { actorStatusOf, stateValueOf } from '../../../machines/actor-system/messages/summary.ts';
@@ -148,14 +148,14 @@ function permitsOf(
   { waiting = [], running = [] }: PackedDescription,
 ): ChildFacts['permits'] {
   const placed = [...waiting, ...(stored?.places ?? []).map(({ ticket }) => ticket)];
-  const byTicket = new Map<string, Permit>([
-    ...placed.map((ticket) => [ticket, { phase: 'waiting' }] as const),
+  const byAttemptId = new Map<string, Permit>([
+    ...placed.map((attemptId) => [attemptId, { phase: 'waiting' }] as const),
     ...running.map(
-      ([ticket, grantedMs, process]) => [ticket, { phase: 'running', grantedMs, process }] as const,
+      ([attemptId, grantedMs, process]) => [attemptId, { phase: 'running', grantedMs, process }] as const,
     ),
   ]);
-  if (stored === undefined || byTicket.size === 0) return new Map();
-  return mapChildren(stored, (child, { retry }) => byTicket.get(ticketOf(child, retry?.attempt ?? 1)));
+  if (stored === undefined || byAttemptId.size === 0) return new Map();
+  return mapChildren(stored, (child, { retry }) => byAttemptId.get(attemptIdOf(child, retry?.attempt ?? 1)));
 }
 
 function interruptionsOf(

@@ -44,7 +44,7 @@ export function streamEvents<Event>(
       if (page.kind !== 'events') throw errorOf(page.kind, name, cursor);
       let offset = page.next.after - page.events.length;
       if (cursor.writer === undefined) onOpen?.(offset);
-      for (const { data, source, run } of page.events) {
+      for (const { data, source, emitterId: run } of page.events) {
         checkSignal();
         yield { offset: ++offset, event: client.unpack(data) as Event, source: source ?? undefined, run };
       }

@@ -1,8 +1,8 @@
 import { jobsAndTicks } from '../../../actors/platform/real-time.ts';
 import { scope } from '../../../machines/actor-system/api/scope.ts';
 import { labelOf } from '../../../machines/actor-system/api/steps/definition.ts';
+import { type Driver, driverOf } from '../../../machines/actor-system/api/steps/driver.ts';
 import type { Difference } from '../../../machines/actor-system/api/steps/progress.ts';
-import { type Run, runOf } from '../../../machines/actor-system/api/steps/run.ts';
 import type { Deed } from './activity.ts';
 import { runIn } from './machine-scope.ts';
 
@@ -22,10 +22,10 @@ const FIXED_RANDOMS_MAX = 1000;
  */
 export async function replayFunctions(deeds: readonly Deed[], nowMs: number): Promise<void> {
   for (const { actor, name, subject } of deeds) {
-    const run = subject && runOf(subject);
-    if (run === undefined) continue;
+    const driver = subject && driverOf(subject);
+    if (driver === undefined) continue;
     for (const { laterMs, random } of VARIANTS) {
-      const { missed = [], added = [] } = (await replay(run, nowMs + laterMs, random)) ?? {};
+      const { missed = [], added = [] } = (await replay(driver, nowMs + laterMs, random)) ?? {};
       if (missed.length + added.length === 0) continue;
       const changes = [
         ...missed.slice(0, 1).map((step) => `skips '${labelOf(step)}'`),
@@ -38,7 +38,7 @@ export async function replayFunctions(deeds: readonly Deed[], nowMs: number): Pr
   }
 }
 
-async function replay(run: Run, nowMs: number, number: number): Promise<Difference | undefined> {
+async function replay(driver: Driver, nowMs: number, number: number): Promise<Difference | undefined> {
   const { random } = Math;
   let left = FIXED_RANDOMS_MAX;
   Math.random = () => (scope.getStore()?.part === 'body' && left-- > 0 ? number : random());
@@ -46,7 +46,7 @@ async function replay(run: Run, nowMs: number, number: number): Promise<Differen
     return await runIn(
       { now: () => nowMs, noteResource() {}, interleave: (_, resume) => resume() },
       async () => {
-        const work = run.replay();
+        const work = driver.replay();
         for (let next = work.next(); ; next = work.next()) {
           if (next.done) return next.value;
           await jobsAndTicks();

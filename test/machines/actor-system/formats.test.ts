@@ -196,7 +196,7 @@ describe('the formats of messages and records', () => {
     const tasks = [
       { kind: 'settle' },
       { kind: 'drain', withinMs: 5 },
-      { kind: 'permit', activation: 1, sequence: 0, ticket: 't' },
+      { kind: 'permit', activation: 1, sequence: 0, attemptId: 't' },
     ] as const;
     expect(unpack(packTasks({ kind: 'tasks', epoch: 2, durable: 3, tasks }))).to.deep.equal([
       2,

@@ -8,7 +8,7 @@ describe('the task queues of an executor', () => {
       const queues = new TaskQueues(true);
       for (let count = 0; count < barriers; count++) queues.push({ kind: 'describe', histories: [] });
       for (const activation of [1, 2])
-        queues.push({ kind: 'permit', activation, sequence: 0, ticket: '', rank: RANK.awaited });
+        queues.push({ kind: 'permit', activation, sequence: 0, attemptId: '', rank: RANK.awaited });
       queues.promote(2);
       const urgent = [];
       while (queues.hasReady) {

@@ -128,7 +128,7 @@ function createScheduleMachine(): AnyStateMachine {
         assertEvent(event, 'probed');
         return { openRuns: context.openRuns.filter(({ id }) => id !== event.run) };
       }),
-      noteRun: assign(({ context, event, self }) => {
+      noteDriver: assign(({ context, event, self }) => {
         assertEvent(event, 'ran');
         const run = { machine: event.machine, id: event.id, at: Math.floor(gateOf(self).timeMs()) };
         return { lastRun: run, openRuns: [...context.openRuns, run].slice(-OPEN_RUNS_MAX) };
@@ -151,7 +151,7 @@ function createScheduleMachine(): AnyStateMachine {
       clock: {
         entry: 'planNext',
         initial: 'waiting',
-        on: { ran: { actions: 'noteRun' } },
+        on: { ran: { actions: 'noteDriver' } },
         states: {
           waiting: {
             after: { next: { target: 'waiting', reenter: true, actions: 'takeOccurrence' } },

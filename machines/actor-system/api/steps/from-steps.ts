@@ -16,7 +16,7 @@ import { overrideMachine } from '../../../../actors/xstate/overrides.ts';
 import { gates } from '../gated-machine.ts';
 import type { FunctionCode, JobCode } from './definition.ts';
 import { DEFINITION, functionOf, previousOf, type StepsDefinition } from './definition.ts';
-import { codeLabelOf, type FunctionSnapshot, Run, runOf } from './run.ts';
+import { codeLabelOf, Driver, driverOf, type FunctionSnapshot } from './driver.ts';
 import type { FromStepsOptions, Steps, StepsContext, StepsImplementations, StepsLogic } from './types.ts';
 import { StepAttempts } from './work/step-attempts.ts';
 import { STEP_LOGIC } from './work/step-children.ts';
@@ -140,12 +140,12 @@ function machineOf(config: object, definition: StepsDefinition): AnyStateMachine
     resolveState: (state: object) => ({ ...blank, ...state }),
     start(snapshot: FunctionSnapshot, scope: AnyActorScope): void {
       const previous = previousOf(machine, snapshot.version);
-      const run = new Run({ ...definition, ...previous }, snapshot, scope);
+      const driver = new Driver({ ...definition, ...previous }, snapshot, scope);
       start(snapshot);
-      run.start();
+      driver.start();
     },
     transition: (snapshot: AnyMachineSnapshot, event: EventObject, { self }: AnyActorScope) =>
-      runOf(self)?.transition(snapshot, event) ?? snapshot,
+      driverOf(self)?.transition(snapshot, event) ?? snapshot,
   });
   return Object.assign(machine, { [DEFINITION]: definition });
 }

@@ -23,9 +23,9 @@ export interface Change {
 }
 
 /** What a host can ask a running function. */
-export interface HostedRun {
+export interface HostedDriver {
   readonly capacity: Capacity;
-  /** Set if the run keeps the code of an entry of `previous`. */
+  /** Set if the function keeps the code of an entry of `previous`. */
   readonly previous: { readonly version: string | undefined } | undefined;
 }
 
@@ -74,5 +74,5 @@ export interface StepsHost {
   /** Once no cancellation is queued, the host sends `RELEASE` to each function that still holds steps. */
   noteHeld(actor: AnyActorRef, isHeld: boolean): void;
   warnOnce(topic: string, warning: () => SynodError): void;
-  noteRun(actor: AnyActorRef, run: HostedRun): void;
+  noteDriver(actor: AnyActorRef, driver: HostedDriver): void;
 }

@@ -29,5 +29,5 @@ export const PLAIN_HOST: StepsHost = {
   noteChange: ignore,
   noteHeld: ignore,
   warnOnce: ignore,
-  noteRun: ignore,
+  noteDriver: ignore,
 };

@@ -24,12 +24,12 @@ export function placeOf({ queue, key, priority }: Claimed, earlier: SavedPlace):
  */
 export function claimOf(request: Claimed, place: SavedPlace, locate: () => string): Claim {
   const { step, limitName, concurrencyMax, rate, mayHaveRun, isJob } = request;
-  const { ticket, sinceMs, queue } = place;
+  const { ticket: attemptId, sinceMs, queue } = place;
   const { key, priority } = queue === undefined ? request : place;
   const name = queue ?? limitName ?? locate();
   const label = { name, step, key: shortened(key) };
   const claimFor = (semaphore: string, demand?: Claim['demand']): Claim => ({
-    ticket,
+    attemptId,
     semaphore,
     concurrencyMax,
     demand,

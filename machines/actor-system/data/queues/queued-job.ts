@@ -6,7 +6,7 @@ import type { ActorKey } from '../../messages/addresses.ts';
 import { idOf } from '../../messages/addresses.ts';
 import { INIT } from '../../messages/child-events.ts';
 import type { JobPlace, JobSummary, State } from '../../messages/executor-messages.ts';
-import { ticketOf } from '../../messages/executor-messages.ts';
+import { attemptIdOf } from '../../messages/executor-messages.ts';
 import { stateTextOf } from '../../messages/summary.ts';
 import type { TraceContext } from '../../messages/trace-context.ts';
 import { TRACE_CONTEXT } from '../../messages/trace-context.ts';
@@ -50,7 +50,7 @@ export function queuedStateOf(start: JobStart, pack: (saved: SavedInstance) => U
     total: undefined,
     limitName: undefined,
   };
-  const place = placeOf(request, { ticket: ticketOf(CHILD, 1), sinceMs: acceptedMs });
+  const place = placeOf(request, { ticket: attemptIdOf(CHILD, 1), sinceMs: acceptedMs });
   const snapshot = pack(savedOf(start, place));
   return {
     snapshot,

@@ -28,7 +28,7 @@ import type {
   StateReport,
   Task,
 } from '../../messages/executor-messages.ts';
-import { childOfTicket } from '../../messages/executor-messages.ts';
+import { childOfAttempt } from '../../messages/executor-messages.ts';
 import type { HandledError } from '../../messages/history.ts';
 import { LOADED } from '../../messages/history.ts';
 import type { InputOperation } from '../../messages/operations/input.ts';
@@ -289,13 +289,13 @@ export class Activation extends InstanceServices implements InstanceOptions {
   }
 
   /** Keeps a permit for {@link startDeferred}. */
-  addPermit({ ticket, hasRate, queue }: Extract<Task, { readonly kind: 'permit' }>): void {
+  addPermit({ attemptId, hasRate, queue }: Extract<Task, { readonly kind: 'permit' }>): void {
     if (this.#isPaused || this.haltsAfterStart || this.#instance === undefined) return;
-    if (queue !== undefined && this.#instance.attempts?.queueOf(ticket) !== queue) return;
-    const report = (): void => this.host.report({ kind: 'started', activation: this.number, ticket });
-    const onStart = (): void => this.starts.afterStart(childOfTicket(ticket), report);
+    if (queue !== undefined && this.#instance.attempts?.queueOf(attemptId) !== queue) return;
+    const report = (): void => this.host.report({ kind: 'started', activation: this.number, attemptId });
+    const onStart = (): void => this.starts.afterStart(childOfAttempt(attemptId), report);
     this.#deferred ??= new DeferredStarts(this.#instance);
-    this.#deferred.addPermit(ticket, hasRate ? onStart : undefined);
+    this.#deferred.addPermit(attemptId, hasRate ? onStart : undefined);
   }
 
   /** Starts the attempts and promises that no longer have to wait. Call it between macrosteps. */

@@ -2,7 +2,7 @@ import { Queue } from '../../../shared/queue.ts';
 import type { Instance } from '../instance/instance.ts';
 
 interface UnusedPermit {
-  readonly ticket: string;
+  readonly attemptId: string;
   readonly onStart: (() => void) | undefined;
   readonly haveTimersFired: () => boolean;
 }
@@ -22,14 +22,14 @@ export class DeferredStarts {
     return this.#permits.length > 0;
   }
 
-  addPermit(ticket: string, onStart: UnusedPermit['onStart']): void {
-    this.#permits.push({ ticket, onStart, haveTimersFired: this.#instance.markDueTimers() });
+  addPermit(attemptId: string, onStart: UnusedPermit['onStart']): void {
+    this.#permits.push({ attemptId, onStart, haveTimersFired: this.#instance.markDueTimers() });
   }
 
   usePermits(): void {
     while (this.#permits.at(0)?.haveTimersFired()) {
-      const { ticket, onStart } = this.#permits.shift()!;
-      if (this.#instance.attempts?.grant(ticket)) onStart?.();
+      const { attemptId, onStart } = this.#permits.shift()!;
+      if (this.#instance.attempts?.grant(attemptId)) onStart?.();
     }
   }
 

@@ -1,6 +1,6 @@
 import type { Decline } from '../../messages/attempts/remote-attempts.ts';
 import type { BorrowTask, HolderTask, Task } from '../../messages/executor-messages.ts';
-import { childOfTicket } from '../../messages/executor-messages.ts';
+import { childOfAttempt } from '../../messages/executor-messages.ts';
 import type { Activation } from '../activation/activation.ts';
 import type { DetachedHost } from './detached-attempts.ts';
 import type { ExecutorDrain } from './executor-drain.ts';
@@ -47,26 +47,27 @@ export class BorrowedJobs {
   }
 
   #obstacleTo(
-    { ticket, queue, untilMs }: BorrowTask,
+    { attemptId, queue, untilMs }: BorrowTask,
     first: HolderTask,
     { instance }: Activation,
   ): Decline | undefined {
     const attempts = instance?.attempts;
-    if (attempts?.waitingJobOf(ticket) === undefined || attempts.queueOf(ticket) !== queue) return 'unfit';
+    if (attempts?.waitingJobOf(attemptId) === undefined || attempts.queueOf(attemptId) !== queue)
+      return 'unfit';
     // After a stall, the shard may have given the job to another process.
     if (first.kind === 'abandon' || this.#options.timeMs() > untilMs) return 'unavailable';
     return first.wanted.length === 0 || first.interrupted.length > 0 ? 'withdrawn' : undefined;
   }
 
-  #start({ ticket, hasRate }: BorrowTask, activation: Activation): void {
+  #start({ attemptId, hasRate }: BorrowTask, activation: Activation): void {
     const { drain, runFor } = this.#options;
     const attempts = activation.instance!.attempts!;
     drain.watchServices();
-    drain.detached.addLoan(activation, attempts.waitingJobOf(ticket)!, hasRate);
+    drain.detached.addLoan(activation, attempts.waitingJobOf(attemptId)!, hasRate);
     runFor(activation, () => {
-      attempts.grant(ticket);
+      attempts.grant(attemptId);
       // The verdict has followed the commit of the start.
-      activation.noteStartStored(childOfTicket(ticket));
+      activation.noteStartStored(childOfAttempt(attemptId));
     });
   }
 }

@@ -3,7 +3,7 @@ import { RepeatedInterruptionsError } from '../../api/errors.ts';
 import type { DueAttempt } from '../../api/retry/attempt-host.ts';
 import type { ActorKey } from '../../messages/addresses.ts';
 import type { StartChange, StartRecord } from '../../messages/attempts/attempt-starts.ts';
-import { type Report, ticketOf } from '../../messages/executor-messages.ts';
+import { attemptIdOf, type Report } from '../../messages/executor-messages.ts';
 
 /** An attempt without a bound causes a warning at this number of unplanned interruptions. */
 const WARNED_INTERRUPTIONS = 3;
@@ -117,7 +117,7 @@ export class AttemptStarts {
   }
 
   /**
-   * Forgets the records that are no longer needed, and returns their tickets.
+   * Forgets the records that are no longer needed, and returns the ids of their attempts.
    * @param attemptOf Returns the current attempt of a child, or undefined if that has ended.
    */
   takeEnded(attemptOf: (child: number) => number | undefined): string[] {
@@ -126,7 +126,7 @@ export class AttemptStarts {
       const current = attemptOf(child);
       if (current !== undefined && (current <= attempt || interruptions > 0)) continue;
       this.#records.delete(child);
-      ended.push(ticketOf(child, attempt));
+      ended.push(attemptIdOf(child, attempt));
     }
     return ended;
   }

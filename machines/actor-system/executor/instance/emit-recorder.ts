@@ -139,10 +139,14 @@ export class EmitRecorder {
   #pack(event: EventObject, actor: AnyActorRef, ordinal: number): PackedEmit {
     if (typeof event?.type !== 'string')
       throw new TypeError('an emitted event must be an object with a `type`');
-    return { data: this.#options.pack(event), source: sourceOf(actor), run: this.#runOf(actor, ordinal) };
+    return {
+      data: this.#options.pack(event),
+      source: sourceOf(actor),
+      emitterId: this.#emitterIdOf(actor, ordinal),
+    };
   }
 
-  #runOf(actor: AnyActorRef, ordinal: number): string {
+  #emitterIdOf(actor: AnyActorRef, ordinal: number): string {
     // Such an actor continues from its snapshot, and keeps its `sessionId`.
     if (parentOf(actor) === undefined || !runsOnStart(actor)) return actor.sessionId;
     const attempt: number | undefined = actor.getSnapshot().retry?.attempt;

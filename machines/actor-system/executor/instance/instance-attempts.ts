@@ -22,11 +22,11 @@ import type { UserData } from '../../data/user-data.ts';
 import type { ActorKey } from '../../messages/addresses.ts';
 import { machineOf } from '../../messages/addresses.ts';
 import {
+  attemptIdOf,
   type Claim,
-  childOfTicket,
+  childOfAttempt,
   type Load,
   type State,
-  ticketOf,
 } from '../../messages/executor-messages.ts';
 import { isPendingPromise, stepOf } from '../definitions/logic-kinds.ts';
 import type { LogicLocator } from '../definitions/logic-locator.ts';
@@ -82,7 +82,7 @@ export class InstanceAttempts implements DurableAttemptHost {
   readonly #family: Family;
   readonly #requests = new Map<string, Request>();
   readonly #places = new Map<string, SavedPlace>();
-  /** The ids of the remote attempts by their tickets. */
+  /** The ids of the remote attempts by their attempt ids. */
   readonly #remoteIds: ReadonlyMap<string, string> | undefined;
   #held: Set<() => void> | undefined;
   /** The children that cannot start their attempt before a deploy, each with the reason. */
@@ -95,7 +95,7 @@ export class InstanceAttempts implements DurableAttemptHost {
     this.#family = family;
     this.#remoteIds =
       options.remote &&
-      new Map(options.remote.map(({ id, child, attempt }) => [ticketOf(child, attempt), id]));
+      new Map(options.remote.map(({ id, child, attempt }) => [attemptIdOf(child, attempt), id]));
   }
 
   /** Why an attempt cannot start before a deploy. The actor is stranded for this once none of its promises is running. */
@@ -127,8 +127,8 @@ export class InstanceAttempts implements DurableAttemptHost {
   /** The remote attempts for which a step is still waiting. */
   get remote(): State['remote'] {
     if (this.#remoteIds === undefined) return undefined;
-    return [...this.#remoteIds].flatMap(([ticket, id]) => {
-      const child = this.#family.childNumbered(childOfTicket(ticket));
+    return [...this.#remoteIds].flatMap(([attemptId, id]) => {
+      const child = this.#family.childNumbered(childOfAttempt(attemptId));
       const step = child === undefined || hasEnded(child) ? undefined : stepOf(child);
       return step?.remoteId === id ? [{ id, isInterrupted: step.isInterrupted }] : [];
     });
@@ -140,7 +140,7 @@ export class InstanceAttempts implements DurableAttemptHost {
   }
 
   remoteIdOf(child: AnyActorRef, attempt: number): string | undefined {
-    return this.#remoteIds?.get(ticketOf(this.#family.numberOf(child), attempt));
+    return this.#remoteIds?.get(attemptIdOf(this.#family.numberOf(child), attempt));
   }
 
   get hasHeld(): boolean {
@@ -150,7 +150,7 @@ export class InstanceAttempts implements DurableAttemptHost {
   hold(child: AnyActorRef, attempt: number, start: () => void): Cancel | undefined {
     // A deploy has removed the limit of a waiter, whose deadline may have passed.
     const hasWaited =
-      this.#places.size > 0 && this.#places.has(ticketOf(this.#family.numberOf(child), attempt));
+      this.#places.size > 0 && this.#places.has(attemptIdOf(this.#family.numberOf(child), attempt));
     if (!(this.#options.holdsAttempts || hasWaited || this.#isEnding)) return undefined;
     this.#held ??= new Set();
     this.#held.add(start);
@@ -214,17 +214,17 @@ export class InstanceAttempts implements DurableAttemptHost {
     // A new attempt may have run only if the entry that causes it is being delivered again.
     if (!isRestored) return isRepeat;
     // A restored one may have, unless the shard has queued it itself, and has never sent it a permit.
-    return !unstarted?.has(ticketOf(this.#family.numberOf(child), attempt));
+    return !unstarted?.has(attemptIdOf(this.#family.numberOf(child), attempt));
   }
 
   /** Returns the declared queue in which an attempt has a claim, if any. */
-  queueOf(ticket: string): string | undefined {
-    return this.#requests.get(ticket)?.claim.demand?.queue;
+  queueOf(attemptId: string): string | undefined {
+    return this.#requests.get(attemptId)?.claim.demand?.queue;
   }
 
-  /** Starts the attempt with this ticket. Returns false if it was cancelled while the permit was in flight. */
-  grant(ticket: string): boolean {
-    const request = this.#requests.get(ticket);
+  /** Starts the attempt with this id. Returns false if it was cancelled while the permit was in flight. */
+  grant(attemptId: string): boolean {
+    const request = this.#requests.get(attemptId);
     if (request === undefined) return false;
     const { start } = request;
     request.start = undefined;
@@ -232,9 +232,9 @@ export class InstanceAttempts implements DurableAttemptHost {
     return true;
   }
 
-  /** Returns the step of a job, if its attempt with this ticket is waiting for a permit. */
-  waitingJobOf(ticket: string): StepAttempts | undefined {
-    const request = this.#requests.get(ticket);
+  /** Returns the step of a job, if its attempt with this id is waiting for a permit. */
+  waitingJobOf(attemptId: string): StepAttempts | undefined {
+    const request = this.#requests.get(attemptId);
     return request?.start !== undefined && request.claim.isJob ? stepOf(request.child) : undefined;
   }
 
@@ -272,25 +272,25 @@ export class InstanceAttempts implements DurableAttemptHost {
     // A missing queue is still claimed, so that the shard stores the place.
     const mayClaim = !this.#exhausted?.has(child);
     this.#options.compareLimits?.(request);
-    const ticket = ticketOf(this.#family.numberOf(child), attempt);
+    const attemptId = attemptIdOf(this.#family.numberOf(child), attempt);
     // A retry joins the end, even if its back-off was due earlier.
     const sinceMs = attempt > 1 ? acceptedMs : timerMs;
-    const place = placeOf(request, this.#places.get(ticket) ?? { ticket, sinceMs });
-    this.#places.set(ticket, place);
+    const place = placeOf(request, this.#places.get(attemptId) ?? { ticket: attemptId, sinceMs });
+    this.#places.set(attemptId, place);
     if (mayClaim)
-      this.#requests.set(ticket, {
+      this.#requests.set(attemptId, {
         child,
         claim: claimOf(request, place, () => this.#limitNameOf(child)),
         start,
       });
     return () => {
-      this.#requests.delete(ticket);
-      this.#places.delete(ticket);
+      this.#requests.delete(attemptId);
+      this.#places.delete(attemptId);
     };
   }
 
   hasPlace(child: AnyActorRef, attempt: number, queue: string): boolean {
-    return this.#places.get(ticketOf(this.#family.numberOf(child), attempt))?.queue === queue;
+    return this.#places.get(attemptIdOf(this.#family.numberOf(child), attempt))?.queue === queue;
   }
 
   checkQueue(child: AnyActorRef, queue: string): void {
@@ -311,8 +311,8 @@ export class InstanceAttempts implements DurableAttemptHost {
 
   /** Includes the places of the attempts that have yet to claim theirs again, such as remote ones. */
   savePlaces(): SavedPlace[] {
-    for (const ticket of this.#places.size > this.#requests.size ? this.#places.keys() : [])
-      if (!this.#requests.has(ticket) && !this.#isPending(ticket)) this.#places.delete(ticket);
+    for (const attemptId of this.#places.size > this.#requests.size ? this.#places.keys() : [])
+      if (!this.#requests.has(attemptId) && !this.#isPending(attemptId)) this.#places.delete(attemptId);
     return [...this.#places.values()];
   }
 
@@ -329,10 +329,10 @@ export class InstanceAttempts implements DurableAttemptHost {
     });
   }
 
-  #isPending(ticket: string): boolean {
-    const child = this.#family.childNumbered(childOfTicket(ticket));
+  #isPending(attemptId: string): boolean {
+    const child = this.#family.childNumbered(childOfAttempt(attemptId));
     if (child === undefined || hasEnded(child) || isPendingPromise(child)) return false;
-    return ticket === ticketOf(childOfTicket(ticket), attemptOf(child));
+    return attemptId === attemptIdOf(childOfAttempt(attemptId), attemptOf(child));
   }
 
   #exhaust(child: AnyActorRef, error: Error): void {

@@ -2,7 +2,7 @@ import type { AnyActorRef, AnyStateMachine, EventObject } from 'xstate';
 import type { SynodError } from '../../../../actors/support/errors.ts';
 import { logicOf, parentOf } from '../../../../actors/xstate/actors.ts';
 import { RELEASE } from '../../api/steps/definition.ts';
-import type { Change, HostedRun, Space, StepsHost } from '../../api/steps/host.ts';
+import type { Change, HostedDriver, Space, StepsHost } from '../../api/steps/host.ts';
 import { HEADROOM_BYTES } from '../../api/steps/room.ts';
 import { DATA_BYTES_MAX, type PackOptions, type UserData } from '../../data/user-data.ts';
 import type { ActorKey, ChildPath } from '../../messages/addresses.ts';
@@ -52,7 +52,7 @@ export class InstanceFunctions implements StepsHost {
   readonly changes: (Change & { readonly name: string; readonly isRoot: boolean })[] = [];
   readonly previous: { readonly name: string; readonly version: string | undefined }[] = [];
   /** Set if the actor itself is a function. */
-  root: HostedRun | undefined;
+  root: HostedDriver | undefined;
   hasCancelled = false;
   readonly space: Space;
   readonly #options: InstanceFunctionsOptions;
@@ -174,9 +174,9 @@ export class InstanceFunctions implements StepsHost {
     this.#options.warnOnce?.(topic, warning);
   }
 
-  noteRun(actor: AnyActorRef, run: HostedRun): void {
-    if (parentOf(actor) === undefined) this.root = run;
-    if (run.previous !== undefined)
-      this.previous.push({ name: this.nameOf(actor), version: run.previous.version });
+  noteDriver(actor: AnyActorRef, driver: HostedDriver): void {
+    if (parentOf(actor) === undefined) this.root = driver;
+    if (driver.previous !== undefined)
+      this.previous.push({ name: this.nameOf(actor), version: driver.previous.version });
   }
 }

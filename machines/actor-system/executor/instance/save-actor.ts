@@ -9,7 +9,7 @@ import {
 import { isMachine } from '../../../../actors/xstate/machines.ts';
 import { objectsIn } from '../../api/references.ts';
 import { functionOf } from '../../api/steps/definition.ts';
-import type { FunctionSnapshot } from '../../api/steps/run.ts';
+import type { FunctionSnapshot } from '../../api/steps/driver.ts';
 import { fixed } from '../../data/patches/shadow.ts';
 import {
   type ChildAlias,

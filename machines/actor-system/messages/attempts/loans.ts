@@ -26,6 +26,7 @@ export const LOAN_START_PART = 0.5;
 /** The role in the receiver's address is the name of the holder. */
 export type LoanOffer = {
   readonly type: 'loanOffer';
+  /** The id of the attempt, under the name that 0.4.0 reads. */
   readonly ticket: string;
   readonly queue: string;
   /** Whether a rate must learn when the code starts. */

@@ -94,7 +94,7 @@ export class Activations {
     actor.isAdapting = false;
     actor.hasHeldService = false;
     const isBackground = actor.isBackgroundAt(this.#options.clock.now());
-    const unstarted = this.#options.limiter.unstartedTicketsOf(key);
+    const unstarted = this.#options.limiter.unstartedAttemptsOf(key);
     const isLent = this.#options.remote?.lendIfGranted(actor);
     // A suspect may be held back for a long time, during which others must still be woken. So may a lent job on a blocked thread.
     this.loads.add(actor, isBackground && !isLent && !probation?.accuses(actor));

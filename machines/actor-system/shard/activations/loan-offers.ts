@@ -24,7 +24,7 @@ export class LoanOffers {
     this.#options = options;
   }
 
-  send(actor: ManagedActor, holder: string, { ticket, held, hasRate, mayHaveRun }: LentPermit): void {
+  send(actor: ManagedActor, holder: string, { attemptId, held, hasRate, mayHaveRun }: LentPermit): void {
     const { lending, machines, recordingFor, transaction } = this.#options;
     const { key } = actor;
     const { incarnation, snapshot, lastChild } = actor.record!;
@@ -38,13 +38,13 @@ export class LoanOffers {
       isObserved: false,
       haltsAfterStart: true,
       history: machines.historyOf(machineOf(key)),
-      unstarted: mayHaveRun ? [] : [ticket],
+      unstarted: mayHaveRun ? [] : [attemptId],
       // Readers of the emitted events must be able to distinguish a repetition from the attempt that was lost.
       ...(recording && { recording: { ...recording, run: `${recording.run}.${holder}` } }),
     });
     transaction.send<LoanOffer>(lending.addressOf(held.process!, holder), {
       type: 'loanOffer',
-      ticket,
+      ticket: attemptId,
       queue: held.limits.queue!,
       hasRate,
       load,

@@ -21,12 +21,12 @@ import {
   type SentEvent,
 } from '../../messages/attempts/remote-attempts.ts';
 import {
-  attemptOfTicket,
-  childOfTicket,
+  attemptIdOf,
+  childOfAttempt,
   type DetachedReport,
   type Load,
+  numberOfAttempt,
   type State,
-  ticketOf,
 } from '../../messages/executor-messages.ts';
 import { mapOf, PLAIN, tupleOf } from '../../messages/format.ts';
 import type { Totals } from '../../messages/measurements.ts';
@@ -167,7 +167,7 @@ export class RemoteAttempts {
     const { key } = actor;
     const { incarnation } = actor.record!;
     const thread = executors.partitionOf(key).number;
-    const permit = limiter.permitOf(actor, ticketOf(child, attempt));
+    const permit = limiter.permitOf(actor, attemptIdOf(child, attempt));
     const record = { key, incarnation, path, child, attempt, permit, sequence: 0 };
     this.#write(holderOf(executors.run, thread), number, record);
     this.#options.starts.noteRemote(actor, child, 'started');
@@ -185,8 +185,8 @@ export class RemoteAttempts {
     const permit = limiter.lend(actor, needsLoad);
     if (permit === undefined) return false;
     const holder = this.#holderNamed(loanHolderOf(executors.run, ++this.#lastLoan));
-    const child = childOfTicket(permit.ticket);
-    const attempt = attemptOfTicket(permit.ticket);
+    const child = childOfAttempt(permit.attemptId);
+    const attempt = numberOfAttempt(permit.attemptId);
     const record = {
       key,
       incarnation,
@@ -289,7 +289,7 @@ export class RemoteAttempts {
 
   #restore(holder: Holder, number: number, record: AttemptRecord): void {
     const { key, permit, child } = record;
-    const adopted = permit && this.#options.limiter.adopt(key, ticketOf(child, record.attempt), permit);
+    const adopted = permit && this.#options.limiter.adopt(key, attemptIdOf(child, record.attempt), permit);
     this.#track(holder, number, record, adopted);
   }
 

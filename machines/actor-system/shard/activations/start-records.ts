@@ -3,7 +3,12 @@ import { readValue, TABLES, type Writes } from '../../data/records.ts';
 import { STORED_START, type StoredStart, startWrite } from '../../data/stored-starts.ts';
 import { type ActorKey, machineOf, uniqueName } from '../../messages/addresses.ts';
 import { excused, type StartRecord } from '../../messages/attempts/attempt-starts.ts';
-import { type AttemptReport, childOfTicket, NO_ENTRY, ticketOf } from '../../messages/executor-messages.ts';
+import {
+  type AttemptReport,
+  attemptIdOf,
+  childOfAttempt,
+  NO_ENTRY,
+} from '../../messages/executor-messages.ts';
 import type { ShardClock } from '../clock.ts';
 import type { ExecutorLink, Executors } from '../executors/executors.ts';
 import type { Directory } from '../state/directory.ts';
@@ -133,11 +138,11 @@ export class StartRecords {
     else this.#delete(name, entry);
   }
 
-  noteEnded({ name }: ManagedActor, tickets: readonly string[]): void {
-    for (const ticket of tickets) {
-      const entry = this.#entries.get(name)?.get(childOfTicket(ticket));
+  noteEnded({ name }: ManagedActor, attemptIds: readonly string[]): void {
+    for (const attemptId of attemptIds) {
+      const entry = this.#entries.get(name)?.get(childOfAttempt(attemptId));
       // The start of the next attempt may have overtaken this report.
-      if (entry !== undefined && ticket === ticketOf(entry.record.child, entry.record.attempt))
+      if (entry !== undefined && attemptId === attemptIdOf(entry.record.child, entry.record.attempt))
         this.#delete(name, entry);
     }
   }

@@ -133,7 +133,8 @@ export function assembleLifecycle({ options, listener, later }: Setup, parts: Wi
       defer,
       introduce: (link) => deploys.introduce(link),
       interrupt(lost) {
-        for (const { key, lane } of crashes.interrupt(lost)) later.wakeUps.noteInterrupted(key, lane);
+        for (const { key, claimsNote } of crashes.interrupt(lost))
+          later.wakeUps.noteInterrupted(key, claimsNote);
         reindex.interrupt();
       },
       died: (lost) => probation?.noteDeath((key) => lost.has(executors.partitionOf(key))),

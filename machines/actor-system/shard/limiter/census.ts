@@ -138,14 +138,14 @@ export class Census {
   #sort(name: string, phase: JobsInquiry['phase']): Listing {
     const jobs = [];
     for (const request of this.#options.requests()) {
-      const { label, limits, sinceMs, key, ticket } = request;
+      const { label, limits, sinceMs, key, attemptId } = request;
       if (label.name === name && isInPhase(request, phase))
         jobs.push({
           priority: limits.priority ?? 0,
           sinceMs,
           machine: machineOf(key),
           id: idOf(key),
-          ticket,
+          ticket: attemptId,
           request,
         });
     }

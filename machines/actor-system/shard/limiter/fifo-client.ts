@@ -1,6 +1,6 @@
 import { QueueDelayedError } from '../../api/errors.ts';
 import { machineOf } from '../../messages/addresses.ts';
-import { ticketOf } from '../../messages/executor-messages.ts';
+import { attemptIdOf } from '../../messages/executor-messages.ts';
 import { type FifoNote, type FifoNotes, hasRate } from '../../messages/limiter-messages.ts';
 import { type RankedQueues, semaphoreOfQueue } from '../../messages/queues.ts';
 import { FifoChannels } from './fifo-channels.ts';
@@ -21,7 +21,7 @@ import type { RateRecords } from './rate-records.ts';
 import type { Routes } from './routes.ts';
 
 /** The first attempt of an actor's first step. */
-const FIRST_TICKET = ticketOf(1, 1);
+const FIRST_ATTEMPT = attemptIdOf(1, 1);
 
 /** A request as its coordinator knows it. `request.state` instead concerns the request's executor. */
 interface Ticket {
@@ -187,7 +187,7 @@ export class FifoClient implements PermitClient {
     const { number, request, coordinator, state } = ticket;
     const { semaphore, limits, sinceMs, processMax, job, unfit, isPlaceholder } = request;
     const process = this.#granted.get(ticket)?.borrower ?? processOf(request);
-    const isFirst = limits.queue !== undefined && request.ticket === FIRST_TICKET;
+    const isFirst = limits.queue !== undefined && request.attemptId === FIRST_ATTEMPT;
     this.#send(coordinator, {
       kind: 'opened',
       ticket: number,

@@ -6,7 +6,7 @@ import type { Writes } from '../../data/records.ts';
 import { type ActorKey, uniqueName } from '../../messages/addresses.ts';
 import type { Decline } from '../../messages/attempts/remote-attempts.ts';
 import type { PermitDemand, PermitGrant } from '../../messages/client-messages.ts';
-import { type Claim, childOfTicket, NO_ENTRY } from '../../messages/executor-messages.ts';
+import { type Claim, childOfAttempt, NO_ENTRY } from '../../messages/executor-messages.ts';
 import type { PackedDescription } from '../../messages/inquiries.ts';
 import { labelOfSemaphore } from '../../messages/legacy/semaphore-names.ts';
 import type { Demand, FifoNotes } from '../../messages/limiter-messages.ts';
@@ -35,7 +35,13 @@ import { QueueRecords, type QueueRecordsOptions } from './queue-records.ts';
 import { RateRecords } from './rate-records.ts';
 import type { RoutesOptions } from './routes.ts';
 import { isSameRoute, Routes } from './routes.ts';
-import { laneOf, type StoredRequest, type StoredWaiter, StoredWaiters, termsOf } from './stored-waiters.ts';
+import {
+  claimsNoteOf,
+  type StoredRequest,
+  type StoredWaiter,
+  StoredWaiters,
+  termsOf,
+} from './stored-waiters.ts';
 
 /** A `limitName` can come from data, so a shard names only this many replaced limits. */
 const REPLACED_NAMES_MAX = 20;
@@ -66,7 +72,7 @@ export interface RemotePermit {
 }
 
 /** The permit of a job that is lent. */
-export interface LentPermit extends RemotePermit, Pick<PermitRequest, 'ticket' | 'mayHaveRun'> {
+export interface LentPermit extends RemotePermit, Pick<PermitRequest, 'attemptId' | 'mayHaveRun'> {
   readonly hasRate: boolean;
   readonly held: HeldPermit;
 }
@@ -81,7 +87,7 @@ export interface EvictedActors {
   /** Unloads an actor and loads it again, if it is loaded and has no mail. */
   reload(key: ActorKey): void;
   /** Loads an actor when there is room. */
-  wake(key: ActorKey, lane?: string): void;
+  wake(key: ActorKey, loadGroup?: string): void;
   /** Returns whether an actor is evicted or loading, and so has yet to report its claims. */
   isUnloaded(key: ActorKey): boolean;
 }
@@ -228,8 +234,8 @@ export class Limiter {
     return this.#claimants.size;
   }
 
-  /** Returns the tickets of an actor's attempts that are waiting for a permit, and of those that have had one. */
-  ticketsOf(key: ActorKey): Pick<PackedDescription, 'waiting' | 'running'> {
+  /** Returns the ids of an actor's attempts that are waiting for a permit, and of those that have had one. */
+  attemptsOf(key: ActorKey): Pick<PackedDescription, 'waiting' | 'running'> {
     const name = uniqueName(key);
     const requests = [
       ...(this.#claimants.get(name)?.requests ?? []),
@@ -237,19 +243,19 @@ export class Limiter {
     ];
     if (requests.length === 0) return {};
     return {
-      waiting: requests.filter(isWaiting).map(({ ticket }) => ticket),
+      waiting: requests.filter(isWaiting).map(({ attemptId }) => attemptId),
       running: requests
         .filter((request) => !isWaiting(request))
-        .map((request) => [request.ticket, request.state.permit?.grantedMs, processOf(request)]),
+        .map((request) => [request.attemptId, request.state.permit?.grantedMs, processOf(request)]),
     };
   }
 
-  /** Returns the tickets of an actor's attempts that are known never to have started. */
-  unstartedTicketsOf(key: ActorKey): string[] | undefined {
+  /** Returns the ids of an actor's attempts that are known never to have started. */
+  unstartedAttemptsOf(key: ActorKey): string[] | undefined {
     const requests = this.#claimants.get(uniqueName(key))?.requests;
     return requests
       ?.filter((request) => isUnsent(request) && !request.mayHaveRun)
-      .map(({ ticket }) => ticket);
+      .map(({ attemptId }) => attemptId);
   }
 
   /** Returns whether the scan for stored waiters is still going to reach an overdue actor. If not, the caller must load it. */
@@ -262,18 +268,18 @@ export class Limiter {
     return this.#adopted.has(name) || this.#claimants.get(name)?.requests.every(isWaiting) === false;
   }
 
-  permitOf({ name }: ManagedActor, ticket: string): HeldPermit | undefined {
-    const request = this.#claimants.get(name)?.requests.find((other) => other.ticket === ticket);
+  permitOf({ name }: ManagedActor, attemptId: string): HeldPermit | undefined {
+    const request = this.#claimants.get(name)?.requests.find((other) => other.attemptId === attemptId);
     return request && heldPermitOf(request);
   }
 
   /** Takes over the permit of a remote attempt, which an earlier run has started. Call it before the first {@link grant}. */
-  adopt(key: ActorKey, ticket: string, { grantedMs, ...held }: HeldPermit): RemotePermit {
+  adopt(key: ActorKey, attemptId: string, { grantedMs, ...held }: HeldPermit): RemotePermit {
     const client = this.#fifo;
     const request: PermitRequest = {
       ...held,
       key,
-      ticket,
+      attemptId,
       client,
       label: held.label ?? labelOfSemaphore(held.semaphore),
       mayHaveRun: true,
@@ -299,11 +305,11 @@ export class Limiter {
     this.census.observe('queueWait', request, request.sinceMs);
     changeState(request, { kind: 'sent', permit });
     this.#loadingLoans.add(request);
-    const { ticket, mayHaveRun } = request;
+    const { attemptId, mayHaveRun } = request;
     return {
       ...this.#keep(request),
       held: heldPermitOf(request),
-      ticket,
+      attemptId,
       hasRate: permit.hasRate,
       mayHaveRun,
     };
@@ -321,9 +327,9 @@ export class Limiter {
     this.#followRoutes();
     this.#stored.noteLoaded(actor.name);
     const { requests: earlier = [], isStored = false } = this.#claimants.get(actor.name) ?? {};
-    const added = new Map(claims?.map((claim) => [claim.ticket, claim]));
+    const added = new Map(claims?.map((claim) => [claim.attemptId, claim]));
     const requests = this.#retain(actor, (request) => {
-      const claim = added.get(request.ticket);
+      const claim = added.get(request.attemptId);
       if (claim !== undefined && claim.semaphore !== request.semaphore) this.#noteReplaced(request);
       if (claim === undefined || claim.demand?.queue !== request.limits.queue) return false;
       // The machine is a job now, but this run keeps `previous` code, which no borrower would accept.
@@ -334,32 +340,35 @@ export class Limiter {
         // A deploy may have changed the limits since the request was stored.
         if (termsOf([request]) !== termsOf([requestedBy(claim)])) return false;
       }
-      added.delete(request.ticket);
+      added.delete(request.attemptId);
       return true;
     });
     const loan = this.#takeLoadedLoan(actor);
     if (loan !== undefined && dueMs === ALWAYS_DUE) {
       // The loan may not be stored yet. If it never is, the next run must find the job in its place.
-      actor.lane = laneOf({ requests: [loan], timerMs: undefined });
+      actor.claimsNote = claimsNoteOf({ requests: [loan], timerMs: undefined });
       return this.#overdueMsOf(actor, undefined);
     }
     if (claims === undefined) {
-      actor.lane = undefined;
+      actor.claimsNote = undefined;
       return dueMs;
     }
     for (const claim of added.values()) {
       // Release 0.2.0 has stored the exact place only with the due time.
-      const stored = isStored ? earlier.find(({ ticket }) => ticket === claim.ticket) : undefined;
+      const stored = isStored ? earlier.find(({ attemptId }) => attemptId === claim.attemptId) : undefined;
       const { sinceMs } = stored ?? claim;
       const client = claim.demand === undefined ? this.#counting : this.#fifo;
-      const unfit = unfitAfter(this.#adoptedOf(actor.name, claim.ticket));
+      const unfit = unfitAfter(this.#adoptedOf(actor.name, claim.attemptId));
       const requested = { ...requestedBy(claim), sinceMs, mayBeJob: claim.isJob === true, unfit };
       requests.push(this.#acquire(actor.key, requested, client, claim.mayHaveRun === true));
     }
     this.#claimants.set(actor.name, { requests, timerMs: dueMs });
     const queued = requests.filter(({ client }) => client === this.#fifo);
     // The requests of the counting protocol are not stored, so the next run must load an actor that has any.
-    actor.lane = laneOf({ requests: queued, timerMs: queued.length < requests.length ? ALWAYS_DUE : dueMs });
+    actor.claimsNote = claimsNoteOf({
+      requests: queued,
+      timerMs: queued.length < requests.length ? ALWAYS_DUE : dueMs,
+    });
     for (const request of requests) this.#send(actor, request);
     return this.#overdueMsOf(actor, dueMs);
   }
@@ -387,8 +396,8 @@ export class Limiter {
     return Math.min(dueMs ?? nowMs, actor.record!.dueMs || nowMs, nowMs);
   }
 
-  noteStarted({ name }: ManagedActor, ticket: string): void {
-    const request = this.#claimants.get(name)?.requests.find((other) => other.ticket === ticket);
+  noteStarted({ name }: ManagedActor, attemptId: string): void {
+    const request = this.#claimants.get(name)?.requests.find((other) => other.attemptId === attemptId);
     if (request?.state.kind === 'sent') request.client.noteStarted?.(request);
   }
 
@@ -397,7 +406,7 @@ export class Limiter {
     const { requests = [] } = this.#claimants.get(name) ?? {};
     if (requests.length < 2) return;
     const request = requests.find(
-      ({ state, ticket }) => state.kind === 'sent' && childOfTicket(ticket) === child,
+      ({ state, attemptId }) => state.kind === 'sent' && childOfAttempt(attemptId) === child,
     );
     if (request !== undefined) this.#options.transaction.afterDurable(() => this.#release(request));
   }
@@ -461,8 +470,8 @@ export class Limiter {
     if (request.state.kind === 'unloading') changeState(request, { kind: 'granted', permit });
   }
 
-  #adoptedOf(name: string, ticket: string): PermitRequest | undefined {
-    return [...(this.#adopted.get(name) ?? [])].findLast((request) => request.ticket === ticket);
+  #adoptedOf(name: string, attemptId: string): PermitRequest | undefined {
+    return [...(this.#adopted.get(name) ?? [])].findLast((request) => request.attemptId === attemptId);
   }
 
   /** Keeps a permit for a remote attempt, whatever its actor claims. */
@@ -503,7 +512,7 @@ export class Limiter {
     this.#checked = own;
     this.#stored.beginChecks();
     if (toLoad.length === 0) return;
-    for (const [key, lane] of toLoad.splice(0)) if (this.hasClaims(key)) actors.wake(key, lane);
+    for (const [key, loadGroup] of toLoad.splice(0)) if (this.hasClaims(key)) actors.wake(key, loadGroup);
     this.#options.clock.requestTurn();
   }
 
@@ -537,7 +546,7 @@ export class Limiter {
       actors.wake(key);
       return;
     }
-    const unheld = waiter.requests.filter(({ ticket }) => this.#adoptedOf(name, ticket) === undefined);
+    const unheld = waiter.requests.filter(({ attemptId }) => this.#adoptedOf(name, attemptId) === undefined);
     // An actor with a remote attempt is loaded anyway.
     if (unheld.length === 0) return;
     // The earlier run may have granted a permit without storing that, so each attempt may have run, even after a clean move.
@@ -548,7 +557,7 @@ export class Limiter {
   }
 
   #acquire(key: ActorKey, requested: Requested, client: PermitClient, mayHaveRun: boolean): PermitRequest {
-    const { ticket, semaphore, limits, sinceMs, label, mayBeJob = true, unfit } = requested;
+    const { attemptId, semaphore, limits, sinceMs, label, mayBeJob = true, unfit } = requested;
     const {
       process,
       processMax,
@@ -557,7 +566,7 @@ export class Limiter {
     } = this.#routes.routeOf(key, limits.queue, mayBeJob);
     const request: PermitRequest = {
       key,
-      ticket,
+      attemptId,
       semaphore,
       limits,
       sinceMs,
@@ -591,7 +600,7 @@ export class Limiter {
       kind: 'permit',
       activation: activation!,
       sequence: NO_ENTRY,
-      ticket: request.ticket,
+      attemptId: request.attemptId,
       hasRate: permit.hasRate,
       rank: this.#options.rankOf(actor),
       ...withLoad,
@@ -644,7 +653,7 @@ function unfitAfter(lent: PermitRequest | undefined): PermitRequest['unfit'] {
     : lent?.unfit;
 }
 
-function requestedBy({ ticket, semaphore, concurrencyMax, demand, sinceMs, label }: Claim): StoredRequest {
+function requestedBy({ attemptId, semaphore, concurrencyMax, demand, sinceMs, label }: Claim): StoredRequest {
   const limits: Demand = { concurrencyMax, ...demand };
-  return { ticket, semaphore, limits, sinceMs, label };
+  return { attemptId, semaphore, limits, sinceMs, label };
 }

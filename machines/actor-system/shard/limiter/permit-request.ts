@@ -58,7 +58,7 @@ const TRANSITIONS: Readonly<Record<RequestState['kind'], readonly RequestState['
 export interface PermitRequest extends Route {
   readonly key: ActorKey;
   /** Identifies the attempt within its actor. */
-  readonly ticket: string;
+  readonly attemptId: string;
   readonly semaphore: string;
   readonly limits: Demand;
   /** The attempt's place in the queue, which survives a restart and a move. See `SavedPlace`. */

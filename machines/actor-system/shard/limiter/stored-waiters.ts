@@ -18,7 +18,7 @@ const STORED_REQUESTS_MAX = 16;
 /** The permits stop waiting for such loads once none has ended for this long, as when probation holds an actor back. */
 const LOADS_STALL_MS = 10_000;
 
-export type StoredRequest = Pick<PermitRequest, 'ticket' | 'semaphore' | 'limits' | 'sinceMs' | 'label'>;
+export type StoredRequest = Pick<PermitRequest, 'attemptId' | 'semaphore' | 'limits' | 'sinceMs' | 'label'>;
 
 /** What is stored with the due time of a waiting actor, so that a restarted shard can queue it without loading it. */
 export interface StoredWaiter {
@@ -28,14 +28,14 @@ export interface StoredWaiter {
 }
 
 /**
- * Returns what to store with the due time: the waiter, or else the name of a semaphore. Earlier releases read any string as
- * the name of a lane, and no such name starts with a brace.
+ * Returns what to store with the due time: the waiter, or else the name of a semaphore. No such name starts with a brace.
+ * A shard that has to load the actor uses the note as the name of its load group.
  */
-export function laneOf({ requests, timerMs }: StoredWaiter): string | undefined {
+export function claimsNoteOf({ requests, timerMs }: StoredWaiter): string | undefined {
   if (requests.length === 0 || requests.length > STORED_REQUESTS_MAX) return requests[0]?.semaphore;
   return JSON.stringify({
-    requests: requests.map(({ ticket, semaphore, limits, sinceMs, label }) => [
-      ticket,
+    requests: requests.map(({ attemptId, semaphore, limits, sinceMs, label }) => [
+      attemptId,
       semaphore,
       limits,
       sinceMs,
@@ -45,17 +45,17 @@ export function laneOf({ requests, timerMs }: StoredWaiter): string | undefined 
   });
 }
 
-function decodeWaiter(lane: string): StoredWaiter | undefined {
-  if (!lane.startsWith('{')) return undefined;
-  const { requests, timerMs } = JSON.parse(lane);
-  const decode = ([ticket, semaphore, limits, sinceMs, label = labelOfSemaphore(semaphore)]: [
+function decodeWaiter(claimsNote: string): StoredWaiter | undefined {
+  if (!claimsNote.startsWith('{')) return undefined;
+  const { requests, timerMs } = JSON.parse(claimsNote);
+  const decode = ([attemptId, semaphore, limits, sinceMs, label = labelOfSemaphore(semaphore)]: [
     string,
     string,
     Demand,
     number,
     JobLabel?,
   ]): StoredRequest => ({
-    ticket,
+    attemptId,
     semaphore,
     limits: limits.total ? { ...unbounded(limits), total: unbounded(limits.total) } : unbounded(limits),
     sinceMs,
@@ -81,7 +81,7 @@ type Found = (key: ActorKey, waiter: StoredWaiter | undefined) => void;
  * each of those waiters is loaded once. That happens slowly, unless the terms of a similar waiter have turned out to differ.
  */
 export class StoredWaiters {
-  /** The actors to load, each with the name of its lane. */
+  /** The actors to load, each with the name of its load group. */
   readonly toLoad: (readonly [ActorKey, string])[] = [];
   readonly #options: ProtocolOptions;
   /** The waiters that have yet to be loaded, by their machine and terms. The groups take turns. */
@@ -138,7 +138,7 @@ export class StoredWaiters {
       if (due === undefined) return false;
       if (due.dueMs > clock.timeMs()) break;
       this.#from = due;
-      if (due.lane !== undefined) found(due.key, decodeWaiter(due.lane));
+      if (due.claimsNote !== undefined) found(due.key, decodeWaiter(due.claimsNote));
     }
     return true;
   }

@@ -12,7 +12,7 @@ import {
   uniqueName,
 } from '../../messages/addresses.ts';
 import type { StartRecord } from '../../messages/attempts/attempt-starts.ts';
-import { ticketOf } from '../../messages/executor-messages.ts';
+import { attemptIdOf } from '../../messages/executor-messages.ts';
 import { detailsOf } from '../../messages/history.ts';
 import type {
   ActorPage,
@@ -95,7 +95,7 @@ export class Answers implements Inquiries {
       summary,
       isStranded: this.#options.lists.isStranded(key),
       mailboxDepth: directory.mailboxDepthOf(key),
-      ...this.#options.limiter.ticketsOf(key),
+      ...this.#options.limiter.attemptsOf(key),
       starts: this.#options.starts.recordsOf(uniqueName(key), record.incarnation),
       nowMs: timeMs(),
     });
@@ -140,7 +140,7 @@ export function describeRecord(
     isStranded,
     mailboxDepth,
     starts = [],
-    ...tickets
+    ...attemptIds
   }: DescriptionParts,
 ): PackedDescription {
   const { snapshot, error, failedOperation, restartMs } = record;
@@ -150,10 +150,10 @@ export function describeRecord(
   const waits = record.watchers
     .filter((watcher) => typeof watcher?.isForOutput === 'boolean' && isInvocationPath(watcher.path))
     .map(({ path, isForOutput }) => [path[0]!, isForOutput!] as const);
-  const waiting = new Set(tickets.waiting);
+  const waiting = new Set(attemptIds.waiting);
   // An attempt that waits for a permit again is not loaded, so its last interruption has not been counted yet.
   const isUncounted = ({ child, attempt, state }: StartRecord): boolean =>
-    state !== 'unstarted' && waiting.has(ticketOf(child, attempt));
+    state !== 'unstarted' && waiting.has(attemptIdOf(child, attempt));
   const interruptions = starts
     .map((start) => [start.child, start.interruptions + Number(isUncounted(start))] as const)
     .filter(([, count]) => count > 0);
@@ -170,7 +170,7 @@ export function describeRecord(
     isStranded,
     restartAt: error === undefined && restartMs > nowMs ? restartMs : undefined,
     mailboxDepth,
-    ...tickets,
+    ...attemptIds,
     ...(interruptions.length > 0 && { interruptions }),
     ...(waits.length > 0 && { waits }),
     ...(record.capacity?.awaited.length && { awaitedTypes: record.capacity.awaited }),

@@ -41,7 +41,7 @@ export class AwaitedActors {
     if (isPaused || actor?.isBlocked) return 'waiting';
     if (actor?.hasHeldService) return 'held';
     if (actor?.state === 'loading' || directory.mailboxDepthOf(key) > 0) return 'working';
-    const { waiting = [], running = [] } = limiter.ticketsOf(key);
+    const { waiting = [], running = [] } = limiter.attemptsOf(key);
     if (running.length > 0) return 'waiting';
     // Only a function has a capacity. The callback of a statechart may never end.
     const mayEnd = capacity !== undefined || actor?.hasPromises !== false;

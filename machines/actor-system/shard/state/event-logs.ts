@@ -73,9 +73,9 @@ export class EventLogs {
     if (log.writer !== nonce) Object.assign(log, { writer: nonce, since: last });
     log.tail ??= new Queue();
     log.last += dropped;
-    for (const { data, source, run } of events) {
+    for (const { data, source, emitterId } of events) {
       // A view would keep the whole frame in memory.
-      const event = { data: new Uint8Array(data), source, run };
+      const event = { data: new Uint8Array(data), source, emitterId };
       log.tail.push(event);
       log.last += 1;
       log.largestBytes = Math.max(log.largestBytes, bytesOfEmit(event));

@@ -88,9 +88,9 @@ export class ManagedActor {
   hasLosses = false;
   /** Whether the actor has running promises. Known only for a statechart, or if it was loaded on probation. */
   hasPromises = false;
-  /** Describes the permits that the actor holds or is waiting for. It is stored with the due time. See `laneOf`. */
-  lane: string | undefined;
-  #storedLane: string | undefined;
+  /** Describes the permits that the actor holds or is waiting for. It is stored with the due time. See `claimsNoteOf`. */
+  claimsNote: string | undefined;
+  #storedClaimsNote: string | undefined;
   /** Describes the auxiliary records that the journal holds for this actor. */
   #stored: { dueMs: number | undefined; watchers: number } & Pick<
     ActorRecord,
@@ -228,7 +228,7 @@ export class ManagedActor {
 
   /** Adds the writes that bring the journal up to date. Returns whether records of a snapshot may have been deleted. */
   collect(writes: JournalWrite[], referrers: number): boolean {
-    const { key, record, lane } = this;
+    const { key, record, claimsNote } = this;
     const { snapshot, dueMs, watchers = [], failedOperation, heldResponses } = record ?? {};
     const stored = this.#stored;
     const replaced = stored.snapshot === snapshot ? undefined : stored.snapshot;
@@ -237,11 +237,11 @@ export class ManagedActor {
     writes.push(record === undefined ? remove([TABLES.actor, ...key]) : actorWrite(key, record));
     if (dueMs !== stored.dueMs && stored.dueMs !== undefined)
       writes.push(remove(dueKey({ dueMs: stored.dueMs, key })));
-    if (dueMs !== undefined && (dueMs !== stored.dueMs || lane !== this.#storedLane)) {
+    if (dueMs !== undefined && (dueMs !== stored.dueMs || claimsNote !== this.#storedClaimsNote)) {
       const position = dueKey({ dueMs, key });
-      writes.push(lane === undefined ? { key: position, value: NOTHING } : put(position, lane));
+      writes.push(claimsNote === undefined ? { key: position, value: NOTHING } : put(position, claimsNote));
     }
-    this.#storedLane = lane;
+    this.#storedClaimsNote = claimsNote;
     if (this.#replacedWatchers !== undefined) {
       for (const index of this.#replacedWatchers)
         if (index < this.#currentWatchers)

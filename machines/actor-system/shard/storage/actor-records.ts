@@ -65,9 +65,11 @@ export class ActorRecords {
    * Yields the actors that have a due time, earliest first. Reflects at least the state at the last
    * {@link settle}.
    */
-  *due(from: DuePosition): IterableIterator<Required<DuePosition> & { readonly lane?: string }> {
-    for (const [key, lane] of this.#settled.range([TABLES.due], dueKey(from)))
-      yield lane.byteLength === 0 ? readDueKey(key) : { ...readDueKey(key), lane: readValue<string>(lane)! };
+  *due(from: DuePosition): IterableIterator<Required<DuePosition> & { readonly claimsNote?: string }> {
+    for (const [key, claimsNote] of this.#settled.range([TABLES.due], dueKey(from)))
+      yield claimsNote.byteLength === 0
+        ? readDueKey(key)
+        : { ...readDueKey(key), claimsNote: readValue<string>(claimsNote)! };
   }
 
   /** Returns the run of the shard that last failed to load an actor, as of the last {@link settle}. */

@@ -126,7 +126,7 @@ export class Eviction {
     const nowMs = clock.now();
     const soonMs = clock.timeMs() + settings.idleMs;
     const isSpare = (actor: ManagedActor): boolean => {
-      if (actor.state === 'evicted' && actor.lane !== undefined) {
+      if (actor.state === 'evicted' && actor.claimsNote !== undefined) {
         waitersLeft -= Math.min(1, (RECORD_BYTES + actor.record!.snapshot!.byteLength) / LOADED_BYTES);
         return waitersLeft < 0;
       }

@@ -16,8 +16,8 @@ import type { Reads } from '../storage/reads.ts';
 const POSTPONED_MAX = 100_000;
 /** Limits the work per turn for actors that need no load, such as those waiting for a restart. A multiple of the `Pace`. */
 const PER_TURN_FACTOR = 4;
-/** The attempts of other semaphores wait behind the loads from lanes, so only this many are in flight. */
-const LANE_LOADS_MAX = 16;
+/** The attempts of other semaphores wait behind the loads from load groups, so only this many are in flight. */
+const GROUP_LOADS_MAX = 16;
 
 /** A backlog of more mailboxes than this waits while actors that cannot be evicted fill the memory. */
 const BACKLOG_MIN = 16;
@@ -46,9 +46,9 @@ export class WakeUps {
   readonly #options: WakeUpsOptions;
   /** Actors whose executor has crashed, or whose timer became due while they were waiting for a permit. */
   readonly #interrupted = new Queue<ActorKey>();
-  /** Due actors that wait for permits, by lane and unique name. The first lane has the next turn. */
-  readonly #lanes = new Map<string, Map<string, ActorKey>>();
-  #laneLoads: ActorKey[] = [];
+  /** Due actors that wait for permits, by load group and unique name. The first load group has the next turn. */
+  readonly #loadGroups = new Map<string, Map<string, ActorKey>>();
+  #groupLoads: ActorKey[] = [];
   /** Due actors whose partition is loading as much as it may, in the order in which they became due. */
   readonly #postponed = new Map<Partition, Queue<ActorKey>>();
   #postponedCount = 0;
@@ -77,9 +77,13 @@ export class WakeUps {
     this.#setAlarm(dueMs);
   }
 
-  noteInterrupted(key: ActorKey, lane?: string): void {
-    if (lane === undefined) this.#interrupted.push(key);
-    else this.#lanes.set(lane, (this.#lanes.get(lane) ?? new Map()).set(uniqueName(key), key));
+  noteInterrupted(key: ActorKey, loadGroup?: string): void {
+    if (loadGroup === undefined) this.#interrupted.push(key);
+    else
+      this.#loadGroups.set(
+        loadGroup,
+        (this.#loadGroups.get(loadGroup) ?? new Map()).set(uniqueName(key), key),
+      );
   }
 
   /** Moves an unloaded mailbox to the front of the backlog. */
@@ -95,7 +99,7 @@ export class WakeUps {
     const { directory, runner, loads, reads, clock } = this.#options;
     if (directory.unloaded.size === 0) this.#stalledMs = undefined;
     const hasQueued =
-      this.#interrupted.length + this.#lanes.size + this.#postponedCount + this.#unread.size > 0;
+      this.#interrupted.length + this.#loadGroups.size + this.#postponedCount + this.#unread.size > 0;
     if (loads.isFull || directory.isFull || reads.isLoading) return;
     const hasWork = this.#isDue || hasQueued || directory.unloaded.size > 0;
     if (!hasWork) return;
@@ -194,22 +198,22 @@ export class WakeUps {
     }
   }
 
-  /** Lanes come last and take turns, so that the backlog of one semaphore delays neither timers nor other semaphores. */
+  /** Load groups come last and take turns, so that the backlog of one semaphore delays neither timers nor other semaphores. */
   *#due(): IterableIterator<ActorKey | undefined> {
     while (this.#interrupted.length > 0) yield this.#interrupted.shift()!;
     if (this.#isDue) yield* this.#stored();
-    if (this.#isDue || this.#lanes.size === 0) return;
+    if (this.#isDue || this.#loadGroups.size === 0) return;
     const isLoading = (key: ActorKey): boolean =>
       this.#unread.has(uniqueName(key)) || this.#options.directory.inMemory(key)?.state === 'loading';
-    this.#laneLoads = this.#laneLoads.filter(isLoading);
-    for (const [lane, keys] of this.#lanes) {
-      if (this.#laneLoads.length >= LANE_LOADS_MAX) return;
+    this.#groupLoads = this.#groupLoads.filter(isLoading);
+    for (const [loadGroup, keys] of this.#loadGroups) {
+      if (this.#groupLoads.length >= GROUP_LOADS_MAX) return;
       const [name, key] = keys.entries().next().value!;
       keys.delete(name);
-      this.#lanes.delete(lane);
-      if (keys.size > 0) this.#lanes.set(lane, keys);
+      this.#loadGroups.delete(loadGroup);
+      if (keys.size > 0) this.#loadGroups.set(loadGroup, keys);
       yield key;
-      if (isLoading(key)) this.#laneLoads.push(key);
+      if (isLoading(key)) this.#groupLoads.push(key);
     }
   }
 
@@ -222,7 +226,7 @@ export class WakeUps {
         this.#isMailFirst = true;
         return;
       }
-      const { dueMs, key, lane } = due;
+      const { dueMs, key, claimsNote: loadGroup } = due;
       this.#from = due;
       if (dueMs > nowMs) {
         this.#isDue = false;
@@ -230,8 +234,8 @@ export class WakeUps {
         return;
       }
       if (directory.inMemory(key) !== undefined || limiter.hasClaims(key)) continue;
-      if (lane !== undefined && !limiter.takesStoredWaiter(due)) this.noteInterrupted(key, lane);
-      yield lane === undefined ? key : undefined;
+      if (loadGroup !== undefined && !limiter.takesStoredWaiter(due)) this.noteInterrupted(key, loadGroup);
+      yield loadGroup === undefined ? key : undefined;
     }
     this.#isDue = false;
   }

@@ -5,7 +5,7 @@ import type { Bounds, Space } from './bounds.ts';
 import { Search, type SearchOptions, type SearchResult } from './search.ts';
 
 /** A sequence of searches, called passes. It receives the result of each pass before it chooses the next. */
-type Lane = Generator<Space & { readonly statesMax?: number }, void, SearchResult>;
+type Track = Generator<Space & { readonly statesMax?: number }, void, SearchResult>;
 
 const FIRST_PASS_STATES_MAX = 100_000;
 /** The limits of the pass that follows if heartbeats have used up the bound on timers before a timeout. */
@@ -24,11 +24,11 @@ interface PassesOptions extends SearchOptions {
   readonly mayAddTimers: boolean;
 }
 
-/** Runs the passes of one exploration. Lanes take turns by the work that they have done, so the outcome does not depend on time. */
+/** Runs the passes of one exploration. Tracks take turns by the work that they have done, so the outcome does not depend on time. */
 export class Passes {
-  /** The results of each lane so far, including that of its running pass. */
+  /** The results of each track so far, including that of its running pass. */
   readonly #results: SearchResult[][] = [];
-  readonly #running = new Set<{ lane: Lane; results: SearchResult[]; search: Search; statesMax: number }>();
+  readonly #running = new Set<{ track: Track; results: SearchResult[]; search: Search; statesMax: number }>();
   readonly #small: SmallWorld;
   readonly #options: PassesOptions;
   readonly #all: Space;
@@ -43,18 +43,19 @@ export class Passes {
     this.#all = all;
     this.#basic = { ...all, ...BASIC };
     // Without a bound on surprises, the basic runs may never be complete.
-    const lanes =
+    const tracks =
       bounds.surprises === Number.POSITIVE_INFINITY
         ? [this.#basicFirst(), only(all)]
         : [this.#basicFirst(all)];
-    for (const lane of options.alternates ? [...lanes, ...laddersWithin(all)] : lanes) this.#addLane(lane);
+    for (const track of options.alternates ? [...tracks, ...laddersWithin(all)] : tracks)
+      this.#addTrack(track);
   }
 
   get results(): readonly SearchResult[] {
     return this.#results.flat();
   }
 
-  /** For each lane, the results that no later complete pass of their kind includes. */
+  /** For each track, the results that no later complete pass of their kind includes. */
   get summary(): readonly SearchResult[] {
     return this.#results.flatMap((results) =>
       results.filter(
@@ -86,25 +87,25 @@ export class Passes {
   }
 
   /**
-   * Runs until a pass has found a violation, all lanes have ended, or `isOver` returns true.
+   * Runs until a pass has found a violation, all tracks have ended, or `isOver` returns true.
    * @param statesMax Beyond this many states in all running passes, the largest one is abandoned.
    */
   async run(statesMax: number, isOver: () => boolean): Promise<void> {
     let lastBreakMs = realClock.now();
     // Each pass is added again after its turn.
     for (const pass of this.#running) {
-      const { lane, results, search } = pass;
+      const { track, results, search } = pass;
       const hasEnded = await search.advance();
       if (search.result.found !== undefined) return;
       const sizes = Array.from(this.#running, (each) => each.search.result.states);
       const { states } = search.result;
       const isCrowded = sizes.reduce((sum, size) => sum + size) > statesMax && states === Math.max(...sizes);
       this.#running.delete(pass);
-      if (hasEnded || isCrowded || states > pass.statesMax) this.#startNext(lane, results);
+      if (hasEnded || isCrowded || states > pass.statesMax) this.#startNext(track, results);
       else this.#running.add(pass);
       if (this.#needsLongPass()) {
         this.#long = { ...this.#basic, ...LONG_PASS };
-        this.#addLane(only(this.#long));
+        this.#addTrack(only(this.#long));
       }
       if (realClock.now() - lastBreakMs < MS_BETWEEN_BREAKS) continue;
       await nextTurn();
@@ -123,21 +124,21 @@ export class Passes {
     return isDue && this.#small.coverage.hasPendingDelay;
   }
 
-  #addLane(lane: Lane): void {
+  #addTrack(track: Track): void {
     const results: SearchResult[] = [];
     this.#results.push(results);
-    this.#startNext(lane, results);
+    this.#startNext(track, results);
   }
 
-  #startNext(lane: Lane, results: SearchResult[]): void {
-    const { value: space } = lane.next(results.at(-1)!);
+  #startNext(track: Track, results: SearchResult[]): void {
+    const { value: space } = track.next(results.at(-1)!);
     if (!space) return;
     const search = new Search(this.#small, space, this.#options);
     results.push(search.result);
-    this.#running.add({ lane, results, search, statesMax: space.statesMax ?? Number.POSITIVE_INFINITY });
+    this.#running.add({ track, results, search, statesMax: space.statesMax ?? Number.POSITIVE_INFINITY });
   }
 
-  *#basicFirst(all?: Space): Lane {
+  *#basicFirst(all?: Space): Track {
     const basic = this.#basic;
     // Retransmissions multiply the states, so a first pass without timers finds the bugs that need more surprises.
     if (this.#small.protocol.own !== undefined && basic.timers > 0)
@@ -147,12 +148,12 @@ export class Passes {
   }
 }
 
-function* only(space: Space): Lane {
+function* only(space: Space): Track {
   yield space;
 }
 
-/** Returns a lane for each kind of fault, and one for all of them. The clocks stay together, as a correct lease requires. */
-function laddersWithin(bounds: Space): Lane[] {
+/** Returns a track for each kind of fault, and one for all of them. The clocks stay together, as a correct lease requires. */
+function laddersWithin(bounds: Space): Track[] {
   const all = { ...bounds, surprises: undefined };
   const { crashes, cuts, reorders } = all;
   const faultless = { ...all, crashes: 0, cuts: 0, reorders: reorders && 0 };
@@ -161,7 +162,7 @@ function laddersWithin(bounds: Space): Lane[] {
   return Array.from(new Map(spaces.map((space) => [JSON.stringify(space), space])).values(), ladder);
 }
 
-function* ladder(space: Space): Lane {
+function* ladder(space: Space): Track {
   for (let timers = 0; timers <= space.timers; timers++) {
     const { leftOut } = yield { ...space, timers };
     if (leftOut.timers === 0) return;

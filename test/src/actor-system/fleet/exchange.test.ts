@@ -26,7 +26,7 @@ describe('the exchange of parcels between members', () => {
     const request = () => {
       exchange.advance();
       for (const run of timers.splice(0)) run();
-      return exchange.lane.problem;
+      return exchange.requester.problem;
     };
     exchange.send('b', { kind: 'toShard', shard: 0, from: 'a', frame: Uint8Array.of(1) });
     expect([request(), request(), request()]).to.deep.equal([undefined, error, error]);

@@ -4,7 +4,7 @@ import { SynodError } from '../../../../actors/support/errors.ts';
 import { Fitness } from '../../../../src/actor-system/backends/fleet/leases/fitness.ts';
 
 describe('the fitness of a member with a short lease', () => {
-  it('outlasts the error that a lane still shows while it pauses after an outage', () => {
+  it('outlasts the error that a requester still shows while it pauses after an outage', () => {
     let nowMs = 0;
     const fitness = new Fitness(300, { now: () => nowMs } as Clock);
     const results = [0, 500, 1000].map((ms) => {

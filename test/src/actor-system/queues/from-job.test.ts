@@ -264,10 +264,10 @@ describe('a waiting job', () => {
         await using system = await withPausedQueue({ job: define(() => {}, options), codecs });
         await (await system.start('job', { id: '1', input })).describe();
         expect(loads.counts).to.include({ instances });
-        const { record, summary, lane } = managed;
+        const { record, summary, claimsNote } = managed;
         const saved: Any = new DataCodec(codecs as never).unpack(record.snapshot.bytes);
         saved.snapshot.signature = undefined;
-        stored.push({ ...record, snapshot: saved, summary, lane });
+        stored.push({ ...record, snapshot: saved, summary, claimsNote });
       }
       expect(stored[0]).to.deep.equal(stored[1]);
     });

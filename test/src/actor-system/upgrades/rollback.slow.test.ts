@@ -26,7 +26,7 @@ const PAUSE_MS = 25;
 /** Sends numbered events to statecharts and functions through whichever processes are up, and checks them in the end. */
 class Load {
   readonly processes = new Set<ReleaseProcess>();
-  readonly #lanes = ['ledger', 'collector'].flatMap((machine) =>
+  readonly #streams = ['ledger', 'collector'].flatMap((machine) =>
     IDS.map((id) => ({ machine, id, acknowledged: [] as number[], unknown: new Set<number>() })),
   );
   readonly #waiting: (readonly [machine: string, id: string])[] = [];
@@ -37,12 +37,12 @@ class Load {
   #sentInStage = 0;
 
   async start(): Promise<void> {
-    await Promise.all(this.#lanes.map(({ machine, id }) => this.#next.call('start', machine, id)));
-    this.#senders = this.#lanes.map(async ({ machine, id, acknowledged, unknown }) => {
+    await Promise.all(this.#streams.map(({ machine, id }) => this.#next.call('start', machine, id)));
+    this.#senders = this.#streams.map(async ({ machine, id, acknowledged, unknown }) => {
       for (
         let number = 0;
         !this.#isStopped;
-        number++, await sleep((PAUSE_MS * ++this.#sentInStage) / this.#lanes.length)
+        number++, await sleep((PAUSE_MS * ++this.#sentInStage) / this.#streams.length)
       )
         await this.#next.call('send', machine, id, { type: 'add', number }).then(
           () => acknowledged.push(number),
@@ -57,7 +57,7 @@ class Load {
   /** Waits until every sender has made progress. Ends half of the actors that wait since earlier stages, and starts more. */
   async passStage(): Promise<void> {
     this.#sentInStage = 0;
-    const counts = this.#lanes.map(({ acknowledged }) => acknowledged.length);
+    const counts = this.#streams.map(({ acknowledged }) => acknowledged.length);
     const started = ['order', 'approval'].flatMap((machine) =>
       IDS.map(() => [machine, `${this.#turn++}`] as const),
     );
@@ -66,7 +66,7 @@ class Load {
     await this.#end(earlier.filter((_, index) => index % 2 === 0));
     this.#waiting.push(...earlier.filter((_, index) => index % 2 === 1), ...started);
     await until(() =>
-      this.#lanes.every(({ acknowledged }, lane) => acknowledged.length >= counts[lane]! + 3),
+      this.#streams.every(({ acknowledged }, stream) => acknowledged.length >= counts[stream]! + 3),
     );
   }
 
@@ -75,7 +75,7 @@ class Load {
     await Promise.all(this.#senders);
     expect(this.#errors).to.deep.equal([]);
     await this.#end(this.#waiting);
-    for (const { machine, id, acknowledged, unknown } of this.#lanes) {
+    for (const { machine, id, acknowledged, unknown } of this.#streams) {
       await this.#next.call('send', machine, id, END);
       const numbers = (await this.#next.call('output', machine, id)) as number[];
       expect(numbers.filter((number) => !unknown.has(number))).to.deep.equal(acknowledged);

@@ -70,6 +70,7 @@ async function open(protocol: ProtocolName, levels: Record<string, number>, seed
   );
   const wait = (ms: number) => host.run(host.clock.now() + ms);
   return {
+    host,
     cluster,
     run,
     wait,
@@ -105,7 +106,6 @@ for (const protocol of PROTOCOL_NAMES) {
           expect(error.message).to.include('Stop node 2');
           await world.restart(node, FEATURE_LEVEL);
         }
-        await world.wait(600_000);
         expect([world.hasRun(), world.formats()]).to.deep.equal([false, [0, 0, 0]]);
         expect(world.warnings.client).to.have.length(1);
         expect(world.warnings.leader).to.have.length.within(1, 3).and.to.include(world.warnings.client[0]);
@@ -138,6 +138,10 @@ for (const protocol of PROTOCOL_NAMES) {
     it('is supported only while no member has last announced a lower one, even a member that is down', async () => {
       await using world = await open(protocol, { 0: NEXT, 1: NEXT });
       expect([await world.supports(FEATURE_LEVEL), await world.supports(NEXT)]).to.deep.equal([true, false]);
+      // Idle time is skipped. Otherwise, the heartbeats alone would be many thousands of messages.
+      const { messages } = (await world.host.tally('0'))!;
+      await world.wait(600_000);
+      expect((await world.host.tally('0'))!.messages - messages).to.be.below(2000);
       await world.restart(2, NEXT);
       expect(await world.supports(NEXT)).to.equal(true);
       const leader = await world.leader();

@@ -2,11 +2,11 @@ import type { AnyActorScope } from 'xstate';
 import { isObject } from '../../../../../actors/support/realms.ts';
 import { idempotencyKey } from '../../gated-machine.ts';
 import { type Call, isProtected, needsChild, runsCode, sendsMessage, startsCallee } from '../call.ts';
+import type { DriverInputs } from '../driver-inputs.ts';
 import type { Environment } from '../execution.ts';
 import type { StepsHost } from '../host.ts';
 import type { Progress } from '../progress.ts';
 import type { CodeRequest, MessageRequest } from '../requests.ts';
-import type { RunInputs } from '../run-inputs.ts';
 import type { StepLog } from '../step-log.ts';
 import { isOpen, isOpenEnded, isRunning } from '../step-states.ts';
 import type { Callees } from './callees.ts';
@@ -44,7 +44,7 @@ interface StepWorkOptions {
   readonly children: StepChildren;
   readonly callees: Callees;
   readonly progress: Progress;
-  readonly inputs: RunInputs;
+  readonly inputs: DriverInputs;
   readonly nowMs: () => number;
 }
 
@@ -57,7 +57,7 @@ export class StepWork {
   readonly #children: StepChildren;
   readonly #callees: Callees;
   readonly #progress: Progress;
-  readonly #inputs: RunInputs;
+  readonly #inputs: DriverInputs;
   readonly #nowMs: () => number;
   /** The keys of the steps that a queued cancellation holds, or whose timers are postponed. */
   readonly #delayed = new Set<string>();

@@ -10,7 +10,7 @@ import {
   variantsOf,
 } from '../../../../../machines/actor-system/messages/format.ts';
 import type { Database, Exchanged, InboxPage } from '../database.ts';
-import { DueFlag, Lane } from '../lane.ts';
+import { DueFlag, Requester } from '../requester.ts';
 import type { InboxRead } from './inbox.ts';
 
 /** The interval at which inboxes are read. A transaction of the application sends no notification. */
@@ -70,7 +70,7 @@ export interface ExchangeOptions {
 
 /** Carries items between members through the database, and reads the inboxes. An item may be lost, but not repeated. */
 export class Exchange {
-  readonly lane: Lane;
+  readonly requester: Requester;
   readonly #options: ExchangeOptions;
   readonly #outgoing = new Map<string, Item[]>();
   #outgoingBytes = 0;
@@ -86,7 +86,7 @@ export class Exchange {
   constructor(options: ExchangeOptions) {
     const { member, database, clock, wake } = options;
     this.#options = options;
-    this.lane = new Lane(clock, wake);
+    this.requester = new Requester(clock, wake);
     this.#receiving = new DueFlag(clock, wake);
     this.#inboxes = new DueFlag(clock, wake);
     this.#activeMs = clock.now();
@@ -94,7 +94,7 @@ export class Exchange {
   }
 
   get isIdle(): boolean {
-    return this.lane.isFree && this.#outgoing.size === 0;
+    return this.requester.isFree && this.#outgoing.size === 0;
   }
 
   send(member: string, item: Item): void {
@@ -116,10 +116,10 @@ export class Exchange {
     this.#options.wake();
   }
 
-  /** Sends a request, if there is a reason to and the lane is free. */
+  /** Sends a request, if there is a reason to and the requester is free. */
   advance(): void {
     const mayRead = this.#undelivered.length === 0 && (this.#wanted.size > 0 || this.#inboxes.isDue);
-    if (!this.lane.isFree || !(mayRead || this.#outgoing.size > 0 || this.#receiving.isDue)) return;
+    if (!this.requester.isFree || !(mayRead || this.#outgoing.size > 0 || this.#receiving.isDue)) return;
     const { member, database, clock } = this.#options;
     const reads = mayRead ? this.#beginReads() : [];
     this.#receiving.isDue = false;
@@ -136,7 +136,7 @@ export class Exchange {
     };
     database.exchange(
       request,
-      this.lane.begin((result: Exchanged) => this.#handle(result, reads), failed),
+      this.requester.begin((result: Exchanged) => this.#handle(result, reads), failed),
     );
   }
 

@@ -1,8 +1,8 @@
 import type { Clock } from '../../../../../actors/core/world.ts';
 import type { SynodError } from '../../../../../actors/support/errors.ts';
 import type { View } from '../database.ts';
-import { STALE_ERROR_MS } from '../lane.ts';
 import type { Problem } from '../link-messages.ts';
+import { STALE_ERROR_MS } from '../requester.ts';
 import { isStaying } from './plan.ts';
 
 /** A member that has given up its shards waits for this many leases. The wait doubles with each relapse. */

@@ -1,6 +1,6 @@
 import type { Cancel, Clock, Random } from '../../../../../actors/core/world.ts';
 import type { Claim, Database, Fence, Release, Renewal, View } from '../database.ts';
-import { DueFlag, Lane } from '../lane.ts';
+import { DueFlag, Requester } from '../requester.ts';
 import type { DatabaseClock } from './database-clock.ts';
 import type { Fitness } from './fitness.ts';
 import { Newcomers } from './newcomers.ts';
@@ -67,7 +67,7 @@ interface Standing {
  * a shard may be taken over, and when a member that is cut off stops running user code. No write or read relies on it.
  */
 export class Lease {
-  readonly lane: Lane;
+  readonly requester: Requester;
   readonly #options: LeaseOptions;
   readonly #holder: LeaseHolder;
   readonly #renewal: DueFlag;
@@ -93,7 +93,7 @@ export class Lease {
     this.#options = options;
     this.#holder = holder;
     this.#newcomers = new Newcomers(options.member, options.leaseMs, options.clock);
-    this.lane = new Lane(options.clock, options.wake);
+    this.requester = new Requester(options.clock, options.wake);
     this.#renewal = new DueFlag(options.clock, options.wake);
   }
 
@@ -154,9 +154,9 @@ export class Lease {
     this.refresh();
   }
 
-  /** Sends a renewal, if one is due and the lane is free. */
+  /** Sends a renewal, if one is due and the requester is free. */
   advance(): void {
-    if (!this.lane.isFree || this.hasEnded || !this.isRefreshing) return;
+    if (!this.requester.isFree || this.hasEnded || !this.isRefreshing) return;
     const { member, release, leaseMs, database, clock, databaseClock, fitness, random } = this.#options;
     const renewal: Renewal = {
       member,
@@ -180,7 +180,7 @@ export class Lease {
     };
     database.renew(
       renewal,
-      this.lane.begin(renewed, () => fitness.noteOutage()),
+      this.requester.begin(renewed, () => fitness.noteOutage()),
     );
   }
 

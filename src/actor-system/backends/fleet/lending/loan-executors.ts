@@ -77,7 +77,7 @@ export class LoanExecutors {
   }
 
   /** Loads a job on the thread that has the fewest loans. The first verdict starts its attempt. */
-  borrow({ ticket, queue, hasRate, load: encoded }: LoanOffer): HolderLink {
+  borrow({ ticket: attemptId, queue, hasRate, load: encoded }: LoanOffer): HolderLink {
     const { leaseMs, timeMs } = this.#options;
     const thread = this.#threads.reduce((best, other) => (other.loans.size < best.loans.size ? other : best));
     const load = LOAD.decode(encoded);
@@ -88,7 +88,7 @@ export class LoanExecutors {
     post(
       thread,
       { kind: 'load', ...target, load },
-      { kind: 'borrow', ...target, ticket, queue, hasRate, untilMs },
+      { kind: 'borrow', ...target, attemptId, queue, hasRate, untilMs },
     );
     return {
       post: (task) => post(thread, { kind: 'forLoan', ...target, task }),

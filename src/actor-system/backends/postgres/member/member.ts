@@ -340,7 +340,7 @@ export class Member implements LeaseHolder {
     const fitness = this.#fitness;
     const { isFit } = fitness;
     // If other shards can write, the fault lies with one shard, which would fare no better elsewhere.
-    const error = this.#exchange.lane.problem ?? (this.#hasWritten ? undefined : this.#commits.problem);
+    const error = this.#exchange.requester.problem ?? (this.#hasWritten ? undefined : this.#commits.problem);
     this.#hasWritten = false;
     this.#busyMs = 0;
     if (actors !== undefined) fitness.update(error, this.#runs.size > 0, this.#commits.hasProbeFailed);
@@ -468,10 +468,10 @@ export class Member implements LeaseHolder {
     const failing = this.#failing.first;
     const old = this.#oldWorker;
     this.#problem =
-      this.#lease.lane.problem ??
+      this.#lease.requester.problem ??
       (old && new OldProcessError([`the process with the id ${old.id}`])) ??
       this.#commits.problem ??
-      this.#exchange.lane.problem ??
+      this.#exchange.requester.problem ??
       this.#fitness.problem ??
       (failing && new ShardDownError(failing.shard, failing.cause));
     if (this.#problem?.code === previous?.code) return false;

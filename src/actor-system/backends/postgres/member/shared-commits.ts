@@ -2,7 +2,7 @@ import type { Clock } from '../../../../../actors/core/world.ts';
 import { isSynodError, type SynodError } from '../../../../../actors/support/errors.ts';
 import type { Database, Fence, Loaded } from '../../fleet/database.ts';
 import { type Batch, ShardJournal } from '../../fleet/journal/shard-journal.ts';
-import { Lane } from '../../fleet/lane.ts';
+import { Requester } from '../../fleet/requester.ts';
 import { PostgresError, STATEMENT_TIMEOUT } from '../errors.ts';
 
 /**
@@ -42,10 +42,10 @@ export interface SharedCommitsListener {
 
 /**
  * Sends the commits of all shards of a member in one request, and likewise their loads. The two kinds take turns on
- * one lane, so a load returns exactly the records of the last acknowledged commit.
+ * one requester, so a load returns exactly the records of the last acknowledged commit.
  */
 export class SharedCommits {
-  readonly lane: Lane;
+  readonly requester: Requester;
   /** Whether a probe has failed since the last commit was sent. A later success then shows a real change. */
   hasProbeFailed = false;
   readonly #member: string;
@@ -71,14 +71,14 @@ export class SharedCommits {
     this.#member = member;
     this.#database = database;
     this.#clock = clock;
-    this.lane = new Lane(clock, listener.wake);
+    this.requester = new Requester(clock, listener.wake);
     this.#listener = listener;
   }
 
   /** The error that keeps all shards, or one of them, from making progress. */
   get problem(): SynodError | undefined {
     for (const { count, error } of this.#rejected.values()) if (count > REJECTIONS_MAX) return error;
-    return this.lane.problem;
+    return this.requester.problem;
   }
 
   open(fence: Fence): ShardJournal {
@@ -105,15 +105,15 @@ export class SharedCommits {
     this.#listener.wake();
   }
 
-  /** Sends the next request, if the lane is free. */
+  /** Sends the next request, if the requester is free. */
   advance(): void {
-    if (!this.lane.isFree) return;
+    if (!this.requester.isFree) return;
     const [alone] = [...this.#rejected].find(([, { isPaused }]) => !isPaused) ?? [];
     const sendAlone = (): boolean => alone !== undefined && this.#send((journal) => journal === alone);
     this.#isAloneNext = !this.#isAloneNext;
     if (this.#isAloneNext && sendAlone()) return;
     if (this.#send((journal) => !this.#rejected.has(journal)) || sendAlone()) return;
-    if (this.#isProbeDue || (this.lane.hasFailed && this.#rejected.size === 0)) this.#probe();
+    if (this.#isProbeDue || (this.requester.hasFailed && this.#rejected.size === 0)) this.#probe();
   }
 
   /** Returns whether any of the selected journals had a request. */
@@ -133,7 +133,7 @@ export class SharedCommits {
     };
     this.#database.probe(
       this.#member,
-      this.lane.begin(() => {}, failed),
+      this.requester.begin(() => {}, failed),
     );
   }
 
@@ -180,7 +180,7 @@ export class SharedCommits {
         this.#listener.committed(journal.fence, batch.bytes > 0);
       }
     };
-    this.#database.commit(batches, this.lane.begin(settle, failed));
+    this.#database.commit(batches, this.requester.begin(settle, failed));
     return true;
   }
 
@@ -209,7 +209,7 @@ export class SharedCommits {
       }
     };
     const loads = journals.map(({ pendingLoad }) => pendingLoad!);
-    this.#database.load(loads, this.lane.begin(settle, this.#rejecter(journals, 'load')));
+    this.#database.load(loads, this.requester.begin(settle, this.#rejecter(journals, 'load')));
     return true;
   }
 
@@ -228,7 +228,7 @@ export class SharedCommits {
         this.#rejected.delete(journal);
         this.#rejected.set(journal, rejection);
         if (!rejection.isPaused) continue;
-        // The lane is busy while a request waits for a lock.
+        // The requester is busy while a request waits for a lock.
         this.#clock.after(PAUSE.msMin + PAUSE.factor * (this.#clock.now() - sentMs), () => {
           rejection.isPaused = false;
           this.#listener.wake();

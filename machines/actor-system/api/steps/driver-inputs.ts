@@ -14,7 +14,7 @@ import type { UnreceivedEvents } from './unreceived-events.ts';
 import type { Callees } from './work/callees.ts';
 import type { StepChildren } from './work/step-children.ts';
 
-interface RunInputsOptions {
+interface DriverInputsOptions {
   readonly host: StepsHost;
   readonly log: StepLog;
   readonly room: Room;
@@ -26,8 +26,8 @@ interface RunInputsOptions {
   readonly nowMs: () => number;
 }
 
-/** Adds the results, timers and events of a run to its log, and lets the function continue on them. */
-export class RunInputs {
+/** Adds the results, timers and events of a function to its log, and lets the function continue on them. */
+export class DriverInputs {
   /** What has woken the function last. */
   #cause: 'load' | 'result' | 'event' | 'failure' = 'load';
   readonly #host: StepsHost;
@@ -40,7 +40,7 @@ export class RunInputs {
   readonly #cancellation: Cancellation;
   readonly #nowMs: () => number;
 
-  constructor(options: RunInputsOptions) {
+  constructor(options: DriverInputsOptions) {
     this.#host = options.host;
     this.#log = options.log;
     this.#room = options.room;

@@ -3,18 +3,18 @@ import { isSynodError, type SynodError } from '../../../../actors/support/errors
 import type { Respond } from './database.ts';
 
 const RETRY_MS = { first: 20, max: 500 };
-/** A lane can still show its last error this long after the end of an outage. */
+/** A requester can still show its last error this long after the end of an outage. */
 export const STALE_ERROR_MS: number = RETRY_MS.max + 100;
 
 /** Allows one request to the database at a time, and pauses after an error. */
-export class Lane {
+export class Requester {
   readonly #clock: Clock;
   readonly #wake: () => void;
   #isBusy = false;
   #failures = 0;
   #error: SynodError | undefined;
 
-  /** @param wake Called when the lane is free again. */
+  /** @param wake Called when the requester is free again. */
   constructor(clock: Clock, wake: () => void) {
     this.#clock = clock;
     this.#wake = wake;
@@ -33,7 +33,7 @@ export class Lane {
     return this.#failures > 0;
   }
 
-  /** Occupies the lane, and returns the callback for the request. */
+  /** Occupies the requester, and returns the callback for the request. */
   begin<Result>(succeeded: (result: Result) => void, failed?: (error: SynodError) => void): Respond<Result> {
     this.#isBusy = true;
     return (result) => {

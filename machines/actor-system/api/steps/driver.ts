@@ -14,6 +14,7 @@ import {
   previousOf,
   type StepsDefinition,
 } from './definition.ts';
+import { DriverInputs } from './driver-inputs.ts';
 import {
   BlockedCancellationError,
   CalleeGoneError,
@@ -22,12 +23,11 @@ import {
   UnrepeatableStepError,
 } from './errors.ts';
 import type { Environment } from './execution.ts';
-import type { HostedRun, StepsHost } from './host.ts';
+import type { HostedDriver, StepsHost } from './host.ts';
 import { OperatorRetries } from './operator-retries.ts';
 import { PLAIN_HOST } from './plain-host.ts';
 import { type Difference, Progress } from './progress.ts';
 import { Room } from './room.ts';
-import { RunInputs } from './run-inputs.ts';
 import { BadStepError } from './scope.ts';
 import type { Result } from './step-log.ts';
 import { StepLog } from './step-log.ts';
@@ -52,9 +52,9 @@ const REFUSALS = [
  * - `continuing`: it runs in promise jobs, and nothing starts meanwhile.
  * - `stranded`: it does not fit its log, which stays as it is.
  */
-type RunState = 'waiting' | 'continuing' | 'stranded' | 'ended' | 'failed' | 'stopped';
+type DriverState = 'waiting' | 'continuing' | 'stranded' | 'ended' | 'failed' | 'stopped';
 
-const TRANSITIONS: Readonly<Record<RunState, readonly RunState[]>> = {
+const TRANSITIONS: Readonly<Record<DriverState, readonly DriverState[]>> = {
   waiting: ['continuing', 'ended', 'failed', 'stopped'],
   continuing: ['waiting', 'stranded', 'stopped'],
   stranded: ['stopped'],
@@ -63,7 +63,7 @@ const TRANSITIONS: Readonly<Record<RunState, readonly RunState[]>> = {
   stopped: [],
 };
 
-const RUN = Symbol.for('synod.stepsRun');
+const DRIVER = Symbol.for('synod.stepsRun');
 
 /** Identifies the code that has last run a function. Earlier releases stored no signature. */
 type CodeLabel = { readonly [Key in 'version' | 'signature']?: FunctionCode[Key] | undefined };
@@ -73,9 +73,9 @@ export function codeLabelOf({ version, signature }: CodeLabel): CodeLabel {
   return { version, signature };
 }
 
-/** Returns the run of an actor that has started a durable function. */
-export function runOf(actor: AnyActorRef): Run | undefined {
-  return (actor as { [RUN]?: Run })[RUN];
+/** Returns the driver of an actor that has started a durable function. */
+export function driverOf(actor: AnyActorRef): Driver | undefined {
+  return (actor as { [DRIVER]?: Driver })[DRIVER];
 }
 
 /**
@@ -83,7 +83,7 @@ export function runOf(actor: AnyActorRef): Run | undefined {
  * function then continues in promise jobs, and a second transition starts what it has asked for. In an actor system, both
  * belong to one macrostep, so no snapshot between them is stored, unless the actor is stranded there.
  */
-export class Run implements HostedRun {
+export class Driver implements HostedDriver {
   readonly #scope: AnyActorScope;
   readonly #host: StepsHost;
   readonly #environment: Environment;
@@ -93,9 +93,9 @@ export class Run implements HostedRun {
   readonly #callees: Callees;
   readonly #nowMs: () => number;
   readonly #progress: Progress;
-  readonly #inputs: RunInputs;
+  readonly #inputs: DriverInputs;
   readonly #work: StepWork;
-  #state: RunState = 'waiting';
+  #state: DriverState = 'waiting';
   /** An error that ends the actor, and that the function cannot catch. */
   #fatal: { readonly error: unknown } | undefined;
 
@@ -148,7 +148,7 @@ export class Run implements HostedRun {
       earlierCode: snapshot.signature,
     });
     const cancellation = new Cancellation({ self, host, log, children, callees, progress, nowMs });
-    const inputs = new RunInputs({
+    const inputs = new DriverInputs({
       host,
       log,
       room,
@@ -171,8 +171,8 @@ export class Run implements HostedRun {
     this.#inputs = inputs;
     this.#nowMs = nowMs;
     if (context.cancelledAt !== undefined) host.hasCancelled = true;
-    Object.assign(self, { [RUN]: this });
-    host.noteRun(self, this);
+    Object.assign(self, { [DRIVER]: this });
+    host.noteDriver(self, this);
   }
 
   get previous(): FunctionCode | undefined {
@@ -221,13 +221,13 @@ export class Run implements HostedRun {
     this.#enter('stranded');
   }
 
-  #enter(state: RunState): void {
+  #enter(state: DriverState): void {
     if (!TRANSITIONS[this.#state].includes(state))
-      throw new Error(`a run cannot change from ${this.#state} to ${state}`);
+      throw new Error(`a driver cannot change from ${this.#state} to ${state}`);
     this.#state = state;
   }
 
-  /** Derives all that is stored about the run. */
+  /** Derives all that is stored about the function. */
   #snapshotAfter(snapshot: FunctionSnapshot): FunctionSnapshot {
     const patches = this.#log.answers.items;
     const { cancelledAt, retry } = this.#log;
@@ -295,7 +295,7 @@ export class Run implements HostedRun {
     return isIn(snapshot, next) && isIn(snapshot.context, { state: undefined, retry: undefined, ...context });
   }
 
-  /** Ends the run, or starts what the function is waiting for. Returns whether that has produced a result. */
+  /** Ends the function, or starts what it is waiting for. Returns whether that has produced a result. */
   #advance(): boolean {
     const { end, waiting, isCancelled, last } = this.#progress.execution;
     if (end === undefined && waiting.size === 0)
