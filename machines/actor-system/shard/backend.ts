@@ -2,6 +2,7 @@ import type { Address } from '../../../actors/core/address.ts';
 import type { Journal, JournalKey } from '../../../actors/storage/journal.ts';
 import type { SynodError } from '../../../actors/support/errors.ts';
 import type { Arrivals } from '../../shared/arrivals.ts';
+import type { TopicWarnings } from '../../shared/topic-warnings.ts';
 import type { ActorKey } from '../messages/addresses.ts';
 import type { WorkerProfile } from '../messages/attempts/loans.ts';
 import type { Operation } from '../messages/operations.ts';
@@ -94,8 +95,8 @@ export interface Peers {
   readonly ownJobs: ReadonlyMap<string, string> | undefined;
   /** Increases whenever those may have changed. A turn of the shard follows. */
   readonly changes: number;
-  /** Emits a warning, unless the process has emitted one on this topic. */
-  warnOnce(topic: string, warning: () => Error): void;
+  /** The shards of a process share their topics. */
+  readonly warnings: TopicWarnings;
 }
 
 /** Lets other processes run the jobs of a shard. See `LoanOffer`. */

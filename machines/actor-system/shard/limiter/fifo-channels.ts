@@ -32,7 +32,7 @@ interface ChannelListener {
   connected(node: string): void;
   received(node: string, note: FifoNote): void;
   /** Called after each `DELAY_WARNING_MS` in which a run of another shard has not responded. */
-  silent(node: string, epoch: number): void;
+  silent(node: string): void;
   /** Returns whether any request may depend on another shard. */
   isBusy(): boolean;
 }
@@ -149,7 +149,7 @@ export class FifoChannels {
       this.#hasChanged ||= length > 0;
       // An acknowledgement may take a whole period.
       if (channel.silence < 2) continue;
-      if (channel.silence % SILENT_PERIODS === 0) this.#listener.silent(channel.node, channel.epoch);
+      if (channel.silence % SILENT_PERIODS === 0) this.#listener.silent(channel.node);
       this.#due.add(channel);
       // Repeating a long backlog in each period would only slow down a shard that is working it off.
       if (length < NOTES_PER_MESSAGE_MAX || channel.silence % BACKLOG_PERIODS === 0)

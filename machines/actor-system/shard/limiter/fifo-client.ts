@@ -63,7 +63,7 @@ export class FifoClient implements PermitClient {
     this.#channels = new FifoChannels(options, {
       connected: (node) => this.#connected(node),
       received: (node, note) => this.#handle(node, note),
-      silent: (node, epoch) => this.#warnOfCoordinator(node, epoch),
+      silent: (node) => this.#warnOfCoordinator(node),
       isBusy: () => this.#byNumber.size > 0 || !this.#coordinator.isEmpty,
     });
     this.#flushes = new Flushes(options, (to, note) => this.#send(to, note));
@@ -230,21 +230,22 @@ export class FifoClient implements PermitClient {
   }
 
   /** A coordinator that is down cannot warn of its own queues. */
-  #warnOfCoordinator(node: string, epoch: number): void {
+  #warnOfCoordinator(node: string): void {
     const queues = new Set<string>();
     for (const { coordinator, state, request } of this.#byNumber.values()) {
       const { queue } = request.limits;
       if (coordinator === node && state === 'waiting' && queue !== undefined) queues.add(queue);
     }
     for (const queue of queues)
-      this.#options.warnOnce(
-        `silent coordinator ${epoch} ${queue}`,
+      this.#options.warnings.warnOnce(
+        `silent coordinator ${node} ${queue}`,
         () => new QueueDelayedError(queue, DELAY_WARNING_MS, [node]),
       );
   }
 
   /** Lists this shard's tickets again for a new run of another shard, because coordinators do not store them. */
   #connected(node: string): void {
+    this.#options.warnings.forget(`silent coordinator ${node} `);
     this.#listed.delete(node);
     this.#flushes.noteNewRun(node);
     this.#coordinator.noteNewRun(node);

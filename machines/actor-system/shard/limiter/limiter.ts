@@ -1,5 +1,6 @@
 import type { Cancel } from '../../../../actors/core/world.ts';
 import type { JournalWrite } from '../../../../actors/storage/journal.ts';
+import { TopicWarnings } from '../../../shared/topic-warnings.ts';
 import { LimitReplacedError } from '../../api/errors.ts';
 import { ALWAYS_DUE, type DuePosition } from '../../data/actor-record.ts';
 import type { Writes } from '../../data/records.ts';
@@ -93,7 +94,7 @@ export interface EvictedActors {
 }
 
 interface LimiterOptions
-  extends Omit<ProtocolOptions, 'persist' | 'warnOnce'>,
+  extends Omit<ProtocolOptions, 'persist' | 'warnings'>,
     QueueRecordsOptions,
     RoutesOptions {
   readonly rankOf: RankOf;
@@ -142,7 +143,7 @@ export class Limiter {
   readonly #toLend = new Set<PermitRequest>();
   /** The requests of loans, until the load with which each has begun is complete. */
   readonly #loadingLoans = new WeakSet<PermitRequest>();
-  readonly #warned = new Set<string>();
+  readonly #warnings: TopicWarnings;
   readonly #replacedNames = new Set<string>();
   #routeChanges = 0;
   #needsStoredWaiters = false;
@@ -155,7 +156,9 @@ export class Limiter {
       this.#writes.push(write);
       options.transaction.require();
     };
-    const shared = { ...options, persist, warnOnce: this.#warnOnce.bind(this) };
+    this.#warnings =
+      options.lending?.peers.warnings ?? new TopicWarnings((warning) => options.transaction.warn(warning));
+    const shared = { ...options, persist, warnings: this.#warnings };
     this.#routes = new Routes(options);
     this.queues = new QueueRecords(shared, this.#routes);
     this.#rates = new RateRecords(shared, this.queues);
@@ -376,15 +379,7 @@ export class Limiter {
   #noteReplaced({ limits, label: { name } }: PermitRequest): void {
     if (limits.queue !== undefined || this.#replacedNames.size >= REPLACED_NAMES_MAX) return;
     this.#replacedNames.add(name);
-    this.#warnOnce(`replaced limit ${name}`, () => new LimitReplacedError(name));
-  }
-
-  #warnOnce(topic: string, warning: () => Error): void {
-    if (this.#warned.has(topic)) return;
-    this.#warned.add(topic);
-    const { lending, transaction } = this.#options;
-    if (lending === undefined) transaction.warn(warning());
-    else lending.peers.warnOnce(topic, warning);
+    this.#warnings.warnOnce(`replaced limit ${name}`, () => new LimitReplacedError(name));
   }
 
   #takeLoadedLoan({ name }: ManagedActor): PermitRequest | undefined {

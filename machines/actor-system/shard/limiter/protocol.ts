@@ -1,5 +1,6 @@
 import type { JournalView, JournalWrite } from '../../../../actors/storage/journal.ts';
 import type { Arrivals } from '../../../shared/arrivals.ts';
+import type { TopicWarnings } from '../../../shared/topic-warnings.ts';
 import type { EarlierStarts } from '../../messages/limiter-messages.ts';
 import { placeActor } from '../../messages/placement.ts';
 import type { ShardClock } from '../clock.ts';
@@ -34,7 +35,7 @@ export interface ProtocolOptions {
   /** Adds a write to the next commit, which the messages of this turn wait for. */
   readonly persist: (write: JournalWrite) => void;
   /** On PostgreSQL, the shards of a process share their topics. */
-  readonly warnOnce: (topic: string, warning: () => Error) => void;
+  readonly warnings: TopicWarnings;
 }
 
 /** Returns the shard that grants the permits of a semaphore. */

@@ -74,7 +74,7 @@ export class Routes {
     if (processMax !== 0) return route;
     // If a deploy has given a job another queue, the permit only makes it move there.
     if (!(mayBeJob && peers.ownJobs.has(machine)))
-      peers.warnOnce(`zero ${queue} ${machine}`, () => new ZeroIgnoredError(queue, machine));
+      peers.warnings.warnOnce(`zero ${queue} ${machine}`, () => new ZeroIgnoredError(queue, machine));
     return { ...route, processMax: 1 };
   }
 

@@ -130,7 +130,7 @@ describe('a new job of a queue with a limit of 1', () => {
       const coordinator = coordinatorOf(semaphoreOfQueue('serial'), nodes);
       const other = nodes.find((node) => node !== coordinator)!;
       const [up, down] = role === 'its coordinator' ? [other, coordinator] : [coordinator, other];
-      const id = [...'abcd'].find((name) => placeActor(['debit', name], nodes) === up)!;
+      const ids = [...'abcdefgh'].filter((name) => placeActor(['debit', name], nodes) === up);
       const warnings: { code: string; message: string }[] = [];
       await using world = worldOf({
         mode: 'durable',
@@ -144,7 +144,7 @@ describe('a new job of a queue with a limit of 1', () => {
         await world.start();
         const system = world.owner as unknown as ActorSystem;
         await world.group.crash(Number(down));
-        const job = await system.start('debit', { id, input: 'a' });
+        const job = await system.start('debit', { id: ids[0]!, input: 'a' });
         await pause(world.host.clock, 130_000);
         expect((await job.describe()).status).to.equal('active');
         expect(warnings.map(({ code }) => code)).to.deep.equal(['SYNOD_QUEUE_DELAYED']);
@@ -152,6 +152,11 @@ describe('a new job of a queue with a limit of 1', () => {
         if (remedy === 'the shard returns') await world.restart(down);
         else await system.queue('serial').set({ concurrencyMax: 2 });
         expect(await job.output()).to.be.a('number');
+        if (role !== 'its coordinator') return;
+        await world.group.crash(Number(down));
+        await system.start('debit', { id: ids[1]!, input: 'a' });
+        await pause(world.host.clock, 130_000);
+        expect(warnings, 'after a second outage').to.have.length(2);
       };
       await world.host.runWhile(run(), 600_000);
     });

@@ -4,6 +4,7 @@ import { SynodError } from '../../../../../actors/support/errors.ts';
 import type { WorkerProfile } from '../../../../../machines/actor-system/messages/attempts/loans.ts';
 import type { QueueLimits } from '../../../../../machines/actor-system/messages/queues.ts';
 import type { Peer, Peers } from '../../../../../machines/actor-system/shard/backend.ts';
+import { TopicWarnings } from '../../../../../machines/shared/topic-warnings.ts';
 import type { View } from '../database.ts';
 import type { Item } from '../exchange/exchange.ts';
 import { isStaying } from '../leases/plan.ts';
@@ -33,16 +34,12 @@ export class PeerProfiles implements Peers {
   changes = 0;
   readonly #options: PeerProfilesOptions;
   readonly #profiles = new Map<string, WorkerProfile>();
-  readonly #warned = new Set<string>();
+  readonly warnings: TopicWarnings;
   #view: View = { members: [], shards: [] };
 
   constructor(options: PeerProfilesOptions) {
     this.#options = options;
-  }
-
-  warnOnce(topic: string, warning: () => Error): void {
-    if (!this.#warned.has(topic)) this.#options.warn(warning());
-    this.#warned.add(topic);
+    this.warnings = new TopicWarnings(options.warn);
   }
 
   noteOwn(profile: WorkerProfile): void {
@@ -99,7 +96,7 @@ export class PeerProfiles implements Peers {
     for (const [queue, limits] of queues) {
       const [, latest = limits] = declarations.find(([name]) => name === queue) ?? [];
       if (perProcess[queue] === undefined && perProcessOf(latest) > perProcessOf(limits))
-        this.warnOnce(
+        this.warnings.warnOnce(
           `raised ${queue}`,
           () => new LimitRaisedError(queue, perProcessOf(limits), perProcessOf(latest)),
         );

@@ -168,7 +168,7 @@ export class Member implements LeaseHolder {
         timeMs: this.#time.timeMs,
         described: (profile) => this.#peers.noteOwn(profile),
         warn: (warning) => this.#emit(warn(warning)),
-        warnOnce: (topic, warning) => this.#peers.warnOnce(topic, warning),
+        warnOnce: (topic, warning) => this.#peers.warnings.warnOnce(topic, warning),
       });
     this.#relays = new AttemptRelays({
       borrow: (offer) => (this.#mayBorrow ? loans?.borrow(offer) : undefined),
