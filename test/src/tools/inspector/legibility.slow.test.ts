@@ -98,7 +98,7 @@ describe('the panels of the inspector', () => {
       protocol: moduleBeside('../simulation/own-protocol/lazy-register', import.meta.url).href,
       seed: 0,
     } as const;
-    const header = { trace: 'synod', version: 5, program: '', run } as const;
+    const header = { trace: 'synod', version: 6, program: '', run } as const;
     await expectLegible(
       'counterexample',
       new RecordedSession({ file: 'explored', header, ...traced }, actorsAfter),
