@@ -27,6 +27,7 @@ import {
 type Maintenance = (
   settings: PostgresSettings,
   report: (part: number, activity: string, isBlocked?: boolean) => void,
+  signal: AbortSignal,
 ) => Promise<string[]>;
 
 /** `synod postgres`: commands that manage the schema of an actor system. */
@@ -76,10 +77,14 @@ function run(given: PostgresArguments, maintain: Maintenance): Promise<number> {
   if (options === undefined) throw new UsageError('specify --postgres, or set $SYNOD_POSTGRES_URL');
   const withProgress = async (signal: AbortSignal): Promise<string[]> => {
     using progress = new LoggedProgress();
-    return await maintain(postgresSettings(options), (part, activity, isBlocked) => {
-      signal.throwIfAborted();
-      progress.update(part, activity, isBlocked);
-    });
+    return await maintain(
+      postgresSettings(options),
+      (part, activity, isBlocked) => {
+        signal.throwIfAborted();
+        progress.update(part, activity, isBlocked);
+      },
+      signal,
+    );
   };
   return interruptible(async (signal) => {
     const lines = await withProgress(signal).catch((error: unknown) => {
@@ -91,13 +96,13 @@ function run(given: PostgresArguments, maintain: Maintenance): Promise<number> {
   });
 }
 
-const reencrypt: Maintenance = async (settings, report) => {
+const reencrypt: Maintenance = async (settings, report, signal) => {
   const current = settings.encryption?.current;
   if (current === undefined)
     throw new UsageError(
       'set $SYNOD_ENCRYPTION to all keys and the current one, as in {"keys":{"k1":"BASE64"},"current":"k1"}',
     );
-  const count = await reencryptSchema(settings, report);
+  const count = await reencryptSchema(settings, report, signal);
   const others = Object.keys(settings.encryption!.keys).filter((name) => name !== current);
   return [
     `All data in the schema ${settings.schema} is encrypted with the key ${current} (values rewritten: ${count}). Plain records are rejected.`,

@@ -45,22 +45,27 @@ export function startPostgres<Module>(
   );
 }
 
-/** Connects a process that runs no actors. */
+/**
+ * Connects a process that runs no actors.
+ * @param signal Ends the wait for the leases of old processes.
+ */
 export function connectPostgres<Module>(
   options: Omit<BackendOptions, 'shards'>,
   target: unknown,
+  signal?: AbortSignal,
 ): Promise<PostgresActorSystem<Module>> {
-  return openMember(postgresSettings(target), options, undefined);
+  return openMember(postgresSettings(target), options, undefined, signal);
 }
 
 async function openMember<Module>(
   settings: PostgresSettings,
   { host, system }: Omit<BackendOptions, 'shards'>,
   actors: MemberActors | undefined,
+  signal?: AbortSignal,
 ): Promise<PostgresActorSystem<Module>> {
   const { schema, leaseMs, encryption, client } = settings;
   const runsActors = actors !== undefined;
-  const shards = await openSchema(settings, runsActors, { warn: warningCallback(host.onWarning) });
+  const shards = await openSchema(settings, runsActors, { warn: warningCallback(host.onWarning), signal });
   const id = runsActors ? freshId() : clientIdOf(freshId());
   const inbox = new InboxConnection(settings);
   const bridge =

@@ -13,7 +13,7 @@ describe('the PostgreSQL schema', () => {
     expect({ version: SCHEMA_VERSION, revision: SCHEMA_REVISION, hash }).to.deep.equal({
       version: 15,
       revision: 4,
-      hash: 'fa7272d9b01c007c',
+      hash: '977ba8624ebd03d3',
     });
   });
 });

@@ -66,7 +66,9 @@ describe('a live process of release 0.3.0', () => {
     await until(async () => (await server().query(renewing)).rowCount === 0);
     await current.call('open', options);
     for (const stalled of [old, oldClient]) stalled.signal('SIGCONT');
-    await until(() => [old, oldClient].every(({ warnings }) => warnings.includes('SYNOD_POSTGRES_SCHEMA')));
+    await until(() =>
+      [old, oldClient].every(({ warnings }) => warnings.includes('SYNOD_POSTGRES_UNAVAILABLE')),
+    );
     expect((await server().query(`SELECT pid FROM ${schema}.processes`)).rows).to.deep.equal([
       { pid: current.pid },
     ]);
@@ -81,7 +83,9 @@ describe('a live process of release 0.3.0', () => {
     await client.call('connect', options);
     await old.call('open', options);
     await until(() => client.warnings.includes(OLD_RELEASE));
-    expect((await rejectionOf(client.call('tryStart', 'ledger', 'a'))).message).to.include('before 0.4.0');
+    expect((await rejectionOf(client.call('tryStart', 'ledger', 'a'))).message).to.include(
+      `the worker with the pid ${old.pid} on`,
+    );
     expect(await old.call('inBulk', 'count', {})).to.include({ total: 0 });
   });
 

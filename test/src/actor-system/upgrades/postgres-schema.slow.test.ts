@@ -1,4 +1,6 @@
-import { readFileSync } from 'node:fs';
+import { once } from 'node:events';
+import { chmodSync, readFileSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { expect } from 'chai';
 import { connectActorSystem, createActorSystem } from 'synod';
 import { postgresSettings } from '../../../../src/actor-system/backends/postgres/options.ts';
@@ -6,7 +8,6 @@ import { openSchema } from '../../../../src/actor-system/backends/postgres/sql/o
 import {
   migrationSql,
   revisionOf,
-  revisionSql,
   schemaSql,
 } from '../../../../src/actor-system/backends/postgres/sql/schema.ts';
 import { rejectionOf } from '../../../errors.ts';
@@ -14,7 +15,7 @@ import { moduleBeside, ROOT } from '../../../files.ts';
 import { usePostgres } from '../../../postgres-server.ts';
 import { PATIENT } from '../../../timeouts.ts';
 import { until } from '../../../until.ts';
-import { Workplace } from '../../cli/synod-process.ts';
+import { ended, Workplace } from '../../cli/synod-process.ts';
 import { STEADY_LEASE } from '../harness.ts';
 
 type Machines = typeof import('./released-data-machines.ts');
@@ -100,6 +101,40 @@ describe('the migration of a PostgreSQL schema', () => {
     );
   });
 
+  it('changes nothing if psql runs it as a role that does not own the tables', async () => {
+    await server().query(`DROP SCHEMA synod CASCADE; ${released(4)}; CREATE ROLE guest LOGIN;
+      GRANT USAGE ON SCHEMA synod TO guest; GRANT ALL ON ALL TABLES IN SCHEMA synod TO guest`);
+    using workplace = new Workplace();
+    const file = workplace.file('migration.sql', migrationSql('synod'));
+    // psql may run as another user.
+    chmodSync(dirname(file), 0o755);
+    const url = server().url.replace('//postgres', '//guest');
+    const { message } = await rejectionOf(server().run('psql', '-v', 'ON_ERROR_STOP=1', '-f', file, url));
+    expect(message).to.include('must be owner');
+    expect(await rowsOf('SELECT version FROM synod.settings')).to.deep.equal([{ version: 4 }]);
+  });
+
+  it('says how long the lease of a killed process lasts', async () => {
+    await renewEarlier('earlier', 'NULL');
+    expect(await rejectionOf(server().query(migrationSql('synod'))))
+      .property('detail')
+      .to.match(/so wait \d+ s/);
+  });
+
+  it('lets Ctrl-C end a command that waits for such a lease', async () => {
+    await server().query(
+      "INSERT INTO synod.members VALUES ('earlier', NULL, false, now() + interval '1 day')",
+    );
+    using workplace = new Workplace();
+    for (const command of ['actors count', 'postgres reencrypt']) {
+      const env = { SYNOD_ENCRYPTION: JSON.stringify(encryption) };
+      const child = workplace.start([...command.split(' '), '--postgres', server().url], '', env);
+      expect(String(await once(child.stderr!, 'data'))).to.include('waiting up to');
+      child.kill('SIGINT');
+      expect((await ended(child)).status).to.equal(130);
+    }
+  });
+
   for (const [kind, release] of [
     ['client', 'NULL'],
     ['worker', "'0123456789ab.9'"],
@@ -129,8 +164,6 @@ describe('the migration of a PostgreSQL schema', () => {
       await until(async () => (await rowsOf('SELECT FROM pg_locks WHERE NOT granted')).length === 1);
       await joining.query('COMMIT');
       expect((await rejected).code).to.equal('SYNOD_OLD_RELEASE');
-      // psql would continue with this part of the migration.
-      await server().query(revisionSql('synod'));
       const state = `SELECT version, ${revisionOf('synod')} AS revision, to_regclass('synod.keys') AS keys FROM synod.settings`;
       expect(await rowsOf(state)).to.deep.equal([{ version: 3, revision: 0, keys: null }]);
     });

@@ -28,16 +28,18 @@ type Row = { readonly position: Buffer | string; readonly value: Buffer | null }
  * @param settings Must have a current key.
  * @param report Called with the fraction that is done, the current activity, and whether another transaction is
  *   holding it up. It may throw to stop the work.
+ * @param signal Ends the wait for the leases of old processes.
  * @throws PostgresError if a process still writes with another key.
  * @throws EncryptionError if a record cannot be decrypted.
  */
 export async function reencryptSchema(
   settings: PostgresSettings,
   report: (part: number, activity: string, isBlocked?: boolean) => void,
+  signal?: AbortSignal,
 ): Promise<number> {
   const cipher = new SchemaCipher(settings.encryption);
   const { current, verifiers } = cipher.keyring;
-  const shards = await openSchema(settings, false, { mayAddKey: true });
+  const shards = await openSchema(settings, false, { mayAddKey: true, signal });
   const s = quoted(settings.schema);
   const prefix = prefixOf(current!);
   const hasOtherKey = (value: string): string =>

@@ -13,7 +13,7 @@ import { TrialLocks, trialMemory } from '../../../../../machines/actor-system/sh
 import type { ShardSettings } from '../../../../../machines/actor-system/shard/settings.ts';
 import { Arrivals } from '../../../../../machines/shared/arrivals.ts';
 import { sizeMark } from '../../../../../machines/shared/limits.ts';
-import type { Database, Fence, MemberRow, Release, View } from '../../fleet/database.ts';
+import type { Database, Fence, Release, View } from '../../fleet/database.ts';
 import { Exchange, type Item } from '../../fleet/exchange/exchange.ts';
 import type { ConvertRows } from '../../fleet/exchange/inbox.ts';
 import { FailingShards } from '../../fleet/failing-shards.ts';
@@ -98,8 +98,6 @@ export class Member implements LeaseHolder {
   readonly #warned = new Map<string, number>();
   #view: View = { members: [], shards: [] };
   #viewBeforeRewind: View | undefined;
-  /** A client does not migrate the schema, so a worker of an older release can still join after it. */
-  #oldWorker: MemberRow | undefined;
   #problem: SynodError | undefined;
   /** Whether a commit has written since the last renewal. */
   #hasWritten = false;
@@ -346,7 +344,6 @@ export class Member implements LeaseHolder {
     if (actors !== undefined) fitness.update(error, this.#runs.size > 0, this.#commits.hasProbeFailed);
     if (fitness.isFit !== isFit) this.#lease.refresh();
     this.#view = view;
-    this.#oldWorker = view.members.find(isOldWorker);
     this.#relays.noteView(view);
     if (actors !== undefined && !this.#lease.hasEnded) this.#peers.noteView(view);
     this.#failing.noteView(view);
@@ -466,10 +463,10 @@ export class Member implements LeaseHolder {
   #checkProblem(): boolean {
     const previous = this.#problem;
     const failing = this.#failing.first;
-    const old = this.#oldWorker;
+    const { oldProcesses = [] } = this.#view;
     this.#problem =
       this.#lease.requester.problem ??
-      (old && new OldProcessError([`the process with the id ${old.id}`])) ??
+      (oldProcesses.length > 0 ? new OldProcessError(oldProcesses) : undefined) ??
       this.#commits.problem ??
       this.#exchange.requester.problem ??
       this.#fitness.problem ??

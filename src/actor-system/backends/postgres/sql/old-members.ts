@@ -13,6 +13,23 @@ interface OldMember {
   readonly remainingMs: number;
 }
 
+export interface WaitOptions {
+  readonly warn: (warning: Error) => void;
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** Returns the old processes that have a lease. */
+export async function readOldMembers(
+  connection: Pick<Connection, 'query'>,
+  schema: string,
+): Promise<OldMember[]> {
+  const s = quoted(schema);
+  const details = await connection.query('SELECT WHERE to_regclass($1) IS NOT NULL', [`${s}.member_details`]);
+  return connection.query(`SELECT name, id || extract(epoch FROM expires_at) AS lease,
+    (extract(epoch FROM expires_at) - extract(epoch FROM clock_timestamp()))::float8 * 1000 AS "remainingMs"
+    FROM (${oldMembersSql(s, details.length > 0)}) found ORDER BY name`);
+}
+
 /**
  * Resolves once no old process has a lease. Only a renewal tells a running process from a killed one.
  * @throws OldProcessError if such a process renews its lease or joins.
@@ -20,25 +37,19 @@ interface OldMember {
 export async function awaitOldMembers(
   connection: Pick<Connection, 'query'>,
   schema: string,
-  warn: (warning: Error) => void,
+  { warn, signal }: WaitOptions,
 ): Promise<void> {
-  const s = quoted(schema);
-  const details = await connection.query('SELECT WHERE to_regclass($1) IS NOT NULL', [`${s}.member_details`]);
-  const read = (): Promise<OldMember[]> =>
-    connection.query(`SELECT name, id || extract(epoch FROM expires_at) AS lease,
-      (extract(epoch FROM expires_at) - extract(epoch FROM clock_timestamp()))::float8 * 1000 AS "remainingMs"
-      FROM (${oldMembersSql(s, details.length > 0)}) found ORDER BY name`);
-  let members = await read();
+  let members = await readOldMembers(connection, schema);
   if (members.length === 0) return;
   const leases = new Set(members.map(({ lease }) => lease));
   warn(new UpgradePendingError(namesOf(members), Math.max(...members.map(({ remainingMs }) => remainingMs))));
   while (members.length > 0) {
-    await sleep(POLL_MS);
-    members = await read();
+    await sleep(POLL_MS, undefined, { signal });
+    members = await readOldMembers(connection, schema);
     if (members.some(({ lease }) => !leases.has(lease))) throw new OldProcessError(namesOf(members));
   }
 }
 
-function namesOf(members: readonly OldMember[]): string[] {
+export function namesOf(members: readonly OldMember[]): string[] {
   return members.map(({ name }) => name);
 }

@@ -8,17 +8,16 @@ import { DEFAULT_SHARDS, type PostgresSettings } from '../options.ts';
 import type { Connection } from './connection.ts';
 import { connectionFor } from './connections.ts';
 import { explain } from './explain.ts';
-import { awaitOldMembers } from './old-members.ts';
+import { awaitOldMembers, type WaitOptions } from './old-members.ts';
 import { reviseSchema } from './revise-schema.ts';
 import { quoted, SCHEMA_VERSION, schemaSql, TABLES_VERSION, versionSql } from './schema.ts';
 
 /** The SQLSTATEs with which creating the schema fails if another process has been faster. */
 export const DUPLICATES = ['23505', '42P06', '42P07', '42710', '42723'];
 
-interface OpenOptions {
+interface OpenOptions extends Partial<WaitOptions> {
   /** Whether the caller will put its current key into use if that is new. */
   readonly mayAddKey?: boolean;
-  readonly warn?: (warning: Error) => void;
 }
 
 /**
@@ -30,14 +29,14 @@ interface OpenOptions {
 export async function openSchema(
   settings: PostgresSettings,
   runsActors: boolean,
-  { mayAddKey = runsActors, warn = warningCallback(undefined) }: OpenOptions = {},
+  { mayAddKey = runsActors, warn = warningCallback(undefined), signal }: OpenOptions = {},
 ): Promise<number> {
   await using connection = connectionFor(settings);
   await assertWritable(connection);
   const found = await findSchema(connection, settings);
   if (found === undefined && !runsActors) throw noSchemaError(settings);
   const shards = found ?? (await createSchema(connection, settings));
-  await awaitOldMembers(connection, settings.schema, warn);
+  await awaitOldMembers(connection, settings.schema, { warn, signal });
   if (runsActors) await migrateSchema(connection, settings);
   await assertKeysFit(connection, settings, mayAddKey);
   // If this fails, the member warns and tries again.

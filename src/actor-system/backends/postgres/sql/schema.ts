@@ -29,7 +29,7 @@ export const SCHEMA_REVISION = 4;
 /** The last version that has added tables. */
 export const TABLES_VERSION = 4;
 
-/** The SQLSTATE with which a migration fails while an old process has a lease. */
+/** The SQLSTATE with which a migration fails while an old process has a lease, and afterwards the renewal of that lease. */
 export const OLD_RELEASE_ERROR = 'P0S02';
 
 /** While a revision waits for the lock on a table, all other users of that table wait behind it. */
@@ -100,7 +100,11 @@ ${[tables(name, shards), forApplications(name), forMembers(name), additions(name
 
 /** Returns the SQL that brings a schema to the current version and revision. It does nothing to a later one. */
 export function migrationSql(schema: string): string {
-  return `${versionSql(schema)}\n${revisionSql(schema)}`;
+  return `-- This is one statement, so that a failure changes nothing.
+DO $upgrade$ BEGIN
+${versionSql(schema)}
+${revisionSql(schema)}END $upgrade$;
+`;
 }
 
 /**
@@ -111,7 +115,7 @@ export function migrationSql(schema: string): string {
 export function versionSql(schema: string, check = ''): string {
   const name = quoted(schema);
   return `-- Migrates Synod's schema to version ${SCHEMA_VERSION}.
-DO $migration$ DECLARE command text; stored integer; old_members text; BEGIN
+DO $migration$ DECLARE command text; stored integer; old_members text; lease_s integer; BEGIN
 SELECT version INTO stored FROM ${name}.settings WHERE version < ${SCHEMA_VERSION} FOR UPDATE;
 IF NOT FOUND THEN RETURN; END IF;
 IF stored < ${TABLES_VERSION} THEN
@@ -122,10 +126,12 @@ END IF;
 ${check && `EXECUTE $check$ ${check} $check$;`}
 -- A renewal either precedes this lock, or sees the new version. It takes its other locks first too.
 LOCK ${name}.members IN SHARE MODE;
-SELECT string_agg(name, ', ' ORDER BY name) INTO old_members FROM (${oldMembersSql(name, true)}) listed;
+SELECT string_agg(name, ', ' ORDER BY name), ceil(extract(epoch FROM max(expires_at) - clock_timestamp()))
+INTO old_members, lease_s FROM (${oldMembersSql(name, true)}) listed;
 IF old_members IS NOT NULL THEN
   RAISE USING ERRCODE = '${OLD_RELEASE_ERROR}', MESSAGE = '${OLD_RELEASE_CAUSE}: ' || old_members,
-    HINT = '${OLD_RELEASE_REMEDY}';
+    HINT = '${OLD_RELEASE_REMEDY}',
+    DETAIL = format('A process that was killed counts until its lease ends, so wait %s s.', lease_s);
 END IF;
 UPDATE ${name}.settings SET version = ${SCHEMA_VERSION};
 END $migration$;
@@ -140,8 +146,7 @@ DO $revision$ DECLARE usual_timeout text := current_setting('lock_timeout'); BEG
 PERFORM set_config('lock_timeout', '${REVISION_LOCK_TIMEOUT}', true);
 -- This mode excludes another migration, but no reader or writer.
 LOCK ${name}.settings IN SHARE UPDATE EXCLUSIVE MODE;
--- psql continues after a migration that has failed.
-IF ${lacksRevision(schema)} AND (SELECT version FROM ${name}.settings) >= ${SCHEMA_VERSION} THEN
+IF ${lacksRevision(schema)} THEN
 
 ${revisions(name)}
 ${replaceable(name)}
@@ -451,7 +456,7 @@ BEGIN
   WHERE s.shard = c.shard;
   -- An old process may return after a stall. This check follows the insert, which waits for a migration.
   IF lease_ms > 0 AND EXISTS (SELECT FROM ${s}.settings WHERE version > ${levelSql('release_id', 'member_id')}) THEN
-    RAISE invalid_schema_definition USING MESSAGE = 'this release of Synod would misread data that a later one has stored. Upgrade it';
+    RAISE USING ERRCODE = '${OLD_RELEASE_ERROR}', MESSAGE = 'this release of Synod would misread data that a later one has stored. Upgrade it';
   END IF;
 
   DELETE FROM ${s}.members

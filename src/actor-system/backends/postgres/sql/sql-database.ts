@@ -19,6 +19,7 @@ import {
   sequenceAfter,
   type View,
 } from '../../fleet/database.ts';
+import { isOldWorker } from '../../fleet/leases/plan.ts';
 import { encodeRow } from '../actor-table/encode-row.ts';
 import { warnOfRejectedRows } from '../actor-table/rejected-rows.ts';
 import { DeletionSamples, findRemainingRows } from '../actor-table/remaining-rows.ts';
@@ -26,6 +27,7 @@ import type { PostgresSettings } from '../options.ts';
 import { byteaArray } from './bytea-array.ts';
 import type { Connection } from './connection.ts';
 import { connectionFor } from './connections.ts';
+import { namesOf, readOldMembers } from './old-members.ts';
 import { reviseSchema } from './revise-schema.ts';
 import { INBOX, quoted } from './schema.ts';
 import { decodable, ENCODING_ERRORS, findUndecodable, IS_UNDECODABLE } from './undecodable-rows.ts';
@@ -56,6 +58,7 @@ export class SqlDatabase implements Database {
   readonly #exchanges: Connection;
   readonly #deletions: DeletionSamples;
   readonly #revise: () => Promise<Error | undefined>;
+  readonly #describeOld: () => Promise<string[]>;
   readonly #warn: (warning: Error) => void;
   #revision = { dueMs: 0, pauseMs: 0 };
   #reads = 0;
@@ -86,6 +89,7 @@ export class SqlDatabase implements Database {
     this.#shards = shards;
     this.#warn = warn;
     this.#revise = () => reviseSchema(this.#exchanges, schema);
+    this.#describeOld = async () => namesOf(await readOldMembers(this.#renewals, schema));
     this.#schema = quoted(schema);
     const settings = { client, leaseMs };
     this.#renewals = connectionFor(settings, 'renewals');
@@ -111,7 +115,8 @@ export class SqlDatabase implements Database {
     const renew = async (): Promise<View> => {
       const [time] = renewal.readsClock ? await this.#renewals.query<{ ms: number }>(READ_CLOCK) : [];
       const [row] = await this.#run<{ result: string }>(this.#renewals, 'CALL', 'renew', values);
-      return { ...JSON.parse(row!.result), timeMs: time?.ms };
+      const view: View = { ...JSON.parse(row!.result), timeMs: time?.ms };
+      return view.members.some(isOldWorker) ? { ...view, oldProcesses: await this.#describeOld() } : view;
     };
     settle(renew(), (view) => view, respond);
   }
