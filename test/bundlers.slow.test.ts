@@ -4,10 +4,13 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
 import { build as esbuild } from 'esbuild';
-import { build as vite } from 'vite';
-import webpack from 'webpack';
+import type { WebpackConfiguration } from '../fixtures/bundlers/index.ts';
 import { ROOT } from './files.ts';
+import { installFixture } from './fixture-packages.ts';
 import { useTemporaryFolder } from './temporary-folder.ts';
+
+installFixture('bundlers');
+const { vite, webpack } = await import('../fixtures/bundlers/index.ts');
 
 const SOURCES = {
   'package.json': '{ "type": "module" }',
@@ -64,7 +67,7 @@ const BUNDLERS: Readonly<Record<string, (folder: string) => Promise<unknown>>> =
 
 const FIX = /Keep the package `synod` external.*SYNOD_MODULE_FAILED/s;
 
-async function withWebpack(folder: string, changes: webpack.Configuration = {}): Promise<void> {
+async function withWebpack(folder: string, changes: WebpackConfiguration = {}): Promise<void> {
   const compiler = webpack({
     context: folder,
     mode: 'production',

@@ -4,7 +4,7 @@ import { join, posix } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { expect } from 'chai';
-import type { Locator, Page } from 'playwright-core';
+import type { Locator, Page } from '../fixtures/browser/index.ts';
 import { textOf } from './doc-pages.ts';
 import { ROOT } from './files.ts';
 import { openPage, startBrowser } from './src/tools/inspector/browser.ts';

@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
@@ -31,6 +31,7 @@ import {
 } from './doc-pages.ts';
 import { ENGINE_FLAGS } from './engine-flags.ts';
 import { filesUnder, ROOT } from './files.ts';
+import { installFixture } from './fixture-packages.ts';
 import { packedFiles, packPackage } from './packed-package.ts';
 import { type PostgresServer, usePostgres } from './postgres-server.ts';
 import { until } from './until.ts';
@@ -60,6 +61,7 @@ const nameOf = ({ page, line }: Block) => `${page.replace(/\W/g, '-')}-${line}`;
  */
 function makeFolder(): string {
   const folder = mkdtempSync(join(root, 'dist/docs-'));
+  symlinkSync(join(installFixture('servers'), 'node_modules'), join(folder, 'node_modules'), 'junction');
   for (const program of programs) writeFileSync(join(folder, `${nameOf(program)}.ts`), program.text);
   for (const { file, text } of files) writeFileSync(join(folder, file!), text);
   for (const [name, text] of filesIn(sessions)) writeFileSync(join(folder, name), text);

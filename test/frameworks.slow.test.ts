@@ -1,10 +1,10 @@
-import { execFileSync, spawnSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import { cpSync, existsSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
-import { withExtraCertificates } from './extra-certificates.ts';
 import { ROOT } from './files.ts';
+import { dependenciesOf, installDependencies, installFixture } from './fixture-packages.ts';
 import { isLong } from './long.ts';
 import { needsNetworkNamespace, withOnlyLoopback } from './network-namespace.ts';
 import { installPackage, packPackage } from './packed-package.ts';
@@ -43,13 +43,8 @@ describe('the packed package in a framework', () => {
     const filter = (path: string): boolean => basename(path) !== 'node_modules';
     for (const project of ['next', 'vite'])
       cpSync(join(root, 'fixtures/frameworks'), join(parent, project), { recursive: true, filter });
-    installPackage(tarball, join(parent, 'vite'));
-    const flags = ['--ignore-scripts', '--prefer-offline', '--no-audit', '--no-fund', '--no-update-notifier'];
-    execFileSync('npm', ['ci', ...flags], {
-      cwd: join(parent, 'next'),
-      env: withExtraCertificates(),
-      timeout: PROGRAM_MS_MAX,
-    });
+    installPackage(tarball, join(parent, 'vite'), dependenciesOf(installFixture('bundlers')));
+    installDependencies(join(parent, 'next'));
     copyPackages(join(parent, 'vite'), join(parent, 'next'));
   });
 

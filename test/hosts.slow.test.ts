@@ -5,6 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
 import { ENGINE_FLAGS } from './engine-flags.ts';
 import { ROOT } from './files.ts';
+import { dependenciesOf, installFixture } from './fixture-packages.ts';
 import { inLongRuns } from './long.ts';
 import { installPackage, packPackage } from './packed-package.ts';
 import { needs } from './requirements.ts';
@@ -24,8 +25,8 @@ describe('the packed package', () => {
       cpSync(join(root, 'fixtures/hosts'), join(parent, project), { recursive: true });
       writeFileSync(join(parent, project, 'package.json'), '{ "jest": { "preset": "synod" } }');
     }
-    installPackage(tarball, join(parent, 'current'));
-    installPackage(tarball, join(parent, 'oldest'), join(OLDEST_PEERS, 'node_modules'));
+    installPackage(tarball, join(parent, 'current'), dependenciesOf(installFixture('test-runners')));
+    installPackage(tarball, join(parent, 'oldest'), dependenciesOf(installFixture('oldest-peers')));
     const imports = Object.keys(manifestIn(root).exports)
       .filter((entry) => entry !== './package.json')
       .map((entry) => `import 'synod${entry.slice(1)}';\n`);

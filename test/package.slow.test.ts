@@ -1,11 +1,12 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { cpSync, mkdirSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
 import { buildSync } from 'esbuild';
 import { ENGINE_FLAGS } from './engine-flags.ts';
 import { filesUnder, ROOT } from './files.ts';
+import { installFixture } from './fixture-packages.ts';
 import { installPackage, packedFiles, packPackage } from './packed-package.ts';
 import { useFolderOnce } from './temporary-folder.ts';
 
@@ -62,7 +63,7 @@ describe('the package that npm pack creates', () => {
     execFileSync(process.execPath, ['--input-type=module', '--eval', script], { cwd, encoding: 'utf8' });
 
   function expectToPass(program: string, ...args: string[]): void {
-    const script = join(root, 'node_modules/.bin', program);
+    const script = join(installFixture('package-checks'), 'node_modules/.bin', program);
     const { status, stdout, stderr } = spawnSync(process.execPath, [...ENGINE_FLAGS, script, ...args], {
       cwd: folder(),
       encoding: 'utf8',
@@ -163,10 +164,8 @@ describe('the package that npm pack creates', () => {
     describe(`with XState 6 ${title}`, () => {
       const message = `Synod cannot run ${source}: XState 6 is not supported. Synod supports xstate ^5.20.0.`;
       const cwd = useFolderOnce(async (parent) => {
-        const preferred = join(parent, 'preferred');
-        mkdirSync(preferred);
-        symlinkSync(join(root, 'node_modules/xstate-6'), join(preferred, name));
-        installPackage(tarball, parent, preferred);
+        const xstate6 = join(installFixture('package-checks'), 'node_modules/xstate-6');
+        installPackage(tarball, parent, { [name]: xstate6 });
         const machines = `import { createMachine } from '${name}'; export const order = createMachine({ id: 'order' });`;
         writeFileSync(join(parent, 'machines.mjs'), machines);
       });

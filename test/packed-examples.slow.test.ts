@@ -11,6 +11,7 @@ import { testChainOnHosts } from './chain-on-hosts.ts';
 import { blocksOf, commandsIn, printedBy, run, runNode } from './doc-pages.ts';
 import { ENGINE_FLAGS } from './engine-flags.ts';
 import { ROOT } from './files.ts';
+import { dependenciesOf, installFixture } from './fixture-packages.ts';
 import { isLong } from './long.ts';
 import { installPackage, packPackage } from './packed-package.ts';
 import { testAgentPage } from './src/web/agent-page.ts';
@@ -36,7 +37,10 @@ function npmRunIn(folder: string, script: string): string {
 /** Runs the examples as a user would after installing the package: with only its published files. */
 describe('with the packed package', () => {
   const installed = useFolderOnce(async (folder) => {
-    installPackage(packPackage(folder), folder);
+    installPackage(packPackage(folder), folder, {
+      ...dependenciesOf(installFixture('ai-sdk')),
+      ...dependenciesOf(installFixture('servers')),
+    });
     for (const example of ['abd-register', 'agent', 'orders', 'chain-replication']) {
       cpSync(join(root, 'examples', example), join(folder, example), { recursive: true });
       symlinkSync(join(folder, 'node_modules'), join(folder, example, 'node_modules'));

@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
-import { basename, join, relative } from 'node:path';
+import { basename, dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { ROOT } from './files.ts';
 
@@ -35,14 +35,28 @@ export function packedFiles(tarball: string): string[] {
 
 /**
  * Installs the tarball in a project without a registry, by linking the other packages from this checkout.
- * @param preferred A `node_modules` folder whose packages replace those of the checkout.
+ * @param preferred The paths of further packages, by their names. They replace those of the checkout.
  */
-export function installPackage(tarball: string, project: string, preferred?: string): void {
+export function installPackage(
+  tarball: string,
+  project: string,
+  preferred: Readonly<Record<string, string>> = {},
+): void {
   const modules = join(project, 'node_modules');
   mkdirSync(join(modules, 'synod'), { recursive: true });
   execFileSync('tar', ['-xzf', tarball, '--strip-components=1', '-C', join(modules, 'synod')]);
-  const sources = [join(root, 'node_modules'), ...(preferred === undefined ? [] : [preferred])];
-  const packages = new Map(sources.flatMap((source) => readdirSync(source).map((name) => [name, source])));
-  for (const [name, source] of packages)
-    if (!name.startsWith('.')) symlinkSync(join(source, name), join(modules, name));
+  const own = join(root, 'node_modules');
+  const packages = Object.fromEntries(packagesIn(own).map((name) => [name, join(own, name)]));
+  for (const [name, path] of Object.entries({ ...packages, ...preferred })) {
+    mkdirSync(dirname(join(modules, name)), { recursive: true });
+    symlinkSync(path, join(modules, name));
+  }
+}
+
+function packagesIn(modules: string): string[] {
+  return readdirSync(modules)
+    .filter((name) => !name.startsWith('.'))
+    .flatMap((name) =>
+      name.startsWith('@') ? readdirSync(join(modules, name)).map((each) => `${name}/${each}`) : name,
+    );
 }

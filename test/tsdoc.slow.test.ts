@@ -5,11 +5,14 @@ import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
 import type * as TypeScript from '../fixtures/oldest-peers/node_modules/typescript/lib/typescript.js';
 import { ROOT } from './files.ts';
+import { installFixture } from './fixture-packages.ts';
 
 const root = fileURLToPath(ROOT);
 
 /** TypeScript 7 has no compiler API, so this test uses the oldest supported version. */
-const ts: typeof TypeScript = createRequire(join(root, 'fixtures/oldest-peers/package.json'))('typescript');
+const ts: typeof TypeScript = createRequire(join(installFixture('oldest-peers'), 'package.json'))(
+  'typescript',
+);
 
 const FIXTURES = join(root, 'test/fixtures/tsdoc');
 
@@ -60,6 +63,9 @@ describe('the TSDoc of the built package', () => {
   let checker: TypeScript.TypeChecker;
 
   before(() => {
+    // The prelude imports types from these packages.
+    installFixture('bundlers');
+    installFixture('servers');
     program = programOf([...ENTRIES.values(), prelude]);
     checker = program.getTypeChecker();
   });

@@ -3,9 +3,10 @@ import { once } from 'node:events';
 import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
 import { expect } from 'chai';
-import type { Browser, Page } from 'playwright-core';
 import { freeAddress } from '../actors/hosts/processes/free-address.ts';
+import type { Browser, Page } from '../fixtures/browser/index.ts';
 import { blocksOf, commandsIn, textOf } from './doc-pages.ts';
+import { dependenciesOf, installFixture } from './fixture-packages.ts';
 import { installPackage, packPackage } from './packed-package.ts';
 import { usePostgres } from './postgres-server.ts';
 import { isInstalled, needs } from './requirements.ts';
@@ -94,7 +95,7 @@ describe('the tutorial', function () {
   const folder = useFolderOnce(async (folder) => {
     const tarball = packPackage(folder);
     const cache = join(folder, 'cache');
-    installPackage(tarball, cache);
+    installPackage(tarball, cache, dependenciesOf(installFixture('servers')));
     const dependencies = { synod: `file:${relative(cache, tarball)}` };
     writeFileSync(join(cache, 'package.json'), JSON.stringify({ dependencies }));
     mkdirSync(join(folder, 'project'));

@@ -47,6 +47,9 @@ const REAL_TIME = new RegExp(
 /** The tests of the code that relies on async hooks, native modules, or the built-in types of the engine. */
 const NEAR_RUNTIME = /\/(?:platform|encoding|support|lmdb|disk|data|services|monitoring|functions|testing)\//;
 
+/** The text of these helpers says nothing about the tests that import them. */
+const UNREAD = ['test/runner/lanes.ts', 'test/fixture-packages.ts'];
+
 const sources = new Map<string, string>();
 
 /** Returns the text of a test file, and of the helpers that it imports directly or indirectly. */
@@ -58,7 +61,7 @@ function textOf(file: string): string {
       .get(each)!
       .matchAll(/^(?:import (?!type )[^;]*?|\}) ?from '(\.[^']*\.ts)';$/gm)) {
       const imported = posix.join(each, '..', path!);
-      if (imported.startsWith('test/') && imported !== 'test/runner/lanes.ts') files.add(imported);
+      if (imported.startsWith('test/') && !UNREAD.includes(imported)) files.add(imported);
     }
   }
   return Array.from(files, (each) => sources.get(each)).join('\n');
@@ -67,6 +70,11 @@ function textOf(file: string): string {
 export function programsOf(file: string): string[] {
   const text = textOf(file);
   return Object.keys(PROGRAMS).filter((program) => PROGRAMS[program]!.test(text));
+}
+
+/** Returns the names of the packages in fixtures/ that a file installs. */
+export function fixturesOf(file: string): string[] {
+  return Array.from(textOf(file).matchAll(/\binstallFixture\('([^']+)'\)/g), ([, name]) => name!);
 }
 
 export function needsPackage(file: string): boolean {

@@ -6,10 +6,19 @@
  */
 import { temporaryFolder } from '../../src/support/temporary-folder.ts';
 import { hideExtraCertificates } from '../extra-certificates.ts';
+import { installFixture } from '../fixture-packages.ts';
 import { packPackage } from '../packed-package.ts';
 import { PostgresServer } from '../postgres-server.ts';
 import { conclude, type FileResult, type Job, runJobs, stopOnSignals } from './file-runner.ts';
-import { dependsOnRuntime, filesOf, LANES, type Lane, needsPackage, programsOf } from './lanes.ts';
+import {
+  dependsOnRuntime,
+  filesOf,
+  fixturesOf,
+  LANES,
+  type Lane,
+  needsPackage,
+  programsOf,
+} from './lanes.ts';
 import { longestFirst, printTimes, recordTimes } from './slowest-files.ts';
 
 const given = process.argv.slice(2);
@@ -35,6 +44,8 @@ const selected = new Set(given.length === 0 ? all : selectors.flatMap(select));
 const jobs = all.filter((job) => selected.has(job));
 
 hideExtraCertificates();
+// A file would install these itself, but that would count against its timeout, and delay the timers of other files.
+for (const name of new Set(jobs.flatMap(({ file }) => fixturesOf(file)))) installFixture(name);
 // Several test files install the package, and share this tarball.
 await using folder = await temporaryFolder();
 if (jobs.some(({ file }) => needsPackage(file))) process.env.SYNOD_TARBALL = packPackage(folder.path);

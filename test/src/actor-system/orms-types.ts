@@ -1,13 +1,15 @@
-import type { NodePgDatabase } from 'drizzle-orm/node-postgres';
-import type { PgTable } from 'drizzle-orm/pg-core';
-import type { PostgresJsDatabase } from 'drizzle-orm/postgres-js';
-import type { Knex } from 'knex';
-import type { Kysely } from 'kysely';
 import type { PoolClient } from 'pg';
-import type { Sql } from 'postgres';
-import type { Sql as Sql3 } from 'postgres-3';
 import type { ActorSystem } from 'synod';
 import { createMachine } from 'xstate';
+import type {
+  Knex,
+  Kysely,
+  NodePgDatabase,
+  PgTable,
+  PostgresJsDatabase,
+  Sql,
+  Sql3,
+} from '../../../fixtures/orms/index.ts';
 import type { Prisma, PrismaTransaction } from './postgres/orms.ts';
 
 const order = createMachine({});

@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
 import { ROOT } from '../../files.ts';
+import { installFixture } from '../../fixture-packages.ts';
 
 const root = fileURLToPath(ROOT);
 
@@ -13,6 +14,7 @@ function compile(project: string) {
 
 describe('the types of actor systems', () => {
   it('accept correct programs, and reject each line that is marked as an error', () => {
+    installFixture('orms');
     const { status, stdout } = compile('tsconfig.types.json');
     expect(status, stdout).to.equal(0);
   });

@@ -4,7 +4,7 @@ import { request as forward } from 'node:http';
 import { pipeline } from 'node:stream';
 import { json } from 'node:stream/consumers';
 import { expect } from 'chai';
-import type { Browser, Page } from 'playwright-core';
+import type { Browser, Page } from '../../../fixtures/browser/index.ts';
 import { ENGINE_FLAGS } from '../../engine-flags.ts';
 import { usePostgres } from '../../postgres-server.ts';
 import { until } from '../../until.ts';

@@ -3,20 +3,22 @@ import type { RequestListener } from 'node:http';
 import { connect } from 'node:net';
 import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
-import { getRequestListener } from '@hono/node-server';
 import { expect } from 'chai';
 import { build } from 'esbuild';
-import express from 'express';
-import createFastify from 'fastify';
-import { Hono } from 'hono';
 import { connectActor } from 'synod/browser';
 import { createConsoleHandler } from 'synod/inspector';
 import { waitFor } from 'xstate';
 import { codeOf } from '../../errors.ts';
 import { ROOT } from '../../files.ts';
+import { installFixture } from '../../fixture-packages.ts';
 import { until } from '../../until.ts';
 import { listening } from './listening.ts';
 import { type Handler, outcomeOf, serve, useSystem } from './served.ts';
+
+installFixture('servers');
+const { createFastify, express, getRequestListener, Hono } = await import(
+  '../../../fixtures/servers/index.ts'
+);
 
 /** Keeps the adapter from replacing `Request` and `Response` for the other tests of this process. */
 const adapt = (handler: Handler) => getRequestListener(handler, { overrideGlobalObjects: false });

@@ -1,6 +1,7 @@
 /* One replica of the site in site.slow.test.ts. It serves a handler with `multiplex` at /actors, and one without at /plain. */
-import { getRequestListener } from '@hono/node-server';
+
 import { createActorSystem } from 'synod';
+import { getRequestListener } from '../../../fixtures/servers/index.ts';
 import { moduleBeside } from '../../files.ts';
 import { listening } from './listening.ts';
 import { type Machines, serve } from './served.ts';

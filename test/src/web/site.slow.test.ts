@@ -6,10 +6,11 @@ import { json } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
 import { build } from 'esbuild';
-import { type Browser, chromium } from 'playwright-core';
 import { connectActorSystem } from 'synod';
 import { freeAddress } from '../../../actors/hosts/processes/free-address.ts';
+import type { Browser } from '../../../fixtures/browser/index.ts';
 import { moduleBeside, nodeArguments, ROOT } from '../../files.ts';
+import { installFixture } from '../../fixture-packages.ts';
 import { isLong } from '../../long.ts';
 import { usePostgres } from '../../postgres-server.ts';
 import { PATIENT } from '../../timeouts.ts';
@@ -17,6 +18,11 @@ import { until } from '../../until.ts';
 import { startBrowser } from '../tools/inspector/browser.ts';
 import { listening } from './listening.ts';
 import type { Machines } from './served.ts';
+
+installFixture('browser');
+const { chromium } = await import('../../../fixtures/browser/index.ts');
+// site-server.ts imports this package.
+installFixture('servers');
 
 const ACTORS = 200;
 

@@ -1,14 +1,18 @@
 import { inspect } from 'node:util';
-import { PrismaPg } from '@prisma/adapter-pg';
 import { expect } from 'chai';
 import { type ApplicationTransaction, SynodError } from 'synod';
 import { ormOf } from '../../../../src/actor-system/client/orms.ts';
 import { codeOf, rejectionOf } from '../../../errors.ts';
+import { installFixture } from '../../../fixture-packages.ts';
 import { usePostgres } from '../../../postgres-server.ts';
 import { PATIENT, WAIT_MS_MAX } from '../../../timeouts.ts';
 import { until } from '../../../until.ts';
 import { Deployment, type System } from './deployment.ts';
-import { LIBRARIES, type Library, PrismaClient } from './orms.ts';
+import type { Library } from './orms.ts';
+
+installFixture('orms');
+const { PrismaPg } = await import('../../../../fixtures/orms/index.ts');
+const { LIBRARIES, PrismaClient } = await import('./orms.ts');
 
 const ROLLBACK = new Error('the test asks for a rollback');
 

@@ -1,21 +1,25 @@
-import { PrismaPg } from '@prisma/adapter-pg';
-import { getPrismaClient, type ITXClientDenyList } from '@prisma/client/runtime/client';
-import { drizzle as drizzleOnPg } from 'drizzle-orm/node-postgres';
-import type { PgDatabase, PgQueryResultHKT } from 'drizzle-orm/pg-core';
-import { drizzle as drizzleOnPostgresJs } from 'drizzle-orm/postgres-js';
-import knex, { type Knex } from 'knex';
+import pg from 'pg';
+import type { ApplicationTransaction } from 'synod';
 import {
   CamelCasePlugin,
   type ControlledTransaction,
+  drizzleOnPg,
+  drizzleOnPostgresJs,
+  getPrismaClient,
+  type ITXClientDenyList,
+  importPrismaCompiler,
+  type Knex,
   Kysely,
+  knex,
+  kyselySql,
+  type PgDatabase,
+  type PgQueryResultHKT,
   PostgresDialect,
-  sql,
+  PrismaPg,
+  postgres,
+  postgres3,
   type Transaction,
-} from 'kysely';
-import pg from 'pg';
-import postgres from 'postgres';
-import postgres3 from 'postgres-3';
-import type { ApplicationTransaction } from 'synod';
+} from '../../../../fixtures/orms/index.ts';
 import { WAIT_MS_MAX } from '../../../timeouts.ts';
 
 type Work<Tx> = (transaction: Tx) => Promise<unknown>;
@@ -34,7 +38,6 @@ const ACCOUNT_FIELDS = Object.entries({ id: 'Int', cents: 'Int', hold: 'Json' })
   type,
   kind: 'scalar',
 }));
-const PRISMA_COMPILER = '@prisma/client/runtime/query_compiler_fast_bg.postgresql';
 /**
  * The client that `prisma generate` creates for a schema with one model. Prisma's command line is not a dependency,
  * because it is large and downloads a binary when it is installed.
@@ -54,9 +57,9 @@ export const PrismaClient: ReturnType<typeof getPrismaClient> = getPrismaClient(
   parameterizationSchema: { strings: [], graph: 'AAAA' },
   compilerWasm: {
     importName: './query_compiler_fast_bg.js',
-    getRuntime: () => import(`${PRISMA_COMPILER}.mjs`),
+    getRuntime: () => importPrismaCompiler('.mjs'),
     async getQueryCompilerWasmModule() {
-      const { wasm } = await import(`${PRISMA_COMPILER}.wasm-base64.mjs`);
+      const { wasm } = await importPrismaCompiler('.wasm-base64.mjs');
       return new (Object(globalThis).WebAssembly.Module)(Buffer.from(wasm, 'base64'));
     },
   },
@@ -83,7 +86,7 @@ function kysely(connectionString: string) {
   const db = new Kysely<object>({ dialect, plugins: [new CamelCasePlugin()] });
   return {
     db,
-    execute: (transaction: Transaction<object>, text: string) => sql.raw(text).execute(transaction),
+    execute: (transaction: Transaction<object>, text: string) => kyselySql.raw(text).execute(transaction),
     withOtherClients: (use: Work<unknown>) => use(db).then(() => db.connection().execute(use)),
     [Symbol.asyncDispose]: () => db.destroy(),
   };

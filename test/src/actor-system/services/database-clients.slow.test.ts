@@ -1,17 +1,17 @@
-import { PrismaPg } from '@prisma/adapter-pg';
 import { expect } from 'chai';
-import { drizzle } from 'drizzle-orm/node-postgres';
-import knex from 'knex';
-import { Kysely, PostgresDialect } from 'kysely';
 import pg from 'pg';
-import postgres from 'postgres';
-import { DataTypes, Sequelize } from 'sequelize';
 import { createActorSystem } from 'synod';
+import { installFixture } from '../../../fixture-packages.ts';
 import { usePostgres } from '../../../postgres-server.ts';
 import { PATIENT } from '../../../timeouts.ts';
 import type { Any } from '../functions/harness.ts';
-import { PrismaClient } from '../postgres/orms.ts';
-import { IDIOMS } from './idioms.ts';
+
+installFixture('orms');
+const { DataTypes, drizzleOnPg, knex, Kysely, postgres, PostgresDialect, PrismaPg, Sequelize } = await import(
+  '../../../../fixtures/orms/index.ts'
+);
+const { PrismaClient } = await import('../postgres/orms.ts');
+const { IDIOMS } = await import('./idioms.ts');
 
 const poolFor = (connectionString: string) => new pg.Pool({ connectionString });
 
@@ -26,7 +26,7 @@ const CLIENTS: Record<string, { open(url: string): unknown; close(db: Any): unkn
       }),
     close: (db) => db.$disconnect(),
   },
-  Drizzle: { open: (url) => drizzle(url), close: (db) => db.$client.end() },
+  Drizzle: { open: (url) => drizzleOnPg(url), close: (db) => db.$client.end() },
   Kysely: {
     open: (url) => new Kysely({ dialect: new PostgresDialect({ pool: poolFor(url) }) }),
     close: (db) => db.destroy(),

@@ -1,10 +1,19 @@
 // A machines module with the ways in which the documentation of each database client writes data.
-import { DbNull, join, sqltag } from '@prisma/client/runtime/client';
-import { sql as drizzleSql, eq, inArray } from 'drizzle-orm';
-import { integer, pgTable } from 'drizzle-orm/pg-core';
-import { CompiledQuery, sql as kyselySql } from 'kysely';
-import { literal, Op } from 'sequelize';
 import { fromSteps } from 'synod/actor';
+import {
+  CompiledQuery,
+  DbNull,
+  drizzleSql,
+  eq,
+  inArray,
+  integer,
+  join,
+  kyselySql,
+  literal,
+  Op,
+  pgTable,
+  sqltag,
+} from '../../../../fixtures/orms/index.ts';
 import type { Any } from '../functions/harness.ts';
 
 /** Each idiom changes the table when it runs directly. */

@@ -1,6 +1,7 @@
 import { accessSync, constants } from 'node:fs';
 import { delimiter, join } from 'node:path';
-import { type Browser, chromium, type LaunchOptions, type Locator, type Page } from 'playwright-core';
+import type { Browser, LaunchOptions, Locator, Page } from '../../../../fixtures/browser/index.ts';
+import { installFixture } from '../../../fixture-packages.ts';
 import { needs } from '../../../requirements.ts';
 import { WAIT_MS_MAX } from '../../../timeouts.ts';
 
@@ -35,6 +36,8 @@ export async function startBrowser(
 ): Promise<Browser> {
   const executablePath = findChromium(needsTabs ? NAMES : [SHELL, ...NAMES]);
   needs(context, 'Chromium', executablePath !== undefined);
+  installFixture('browser');
+  const { chromium } = await import('../../../../fixtures/browser/index.ts');
   return chromium.launch({
     ...options,
     executablePath,

@@ -1,6 +1,6 @@
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
-import type { Browser, Page } from 'playwright-core';
+import type { Browser, Page } from '../../../../fixtures/browser/index.ts';
 import { createActorSystem } from '../../../../src/actor-system/create-actor-system.ts';
 import type { ActorSystem } from '../../../../src/actor-system/system/actor-system.ts';
 import { type TemporaryFolder, temporaryFolder } from '../../../../src/support/temporary-folder.ts';

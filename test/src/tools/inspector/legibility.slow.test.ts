@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { expect } from 'chai';
-import type { Browser, Page } from 'playwright-core';
+import type { Browser, Page } from '../../../../fixtures/browser/index.ts';
 import { RecordedSession } from '../../../../src/tools/inspector/recorded-session.ts';
 import { InspectorServer } from '../../../../src/tools/inspector/server.ts';
 import type { Session } from '../../../../src/tools/inspector/session.ts';

@@ -1,7 +1,7 @@
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
-import type { Browser, Page } from 'playwright-core';
 import type { TraceRecord } from '../../../../actors/hosts/simulated/index.ts';
+import type { Browser, Page } from '../../../../fixtures/browser/index.ts';
 import { chatService } from '../../../../src/applications/chat-service/application.ts';
 import { chatroom } from '../../../../src/applications/chatroom/application.ts';
 import { kv } from '../../../../src/applications/key-value-store/application.ts';

@@ -1,8 +1,8 @@
 import { expect } from 'chai';
-import type { Browser, Page } from 'playwright-core';
 import { createCluster, kv } from 'synod';
 import { openInspector } from 'synod/inspector';
 import { createMachine } from 'xstate';
+import type { Browser, Page } from '../../../../fixtures/browser/index.ts';
 import { InspectorServer } from '../../../../src/tools/inspector/server.ts';
 import { simulatedClusterSession } from '../../../../src/tools/inspector/simulated-cluster-session.ts';
 import { simulatedProgramSession } from '../../../../src/tools/inspector/simulated-program-session.ts';

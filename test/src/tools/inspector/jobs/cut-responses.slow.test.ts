@@ -1,13 +1,15 @@
-import { getRequestListener } from '@hono/node-server';
 import { expect } from 'chai';
-import express from 'express';
 import { type ActorSystem, createActorSystem } from 'synod';
 import { createConsoleHandler } from 'synod/inspector';
 import { moduleBeside } from '../../../../files.ts';
+import { installFixture } from '../../../../fixture-packages.ts';
 import { PATIENT } from '../../../../timeouts.ts';
 import { jsonLines, runActors } from '../../../cli/actors/shop.ts';
 import { listening } from '../../../web/listening.ts';
 import { button, openPage, shows, startBrowser } from '../browser.ts';
+
+installFixture('servers');
+const { express, getRequestListener } = await import('../../../../../fixtures/servers/index.ts');
 
 const JOBS = 5;
 

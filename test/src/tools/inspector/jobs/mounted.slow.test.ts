@@ -4,14 +4,13 @@ import type { Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { getRequestListener } from '@hono/node-server';
 import { expect } from 'chai';
-import express from 'express';
-import type { Browser, Locator, Page } from 'playwright-core';
 import type { ActorSystem } from 'synod';
 import { createConsoleHandler } from 'synod/inspector';
+import type { Browser, Locator, Page } from '../../../../../fixtures/browser/index.ts';
 import { versionOfPackage } from '../../../../../src/support/version.ts';
 import { moduleBeside, ROOT } from '../../../../files.ts';
+import { installFixture } from '../../../../fixture-packages.ts';
 import { isLong } from '../../../../long.ts';
 import { usePostgres } from '../../../../postgres-server.ts';
 import { PATIENT } from '../../../../timeouts.ts';
@@ -21,6 +20,9 @@ import { Deployment, idsByShard, type Replica } from '../../../actor-system/post
 import { runActors } from '../../../cli/actors/shop.ts';
 import { button, FLAWS, openPage, region, shows, startBrowser, VIEWPORTS } from '../browser.ts';
 import { MARKUP } from '../console-machines.ts';
+
+installFixture('servers');
+const { express, getRequestListener } = await import('../../../../../fixtures/servers/index.ts');
 
 const JOBS = isLong ? 10_000 : 1000;
 const REFUSED = 'the mail server has refused the login';

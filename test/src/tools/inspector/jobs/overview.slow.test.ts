@@ -1,9 +1,9 @@
 import { writeFileSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
 import { expect } from 'chai';
-import type { Locator } from 'playwright-core';
 import { createActorSystem } from 'synod';
 import { openInspector } from 'synod/inspector';
+import type { Locator } from '../../../../../fixtures/browser/index.ts';
 import { moduleBeside } from '../../../../files.ts';
 import { temporaryPaths } from '../../../actor-system/harness.ts';
 import { button, FLAWS, openPage, region, shows, startBrowser } from '../browser.ts';
