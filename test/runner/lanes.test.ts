@@ -24,7 +24,7 @@ describe('the lanes of CI', () => {
   });
 
   it('put a file among the simulations if it only computes, wherever it is', () => {
-    expect(filesOf('simulations')).to.include('test/src/tools/testing/races/strategies.slow.test.ts');
+    expect(filesOf('simulations')).to.include('test/src/tools/testing/races/classic.slow.test.ts');
     expect(filesOf('clusters')).to.include('test/src/cluster/old-copy.slow.test.ts');
   });
 

@@ -7,12 +7,21 @@ import { filesUnder, ROOT } from '../files.ts';
 export const LANES = ['quick', 'simulations', 'package', 'postgres', 'clusters', 'release'] as const;
 export type Lane = (typeof LANES)[number];
 
-/** These check other runtimes, the docs site and benchmarks, but no guarantee. `.ci/run` runs them only on request. */
+/**
+ * These check other people's tools, the examples, the docs site, benchmarks or the quality of a search, but no
+ * guarantee. `.ci/run` runs them only on request.
+ */
 const RELEASE_FILES: readonly string[] = [
   'test/docs-site.slow.test.ts',
+  'test/frameworks.slow.test.ts',
+  'test/orders-kubernetes/pods.slow.test.ts',
+  'test/packed-examples.slow.test.ts',
   'test/peers.slow.test.ts',
   'test/runtimes.slow.test.ts',
   'test/src/cli/commands/bench-workloads.slow.test.ts',
+  'test/src/tools/testing/races/classic-seeds.slow.test.ts',
+  'test/src/tools/testing/races/strategies.slow.test.ts',
+  'test/test-runners.slow.test.ts',
 ];
 
 /** For each program that `.ci/run` installs, the text by which a test or one of its helpers needs it. */

@@ -1,4 +1,5 @@
 import { rmSync } from 'node:fs';
+import { expect } from 'chai';
 import type { RaceFoundError, RaceOptions, RaceTestResult } from 'synod/testing';
 import * as races from '../../../../../fixtures/races/index.ts';
 import type { Race } from '../../../../../fixtures/races/race.ts';
@@ -26,6 +27,13 @@ export async function raceIn(searched: Promise<RaceTestResult>): Promise<RaceFou
   if (outcome.code !== 'SYNOD_RACE_FOUND') throw outcome;
   if (outcome.traceFile !== undefined) rmSync(outcome.traceFile, { force: true });
   return outcome;
+}
+
+/** Expects the search to find a race with its defaults, and to report it in at most 20 lines. */
+export async function expectBriefReport(race: AnyRace, seed: number): Promise<void> {
+  const { message } = await raceIn(search(race, 'racy', { seed }));
+  expect(message.split('\n').length, message).to.be.at.most(20);
+  expect(message).to.match(/^> .*\n[\s\S]*The test passes/m);
 }
 
 /** Resolves with the lines that a search writes to stderr. */
