@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { threadId } from 'node:worker_threads';
 import { idempotencyKey, reply } from 'synod/actor';
 import { assign, type EventObject, emit, fromCallback, fromPromise, raise, setup, spawnChild } from 'xstate';
+import { hang } from '../../hang.ts';
 import { stepWallClock } from './step-wall-clock.ts';
 
 /*
@@ -39,9 +40,7 @@ const MISBEHAVIOURS = {
     while (!isReleased(file)) blockFor(5);
   },
   compute: () => blockFor(10),
-  hang: () => {
-    for (;;);
-  },
+  hang,
   exit: () => process.exit(1),
   exitOnce: (_: string, attempt: number) => {
     if (attempt === 1) process.exit(1);

@@ -1,12 +1,9 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { fromSteps, type Provide, type Steps } from '../../../../machines/actor-system/index.ts';
+import { hang } from '../../../hang.ts';
 
 /** The edit that a deploy has made to `order`. */
 export type Edit = 'none' | 'hangsInTrial' | 'rejectsInTrial' | 'leadsAway' | 'hangs' | 'removes';
-
-function hang(): never {
-  for (;;);
-}
 
 export const order = fromSteps(
   async ({ services: { edit }, step, receive }: Steps<void, { type: 'go' }, { edit: Edit }>) => {
