@@ -20,7 +20,7 @@ export function engineFlagsOf(version: string): string[] {
 export const ENGINE_FLAGS = engineFlagsOf(process.version);
 
 /** Added for simulations. Fewer and longer pauses cost less, and virtual time does not notice them. */
-export const SIMULATION_FLAGS = [
+const SIMULATION_FLAGS = [
   '--min-semi-space-size=64',
   '--initial-old-space-size=1024',
   '--no-incremental-marking',
@@ -31,6 +31,13 @@ export const SIMULATION_FLAGS = [
   '--always-sparkplug',
   '--single-threaded',
 ];
+
+/** Returns the flags for a simulation on the given version of Node.js. */
+export function simulationFlagsOf(version: string): string[] {
+  // A simulation repeats the same code on one thread, so optimizing it pays sooner. The last value of a flag applies.
+  const optimization = version.startsWith('v20.') ? [] : ['--invocation-count-for-turbofan=10000'];
+  return [...engineFlagsOf(version), ...SIMULATION_FLAGS, ...optimization];
+}
 
 const MIB = 2 ** 20;
 

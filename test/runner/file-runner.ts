@@ -2,7 +2,7 @@
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { availableParallelism, constants, getPriority, setPriority } from 'node:os';
-import { engineFlagsOf, GLIBC_TUNABLES, SIMULATION_FLAGS } from '../engine-flags.ts';
+import { engineFlagsOf, GLIBC_TUNABLES, simulationFlagsOf } from '../engine-flags.ts';
 import { compiledOf, ROOT } from '../files.ts';
 import { BACKGROUND_TEST_MS_MAX, CLOSING_MS_MAX, TEST_MS_MAX } from '../timeouts.ts';
 import { REPEAT_PREFIX, repeatCommand } from './repeat-command.ts';
@@ -57,10 +57,8 @@ export async function runFile({
   program = process.execPath,
 }: Job): Promise<FileResult> {
   const env = { GLIBC_TUNABLES, ...process.env, ...variables };
-  const engine = [
-    ...engineFlagsOf(execFileSync(program, ['--version'], { encoding: 'utf8' })),
-    ...(isBackground ? SIMULATION_FLAGS : []),
-  ];
+  const version = execFileSync(program, ['--version'], { encoding: 'utf8' });
+  const engine = isBackground ? simulationFlagsOf(version) : engineFlagsOf(version);
   const child = spawn(program, [...engine, ...MOCHA, ...flags, compiledOf(file)], {
     cwd: ROOT,
     env,
