@@ -12,6 +12,7 @@ export type Lane = (typeof LANES)[number];
  * guarantee. `.ci/run` runs them only on request.
  */
 const RELEASE_FILES: readonly string[] = [
+  'test/bundlers.slow.test.ts',
   'test/docs-site.slow.test.ts',
   'test/frameworks.slow.test.ts',
   'test/orders-kubernetes/pods.slow.test.ts',
@@ -19,7 +20,10 @@ const RELEASE_FILES: readonly string[] = [
   'test/peers.slow.test.ts',
   'test/runtimes.slow.test.ts',
   'test/src/cli/commands/bench-workloads.slow.test.ts',
+  'test/src/tools/bench/actors/growth.slow.test.ts',
+  'test/src/tools/bench/actors/overload.slow.test.ts',
   'test/src/tools/testing/races/classic-seeds.slow.test.ts',
+  'test/src/tools/testing/races/reverse.slow.test.ts',
   'test/src/tools/testing/races/strategies.slow.test.ts',
   'test/test-runners.slow.test.ts',
 ];
