@@ -1,5 +1,6 @@
 import { types } from 'node:util';
 import { asWarning, CallbackFailedError, type Warning } from './errors.ts';
+import { emitWarning } from './inert.ts';
 
 /**
  * Wraps a user callback so that its failures do not affect the caller. An exception or rejection becomes a
@@ -13,7 +14,7 @@ export function isolatedCallback<Args extends readonly unknown[]>(
   const report = (cause: unknown) => {
     if (String(cause) === last) return;
     last = String(cause);
-    process.emitWarning(new CallbackFailedError(name, cause));
+    emitWarning(new CallbackFailedError(name, cause));
   };
   return (...args) => {
     try {
@@ -27,7 +28,7 @@ export function isolatedCallback<Args extends readonly unknown[]>(
 
 /** Wraps the option `onWarning` like {@link isolatedCallback}. Without it, warnings become process warnings. */
 export function warningCallback(
-  onWarning: (warning: Warning) => void = (warning) => process.emitWarning(warning),
+  onWarning: (warning: Warning) => void = emitWarning,
 ): (warning: Error) => void {
   return isolatedCallback('onWarning', (warning: Error) => onWarning(asWarning(warning)));
 }

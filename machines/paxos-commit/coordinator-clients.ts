@@ -19,6 +19,8 @@ export type ReplicatedCoordinatorStatus = CoordinatorStatus & {
   /** The current leader's node, if known. */
   readonly leader: string | undefined;
   readonly leads: boolean;
+  /** The highest round that the node has seen. Release 0.4.0 omits it. */
+  readonly round?: number;
 };
 
 /**
@@ -129,11 +131,10 @@ export const actions = {
 
   report({ context, event }: Arguments): Effect[] {
     assertEvent(event, 'status');
-    const { isLeading, announcedBallot } = context;
+    const { isLeading, announcedBallot, highestSeen } = context;
+    const election = { leads: isLeading, leader: announcedBallot?.leader, round: highestSeen.round };
     return [plain.report({ context, event })].map((effect) =>
-      effect.effect === 'send'
-        ? { ...effect, message: { ...effect.message, leads: isLeading, leader: announcedBallot?.leader } }
-        : effect,
+      effect.effect === 'send' ? { ...effect, message: { ...effect.message, ...election } } : effect,
     );
   },
 };

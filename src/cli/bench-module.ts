@@ -35,6 +35,7 @@ import { drawRates } from './output/bench-tables.ts';
 import { drawFindings, findingsReport, STATUS_BY_VERDICT } from './output/findings-report.ts';
 import { ProgressBar } from './output/progress-bar.ts';
 import { messageWithCode } from './output/service-log.ts';
+import { writeError, writeOut } from './output/streams.ts';
 
 export interface ModuleBenchArguments extends NetworkArguments {
   readonly connect?: Members | readonly string[];
@@ -90,9 +91,7 @@ export async function benchModule(url: string, options: ModuleBenchArguments): P
   });
   if (status !== EXIT_OK || results === undefined) return status;
   const { rows, notes, history } = results;
-  process.stdout.write(
-    options.json ? rows.map((row) => `${JSON.stringify(row)}\n`).join('') : drawRates(rows),
-  );
+  writeOut(options.json ? rows.map((row) => `${JSON.stringify(row)}\n`).join('') : drawRates(rows));
   for (const line of notes) note(line);
   // The check blocks the thread, so Ctrl-C stops it only while no handler is installed.
   const verdictStatus = definition.model === undefined ? EXIT_OK : check(history, definition.model, options);
@@ -153,9 +152,7 @@ function check(
   note(`checking that ${length} operations are linearizable`);
   const checkHistory = connect === undefined ? checkLinearizability : checkContinuedHistory;
   const findings = checkHistory(history, model, { clock: realClock, timeLimitMs: timeLimit });
-  process.stdout.write(
-    json ? `${JSON.stringify(findingsReport(history, model, findings))}\n` : drawFindings(findings),
-  );
+  writeOut(json ? `${JSON.stringify(findingsReport(history, model, findings))}\n` : drawFindings(findings));
   if (findings.verdict === 'violated' && connect !== undefined)
     note(
       'this assumes that no other client was writing, and that no unfinished write of an earlier run took effect during this one',
@@ -164,5 +161,5 @@ function check(
 }
 
 function note(line: string): void {
-  process.stderr.write(`synod: ${line}\n`);
+  writeError(`synod: ${line}\n`);
 }

@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import { InspectorServer } from '../tools/inspector/server.ts';
 import type { Session } from '../tools/inspector/session.ts';
 import { integer } from './option-values.ts';
+import { writeError, writeOut } from './output/streams.ts';
 
 const PORT_MAX = 65_535;
 
@@ -41,8 +42,8 @@ export async function showPage(
   signal: AbortSignal,
 ): Promise<void> {
   await using server = await startPage(session, options);
-  process.stdout.write(`${server.url}\n`);
-  process.stderr.write('synod: open this URL in a browser. Press Ctrl-C to stop\n');
+  writeOut(`${server.url}\n`);
+  writeError('synod: open this URL in a browser. Press Ctrl-C to stop\n');
   if (signal.aborted) return;
   await new Promise((resolve) => signal.addEventListener('abort', resolve, { once: true }));
 }

@@ -1,15 +1,16 @@
 import type { AnyCluster } from '../cluster/any-cluster.ts';
 import { anyClusterSession } from '../tools/inspector/live-cluster-session.ts';
 import type { InspectorServer } from '../tools/inspector/server.ts';
-import { runClusterShell } from '../tools/shell/cluster-shell.ts';
-import type { ShellOptions } from '../tools/shell/shell.ts';
+import { ClusterShell, type ClusterShellOptions } from '../tools/shell/cluster-shell.ts';
+import { runShell, type ShellOptions } from '../tools/shell/shell.ts';
 import type { InspectArguments } from './inspect-option.ts';
 import { startPage } from './inspect-option.ts';
+import { writeError } from './output/streams.ts';
 
 /** Runs a shell that has the command `inspect`. */
 export async function runInspectedShell(
   cluster: AnyCluster,
-  shell: ShellOptions,
+  shell: Omit<ShellOptions, 'suggestions'> & Pick<ClusterShellOptions, 'module'>,
   inspect: InspectArguments,
 ): Promise<number> {
   let server: InspectorServer | undefined;
@@ -19,8 +20,9 @@ export async function runInspectedShell(
   };
   try {
     // Standard output has only the results of commands.
-    if (inspect.inspect) process.stderr.write(`${await open()}\n`);
-    return await runClusterShell(cluster, { ...shell, inspect: open });
+    if (inspect.inspect) writeError(`${await open()}\n`);
+    const interpreter = await ClusterShell.open(cluster, { inspect: open, module: shell.module });
+    return await runShell(interpreter, { ...shell, suggestions: interpreter.suggestions });
   } finally {
     await server?.[Symbol.asyncDispose]();
   }

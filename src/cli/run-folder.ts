@@ -1,3 +1,4 @@
+import { inert, inertLines } from '../../actors/support/inert.ts';
 import { isError } from '../../actors/support/realms.ts';
 import { UnreadableTextError } from '../errors.ts';
 import { EXIT_BAD_INPUT, EXIT_FAILED, EXIT_OK, UsageError } from '../support/exit-status.ts';
@@ -63,16 +64,16 @@ function printOutcome(
   const colors = colorsFor(process.stdout);
   const word = result === 'passed' ? colors.green('pass') : colors.red(result === 'bad' ? 'bad ' : 'fail');
   process.stdout.write(
-    `${word}  ${pair.name.padEnd(width)}  ${colors.dim(`${(tookMs / 1000).toFixed(2)} s`)}\n`,
+    `${word}  ${inert(pair.name).padEnd(width)}  ${colors.dim(`${(tookMs / 1000).toFixed(2)} s`)}\n`,
   );
   if (comparison !== undefined) process.stdout.write(`${indent(drawComparison(comparison, colors))}\n`);
-  if (error !== undefined) process.stdout.write(`${indent(error)}\n`);
+  if (error !== undefined) process.stdout.write(`${indent(inertLines(error))}\n`);
 }
 
 function printJson(pair: ScenarioPair, { result, tookMs, comparison, error }: Outcome): void {
   const differences = comparison?.filter(({ kind }) => kind !== 'same');
   const row = { scenario: pair.name, result, tookMs: Math.round(tookMs), differences, error };
-  process.stdout.write(`${JSON.stringify(row)}\n`);
+  process.stdout.write(`${inert(JSON.stringify(row))}\n`);
 }
 
 function printTally({ passed, differs, failed, bad }: Record<Result, number>, tookMs: number): void {

@@ -183,6 +183,11 @@ export abstract class NodeGroup implements AsyncDisposable {
     return group.isOwn(String(node));
   }
 
+  /** Not for direct use. Returns the cut links, and the running nodes that have lost their journals. */
+  static faultsOf(group: NodeGroup): { cut: Topology['cut']; nonVoting: readonly string[] } {
+    return { cut: group.topology.cut, nonVoting: group.gateway.outages.voters?.nonVoting ?? [] };
+  }
+
   /** Not for direct use. */
   static monitoringOf(group: NodeGroup): Monitoring {
     return group.#monitoring;

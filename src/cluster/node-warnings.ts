@@ -1,4 +1,5 @@
 import type { Warning } from '../../actors/support/errors.ts';
+import { emitWarning } from '../../actors/support/inert.ts';
 import { warningCallback } from '../../actors/support/isolated-callback.ts';
 
 /**
@@ -28,7 +29,7 @@ const REPEATED: ReadonlySet<string> = new Set([
 ]);
 
 function emitUnlessQuiet(warning: Warning): void {
-  if (!QUIET.has(warning.code) && !/^SYNOD_CERTIFICATE_/.test(warning.code)) process.emitWarning(warning);
+  if (!QUIET.has(warning.code) && !/^SYNOD_CERTIFICATE_/.test(warning.code)) emitWarning(warning);
 }
 
 /** Returns the function that passes the warnings of nodes to `onWarning`, or else emits them as process warnings. */
@@ -49,6 +50,6 @@ export function programWarningEmitter(): (warning: Warning) => void {
   return (warning) => {
     if (warning.code !== 'SYNOD_BAD_FRAME' || hasReportedFrame) return emitUnlessQuiet(warning);
     hasReportedFrame = true;
-    process.emitWarning(warning);
+    emitWarning(warning);
   };
 }

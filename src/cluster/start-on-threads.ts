@@ -4,6 +4,7 @@ import { assertNotOnNodeThread } from '../../actors/hosts/threads/nodes/nested-h
 import { ThreadHost } from '../../actors/hosts/threads/thread-host.ts';
 import type { ThreadHostOptions } from '../../actors/hosts/threads/thread-host-options.ts';
 import { JOURNAL_KINDS, type JournalKind } from '../../actors/storage/memory.ts';
+import { emitWarning } from '../../actors/support/inert.ts';
 import { isolatedCallback } from '../../actors/support/isolated-callback.ts';
 import { flag, number, oneOf, type Rules, text, whole } from '../../actors/support/options.ts';
 import { receiveSpans } from '../../machines/actor-system/executor/monitoring/tracing/span-channel.ts';
@@ -190,7 +191,7 @@ export function groupOptionsOf({
 
 /** The default `onNodeEnded`, which emits the node's error as a process warning. */
 function warnOfEnd(_node: number, error: Error | undefined): void {
-  if (error !== undefined) process.emitWarning(error);
+  if (error !== undefined) emitWarning(error);
 }
 
 async function dataFolderOf(journal: JournalKind, dataDir: string | undefined): Promise<DataFolder> {

@@ -23,8 +23,18 @@ export function hasMoreContainers(json: string, countMax: number): boolean {
   return json.length > countMax && findOutsideStrings(json, /[[{]/, () => ++count > countMax) !== undefined;
 }
 
+/** Returns whether JSON text nests its objects and arrays more than `depthMax` levels deep. */
+export function isDeeperThan(json: string, depthMax: number): boolean {
+  let depth = 0;
+  const isTooDeep = (bracket: string): boolean => {
+    depth += '[{'.includes(bracket) ? 1 : -1;
+    return depth > depthMax;
+  };
+  return findOutsideStrings(json, /[[\]{}]/, isTooDeep) !== undefined;
+}
+
 /**
- * Returns a message if `JSON.parse` would round an integer in valid JSON text to another.
+ * Returns a message if `JSON.parse` would round an integer in JSON text to another.
  * @param hasTags Whether the reader of the JSON accepts `$bigint`.
  */
 export function roundingProblemIn(json: string, hasTags: boolean): string | undefined {
@@ -39,7 +49,7 @@ export function roundingProblemIn(json: string, hasTags: boolean): string | unde
 
 function isRounded(token: string): boolean {
   const magnitude = Math.abs(Number(token));
-  if (magnitude <= Number.MAX_SAFE_INTEGER) return false;
+  if (Number.isNaN(magnitude) || magnitude <= Number.MAX_SAFE_INTEGER) return false;
   if (magnitude === Number.POSITIVE_INFINITY) return true;
   const digits = significantDigits(token);
   // This is how every program writes that floating-point number, such as 1e23, and how JavaScript prints it again.

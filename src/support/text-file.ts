@@ -55,35 +55,48 @@ export async function readTextStream(name: string, stream: AsyncIterable<Uint8Ar
   return decodeText(name, Buffer.concat(chunks));
 }
 
-/**
- * Yields each line of a stream as soon as it is complete. `name` identifies the stream in error messages.
- * @throws UnreadableTextError if a chunk is invalid in the encoding detected from the first chunk.
- */
+/** Yields the lines of a stream in UTF-8 or UTF-16 as they arrive, and undefined for each line that is not valid in that encoding. */
 export async function* linesOfStream(
-  name: string,
   stream: AsyncIterable<Uint8Array>,
-): AsyncGenerator<string, void, undefined> {
-  let decoder: TextDecoder | undefined;
+): AsyncGenerator<string | undefined, void, undefined> {
+  let decoder: LineDecoder | undefined;
   let line = '';
   let afterReturn = false;
   for await (const chunk of stream) {
-    decoder ??= new TextDecoder(encodingOf(chunk), { fatal: true });
-    let text: string;
-    try {
-      text = decoder.decode(chunk, { stream: true });
-    } catch {
-      throw new UnreadableTextError(name, `the input is not valid ${decoder.encoding}. Convert it to UTF-8`);
-    }
+    decoder ??= lineDecoderOf(encodingOf(chunk));
+    const text = decoder.read(chunk);
     if (text === '') continue;
     const [first = '', ...others] = (afterReturn ? text.replace(/^\n/, '') : text).split(/\r\n|[\r\n]/);
     afterReturn = text.endsWith('\r');
     line += first;
     for (const next of others) {
-      yield line;
+      yield decoder.finish(line);
       line = next;
     }
   }
-  if (line !== '') yield line;
+  if (line !== '') yield decoder!.finish(line);
+}
+
+/** Decodes in two stages, so that an invalid byte affects only its own line. */
+interface LineDecoder {
+  read(chunk: Uint8Array): string;
+  finish(line: string): string | undefined;
+}
+
+function lineDecoderOf(encoding: string): LineDecoder {
+  const decoder = new TextDecoder(encoding);
+  if (encoding !== 'utf-8')
+    return {
+      read: (chunk) => decoder.decode(chunk, { stream: true }),
+      finish: (line) => (line.includes('\uFFFD') ? undefined : line),
+    };
+  return {
+    read: (chunk) => Buffer.from(chunk).toString('latin1'),
+    finish(line) {
+      const bytes = Buffer.from(line, 'latin1');
+      return isUtf8(bytes) ? decoder.decode(bytes) : undefined;
+    },
+  };
 }
 
 /**

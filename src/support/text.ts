@@ -3,6 +3,8 @@
  * normalized, so the rest of the program only sees \n.
  */
 
+import { escaped } from '../../actors/support/inert.ts';
+
 /** The maximum length of user input that is quoted in a message. */
 const EXCERPT_MAX = 80;
 
@@ -52,14 +54,6 @@ export function shortened(text: string, lengthMax: number): string {
 export function shellQuoted(argument: string): string {
   if (process.platform === 'win32') return /[\s&()^;,']/.test(argument) ? `"${argument}"` : argument;
   return /^[\w%+,./:=@-]+$/.test(argument) ? argument : `'${argument.replaceAll("'", `'\\''`)}'`;
-}
-
-/** Returns the `\uXXXX` escape of a character, as used by EDN, JSON and JavaScript. */
-export function escaped(character: string): string {
-  return character
-    .split('')
-    .map((unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`)
-    .join('');
 }
 
 /**

@@ -2,6 +2,7 @@ import { closeSync, fstatSync, openSync, readFileSync, rmSync, statSync, writeFi
 import { hostname } from 'node:os';
 import { dirname, join } from 'node:path';
 import { NoFileLockError } from '../../platform/thread-errors.ts';
+import { emitWarning } from '../../support/inert.ts';
 import { lockFile } from './kernel-lock.ts';
 import { leaveRecord, recordedOwner, removeRecord } from './process-records.ts';
 
@@ -95,7 +96,7 @@ function openLocked(path: string): number | false | undefined {
     closeSync(file);
     if (isLocked === false) return false;
     if (isLocked === true) continue;
-    process.emitWarning(new NoFileLockError(dirname(path), isLocked.cause));
+    emitWarning(new NoFileLockError(dirname(path), isLocked.cause));
     return undefined;
   }
 }

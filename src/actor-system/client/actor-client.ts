@@ -1,6 +1,7 @@
 import type { AnyMachineSnapshot, AnyStateMachine, EventObject } from 'xstate';
 import type { Cancel } from '../../../actors/core/world.ts';
 import { BadOptionError, isSynodError, SynodError, type Warning } from '../../../actors/support/errors.ts';
+import { emitWarning } from '../../../actors/support/inert.ts';
 import { isolatedCallback, warningCallback } from '../../../actors/support/isolated-callback.ts';
 import { DataLossError } from '../../../machines/actor-system/api/errors.ts';
 import type { Outgoing } from '../../../machines/actor-system/api/remote-actor.ts';
@@ -420,5 +421,5 @@ function traced(operation: Operation): Operation {
 
 /** Emits a process warning for an actor failure. This is the default for `onActorFailed`. */
 export function emitFailureWarning({ machine, id }: ActorName, error: unknown): void {
-  process.emitWarning(new ActorFailedError(describeActor([machine, id]), error));
+  emitWarning(new ActorFailedError(describeActor([machine, id]), error));
 }

@@ -1,3 +1,4 @@
+import { emitWarning } from '../../../actors/support/inert.ts';
 import { isError } from '../../../actors/support/realms.ts';
 import { NodeGroup } from '../../cluster/node-group.ts';
 import { BaseActorSystem } from '../system/base-actor-system.ts';
@@ -12,7 +13,7 @@ export function afterClose(system: AnySystem, cleanUp: () => unknown): void {
       try {
         await cleanUp();
       } catch (error) {
-        process.emitWarning(isError(error) ? error : String(error));
+        emitWarning(isError(error) ? error : new Error(String(error)));
       }
     },
   );

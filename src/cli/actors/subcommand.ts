@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import { isSynodError } from '../../../actors/support/errors.ts';
+import { inert } from '../../../actors/support/inert.ts';
 import { describeThrown } from '../../../machines/actor-system/api/thrown.ts';
 import { EXIT_BAD_INPUT, EXIT_FAILED, interruptible, UsageError } from '../../support/exit-status.ts';
 import { HttpOperator } from '../../tools/inspector/api/http-operator.ts';
@@ -8,7 +9,7 @@ import { untilOutputCloses } from '../closed-output.ts';
 import { withoutCredentials } from '../output/usage-errors.ts';
 import { withCommands } from './remedies.ts';
 import { type SourceArguments, withOperator, withSourceOptions } from './sources.ts';
-import { inert, note, type Terminal } from './terminal.ts';
+import { note, type Terminal } from './terminal.ts';
 
 const BAD_INPUT_CODES: readonly string[] = ['SYNOD_BAD_OPTION', 'SYNOD_READ_ONLY'];
 

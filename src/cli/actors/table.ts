@@ -1,5 +1,6 @@
 import stringWidth from 'string-width';
-import { inert, print, type Terminal } from './terminal.ts';
+import { inert } from '../../../actors/support/inert.ts';
+import { print, type Terminal } from './terminal.ts';
 
 /** The number of rows that are held back to determine the widths of the columns. */
 const BATCH_ROWS = 1000;

@@ -1,5 +1,5 @@
 import { createInterface } from 'node:readline';
-import { escaped, revealed } from '../../support/text.ts';
+import { inert } from '../../../actors/support/inert.ts';
 import { jsonLine } from '../../tools/inspector/http.ts';
 
 /** The parts of `process` that `synod actors` uses. */
@@ -8,11 +8,6 @@ export interface Terminal {
   readonly stdout: NodeJS.WritableStream;
   readonly stderr: NodeJS.WritableStream;
   readonly env: Readonly<Record<string, string | undefined>>;
-}
-
-/** Escapes everything with which stored text could control the terminal or forge a line. */
-export function inert(text: string): string {
-  return revealed(text, escaped);
 }
 
 /** Prints inert lines. Resolves with false if the output is closed. */

@@ -25,6 +25,7 @@ import {
   type Verdict,
 } from '../../actor-system/stored/actor-checker.ts';
 import { messageWithCode } from '../output/service-log.ts';
+import { writeError } from '../output/streams.ts';
 
 export interface OpenTask {
   readonly url: string;
@@ -47,7 +48,7 @@ let hasReadServices = false;
 let rejection: Error | undefined;
 
 function warn(warning: Error): void {
-  process.stderr.write(`synod: ${messageWithCode(warning)}\n`);
+  writeError(`synod: ${messageWithCode(warning)}\n`);
 }
 
 /** Returns its error, which would lose its code if it were thrown. */
@@ -95,7 +96,7 @@ async function verdictOf(actor: CheckedActor): Promise<Verdict> {
 
 export async function close(): Promise<void> {
   for (const { close } of provided)
-    await close().catch((error) => process.stderr.write(`synod: ${messageOf(error)}\n`));
+    await close().catch((error) => writeError(`synod: ${messageOf(error)}\n`));
   await flushOutput();
 }
 

@@ -21,6 +21,7 @@ import { integer } from '../option-values.ts';
 import { actorsReport } from '../output/actors-report.ts';
 import { LoggedProgress } from '../output/progress-bar.ts';
 import { messageWithCode } from '../output/service-log.ts';
+import { writeOut } from '../output/streams.ts';
 import { USAGE_OUTPUT } from '../output/usage-errors.ts';
 import { type PostgresArguments, postgresOptionsOf, withPostgresOptions } from '../postgres-arguments.ts';
 
@@ -88,7 +89,7 @@ async function check(options: CheckArguments, { env }: Terminal): Promise<number
       previous,
       signal,
     });
-    process.stdout.write(options.json ? jsonLine(report) : actorsReport(report));
+    writeOut(options.json ? jsonLine(report) : actorsReport(report));
     return report.stranded === 0 ? EXIT_OK : EXIT_FAILED;
   });
 }

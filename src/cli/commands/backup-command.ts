@@ -17,6 +17,7 @@ import {
   withNetworkOptions,
 } from '../network-arguments.ts';
 import { LoggedProgress } from '../output/progress-bar.ts';
+import { writeError, writeOut } from '../output/streams.ts';
 import { type PostgresArguments, postgresOptionsOf, withPostgresOptions } from '../postgres-arguments.ts';
 
 interface BackupArguments extends NetworkArguments, PostgresArguments {
@@ -62,10 +63,10 @@ async function backUpPostgres(
     await backUpSchema(settings, file, {
       signal,
       onProgress: (part) => progress.update(part, 'reading the schema'),
-      onDoubt: (text) => process.stderr.write(`warning: ${text}\n`),
+      onDoubt: (text) => writeError(`warning: ${text}\n`),
     });
   }
-  process.stdout.write(`${file} contains all actors of the schema ${settings.schema}\n`);
+  writeOut(`${file} contains all actors of the schema ${settings.schema}\n`);
   return EXIT_OK;
 }
 
@@ -79,7 +80,7 @@ async function backUpData(file: string, data: string, signal: AbortSignal): Prom
       onProgress: (part) => progress.update(part, 'reading the folder'),
     });
   }
-  process.stdout.write(`${file} contains all actors of ${data}\n`);
+  writeOut(`${file} contains all actors of ${data}\n`);
   return EXIT_OK;
 }
 
@@ -93,13 +94,13 @@ async function backUpCluster(
     ...networkOptionsOf(options),
     members,
     onNodeEnded: () => {},
-    onWarning: (warning) => void process.stderr.write(`${warning.message}\n`),
+    onWarning: (warning) => writeError(`${warning.message}\n`),
   });
   if (cluster instanceof ProgramCluster) throw programBackupError(cluster.protocol);
   if (!(cluster instanceof Cluster))
     throw new UnsupportedError('a backup', cluster.protocol, 'stop all nodes, then copy their data folders');
   const { position } = await cluster.backUp(file, { signal });
-  process.stdout.write(`${file} contains all data up to position ${position}\n`);
+  writeOut(`${file} contains all data up to position ${position}\n`);
   return EXIT_OK;
 }
 

@@ -46,6 +46,7 @@ import { addressList, withNetworkOptions } from '../network-arguments.ts';
 import { duration, integer, nodeCount } from '../option-values.ts';
 import { type AnyRow, drawRows, nameOf } from '../output/bench-tables.ts';
 import { ProgressBar } from '../output/progress-bar.ts';
+import { writeError, writeOut } from '../output/streams.ts';
 import { protocolAmong } from '../protocol-option.ts';
 
 const IN_FLIGHT_MAX = 65_536;
@@ -294,13 +295,13 @@ async function runBench(options: BenchArguments, signal: AbortSignal): Promise<n
     const dataDir = join(folder.path, String(index));
     makeFolder(dataDir);
     for await (const row of rowsOf(system, options, { dataDir, signal, progress, note })) {
-      if (options.json) process.stdout.write(`${JSON.stringify(row)}\n`);
+      if (options.json) writeOut(`${JSON.stringify(row)}\n`);
       rows.push(row);
     }
   }
   bar[Symbol.dispose]();
-  if (!options.json) process.stdout.write(drawRows(rows));
-  for (const line of notes) process.stderr.write(`${line}\n`);
+  if (!options.json) writeOut(drawRows(rows));
+  for (const line of notes) writeError(`${line}\n`);
   if (options.plot !== undefined) writeFileSync(options.plot, drawPlot(rows.filter(isRate)));
   return EXIT_OK;
 }

@@ -5,6 +5,7 @@ import { EXIT_FAILED, EXIT_OK, interruptible } from '../../support/exit-status.t
 import { withConfigFile } from '../config-file.ts';
 import { ProgressBar } from '../output/progress-bar.ts';
 import { messageWithCode } from '../output/service-log.ts';
+import { writeOut } from '../output/streams.ts';
 import { serveCommand } from './serve-command.ts';
 
 /** `synod check`: verifies a data folder that is not in use. */
@@ -36,6 +37,6 @@ function report(folder: string, files: readonly CheckedFile[]): number {
   );
   const checked = `${files.length} ${files.length === 1 ? 'file' : 'files'} checked`;
   const result = failures.length === 0 ? 'no damage found' : `${failures.length} failed`;
-  process.stdout.write(`${failures.join('')}${folder}: ${checked}, ${result}\n`);
+  writeOut(`${failures.join('')}${folder}: ${checked}, ${result}\n`);
   return failures.length === 0 ? EXIT_OK : EXIT_FAILED;
 }

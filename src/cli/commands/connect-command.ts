@@ -2,9 +2,7 @@ import type { Readable } from 'node:stream';
 import { Command } from 'commander';
 import { connectAny } from '../../cluster/connect-cluster.ts';
 import type { Members } from '../../cluster/network/network-options.ts';
-import { ProgramCluster } from '../../cluster/programs/program-cluster.ts';
 import { interruptible } from '../../support/exit-status.ts';
-import { runClusterShell } from '../../tools/shell/cluster-shell.ts';
 import { runInspectedShell } from '../inspected-shell.ts';
 import {
   addressList,
@@ -13,6 +11,7 @@ import {
   withNetworkOptions,
 } from '../network-arguments.ts';
 import { messageWithCode } from '../output/service-log.ts';
+import { writeError } from '../output/streams.ts';
 
 /** `synod connect`: opens an interactive shell for a remote cluster. */
 export function connectCommand(setExitStatus: (status: number) => void): Command {
@@ -37,7 +36,7 @@ async function connect(
     ...networkOptionsOf(options),
     members,
     onNodeEnded: () => {},
-    onWarning: (warning) => void process.stderr.write(`${messageWithCode(warning)}\n`),
+    onWarning: (warning) => writeError(`${messageWithCode(warning)}\n`),
   });
   const shell = {
     input,
@@ -47,8 +46,5 @@ async function connect(
     historyFile: undefined,
     signal,
   };
-  // The nodes of the built-in protocols do not show their actors to other processes.
-  return await (cluster instanceof ProgramCluster
-    ? runInspectedShell(cluster, shell, {})
-    : runClusterShell(cluster, shell));
+  return await runInspectedShell(cluster, shell, {});
 }

@@ -23,6 +23,7 @@ import { type InspectArguments, showPage, withInspect } from '../inspect-option.
 import { duration, integer } from '../option-values.ts';
 import { showExplanation, showExplored, showProgress } from '../output/explore-report.ts';
 import { ProgressBar } from '../output/progress-bar.ts';
+import { writeError, writeOut } from '../output/streams.ts';
 import { protocolAmong } from '../protocol-option.ts';
 
 const BOUND_MAX = 1000;
@@ -174,21 +175,21 @@ async function search(
     );
   }
   const seconds = (performance.now() - startMs) / 1000;
-  process.stdout.write(`${showExplored(explored, { protocol, anyOrder, seconds }, json)}\n`);
+  writeOut(`${showExplored(explored, { protocol, anyOrder, seconds }, json)}\n`);
   if (explored.found === undefined) return EXIT_OK;
   const settings = { ...world, nodes: explored.bounds.nodes, operations: explored.bounds.operations };
   const run: SavedRun = { smallWorld: 1, settings, events: explored.found.events };
   if (save !== undefined) saveRun(save, run);
   if (run.events.length === 0) return EXIT_FAILED;
   if (options.inspect) await inspect(run, options, signal);
-  else if (!json) process.stderr.write('synod: add --inspect to open this run in the inspector\n');
+  else if (!json) writeError('synod: add --inspect to open this run in the inspector\n');
   return EXIT_FAILED;
 }
 
 async function replay(file: string, options: ExploreArguments): Promise<number> {
   const run = savedRun(file, options);
   const story = await replaySmallWorld(await loadSettings(run.settings), run.events);
-  process.stdout.write(`${options.json ? JSON.stringify(story) : showExplanation(story)}\n`);
+  writeOut(`${options.json ? JSON.stringify(story) : showExplanation(story)}\n`);
   const status = story.violation === undefined ? EXIT_OK : EXIT_FAILED;
   return options.inspect
     ? interruptible((signal) => inspect(run, options, signal).then(() => status))

@@ -9,6 +9,7 @@ import { readTrace } from '../../traces/read-trace.ts';
 import type { Trace } from '../../traces/trace.ts';
 import { nameOfInput, readInput } from '../input.ts';
 import { eventNumber } from '../option-values.ts';
+import { writeError } from '../output/streams.ts';
 
 const FORMATS = ['shiviz', 'chrome', 'mermaid'] as const;
 type Format = (typeof FORMATS)[number];
@@ -58,7 +59,7 @@ function draw(trace: Trace, format: Format, selection: Selection): string {
   if (format === 'chrome') return toChrome(trace, selection);
   const { text, left } = toMermaid(trace, selection);
   if (left > 0)
-    process.stderr.write(
+    writeError(
       `synod: ${left} events were omitted, because a diagram holds at most ${MERMAID_EVENTS_MAX}. Select events with --from, --until or --messages\n`,
     );
   return text;

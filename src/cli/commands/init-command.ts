@@ -6,6 +6,7 @@ import { makeFolder } from '../../../actors/storage/folder/files.ts';
 import { SynodError } from '../../../actors/support/errors.ts';
 import { UsageError } from '../../support/exit-status.ts';
 import { plainText, shellQuoted } from '../../support/text.ts';
+import { writeOut } from '../output/streams.ts';
 
 type Entries = Readonly<Record<string, string>>;
 
@@ -33,7 +34,7 @@ export function initCommand(): Command {
     .action((folder: string) => {
       if (folder === '') throw new UsageError('the folder is an empty string; omit it, or pass a path');
       try {
-        process.stdout.write(init(resolve(folder)));
+        writeOut(init(resolve(folder)));
       } catch (error) {
         // The remedies of Synod's storage errors are about data folders.
         const cause = error instanceof SynodError && error.cause !== undefined ? error.cause : error;

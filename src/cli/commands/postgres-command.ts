@@ -14,6 +14,7 @@ import { findSchema, noSchemaError } from '../../actor-system/backends/postgres/
 import { migrationSql, schemaSql } from '../../actor-system/backends/postgres/sql/schema.ts';
 import { EXIT_OK, interruptible, UsageError } from '../../support/exit-status.ts';
 import { LoggedProgress } from '../output/progress-bar.ts';
+import { writeError, writeOut } from '../output/streams.ts';
 import { USAGE_OUTPUT } from '../output/usage-errors.ts';
 import {
   type PostgresArguments,
@@ -52,7 +53,7 @@ export function postgresCommand(setExitStatus: (status: number) => void): Comman
         migrate,
       }: PostgresArguments & { migrate?: true }) => {
         checkOption(SCHEMA_RULE, schema, '--schema');
-        process.stdout.write(migrate ? migrationSql(schema) : schemaSql(schema, shards));
+        writeOut(migrate ? migrationSql(schema) : schemaSql(schema, shards));
       },
     );
   const add = (name: string, description: string, maintain: Maintenance): void =>
@@ -88,10 +89,10 @@ function run(given: PostgresArguments, maintain: Maintenance): Promise<number> {
   };
   return interruptible(async (signal) => {
     const lines = await withProgress(signal).catch((error: unknown) => {
-      if (signal.aborted) process.stderr.write('Interrupted. Run the command again to finish.\n');
+      if (signal.aborted) writeError('Interrupted. Run the command again to finish.\n');
       throw error;
     });
-    process.stdout.write(`${lines.join('\n')}\n`);
+    writeOut(`${lines.join('\n')}\n`);
     return EXIT_OK;
   });
 }

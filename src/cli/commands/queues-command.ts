@@ -3,6 +3,7 @@ import type { QueueWorker } from '../../../machines/actor-system/messages/queues
 import { JOB_PHASES } from '../../../machines/actor-system/messages/queues.ts';
 import type { JobFilter } from '../../actor-system/queues/types.ts';
 import { EXIT_OK, UsageError } from '../../support/exit-status.ts';
+import { roundingProblemIn } from '../../support/json-text.ts';
 import { blockedText, INCOMPLETE_TEXT, limitsOfQueue } from '../../tools/inspector/api/limits-text.ts';
 import type { JsonQueue, QueueAction, QueueName } from '../../tools/inspector/api/operator.ts';
 import type { Json } from '../../web/json.ts';
@@ -136,6 +137,8 @@ function change(action: QueueAction, request: QueueName): Work {
 }
 
 function limitsIn(text: string): Json {
+  const problem = roundingProblemIn(text, true);
+  if (problem !== undefined) throw new UsageError(problem);
   try {
     return JSON.parse(text.replaceAll(/:\s*Infinity\b/g, ':{"$number":"Infinity"}'));
   } catch {

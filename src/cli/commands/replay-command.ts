@@ -12,6 +12,7 @@ import { type RunOutcome, TRACE_VERSION, type Trace, type TraceFileRecord } from
 import { nameOfInput, readInput } from '../input.ts';
 import { type InspectArguments, showPage, withInspect } from '../inspect-option.ts';
 import { eventNumber, integer, nodeCount } from '../option-values.ts';
+import { writeOut } from '../output/streams.ts';
 import { faultList, protocolReference, settingList } from '../simulate-options.ts';
 
 /** Values in an actor's context are truncated to this length, except with `--verbose`. */
@@ -195,5 +196,5 @@ function lineOf(n: number, record: TraceFileRecord): string {
 }
 
 function print(text: string): void {
-  process.stdout.write(`${text}\n`);
+  writeOut(`${text}\n`);
 }

@@ -9,6 +9,7 @@ import { withConfigFile } from '../config-file.ts';
 import { memberList } from '../network-arguments.ts';
 import { integer } from '../option-values.ts';
 import { LoggedProgress } from '../output/progress-bar.ts';
+import { writeOut } from '../output/streams.ts';
 import {
   encryptionIn,
   type PostgresArguments,
@@ -74,7 +75,7 @@ export function restoreCommand(setExitStatus: (status: number) => void): Command
       return await (postgres === undefined ? toFolder(common, options) : toPostgres(common, postgres));
     };
     const restore = async (signal: AbortSignal): Promise<number> => {
-      process.stdout.write(`${await restoreWithProgress(signal)}\n`);
+      writeOut(`${await restoreWithProgress(signal)}\n`);
       return EXIT_OK;
     };
     setExitStatus(await interruptible(restore));

@@ -1,14 +1,18 @@
 import { stat } from 'node:fs/promises';
 import { Command } from 'commander';
 import type { JournalKind } from '../../../actors/storage/memory.ts';
+import { inert } from '../../../actors/support/inert.ts';
 import { EXIT_FAILED, EXIT_OK, interruptible, UsageError } from '../../support/exit-status.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 import { compareLines, drawComparison } from '../../tools/scenario/compare.ts';
 import { readExpected } from '../../tools/scenario/folder.ts';
 import type { Progress } from '../../tools/scenario/run-script.ts';
 import { parseScenario, scenarioProtocols } from '../../tools/scenario/scenario.ts';
+import { Master } from '../../tools/shell/master.ts';
+import { isTerminal, runShell } from '../../tools/shell/shell.ts';
 import { colorsFor } from '../../tools/shell/terminal.ts';
 import { journalOption, nameOfInput, readInput, reading, STANDARD_INPUT } from '../input.ts';
+import { writeError, writeOut } from '../output/streams.ts';
 import { protocolOption } from '../protocol-option.ts';
 import { runFolder } from '../run-folder.ts';
 
@@ -27,8 +31,8 @@ export function runCommand(setExitStatus: (status: number) => void): Command {
   return new Command('run')
     .description('Run a scenario script on a new cluster and print its output.')
     .argument(
-      '<path>',
-      'a script, - for standard input, or a folder in which each NAME.test is checked against NAME.sol',
+      '[path]',
+      'a script, - for standard input, or a folder in which each NAME.test is checked against NAME.sol; omit it at a terminal to type the commands',
     )
     .addOption(protocolOption(scenarioProtocols, 'override the protocol that the script names'))
     .addOption(journalOption())
@@ -37,13 +41,37 @@ export function runCommand(setExitStatus: (status: number) => void): Command {
     .option('--trace <file>', 'write a trace of node events and messages to this file (single script only)')
     .option('--verbose', 'log each command and its effect to stderr', false)
     .option('--json', 'print one JSON line per script (folder only)', false)
-    .action(async (path: string, options: RunArguments) => {
-      setExitStatus(await interruptible((signal) => runPath(path, options, signal)));
+    .action(async (path: string | undefined, options: RunArguments, command: Command) => {
+      if (path === undefined && !isTerminal(process.stdin, process.stdout))
+        command.error("error: missing required argument 'path'");
+      if (options.hosts) checkHostsOptions(options);
+      setExitStatus(
+        await interruptible((signal) =>
+          path === undefined ? runTyped(options, signal) : runPath(path, options, signal),
+        ),
+      );
     });
 }
 
+async function runTyped(options: RunArguments, signal: AbortSignal): Promise<number> {
+  const { protocol, journal, hosts, trace } = options;
+  for (const name of ['expect', 'json', 'verbose'] as const)
+    if (options[name]) throw new UsageError(`--${name} requires the path of a script or a folder`);
+  await using master = new Master({ protocol, journal, hosts, trace, warn });
+  const { greeting, suggestions } = master;
+  const { stdin: input, stdout: output, stderr: errors } = process;
+  return await runShell(master, {
+    input,
+    output,
+    errors,
+    greeting,
+    suggestions,
+    historyFile: undefined,
+    signal,
+  });
+}
+
 async function runPath(path: string, options: RunArguments, signal: AbortSignal): Promise<number> {
-  if (options.hosts) checkHostsOptions(options);
   const watch = options.verbose ? progressPrinter() : undefined;
   if (path !== STANDARD_INPUT && (await isFolder(path))) {
     if (options.expect !== undefined)
@@ -69,7 +97,7 @@ async function runPath(path: string, options: RunArguments, signal: AbortSignal)
     watch,
     warn,
     print: (line) => {
-      process.stdout.write(`${line}\n`);
+      writeOut(`${inert(line)}\n`);
       if (expected !== undefined) printed.push(line);
     },
   });
@@ -91,7 +119,7 @@ async function isFolder(path: string): Promise<boolean> {
 }
 
 function warn(error: Error): void {
-  process.stderr.write(`synod: ${error.message}\n`);
+  writeError(`synod: ${error.message}\n`);
 }
 
 function progressPrinter(): (progress: Progress) => void {
@@ -101,7 +129,7 @@ function progressPrinter(): (progress: Progress) => void {
     const at = ((performance.now() - startedMs) / 1000).toFixed(3).padStart(8);
     const took = `${tookMs.toFixed(1)} ms`.padStart(10);
     process.stderr.write(
-      `${colors.dim(`${at} s ${took}`)}  ${String(line).padStart(3)}: ${source}  ${colors.dim(state)}\n`,
+      `${colors.dim(`${at} s ${took}`)}  ${String(line).padStart(3)}: ${inert(source)}  ${colors.dim(state)}\n`,
     );
   };
 }

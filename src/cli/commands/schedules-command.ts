@@ -1,5 +1,6 @@
 import { Command } from 'commander';
 import { EXIT_OK, UsageError } from '../../support/exit-status.ts';
+import { roundingProblemIn } from '../../support/json-text.ts';
 import type { ScheduleAction, ScheduleName } from '../../tools/inspector/api/operator.ts';
 import { scheduleProblemOf } from '../../tools/inspector/api/schedule-text.ts';
 import type { Json } from '../../web/json.ts';
@@ -79,6 +80,8 @@ function change(action: ScheduleAction, request: ScheduleName): Work {
 }
 
 function definitionIn(text: string): Json {
+  const problem = roundingProblemIn(text, true);
+  if (problem !== undefined) throw new UsageError(problem);
   try {
     return JSON.parse(text);
   } catch {

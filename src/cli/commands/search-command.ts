@@ -13,6 +13,7 @@ import type { SwarmSettings } from '../../tools/simulation/swarm/swarm.ts';
 import { duration, integer, nodeCount } from '../option-values.ts';
 import { counted } from '../output/explore-report.ts';
 import { ProgressBar } from '../output/progress-bar.ts';
+import { writeOut } from '../output/streams.ts';
 import { faultList, protocolOf, protocolReference } from '../simulate-options.ts';
 
 /** The maximum number of corpus runs that `--keep` saves. */
@@ -102,7 +103,7 @@ async function search(options: SearchArguments, signal: AbortSignal): Promise<nu
   const seconds = (performance.now() - startedMs) / 1000;
   const tally = { protocol: name, runs: examined, states: corpus.reached, kept: corpus.size };
   const violation = explained && { ...explained, trace: file };
-  process.stdout.write(
+  writeOut(
     json
       ? `${JSON.stringify({ ...tally, seconds: Number(seconds.toFixed(1)), violation })}\n`
       : `${[...(explained ? explanationOf(explained, replayCommandFor(protocol, file)) : []), lineOf(tally, seconds, found)].join('\n')}\n`,

@@ -16,6 +16,7 @@ import { type InspectArguments, showPage, withInspect } from '../inspect-option.
 import { duration, integer, nodeCount } from '../option-values.ts';
 import { ProgressBar } from '../output/progress-bar.ts';
 import { showFailure, showProgress, showResult, showTally, Tally } from '../output/simulate-report.ts';
+import { writeError, writeOut } from '../output/streams.ts';
 import { faultList, protocolOf, protocolReference, settingList } from '../simulate-options.ts';
 
 interface SimulateArguments extends InspectArguments {
@@ -106,13 +107,11 @@ async function simulate(options: SimulateArguments, signal: AbortSignal): Promis
   const { name, settings: rule, faults: tolerated } = await protocolOf(protocol);
   const ignored = FAULT_NAMES.filter((fault) => faults?.[fault] && !tolerated.includes(fault));
   if (ignored.length > 0)
-    process.stderr.write(
-      `synod: --faults: ignoring ${ignored.join(', ')}, which ${name} does not claim to tolerate\n`,
-    );
+    writeError(`synod: --faults: ignoring ${ignored.join(', ')}, which ${name} does not claim to tolerate\n`);
   if (rule !== undefined) checkOption(rule, options.settings, '--settings');
   const commandsFor = (failed: number) =>
     [simulateCommandFor(options, failed), inspectCommandFor(options, failed)] as const;
-  const print = (text: string) => process.stdout.write(`${text}\n`);
+  const print = (text: string) => writeOut(`${text}\n`);
   const seeds = seed === undefined ? (options.seeds ?? (until === undefined ? 1000 : undefined)) : 1;
   const tally = new Tally(name);
   using bar = new ProgressBar(`${name}: starting`);
@@ -145,6 +144,6 @@ async function record(
   file: string,
   { seed, ...options }: Omit<RecordOptions, 'seed'> & { readonly seed: number | undefined },
 ): Promise<void> {
-  if (seed === undefined) process.stderr.write(`synod: no seed failed, so ${file} was not written\n`);
+  if (seed === undefined) writeError(`synod: no seed failed, so ${file} was not written\n`);
   else await recordExperiment(file, { ...options, seed });
 }

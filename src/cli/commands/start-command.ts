@@ -3,6 +3,7 @@ import { Command, Option } from 'commander';
 import { makeFolder } from '../../../actors/storage/folder/files.ts';
 import type { JournalKind } from '../../../actors/storage/memory.ts';
 import { FilesMissingError, SetAsideError } from '../../../actors/support/errors.ts';
+import { inertLines } from '../../../actors/support/inert.ts';
 import type { FileUrl } from '../../../actors/support/module-files.ts';
 import { isFileUrl } from '../../../actors/support/module-files.ts';
 import { chatService } from '../../applications/chat-service/application.ts';
@@ -19,7 +20,7 @@ import { COORDINATOR_KINDS, type CoordinatorKind } from '../../cluster/transacti
 import { TRANSACTION_NODES_MIN } from '../../cluster/transactions/transaction-options.ts';
 import { interruptible, UsageError } from '../../support/exit-status.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
-import type { ShellOptions } from '../../tools/shell/shell.ts';
+import { isTerminal } from '../../tools/shell/shell.ts';
 import { colorsFor } from '../../tools/shell/terminal.ts';
 import {
   defaultSizeOf,
@@ -92,11 +93,16 @@ async function start(options: StartArguments, signal: AbortSignal): Promise<numb
     ...events(),
   };
   await using cluster = await clusterOf(options, clusterOptions);
-  const shell: ShellOptions = {
+  // A terminal has this among its suggestions.
+  const hint = isTerminal(process.stdin, process.stdout)
+    ? ''
+    : '\ntype `inspect` to watch the statecharts in a browser';
+  const shell = {
+    module: protocol,
     input: process.stdin,
     output: process.stdout,
     errors: process.stderr,
-    greeting: `${greetingOf(options, cluster)}\n${describeStorage(data, folder)}\ntype \`inspect\` to watch the statecharts in a browser`,
+    greeting: `${greetingOf(options, cluster)}\n${describeStorage(data, folder)}${hint}`,
     historyFile: data === undefined ? undefined : join(resolve(data), HISTORY_FILE),
     signal,
   };
@@ -135,7 +141,7 @@ async function clusterOf(
 
 function events(): ClusterEvents {
   const colors = colorsFor(process.stderr);
-  const warn = (text: string) => void process.stderr.write(`${colors.yellow(text)}\n`);
+  const warn = (text: string) => void process.stderr.write(`${colors.yellow(inertLines(text))}\n`);
   return {
     onNodeEnded: (_node, error) => {
       if (error !== undefined) warn(error.message);

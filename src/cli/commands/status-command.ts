@@ -6,10 +6,7 @@ import { EventualCluster } from '../../cluster/eventual/eventual-cluster.ts';
 import type { Members } from '../../cluster/network/network-options.ts';
 import { ProgramCluster } from '../../cluster/programs/program-cluster.ts';
 import { EXIT_FAILED, EXIT_OK, UsageError } from '../../support/exit-status.ts';
-import { printEventualStatus } from '../../tools/shell/eventual-commands.ts';
-import { printProgramStatus } from '../../tools/shell/program-commands.ts';
-import { printReplicationStatus } from '../../tools/shell/shell-commands.ts';
-import { printTransactionStatus } from '../../tools/shell/transaction-commands.ts';
+import { printStatus, statusOf } from '../../tools/shell/status.ts';
 import {
   addressList,
   type NetworkArguments,
@@ -17,6 +14,7 @@ import {
   withNetworkOptions,
 } from '../network-arguments.ts';
 import { messageWithCode } from '../output/service-log.ts';
+import { writeError, writeOut } from '../output/streams.ts';
 import { type PostgresArguments, postgresOptionsOf, withPostgresOptions } from '../postgres-arguments.ts';
 import { describeFolder, describeSchema } from '../stored-format.ts';
 
@@ -25,7 +23,7 @@ interface StatusArguments extends NetworkArguments, PostgresArguments {
   readonly connect?: Members | readonly string[];
 }
 
-const print = (line: string): void => void process.stdout.write(`${line}\n`);
+const print = (line: string): void => writeOut(`${line}\n`);
 
 /**
  * `synod status`: prints the output of the shell's `status` command, and why nodes are down. Needs only one
@@ -48,7 +46,7 @@ export function statusCommand(setExitStatus: (status: number) => void): Command 
         throw new UsageError('specify --connect, --data or --postgres');
       return print(data === undefined ? await describeSchema(postgres!) : describeFolder(data));
     }
-    const note = (line: string): void => void process.stderr.write(`${line}\n`);
+    const note = (line: string): void => writeError(`${line}\n`);
     const events = { onNodeEnded: () => {}, onWarning: (warning: Error) => note(messageWithCode(warning)) };
     await using cluster = await connectAny(
       { ...networkOptionsOf(options), members, ...events },
@@ -80,15 +78,14 @@ async function countMembers(cluster: AnyCluster): Promise<number> {
 
 /** Prints the status and returns whether enough nodes are up to serve requests. */
 async function printStatusOf(cluster: AnyCluster): Promise<boolean> {
-  if (cluster instanceof ProgramCluster) return printProgramStatus({ print }, cluster);
+  const status = await statusOf(cluster);
+  printStatus(status, print, process.stdout.isTTY === true);
+  if (cluster instanceof ProgramCluster) return status.rows.every(({ state }) => state === 'up');
   if (cluster instanceof EventualCluster) {
-    await printEventualStatus({ print }, cluster);
     return true;
   }
   if (cluster instanceof Cluster) {
-    await printReplicationStatus({ print }, cluster);
     return cluster.hasQuorum();
   }
-  await printTransactionStatus({ print }, cluster);
   return cluster.nodes.every((node) => cluster.isUp(node));
 }

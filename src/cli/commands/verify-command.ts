@@ -13,6 +13,7 @@ import {
 import { nameOfInput, readInput } from '../input.ts';
 import { duration } from '../option-values.ts';
 import { drawFindings, findingsReport, STATUS_BY_VERDICT } from '../output/findings-report.ts';
+import { writeOut } from '../output/streams.ts';
 
 const MODELS = ['register', 'kv', 'transactions', 'sessions'] as const;
 type Model = (typeof MODELS)[number];
@@ -60,7 +61,7 @@ async function verify(path: string, options: VerifyArguments): Promise<number> {
   if (history.operations.length === 0)
     throw history.wrong(0, 'the history is empty: it contains no client operations');
   const findings = check(history, options);
-  process.stdout.write(
+  writeOut(
     options.json
       ? `${JSON.stringify(findingsReport(history, options.model, findings))}\n`
       : drawFindings(findings),

@@ -1,7 +1,7 @@
+import { inert } from '../../../actors/support/inert.ts';
 import type { Cause } from '../../actor-system/stored/actor-checker.ts';
 import type { ActorGroup } from '../../actor-system/stored/actor-groups.ts';
 import type { ActorsReport } from '../../actor-system/stored/check-actors.ts';
-import { escaped, revealed } from '../../support/text.ts';
 import { actorsText } from '../actors/wording.ts';
 
 const ID_LENGTH_MAX = 60;
@@ -32,7 +32,7 @@ export function actorsReport(report: ActorsReport): string {
     ),
     `${actorsText(actors)} checked: ${counts.join(', ')}`,
   ];
-  return lines.map((line) => `${revealed(line, escaped)}\n`).join('');
+  return lines.map((line) => `${inert(line)}\n`).join('');
 }
 
 function section(title: string, lines: readonly string[]): string[] {

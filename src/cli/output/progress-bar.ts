@@ -1,5 +1,6 @@
 import { SingleBar } from 'cli-progress';
 import { realClock } from '../../../actors/platform/real-time.ts';
+import { writeError } from './streams.ts';
 
 /** The resolution of the bar. */
 const STEPS = 1000;
@@ -67,6 +68,6 @@ export class LoggedProgress extends ProgressBar {
     if (process.stderr.isTTY === true || !isDue) return;
     this.#logged = what;
     this.#nextLineMs = realClock.now() + LINE_INTERVAL_MS;
-    process.stderr.write(`${Math.floor(part * 100)}%  ${what}\n`);
+    writeError(`${Math.floor(part * 100)}%  ${what}\n`);
   }
 }

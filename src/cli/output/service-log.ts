@@ -1,5 +1,6 @@
 import { timeMs } from '../../../actors/platform/real-time.ts';
 import { isSynodError } from '../../../actors/support/errors.ts';
+import { inert } from '../../../actors/support/inert.ts';
 
 export type Level = 'info' | 'warn';
 
@@ -17,8 +18,7 @@ export function openLog(format: 'plain' | 'json', output: NodeJS.WritableStream)
     const time = new Date(timeMs()).toISOString();
     // Keep each entry on one line, even if the message has several.
     const text = message.replaceAll(/\s*\n\s*/g, ' | ');
-    output.write(
-      `${format === 'json' ? JSON.stringify({ time, level, message }) : `${time} ${level} ${text}`}\n`,
-    );
+    const line = format === 'json' ? JSON.stringify({ time, level, message }) : `${time} ${level} ${text}`;
+    output.write(`${inert(line)}\n`);
   };
 }

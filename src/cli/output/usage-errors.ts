@@ -1,4 +1,5 @@
 import type { OutputConfiguration } from 'commander';
+import { inertLines } from '../../../actors/support/inert.ts';
 
 /** Removes the credentials of each URL from a message that quotes arguments, such as a misspelled `--postgres=URL`. */
 export function withoutCredentials(text: string): string {
@@ -6,5 +7,5 @@ export function withoutCredentials(text: string): string {
 }
 
 export const USAGE_OUTPUT: OutputConfiguration = {
-  outputError: (text, write) => write(withoutCredentials(text)),
+  outputError: (text, write) => write(inertLines(withoutCredentials(text))),
 };

@@ -257,6 +257,11 @@ export class TransactionCluster extends NodeGroup {
     });
   }
 
+  /** Not for direct use. */
+  static roundOf(cluster: TransactionCluster, node: number): Promise<number | undefined> {
+    return cluster.calls.run('requesting a report', () => cluster.#observer.round(cluster.nameOf(node)));
+  }
+
   #crashAt(node: number, messages: number, type: TransactionMessageType): void {
     this.calls.assertOpen('scheduling a crash');
     checkOption(MESSAGE, type, 'message');

@@ -1,3 +1,4 @@
+import type { ReplicatedCoordinatorStatus } from '../../../machines/paxos-commit/coordinator-clients.ts';
 import {
   COORDINATOR,
   type CoordinatorStatus,
@@ -76,6 +77,11 @@ export class TransactionObserver {
     if (status === undefined) return undefined;
     if (status.leads !== false) return { leader: node, coordinator: status };
     return { leader: status.leader === node ? undefined : status.leader, coordinator: undefined };
+  }
+
+  /** Returns the round of the highest ballot that a node of Paxos Commit has seen. */
+  async round(node: string): Promise<number | undefined> {
+    return ((await this.#statusOf(node)) as ReplicatedCoordinatorStatus | undefined)?.round;
   }
 
   /** Returns the leader and its coordinator status. */

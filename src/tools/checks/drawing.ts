@@ -1,4 +1,5 @@
-import { escaped, revealed, shortened } from '../../support/text.ts';
+import { escaped } from '../../../actors/support/inert.ts';
+import { revealed, shortened } from '../../support/text.ts';
 import { Keyword } from './formats/edn.ts';
 import type { History, Operation, Outcome } from './history.ts';
 import { isList, textOf, type Value } from './values.ts';

@@ -1,6 +1,6 @@
 import type { ServerResponse } from 'node:http';
 import { pipeline } from 'node:stream/promises';
-import { escaped, revealed } from '../../support/text.ts';
+import { inert } from '../../../actors/support/inert.ts';
 import { PRIVATE_HEADERS } from '../../web/requests.ts';
 
 /**
@@ -20,7 +20,7 @@ type Replacer = (key: string, value: unknown) => unknown;
 
 /** Formats a value as one line of JSON that cannot control the terminal in which it is printed. */
 export function jsonLine(value: unknown, replacer?: Replacer): string {
-  return `${revealed(JSON.stringify(value, replacer), escaped)}\n`;
+  return `${inert(JSON.stringify(value, replacer))}\n`;
 }
 
 /** A response, for a server of `node:http` or for a handler that returns a `Response`. */

@@ -7,8 +7,10 @@ import { ProgramCluster } from '../../cluster/programs/program-cluster.ts';
 import { TransactionCluster } from '../../cluster/transactions/transaction-cluster.ts';
 import type { Prompt } from '../shell/page-prompt.ts';
 import { pagePrompt } from '../shell/page-prompt.ts';
+import { isLocal } from '../shell/remedies.ts';
 import { LiveSession } from './live-session.ts';
-import { programViewOf, viewOf } from './protocol-views.ts';
+import { type ProtocolView, programViewOf, viewOf } from './protocol-views.ts';
+import { statusSource, statusViewOf } from './status-source.ts';
 
 /** Creates an inspector session for a cluster that runs on threads, and for its `actors` if it hosts any. */
 export function liveClusterSession(
@@ -16,8 +18,7 @@ export function liveClusterSession(
   prompt: Prompt,
   actors?: Actors,
 ): LiveSession {
-  const isReplicated = cluster instanceof TransactionCluster && cluster.coordinator === 'replicated';
-  const view = viewOf(isReplicated ? 'paxos-commit' : cluster.protocol);
+  const view = builtInViewOf(cluster);
   const names =
     actors === undefined
       ? { title: view.title, subtitle: 'live' }
@@ -28,9 +29,25 @@ export function liveClusterSession(
 /** Creates an inspector session for a cluster of any protocol, with the commands of its shell. */
 export async function anyClusterSession(cluster: AnyCluster): Promise<LiveSession> {
   const prompt = pagePrompt(cluster);
-  if (!(cluster instanceof ProgramCluster)) return liveClusterSession(cluster, prompt);
-  const view = programViewOf(cluster.protocol, Object.keys(await cluster.charts()));
-  const isPolled = cluster.nodes.some((node) => !NodeGroup.runsHere(cluster, node));
-  const subtitle = isPolled ? 'on hosts, sampled states only' : 'live';
-  return new LiveSession({ introduction: { title: view.title, subtitle, view }, cluster, prompt, isPolled });
+  if (cluster instanceof ProgramCluster) {
+    const isRemote = !isLocal(cluster);
+    const view = programViewOf(cluster.protocol, Object.keys(await cluster.charts()));
+    const subtitle = isRemote ? 'on hosts, sampled states only' : 'live';
+    return new LiveSession({
+      introduction: { title: view.title, subtitle, view },
+      cluster,
+      prompt,
+      polled: isRemote ? cluster : undefined,
+    });
+  }
+  if (cluster.nodes.some((node) => NodeGroup.runsHere(cluster, node)))
+    return liveClusterSession(cluster, prompt);
+  const view = statusViewOf(builtInViewOf(cluster).title);
+  const introduction = { title: view.title, subtitle: 'on hosts, status only', view };
+  return new LiveSession({ introduction, cluster, prompt, polled: statusSource(cluster) });
+}
+
+function builtInViewOf(cluster: Cluster | TransactionCluster | EventualCluster): ProtocolView {
+  const isReplicated = cluster instanceof TransactionCluster && cluster.coordinator === 'replicated';
+  return viewOf(isReplicated ? 'paxos-commit' : cluster.protocol);
 }

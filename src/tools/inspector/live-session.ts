@@ -16,7 +16,7 @@ import type {
   PageOrder,
 } from './messages.ts';
 import { orderText, perform } from './orders.ts';
-import { pollStates } from './polled-states.ts';
+import { type PolledSource, pollStates } from './polled-states.ts';
 import type { Session } from './session.ts';
 
 /**
@@ -32,8 +32,8 @@ export interface LiveSessionOptions {
   readonly introduction: Omit<Introduction, 'world' | 'charts' | 'prompt'>;
   readonly cluster: NodeGroup;
   readonly prompt?: Prompt;
-  /** Whether to poll the states of the nodes, because those in other processes cannot be traced. */
-  readonly isPolled?: boolean;
+  /** Set if the nodes cannot be traced, because they run in other processes. Their states are then sampled from this source. */
+  readonly polled?: PolledSource | undefined;
   /** Set for an actor system. */
   readonly actors?: Actors | undefined;
 }
@@ -66,19 +66,19 @@ export class LiveSession implements Session {
   }
 
   async introduce(): Promise<Introduction> {
-    const { introduction, cluster, prompt } = this.#options;
+    const { introduction, cluster, polled, prompt } = this.#options;
     return {
       ...introduction,
       world: 'threads',
-      charts: await cluster.charts(),
+      charts: await (polled ?? cluster).charts(),
       prompt: prompt?.commands ?? [],
     };
   }
 
   async look({ at, ...selection }: LookRequest): Promise<LookAnswer | undefined> {
     if (at !== undefined) return undefined;
-    const { actors, cluster } = this.#options;
-    return (actors && (await lookAtActor(actors, selection))) ?? cluster.actors(selection);
+    const { actors, cluster, polled } = this.#options;
+    return (actors && (await lookAtActor(actors, selection))) ?? (polled ?? cluster).actors(selection);
   }
 
   /** Starts an order without waiting for it. Its outcome is added to the history later. */
@@ -117,8 +117,8 @@ export class LiveSession implements Session {
     this.history.clear();
     const { cluster } = this.#options;
     this.#timer = setInterval(() => this.#sort(), INTERVAL_MS);
-    if (this.#options.isPolled) {
-      this.#stop = pollStates(cluster, (record) => this.#onRecord(record));
+    if (this.#options.polled !== undefined) {
+      this.#stop = pollStates(this.#options.polled, (record) => this.#onRecord(record));
       return;
     }
     const stopNodes = cluster.trace((record) => this.#onRecord(record), { sampled: true });

@@ -8,11 +8,13 @@ import type { NodeGroup } from '../../cluster/node-group.ts';
 
 const POLL_MS = 200;
 
+export type PolledSource = Pick<NodeGroup, 'nodes' | 'charts' | 'actors'>;
+
 /** The state values of a node's actors. Undefined for a node that is down or does not respond. */
 type States = ReadonlyMap<Address, unknown> | undefined;
 
 /** Reports the differences between samples of all actors as trace records, until the returned function is called. */
-export function pollStates(cluster: NodeGroup, listener: (record: TraceRecord) => void): Cancel {
+export function pollStates(cluster: PolledSource, listener: (record: TraceRecord) => void): Cancel {
   const known = new Map<string, States>();
   let isStopped = false;
   const poll = async (): Promise<void> => {

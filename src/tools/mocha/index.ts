@@ -8,6 +8,7 @@ import { basename } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, it, type Suite } from 'mocha';
 import picocolors from 'picocolors';
+import { emitWarning } from '../../../actors/support/inert.ts';
 import { drawComparison } from '../scenario/compare.ts';
 import { runPair, scenariosOf } from '../scenario/folder.ts';
 
@@ -58,7 +59,7 @@ export function scenarios(folder: string | URL, options: ScenarioTestOptions = {
       it(pair.name, async () => {
         // Abort before Mocha's own timeout, so that the cluster is stopped before the test ends.
         const signal = AbortSignal.timeout(timeoutMs);
-        const warn = (warning: Error) => process.emitWarning(warning.message);
+        const warn = emitWarning;
         const comparison = await runPair(pair, { protocol, hosts, signal, warn });
         if (comparison !== undefined) {
           throw new Error(

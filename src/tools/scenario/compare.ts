@@ -1,4 +1,5 @@
 import type picocolors from 'picocolors';
+import { inert } from '../../../actors/support/inert.ts';
 import { linesOf, revealed } from '../../support/text.ts';
 import { type ComparedLine, diffLines } from './line-diff.ts';
 
@@ -14,12 +15,15 @@ export function expectedLines(content: string): string[] {
   return lines;
 }
 
-/** Compares lines exactly. Returns the diff, or undefined if they are equal. */
+/** Compares lines exactly, or as `synod run` prints them. Returns the diff, or undefined if they are equal. */
 export function compareLines(
   expected: readonly string[],
   printed: readonly string[],
 ): readonly ComparedLine[] | undefined {
-  if (expected.length === printed.length && expected.every((line, index) => line === printed[index]))
+  if (
+    expected.length === printed.length &&
+    expected.every((line, index) => line === printed[index] || line === inert(printed[index]!))
+  )
     return undefined;
   return diffLines(expected, printed);
 }

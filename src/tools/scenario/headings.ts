@@ -60,7 +60,9 @@ function parseComment(
   source: string,
   choices: Readonly<Record<string, readonly string[]>>,
 ): KeyComment | undefined {
-  const [, word, sign, rest = ''] = COMMENT.exec(source) ?? [];
+  const [, word, sign, text = ''] = COMMENT.exec(source) ?? [];
+  // Like a command, a directive may end with a comment.
+  const rest = text.split(/\s#+(?:\s|$)/, 1)[0]!.trimEnd();
   if (word === undefined) return undefined;
   const key = Object.keys(choices).find((known) => isAlike(word, known));
   if (key === undefined) return undefined;

@@ -17,17 +17,17 @@ export function linkCommands<Scope>(server: Argument<Scope, number>) {
   return {
     disconnect: defineLink({
       arguments: [labelled(server, 'a'), labelled(server, 'b')],
-      meaning: 'cuts the link between two servers in both directions',
+      example: '0 1',
       act: (run, a, b) => run.disconnect(a, b),
     }),
     connect: defineLink({
       arguments: [labelled(server, 'a'), labelled(server, 'b')],
-      meaning: 'restores the link between two servers',
+      example: '0 1',
       act: (run, a, b) => run.connect(a, b),
     }),
     sleep: command<Scope, LinkRun, [number]>({
       arguments: [wholeNumber('ms', 0, SLEEP_MS_MAX)],
-      meaning: 'waits for ms milliseconds',
+      example: '100',
       act: (run, ms) => sleep(ms, undefined, { signal: run.signal }),
     }),
   };

@@ -1,7 +1,8 @@
-import { excerpt, linesOf } from '../../support/text.ts';
-import { type Act, bindCommand } from './command.ts';
+import { linesOf } from '../../support/text.ts';
+import { type Act, type Bound, bindCommand } from './command.ts';
 import { BadScenarioError, LineError, type Mistake } from './errors.ts';
 import type { Environment, Grammar, ScenarioRun } from './grammar.ts';
+import { Language } from './language.ts';
 import { LineReader } from './line-reader.ts';
 
 /** A parsed script command that is ready to run. */
@@ -38,24 +39,29 @@ export function commandLines(content: string): CommandLine[] {
     .filter(({ source }) => source !== '' && !source.startsWith('#'));
 }
 
-/** Parses and validates a whole script. @throws BadScenarioError listing every invalid line. */
+/**
+ * Parses and validates a whole script.
+ * @param doubts The ignored directives, which may be why correct commands are invalid.
+ * @throws BadScenarioError listing those, and every invalid line.
+ */
 export function parseScript<Scope, Run extends ScenarioRun>(
   grammar: Grammar<Scope, Run>,
   file: string,
   content: string,
+  doubts: readonly Mistake[] = [],
 ): Script {
-  const scope = grammar.scope();
+  const reader = new ScriptReader(grammar);
   const mistakes: Mistake[] = [];
   const bound: (CommandLine & { readonly act: Act<Run> })[] = [];
   for (const { line, source } of commandLines(content)) {
     try {
-      bound.push({ line, source, act: bind(grammar, scope, source) });
+      bound.push({ line, source, act: reader.read(source).act });
     } catch (error) {
       if (!(error instanceof LineError)) throw error;
       mistakes.push({ line, what: error.message });
     }
   }
-  if (mistakes.length > 0) throw new BadScenarioError(file, mistakes);
+  if (mistakes.length > 0) throw new BadScenarioError(file, [...doubts, ...mistakes]);
   return {
     open(environment) {
       const run = grammar.open(environment);
@@ -64,19 +70,38 @@ export function parseScript<Scope, Run extends ScenarioRun>(
   };
 }
 
-function bind<Scope, Run extends ScenarioRun>(
-  grammar: Grammar<Scope, Run>,
-  scope: Scope,
-  source: string,
-): Act<Run> {
-  const reader = new LineReader(source);
-  const name = reader.word() ?? '';
-  const command = Object.hasOwn(grammar.commands, name) ? grammar.commands[name] : undefined;
-  if (command === undefined) {
-    throw new LineError(
-      `unknown command "${excerpt(name)}". Use one of ${Object.keys(grammar.commands).sort().join(', ')}`,
-    );
+/** Reads the commands of a script in order, and checks each against the declarations of the earlier ones. */
+export class ScriptReader<Scope, Run extends ScenarioRun> {
+  readonly #grammar: Grammar<Scope, Run>;
+  readonly #language: Language<Scope, Run>;
+  #scope: Scope;
+
+  constructor(grammar: Grammar<Scope, Run>) {
+    this.#grammar = grammar;
+    this.#language = new Language(grammar.protocol, 'script', grammar.commands);
+    this.#scope = grammar.scope();
   }
-  grammar.allow(scope, name);
-  return bindCommand(name, command, reader, scope);
+
+  /**
+   * An invalid line keeps what it has declared, so that one mistake does not invalidate the rest of a file.
+   * @throws LineError if the line is invalid.
+   */
+  read(source: string): Bound<Run> {
+    const reader = new LineReader(source);
+    const word = reader.word() ?? '';
+    const { action, command } = this.#language.find(word);
+    this.#grammar.allow(this.#scope, action.name);
+    return bindCommand(word, command, reader, this.#scope);
+  }
+
+  /** Like {@link read}, but an invalid line has no effect. */
+  tryRead(source: string): Bound<Run> {
+    const before = this.#grammar.scope(this.#scope);
+    try {
+      return this.read(source);
+    } catch (error) {
+      this.#scope = before;
+      throw error;
+    }
+  }
 }

@@ -8,17 +8,17 @@
 import { dirname, resolve } from 'node:path';
 import type { SynodError } from '../../../actors/support/errors.ts';
 import { looksLikePath, moduleExists, moduleUrlOf, pathOf } from '../../../actors/support/module-files.ts';
-import type { ProtocolName } from '../../cluster/protocols.ts';
 import { COORDINATOR_KINDS, type CoordinatorKind } from '../../cluster/transactions/transaction-cluster.ts';
 import { openChatCluster } from './chat/chat-cluster.ts';
 import { chatGrammar } from './chat/chat-grammar.ts';
 import { BadScenarioError, DoubtfulHeadingError, EmptyScriptError, type Mistake } from './errors.ts';
 import { EVENTUAL_COMMANDS, eventualGrammar } from './eventual/eventual-grammar.ts';
 import { openStore } from './eventual/eventual-run.ts';
+import type { AnyGrammar } from './grammar.ts';
 import type { Heading } from './headings.ts';
 import { type Headings, readHeadings } from './headings.ts';
 import { creatorIn } from './open-cluster.ts';
-import { commandLines, parseScript, type Script } from './parse.ts';
+import { commandLines, parseScript } from './parse.ts';
 import { programGrammar } from './programs/program-grammar.ts';
 import { type RunOptions, runScript } from './run-script.ts';
 import { transactionGrammar } from './transactions/transaction-grammar.ts';
@@ -37,20 +37,19 @@ export interface Scenario {
   run(options: RunOptions): Promise<void>;
 }
 
-type Parse = (file: string, content: string, headings: Headings) => Script;
-
-/** The script parser for each protocol. */
-const grammars: Readonly<Record<string, Parse>> = {
-  paxos: chatScript('paxos'),
-  raft: chatScript('raft'),
-  '2pc': (file, content, headings) =>
-    parseScript(transactionGrammar(openTransactionCluster(coordinatorOf(file, headings))), file, content),
-  eventual: (file, content) => parseScript(eventualGrammar({ open: openStore }), file, content),
+/** The grammar for each protocol. */
+const grammars: Readonly<Record<string, (file: string, headings: Headings) => AnyGrammar>> = {
+  paxos: () => chatGrammar(openChatCluster('paxos'), 'paxos'),
+  raft: () => chatGrammar(openChatCluster('raft'), 'raft'),
+  '2pc'(file, headings) {
+    const coordinator = coordinatorOf(file, headings);
+    return transactionGrammar(
+      openTransactionCluster(coordinator),
+      coordinator === 'single' ? '2pc' : 'paxos-commit',
+    );
+  },
+  eventual: () => eventualGrammar({ open: openStore }),
 };
-
-function chatScript(protocol: ProtocolName): Parse {
-  return (file, content) => parseScript(chatGrammar(openChatCluster(protocol)), file, content);
-}
 
 function openTransactionCluster(coordinator: CoordinatorKind): OpenTransactionCluster {
   return ({ nodes, ...placement }) => creatorIn(placement)({ protocol: '2pc', nodes, coordinator });
@@ -69,11 +68,6 @@ function coordinatorOf(file: string, { named }: Headings): CoordinatorKind {
   throw new BadScenarioError(file, [{ line: heading.line, what }]);
 }
 
-/** Maps the first command of a script to its protocol, for scripts without a protocol directive. */
-const protocolByFirstCommand: Readonly<Record<string, string>> = {
-  start: 'paxos',
-  ...Object.fromEntries(EVENTUAL_COMMANDS.map((command) => [command, 'eventual'])),
-};
 const DEFAULT_PROTOCOL = 'paxos';
 
 /** The protocols that scripts support. */
@@ -85,11 +79,10 @@ export const scenarioProtocols: readonly string[] = Object.keys(grammars);
  * @throws BadScenarioError listing every invalid line.
  */
 export function parseScenario(file: string, content: string, protocol?: string): Scenario {
-  const headings = readHeadings(content, { protocol: scenarioProtocols, coordinator: COORDINATOR_KINDS });
-  const chosen = protocol ?? protocolOf(file, content, headings);
-  const script = parserOf(file, chosen)(file, content, headings);
+  const { protocol: chosen, grammar, doubts } = dialectOf(file, content, protocol);
+  const script = parseScript(grammar, file, content, doubts);
   const warnings = [
-    ...doubtsOf(headings, chosen).map((doubt) => new DoubtfulHeadingError(file, doubt)),
+    ...doubts.map((doubt) => new DoubtfulHeadingError(file, doubt)),
     ...(commandLines(content).length === 0 ? [new EmptyScriptError(file)] : []),
   ];
   return {
@@ -103,12 +96,27 @@ export function parseScenario(file: string, content: string, protocol?: string):
   };
 }
 
-/** @param protocol A built-in name, or the path or URL of a module. */
-function parserOf(file: string, protocol: string): Parse {
-  if (Object.hasOwn(grammars, protocol)) return grammars[protocol]!;
+/** The protocol that a script has selected. */
+export interface Dialect {
+  /** A built-in name, or the path or URL of a module. */
+  readonly protocol: string;
+  readonly grammar: AnyGrammar;
+  /** Comments that look like directives but have no effect. */
+  readonly doubts: readonly Mistake[];
+}
+
+/** Selects the protocol as {@link parseScenario} does. @throws BadScenarioError if it does not exist. */
+export function dialectOf(file: string, content: string, override?: string): Dialect {
+  const headings = readHeadings(content, { protocol: scenarioProtocols, coordinator: COORDINATOR_KINDS });
+  const protocol = override ?? protocolOf(file, content, headings);
+  return { protocol, grammar: grammarOf(file, protocol, headings), doubts: doubtsOf(headings, protocol) };
+}
+
+function grammarOf(file: string, protocol: string, headings: Headings): AnyGrammar {
+  if (Object.hasOwn(grammars, protocol)) return grammars[protocol]!(file, headings);
   if (!moduleExists(protocol))
     throw new BadScenarioError(file, [{ line: undefined, what: unknownProtocol(protocol) }]);
-  return (_, content) => parseScript(programGrammar(moduleUrlOf(protocol)), file, content);
+  return programGrammar(moduleUrlOf(protocol));
 }
 
 /** Returns the path of the module that a directive names. */
@@ -137,8 +145,8 @@ function protocolOf(file: string, content: string, { named }: Headings): string 
     throw new BadScenarioError(file, [{ line: heading.line, what: unknownProtocol(heading.name) }]);
   }
   const command = commandLines(content)[0]?.source.split(/\s/, 1)[0] ?? '';
-  return Object.hasOwn(protocolByFirstCommand, command)
-    ? (protocolByFirstCommand[command] ?? DEFAULT_PROTOCOL)
+  return EVENTUAL_COMMANDS.some((name) => name.toLowerCase() === command.toLowerCase())
+    ? 'eventual'
     : DEFAULT_PROTOCOL;
 }
 

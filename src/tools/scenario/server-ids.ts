@@ -17,8 +17,11 @@ export class StartScope {
   #clients = Number.POSITIVE_INFINITY;
 
   /** `synopsis` is the usage of the `start` command, for error messages. */
-  constructor(synopsis = 'start S C') {
+  constructor(synopsis: string, original?: StartScope) {
     this.#synopsis = synopsis;
+    if (original === undefined) return;
+    this.#state = original.#state;
+    this.declare(original.#servers, original.#clients);
   }
 
   /** @throws LineError unless `start` is the first command and appears only once. */

@@ -1,6 +1,6 @@
 import type { ChatService } from '../../applications/chat-service/client.ts';
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../client/limits.ts';
-import { serviceCommands } from './chat/service-commands.ts';
+import { type ServiceRun, serviceCommands } from './chat/service-commands.ts';
 import { type Argument, bounded, type Command, command } from './command.ts';
 import { type LinkRun, linkCommands } from './link-commands.ts';
 import { scriptKey, scriptValue } from './store-arguments.ts';
@@ -19,7 +19,7 @@ export const unreachable: unique symbol = Symbol('unreachable');
 export type Unreachable = typeof unreachable;
 
 /** The context that the shared commands run in. */
-export interface SharedRun extends LinkRun {
+export interface SharedRun extends LinkRun, ServiceRun {
   print(line: string): void;
   store(client: number): ScriptStore;
   /**
@@ -43,34 +43,36 @@ export function sharedCommands<Scope>(ids: {
   const define = command<Scope, SharedRun, [number, string, string]>;
   const defineKey = command<Scope, SharedRun, [number, string]>;
   const service = serviceCommands<Scope, SharedRun>();
+  const del = defineKey({
+    arguments: [ids.client, key],
+    example: '0 colour',
+    details: 'Waits for the commit.',
+    async act(run, client, name) {
+      if ((await run.store(client).delete(name)) === unreachable) run.print(`${name}:ERR_CONN`);
+    },
+  });
   return {
     ...service,
-    put: define({
+    set: define({
       arguments: [ids.client, key, value],
-      meaning: 'client c stores a value; waits for the commit',
+      example: '0 colour blue',
+      details: 'Waits for the commit.',
       async act(run, client, name, stored) {
         if ((await run.store(client).put(name, stored)) === unreachable) run.print(`${name}:ERR_CONN`);
       },
     }),
     get: defineKey({
       arguments: [ids.client, key],
-      meaning: 'prints key:value, key:ERR_KEY, or key:ERR_CONN',
+      example: '0 colour',
+      details: 'Prints key:value, key:ERR_KEY if it has no value, or key:ERR_CONN if no server can respond.',
       async act(run, client, name) {
         const found = await run.store(client).get(name);
         if (found === unreachable) run.print(`${name}:ERR_CONN`);
         else run.print(found === undefined ? `${name}:ERR_KEY` : `${name}:${found}`);
       },
     }),
-    delete: overloadByArity(
-      service.delete,
-      defineKey({
-        arguments: [ids.client, key],
-        meaning: 'client c deletes a key; waits for the commit',
-        async act(run, client, name) {
-          if ((await run.store(client).delete(name)) === unreachable) run.print(`${name}:ERR_CONN`);
-        },
-      }),
-    ),
+    del,
+    delete: overloadByArity(service.delete, del),
     ...linkCommands(ids.server),
   };
 }
@@ -81,8 +83,7 @@ function overloadByArity<Scope, Run>(
   variadic: Command<Scope, Run>,
 ): Command<Scope, Run> {
   return {
-    synopsis: `${unary.synopsis} | ${variadic.synopsis}`,
-    meaning: `${unary.meaning}; or: ${variadic.meaning}`,
+    ...unary,
     bind(line, scope) {
       const ahead = line.fork();
       ahead.quotable();

@@ -1,55 +1,130 @@
-import { ChatStatus } from '../../applications/chat-service/chat-status.ts';
-import { chatServiceThrough } from '../../applications/chat-service/client.ts';
-import { openChatroom } from '../../applications/chatroom/client.ts';
-import { openKeyValueStore } from '../../applications/key-value-store/client.ts';
+import { SynodError } from '../../../actors/support/errors.ts';
 import type { AnyCluster } from '../../cluster/any-cluster.ts';
-import { Cluster } from '../../cluster/cluster.ts';
-import { EventualCluster } from '../../cluster/eventual/eventual-cluster.ts';
-import { ProgramCluster } from '../../cluster/programs/program-cluster.ts';
+import { withinTime } from '../../support/time-limit.ts';
 import type { Commands } from '../scenario/command.ts';
-import { eventualCommands } from './eventual-commands.ts';
-import { programCommands } from './program-commands.ts';
-import { runShell, type ShellOptions, type ShellSystem } from './shell.ts';
-import { type ReplicationSystem, shellCommands } from './shell-commands.ts';
+import { command } from '../scenario/command.ts';
+import { Language } from '../scenario/language.ts';
+import { type ClusterCommands, commandsOf, readCommand } from './cluster-commands.ts';
+import { type ControlSession, controlCommands } from './control-commands.ts';
+import { Experiment } from './experiment.ts';
+import { isCausedByFault, isLocal, withRemedy } from './remedies.ts';
+import { type Interpreter, type LineContext, type Suggestions, untilAborted } from './shell.ts';
 import type { ShellOutput, ShellScope } from './shell-language.ts';
-import { transactionCommands } from './transaction-commands.ts';
 
-/** The shell's sender name in the chat room. */
-const SENDER = 'shell';
+/** After these commands, a later one can make a node crash. */
+const SCHEDULING = ['timeBombLeader', 'crashBefore', 'crashAfter'];
+/** A scheduled crash may follow the response to a command. The prompt waits for it at most this long. */
+const CRASH_WAIT_MS = 1000;
 
-/**
- * A callback that receives a cluster's shell commands and a function that opens their context, including a
- * dedicated client.
- */
-type Use<Result> = <System extends ShellSystem>(
-  language: Commands<ShellScope, System & ShellOutput>,
-  open: () => Promise<System>,
-) => Result;
-
-/** Calls `use` with the shell commands for the cluster's protocol. */
-export function withCommandsOf<Result>(cluster: AnyCluster, use: Use<Result>): Result {
-  if (cluster instanceof Cluster) return use(shellCommands, () => replicationSystem(cluster));
-  if (cluster instanceof ProgramCluster) return use(programCommands, async () => ({ cluster }));
-  if (cluster instanceof EventualCluster)
-    return use(eventualCommands, async () => ({
-      cluster,
-      client: await cluster.client({ node: cluster.nodes[0]! }),
-    }));
-  return use(transactionCommands, async () => ({ cluster, client: await cluster.client() }));
+export interface ClusterShellOptions {
+  /** Starts the inspector unless it is running, and returns its URL. */
+  readonly inspect: () => Promise<string>;
+  /** The URL of a user's protocol, which a saved scenario names. */
+  readonly module?: string | undefined;
 }
 
-/** Runs a shell on a cluster of any protocol. */
-export function runClusterShell(cluster: AnyCluster, shell: ShellOptions): Promise<number> {
-  return withCommandsOf(cluster, async (language, open) => runShell(language, await open(), shell));
+/** Runs the commands of `synod start` and `synod connect`. */
+export class ClusterShell implements Interpreter {
+  readonly language: Language<ShellScope, ControlSession>;
+  readonly #cluster: AnyCluster;
+  readonly #experiment: Experiment | undefined;
+  readonly #controls: Commands<ShellScope, ControlSession>;
+  #scheduledCrashes = 0;
+
+  static async open(cluster: AnyCluster, options: ClusterShellOptions): Promise<ClusterShell> {
+    const commands = commandsOf(cluster);
+    await commands.open();
+    return new ClusterShell(cluster, commands, options);
+  }
+
+  private constructor(
+    cluster: AnyCluster,
+    { protocol, commands }: ClusterCommands,
+    { inspect, module = '' }: ClusterShellOptions,
+  ) {
+    const place = isLocal(cluster) ? 'local' : 'remote';
+    this.#cluster = cluster;
+    this.#experiment =
+      place === 'local' ? new Experiment({ protocol, module, nodes: cluster.nodes }) : undefined;
+    this.#controls = controlCommands(this.#experiment);
+    const inspectCommand = command<ShellScope, ShellOutput, []>({
+      arguments: [],
+      async act({ print, note }) {
+        print(await inspect());
+        note('open this URL in a browser');
+      },
+    });
+    this.language = new Language<ShellScope, ControlSession>(protocol, place, {
+      ...commands,
+      ...this.#controls,
+      inspect: inspectCommand,
+    });
+  }
+
+  get names(): readonly string[] {
+    return this.language.names;
+  }
+
+  get suggestions(): Suggestions {
+    const { protocol, place } = this.language;
+    const [first] = this.#cluster.nodes;
+    const use =
+      protocol === 'module'
+        ? (['help request', 'see how to send a message to an actor'] as const)
+        : (['set colour blue', 'store a value, which `get colour` reads'] as const);
+    const watch = ['inspect', 'watch the nodes in a browser'] as const;
+    if (place === 'remote')
+      return [
+        ['status', 'see which nodes are up'],
+        protocol === 'module' ? use : ['scan', 'list the keys'],
+        watch,
+      ];
+    if (protocol === '2pc')
+      return [use, ['crashBefore 0 COMMIT', 'then set the key again, and it is blocked'], watch];
+    return [use, [`crash ${first}`, 'crash a node, and see the effect in `status`'], watch];
+  }
+
+  async run(line: string, context: LineContext): Promise<void> {
+    const cluster = this.#cluster;
+    const typed = readCommand(this.language, line, cluster);
+    if (typed === undefined) return;
+    const { act, ...recorded } = typed;
+    const { name } = typed.action;
+    const session = { ...context, language: this.language };
+    if (name in this.#controls) return act(session);
+    const up = cluster.nodes.filter((node) => cluster.isUp(node));
+    try {
+      await untilAborted(act(session), context.signal);
+      this.#experiment?.record(recorded);
+      if (SCHEDULING.includes(name)) this.#scheduledCrashes += 1;
+    } catch (error) {
+      this.#experiment?.record({
+        ...recorded,
+        omission: isResult(name, error) ? undefined : 'it has not succeeded',
+      });
+      const isExplained = this.language.obstacleTo(typed.action) !== undefined;
+      throw error instanceof SynodError && !isExplained
+        ? withRemedy(error, cluster, context.isInteractive)
+        : error;
+    } finally {
+      if (context.isInteractive && this.#scheduledCrashes > 0 && name !== 'crash')
+        await this.#reportCrashes(up, context);
+    }
+  }
+
+  async #reportCrashes(wereUp: readonly number[], { note }: LineContext): Promise<void> {
+    const cluster = this.#cluster;
+    if ('settled' in cluster) await withinTime(CRASH_WAIT_MS, cluster.settled());
+    for (const node of cluster.nodes.filter((id) => wereUp.includes(id) && !cluster.isUp(id))) {
+      this.#scheduledCrashes -= 1;
+      note(`node ${node} has crashed; \`status\` shows the effect, and \`restart ${node}\` repairs it`);
+    }
+  }
 }
 
-async function replicationSystem(cluster: Cluster): Promise<ReplicationSystem & { cluster: Cluster }> {
-  const client = await cluster.client();
-  return {
-    cluster,
-    client,
-    store: openKeyValueStore(client),
-    service: chatServiceThrough(async (work) => (cluster.hasQuorum() ? work(client) : ChatStatus.failed)),
-    room: openChatroom(cluster, client, SENDER),
-  };
+/** Returns whether a script has the same effect as a failed command, and prints the failure as its result. */
+function isResult(name: string, error: unknown): boolean {
+  if (!isCausedByFault(error) || SCHEDULING.includes(name) || name === 'allClear') return false;
+  // Without a leader, a prompt keeps its transaction open, whereas a script ends it.
+  return !(name === 'commit' && error.code === 'SYNOD_NO_LEADER');
 }

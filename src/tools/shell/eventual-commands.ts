@@ -4,35 +4,16 @@ import type { StoreValue } from '../../client/eventual/steps.ts';
 import type { EventualCluster } from '../../cluster/eventual/eventual-cluster.ts';
 import { type Commands, command, wholeNumber } from '../scenario/command.ts';
 import { key, prefix, value } from '../scenario/store-arguments.ts';
-import {
-  failCommand,
-  linkCommand,
-  node,
-  printStatus,
-  type ShellOutput,
-  type ShellScope,
-  withHelpAndExit,
-} from './shell-language.ts';
-import { entryLine, printEntries } from './shell-values.ts';
+import { faultCommands, node, type ShellOutput, type ShellScope } from './shell-language.ts';
+import { printEntries, printEntry } from './shell-values.ts';
+import { printStatus, statusOf } from './status.ts';
 
-/** Timeout of the interactive `stabilize` command. */
+/** Timeout of the interactive `allClear` command. */
 const STABILIZE_MS_MAX = 15_000;
 
 /** The cluster and client that the commands operate on. */
 export interface EventualSystem {
-  readonly cluster: Pick<
-    EventualCluster,
-    | 'nodes'
-    | 'isUp'
-    | 'join'
-    | 'crash'
-    | 'fail'
-    | 'disconnect'
-    | 'connect'
-    | 'stabilize'
-    | 'entries'
-    | 'status'
-  >;
+  readonly cluster: EventualCluster;
   readonly client: Pick<EventualClient, 'node' | 'moveTo' | 'get' | 'put' | 'delete'>;
 }
 
@@ -43,17 +24,19 @@ const stringCommand = command<ShellScope, Session, [string]>;
 const nodeCommand = command<ShellScope, Session, [number]>;
 
 /** Shell commands for the eventually consistent store. */
-export const eventualCommands: Commands<ShellScope, Session> = withHelpAndExit<Session>({
+export const eventualCommands: Commands<ShellScope, Session> = {
   get: stringCommand({
     arguments: [key],
-    meaning: 'read a key from your server; prints K = V or K = None',
-    async act({ client, print }, name) {
-      print(entryLine(name, await client.get(name)));
+    example: 'colour',
+    details: 'Reads from your server. Use move to choose another.',
+    async act(session, name) {
+      printEntry(session, name, await session.client.get(name));
     },
   }),
   set: command<ShellScope, Session, [string, string]>({
     arguments: [key, value],
-    meaning: 'store the rest of the line as a value on your server',
+    example: 'colour blue',
+    details: 'The value is the rest of the line. Put a key with spaces, or an empty value, in double quotes.',
     async act({ client, note }, name, stored) {
       await client.put(name, stored);
       note(`stored on server ${client.node}`);
@@ -61,7 +44,7 @@ export const eventualCommands: Commands<ShellScope, Session> = withHelpAndExit<S
   }),
   del: stringCommand({
     arguments: [key],
-    meaning: 'delete a key on your server',
+    example: 'colour',
     async act({ client, note }, name) {
       await client.delete(name);
       note(`deleted on server ${client.node}`);
@@ -69,17 +52,17 @@ export const eventualCommands: Commands<ShellScope, Session> = withHelpAndExit<S
   }),
   scan: stringCommand({
     arguments: [prefix],
-    meaning: 'list the entries on your server whose keys start with PREFIX',
+    example: 'col',
     act: (session, keyPrefix) => printEntries(session, entriesAt(session, session.client.node, keyPrefix)),
   }),
-  print: nodeCommand({
+  printStore: nodeCommand({
     arguments: [node],
-    meaning: 'list all entries on server N',
+    example: '1',
     act: (session, id) => printEntries(session, entriesAt(session, id, '')),
   }),
   move: nodeCommand({
     arguments: [node],
-    meaning: 'move your session to server N',
+    example: '1',
     async act({ client, cluster, note }, id) {
       await client.moveTo(id);
       note(`you are on server ${id}${cluster.isUp(id) ? '' : ', which is down'}`);
@@ -87,32 +70,19 @@ export const eventualCommands: Commands<ShellScope, Session> = withHelpAndExit<S
   }),
   join: nodeCommand({
     arguments: [wholeNumber('N', 0, SERVER_ID_LIMIT - 1)],
-    meaning: 'start or restart server N and connect it to all running servers',
+    example: '3',
     async act({ cluster, note }, id) {
       await cluster.join(id);
       note(`server ${id} is up`);
     },
   }),
-  kill: nodeCommand({
-    arguments: [node],
-    meaning: 'crash a server immediately',
-    async act({ cluster, client, note }, id) {
-      await cluster.crash(id);
-      note(`server ${id} is down${client.node === id ? '; it was your server, so move to another one' : ''}`);
-    },
-  }),
-  fail: failCommand,
-  break: linkCommand('disconnect two servers', async ({ cluster }, a, b) => {
-    await cluster.disconnect(a, b);
-    return `${a} and ${b} are disconnected; other servers may still relay between them`;
-  }),
-  create: linkCommand('connect two servers', async ({ cluster }, a, b) => {
-    await cluster.connect(a, b);
-    return `${a} and ${b} are connected`;
-  }),
-  stabilize: plain({
+  ...faultCommands<Session>(
+    (id, { client }) =>
+      `server ${id} is down${client.node === id ? '; it was your server, so move to another one' : ''}`,
+    () => '; other servers may still relay between them',
+  ),
+  allClear: plain({
     arguments: [],
-    meaning: 'wait until all connected servers have converged',
     async act({ cluster, note }) {
       await cluster.stabilize({ timeoutMs: STABILIZE_MS_MAX });
       note('all connected servers have converged');
@@ -120,10 +90,12 @@ export const eventualCommands: Commands<ShellScope, Session> = withHelpAndExit<S
   }),
   status: plain({
     arguments: [],
-    meaning: 'show the state, key count and reachable peers of each server',
-    act: (session) => printEventualStatus(session, session.cluster, session.client.node),
+    details: '"unacknowledged" counts the writes that some other server has not confirmed.',
+    async act({ cluster, client, print, isInteractive }) {
+      printStatus({ ...(await statusOf(cluster)), own: client.node }, print, isInteractive);
+    },
   }),
-});
+};
 
 /** Yields a server's entries whose keys start with a prefix. Yields nothing if `server` is undefined. */
 async function* entriesAt(
@@ -133,24 +105,4 @@ async function* entriesAt(
 ): AsyncGenerator<readonly [string, StoreValue], void, undefined> {
   if (server === undefined) return;
   for await (const entry of cluster.entries(server)) if (entry[0].startsWith(keyPrefix)) yield entry;
-}
-
-export async function printEventualStatus(
-  output: Pick<ShellOutput, 'print'>,
-  cluster: Pick<EventualCluster, 'status'>,
-  own?: number,
-): Promise<void> {
-  const { nodes, cut } = await cluster.status();
-  const rows = nodes.map(({ node: id, up, keys, unacknowledged, neighbours, reachable }) => {
-    const state = up ? 'up' : 'down';
-    return [
-      id,
-      id === own ? `${state}, you` : state,
-      keys ?? '',
-      unacknowledged ?? '',
-      neighbours?.join(' ') ?? '',
-      reachable?.join(' ') ?? '',
-    ];
-  });
-  printStatus(output, ['server', 'state', 'keys', 'unacknowledged', 'neighbours', 'reaches'], rows, cut);
 }

@@ -1,10 +1,11 @@
 import type { ActorSystem } from '../../actor-system/system/actor-system.ts';
 import type { AnyCluster } from '../../cluster/any-cluster.ts';
-import type { Commands } from '../scenario/command.ts';
-import { actorCommands } from './actor-commands.ts';
-import { withCommandsOf } from './cluster-shell.ts';
-import { readCommand, type ShellSystem } from './shell.ts';
-import type { ShellOutput, ShellScope } from './shell-language.ts';
+import { type Action, actionNamed } from '../scenario/actions.ts';
+import { Language, type Place } from '../scenario/language.ts';
+import { ACTOR_ACTIONS, actorCommands } from './actor-commands.ts';
+import { type ClusterCommands, commandsOf, readCommand, withSystem } from './cluster-commands.ts';
+import { isLocal } from './remedies.ts';
+import type { ShellScope } from './shell-language.ts';
 
 /** Runs shell commands that are entered on the inspector page. */
 export interface Prompt {
@@ -18,41 +19,45 @@ export interface Prompt {
 }
 
 const ENTRIES_MAX = 100;
-/** The page omits these commands: it has no shell to exit and shows its own help. */
-const TERMINAL_ONLY_COMMANDS: readonly string[] = ['exit', 'help'];
 
 /** Creates the inspector's prompt for a `synod start` cluster. The prompt uses its own client. */
 export function pagePrompt(cluster: AnyCluster): Prompt {
-  return withCommandsOf(cluster, (language, open) => promptOf(language, cluster, open));
+  return promptOf(commandsOf(cluster), cluster, isLocal(cluster) ? 'local' : 'remote');
 }
 
 /** Creates the inspector's prompt for user-defined machines. */
 export function actorPrompt(system: Pick<ActorSystem, 'start' | 'get'>): Prompt {
-  return promptOf(actorCommands, { nodes: [] }, async () => ({ system }));
+  return promptOf(
+    withSystem('module', actorCommands, async () => ({ system })),
+    { nodes: [] },
+    'local',
+    ACTOR_ACTIONS,
+  );
 }
 
-function promptOf<System>(
-  language: Commands<ShellScope, System & ShellOutput>,
-  cluster: ShellSystem['cluster'],
-  open: () => Promise<System>,
+function promptOf(
+  { protocol, commands, open }: ClusterCommands,
+  scope: ShellScope,
+  place: Place,
+  actions?: readonly Action[],
 ): Prompt {
-  let system: Promise<System> | undefined;
+  const language = new Language(protocol, place, commands, actions);
+  let opened: Promise<void> | undefined;
   return {
-    commands: Object.entries(language)
-      .filter(([name]) => !TERMINAL_ONLY_COMMANDS.includes(name))
-      .map(([name, { synopsis, meaning }]) => ({ name, synopsis, meaning })),
+    commands: language.offered.map(({ action: { name, meaning }, command: { synopsis } }) => ({
+      name,
+      synopsis,
+      meaning,
+    })),
     async run(line) {
+      if (actionNamed(line.trim())?.name === 'help') return language.names.join(', ');
       // Parse first, so that an invalid line is reported without waiting for the client to open.
-      const act = readCommand(language, line, cluster);
-      system ??= open();
+      const typed = readCommand(language, line, scope);
+      opened ??= open();
+      await opened;
       const printed: string[] = [];
-      await act({
-        ...(await system),
-        print: (text) => void printed.push(text),
-        note: (text) => void printed.push(text),
-        entriesMax: ENTRIES_MAX,
-        exit: () => {},
-      });
+      const print = (text: string): void => void printed.push(text);
+      await typed?.act({ print, note: print, isInteractive: true, entriesMax: ENTRIES_MAX });
       return printed.join('\n');
     },
   };

@@ -1,21 +1,23 @@
 import { SynodError } from '../../../actors/support/errors.ts';
+import { ChatStatus } from '../../applications/chat-service/chat-status.ts';
 import type { ChatService } from '../../applications/chat-service/client.ts';
 import type { Chatroom } from '../../applications/chatroom/client.ts';
 import type { KeyValueStore } from '../../applications/key-value-store/client.ts';
 import type { Client } from '../../client/client.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
-import { serviceCommands } from '../scenario/chat/service-commands.ts';
-import { type Argument, type Commands, command, text } from '../scenario/command.ts';
-import { key, prefix, value } from '../scenario/store-arguments.ts';
+import { NodeDownError, NoQuorumError } from '../../errors.ts';
+import { BOMB_MESSAGES_MAX } from '../scenario/chat/chat-grammar.ts';
 import {
-  faultCommands,
-  node,
-  printStatus,
-  type ShellOutput,
-  type ShellScope,
-  withHelpAndExit,
-} from './shell-language.ts';
-import { entryLine, printEntries } from './shell-values.ts';
+  describeResponse,
+  linesOfResponse,
+  type ServiceResponse,
+  type ServiceRun,
+  serviceCommands,
+} from '../scenario/chat/service-commands.ts';
+import { type Commands, command, optional, runningOn, text, wholeNumber } from '../scenario/command.ts';
+import { key, prefix, value } from '../scenario/store-arguments.ts';
+import { faultCommands, node, type ShellOutput, type ShellScope, statusCommand } from './shell-language.ts';
+import { printEntries, printEntry } from './shell-values.ts';
 
 /** Thrown when a command needs a majority and none is connected. */
 class NothingDoneError extends SynodError {
@@ -29,22 +31,7 @@ class NothingDoneError extends SynodError {
 
 /** The cluster, client and applications that the commands operate on. */
 export interface ReplicationSystem {
-  readonly cluster: Pick<
-    Cluster,
-    | 'nodes'
-    | 'hasQuorum'
-    | 'crash'
-    | 'fail'
-    | 'isUp'
-    | 'restart'
-    | 'disconnect'
-    | 'connect'
-    | 'addNode'
-    | 'removeNode'
-    | 'replaceNode'
-    | 'transferLeadership'
-    | 'status'
-  >;
+  readonly cluster: Cluster;
   /** The client that the store and the room use. */
   readonly client: Pick<Client, 'idle'>;
   readonly store: KeyValueStore;
@@ -55,28 +42,24 @@ export interface ReplicationSystem {
 
 type ShellSession = ReplicationSystem & ShellOutput;
 
-const optionalNode: Argument<ShellScope, number | undefined> = {
-  label: '[N]',
-  read: (line, scope) => (line.fork().word() === undefined ? undefined : node.read(line, scope)),
-};
-
 const plain = command<ShellScope, ShellSession, []>;
 const stringCommand = command<ShellScope, ShellSession, [string]>;
 const nodeCommand = command<ShellScope, ShellSession, [number]>;
 
 /** Shell commands for a cluster with a replicated log. */
-export const shellCommands: Commands<ShellScope, ShellSession> = withHelpAndExit({
+export const shellCommands: Commands<ShellScope, ShellSession> = {
   get: stringCommand({
     arguments: [key],
-    meaning: 'read a key; prints K = V or K = None',
-    async act({ cluster, store, print }, name) {
-      requireMajority(cluster);
-      print(entryLine(name, await store.get(name)));
+    example: 'colour',
+    async act(session, name) {
+      requireMajority(session.cluster);
+      printEntry(session, name, await session.store.get(name));
     },
   }),
   set: command<ShellScope, ShellSession, [string, string]>({
     arguments: [key, value],
-    meaning: 'store the rest of the line as a value',
+    example: 'colour blue',
+    details: 'The value is the rest of the line. Put a key with spaces, or an empty value, in double quotes.',
     async act({ cluster, store, note }, name, stored) {
       requireMajority(cluster);
       await store.put(name, stored);
@@ -85,7 +68,7 @@ export const shellCommands: Commands<ShellScope, ShellSession> = withHelpAndExit
   }),
   del: stringCommand({
     arguments: [key],
-    meaning: 'delete a key',
+    example: 'colour',
     async act({ cluster, store, note }, name) {
       requireMajority(cluster);
       note((await store.delete(name)) ? 'deleted' : 'key not found');
@@ -93,7 +76,7 @@ export const shellCommands: Commands<ShellScope, ShellSession> = withHelpAndExit
   }),
   scan: stringCommand({
     arguments: [prefix],
-    meaning: 'list the entries whose keys start with PREFIX',
+    example: 'col',
     async act(session, keyPrefix) {
       requireMajority(session.cluster);
       await printEntries(session, session.store.scan(keyPrefix, { limit: session.entriesMax + 1 }));
@@ -101,10 +84,10 @@ export const shellCommands: Commands<ShellScope, ShellSession> = withHelpAndExit
   }),
   send: stringCommand({
     arguments: [text('TEXT')],
-    meaning: 'send a message to the chat room',
+    example: 'hello',
     async act({ cluster, room, note }, message) {
       const sent = room.send(message);
-      if (cluster.hasQuorum()) return note(`message ${await sent}`);
+      if (cluster.hasQuorum()) return note(`sent as message ${await sent}`);
       // The room keeps waiting for a majority. Ignore the rejection that follows if the shell exits first.
       sent.catch(() => undefined);
       note('the message is queued until a majority is available: restart or connect nodes');
@@ -112,7 +95,6 @@ export const shellCommands: Commands<ShellScope, ShellSession> = withHelpAndExit
   }),
   log: plain({
     arguments: [],
-    meaning: 'print the chat room log',
     async act({ cluster, client, room, print, note }) {
       // Let queued messages commit first.
       if (cluster.hasQuorum()) await client.idle();
@@ -122,15 +104,14 @@ export const shellCommands: Commands<ShellScope, ShellSession> = withHelpAndExit
       if (lines.length === 0) note('no messages');
     },
   }),
-  ...serviceCommands<ShellScope, ShellSession>(),
+  ...runningOn(serviceCommands<ShellScope, ServiceRun>(), serviceRunOf),
   ...faultCommands<ShellSession>(
-    (id, cluster) =>
+    (id, { cluster }) =>
       `node ${id} is down${cluster.hasQuorum() ? '' : ', and no majority is left: restart one'}`,
     (cluster) => (cluster.hasQuorum() ? '' : ', and no majority is left: connect some nodes'),
   ),
   add: plain({
     arguments: [],
-    meaning: 'add a node (Raft)',
     async act({ cluster, note }) {
       requireMajority(cluster);
       note(`node ${await cluster.addNode()} is a voter`);
@@ -138,7 +119,7 @@ export const shellCommands: Commands<ShellScope, ShellSession> = withHelpAndExit
   }),
   remove: nodeCommand({
     arguments: [node],
-    meaning: 'remove a node, up or down (Raft)',
+    example: '2',
     async act({ cluster, note }, id) {
       requireMajority(cluster);
       await cluster.removeNode(id);
@@ -147,42 +128,73 @@ export const shellCommands: Commands<ShellScope, ShellSession> = withHelpAndExit
   }),
   replace: nodeCommand({
     arguments: [node],
-    meaning: 'replace a node, up or down, with a new one (Raft)',
+    example: '0',
     async act({ cluster, note }, id) {
       requireMajority(cluster);
       note(`node ${await cluster.replaceNode(id)} replaced node ${id}`);
     },
   }),
   transfer: command<ShellScope, ShellSession, [number | undefined]>({
-    arguments: [optionalNode],
-    meaning: 'transfer leadership to node N, or to the most up-to-date node (Raft)',
+    arguments: [optional(node, undefined)],
+    example: '1',
+    details: 'Without N, the most up-to-date node becomes the leader.',
     async act({ cluster, note }, to) {
       requireMajority(cluster);
       await cluster.transferLeadership(to);
       note(`node ${(await cluster.status()).leader ?? to} is the leader`);
     },
   }),
-  status: plain({
-    arguments: [],
-    meaning: 'show the state and progress of each node',
-    act: (session) => printReplicationStatus(session, session.cluster),
+  timeBombLeader: nodeCommand({
+    arguments: [wholeNumber('COUNT', 0, BOMB_MESSAGES_MAX)],
+    example: '1',
+    details: 'Heartbeats do not count, so make the leader work, as with set. With 0, it crashes immediately.',
+    async act({ cluster, note }, count) {
+      requireMajority(cluster);
+      // The messages of earlier commands must not count.
+      await cluster.settled();
+      await cluster.crashLeaderAfter(count);
+      if (count > 0)
+        note(`the leader will crash after ${count} more of its messages; a set makes it send some`);
+    },
   }),
-});
+  allClear: plain({
+    arguments: [],
+    async act({ cluster, client, note }) {
+      if (cluster.hasQuorum()) await client.idle();
+      await cluster.settled();
+      note(
+        cluster.hasQuorum()
+          ? 'the nodes that reach the majority have applied every command'
+          : 'nothing more can happen without a majority',
+      );
+    },
+  }),
+  printStore: nodeCommand({
+    arguments: [node],
+    example: '1',
+    details: 'A node that is cut off may have outdated values.',
+    async act(session, id) {
+      const { cluster, store, entriesMax } = session;
+      if (!cluster.isUp(id)) throw new NodeDownError(String(id));
+      await printEntries(session, store.scan('', { consistency: 'stale', node: id, limit: entriesMax + 1 }));
+    },
+  }),
+  status: statusCommand(
+    '"applied" is how far a node has applied the log, and "checkpoint" how far it has saved the result.',
+  ),
+};
+
+function serviceRunOf({ cluster, service, isInteractive, print, note }: ShellSession): ServiceRun {
+  const respond = (response: ServiceResponse): void => {
+    if (isInteractive && response.status === ChatStatus.failed && !cluster.hasQuorum())
+      throw new NoQuorumError(undefined, 0);
+    for (const line of isInteractive ? (response.items ?? []) : linesOfResponse(response)) print(line);
+    note(describeResponse(response, true));
+  };
+  return { service, isExplained: isInteractive, respond };
+}
 
 /** Fails fast instead of waiting for a timeout. @throws NothingDoneError if there is no quorum. */
 function requireMajority(cluster: Pick<Cluster, 'hasQuorum'>): void {
   if (!cluster.hasQuorum()) throw new NothingDoneError();
-}
-
-export async function printReplicationStatus(
-  output: Pick<ShellOutput, 'print'>,
-  cluster: Pick<Cluster, 'status'>,
-): Promise<void> {
-  const { nodes, cut } = await cluster.status();
-  const rows = nodes.map(({ node: id, up, leads, member, applied, durable }) => {
-    const role = leads ? 'leads' : member === 'learner' ? 'learns' : 'up';
-    return [id, up ? role : 'down', applied ?? '', durable ?? ''];
-  });
-  // An acknowledged write is durable in the journals long before a store has it in a checkpoint.
-  printStatus(output, ['node', 'state', 'applied', 'checkpoint'], rows, cut);
 }

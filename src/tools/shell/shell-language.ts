@@ -1,4 +1,4 @@
-import Table from 'cli-table3';
+import type { AnyCluster } from '../../cluster/any-cluster.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
 import {
   type Argument,
@@ -9,17 +9,18 @@ import {
   present,
 } from '../scenario/command.ts';
 import { LineError } from '../scenario/errors.ts';
+import { printStatus, statusOf } from './status.ts';
 
-/** The output and control functions that are available to every shell command. */
+/** The output functions that are available to every shell command. */
 export interface ShellOutput {
-  /** Prints a result. */
+  /** Prints one line of a result. */
   print(line: string): void;
   /** Prints an informational message on a terminal. Does nothing if the shell is used through a pipe. */
   note(line: string): void;
+  /** Whether a person reads the output. Results are then in words, and otherwise in a form for programs. */
+  readonly isInteractive: boolean;
   /** Maximum number of store entries that one command prints. Unlimited through a pipe. */
   readonly entriesMax: number;
-  /** Exits the shell after this command. */
-  exit(): void;
 }
 
 /** The node ids that arguments are validated against. */
@@ -39,44 +40,13 @@ export const node: Argument<ShellScope, number> = {
 const nodeA: Argument<ShellScope, number> = { ...node, label: 'A' };
 const nodeB: Argument<ShellScope, number> = { ...node, label: 'B' };
 
-/** Adds `help` and `exit` to a command table. */
-export function withHelpAndExit<Session extends ShellOutput>(
-  commands: Commands<ShellScope, Session>,
-): Commands<ShellScope, Session> {
-  const plain = command<ShellScope, Session, []>;
-  const all: Record<string, Command<ShellScope, Session>> = {
-    ...commands,
-    help: plain({
-      arguments: [],
-      meaning: 'show this list',
-      act: ({ print }) => print(helpText(all)),
-    }),
-    exit: plain({ arguments: [], meaning: 'exit the shell', act: (session) => session.exit() }),
-  };
-  return all;
-}
-
-/** Adds `inspect` to a command table that already has `help` and `exit`. */
-export function withInspect<Session extends ShellOutput>(
-  { help: _, exit: __, ...commands }: Commands<ShellScope, Session>,
-  open: () => Promise<string>,
-): Commands<ShellScope, Session> {
-  const inspect = command<ShellScope, Session, []>({
-    arguments: [],
-    meaning: 'open the inspector, and print its URL',
-    act: async ({ print }) => print(await open()),
-  });
-  return withHelpAndExit({ ...commands, inspect });
-}
-
 /** Defines a command that cuts or restores the link between two nodes. `act` returns the message to show. */
-export function linkCommand<Session extends ShellOutput>(
-  meaning: string,
+function linkCommand<Session extends ShellOutput>(
   act: (session: Session, a: number, b: number) => Promise<string>,
 ): Command<ShellScope, Session> {
   return command<ShellScope, Session, [number, number]>({
     arguments: [nodeA, nodeB],
-    meaning,
+    example: '0 1',
     async act(session, a, b) {
       if (a === b) throw new LineError(`cannot link node ${a} to itself`);
       session.note(await act(session, a, b));
@@ -84,13 +54,13 @@ export function linkCommand<Session extends ShellOutput>(
   });
 }
 
-export const failCommand = command<
+const failCommand = command<
   ShellScope,
   ShellOutput & { readonly cluster: Pick<Cluster, 'fail' | 'isUp'> },
   [number]
 >({
   arguments: [node],
-  meaning: "end a node's thread as a bug would; its watchdog restarts it",
+  example: '1',
   async act({ cluster, note }, id) {
     await cluster.fail(id);
     note(cluster.isUp(id) ? `the watchdog has restarted node ${id}` : `node ${id} stays down`);
@@ -106,56 +76,48 @@ export function faultCommands<
     readonly cluster: Pick<Cluster, 'crash' | 'fail' | 'isUp' | 'restart' | 'disconnect' | 'connect'>;
   },
 >(
-  afterCrash: (id: number, cluster: Session['cluster']) => string,
+  afterCrash: (id: number, session: Session) => string,
   afterDisconnect: (cluster: Session['cluster']) => string = () => '',
 ): Commands<ShellScope, Session> {
   const nodeCommand = command<ShellScope, Session, [number]>;
   return {
     crash: nodeCommand({
       arguments: [node],
-      meaning: 'crash a node immediately',
-      async act({ cluster, note }, id) {
-        await cluster.crash(id);
-        note(afterCrash(id, cluster));
+      example: '1',
+      async act(session, id) {
+        await session.cluster.crash(id);
+        session.note(afterCrash(id, session));
       },
     }),
     fail: failCommand,
     restart: nodeCommand({
       arguments: [node],
-      meaning: 'restart a node from its disk',
+      example: '1',
       async act({ cluster, note }, id) {
+        const wasUp = cluster.isUp(id);
         await cluster.restart(id);
-        note(`node ${id} is up`);
+        note(wasUp ? `node ${id} was already up` : `node ${id} is up`);
       },
     }),
-    disconnect: linkCommand<Session>('cut the link between two nodes', async ({ cluster }, a, b) => {
+    disconnect: linkCommand<Session>(async ({ cluster }, a, b) => {
       await cluster.disconnect(a, b);
       return `${a} and ${b} are disconnected${afterDisconnect(cluster)}`;
     }),
-    connect: linkCommand<Session>('restore the link between two nodes', async ({ cluster }, a, b) => {
+    connect: linkCommand<Session>(async ({ cluster }, a, b) => {
       await cluster.connect(a, b);
       return `${a} and ${b} are connected`;
     }),
   };
 }
 
-/** Prints a table with one row per node, followed by the links that are cut. */
-export function printStatus(
-  { print }: Pick<ShellOutput, 'print'>,
-  head: readonly string[],
-  rows: readonly (readonly (string | number)[])[],
-  cut: readonly (readonly [number, number])[],
-): void {
-  const table = new Table({ head: [...head], style: { head: [], border: [] } });
-  for (const row of rows) table.push([...row]);
-  print(table.toString());
-  if (cut.length > 0) print(`cut: ${cut.map(([a, b]) => `${a}-${b}`).join(' ')}`);
-}
-
-function helpText<Session>(commands: Commands<ShellScope, Session>): string {
-  const rows = Object.entries(commands).map(
-    ([name, { synopsis, meaning }]) => [`${name} ${synopsis}`, meaning] as const,
-  );
-  const width = Math.max(...rows.map(([usage]) => usage.length));
-  return rows.map(([usage, meaning]) => `${usage.padEnd(width)}  ${meaning}`).join('\n');
+/** @param details Explains the columns. */
+export function statusCommand(
+  details: string,
+): Command<ShellScope, ShellOutput & { readonly cluster: AnyCluster }> {
+  return command({
+    arguments: [],
+    details,
+    act: async ({ cluster, print, isInteractive }) =>
+      printStatus(await statusOf(cluster), print, isInteractive),
+  });
 }

@@ -1,6 +1,6 @@
 import { isBinary } from '../../../actors/encoding/plain-data.ts';
+import { inert } from '../../../actors/support/inert.ts';
 import type { StoreValue } from '../../client/eventual/steps.ts';
-import { escaped } from '../../support/text.ts';
 import type { ShellOutput } from './shell-language.ts';
 
 /*
@@ -13,13 +13,18 @@ const NOTHING = 'None';
 /** Maximum number of bytes shown for a binary value. */
 const BINARY_BYTES_MAX = 32;
 
-/** Matches line breaks and control characters that a terminal would interpret. */
-const CONTROLS = /(?!\t)[\p{Cc}\u2028\u2029]/u;
-const CONTROLS_LEFT_BY_JSON = /[\x7F-\x9F\u2028\u2029]/g;
-
 /** Formats an entry as `KEY = VALUE`, or `KEY = None` if the key is missing. */
 export function entryLine(name: string, stored: StoreValue | undefined): string {
-  return `${/\s/.test(name) ? quoted(name) : show(name)} = ${show(stored)}`;
+  return `${showKey(name)} = ${show(stored)}`;
+}
+
+/** Prints the result of `get`. */
+export function printEntry(
+  { print, isInteractive }: ShellOutput,
+  name: string,
+  stored: StoreValue | undefined,
+): void {
+  print(stored === undefined && isInteractive ? `${showKey(name)} has no value` : entryLine(name, stored));
 }
 
 /** Prints at most `entriesMax` entries. */
@@ -30,11 +35,15 @@ export async function printEntries(
   let shown = 0;
   for await (const [name, stored] of entries) {
     if (shown === entriesMax)
-      return note(`showing the first ${entriesMax} entries; use a prefix to narrow the list`);
+      return note(`showing the first ${entriesMax} entries; use scan with a prefix to narrow the list`);
     print(entryLine(name, stored));
     shown += 1;
   }
   if (shown === 0) note('no keys');
+}
+
+function showKey(name: string): string {
+  return /\s/.test(name) ? quoted(name) : show(name);
 }
 
 function show(stored: StoreValue | undefined): string {
@@ -47,10 +56,10 @@ function show(stored: StoreValue | undefined): string {
 
 function isPlain(text: string): boolean {
   return (
-    text !== NOTHING && text === text.trim() && !/^(?:"|<\d+ bytes>|$)/.test(text) && !CONTROLS.test(text)
+    text !== NOTHING && text === text.trim() && !/^(?:"|<\d+ bytes>|$)/.test(text) && inert(text) === text
   );
 }
 
 function quoted(text: string): string {
-  return JSON.stringify(text).replace(CONTROLS_LEFT_BY_JSON, escaped);
+  return inert(JSON.stringify(text));
 }

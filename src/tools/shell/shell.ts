@@ -2,19 +2,31 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { createInterface, type Interface } from 'node:readline';
 import { addAbortSignal, type Readable } from 'node:stream';
 import { SynodError } from '../../../actors/support/errors.ts';
+import { inert, inertLines } from '../../../actors/support/inert.ts';
 import { EXIT_BAD_INPUT, EXIT_FAILED, EXIT_OK } from '../../support/exit-status.ts';
-import { excerpt } from '../../support/text.ts';
 import { linesOfStream } from '../../support/text-file.ts';
-import { type Act, bindCommand, type Commands } from '../scenario/command.ts';
 import { LineError } from '../scenario/errors.ts';
-import { LineReader } from '../scenario/line-reader.ts';
 import { rejectOnAbort } from '../scenario/run-script.ts';
-import { type ShellOutput, type ShellScope, withInspect } from './shell-language.ts';
+import { inColumns } from './help.ts';
+import type { ShellOutput } from './shell-language.ts';
 import { colorsFor, type Output } from './terminal.ts';
 
 const HISTORY_LINES_MAX = 1000;
 /** Maximum number of entries that one command shows in an interactive shell. */
 const ENTRIES_MAX = 1000;
+
+/** After this long, the shell says that a command is still running. */
+const PATIENCE_MS = 3000;
+
+interface Outcome {
+  readonly status: number;
+  readonly problem?: string;
+}
+
+const UNREADABLE: Outcome = {
+  status: EXIT_BAD_INPUT,
+  problem: 'this line is not valid UTF-8 or UTF-16. Convert the input to UTF-8',
+};
 
 /** The streams and settings of a shell. */
 export interface ShellOptions {
@@ -23,57 +35,76 @@ export interface ShellOptions {
   readonly errors: Output;
   /** A banner that names the cluster and its data folder. Without a terminal, it becomes one line. */
   readonly greeting: string;
+  readonly suggestions: Suggestions;
   /** The file that persists the command history. */
   readonly historyFile: string | undefined;
   readonly signal: AbortSignal;
-  /** Starts the inspector unless it is running, and returns its URL. Adds the command `inspect`. */
-  readonly inspect?: () => Promise<string>;
 }
 
-/** The system that a shell operates on. */
-export interface ShellSystem {
-  readonly cluster: { readonly nodes: readonly number[] };
+/** The commands that the banner suggests at a terminal. */
+export type Suggestions = readonly (readonly [line: string, effect: string])[];
+
+/** What the shell provides to one line. */
+export interface LineContext extends ShellOutput {
+  /** Prints a problem that does not fail the command. In a pipe, it goes to standard error. */
+  warn(line: string): void;
+  /** Exits the shell after this line. */
+  exit(): void;
+  /** Aborted when the user no longer waits for the line. */
+  readonly signal: AbortSignal;
 }
 
-/** The command table of a shell. */
-type Language<System> = Commands<ShellScope, System & ShellOutput>;
+/** Gives the lines of a shell their meaning. */
+export interface Interpreter {
+  /** The commands that Tab completes. */
+  readonly names: readonly string[];
+  /** Must settle soon after the signal is aborted. @throws LineError if the line is invalid. */
+  run(line: string, context: LineContext): Promise<void>;
+}
 
 /**
  * Reads commands from a terminal (with a prompt) or from a pipe (without one) and runs them in order until
  * the input ends. A failed command does not stop the shell. For a pipe, resolves to the worst status of any
  * line: 2 for an invalid command, 1 for a failed one.
  */
-export function runShell<System extends ShellSystem>(
-  commands: Language<System>,
-  system: System,
-  options: ShellOptions,
-): Promise<number> {
-  const language = options.inspect === undefined ? commands : withInspect(commands, options.inspect);
-  const isKeyboard = options.input.isTTY === true && options.output.isTTY === true;
-  return isKeyboard ? fromKeyboard(language, system, options) : fromPipe(language, system, options);
+export function runShell(interpreter: Interpreter, options: ShellOptions): Promise<number> {
+  return isTerminal(options.input, options.output)
+    ? fromKeyboard(interpreter, options)
+    : fromPipe(interpreter, options);
 }
 
-async function fromPipe<System extends ShellSystem>(
-  language: Language<System>,
-  system: System,
+export function isTerminal(input: ShellOptions['input'], output: Output): boolean {
+  return input.isTTY === true && output.isTTY === true;
+}
+
+/** Waits for work, but rejects as soon as a signal is aborted. The work itself continues. */
+export async function untilAborted(work: void | Promise<void>, signal: AbortSignal): Promise<void> {
+  using aborted = rejectOnAbort(signal);
+  await Promise.race([work, aborted.promise]);
+}
+
+async function fromPipe(
+  interpreter: Interpreter,
   { input, output, errors, greeting, signal }: ShellOptions,
 ): Promise<number> {
-  errors.write(`synod: ${greeting.replaceAll('\n', '; ')}\n`);
+  errors.write(`synod: ${inert(greeting.replaceAll('\n', '; '))}\n`);
   let status = EXIT_OK;
   let exited = false;
-  const session: System & ShellOutput = {
-    ...system,
-    print: (line) => void output.write(`${line}\n`),
+  const context: LineContext = {
+    print: (line) => void output.write(`${inert(line)}\n`),
     note: () => {},
+    warn: (line) => void errors.write(`${inert(line)}\n`),
+    isInteractive: false,
+    signal,
     entriesMax: Number.POSITIVE_INFINITY,
     exit: () => {
       exited = true;
     },
   };
   let number = 0;
-  for await (const line of linesOfStream('<stdin>', addAbortSignal(signal, input))) {
+  for await (const line of linesOfStream(addAbortSignal(signal, input))) {
     number++;
-    const outcome = await runLine(language, line, session, signal);
+    const outcome = line === undefined ? UNREADABLE : await runLine(interpreter, line, context);
     if (outcome.problem !== undefined) errors.write(`line ${number}: ${outcome.problem}\n`);
     status = Math.max(status, outcome.status);
     if (exited || signal.aborted) break;
@@ -82,19 +113,16 @@ async function fromPipe<System extends ShellSystem>(
   return status;
 }
 
-async function fromKeyboard<System extends ShellSystem>(
-  language: Language<System>,
-  system: System,
-  options: ShellOptions,
-): Promise<number> {
-  const { input, output, greeting, historyFile, signal } = options;
+async function fromKeyboard(interpreter: Interpreter, options: ShellOptions): Promise<number> {
+  const { input, output, errors, greeting, suggestions, historyFile, signal } = options;
   const colors = colorsFor(output);
-  output.write(`${greeting}\n${colors.dim('Type help to list the commands. Tab completes, Ctrl-D exits')}\n`);
+  output.write(inertLines([greeting, 'Three things to try:', ...inColumns(suggestions), ''].join('\n')));
+  output.write(`${colors.dim('Type help to list the commands. Tab completes, Ctrl-D exits')}\n`);
   const lines = createInterface({
     input,
     output,
     prompt: colors.bold('synod> '),
-    completer: (line: string) => complete(Object.keys(language), line),
+    completer: (line: string) => complete(interpreter.names, line),
     history: historyFile === undefined ? [] : await readHistory(historyFile),
     historySize: HISTORY_LINES_MAX,
     removeHistoryDuplicates: true,
@@ -102,10 +130,15 @@ async function fromKeyboard<System extends ShellSystem>(
   const exiting = new AbortController();
   /** Aborted by Ctrl-C while a command runs. */
   let running: AbortController | undefined;
-  const session: System & ShellOutput = {
-    ...system,
-    print: (line) => void output.write(`${line}\n`),
-    note: (line) => void output.write(`${colors.dim(line)}\n`),
+  let isClosed = false;
+  lines.once('close', () => {
+    isClosed = true;
+  });
+  const context: Omit<LineContext, 'signal'> = {
+    print: (line) => void output.write(`${inert(line)}\n`),
+    note: (line) => void output.write(`${colors.dim(inert(line))}\n`),
+    warn: (line) => void output.write(`${colors.yellow(inert(line))}\n`),
+    isInteractive: true,
     entriesMax: ENTRIES_MAX,
     exit: () => exiting.abort(),
   };
@@ -123,11 +156,20 @@ async function fromKeyboard<System extends ShellSystem>(
   lines.prompt();
   for await (const line of lines) {
     running = new AbortController();
-    const { problem } = await runLine(language, line, session, AbortSignal.any([running.signal, signal]));
+    const notice = setTimeout(
+      () => errors.write(`${colors.dim('still running; Ctrl-C stops waiting')}\n`),
+      PATIENCE_MS,
+    );
+    const { problem } = await runLine(interpreter, line, {
+      ...context,
+      signal: AbortSignal.any([running.signal, signal]),
+    });
+    clearTimeout(notice);
     running = undefined;
     if (problem !== undefined) output.write(`${colors.red(problem)}\n`);
     if (exiting.signal.aborted || signal.aborted) break;
-    lines.prompt();
+    // Ctrl-D may have followed lines that were typed ahead.
+    if (!isClosed) lines.prompt();
   }
   if (lines.line !== '' || !exiting.signal.aborted) output.write('\n');
   signal.removeEventListener('abort', stop);
@@ -136,42 +178,24 @@ async function fromKeyboard<System extends ShellSystem>(
 }
 
 /** Runs one line and returns its exit status and any error message. */
-async function runLine<System extends ShellSystem>(
-  language: Language<System>,
-  line: string,
-  session: System & ShellOutput,
-  signal: AbortSignal,
-): Promise<{ readonly status: number; readonly problem?: string }> {
+async function runLine(interpreter: Interpreter, line: string, context: LineContext): Promise<Outcome> {
   try {
-    using aborted = rejectOnAbort(signal);
-    await Promise.race([readCommand(language, line, session.cluster)(session), aborted.promise]);
+    await interpreter.run(line, context);
     return { status: EXIT_OK };
   } catch (error) {
-    if (error instanceof LineError) return { status: EXIT_BAD_INPUT, problem: error.message };
-    if (error instanceof SynodError)
-      return { status: EXIT_FAILED, problem: `${error.message} (${error.code})` };
-    throw error;
+    if (error instanceof LineError) return { status: EXIT_BAD_INPUT, problem: inertLines(error.message) };
+    // A signal that ends the process is no problem of the line.
+    if (error === context.signal.reason) throw error;
+    const problem =
+      error instanceof SynodError ? `${error.message} (${error.code})` : `the command has failed: ${error}`;
+    return { status: EXIT_FAILED, problem: inertLines(problem) };
   }
 }
 
-/** Parses a line into an action. @throws LineError if the line is invalid. */
-export function readCommand<Session>(
-  language: Commands<ShellScope, Session>,
-  line: string,
-  { nodes }: ShellSystem['cluster'],
-): Act<Session> {
-  const reader = new LineReader(line);
-  const name = reader.word();
-  if (name === undefined || name.startsWith('#')) return () => {};
-  const command = Object.hasOwn(language, name) ? language[name] : undefined;
-  if (command === undefined)
-    throw new LineError(`unknown command "${excerpt(name)}". Type help to list the commands`);
-  return bindCommand(name, command, reader, { nodes });
-}
-
 function complete(names: readonly string[], line: string): [string[], string] {
-  const found = names.filter((name) => name.startsWith(line.trimStart()));
-  return [found.map((name) => `${name} `), line];
+  const start = line.replace(/^\s*(?:help\s+)?/i, '');
+  const found = names.filter((name) => name.toLowerCase().startsWith(start.toLowerCase()));
+  return [found.map((name) => `${name} `), start];
 }
 
 function clearLine(lines: Interface): void {
@@ -182,7 +206,10 @@ function clearLine(lines: Interface): void {
 /** Reads the command history, most recent line first. Returns an empty array if the file cannot be read. */
 export async function readHistory(file: string): Promise<string[]> {
   try {
-    return (await readFile(file, 'utf8')).split('\n').filter((line) => line !== '');
+    return (await readFile(file, 'utf8'))
+      .split('\n')
+      .filter((line) => line !== '')
+      .map(inert);
   } catch {
     return [];
   }

@@ -1,25 +1,24 @@
 import { SynodError } from '../../../actors/support/errors.ts';
 import type { AbortReason, Transaction } from '../../client/transactions/transaction.ts';
 import type { TransactionClient } from '../../client/transactions/transaction-client.ts';
-import type { TransactionCluster } from '../../cluster/transactions/transaction-cluster.ts';
+import type {
+  TransactionCluster,
+  TransactionMessageType,
+} from '../../cluster/transactions/transaction-cluster.ts';
 import {
+  NodeDownError,
   NoFollowerError,
   NoLeaderError,
   TransactionOpenError,
   UnknownTransactionError,
 } from '../../errors.ts';
-import { type Commands, command } from '../scenario/command.ts';
+import { type Argument, type Command, type Commands, command, labelled } from '../scenario/command.ts';
+import { LineError } from '../scenario/errors.ts';
 import { key, prefix, value } from '../scenario/store-arguments.ts';
+import { MESSAGE_DETAILS, message, voteDelay } from '../scenario/transactions/fault-arguments.ts';
 import { journalLine } from '../scenario/transactions/transaction-run.ts';
-import {
-  faultCommands,
-  node,
-  printStatus,
-  type ShellOutput,
-  type ShellScope,
-  withHelpAndExit,
-} from './shell-language.ts';
-import { entryLine, printEntries } from './shell-values.ts';
+import { faultCommands, node, type ShellOutput, type ShellScope, statusCommand } from './shell-language.ts';
+import { printEntries, printEntry } from './shell-values.ts';
 
 const LEADER = 0;
 const ABORT_REASONS: Readonly<Record<AbortReason, string>> = {
@@ -39,23 +38,7 @@ class AbortedError extends SynodError {
 
 /** The cluster and client that the commands operate on. */
 export interface TransactionSystem {
-  readonly cluster: Pick<
-    TransactionCluster,
-    | 'nodes'
-    | 'coordinator'
-    | 'canDecide'
-    | 'isUp'
-    | 'crash'
-    | 'fail'
-    | 'restart'
-    | 'settled'
-    | 'disconnect'
-    | 'connect'
-    | 'addNode'
-    | 'store'
-    | 'journal'
-    | 'status'
-  >;
+  readonly cluster: TransactionCluster;
   readonly client: Pick<TransactionClient, 'begin' | 'get' | 'open'>;
 }
 
@@ -65,29 +48,42 @@ const plain = command<ShellScope, Session, []>;
 const stringCommand = command<ShellScope, Session, [string]>;
 const nodeCommand = command<ShellScope, Session, [number]>;
 
+const follower: Argument<ShellScope, number> = {
+  label: node.label,
+  read(line, scope) {
+    const id = node.read(line, scope);
+    if (id === LEADER) throw new LineError(`node ${LEADER} does not vote. The followers are numbered from 1`);
+    return id;
+  },
+};
+
 /** Shell commands for a two-phase commit cluster. */
-export const transactionCommands: Commands<ShellScope, Session> = withHelpAndExit<Session>({
+export const transactionCommands: Commands<ShellScope, Session> = {
   get: stringCommand({
     arguments: [key],
-    meaning: 'read a key, waiting for undecided writes; prints K = V or K = None',
-    async act({ cluster, client, print }, name) {
+    example: 'colour',
+    details: 'Waits while a write of the key is undecided.',
+    async act(session, name) {
+      const { cluster, client } = session;
       if (followersUp(cluster).length === 0) throw new NoFollowerError('a read');
-      print(entryLine(name, await (client.open ?? client).get(name)));
+      if (session.isInteractive) await requireDecided(cluster, name);
+      printEntry(session, name, await (client.open ?? client).get(name));
     },
   }),
   set: command<ShellScope, Session, [string, string]>({
     arguments: [key, value],
-    meaning: 'store the rest of the line as a value; in a transaction, on commit',
+    example: 'colour blue',
+    details:
+      'The value is the rest of the line. Put a key with spaces, or an empty value, in double quotes. Outside a transaction, it commits by itself.',
     act: (session, name, stored) => change(session, (transaction) => transaction.put(name, stored), 'stored'),
   }),
   del: stringCommand({
     arguments: [key],
-    meaning: 'delete a key; in a transaction, on commit',
+    example: 'colour',
     act: (session, name) => change(session, (transaction) => transaction.delete(name), 'deleted'),
   }),
   begin: plain({
     arguments: [],
-    meaning: 'begin a transaction: the following commands take effect atomically',
     act({ client, note }) {
       if (client.open !== undefined) throw new TransactionOpenError();
       client.begin();
@@ -96,7 +92,6 @@ export const transactionCommands: Commands<ShellScope, Session> = withHelpAndExi
   }),
   commit: plain({
     arguments: [],
-    meaning: 'commit the transaction; prints committed, or aborted with the reason',
     async act({ cluster, client, print }) {
       const transaction = requireTransaction(client, 'a commit');
       requireLeader(cluster, 'a commit');
@@ -106,7 +101,6 @@ export const transactionCommands: Commands<ShellScope, Session> = withHelpAndExi
   }),
   abort: plain({
     arguments: [],
-    meaning: 'discard the transaction',
     act({ client, note }) {
       requireTransaction(client, 'an abort').abort();
       note('transaction discarded');
@@ -114,7 +108,7 @@ export const transactionCommands: Commands<ShellScope, Session> = withHelpAndExi
   }),
   scan: stringCommand({
     arguments: [prefix],
-    meaning: 'list the committed entries on one follower whose keys start with PREFIX',
+    example: 'col',
     async act(session, keyPrefix) {
       const { cluster } = session;
       // The decision may not have arrived at the follower yet.
@@ -128,23 +122,64 @@ export const transactionCommands: Commands<ShellScope, Session> = withHelpAndExi
       );
     },
   }),
-  ...faultCommands<Session>(describeCrash),
+  ...faultCommands<Session>((id, { cluster }) => describeCrash(id, cluster)),
   add: plain({
     arguments: [],
-    meaning: 'add a follower',
     async act({ cluster, note }) {
       requireLeader(cluster, 'a change of followers');
       note(`node ${await cluster.addNode()} is a voter`);
     },
   }),
-  status: plain({
-    arguments: [],
-    meaning: 'show the state, undecided groups and journal record count of each node',
-    act: (session) => printTransactionStatus(session, session.cluster),
+  voteNo: nodeCommand({
+    arguments: [follower],
+    example: '1',
+    async act({ cluster, note }, id) {
+      requireUp(cluster, id);
+      await cluster.voteNo(id);
+      note(`node ${id} will vote no; a set starts the next vote`);
+    },
   }),
+  delayVote: command<ShellScope, Session, [number, number]>({
+    arguments: [follower, labelled(voteDelay, 'MS')],
+    example: '1 200',
+    async act({ cluster, note }, id, ms) {
+      requireUp(cluster, id);
+      await cluster.delayVote(id, ms);
+      note(`node ${id} will vote ${ms} ms late; a set starts the next vote`);
+    },
+  }),
+  crashBefore: crashAt('before', '0 COMMIT'),
+  crashAfter: crashAt('after', '1 VOTE-YES'),
+  allClear: plain({
+    arguments: [],
+    async act({ cluster, note }) {
+      await cluster.settled();
+      const { nodes } = await cluster.status();
+      note(
+        nodes.some(({ pending = 0 }) => pending > 0)
+          ? 'a transaction waits for a node that is down or cut off; status shows where'
+          : 'no transaction is pending',
+      );
+    },
+  }),
+  printStore: nodeCommand({
+    arguments: [node],
+    example: '1',
+    async act(session, id) {
+      const { cluster, note } = session;
+      if (id === LEADER) return note(`node ${LEADER} stores no keys; only the followers do`);
+      await cluster.settled();
+      requireUp(cluster, id);
+      await printEntries(session, (await cluster.store(id)) ?? []);
+    },
+  }),
+  status: statusCommand(
+    '"pending" counts the unfinished rounds of voting, and "records" the records in the journal.',
+  ),
   journal: nodeCommand({
     arguments: [node],
-    meaning: 'print the journal of a node: transaction, record, writes',
+    example: '1',
+    details: 'Each line has a transaction, its record, and its writes.',
     async act({ cluster, print, note }, id) {
       const records = await cluster.journal(id);
       if (records === undefined) return note(`node ${id} is down`);
@@ -152,7 +187,39 @@ export const transactionCommands: Commands<ShellScope, Session> = withHelpAndExi
       if (records.length === 0) note('nothing is pending');
     },
   }),
-});
+};
+
+function crashAt(moment: 'before' | 'after', example: string): Command<ShellScope, Session> {
+  return command<ShellScope, Session, [number, TransactionMessageType]>({
+    arguments: [node, message],
+    example,
+    details: MESSAGE_DETAILS,
+    async act({ cluster, note }, id, type) {
+      // The messages of earlier transactions must not count.
+      await cluster.settled();
+      requireUp(cluster, id);
+      if (moment === 'before') cluster.crashBefore(id, type);
+      else cluster.crashAfter(id, type);
+      note(`node ${id} will crash ${moment} it sends ${type}; a set starts the next transaction`);
+    },
+  });
+}
+
+function requireUp(cluster: TransactionCluster, id: number): void {
+  if (!cluster.isUp(id)) throw new NodeDownError(String(id));
+}
+
+/** Fails fast instead of waiting for a decision that no node can send. */
+async function requireDecided(cluster: TransactionCluster, name: string): Promise<void> {
+  if (cluster.canDecide()) return;
+  // The followers may yet learn the decision from each other.
+  await cluster.settled();
+  if (await cluster.canRead(name)) return;
+  throw new SynodError(
+    'SYNOD_NO_LEADER',
+    'the key is blocked: the followers have voted to change it, and no leader can tell them the decision',
+  );
+}
 
 async function change(
   { cluster, client, note }: Session,
@@ -205,23 +272,4 @@ function followersUp(cluster: Session['cluster']): number[] {
 
 function describeAbort(reason: AbortReason | undefined): string {
   return reason === undefined ? 'the reason is unknown' : ABORT_REASONS[reason];
-}
-
-function stateOf(role: 'leader' | 'follower' | 'learner' | undefined): string {
-  if (role === 'leader') return 'leads';
-  return role === 'learner' ? 'learns' : 'up';
-}
-
-export async function printTransactionStatus(
-  output: Pick<ShellOutput, 'print'>,
-  cluster: Pick<TransactionCluster, 'status'>,
-): Promise<void> {
-  const { nodes, cut } = await cluster.status();
-  const rows = nodes.map(({ node: id, up, role, pending, records }) => [
-    id,
-    up ? stateOf(role) : 'down',
-    pending ?? '',
-    records ?? '',
-  ]);
-  printStatus(output, ['node', 'state', 'pending', 'records'], rows, cut);
 }

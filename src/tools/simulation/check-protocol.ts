@@ -1,4 +1,5 @@
 import { BadOptionError, SynodError } from '../../../actors/support/errors.ts';
+import { emitWarning } from '../../../actors/support/inert.ts';
 import { moduleUrlOf } from '../../../actors/support/module-files.ts';
 import { checkOption, checkOptions, optionsOf, whole } from '../../../actors/support/options.ts';
 import { MODULE } from '../../cluster/programs/start-program.ts';
@@ -65,7 +66,7 @@ export async function checkProtocol(module: URL | string, options: CheckProtocol
     }
   }
   for (const note of allNotes)
-    process.emitWarning(new SynodError('SYNOD_PROTOCOL_NOTE', `${protocol.name}: ${note}`));
+    emitWarning(new SynodError('SYNOD_PROTOCOL_NOTE', `${protocol.name}: ${note}`));
   const model = isDefinedProtocol(protocol) ? protocol.definition.model : undefined;
   if (model !== undefined && calls === 0)
     throw new BadOptionError(

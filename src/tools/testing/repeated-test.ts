@@ -1,5 +1,7 @@
 /* The parts that `testCrashes` and `testRaces` share. */
+
 import { realClock } from '../../../actors/platform/real-time.ts';
+import { emitWarning } from '../../../actors/support/inert.ts';
 import { checkOptions, type Rule } from '../../../actors/support/options.ts';
 import { TimeoutError } from '../../errors.ts';
 import { ExpiredWaits } from './expired-waits.ts';
@@ -33,7 +35,7 @@ export function optionsOfRuns<Options extends AnyTestOptions>(
   const expiredWaits = new ExpiredWaits();
   const printed = new Set<string>();
   const printOnce = (warning: Error): void => {
-    if (!printed.has(warning.message)) process.emitWarning(warning);
+    if (!printed.has(warning.message)) emitWarning(warning);
     printed.add(warning.message);
   };
   return async () => {

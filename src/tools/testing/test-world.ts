@@ -1,6 +1,7 @@
 import type { ProgramReference } from '../../../actors/core/program.ts';
 import { pause } from '../../../actors/core/world.ts';
 import { SimulatedHost } from '../../../actors/hosts/simulated/simulated-host.ts';
+import { emitWarning } from '../../../actors/support/inert.ts';
 import { warningCallback } from '../../../actors/support/isolated-callback.ts';
 import { checkOption, checkOptions, milliseconds, required } from '../../../actors/support/options.ts';
 import { scope as actorScope } from '../../../machines/actor-system/api/scope.ts';
@@ -109,7 +110,7 @@ export class TestWorld {
       if (loop !== undefined) this.#driver.fail(loop);
       this.onDeed?.(deed);
     });
-    const onWarning = options.onWarning ?? ((warning: Error) => process.emitWarning(warning));
+    const onWarning = options.onWarning ?? emitWarning;
     const realWork = new RealWork(realWaitMs, this.#activity, expiredWaits, warningCallback(onWarning));
     this.#realWork = realWork;
     let hasTicks = false;

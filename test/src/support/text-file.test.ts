@@ -84,12 +84,13 @@ describe('reading text input', () => {
             bytes.subarray(index * size, (index + 1) * size),
           );
           const read: string[] = [];
-          for await (const line of linesOfStream('f', Readable.from(pieces))) read.push(line);
+          for await (const line of linesOfStream(Readable.from(pieces))) read.push(line);
           expect(read).to.deep.equal(lines);
         }
-    const foreign = linesOfStream('f', Readable.from([Buffer.from(TEXT, 'latin1')]));
-    const error = await foreign.next().catch((cause: unknown) => cause);
-    expect(error).to.be.instanceOf(UnreadableTextError);
+    const mixed = [];
+    for await (const line of linesOfStream(Readable.from([Buffer.from('a\nGrüße\nb', 'latin1')])))
+      mixed.push(line);
+    expect(mixed).to.deep.equal(['a', undefined, 'b']);
   });
 
   it('reads a file and strips its byte order mark', async () => {

@@ -1,4 +1,5 @@
 import { TEXT_BYTES_MAX } from '../../../applications/chatroom/application.ts';
+import type { ProtocolKind } from '../actions.ts';
 import { bounded, command, text, wholeNumber } from '../command.ts';
 import type { Grammar } from '../grammar.ts';
 import { client, clientCount, StartScope, server, serverCount } from '../server-ids.ts';
@@ -6,7 +7,7 @@ import { sharedCommands } from '../shared-commands.ts';
 import { ChatRun } from './chat-run.ts';
 import type { OpenChatSystem } from './chat-system.ts';
 
-const BOMB_MESSAGES_MAX = 1_000_000;
+export const BOMB_MESSAGES_MAX = 1_000_000;
 const SKIPPED_SLOTS_MAX = 10_000;
 
 const none = command<StartScope, ChatRun, []>;
@@ -16,53 +17,60 @@ const one = command<StartScope, ChatRun, [number]>;
  * Returns the grammar of chat scripts, in which servers replicate a chat room and clients send messages to
  * it.
  */
-export function chatGrammar(openSystem: OpenChatSystem): Grammar<StartScope, ChatRun> {
+export function chatGrammar(
+  openSystem: OpenChatSystem,
+  protocol: ProtocolKind = 'paxos',
+): Grammar<StartScope, ChatRun> {
   return {
+    protocol,
     commands: {
       ...sharedCommands({ client, server }),
       start: command<StartScope, ChatRun, [number, number]>({
         arguments: [serverCount, clientCount],
-        meaning: 'starts S servers and C clients; server 0 is the first leader',
+        example: '3 1',
+        details: 'S servers and C clients are each numbered from 0. Server 0 is the first leader.',
         declare: (scope, servers, clients) => scope.declare(servers, clients),
         act: (run, servers, clients) => run.start(servers, clients),
       }),
-      sendMessage: command<StartScope, ChatRun, [number, string]>({
+      send: command<StartScope, ChatRun, [number, string]>({
         arguments: [client, bounded(text('text'), TEXT_BYTES_MAX)],
-        meaning: 'client c sends the rest of the line; does not wait',
+        example: '0 hello',
+        details: 'Does not wait.',
         act: (run, sender, message) => run.sendMessage(sender, message),
       }),
-      crashServer: one({
+      crash: one({
         arguments: [server],
-        meaning: 'crashes server s immediately',
+        example: '1',
         act: (run, id) => run.crashServer(id),
       }),
-      restartServer: one({
+      restart: one({
         arguments: [server],
-        meaning: 'restarts server s from its disk; waits until it is up',
+        example: '1',
         act: (run, id) => run.restartServer(id),
       }),
       timeBombLeader: one({
         arguments: [wholeNumber('n', 0, BOMB_MESSAGES_MAX)],
-        meaning: 'crashes the leader after n more messages to other servers',
+        example: '1',
+        details: 'Heartbeats do not count. With 0, the leader crashes immediately.',
         act: (run, messages) => run.timeBombLeader(messages),
       }),
       allClear: none({
         arguments: [],
-        meaning: 'waits until the room is idle or no progress is possible',
         act: (run) => run.allClear(),
       }),
       skipSlots: one({
         arguments: [wholeNumber('k', 0, SKIPPED_SLOTS_MAX)],
-        meaning: 'waits like allClear, then leaves k slots empty',
+        example: '2',
         act: (run, slots) => run.skipSlots(slots),
       }),
-      printChatLog: one({
+      log: one({
         arguments: [client],
-        meaning: 'prints the log of client c: <slot> <sender>: <text>',
+        example: '0',
+        details: 'Prints the log of client c as "<slot> <sender>: <text>".',
         act: (run, id) => run.printChatLog(id),
       }),
     },
-    scope: () => new StartScope(),
+    scope: (original) => new StartScope('start S C', original),
     allow: (scope, name) => scope.allow(name),
     open: (environment) => new ChatRun(environment, openSystem),
   };

@@ -4,6 +4,7 @@ import { type ChatServiceClient, chatServiceThrough } from '../../../application
 import type { Environment, ScenarioRun } from '../grammar.ts';
 import { type ScriptStore, type SharedRun, unreachable } from '../shared-commands.ts';
 import type { ChatMember, ChatSystem, OpenChatSystem } from './chat-system.ts';
+import { describeResponse, linesOfResponse, type ServiceResponse } from './service-commands.ts';
 
 /** The polling interval of waits. */
 const POLL_MS = 2;
@@ -46,6 +47,15 @@ export class ChatRun implements ScenarioRun, SharedRun {
 
   print(line: string): void {
     this.#environment.print(line);
+  }
+
+  get isExplained(): boolean {
+    return this.#environment.note !== undefined;
+  }
+
+  respond(response: ServiceResponse): void {
+    for (const line of linesOfResponse(response)) this.print(line);
+    this.#environment.note?.(describeResponse(response, this.#cluster.hasQuorum()));
   }
 
   async start(servers: number, clients: number): Promise<void> {
@@ -172,7 +182,10 @@ export class ChatRun implements ScenarioRun, SharedRun {
       await Promise.all(this.#outstanding);
       await Promise.all(this.#members.map(({ room }) => room.caughtUp(this.#length)));
     });
-    if (this.#failure !== undefined) throw this.#failure.cause;
+    // At a prompt, the run continues after a failure.
+    const failure = this.#failure;
+    this.#failure = undefined;
+    if (failure !== undefined) throw failure.cause;
   }
 
   /**

@@ -11,9 +11,11 @@ const key = bounded(scriptKey, KEY_BYTES_MAX);
 const value = bounded(scriptValue, VALUE_BYTES_MAX - 8);
 
 /**
- * Commands unique to this grammar. A script that starts with one of them is detected as an `eventual` script.
+ * A script that names no protocol is an `eventual` script if it starts with one of these words.
  */
 export const EVENTUAL_COMMANDS = [
+  'join',
+  'move',
   'joinServer',
   'killServer',
   'joinClient',
@@ -36,70 +38,75 @@ const connectionCommand = command<SharedIds, EventualRun, [Connection]>;
  */
 export function eventualGrammar(options: EventualRunOptions): Grammar<SharedIds, EventualRun> {
   return {
+    protocol: 'eventual',
     commands: {
-      joinServer: one({
+      join: one({
         arguments: [server],
-        meaning:
-          'starts server s, from its disk if it has run before, and connects it to all running servers',
+        example: '1',
         act: (run, id) => run.joinServer(id),
       }),
-      killServer: one({
+      crash: one({
         arguments: [server],
-        meaning: 'crashes server s immediately',
+        example: '1',
         act: (run, id) => run.killServer(id),
       }),
-      joinClient: two({
+      restart: one({
+        arguments: [server],
+        example: '1',
+        details: 'Unlike join, it restores no link.',
+        act: (run, id) => run.restartServer(id),
+      }),
+      move: two({
         arguments: [client, server],
-        meaning: 'starts client c if necessary and connects it to server s',
+        example: '5 0',
+        details: 'Starts client c if necessary. Servers and clients share one range of numbers.',
         act: (run, id, to) => run.connectClient(id, to),
       }),
-      breakConnection: connectionCommand({
+      disconnect: connectionCommand({
         arguments: [connection],
-        meaning: 'disconnects two servers, or a client and a server',
+        example: '0 1',
+        details: 'Each end is a server or a client.',
         act: (run, link) => run.breakConnection(link),
       }),
-      createConnection: connectionCommand({
+      connect: connectionCommand({
         arguments: [connection],
-        meaning: 'connects two servers, or moves a client to a server',
+        example: '0 1',
+        details: 'If one end is a client, it moves to that server.',
         act: (run, link) => run.createConnection(link),
       }),
-      restoreConnection: connectionCommand({
-        arguments: [connection],
-        meaning: 'alias for createConnection',
-        act: (run, link) => run.createConnection(link),
-      }),
-      stabilize: none({
+      allClear: none({
         arguments: [],
-        meaning: 'waits until all connected servers have converged',
         act: (run) => run.stabilize(),
       }),
       printStore: one({
         arguments: [server],
-        meaning: 'prints the entries of server s as key:value, sorted by key',
+        example: '0',
         act: (run, id) => run.printStore(id),
       }),
-      put: command<SharedIds, EventualRun, [number, string, string]>({
+      set: command<SharedIds, EventualRun, [number, string, string]>({
         arguments: [client, key, value],
-        meaning: 'client c stores a value',
+        example: '5 colour blue',
         act: (run, id, name, stored) => run.put(id, name, stored),
       }),
       get: keyCommand({
         arguments: [client, key],
-        meaning: 'prints key:value, key:ERR_KEY, key:ERR_DEP, or key:ERR_CONN',
+        example: '5 colour',
+        details:
+          'Prints key:value, key:ERR_KEY if it has no value, or key:ERR_CONN if no server can respond. Prints key:ERR_DEP if the server lacks a write that the client has read or made.',
         act: (run, id, name) => run.get(id, name),
       }),
-      delete: keyCommand({
+      del: keyCommand({
         arguments: [client, key],
-        meaning: 'client c deletes a key',
+        example: '5 colour',
         act: (run, id, name) => run.delete(id, name),
       }),
       sleep: one({
         arguments: [wholeNumber('ms', 0, SLEEP_MS_MAX)],
-        meaning: 'waits for ms milliseconds',
+        example: '100',
         act: (run, ms) => run.sleep(ms),
       }),
     },
-    scope: () => new SharedIds(),
+    scope: (original) => new SharedIds(original),
     allow: () => {},
     open: (environment) => new EventualRun(environment, options),
   };

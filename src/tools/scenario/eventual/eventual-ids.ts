@@ -16,6 +16,10 @@ export class SharedIds {
   readonly #kinds = new Map<number, Kind>();
   readonly #counts: Record<Kind, number> = { server: 0, client: 0 };
 
+  constructor(original?: SharedIds) {
+    if (original !== undefined) for (const [id, kind] of original.#kinds) this.use(id, kind);
+  }
+
   kindOf(id: number): Kind | undefined {
     return this.#kinds.get(id);
   }
@@ -56,8 +60,7 @@ export const connection: Argument<SharedIds, Connection> = {
     if (kinds[0] === 'client') return betweenClientAndServer(ids, a, b);
     if (kinds[1] === 'client') return betweenClientAndServer(ids, b, a);
     for (const [index, id] of [a, b].entries()) {
-      if (kinds[index] === undefined)
-        throw new LineError(`${id} has not joined yet. Use joinServer or joinClient first`);
+      if (kinds[index] === undefined) throw new LineError(`${id} has not joined yet. Use join or move first`);
     }
     return { between: 'servers', a, b };
   },

@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { SynodError } from '../../../../actors/support/errors.ts';
 import type { EventualClient } from '../../../client/eventual/eventual-client.ts';
 import type { StoreValue } from '../../../client/eventual/steps.ts';
 import type { EventualCluster } from '../../../cluster/eventual/eventual-cluster.ts';
@@ -18,6 +19,7 @@ export interface StoreSystem
     | 'isUp'
     | 'join'
     | 'crash'
+    | 'restart'
     | 'connect'
     | 'disconnect'
     | 'stabilize'
@@ -82,6 +84,13 @@ export class EventualRun implements ScenarioRun {
     if (this.#has(id)) await this.#system?.crash(id);
   }
 
+  async restartServer(id: number): Promise<void> {
+    await this.writesDone();
+    if (!this.#has(id))
+      throw new SynodError('SYNOD_NO_SUCH_NODE', `server ${id} has never run. Start it with "join ${id}"`);
+    await this.#system!.restart(id);
+  }
+
   async connectClient(id: number, server: number): Promise<void> {
     await this.writesDone();
     await this.#attach(id, server);
@@ -141,7 +150,10 @@ export class EventualRun implements ScenarioRun {
   /** Waits until all writes are on disk. @throws the error of the first failed write. */
   async writesDone(): Promise<void> {
     if (this.#inFlight > 0) await this.#below(1);
-    if (this.#failure !== undefined) throw this.#failure.cause;
+    // At a prompt, the run continues after a failure.
+    const failure = this.#failure;
+    this.#failure = undefined;
+    if (failure !== undefined) throw failure.cause;
   }
 
   async describe(): Promise<string> {

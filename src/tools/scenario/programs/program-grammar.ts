@@ -16,40 +16,43 @@ const commands: Commands<StartScope, ProgramRun> = {
   ...linkCommands(server),
   start: numberCommand({
     arguments: [labelled(serverCount, 'N')],
-    meaning: 'starts nodes 0 to N - 1',
+    example: '3',
+    details: 'The nodes are numbered from 0.',
     declare: (scope, nodes) => scope.declare(nodes, 0),
     act: (run, nodes) => run.start(nodes),
   }),
   request: command<StartScope, ProgramRun, [Address, Message]>({
     arguments: [anyAddress, message],
-    meaning: 'sends a message; prints the response as JSON, or ERR_CONN',
+    example: '0/server {"type":"read"}',
+    details: 'Prints the response as JSON, or ERR_CONN.',
     act: (run, to, request) => run.request(to, request),
   }),
   printState: command<StartScope, ProgramRun, [Address]>({
     arguments: [anyAddress],
-    meaning: 'prints the state value of an actor, ERR_ACTOR or ERR_CONN',
+    example: '0/server',
+    details: 'Prints the state value, ERR_ACTOR or ERR_CONN.',
     act: (run, actor) => run.printState(actor),
   }),
   awaitState: command<StartScope, ProgramRun, [Address, StateValue]>({
     arguments: [anyAddress, stateValue],
-    meaning: 'waits until an actor is in a state',
+    example: '0/server idle',
     act: (run, actor, value) => run.awaitState(actor, value),
   }),
   timeout: numberCommand({
     arguments: [wholeNumber('ms', 1, SLEEP_MS_MAX)],
-    meaning: 'sets how long request and awaitState wait',
+    example: '1000',
     act(run, ms) {
       run.timeoutMs = ms;
     },
   }),
-  crashServer: numberCommand({
+  crash: numberCommand({
     arguments: [server],
-    meaning: 'crashes node s immediately',
+    example: '1',
     act: (run, node) => run.cluster.crash(node),
   }),
-  restartServer: numberCommand({
+  restart: numberCommand({
     arguments: [server],
-    meaning: 'restarts node s from its disk; waits until it is up',
+    example: '1',
     act: (run, node) => run.cluster.restart(node),
   }),
 };
@@ -57,8 +60,9 @@ const commands: Commands<StartScope, ProgramRun> = {
 /** Returns the script grammar for the protocol that a user's module exports. */
 export function programGrammar(url: string): Grammar<StartScope, ProgramRun> {
   return {
+    protocol: 'module',
     commands,
-    scope: () => new StartScope('start N'),
+    scope: (original) => new StartScope('start N', original),
     allow: (scope, name) => scope.allow(name),
     open: (environment) => new ProgramRun(environment, url),
   };

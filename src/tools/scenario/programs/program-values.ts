@@ -2,7 +2,9 @@ import { types } from 'node:util';
 import type { StateValue } from 'xstate';
 import type { Address, Message } from '../../../../actors/core/address.ts';
 import { isReserved } from '../../../../actors/encoding/codec.ts';
+import { DEPTH_MAX } from '../../../../actors/encoding/plain-data.ts';
 import { MESSAGE } from '../../../cluster/programs/program-cluster.ts';
+import { isDeeperThan, roundingProblemIn } from '../../../support/json-text.ts';
 import { excerpt } from '../../../support/text.ts';
 import type { Argument } from '../command.ts';
 import { present } from '../command.ts';
@@ -50,13 +52,21 @@ export const stateValue: Argument<unknown, StateValue> = {
 /** Matches the text before a comment. A `#` within a string starts none. */
 const BEFORE_COMMENT = /^(?:[^"#]+|"[^"\\]*(?:\\.[^"\\]*)*")*/;
 
-function parseJson(text: string, example: string): unknown {
+/** @throws LineError if the text is no JSON, or if its value could not be sent as it was typed. */
+export function parseJson(text: string, example: string): unknown {
   const end = BEFORE_COMMENT.exec(text)![0].length;
+  const json = text[end] === '#' ? text.slice(0, end) : text;
+  let value: unknown;
   try {
-    return JSON.parse(text[end] === '#' ? text.slice(0, end) : text);
+    value = JSON.parse(json);
   } catch {
     throw new LineError(`${excerpt(text.trim())} is not JSON. Write it like ${example}`);
   }
+  if (isDeeperThan(json, DEPTH_MAX))
+    throw new LineError(`the JSON has more than ${DEPTH_MAX} levels. Flatten it`);
+  const problem = roundingProblemIn(json, false);
+  if (problem !== undefined) throw new LineError(problem);
+  return value;
 }
 
 export function stateText(value: unknown): string {

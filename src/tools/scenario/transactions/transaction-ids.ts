@@ -4,10 +4,11 @@ import { client, SERVERS_MAX, StartScope, server } from '../server-ids.ts';
 
 /** Tracks a transaction script's servers and clients, and which clients have an open transaction. */
 export class TransactionScope extends StartScope {
-  readonly #open = new Set<number>();
+  readonly #open: Set<number>;
 
-  constructor() {
-    super('start F C');
+  constructor(original?: TransactionScope) {
+    super('start F C', original);
+    this.#open = new Set(original === undefined ? [] : original.#open);
   }
 
   /** @throws LineError if the client already has an open transaction. */

@@ -5,7 +5,6 @@ import { scriptKey, scriptValue } from '../../../../src/tools/scenario/store-arg
 
 const put = command<unknown, string[], [string, string]>({
   arguments: [scriptKey, scriptValue],
-  meaning: '',
   act: (parsed, ...values) => void parsed.push(...values),
 });
 
@@ -25,7 +24,7 @@ describe('the keys and values of a script', () => {
   for (const [line, expected] of Object.entries(lines)) {
     it(`are ${JSON.stringify(expected)} in: ${line}`, () => {
       const parsed: string[] = [];
-      void bindCommand('put', put, new LineReader(line), undefined)(parsed);
+      void bindCommand('put', put, new LineReader(line), undefined).act(parsed);
       expect(parsed).to.deep.equal(expected);
     });
   }

@@ -4,8 +4,12 @@ import { setImmediate as turn } from 'node:timers/promises';
 import { expect } from 'chai';
 import { ChatStatus } from '../../../../src/applications/chat-service/chat-status.ts';
 import { chatServiceThrough } from '../../../../src/applications/chat-service/client.ts';
-import { runShell } from '../../../../src/tools/shell/shell.ts';
+import { Language } from '../../../../src/tools/scenario/language.ts';
+import { readCommand, withSystem } from '../../../../src/tools/shell/cluster-commands.ts';
+import { controlCommands } from '../../../../src/tools/shell/control-commands.ts';
+import { type Interpreter, runShell, untilAborted } from '../../../../src/tools/shell/shell.ts';
 import { type ReplicationSystem, shellCommands } from '../../../../src/tools/shell/shell-commands.ts';
+import fc from '../../../fast-check.ts';
 
 /** A fake terminal. */
 class Terminal {
@@ -86,10 +90,22 @@ function filled(count: number): ReplicationSystem {
   return { ...rest, store: { ...store, scan } };
 }
 
+async function interpreterOf(on: ReplicationSystem): Promise<Interpreter> {
+  const { commands, open } = withSystem('raft', shellCommands, async () => on);
+  const language = new Language('raft', 'local', { ...commands, ...controlCommands(undefined) });
+  await open();
+  return {
+    names: language.names,
+    run: async (line, context) =>
+      untilAborted(readCommand(language, line, on.cluster)?.act({ ...context, language }), context.signal),
+  };
+}
+
 describe('piped shell', () => {
   async function run(input: Iterable<Uint8Array>, on: ReplicationSystem): Promise<[number, string, string]> {
     const [output, errors] = [new PassThrough(), new PassThrough()];
-    const status = await runShell(shellCommands, on, {
+    const status = await runShell(await interpreterOf(on), {
+      suggestions: [],
       input: Readable.from(input, { objectMode: false }),
       output,
       errors,
@@ -104,6 +120,49 @@ describe('piped shell', () => {
     const [status, printed] = await run([Buffer.from('scan\n')], filled(2500));
     expect(status).to.equal(0);
     expect(printed.trimEnd().split('\n')).to.have.length(2500);
+  });
+
+  it('continues after a line that is not UTF-8, and after an unexpected error', async () => {
+    const [status, printed, errors] = await run(
+      [Buffer.from('get \xff\nscan\nget here\n', 'latin1')],
+      system(),
+    );
+    expect([status, printed]).to.deep.equal([2, 'here = there\n']);
+    expect(errors)
+      .to.include('line 1: this line is not valid')
+      .and.to.include('line 2: the command has failed');
+  });
+
+  it('prints codes and None instead of words', async () => {
+    const [status, printed] = await run([Buffer.from('create alice\nget a\nset a 1\n')], system());
+    expect([status, printed]).to.deep.equal([0, '199\na = None\n']);
+  });
+
+  it('survives any line, and prints nothing that controls a terminal', async () => {
+    const part = fc.constantFrom(
+      '\x1b[2J',
+      '\x9b',
+      '\u202e',
+      '\0',
+      '\\u001b',
+      '"',
+      ' ',
+      '#',
+      '\\',
+      '0',
+      'a',
+      '__proto__',
+    );
+    const name = fc.constantFrom('', 'get ', 'set ', 'help ', 'fetch ', 'remove x', 'message ');
+    const property = fc.asyncProperty(name, fc.array(part), async (start, parts) => {
+      const [, printed, errors] = await run(
+        [Buffer.from(`get here\n${start}${parts.join('')}\nget here\n`)],
+        system(),
+      );
+      expect(printed.match(/here = there/g)).to.have.length(2);
+      expect(printed + errors).to.not.match(/(?!\n)[\p{Cc}\p{Cf}]/u);
+    });
+    await fc.assert(property, { numRuns: 200 });
   });
 
   it('accepts UTF-16 input from PowerShell', async () => {
@@ -121,9 +180,10 @@ describe('piped shell', () => {
 describe('interactive shell', () => {
   let terminal: Terminal;
   let status: Promise<number>;
-  beforeEach(() => {
+  beforeEach(async () => {
     terminal = new Terminal();
-    status = runShell(shellCommands, system(), {
+    status = runShell(await interpreterOf(system()), {
+      suggestions: [['get here', 'read a key']],
       input: terminal.input,
       output: terminal.output,
       errors: terminal.output,
@@ -135,12 +195,13 @@ describe('interactive shell', () => {
 
   it('prints a greeting and a prompt, runs commands and exits on Ctrl-D', async () => {
     await terminal.shows('three nodes');
+    await terminal.shows('read a key');
     await terminal.shows('synod> ');
     terminal.type('get here\r');
     await terminal.shows('here = there');
     await terminal.shows('synod> ');
     terminal.type('get nowhere\r');
-    await terminal.shows('nowhere = None');
+    await terminal.shows('nowhere has no value');
     terminal.type(CTRL_D);
     expect(await status).to.equal(0);
   });

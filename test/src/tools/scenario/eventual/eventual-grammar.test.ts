@@ -54,8 +54,7 @@ describe('parsing scripts for the eventually consistent store', () => {
       mistakes('joinServer', 'fly 0', '', 'put 5 k', 'get x k', 'get 5 k w', 'stabilize 1', 'sleep -1'),
     ).to.deep.equal([
       'f:1: missing argument s; write "joinServer s"',
-      'f:2: unknown command "fly". Use one of breakConnection, createConnection, delete, get, joinClient, joinServer, ' +
-        'killServer, printStore, put, restoreConnection, sleep, stabilize',
+      'f:2: unknown command "fly". Use one of allClear, connect, crash, del, disconnect, get, join, move, printStore, restart, set, sleep',
       'f:4: missing argument value; write "put c key value"',
       'f:5: id c must be a non-negative integer, not "x"',
       'f:6: unexpected extra argument "w"; write "get c key"',
@@ -91,7 +90,7 @@ describe('parsing scripts for the eventually consistent store', () => {
     ).to.deep.equal([
       'f:4: 5 and 6 are clients; a connection needs a server',
       'f:5: 0 cannot be connected to itself',
-      'f:6: 7 has not joined yet. Use joinServer or joinClient first',
+      'f:6: 7 has not joined yet. Use join or move first',
       'f:9: missing argument b; write "createConnection a b"',
     ]);
   });

@@ -17,7 +17,7 @@ describe('transaction scripts', () => {
   it('selects the 2pc grammar only by directive or by the protocol argument', () => {
     expect(parseScenario('script', '# protocol: 2pc\nstart 1 1\nbegin 0\n').protocol).to.equal('2pc');
     expect(parseScenario('script', 'start 1 1\nbegin 0\n', '2pc').protocol).to.equal('2pc');
-    expect(() => parseScenario('script', 'start 1 1\nbegin 0\n')).to.throw(/unknown command "begin"/);
+    expect(() => parseScenario('script', 'start 1 1\nbegin 0\n')).to.throw(/begin is a command of 2pc/);
   });
 
   it('accepts every command and alias', () => {
@@ -101,7 +101,7 @@ describe('transaction scripts', () => {
       ['start 1 1', `get 0 ${'x'.repeat(513)}`],
       '3: key has 513 bytes; at most 512 are allowed',
     ],
-    ['a chat command', ['start 1 1', 'timeBombLeader 1'], '3: unknown command "timeBombLeader"'],
+    ['a chat command', ['start 1 1', 'timeBombLeader 1'], '3: timeBombLeader is a command of paxos and raft'],
   ];
   for (const [what, script, message] of invalid) {
     it(`rejects a script with ${what} at parse time`, () => {

@@ -1,0 +1,98 @@
+import { SynodError } from '../../../actors/support/errors.ts';
+import { ChatStatus } from '../../applications/chat-service/chat-status.ts';
+import { chatServiceThrough } from '../../applications/chat-service/client.ts';
+import { openChatroom } from '../../applications/chatroom/client.ts';
+import { openKeyValueStore } from '../../applications/key-value-store/client.ts';
+import type { AnyCluster } from '../../cluster/any-cluster.ts';
+import { Cluster } from '../../cluster/cluster.ts';
+import { EventualCluster } from '../../cluster/eventual/eventual-cluster.ts';
+import { ProgramCluster } from '../../cluster/programs/program-cluster.ts';
+import type { ProtocolKind } from '../scenario/actions.ts';
+import type { Commands } from '../scenario/command.ts';
+import { type Bound, bindCommand, runningOn } from '../scenario/command.ts';
+import { LineError } from '../scenario/errors.ts';
+import type { Language } from '../scenario/language.ts';
+import { LineReader } from '../scenario/line-reader.ts';
+import { eventualCommands } from './eventual-commands.ts';
+import { programCommands } from './program-commands.ts';
+import { reworded } from './remedies.ts';
+import type { TypedCommand } from './script-writer.ts';
+import { type ReplicationSystem, shellCommands } from './shell-commands.ts';
+import type { ShellOutput, ShellScope } from './shell-language.ts';
+import { transactionCommands } from './transaction-commands.ts';
+
+/** The shell's sender name in the chat room. */
+const SENDER = 'shell';
+
+/** The commands of a cluster's prompt, and the clients that they share. */
+export interface ClusterCommands {
+  readonly protocol: ProtocolKind;
+  readonly commands: Commands<ShellScope, ShellOutput>;
+  /** Creates the clients. Call it before the first command runs. */
+  open(): Promise<void>;
+}
+
+export function commandsOf(cluster: AnyCluster): ClusterCommands {
+  if (cluster instanceof Cluster)
+    return withSystem(cluster.protocol, shellCommands, () => replicationSystem(cluster));
+  if (cluster instanceof ProgramCluster)
+    return withSystem('module', programCommands, async () => ({ cluster }));
+  if (cluster instanceof EventualCluster)
+    return withSystem('eventual', eventualCommands, async () => ({
+      cluster,
+      client: await cluster.client({ node: cluster.nodes[0]! }),
+    }));
+  const protocol = cluster.coordinator === 'single' ? '2pc' : 'paxos-commit';
+  return withSystem(protocol, transactionCommands, async () => ({ cluster, client: await cluster.client() }));
+}
+
+export function withSystem<System>(
+  protocol: ProtocolKind,
+  commands: Commands<ShellScope, System & ShellOutput>,
+  open: () => Promise<System>,
+): ClusterCommands {
+  let system: System;
+  return {
+    protocol,
+    commands: runningOn(commands, (output: ShellOutput) => ({ ...system, ...output })),
+    async open() {
+      system = await open();
+    },
+  };
+}
+
+/** Parses a line. Returns undefined for an empty line or a comment. @throws LineError if the line is invalid. */
+export function readCommand<Session>(
+  language: Language<ShellScope, Session>,
+  source: string,
+  scope: ShellScope,
+): (TypedCommand & Bound<Session>) | undefined {
+  const line = new LineReader(source);
+  const word = line.word();
+  if (word === undefined || word.startsWith('#')) return undefined;
+  const { action, command } = language.find(word);
+  const text = line.fork().text() ?? '';
+  const obstacle = language.obstacleTo(action);
+  if (obstacle === undefined) return { action, text, ...bindCommand(word, command, line, scope) };
+  // Such a command has always succeeded if it has nothing to do, as for a node that is already up.
+  try {
+    const { values, act } = bindCommand(word, command, line, scope);
+    const explain = (error: unknown): never => {
+      throw error instanceof SynodError ? reworded(error, obstacle) : error;
+    };
+    return { action, text, values, act: (session) => act(session)?.catch(explain) };
+  } catch (error) {
+    throw error instanceof LineError ? new LineError(obstacle) : error;
+  }
+}
+
+async function replicationSystem(cluster: Cluster): Promise<ReplicationSystem> {
+  const client = await cluster.client();
+  return {
+    cluster,
+    client,
+    store: openKeyValueStore(client),
+    service: chatServiceThrough(async (work) => (cluster.hasQuorum() ? work(client) : ChatStatus.failed)),
+    room: openChatroom(cluster, client, SENDER),
+  };
+}

@@ -1,0 +1,81 @@
+import { type Action, SUBJECTS, type Subject } from '../scenario/actions.ts';
+import { LineError } from '../scenario/errors.ts';
+import type { Entry, Language } from '../scenario/language.ts';
+
+const WIDTH = 80;
+const SUBJECT_WIDTH = 14;
+
+type AnyLanguage = Language<never, never>;
+type AnyEntry = Entry<never, never>;
+
+/** Returns the lines of `help`, `help SUBJECT` or `help COMMAND`. @throws LineError if the topic is unknown here. */
+export function helpOf(language: AnyLanguage, topic: string | undefined): string[] {
+  if (topic === undefined) return overview(language);
+  const subject = SUBJECTS.find(({ name }) => name === topic.toLowerCase());
+  if (subject === undefined) return helpOfCommand(language, language.find(topic));
+  const entries = entriesOf(language, subject);
+  if (entries.length === 0)
+    throw new LineError('this prompt has no commands on that subject. Type help to list the others');
+  return inColumns(entries.map((entry) => [usageOf(entry), entry.action.meaning]));
+}
+
+/** Aligns the second text of each row, and wraps it. */
+export function inColumns(rows: readonly (readonly [string, string])[]): string[] {
+  const width = Math.max(...rows.map(([label]) => label.length)) + 3;
+  return rows.flatMap(([label, text]) => wrapped(`  ${label.padEnd(width)}`, text.split(' ')));
+}
+
+function overview(language: AnyLanguage): string[] {
+  const lines = SUBJECTS.flatMap((subject) => {
+    const usages = entriesOf(language, subject).map(usageOf);
+    if (usages.length === 0) return [];
+    return [subject.name.padEnd(SUBJECT_WIDTH) + subject.summary, ...wrapped('  ', usages, '  |  ')];
+  });
+  const program = language.place === 'master' ? 'run' : 'start';
+  const elsewhere =
+    language.place === 'remote'
+      ? 'This prompt cannot crash nodes or cut links. `help crash` says what to do.'
+      : `The protocols are paxos, raft, 2pc (two-phase commit) and eventual. To change, exit, and run \`npx synod ${program} --protocol NAME\`.`;
+  return [
+    ...lines,
+    '',
+    'For more, type a command or a subject after help: `help crash`, `help cluster`.',
+    ...wrapped('', elsewhere.split(' ')),
+  ];
+}
+
+function helpOfCommand(language: AnyLanguage, entry: AnyEntry): string[] {
+  const { action, command } = entry;
+  const obstacle = language.obstacleTo(action);
+  if (obstacle !== undefined) return wrapped('', obstacle.split(' '));
+  const aliases = language.aliasesOf(action);
+  return [
+    usageOf(entry),
+    ...wrapped('  ', `${sentenceOf(action)} ${command.details ?? ''}`.trim().split(' ')),
+    ...(aliases.length > 0 ? [`  Aliases: ${aliases.join(', ')}`] : []),
+    `  Example: ${action.name} ${command.example}`.trimEnd(),
+  ];
+}
+
+function entriesOf({ offered }: AnyLanguage, { actions }: Subject): AnyEntry[] {
+  return offered.filter(({ action }) => actions.includes(action));
+}
+
+function usageOf({ action, command }: AnyEntry): string {
+  return `${action.name} ${command.synopsis}`.trimEnd();
+}
+
+function sentenceOf({ meaning }: Action): string {
+  return `${meaning[0]!.toUpperCase()}${meaning.slice(1)}.`;
+}
+
+/** Fills lines with parts. The first line begins with `label`, and the others are indented as far. */
+function wrapped(label: string, [first, ...parts]: readonly string[], separator = ' '): string[] {
+  const lines = [label + first];
+  for (const part of parts) {
+    const longer = lines.at(-1) + separator + part;
+    if (longer.length < WIDTH) lines[lines.length - 1] = longer;
+    else lines.push(' '.repeat(label.length) + part);
+  }
+  return lines;
+}

@@ -1,0 +1,75 @@
+import { spawn } from 'node:child_process';
+import { fileURLToPath } from 'node:url';
+import { expect } from 'chai';
+import { createActorSystem } from 'synod';
+import { freeAddress } from '../../../actors/hosts/processes/free-address.ts';
+import { COMMANDS } from '../../../src/cli/command-list.ts';
+import { shellQuoted } from '../../../src/support/text.ts';
+import { moduleBeside, ROOT } from '../../files.ts';
+import { usePostgres } from '../../postgres-server.ts';
+import { needs } from '../../requirements.ts';
+import { until } from '../../until.ts';
+import { STEADY_LEASE } from '../actor-system/harness.ts';
+import { ended, Workplace } from './synod-process.ts';
+
+const SYNOD = [process.execPath, fileURLToPath(new URL('dist/src/cli/main.js', ROOT))]
+  .map(shellQuoted)
+  .join(' ');
+
+describe('the help of the command line', () => {
+  const server = usePostgres();
+
+  it('has one line for each command, on a screen of 80 by 24', async () => {
+    using workplace = new Workplace();
+    const lines = (await workplace.run(['--help'])).stdout.trimEnd().split('\n');
+    expect(lines.length).to.be.below(24);
+    expect(lines.filter((line) => line.length > 80)).to.deep.equal([]);
+    expect(lines.slice(1).map((line) => line.split(/ {2,}/)[1])).to.deep.equal(Object.keys(COMMANDS));
+  });
+
+  it('ends with an example that runs, for each command', async function () {
+    needs(this, 'a POSIX shell', process.platform !== 'win32');
+    using workplace = new Workplace();
+    const address = await freeAddress();
+    await using _system = await createActorSystem({
+      machines: moduleBeside('../actor-system/upgrades/large-actor-machines', import.meta.url),
+      postgres: { connectionString: server().url, shards: 1, ...STEADY_LEASE },
+    });
+    const start = async (name: string, prefix = '') => {
+      const [, example] = (await workplace.run([name, '--help'])).stdout.split('\nExample:\n');
+      expect(example).to.include(`npx synod ${name} `);
+      const script = example!
+        .replaceAll('npx synod', SYNOD)
+        .replace('127.0.0.1:7400', address)
+        .replace('postgres://localhost/shop', shellQuoted(server().url));
+      return spawn('sh', ['-ec', prefix + script], {
+        cwd: workplace.path,
+        stdio: ['ignore', 'pipe', 'pipe'],
+      });
+    };
+    const node = await start('serve', 'exec');
+    const served = ended(node);
+    let log = '';
+    node.stdout.on('data', (text) => {
+      log += text;
+    });
+    try {
+      await until(() => log.includes('joined'));
+      for (const name of Object.keys(COMMANDS).filter((other) => other !== 'serve')) {
+        const { status, stdout, stderr } = await ended(await start(name));
+        expect(status, `${name}: ${stdout}${stderr}`).to.equal(0);
+      }
+    } finally {
+      node.kill();
+      await served;
+    }
+  });
+
+  it('escapes an argument that it quotes', async () => {
+    using workplace = new Workplace();
+    for (const command of [['\x1b[2J'], ['check', '--data', '\x1b[2J'], ['run', '\x1b[2J']])
+      expect((await workplace.run(command)).stderr)
+        .to.include('\\u001b[2J')
+        .and.to.not.include('\x1b');
+  });
+});
