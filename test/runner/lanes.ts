@@ -20,7 +20,6 @@ const RELEASE_FILES: readonly string[] = [
   'test/peers.slow.test.ts',
   'test/runtimes.slow.test.ts',
   'test/src/cli/commands/bench-workloads.slow.test.ts',
-  'test/src/tools/bench/actors/growth.slow.test.ts',
   'test/src/tools/bench/actors/overload.slow.test.ts',
   'test/src/tools/testing/races/classic-seeds.slow.test.ts',
   'test/src/tools/testing/races/reverse.slow.test.ts',
