@@ -169,6 +169,6 @@ function greetingOf({ protocol, coordinator }: StartArguments, cluster: AnyClust
 function describeStorage(data: string | undefined, folder: string | undefined): string {
   if (folder === undefined) return 'data in memory, lost when the nodes stop';
   return data === undefined
-    ? 'data in a temporary folder that is removed on exit; `npx synod start --data FOLDER` keeps it'
+    ? 'data in a temporary folder that is removed on exit\n`npx synod start --data FOLDER` keeps it'
     : `data in ${folder}`;
 }

@@ -55,3 +55,12 @@ export function hasCode(error: unknown, codes: readonly string[]): boolean {
 function describe(file: string, { line, what }: Mistake): string {
   return line === undefined ? `${file}: ${what}` : `${file}:${line}: ${what}`;
 }
+
+/** Reads a line. If it is invalid, adds a sentence to the error, unless that is empty. */
+export function withHint<Result>(read: () => Result, hint: string): Result {
+  try {
+    return read();
+  } catch (error) {
+    throw error instanceof LineError && hint !== '' ? new LineError(`${error.message}. ${hint}`) : error;
+  }
+}

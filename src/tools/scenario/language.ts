@@ -41,6 +41,19 @@ export class Language<Scope, Run> {
     return this.offered.map(({ action }) => action.name);
   }
 
+  /** The names and the aliases. */
+  get words(): string[] {
+    return this.offered.flatMap(({ action }) => [action.name, ...this.aliasesOf(action)]);
+  }
+
+  /** Explains an alias that is a command of its own in other protocols. Returns '' for any other command. */
+  otherMeaningOf(word: string): string {
+    const { action } = this.find(word);
+    const other = actionNamed(word, this.#actions)!;
+    if (other === action) return '';
+    return `Here, ${other.name} means ${action.name}. Only in ${LIST.format(other.prompts)} does it ${other.meaning}`;
+  }
+
   /** Returns the aliases that mean an action here. */
   aliasesOf(action: Action): string[] {
     return action.aliases?.filter((alias) => this.#byWord.get(alias.toLowerCase())?.action === action) ?? [];
@@ -82,20 +95,26 @@ export class Language<Scope, Run> {
   }
 
   #suggestionFor(word: string): string {
-    const words = this.offered
-      .flatMap(({ action }) => [action.name, ...this.aliasesOf(action)])
-      .filter((known) => known.length > 1);
-    // The distances would take long to compute for a whole line of garbage.
-    const typed = excerpt(word).toLowerCase();
-    const nearest =
-      words.find((known) => lettersOf(known) === lettersOf(typed)) ??
-      words.find((known) => typed.length > 2 && known.toLowerCase().startsWith(typed)) ??
-      nearestName(typed, words);
+    const nearest = nearestWord(
+      word,
+      this.words.filter((known) => known.length > 1),
+    );
     if (nearest !== undefined) return `Did you mean ${this.find(nearest).action.name}?`;
     return this.place === 'script'
       ? `Use one of ${this.names.sort().join(', ')}`
       : 'Type help to list the commands';
   }
+}
+
+/** Returns the word that a typo probably means. */
+export function nearestWord(word: string, words: readonly string[]): string | undefined {
+  // The distances would take long to compute for a whole line of garbage.
+  const typed = excerpt(word).toLowerCase();
+  return (
+    words.find((known) => lettersOf(known) === lettersOf(typed)) ??
+    words.find((known) => typed.length > 2 && known.toLowerCase().startsWith(typed)) ??
+    nearestName(typed, words)
+  );
 }
 
 /** Swapped letters are the most common typo, but count as two edits, which is too many for a short name. */

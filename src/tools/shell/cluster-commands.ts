@@ -10,7 +10,7 @@ import { ProgramCluster } from '../../cluster/programs/program-cluster.ts';
 import type { ProtocolKind } from '../scenario/actions.ts';
 import type { Commands } from '../scenario/command.ts';
 import { type Bound, bindCommand, runningOn } from '../scenario/command.ts';
-import { LineError } from '../scenario/errors.ts';
+import { LineError, withHint } from '../scenario/errors.ts';
 import type { Language } from '../scenario/language.ts';
 import { LineReader } from '../scenario/line-reader.ts';
 import { eventualCommands } from './eventual-commands.ts';
@@ -73,7 +73,12 @@ export function readCommand<Session>(
   const { action, command } = language.find(word);
   const text = line.fork().text() ?? '';
   const obstacle = language.obstacleTo(action);
-  if (obstacle === undefined) return { action, text, ...bindCommand(word, command, line, scope) };
+  if (obstacle === undefined)
+    return {
+      action,
+      text,
+      ...withHint(() => bindCommand(word, command, line, scope), language.otherMeaningOf(word)),
+    };
   // Such a command has always succeeded if it has nothing to do, as for a node that is already up.
   try {
     const { values, act } = bindCommand(word, command, line, scope);

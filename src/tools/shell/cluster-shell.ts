@@ -61,10 +61,6 @@ export class ClusterShell implements Interpreter {
     });
   }
 
-  get names(): readonly string[] {
-    return this.language.names;
-  }
-
   get suggestions(): Suggestions {
     const { protocol, place } = this.language;
     const [first] = this.#cluster.nodes;
@@ -80,8 +76,9 @@ export class ClusterShell implements Interpreter {
         watch,
       ];
     if (protocol === '2pc')
-      return [use, ['crashBefore 0 COMMIT', 'then set the key again, and it is blocked'], watch];
-    return [use, [`crash ${first}`, 'crash a node, and see the effect in `status`'], watch];
+      return [use, ['crashBefore 0 COMMIT', 'then set the key again, and `get colour` is blocked'], watch];
+    const effect = protocol === 'eventual' || protocol === 'module' ? 'the effect' : 'who leads';
+    return [use, [`crash ${first}`, `crash a node; \`status\` shows ${effect}`], watch];
   }
 
   async run(line: string, context: LineContext): Promise<void> {

@@ -17,6 +17,9 @@ import type { LineContext } from './shell.ts';
 const LIMITS = { commands: 100_000, characters: 32 * 1024 * 1024 };
 const OMISSIONS_SHOWN_MAX = 20;
 
+/** Scripts lack these commands, which change the leader or the members. */
+const CHANGING = ['add', 'fail', 'remove', 'replace', 'transfer'];
+
 export interface ExperimentOptions {
   readonly protocol: ProtocolKind;
   /** The path or URL of a user's protocol. */
@@ -72,7 +75,12 @@ export class Experiment {
     writeBoth([file, script], [solution, output]);
     for (const omission of omissions.slice(0, OMISSIONS_SHOWN_MAX)) warn(omission);
     if (omissions.length > OMISSIONS_SHOWN_MAX)
-      warn(`left out ${omissions.length - OMISSIONS_SHOWN_MAX} more, which the script lists at its end`);
+      warn(`left out ${omissions.length - OMISSIONS_SHOWN_MAX} more, which the script has as comments`);
+    const changing = CHANGING.filter((other) => this.#commands.some(({ action }) => action.name === other));
+    if (changing.length > 0)
+      warn(
+        `without ${changing.join(' and ')}, the results can differ from those that you have seen. Read ${solution}`,
+      );
     if (differences !== undefined)
       warn(
         'a second run printed other lines, so the output depends on timing or chance. Edit the script before you use it as a test',
@@ -89,12 +97,13 @@ export class Experiment {
     const omissions = new Set<string>();
     for (const command of this.#commands) {
       const reason = writer.add(command, client);
-      if (reason !== undefined)
-        omissions.add(`left out \`${excerpt(`${command.action.name} ${command.text}`.trim())}\`: ${reason}`);
+      if (reason === undefined) continue;
+      const omission = `left out \`${excerpt(`${command.action.name} ${command.text}`.trim())}\`: ${reason}`;
+      omissions.add(omission);
+      writer.lines.push(`# ${omission}`);
     }
-    const comments = Array.from(omissions, (omission) => `# ${omission}`);
     return {
-      script: `${[...headings, ...writer.lines, ...comments].join('\n')}\n`,
+      script: `${[...headings, ...writer.lines].join('\n')}\n`,
       omissions: [...omissions],
     };
   }

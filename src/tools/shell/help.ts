@@ -1,9 +1,16 @@
-import { type Action, SUBJECTS, type Subject } from '../scenario/actions.ts';
+import { type Action, actionNamed, SUBJECTS, type Subject } from '../scenario/actions.ts';
 import { LineError } from '../scenario/errors.ts';
-import type { Entry, Language } from '../scenario/language.ts';
+import { type Entry, type Language, nearestWord } from '../scenario/language.ts';
 
 const WIDTH = 80;
 const SUBJECT_WIDTH = 14;
+
+const PROTOCOLS = new Map([
+  ['paxos', 'Multi-Paxos agrees on a log while a majority of the nodes is up.'],
+  ['raft', 'Raft agrees on a log while a majority of the nodes is up, and can add and remove nodes.'],
+  ['2pc', 'Two-phase commit needs the vote of every follower, and blocks if its leader crashes.'],
+  ['eventual', 'The eventually consistent store accepts writes on any server, also during a partition.'],
+]);
 
 type AnyLanguage = Language<never, never>;
 type AnyEntry = Entry<never, never>;
@@ -12,11 +19,26 @@ type AnyEntry = Entry<never, never>;
 export function helpOf(language: AnyLanguage, topic: string | undefined): string[] {
   if (topic === undefined) return overview(language);
   const subject = SUBJECTS.find(({ name }) => name === topic.toLowerCase());
-  if (subject === undefined) return helpOfCommand(language, language.find(topic));
+  if (subject === undefined) return helpOfWord(language, topic);
   const entries = entriesOf(language, subject);
   if (entries.length === 0)
     throw new LineError('this prompt has no commands on that subject. Type help to list the others');
   return inColumns(entries.map((entry) => [usageOf(entry), entry.action.meaning]));
+}
+
+/** Returns the commands, subjects and protocols that `help` explains. */
+export function topicsOf(language: AnyLanguage): string[] {
+  const subjects = SUBJECTS.filter((subject) => entriesOf(language, subject).length > 0);
+  return [...language.names, ...subjects.map(({ name }) => name), ...PROTOCOLS.keys()];
+}
+
+function helpOfWord(language: AnyLanguage, word: string): string[] {
+  const name = word.toLowerCase();
+  if (PROTOCOLS.has(name))
+    return [...wrapped('', PROTOCOLS.get(name)!.split(' ')), `To try it: npx synod start --protocol ${name}`];
+  const nearest = actionNamed(word) === undefined ? nearestWord(word, topicsOf(language)) : undefined;
+  if (nearest !== undefined) throw new LineError(`there is no such topic. Did you mean ${nearest}?`);
+  return helpOfCommand(language, language.find(word));
 }
 
 /** Aligns the second text of each row, and wraps it. */
@@ -70,11 +92,16 @@ function sentenceOf({ meaning }: Action): string {
 }
 
 /** Fills lines with parts. The first line begins with `label`, and the others are indented as far. */
-function wrapped(label: string, [first, ...parts]: readonly string[], separator = ' '): string[] {
+export function wrapped(
+  label: string,
+  [first, ...parts]: readonly string[],
+  separator = ' ',
+  width = WIDTH,
+): string[] {
   const lines = [label + first];
   for (const part of parts) {
     const longer = lines.at(-1) + separator + part;
-    if (longer.length < WIDTH) lines[lines.length - 1] = longer;
+    if (longer.length < width) lines[lines.length - 1] = longer;
     else lines.push(' '.repeat(label.length) + part);
   }
   return lines;

@@ -1,6 +1,6 @@
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 import { bindCommand } from '../scenario/command.ts';
-import { BadScenarioError, LineError } from '../scenario/errors.ts';
+import { BadScenarioError, LineError, withHint } from '../scenario/errors.ts';
 import type { ScenarioRun } from '../scenario/grammar.ts';
 import { Language } from '../scenario/language.ts';
 import { LineReader } from '../scenario/line-reader.ts';
@@ -55,7 +55,7 @@ export class Master implements Interpreter, AsyncDisposable {
   }
 
   get suggestions(): Suggestions {
-    const language = languageOf(this.#scriptFor(''));
+    const { language } = this;
     if (language.protocol === 'eventual')
       return [
         ['join 0', 'start server 0'],
@@ -68,8 +68,8 @@ export class Master implements Interpreter, AsyncDisposable {
       .map(({ action, command }) => [`${action.name} ${command.example}`, action.meaning]);
   }
 
-  get names(): readonly string[] {
-    return languageOf(this.#scriptFor('')).names;
+  get language(): Language<never, never> {
+    return languageOf(this.#scriptFor(''));
   }
 
   async run(source: string, context: LineContext): Promise<void> {
@@ -79,11 +79,14 @@ export class Master implements Interpreter, AsyncDisposable {
     if (word.startsWith('#')) return this.#readComment(source, context);
     const script = this.#scriptFor(source);
     const language = languageOf(script);
-    const { action } = language.find(word);
+    const { action, command } = language.find(word);
     const control = controlCommands(script.experiment)[action.name];
     if (control !== undefined)
       return bindCommand(word, control, line, undefined).act({ ...context, language });
-    const { values, act } = script.reader.tryRead(source);
+    const { values, act } = withHint(
+      () => script.reader.tryRead(source),
+      command.example && `An example is "${action.name} ${command.example}"`,
+    );
     const typed = { action, text: line.text() ?? '', values };
     this.#context = context;
     this.#hasAnswered = false;

@@ -180,7 +180,9 @@ export const shellCommands: Commands<ShellScope, ShellSession> = {
     },
   }),
   status: statusCommand(
-    '"applied" is how far a node has applied the log, and "checkpoint" how far it has saved the result.',
+    'A leader proposes entries of the log, acceptors or followers vote on them, and replicas apply them. ' +
+      'The ballot or term rises with each election. ' +
+      '"applied" is how far a node has applied the log, and "checkpoint" how far it has saved the result.',
   ),
 };
 

@@ -1,13 +1,7 @@
 import type { AnyCluster } from '../../cluster/any-cluster.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
-import {
-  type Argument,
-  type Command,
-  type Commands,
-  command,
-  parseWholeNumber,
-  present,
-} from '../scenario/command.ts';
+import { excerpt } from '../../support/text.ts';
+import { type Argument, type Command, type Commands, command, present } from '../scenario/command.ts';
 import { LineError } from '../scenario/errors.ts';
 import { printStatus, statusOf } from './status.ts';
 
@@ -32,7 +26,12 @@ export interface ShellScope {
 export const node: Argument<ShellScope, number> = {
   label: 'N',
   read(line, { nodes }) {
-    const id = parseWholeNumber(present(line.word(), 'N'), 'N');
+    const word = present(line.word(), 'N');
+    if (!/^\d+$/.test(word))
+      throw new LineError(
+        `"${excerpt(word)}" is not the number of a node; \`status\` lists the nodes and their roles`,
+      );
+    const id = Number(word);
     if (!nodes.includes(id)) throw new LineError(`there is no node ${id}; the nodes are ${nodes.join(', ')}`);
     return id;
   },
@@ -117,7 +116,9 @@ export function statusCommand(
   return command({
     arguments: [],
     details,
-    act: async ({ cluster, print, isInteractive }) =>
-      printStatus(await statusOf(cluster), print, isInteractive),
+    async act({ cluster, print, note, isInteractive }) {
+      printStatus(await statusOf(cluster), print, isInteractive);
+      note('`help status` explains the columns');
+    },
   });
 }

@@ -6,8 +6,9 @@ import { inert, inertLines } from '../../../actors/support/inert.ts';
 import { EXIT_BAD_INPUT, EXIT_FAILED, EXIT_OK } from '../../support/exit-status.ts';
 import { linesOfStream } from '../../support/text-file.ts';
 import { LineError } from '../scenario/errors.ts';
+import type { Language } from '../scenario/language.ts';
 import { rejectOnAbort } from '../scenario/run-script.ts';
-import { inColumns } from './help.ts';
+import { inColumns, topicsOf, wrapped } from './help.ts';
 import type { ShellOutput } from './shell-language.ts';
 import { colorsFor, type Output } from './terminal.ts';
 
@@ -57,7 +58,7 @@ export interface LineContext extends ShellOutput {
 /** Gives the lines of a shell their meaning. */
 export interface Interpreter {
   /** The commands that Tab completes. */
-  readonly names: readonly string[];
+  readonly language: Language<never, never>;
   /** Must settle soon after the signal is aborted. @throws LineError if the line is invalid. */
   run(line: string, context: LineContext): Promise<void>;
 }
@@ -122,7 +123,7 @@ async function fromKeyboard(interpreter: Interpreter, options: ShellOptions): Pr
     input,
     output,
     prompt: colors.bold('synod> '),
-    completer: (line: string) => complete(interpreter.names, line),
+    completer: (line: string) => complete(interpreter.language, line),
     history: historyFile === undefined ? [] : await readHistory(historyFile),
     historySize: HISTORY_LINES_MAX,
     removeHistoryDuplicates: true,
@@ -137,16 +138,23 @@ async function fromKeyboard(interpreter: Interpreter, options: ShellOptions): Pr
   const context: Omit<LineContext, 'signal'> = {
     print: (line) => void output.write(`${inert(line)}\n`),
     note: (line) => void output.write(`${colors.dim(inert(line))}\n`),
-    warn: (line) => void output.write(`${colors.yellow(inert(line))}\n`),
+    warn: (line) => void output.write(`${colors.yellow(fitted(inert(line), output))}\n`),
     isInteractive: true,
     entriesMax: ENTRIES_MAX,
     exit: () => exiting.abort(),
   };
+  // A Ctrl-C that was meant for a command can come a moment late, and must not discard an unsaved experiment.
+  let hasAskedToExit = false;
   lines.on('SIGINT', () => {
     if (running !== undefined)
       running.abort(new LineError('stopped waiting; the command may still take effect'));
-    else if (lines.line === '') exiting.abort();
-    else clearLine(lines);
+    else if (lines.line !== '') clearLine(lines);
+    else if (hasAskedToExit) lines.close();
+    else {
+      hasAskedToExit = true;
+      output.write(`\n${colors.dim('to exit, press Ctrl-C again, or Ctrl-D')}\n`);
+      lines.prompt();
+    }
   });
   if (historyFile !== undefined)
     lines.on('history', (history: string[]) => void writeHistory(historyFile, history));
@@ -156,6 +164,7 @@ async function fromKeyboard(interpreter: Interpreter, options: ShellOptions): Pr
   lines.prompt();
   for await (const line of lines) {
     running = new AbortController();
+    hasAskedToExit = false;
     const notice = setTimeout(
       () => errors.write(`${colors.dim('still running; Ctrl-C stops waiting')}\n`),
       PATIENCE_MS,
@@ -166,7 +175,7 @@ async function fromKeyboard(interpreter: Interpreter, options: ShellOptions): Pr
     });
     clearTimeout(notice);
     running = undefined;
-    if (problem !== undefined) output.write(`${colors.red(problem)}\n`);
+    if (problem !== undefined) output.write(`${colors.red(fitted(problem, output))}\n`);
     if (exiting.signal.aborted || signal.aborted) break;
     // Ctrl-D may have followed lines that were typed ahead.
     if (!isClosed) lines.prompt();
@@ -192,10 +201,22 @@ async function runLine(interpreter: Interpreter, line: string, context: LineCont
   }
 }
 
-function complete(names: readonly string[], line: string): [string[], string] {
+function complete(language: Interpreter['language'], line: string): [string[], string] {
   const start = line.replace(/^\s*(?:help\s+)?/i, '');
-  const found = names.filter((name) => name.toLowerCase().startsWith(start.toLowerCase()));
+  const matches = (name: string): boolean => name.toLowerCase().startsWith(start.toLowerCase());
+  const names = (start === line.trimStart() ? language.names : topicsOf(language)).filter(matches);
+  // An alias such as crashServer would otherwise keep Tab from completing its command.
+  const found = names.length > 0 ? names : language.words.filter(matches);
   return [found.map((name) => `${name} `), start];
+}
+
+/** Breaks long lines between their words, which a terminal would not do. */
+function fitted(text: string, { columns }: Output): string {
+  if (!columns) return text;
+  return text
+    .split('\n')
+    .flatMap((line) => wrapped('', line.split(' '), ' ', columns))
+    .join('\n');
 }
 
 function clearLine(lines: Interface): void {

@@ -1,7 +1,7 @@
 import picocolors from 'picocolors';
 
 /** An output stream that may be a terminal. */
-export type Output = NodeJS.WritableStream & { readonly isTTY?: boolean };
+export type Output = NodeJS.WritableStream & { readonly isTTY?: boolean; readonly columns?: number };
 
 /**
  * Returns colour functions for a stream. Colours are disabled if it is not a terminal or if NO_COLOR is set.

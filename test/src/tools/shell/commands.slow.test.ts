@@ -137,7 +137,7 @@ describe('the commands of the table', () => {
       await expectHelp(type, actions);
       await type('restart 1');
       if (protocol !== 'module') await type('allClear');
-      await runExamples(type, without(actions, 'save'), shell.names);
+      await runExamples(type, without(actions, 'save'), shell.language.names);
       for (const { name } of ACTIONS.filter(
         ({ prompts }) => prompts.length > 0 && !prompts.includes(protocol),
       ))
@@ -156,7 +156,7 @@ describe('the commands of the table', () => {
       await type(...opening);
       const actions = ACTIONS.filter(({ scripts }) => scripts.includes(protocol));
       await expectHelp(type, [...actions, ...ACTIONS.slice(-3)]);
-      const lines = await runExamples(type, actions, master.names);
+      const lines = await runExamples(type, actions, master.language.names);
       expect(parseScenario('a.test', [...opening, ...lines].join('\n')).warnings).to.deep.equal([]);
     });
   }
@@ -184,7 +184,7 @@ describe('the commands of the table', () => {
       const offered = actions.filter(({ remotely }) => remotely === undefined);
       await expectHelp(type, offered);
       // The tests of members start the further processes that these need.
-      await runExamples(type, without(offered, 'add', 'remove', 'replace'), shell.names);
+      await runExamples(type, without(offered, 'add', 'remove', 'replace'), shell.language.names);
       for (const { name, remotely } of actions)
         if (remotely) expect(await messageOf(type(name))).to.include(remotely);
       expect(await rejectionOf(type('disconnect 0 1')))
@@ -212,9 +212,22 @@ describe('the commands of the table', () => {
     );
   });
 
+  it('are saved with a warning if one that is left out has changed the cluster', async () => {
+    await using cluster = await open('eventual', { nodes: 1 });
+    const type = typistOf(await shellOf(cluster));
+    expect(await type('fail 0', `save ${join(newPath(), 'a')}`)).to.include(
+      'without fail, the results can differ',
+    );
+  });
+
   it('show how two-phase commit blocks, and how to end that', async () => {
     await using cluster = await open('2pc');
     const type = typistOf(await shellOf(cluster));
+    expect(await messageOf(type('create alice'))).to.match(
+      /not the number of a node.*paxos and raft does it create an account/,
+    );
+    expect(await messageOf(type('help fualts'))).to.include('Did you mean faults?');
+    expect(await type('help raft')).to.include('--protocol raft');
     const shown = [await type('crashBefore 0 commit', 'set a 1'), await type('allClear')];
     expect(shown.join()).to.include('node 0 has crashed');
     expect(await messageOf(type('get a'))).to.match(/the key is blocked.*`restart 0`/);
@@ -230,13 +243,14 @@ describe('the commands of the table', () => {
     const save = (name: string) => type(`save ${join(folder, name)}`);
     for (const line of ['set 0 a 1', 'start 1', 'join x', '# protocol: rafd']) await rejectionOf(type(line));
     await type('joinServer 0');
+    expect(await messageOf(type('set colour blue'))).to.include('An example is "set 5 colour blue"');
     // The first of these has already read 5 as a server.
     for (const line of ['crash 5 6', 'restart 7', 'start 1 1', '# protocol: raft'])
       await rejectionOf(type(line));
     expect(await type('move 5 0', 'get 5 a')).to.equal('a:ERR_KEY\nthe key has no value');
     expect(await save('a')).to.include('left out `restart 7`: it has not succeeded');
     expect(readFileSync(join(folder, 'a.test'), 'utf8')).to.match(
-      /^# protocol: eventual\njoin 0\nmove 5 0\nget 5 a\n#/,
+      /^# protocol: eventual\njoin 0\n# left out `restart 7`.*\nmove 5 0\nget 5 a\n$/,
     );
     await expectToPass(folder);
 

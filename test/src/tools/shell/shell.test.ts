@@ -95,7 +95,7 @@ async function interpreterOf(on: ReplicationSystem): Promise<Interpreter> {
   const language = new Language('raft', 'local', { ...commands, ...controlCommands(undefined) });
   await open();
   return {
-    names: language.names,
+    language,
     run: async (line, context) =>
       untilAborted(readCommand(language, line, on.cluster)?.act({ ...context, language }), context.signal),
   };
@@ -211,16 +211,21 @@ describe('interactive shell', () => {
     expect(await status).to.equal(0);
   });
 
-  it('completes command names on Tab', async () => {
-    await terminal.shows('synod> ');
-    terminal.type('disc');
-    await terminal.shows('disc');
-    terminal.type(TAB);
-    await terminal.shows('onnect ');
-    terminal.type(CTRL_C);
-    terminal.type(CTRL_C);
-    await status;
-  });
+  for (const [typed, rest] of [
+    ['disc', 'onnect '],
+    ['help fau', 'lts '],
+    ['qu', 'it '],
+  ] as const)
+    it(`completes "${typed}" on Tab`, async () => {
+      await terminal.shows('synod> ');
+      terminal.type(typed);
+      await terminal.shows(typed);
+      terminal.type(TAB);
+      await terminal.shows(rest);
+      terminal.type(CTRL_C);
+      terminal.type(CTRL_D);
+      await status;
+    });
 
   it('confirms successful commands and shows usage hints for invalid ones', async () => {
     terminal.type('set a b\r');
@@ -233,7 +238,7 @@ describe('interactive shell', () => {
     expect(await status).to.equal(0);
   });
 
-  it('clears the line on Ctrl-C, and exits on Ctrl-C at an empty prompt', async () => {
+  it('clears the line on Ctrl-C, and exits on the second Ctrl-C at an empty prompt', async () => {
     await terminal.shows('synod> ');
     terminal.type('garbage');
     await terminal.shows('garbage');
@@ -241,6 +246,8 @@ describe('interactive shell', () => {
     terminal.type('get here\r');
     await terminal.shows('here = there');
     await terminal.shows('synod> ');
+    terminal.type(CTRL_C);
+    await terminal.shows('press Ctrl-C again');
     terminal.type(CTRL_C);
     expect(await status).to.equal(0);
   });
