@@ -1,4 +1,6 @@
 import { spawn } from 'node:child_process';
+import { mkdirSync } from 'node:fs';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
 import { createActorSystem } from 'synod';
@@ -30,6 +32,12 @@ describe('the help of the command line', () => {
   it('ends with an example that runs, for each command', async function () {
     needs(this, 'a POSIX shell', process.platform !== 'win32');
     using workplace = new Workplace();
+    // A checkout cannot be a dependency, so the project of `synod init shop` names a tarball.
+    mkdirSync(join(workplace.path, 'shop'));
+    workplace.file(
+      'shop/package.json',
+      JSON.stringify({ type: 'module', dependencies: { synod: 'file:synod.tgz' } }),
+    );
     const address = await freeAddress();
     await using _system = await createActorSystem({
       machines: moduleBeside('../actor-system/upgrades/large-actor-machines', import.meta.url),

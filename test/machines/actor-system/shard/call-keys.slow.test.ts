@@ -267,7 +267,7 @@ describe('calls with an idempotency key', () => {
     world.drops = ({ message }) => {
       if (message.type !== 'submit') return false;
       const { operations } = message as unknown as Numbered<unknown[]>;
-      for (const operation of operations) if (operation[3] === 'keyed') operation.splice(3, 9, 'later', [{}]);
+      for (const operation of operations) if (operation[0] === 'keyed') operation[0] = 'later';
       return false;
     };
     const calls = [codeOf(desk.send({ type: 'count' }, keyed('key'))), desk.request({ type: 'count' })];

@@ -184,11 +184,11 @@ describe('the transactions of ORMs', () => {
       });
 
       /** Returns the error of a send that follows a statement in the same transaction. */
-      const errorAfter = (text: string, idempotencyKey?: string) =>
+      const errorAfter = (text: string) =>
         rejectionOf(
           library.transact(async (transaction) => {
             await library.execute(transaction, text);
-            await add(transaction, 'failed', idempotencyKey);
+            await add(transaction, 'failed');
           }),
         );
 
@@ -196,12 +196,6 @@ describe('the transactions of ORMs', () => {
         const { code, message } = await errorAfter('SET LOCAL ROLE stranger');
         expect(code).to.equal('SYNOD_POSTGRES_PRIVILEGE');
         expect(message).to.include(`permission denied for schema ${schema}`);
-      });
-
-      it('explains a schema that is too old for an idempotency key', async () => {
-        const { code, message } = await errorAfter(`UPDATE ${schema}.settings SET version = 2`, 'key');
-        expect(code).to.equal('SYNOD_POSTGRES_SCHEMA');
-        expect(message).to.include('needs version 3');
       });
 
       it("passes on a serialization failure as the library's own error", async () => {

@@ -197,7 +197,7 @@ describe('synod start with piped input', () => {
       'line 7 SYNOD_DEPENDENCY',
       'line 15 SYNOD_UNREACHABLE',
       'line 22: there is no node 9; the nodes are 0, 1, 70',
-      'line 23: unknown command "transfer". Type help to list the commands',
+      'line 23: transfer is a command of raft, not of eventual. To try it, run `npx synod start --protocol raft`',
       'line 24: cannot link node 1 to itself',
     ]);
     expect(status).to.equal(2);
@@ -257,7 +257,7 @@ describe('synod start with piped input', () => {
       .and.to.match(/line 12: this client already has an open transaction.*SYNOD_TRANSACTION_OPEN/)
       .and.to.match(/line 16: nothing was changed: a follower did not vote in time.*SYNOD_ABORTED/)
       .and.to.match(/line 23: a change was not started and has no effect: the leader.*SYNOD_NO_LEADER/)
-      .and.to.match(/line 24: unknown command "transfer"/);
+      .and.to.match(/line 24: transfer is a command of raft/);
     expect(status).to.equal(2);
     expect(workplace.leftBehind).to.deep.equal([]);
     const rejected = await workplace.run(['start', '--protocol', '2pc', '--nodes', '1']);
@@ -274,7 +274,7 @@ describe('synod start with piped input', () => {
     expect(stdout).to.equal('a = 2\n');
     expect(stderr.trim().split('\n')).to.have.length(3);
     expect(stderr)
-      .to.match(/line 5: coordinator: expected 'single' to add nodes.*; received "replicated"/)
+      .to.match(/line 5: add is a command of raft and 2pc, not of Paxos Commit/)
       .and.to.match(
         /line 7: a change was not started and has no effect: no majority of the nodes is up.*SYNOD_NO_LEADER/,
       );

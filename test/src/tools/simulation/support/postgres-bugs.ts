@@ -141,7 +141,10 @@ export const POSTGRES_BUGS: readonly PostgresBug[] = [
             if (isSynodError(view)) return respond(view);
             respond({
               ...view,
-              members: view.members.map((row) => ({ ...row, release: row.release && 'any' })),
+              members: view.members.map((row) => ({
+                ...row,
+                release: row.release?.replace(/^[^.]*/, 'any') ?? null,
+              })),
             });
           });
         },
