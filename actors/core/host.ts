@@ -2,6 +2,7 @@ import type { SynodError } from '../support/errors.ts';
 import { anything, oneOf, optionsOf, type Rule, type Rules, required, text } from '../support/options.ts';
 import type { Envelope } from './address.ts';
 import type { InspectionEvent } from './inspection/inspection.ts';
+import type { ProbeReference } from './inspection/probe.ts';
 import type { NodeTally } from './inspection/tally.ts';
 import type { LinkQuality, TraceOptions, TraceRecord } from './inspection/trace.ts';
 import type { ActorSelection, ActorView, NodeResponses } from './inspection/views.ts';
@@ -160,6 +161,8 @@ export interface Host extends AsyncDisposable {
    * trace records are delivered first.
    */
   actors(node: string, selection?: ActorSelection): Promise<readonly ActorView[] | undefined>;
+  /** Runs a probe on the thread of a node. Resolves with undefined unless the node is running in this process. */
+  probe?(node: string, probe: ProbeReference): Promise<unknown>;
   /**
    * Sets the listener for the inspection events of all actors on all nodes. Pass undefined to stop
    * inspecting.

@@ -230,7 +230,7 @@ export class NodeActors {
       effect: (effect) => this.#apply(actor, effect),
       startTimer: (id, delayMs, event) => {
         coverage?.timerStarted(actor.role, event);
-        this.#timers.start(actor.timers, actor.address, id, this.#dueMs(delayMs), event);
+        this.#timers.start(actor.timers, actor.address, id, this.#dueMs(delayMs), event, delayMs);
       },
       cancelTimer: (id) => this.#timers.cancel(actor.timers, id),
     };

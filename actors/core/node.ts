@@ -9,6 +9,7 @@ import type { DoneEvent, PersistedEvent } from './effects.ts';
 import { isClients } from './host.ts';
 import { IdleWatch, type Quiet } from './idle-watch.ts';
 import { type Chart, chartOf } from './inspection/chart.ts';
+import type { NodeContents } from './inspection/probe.ts';
 import type { NodeTally, NodeTraffic } from './inspection/tally.ts';
 import type { ClientQuery, ClientQueryResult } from './inspection/views.ts';
 import {
@@ -248,6 +249,11 @@ export class Node {
     const own = hosted === undefined || hosted.isWithRoles ? this.#actors.all : [];
     const finished = selection?.address === undefined ? [] : this.#actors.finished;
     return viewsOf([...own, ...finished, ...(hosted?.actors() ?? [])], selection);
+  }
+
+  get contents(): NodeContents {
+    const { journal, store, clock } = this.#world;
+    return { journal: journal.settled ?? journal, store, running: { ...this.state, nowMs: clock.now() } };
   }
 
   /** Responds to an inspection query with plain data. */

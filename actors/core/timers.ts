@@ -5,6 +5,8 @@ export interface Timer {
   /** The id that the role gave the timer. Several timers of an actor may have the same id. */
   readonly id: string | undefined;
   readonly dueMs: number;
+  /** The delay with which it was started. */
+  readonly delayMs: number;
   readonly sequence: number;
   readonly address: Address;
   readonly event: EventObject;
@@ -36,8 +38,15 @@ export class Timers {
   }
 
   /** Starts a timer. As in XState, an earlier timer with the same id keeps running, but loses the id. */
-  start(own: OwnTimers, address: Address, id: string | undefined, dueMs: number, event: EventObject): void {
-    const timer: Timer = { id, dueMs, sequence: this.#sequence++, address, event };
+  start(
+    own: OwnTimers,
+    address: Address,
+    id: string | undefined,
+    dueMs: number,
+    event: EventObject,
+    delayMs: number,
+  ): void {
+    const timer: Timer = { id, dueMs, delayMs, sequence: this.#sequence++, address, event };
     if (id !== undefined) releaseId(own, id);
     own.set(id ?? timer, timer);
     this.#timers.set(timer, own);

@@ -161,12 +161,12 @@ export class MemoryJournal implements Journal {
   }
 
   get(key: JournalKey): Uint8Array | undefined {
-    return this.#get(this.disk.records, key);
+    return readRecord(this.disk.records, this.disk, key);
   }
 
   range(prefix: JournalKey, from?: JournalKey): IterableIterator<readonly [JournalKey, Uint8Array]> {
     // The caller may commit while it iterates.
-    return this.#range(this.disk.records.copy(), prefix, from);
+    return readRange(this.disk.records.copy(), this.disk, prefix, from);
   }
 
   commit(writes: readonly JournalWrite[], durable: () => void): void {
@@ -175,12 +175,7 @@ export class MemoryJournal implements Journal {
   }
 
   snapshot(): JournalView & Disposable {
-    const records = this.disk.records.copy();
-    return {
-      get: (key) => this.#get(records, key),
-      range: (prefix, from) => this.#range(records, prefix, from),
-      [Symbol.dispose]: () => {},
-    };
+    return { ...viewOfRecords(this.disk.records.copy(), this.disk), [Symbol.dispose]: () => {} };
   }
 
   /**
@@ -241,22 +236,31 @@ export class MemoryJournal implements Journal {
   #write(writes: readonly JournalWrite[]): void {
     for (const write of writes) this.disk.write(write);
   }
+}
 
-  #get(records: SortedRecords, key: JournalKey): Uint8Array | undefined {
-    const encoded = encodeKey(key);
-    this.disk.check(encoded, key);
-    return records.get(encoded);
-  }
+/** @param disk Knows which of the records are corrupt. By default, none is. */
+export function viewOfRecords(records: SortedRecords, disk = new MemoryDisk()): JournalView {
+  return {
+    get: (key) => readRecord(records, disk, key),
+    range: (prefix, from) => readRange(records, disk, prefix, from),
+  };
+}
 
-  *#range(
-    records: SortedRecords,
-    prefix: JournalKey,
-    from: JournalKey = prefix,
-  ): IterableIterator<readonly [JournalKey, Uint8Array]> {
-    for (const { encoded, key, value } of below(records, encodeKey(prefix), encodeKey(from))) {
-      this.disk.check(encoded, key);
-      yield [key, value];
-    }
+function readRecord(records: SortedRecords, disk: MemoryDisk, key: JournalKey): Uint8Array | undefined {
+  const encoded = encodeKey(key);
+  disk.check(encoded, key);
+  return records.get(encoded);
+}
+
+function* readRange(
+  records: SortedRecords,
+  disk: MemoryDisk,
+  prefix: JournalKey,
+  from: JournalKey = prefix,
+): IterableIterator<readonly [JournalKey, Uint8Array]> {
+  for (const { encoded, key, value } of below(records, encodeKey(prefix), encodeKey(from))) {
+    disk.check(encoded, key);
+    yield [key, value];
   }
 }
 

@@ -48,6 +48,8 @@ const ENTRY_POINTS: Readonly<Record<string, readonly string[]>> = {
   member: ['src/actor-system/backends/postgres/thread-program'],
   raft: ['machines/raft/program'],
   paxos: ['machines/paxos/program'],
+  // A running node loads this, and would miss its heartbeats if the other tools came with it.
+  probe: ['src/tools/inspector/samples/sample-node'],
   kv: ['src/applications/key-value-store/application'],
 };
 

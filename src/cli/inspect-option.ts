@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { InspectorServer } from '../tools/inspector/server.ts';
-import type { Session } from '../tools/inspector/session.ts';
+import type { Session } from '../tools/inspector/sessions/session.ts';
 import { integer } from './option-values.ts';
 import { writeError, writeOut } from './output/streams.ts';
 
@@ -11,6 +11,7 @@ export interface InspectArguments {
   readonly inspect?: boolean;
   readonly port?: number;
   readonly host?: string;
+  readonly stately?: boolean | string;
 }
 
 /** Adds the `--inspect`, `--port` and `--host` options. */
@@ -25,13 +26,19 @@ export function withInspect(command: Command, description: string): Command {
     .option(
       '--host <address>',
       'with --inspect: address to listen on; anyone with access can inject faults (default: 127.0.0.1)',
-    );
+    )
+    .option('--stately <url>', 'with --inspect: the page that "Open in Stately" opens')
+    .option('--no-stately', 'with --inspect: hide that button');
 }
 
-export function startPage(session: Session, { port, host }: InspectArguments): Promise<InspectorServer> {
+export function startPage(
+  session: Session,
+  { port, host, stately }: InspectArguments,
+): Promise<InspectorServer> {
   return InspectorServer.open(session, {
     ...(port !== undefined && { port }),
     ...(host !== undefined && { host }),
+    ...(stately !== undefined && { stately }),
   });
 }
 

@@ -1,6 +1,6 @@
 import type { AnyCluster } from '../cluster/any-cluster.ts';
-import { anyClusterSession } from '../tools/inspector/live-cluster-session.ts';
 import type { InspectorServer } from '../tools/inspector/server.ts';
+import { anyClusterSession } from '../tools/inspector/sessions/live-cluster-session.ts';
 import { ClusterShell, type ClusterShellOptions } from '../tools/shell/cluster-shell.ts';
 import { runShell, type ShellOptions } from '../tools/shell/shell.ts';
 import type { InspectArguments } from './inspect-option.ts';

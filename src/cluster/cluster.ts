@@ -9,6 +9,7 @@ import {
   checkOption,
   checkOptions,
   milliseconds,
+  oneOf,
   optionsOf,
   required,
   text,
@@ -197,6 +198,26 @@ export class Cluster extends NodeGroup {
       if (messages === 0) await this.crash(Number(leader));
       else this.crashWhenSent(leader, messages, this.#protocol.progressMessages);
     });
+  }
+
+  /**
+   * Crashes a node just before it next sends a message of this type to another node.
+   * @param message For Paxos: `p1a`, `p1b`, `p2a`, `p2b` or `decision`. For Raft: `preVote`, `preVoteReply`, `requestVote`, `voteReply`,
+   * `appendEntries`, `appended` or `commit`.
+   */
+  crashBefore(node: number, message: string): void {
+    this.#crashAt(node, 0, message);
+  }
+
+  /** Crashes a node just after it has next sent a message of this type to one other node. See {@link crashBefore}. */
+  crashAfter(node: number, message: string): void {
+    this.#crashAt(node, 1, message);
+  }
+
+  #crashAt(node: number, messages: number, type: string): void {
+    this.calls.assertOpen('scheduling a crash');
+    checkOption(required(oneOf(this.#protocol.messages)), type, 'message');
+    this.crashWhenSent(this.nameOf(node), messages, [type]);
   }
 
   /**

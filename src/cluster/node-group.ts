@@ -1,6 +1,7 @@
 import type { Host } from '../../actors/core/host.ts';
 import type { Chart } from '../../actors/core/inspection/chart.ts';
 import type { InspectionEvent } from '../../actors/core/inspection/inspection.ts';
+import type { ProbeReference } from '../../actors/core/inspection/probe.ts';
 import { type NodeTally, sumOfTallies } from '../../actors/core/inspection/tally.ts';
 import type { TraceOptions, TraceRecord } from '../../actors/core/inspection/trace.ts';
 import { ACTOR_SELECTION, type ActorSelection, type ActorView } from '../../actors/core/inspection/views.ts';
@@ -186,6 +187,11 @@ export abstract class NodeGroup implements AsyncDisposable {
   /** Not for direct use. Returns the cut links, and the running nodes that have lost their journals. */
   static faultsOf(group: NodeGroup): { cut: Topology['cut']; nonVoting: readonly string[] } {
     return { cut: group.topology.cut, nonVoting: group.gateway.outages.voters?.nonVoting ?? [] };
+  }
+
+  /** Not for direct use. */
+  static async probe(group: NodeGroup, node: string, probe: ProbeReference): Promise<unknown> {
+    return group.host.probe?.(node, probe);
   }
 
   /** Not for direct use. */

@@ -34,6 +34,8 @@ export interface Protocol {
   readonly leader: string;
   /** The message types that advance the protocol. `crashLeaderAfter` counts these. */
   readonly progressMessages: readonly string[];
+  /** The messages of the algorithm, at which `crashBefore` and `crashAfter` can crash the sender. */
+  readonly messages: readonly string[];
   /** Whether the protocol supports membership changes and leadership transfer. */
   readonly changesMembers: boolean;
   /** Returns the protocol state that a restored node needs on disk for its log to start after `position`. */
@@ -52,6 +54,7 @@ export const PROTOCOLS: Readonly<Record<ProtocolName, Protocol>> = {
     clientRole: 'replica',
     leader: 'leader',
     progressMessages: ['p1a', 'p2a'],
+    messages: ['p1a', 'p1b', 'p2a', 'p2b', 'decision'],
     changesMembers: false,
     beginAfter: (position) => ({ anchor: null, journal: floorRecords(position + 1, []) }),
   },
@@ -60,6 +63,7 @@ export const PROTOCOLS: Readonly<Record<ProtocolName, Protocol>> = {
     clientRole: 'replica',
     leader: 'server',
     progressMessages: ['requestVote', 'appendEntries'],
+    messages: ['preVote', 'preVoteReply', 'requestVote', 'voteReply', 'appendEntries', 'appended', 'commit'],
     changesMembers: true,
     // The server starts its log from the anchor, as it does after installing a snapshot.
     beginAfter: (_, nodes) => ({

@@ -1,6 +1,7 @@
 import type { Envelope } from '../../core/address.ts';
 import { CLIENTS, type Host, type HostHandlers, type LinkDirection } from '../../core/host.ts';
 import type { InspectionEvent } from '../../core/inspection/inspection.ts';
+import type { ProbeReference } from '../../core/inspection/probe.ts';
 import type { NodeTally } from '../../core/inspection/tally.ts';
 import type { TraceOptions, TraceRecord } from '../../core/inspection/trace.ts';
 import type { ActorSelection, ActorView, NodeResponses } from '../../core/inspection/views.ts';
@@ -155,6 +156,10 @@ export class MemberHost implements Host {
 
   async actors(node: string, selection?: ActorSelection): Promise<readonly ActorView[] | undefined> {
     return this.#threadsOf(node)?.actors(node, selection);
+  }
+
+  async probe(node: string, probe: ProbeReference): Promise<unknown> {
+    return this.#threadsOf(node)?.probe(node, probe);
   }
 
   inspect(listener: ((event: InspectionEvent) => void) | undefined): void {

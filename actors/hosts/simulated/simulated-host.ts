@@ -1,6 +1,7 @@
 import type { Envelope } from '../../core/address.ts';
 import { CLIENTS, type Host, type HostHandlers, type LinkDirection } from '../../core/host.ts';
 import { endOf, type InspectionEvent } from '../../core/inspection/inspection.ts';
+import type { NodeContents } from '../../core/inspection/probe.ts';
 import type { NodeTally } from '../../core/inspection/tally.ts';
 import type { DiskName, EndReason, LifeEvent, TraceEvent, TraceRecord } from '../../core/inspection/trace.ts';
 import type { ActorSelection, ActorView, NodeResponses } from '../../core/inspection/views.ts';
@@ -10,7 +11,7 @@ import { loadProgram, quiesce } from '../../core/program.ts';
 import type { Clock, Random, TurnStep } from '../../core/world.ts';
 import { packFrames, unpackFrame } from '../../encoding/codec.ts';
 import type { Memory } from '../../storage/memory.ts';
-import type { MemoryDisk } from '../../storage/memory-journal.ts';
+import { type MemoryDisk, viewOfRecords } from '../../storage/memory-journal.ts';
 import { BadFrameError, NodeDiedError } from '../../support/errors.ts';
 import { isolatedCallback } from '../../support/isolated-callback.ts';
 import { checkOptions, withDefaults } from '../../support/options.ts';
@@ -406,6 +407,13 @@ export class SimulatedHost implements Host {
   stateOf(node: string): NodeState | undefined {
     const incarnation = this.#table.find(node)?.incarnation;
     return incarnation?.isRunning === true ? incarnation.node.state : undefined;
+  }
+
+  /** Returns the actors, timers and disks of a node without copying them. A node that is down has only its disks. */
+  contentsOf(node: string): NodeContents {
+    const { incarnation, disk, storeDisk } = this.#table.of(node);
+    if (incarnation?.isRunning) return incarnation.node.contents;
+    return { journal: viewOfRecords(disk.records, disk), store: viewOfRecords(storeDisk.records, storeDisk) };
   }
 
   /** The messages that were sent, and are neither processed nor lost yet, for checking invariants. */

@@ -2,6 +2,7 @@ import { join, resolve } from 'node:path';
 import type { Address, Envelope } from '../../core/address.ts';
 import { CLIENTS, type Host, type HostHandlers, isNodeName, type LinkDirection } from '../../core/host.ts';
 import { endOf, type InspectionEvent } from '../../core/inspection/inspection.ts';
+import type { ProbeReference } from '../../core/inspection/probe.ts';
 import type { NodeTally, NodeTraffic } from '../../core/inspection/tally.ts';
 import type { At, NodeEvent, TraceOptions } from '../../core/inspection/trace.ts';
 import type { ActorSelection, ActorView, NodeQuery, NodeResponses } from '../../core/inspection/views.ts';
@@ -299,6 +300,11 @@ export class ThreadHost implements Host {
 
   actors(node: string, selection: ActorSelection = {}): Promise<readonly ActorView[] | undefined> {
     return this.#query(node, { about: 'actors', selection });
+  }
+
+  async probe(node: string, probe: ProbeReference): Promise<unknown> {
+    const incarnation = this.#incarnations.get(node);
+    return incarnation?.isRunning ? incarnation.probe(probe) : undefined;
   }
 
   inspect(listener: ((event: InspectionEvent) => void) | undefined): void {

@@ -33,7 +33,7 @@ interface Neighbour {
   isTwoWay: boolean;
 }
 
-interface RouterContext {
+export interface RouterContext {
   readonly server: number;
   readonly settings: EventualSettings;
   members: readonly number[];
@@ -51,6 +51,10 @@ interface Arguments {
 }
 type OnlyContext = Pick<Arguments, 'context'>;
 
+const TO_NONE = { guard: 'reachesNone', target: 'noPeer' } as const;
+const TO_SOME = { guard: 'reachesSome', target: 'somePeers' } as const;
+const TO_ALL = { guard: 'reachesAll', target: 'allPeers' } as const;
+
 /**
  * A link-state router. It sends hellos to every member, and treats servers with a working link in both
  * directions as neighbours. It floods link states, and forwards the messages of replicas along shortest
@@ -64,6 +68,9 @@ export const router: Statechart<RouterContext, Received<RouterMessage>, RouterIn
   guards: {
     isValid: ({ event }: Arguments) => isRouterMessage(event) && event.from === routerOf(event.sender),
     isLocal: ({ context, event }: Arguments) => nodeOf(event.from) === String(context.server),
+    reachesNone: ({ context }: OnlyContext) => context.routes.size === 0,
+    reachesSome: ({ context }: OnlyContext) => context.routes.size > 0 && !hasAllRoutes(context),
+    reachesAll: ({ context }: OnlyContext) => context.routes.size > 0 && hasAllRoutes(context),
   },
   actions: { sendHellos, noteMembers, handleHello, handleLinkStates, relay, post, reject },
   delays: { helloMs: ({ context }: OnlyContext) => context.settings.helloMs },
@@ -83,6 +90,12 @@ export const router: Statechart<RouterContext, Received<RouterMessage>, RouterIn
     listening: {
       entry: 'sendHellos',
       after: { helloMs: { target: 'listening', reenter: true } },
+      initial: 'noPeer',
+      states: {
+        noPeer: { always: [TO_SOME, TO_ALL] },
+        somePeers: { always: [TO_NONE, TO_ALL] },
+        allPeers: { always: [TO_NONE, TO_SOME] },
+      },
     },
   },
   on: {
@@ -93,6 +106,10 @@ export const router: Statechart<RouterContext, Received<RouterMessage>, RouterIn
     knownMembers: { guard: 'isLocal', actions: 'noteMembers' },
   },
 });
+
+function hasAllRoutes({ server, members, routes }: RouterContext): boolean {
+  return members.every((member) => member === server || routes.has(member));
+}
 
 function sendHellos({ context }: OnlyContext): Effect[] {
   const { server, members, settings, recentSenders, table } = context;

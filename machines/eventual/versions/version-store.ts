@@ -193,7 +193,7 @@ export class VersionStore {
    * @throws if the stored value is corrupt.
    */
   read(key: string): Shown {
-    const siblings = this.#decode(key);
+    const siblings = this.siblingsOf(key);
     const visible = arbitrate(siblings);
     if (visible === undefined) return NOTHING_SHOWN;
     const { order, past } = sessionAfterRead(siblings, visible);
@@ -229,7 +229,7 @@ export class VersionStore {
 
   /** Returns the keys that {@link collect} would delete. */
   collectable(stable: VectorClock): string[] {
-    return [...this.#tombstones].filter((key) => isCollectable(this.#decode(key), stable));
+    return [...this.#tombstones].filter((key) => isCollectable(this.siblingsOf(key), stable));
   }
 
   /**
@@ -298,7 +298,8 @@ export class VersionStore {
     return { bytes: record.bytes, siblings: readSiblings(record.bytes, record.start, record.end) };
   }
 
-  #decode(key: string): DecodedSibling[] {
+  /** Returns the versions of a key. The next read or write invalidates their bytes. */
+  siblingsOf(key: string): DecodedSibling[] {
     const { bytes, siblings } = this.#find(key);
     return siblings.map((sibling) => decodeSibling(bytes, sibling));
   }
@@ -306,7 +307,7 @@ export class VersionStore {
   /** Decodes some versions of a key. The record is not read if `dots` is empty. */
   #load(key: string, dots: readonly Dot[]): readonly DecodedSibling[] {
     if (dots.length === 0) return NO_SIBLINGS;
-    return this.#decode(key).filter(({ origin }) => hasOrigin(dots, origin));
+    return this.siblingsOf(key).filter(({ origin }) => hasOrigin(dots, origin));
   }
 
   #readStored(key: string, bytes: Buffer): Sibling[] {

@@ -83,11 +83,17 @@ export function acceptedRecord({ ballot, slot, batch }: Pvalue): JournalWrite {
  */
 export type ReadBatch = (slot: Slot, ballot: Ballot) => Batch | undefined;
 
+/** Reads the pvalue of a slot, even one below the floor. Returns undefined if its record was deleted or overwritten. */
+export function readAccepted(journal: JournalView, slot: Slot): Pvalue | undefined {
+  const record = journal.get(ringKey(slot));
+  const read = record && toPvalue(unpack(record));
+  return read?.slot === slot ? read : undefined;
+}
+
 export function batchReader(journal: JournalView): ReadBatch {
   return (slot, ballot) => {
-    const record = journal.get(ringKey(slot));
-    const read = record && toPvalue(unpack(record));
-    return read?.slot === slot && compareBallots(read.ballot, ballot) === 0 ? read.batch : undefined;
+    const read = readAccepted(journal, slot);
+    return read !== undefined && compareBallots(read.ballot, ballot) === 0 ? read.batch : undefined;
   };
 }
 

@@ -25,7 +25,7 @@ export type CommanderOutcome =
   | { readonly kind: 'decided'; readonly slot: Slot }
   | { readonly kind: 'preempted'; readonly ballot: Ballot };
 
-interface CommanderContext extends CommanderInput {
+export interface CommanderContext extends CommanderInput {
   readonly accepted: AckSet;
   readonly preemptedBy: Ballot | undefined;
 }

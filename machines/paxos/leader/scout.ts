@@ -45,7 +45,7 @@ export type ScoutOutcome =
     }
   | { readonly kind: 'preempted'; readonly ballot: Ballot };
 
-interface ScoutContext extends ScoutInput {
+export interface ScoutContext extends ScoutInput {
   readonly promised: AckSet;
   /** The next page of pvalues to request from each acceptor. */
   readonly cursors: ReadonlyMap<Address, Cursor>;

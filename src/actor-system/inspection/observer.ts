@@ -102,6 +102,19 @@ export class ObserverAdapter {
     }
   };
 
+  /** Announces the known actors again, with their current states. Returns their number. */
+  repeatAnnouncements(): number {
+    const announced = new Set<Registration>();
+    const announce = (actor: Registration | undefined): void => {
+      if (actor === undefined || announced.has(actor)) return;
+      announced.add(actor);
+      announce(actor.parent);
+      this.#emit({ type: '@xstate.actor', rootId: actor.rootId, actorRef: actor.ref });
+    };
+    for (const actor of this.#actors.values()) announce(actor);
+    return announced.size;
+  }
+
   #register({ rootId, actorRef }: InspectionEvent, snapshot?: InspectedSnapshot): Registration {
     const { sessionId } = actorRef;
     const known = this.#actors.get(sessionId);

@@ -4,7 +4,7 @@ import { moduleExists, pathOf } from '../../../actors/support/module-files.ts';
 import { isError } from '../../../actors/support/realms.ts';
 import { EXIT_FAILED, EXIT_OK, interruptible, UsageError } from '../../support/exit-status.ts';
 import { versionOfPackage } from '../../support/version.ts';
-import { RecordedSession } from '../../tools/inspector/recorded-session.ts';
+import { RecordedSession } from '../../tools/inspector/sessions/recorded-session.ts';
 import {
   DEFAULT_BOUNDS,
   type Explored,
@@ -202,15 +202,11 @@ async function inspect(
   signal: AbortSignal,
 ): Promise<void> {
   if (events.length === 0) throw new UsageError('the run has no events to inspect');
-  const { actorsAfter, ...traced } = await traceSmallWorld(await loadSettings(settings), events);
+  const traced = await traceSmallWorld(await loadSettings(settings), events);
   const protocol = settings.protocol === 'raft-members' ? 'raft' : settings.protocol;
   const run = { world: 'simulated', protocol, seed: 0 } as const;
   const header = { trace: 'synod', version: TRACE_VERSION, program: versionOfPackage(), run } as const;
-  await showPage(
-    new RecordedSession({ file: 'synod explore', header, ...traced }, actorsAfter),
-    options,
-    signal,
-  );
+  await showPage(new RecordedSession({ file: 'synod explore', header, ...traced }, traced), options, signal);
 }
 
 /** Returns settings that start the exploration at the final state of a saved run. */

@@ -2,7 +2,7 @@ import { createInterface } from 'node:readline';
 import { Command } from 'commander';
 import { EXIT_FAILED, EXIT_OK, interruptible, UsageError } from '../../support/exit-status.ts';
 import { shortened } from '../../support/text.ts';
-import { RecordedSession } from '../../tools/inspector/recorded-session.ts';
+import { RecordedSession } from '../../tools/inspector/sessions/recorded-session.ts';
 import type { Strengths } from '../../tools/simulation/faults/index.ts';
 import { traceExperiment } from '../../tools/simulation/record.ts';
 import { checkModuleOf, type Divergence, type Replayed, replay } from '../../tools/simulation/replay.ts';

@@ -4,6 +4,7 @@ import type { JournalKind } from '../../../actors/storage/memory.ts';
 import { inert } from '../../../actors/support/inert.ts';
 import { EXIT_FAILED, EXIT_OK, interruptible, UsageError } from '../../support/exit-status.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
+import { scriptSession } from '../../tools/inspector/sessions/script-session.ts';
 import { compareLines, drawComparison } from '../../tools/scenario/compare.ts';
 import { readExpected } from '../../tools/scenario/folder.ts';
 import type { Progress } from '../../tools/scenario/run-script.ts';
@@ -12,11 +13,12 @@ import { Master } from '../../tools/shell/master.ts';
 import { isTerminal, runShell } from '../../tools/shell/shell.ts';
 import { colorsFor } from '../../tools/shell/terminal.ts';
 import { journalOption, nameOfInput, readInput, reading, STANDARD_INPUT } from '../input.ts';
+import { type InspectArguments, showPage, withInspect } from '../inspect-option.ts';
 import { writeError, writeOut } from '../output/streams.ts';
 import { protocolOption } from '../protocol-option.ts';
 import { runFolder } from '../run-folder.ts';
 
-interface RunArguments {
+interface RunArguments extends InspectArguments {
   readonly protocol?: string;
   readonly journal: JournalKind;
   readonly hosts: boolean;
@@ -28,7 +30,7 @@ interface RunArguments {
 
 /** `synod run`: runs a script, or every script of a folder against its expected output. */
 export function runCommand(setExitStatus: (status: number) => void): Command {
-  return new Command('run')
+  return withInspect(new Command('run'), 'play the script in the simulator, and watch it in a browser')
     .description('Run a scenario script on a new cluster and print its output.')
     .argument(
       '[path]',
@@ -42,6 +44,8 @@ export function runCommand(setExitStatus: (status: number) => void): Command {
     .option('--verbose', 'log each command and its effect to stderr', false)
     .option('--json', 'print one JSON line per script (folder only)', false)
     .action(async (path: string | undefined, options: RunArguments, command: Command) => {
+      if (options.inspect)
+        return setExitStatus(await interruptible((signal) => inspectScript(path, options, signal)));
       if (path === undefined && !isTerminal(process.stdin, process.stdout))
         command.error("error: missing required argument 'path'");
       if (options.hosts) checkHostsOptions(options);
@@ -51,6 +55,36 @@ export function runCommand(setExitStatus: (status: number) => void): Command {
         ),
       );
     });
+}
+
+async function inspectScript(
+  path: string | undefined,
+  options: RunArguments,
+  signal: AbortSignal,
+): Promise<number> {
+  if (path === undefined || (path !== STANDARD_INPUT && (await isFolder(path))))
+    throw new UsageError(
+      '--inspect requires the path of one script. For the lessons, run `npx synod simulate --protocol paxos --inspect`',
+    );
+  const { hosts, trace, expect, json, verbose } = options;
+  for (const [name, value] of Object.entries({
+    hosts,
+    trace,
+    expect,
+    json,
+    verbose,
+    journal: options.journal !== 'lmdb',
+  }))
+    if (value)
+      throw new UsageError(
+        `--${name} cannot be combined with --inspect, which plays the script in the simulator`,
+      );
+  await showPage(
+    await scriptSession(nameOfInput(path), await readInput(path), options.protocol),
+    options,
+    signal,
+  );
+  return EXIT_OK;
 }
 
 async function runTyped(options: RunArguments, signal: AbortSignal): Promise<number> {

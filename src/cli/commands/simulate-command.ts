@@ -1,9 +1,9 @@
 import { Command } from 'commander';
 import { checkOption } from '../../../actors/support/options.ts';
 import { EXIT_FAILED, EXIT_OK, interruptible, UsageError } from '../../support/exit-status.ts';
-import type { Session } from '../../tools/inspector/session.ts';
-import { simulatedClusterSession } from '../../tools/inspector/simulated-cluster-session.ts';
-import { simulatedProgramSession } from '../../tools/inspector/simulated-program-session.ts';
+import type { Session } from '../../tools/inspector/sessions/session.ts';
+import { simulatedClusterSession } from '../../tools/inspector/sessions/simulated-cluster-session.ts';
+import { simulatedProgramSession } from '../../tools/inspector/sessions/simulated-program-session.ts';
 import { pagePrompt } from '../../tools/shell/page-prompt.ts';
 import { FAULT_NAMES, type Strengths } from '../../tools/simulation/faults/index.ts';
 import { isDefinedProtocol } from '../../tools/simulation/own-protocol/define-protocol.ts';

@@ -226,6 +226,12 @@ export type EndCall = (outcome: Outcome, ending?: Ending) => void;
  */
 export class HistoryRecorder {
   readonly #events: HistoryEvent[] = [];
+  readonly #onEvent: (() => void) | undefined;
+
+  /** @param onEvent Called for each event that is added to the history. */
+  constructor(onEvent?: () => void) {
+    this.#onEvent = onEvent;
+  }
 
   /**
    * Records an invocation and returns a function that records its completion. If that function is never
@@ -236,15 +242,20 @@ export class HistoryRecorder {
     const { process, f, key, value = null } = invoked;
     const call = { process, f, ...(key === undefined ? {} : { key: toValue(key) }) };
     const argument = toValue(value);
-    this.#events.push({ ...call, type: 'invoke', value: argument });
+    this.#add({ ...call, type: 'invoke', value: argument });
     return (outcome, { value: result = argument, applied } = {}) => {
-      this.#events.push({
+      this.#add({
         ...call,
         type: outcome,
         value: toValue(result),
         ...(applied === undefined ? {} : { applied }),
       });
     };
+  }
+
+  #add(event: HistoryEvent): void {
+    this.#events.push(event);
+    this.#onEvent?.();
   }
 
   get history(): History {

@@ -14,6 +14,7 @@ import { type ApiAction, apiErrorReply, apiRoutesOf } from './api/routes.ts';
 import { type HttpReply, jsonReply } from './http.ts';
 import type { Features } from './messages.ts';
 import { pageFile } from './page-files.ts';
+import { STATELY_RULE, statelyUrlOf } from './stately-option.ts';
 
 /** A request for which `authorize` must decide. */
 export interface ConsoleCall {
@@ -37,12 +38,19 @@ export interface ConsoleHandlerOptions {
   ) => boolean | Response | undefined | Promise<boolean | Response | undefined>;
   /** Rejects every change, and hides the controls. Defaults to false. */
   readonly readOnly?: boolean;
+  /** Shows the button "Open in Stately". A URL replaces that of Stately's inspector. Defaults to false. */
+  readonly stately?: boolean | string;
   /** Receives the errors that `authorize` throws. Defaults to `console.error`. */
   readonly onError?: (error: unknown, request: Request) => void;
 }
 
 const OPTIONS = required(
-  optionsOf<ConsoleHandlerOptions>({ ...MOUNT_RULES, readOnly: flag, onError: callback }),
+  optionsOf<ConsoleHandlerOptions>({
+    ...MOUNT_RULES,
+    readOnly: flag,
+    stately: STATELY_RULE,
+    onError: callback,
+  }),
 );
 
 /**
@@ -67,7 +75,7 @@ export function createConsoleHandler(
   let routes = isAnalysingRoutes() ? undefined : apiRoutesOf(system);
   const basePath = normalizedBasePath(options.basePath ?? '/');
   const onError = isolatedCallback('onError', options.onError ?? ((error) => console.error(error)));
-  const { authorize, readOnly = false } = options;
+  const { authorize, readOnly = false, stately = false } = options;
 
   /** Asks the application whether it allows a call. A response that `authorize` throws counts as its decision. */
   function decide(call: ConsoleCall): Promise<unknown> {
@@ -126,7 +134,12 @@ export function createConsoleHandler(
         `the path must start with the basePath ${basePath}. The server must not remove that part, as app.use() of Express does`,
       );
     if (path === 'features')
-      return jsonReply({ hasConsole: true, isReadOnly: readOnly, isMounted: true } satisfies Features);
+      return jsonReply({
+        hasConsole: true,
+        isReadOnly: readOnly,
+        isMounted: true,
+        statelyUrl: statelyUrlOf(stately),
+      } satisfies Features);
     const file = method === 'GET' || method === 'HEAD' ? await pageFile(path) : undefined;
     if (file === undefined) throw new BadRequestError(404, 'the console has no such page');
     if (path !== '' || pathname.endsWith('/')) return file;

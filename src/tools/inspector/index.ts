@@ -13,10 +13,10 @@ import type { NodeGroup } from '../../cluster/node-group.ts';
 import { BadOptionError } from '../../errors.ts';
 import { actorPrompt } from '../shell/page-prompt.ts';
 import { apiRoutesOf } from './api/routes.ts';
-import { anyClusterSession, liveClusterSession } from './live-cluster-session.ts';
-import { LiveSession } from './live-session.ts';
 import { viewOf } from './protocol-views.ts';
 import { type InspectorOptions, InspectorServer } from './server.ts';
+import { anyClusterSession, liveClusterSession } from './sessions/live-cluster-session.ts';
+import { LiveSession } from './sessions/live-session.ts';
 
 export type { ApiAction } from './api/routes.ts';
 export { type ConsoleCall, type ConsoleHandlerOptions, createConsoleHandler } from './console-handler.ts';

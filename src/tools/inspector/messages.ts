@@ -14,8 +14,16 @@ export type OrderEvent =
   | { readonly event: 'order'; readonly order: number; readonly text: string }
   | { readonly event: 'outcome'; readonly order: number; readonly text: string; readonly failed: boolean };
 
+/** The progress of a script. Its commands and their output are recorded as orders. */
+export interface NarrationEvent {
+  readonly event: 'narration';
+  /** `waiting`: the next command has a comment of its own. `interrupted`: the viewer has taken over, or a command has failed. */
+  readonly phase: 'playing' | 'waiting' | 'finished' | 'interrupted';
+  readonly paragraphs: readonly string[];
+}
+
 /** An event of the history that the page shows. */
-export type HistoryRecord = (ExperimentRecord | At<OrderEvent>) & {
+export type HistoryRecord = (ExperimentRecord | At<OrderEvent | NarrationEvent>) & {
   /** Marks the state of a watchdog, which a crash of its node does not end. */
   readonly outlivesNode?: true;
 };
@@ -27,6 +35,10 @@ export interface Features {
   readonly isReadOnly: boolean;
   /** Set if the application serves the page, which then has only the console. */
   readonly isMounted?: true;
+  /** The page that "Open in Stately" opens. Without it, there is no such button. */
+  readonly statelyUrl?: string | undefined;
+  /** Each has a relative URL. */
+  readonly lessons?: readonly { readonly title: string; readonly url: string }[];
 }
 
 /** Describes the inspected system. This is the first message that a page receives. */
@@ -45,6 +57,8 @@ export interface Introduction {
   readonly charts: Readonly<Record<string, Chart>>;
   /** The commands of the prompt. Empty if the session has no prompt. */
   readonly prompt: readonly { readonly name: string; readonly synopsis: string; readonly meaning: string }[];
+  /** Marks a simulation that plays a script. */
+  readonly isScript?: true;
   /** Marks a run of `testRaces`, which has steps instead of nodes and playback. */
   readonly isRace?: true;
   /** Set if a recorded run violated an invariant. */
@@ -90,6 +104,8 @@ export type PageOrder =
   | { readonly do: 'prompt'; readonly line: string }
   | { readonly do: 'play'; readonly speed: number }
   | { readonly do: 'step' }
+  /** Runs until a command of the script has ended, or until the script reaches its next comment. */
+  | { readonly do: 'command' | 'comment' }
   /** Runs until an actor of this role changes state, or a node stops or starts. */
   | { readonly do: 'next'; readonly role: string }
   /** Rewinds to just after record `to`. Later records are discarded, and the run may continue differently. */

@@ -32,6 +32,8 @@ const RULES: Readonly<Record<PageOrder['do'], Rules<object>>> = {
   prompt: { line: required(anyText) },
   play: { speed: required(number(0, 1000)) },
   step: {},
+  command: {},
+  comment: {},
   next: { role: required(anyText) },
   rewind: { to: required(whole(0)) },
 };

@@ -1,9 +1,12 @@
 import type { ServerResponse } from 'node:http';
 import type { ServerEvent } from './messages.ts';
-import type { Session } from './session.ts';
+import type { ProtocolView } from './protocol-views.ts';
+import type { Session } from './sessions/session.ts';
 
 /** The interval between updates to a page. */
 const INTERVAL_MS = 33;
+/** Nobody can follow a system in real time that closely, and heartbeats alone are not worth drawing the page for. */
+const LIVE_INTERVALS = { busyMs: 200, idleMs: 2000 };
 const RECORDS_PER_EVENT = 2000;
 
 /**
@@ -17,6 +20,7 @@ export class PageStream {
   /** The number of the next record to send, or undefined if nothing has been sent. */
   #next: number | undefined;
   #clock = '';
+  #sentMs = 0;
   #timer: NodeJS.Timeout | undefined;
   #hasRoom = true;
 
@@ -29,6 +33,7 @@ export class PageStream {
     });
     response.on('drain', () => {
       this.#hasRoom = true;
+      if (!response.writableEnded) this.#sendUpdates();
     });
     response.on('close', () => this.close());
   }
@@ -38,7 +43,10 @@ export class PageStream {
     // The page may have left the timeline in the meantime, and nothing would clear the timer.
     if (this.#response.writableEnded) return;
     this.#send({ event: 'introduction', introduction });
-    this.#timer = setInterval(() => this.#sendUpdates(), INTERVAL_MS);
+    this.#timer =
+      introduction.world === 'threads'
+        ? setInterval(() => this.#isIdle(introduction.view) || this.#sendUpdates(), LIVE_INTERVALS.busyMs)
+        : setInterval(() => this.#sendUpdates(), INTERVAL_MS);
     this.#sendUpdates();
   }
 
@@ -48,7 +56,17 @@ export class PageStream {
     this.#response.end();
   }
 
+  #isIdle({ routine }: ProtocolView): boolean {
+    const { history } = this.#session;
+    const next = this.#next ?? -1;
+    if (next < history.first || performance.now() - this.#sentMs >= LIVE_INTERVALS.idleMs) return false;
+    return history
+      .from(next, Number.POSITIVE_INFINITY)
+      .every((record) => 'messages' in record && record.messages.every((type) => routine.includes(type)));
+  }
+
   #sendUpdates(): void {
+    this.#sentMs = performance.now();
     const { history, clock } = this.#session;
     while (this.#hasRoom && (this.#next === undefined || this.#next < history.end)) {
       const isBehind = this.#next === undefined || this.#next < history.first;

@@ -1,3 +1,5 @@
+import type { SampleKind } from './samples/samples.ts';
+
 /** Display settings for a protocol. An unknown protocol gets a generic view. */
 export interface ProtocolView {
   /** The display name of the protocol. */
@@ -9,11 +11,17 @@ export interface ProtocolView {
   readonly roles: readonly string[];
   /** The role whose chart the page opens on. Defaults to the first of `roles`. */
   readonly openingRole?: string;
-  /** The regions of a parallel machine that represent the state of its node. */
-  readonly regions?: readonly string[];
+  /** The data that the Cluster view shows below the nodes. If it is set, the page opens on that view. */
+  readonly sampled?: SampleKind;
+  /** The roles that the Cluster view names on each node, and whose changes it lists. Defaults to all. */
+  readonly algorithmRoles?: readonly string[];
+  /** The roles with an actor for each transaction. The lanes show those. */
+  readonly transactionRoles?: readonly string[];
+  /** The states for recovery and repair. A chart shows each as one box until a node enters it. */
+  readonly recoveryStates?: readonly string[];
   /** The colour tone of each state, by name. */
   readonly tones: Readonly<Record<string, Tone>>;
-  /** The message types that nodes exchange even when idle. */
+  /** The message types that nodes exchange at their start, or even when idle. */
   readonly routine: readonly string[];
   /** The values shown next to the name of a node, as paths into the context of its role. */
   readonly facts: readonly { readonly label: string; readonly path: readonly string[] }[];
@@ -27,21 +35,17 @@ export interface ContentView {
   readonly role: string;
   /** The path to the data in the context of the role. */
   readonly path: readonly string[];
-  /** `raftLog` and `slots` are the indexed logs of Raft and Paxos. `data` is a map of keys to values. */
-  readonly kind: 'raftLog' | 'slots' | 'data';
 }
 
 const TRANSACTION_DATA: ContentView = {
   title: 'Data',
   role: 'participant',
   path: ['state', 'store'],
-  kind: 'data',
 };
 const REPLICATED_DATA: ContentView = {
   title: 'Data',
   role: 'replica',
   path: ['state', 'data'],
-  kind: 'data',
 };
 
 /**
@@ -50,55 +54,81 @@ const REPLICATED_DATA: ContentView = {
  */
 export type Tone = 'calm' | 'busy' | 'lead' | 'bad';
 
+const LOG_ROUTINE = [
+  'status',
+  'replicaStatus',
+  'leaderStatus',
+  'follow',
+  'followed',
+  'versionRequest',
+  'versionReport',
+];
+const TRANSACTION_ROLES = ['leader', 'follower'];
+const TRANSACTION_ROUTINE = ['status', 'coordinatorStatus', 'participantStatus', 'open', 'opened', 'END'];
+
 const VIEWS: Readonly<Record<string, ProtocolView>> = {
   raft: {
     title: 'Raft',
     roles: ['server'],
+    sampled: 'raft',
+    algorithmRoles: ['server'],
+    recoveryStates: ['installing'],
     tones: { lostJournal: 'bad', follower: 'calm', candidate: 'busy', leader: 'lead' },
-    routine: ['heartbeat', 'heartbeatReply', 'status', 'replicaStatus', 'leaderStatus'],
+    routine: ['heartbeat', 'heartbeatReply', ...LOG_ROUTINE],
     facts: [
       { label: 'term', path: ['term'] },
       { label: 'committed', path: ['commitIndex'] },
     ],
-    contents: [{ title: 'Log', role: 'server', path: ['log'], kind: 'raftLog' }, REPLICATED_DATA],
+    contents: [REPLICATED_DATA],
   },
   paxos: {
     title: 'Multi-Paxos',
     roles: ['leader'],
+    sampled: 'paxos',
+    algorithmRoles: ['leader', 'acceptor', 'scout', 'commander'],
+    recoveryStates: ['lostJournal', 'installing'],
     tones: { preempted: 'calm', preVote: 'busy', scouting: 'busy', active: 'lead' },
-    routine: ['heartbeat', 'progress', 'status', 'replicaStatus', 'leaderStatus'],
-    facts: [
-      { label: 'ballot', path: ['highestSeen', 'round'] },
-      { label: 'applied', path: ['applied'] },
-    ],
-    contents: [{ title: 'Log', role: 'replica', path: ['log', 'decided'], kind: 'slots' }, REPLICATED_DATA],
+    routine: ['heartbeat', 'progress', 'askProgress', ...LOG_ROUTINE],
+    facts: [{ label: 'ballot', path: ['highestSeen', 'round'] }],
+    contents: [REPLICATED_DATA],
   },
   '2pc': {
     title: 'Two-phase commit',
     roles: ['coordinator', 'participant'],
     openingRole: 'leader',
-    regions: ['followers', 'decisions'],
-    tones: { settled: 'lead', none: 'calm', asking: 'busy' },
-    routine: ['status'],
+    sampled: 'transactions',
+    algorithmRoles: TRANSACTION_ROLES,
+    transactionRoles: TRANSACTION_ROLES,
+    recoveryStates: ['admitting'],
+    tones: {},
+    routine: TRANSACTION_ROUTINE,
     facts: [],
     contents: [TRANSACTION_DATA],
   },
   'paxos-commit': {
     title: 'Paxos Commit',
     roles: ['coordinator'],
+    sampled: 'transactions',
+    algorithmRoles: ['coordinator', 'acceptor', 'scout', ...TRANSACTION_ROLES],
+    transactionRoles: TRANSACTION_ROLES,
+    recoveryStates: ['lostJournal', 'settling'],
     tones: { preempted: 'calm', preVote: 'busy', scouting: 'busy', active: 'lead' },
-    routine: ['heartbeat', 'status'],
+    routine: ['heartbeat', 'collect', ...TRANSACTION_ROUTINE],
     facts: [{ label: 'ballot', path: ['highestSeen', 'round'] }],
     contents: [TRANSACTION_DATA],
   },
   eventual: {
     title: 'Eventually consistent store',
-    roles: ['replica'],
-    regions: ['learning'],
-    tones: { learned: 'lead', asking: 'busy' },
-    routine: ['hello', 'digest', 'linkStates', 'seen'],
+    roles: ['router'],
+    sampled: 'versions',
+    algorithmRoles: ['router'],
+    tones: { noPeer: 'bad', somePeers: 'busy', allPeers: 'calm' },
+    routine: [
+      ...['hello', 'digest', 'linkStates', 'askSeen', 'seen', 'probe', 'receipt'],
+      ...['members', 'membersNoted', 'attach', 'attached', 'status', 'eventualStatus'],
+    ],
     facts: [],
-    contents: [{ title: 'Data', role: 'replica', path: ['state', 'versions'], kind: 'data' }],
+    contents: [{ title: 'Data', role: 'replica', path: ['state', 'versions'] }],
   },
 };
 

@@ -20,11 +20,13 @@ import { END_HEADER } from './api/end-marker.ts';
 import { ReadOnlyError, readOnlyInspector } from './api/errors.ts';
 import { type ApiRoutes, apiErrorReply } from './api/routes.ts';
 import { HEADERS, jsonReply, sendReply, signalOf } from './http.ts';
+import { type Lesson, readLessons } from './lessons.ts';
 import type { Features, LookRequest } from './messages.ts';
 import { checkOrder } from './orders.ts';
 import { pageFile } from './page-files.ts';
 import { PageStream } from './page-stream.ts';
-import type { Session } from './session.ts';
+import type { Session } from './sessions/session.ts';
+import { STATELY_RULE, statelyUrlOf } from './stately-option.ts';
 
 /** The address on which the inspector listens, and who may use it. */
 export interface InspectorOptions {
@@ -41,6 +43,8 @@ export interface InspectorOptions {
   readonly token?: string | undefined;
   /** Rejects every change, from the page and from the HTTP API. Defaults to false. */
   readonly readOnly?: boolean;
+  /** `false` hides the button "Open in Stately", and a URL replaces that of Stately's inspector. Defaults to true. */
+  readonly stately?: boolean | string;
   /** The host names under which clients may reach the inspector, in addition to `localhost` and IP addresses. */
   readonly allowedHosts?: readonly string[];
 }
@@ -50,6 +54,7 @@ const OPTIONS = optionsOf<InspectorOptions>({
   host: text,
   token: anything,
   readOnly: flag,
+  stately: STATELY_RULE,
   allowedHosts: listOf(
     'host names without a port',
     (name) => typeof name === 'string' && /^[\w.-]+$/.test(name),
@@ -66,13 +71,19 @@ export class InspectorServer implements AsyncDisposable {
   readonly #access: Access;
   readonly #isReadOnly: boolean;
   readonly #api: ApiRoutes | undefined;
-  readonly #pages = new Set<PageStream>();
+  readonly #statelyUrl: string | undefined;
+  readonly #lessons: readonly Lesson[];
+  /** A lesson gets its simulation when a page first opens it. */
+  readonly #lessonSessions = new Map<Lesson, Promise<Session>>();
+  readonly #pages = new Map<PageStream, Session>();
   #origin = '';
 
   private constructor(session: Session, options: InspectorOptions, api: ApiRoutes | undefined) {
     this.#access = new Access(options.token, options.allowedHosts);
     this.#isReadOnly = options.readOnly ?? false;
     this.#api = api;
+    this.#statelyUrl = statelyUrlOf(options.stately ?? true);
+    this.#lessons = api === undefined && !this.#isReadOnly ? readLessons() : [];
     this.#session = session;
     this.#server = createServer((request, response) => {
       this.#handle(request, response).catch((error: unknown) =>
@@ -114,10 +125,12 @@ export class InspectorServer implements AsyncDisposable {
 
   /** Stops the server and disconnects its pages. A system that was passed to `openInspector` keeps running. */
   async close(): Promise<void> {
-    for (const page of this.#pages) page.close();
+    for (const page of this.#pages.keys()) page.close();
     this.#server.closeAllConnections();
     await new Promise((resolve) => this.#server.close(resolve));
     await this.#session[Symbol.asyncDispose]();
+    for (const opened of await Promise.allSettled(this.#lessonSessions.values()))
+      if (opened.status === 'fulfilled') await opened.value[Symbol.asyncDispose]();
   }
 
   /** Calls {@link close}, for `await using`. */
@@ -144,35 +157,62 @@ export class InspectorServer implements AsyncDisposable {
       });
       return sendReply(response, reply);
     }
+    const lesson = this.#lessons.find((one) => path.startsWith(pathOf(one)));
+    if (lesson === undefined) return this.#servePage(this.#session, path, request, response);
+    if (!this.#lessonSessions.has(lesson)) this.#lessonSessions.set(lesson, lesson.open());
+    return this.#servePage(
+      await this.#lessonSessions.get(lesson)!,
+      path.slice(pathOf(lesson).length),
+      request,
+      response,
+    );
+  }
+
+  async #servePage(
+    session: Session,
+    path: string,
+    request: IncomingMessage,
+    response: ServerResponse,
+  ): Promise<void> {
     const { method } = request;
-    if (method === 'GET' && path === 'events') return this.#stream(response);
+    if (method === 'GET' && path === 'events') return this.#stream(session, response);
     if (method === 'GET' && path === 'features') {
-      const features: Features = { hasConsole: this.#api !== undefined, isReadOnly: this.#isReadOnly };
+      const root = session === this.#session ? '' : '../../';
+      const features: Features = {
+        hasConsole: this.#api !== undefined,
+        isReadOnly: this.#isReadOnly,
+        statelyUrl: this.#statelyUrl,
+        lessons: this.#lessons.map((lesson) => ({ title: lesson.title, url: root + pathOf(lesson) })),
+      };
       return sendReply(response, jsonReply(features));
     }
     if (method === 'POST' && path === 'order') {
       if (this.#isReadOnly) throw readOnlyInspector();
       const order = await bodyOf(request);
       checkOrder(order);
-      return sendReply(response, jsonReply({ hint: await this.#session.order(order) }));
+      return sendReply(response, jsonReply({ hint: await session.order(order) }));
     }
     if (method === 'POST' && path === 'look') {
       const signal = signalOf(response);
-      const answer = await this.#session.look(await lookOf(request), signal);
+      const answer = await session.look(await lookOf(request), signal);
       return sendReply(response, jsonReply(answer ?? {}, bigIntAsText));
+    }
+    if (method === 'POST' && path === 'sample') {
+      const signal = signalOf(response);
+      return sendReply(response, jsonReply(await session.sample((await lookOf(request)).at, signal)));
     }
     const file = method === 'GET' ? await pageFile(path) : undefined;
     if (file === undefined) return sendError(response, 404, 'the inspector has no such page');
     return sendReply(response, file);
   }
 
-  async #stream(response: ServerResponse): Promise<void> {
-    const page = new PageStream(response, this.#session);
-    this.#pages.add(page);
-    this.#session.watched(true);
+  async #stream(session: Session, response: ServerResponse): Promise<void> {
+    const page = new PageStream(response, session);
+    this.#pages.set(page, session);
+    session.watched(true);
     response.on('close', () => {
       this.#pages.delete(page);
-      this.#session.watched(this.#pages.size > 0);
+      session.watched([...this.#pages.values()].includes(session));
     });
     await page.begin();
   }
@@ -190,6 +230,10 @@ export class InspectorServer implements AsyncDisposable {
     else if (isSynodError(error)) sendError(response, 409, error.message);
     else sendError(response, 500, isError(error) ? error.message : String(error));
   }
+}
+
+function pathOf({ name }: Lesson): string {
+  return `lessons/${name}/`;
 }
 
 const LOOK = required(optionsOf<LookRequest>({ at: whole(0), ...ACTOR_SELECTION_RULES }));

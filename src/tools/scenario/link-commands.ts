@@ -1,4 +1,3 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { type Argument, command, labelled, wholeNumber } from './command.ts';
 
 /** Maximum duration of a script's `sleep`. */
@@ -6,7 +5,7 @@ export const SLEEP_MS_MAX = 600_000;
 
 /** The context that the link and sleep commands run in. */
 export interface LinkRun {
-  readonly signal: AbortSignal;
+  sleep(ms: number): Promise<void>;
   disconnect(serverA: number, serverB: number): Promise<void>;
   connect(serverA: number, serverB: number): Promise<void>;
 }
@@ -28,7 +27,7 @@ export function linkCommands<Scope>(server: Argument<Scope, number>) {
     sleep: command<Scope, LinkRun, [number]>({
       arguments: [wholeNumber('ms', 0, SLEEP_MS_MAX)],
       example: '100',
-      act: (run, ms) => sleep(ms, undefined, { signal: run.signal }),
+      act: (run, ms) => run.sleep(ms),
     }),
   };
 }

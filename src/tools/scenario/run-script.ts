@@ -3,6 +3,8 @@ import { SynodError } from '../../../actors/support/errors.ts';
 import { ScenarioFailedError } from './errors.ts';
 import type { Environment, ScenarioRun } from './grammar.ts';
 import type { Script, Step } from './parse.ts';
+import { sleepIn } from './script-clock.ts';
+import { ScriptSimulator } from './script-simulator.ts';
 
 /** Reports an executed script line, for `--verbose`. */
 export interface Progress {
@@ -23,6 +25,8 @@ export interface RunOptions {
   readonly hosts?: boolean | undefined;
   /** The file to write a trace of the nodes to. */
   readonly trace?: string | undefined;
+  /** Runs the nodes in the simulator, with this seed. */
+  readonly seed?: number | undefined;
   print(line: string): void;
   /** Called when a server exits unexpectedly or a script line looks like a mistake. */
   readonly warn?: ((error: Error) => void) | undefined;
@@ -37,7 +41,9 @@ export interface RunOptions {
  */
 export async function runScript(script: Script, file: string, options: RunOptions): Promise<void> {
   const { dataDir, journal = 'lmdb', hosts, trace, watch, signal = new AbortController().signal } = options;
+  const simulator = options.seed === undefined ? undefined : new ScriptSimulator(options.seed);
   const environment: Environment = {
+    simulator,
     dataDir,
     journal,
     hosts,
@@ -48,13 +54,36 @@ export async function runScript(script: Script, file: string, options: RunOption
       if (!signal.aborted) options.print(line);
     },
   };
+  const execute = async (): Promise<void> => {
+    const { run, steps } = script.open(environment);
+    await using _ = run;
+    await runSteps(steps, file, environment, {
+      ended: watch && (async (step, tookMs) => watch(await progress(step, run, tookMs, environment))),
+    });
+  };
+  await (simulator === undefined ? execute() : simulator.runWhile(execute()));
+}
+
+export interface StepListener {
+  readonly begins?: (step: Step) => void;
+  readonly ended?: ((step: Step, tookMs: number) => void | Promise<void>) | undefined;
+}
+
+/** @throws ScenarioFailedError if a command fails. */
+export async function runSteps(
+  steps: readonly Step[],
+  file: string,
+  environment: Environment,
+  listener: StepListener,
+): Promise<void> {
+  const { signal, simulator } = environment;
   using aborted = rejectOnAbort(signal);
-  const { run, steps } = script.open(environment);
-  await using _ = run;
-  for (const step of steps) {
+  for (const [index, step] of steps.entries()) {
     const startedMs = performance.now();
+    let acting: ReturnType<Step['act']>;
+    listener.begins?.(step);
     try {
-      const acting = step.act();
+      acting = step.act();
       // Lines that do not wait run in the same tick, so that they reach the cluster together and in order.
       if (acting !== undefined) await Promise.race([acting, aborted.promise]);
     } catch (cause) {
@@ -62,12 +91,26 @@ export async function runScript(script: Script, file: string, options: RunOption
       if (cause instanceof SynodError) throw new ScenarioFailedError(file, step.line, cause);
       throw cause;
     }
-    if (watch !== undefined) watch(await progress(step, run, performance.now() - startedMs));
+    const reporting = listener.ended?.(step, performance.now() - startedMs);
+    if (reporting !== undefined) await reporting;
+    // A viewer can stop a simulation only between two events, so the next command begins in an event of its own.
+    const isFollowedDirectly = acting === undefined && steps[index + 1]?.line === step.line + 1;
+    if (simulator?.world !== undefined && !isFollowedDirectly) await sleepIn(environment, 0);
   }
 }
 
-async function progress(step: Step, run: ScenarioRun, tookMs: number): Promise<Progress> {
-  return { line: step.line, source: step.source, tookMs, state: await run.describe() };
+async function progress(
+  { line, source }: Step,
+  run: ScenarioRun,
+  tookMs: number,
+  { simulator }: Environment,
+): Promise<Progress> {
+  // The requests for a status would change the run of a seed.
+  const state =
+    simulator === undefined
+      ? await run.describe()
+      : `at ${(simulator.world?.clock.now() ?? 0).toFixed(1)} ms`;
+  return { line, source, tookMs, state };
 }
 
 /** Creates a promise that rejects when the signal aborts. Disposing the result removes the listener. */

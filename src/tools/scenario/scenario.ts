@@ -9,6 +9,8 @@ import { dirname, resolve } from 'node:path';
 import type { SynodError } from '../../../actors/support/errors.ts';
 import { looksLikePath, moduleExists, moduleUrlOf, pathOf } from '../../../actors/support/module-files.ts';
 import { COORDINATOR_KINDS, type CoordinatorKind } from '../../cluster/transactions/transaction-cluster.ts';
+import { linesOf } from '../../support/text.ts';
+import type { ProtocolKind } from './actions.ts';
 import { openChatCluster } from './chat/chat-cluster.ts';
 import { chatGrammar } from './chat/chat-grammar.ts';
 import { BadScenarioError, DoubtfulHeadingError, EmptyScriptError, type Mistake } from './errors.ts';
@@ -18,7 +20,7 @@ import type { AnyGrammar } from './grammar.ts';
 import type { Heading } from './headings.ts';
 import { type Headings, readHeadings } from './headings.ts';
 import { creatorIn } from './open-cluster.ts';
-import { commandLines, parseScript } from './parse.ts';
+import { commandLines, parseScript, type Script } from './parse.ts';
 import { programGrammar } from './programs/program-grammar.ts';
 import { type RunOptions, runScript } from './run-script.ts';
 import { transactionGrammar } from './transactions/transaction-grammar.ts';
@@ -28,6 +30,10 @@ import type { OpenTransactionCluster } from './transactions/transaction-run.ts';
 export interface Scenario {
   readonly file: string;
   readonly protocol: string;
+  readonly kind: ProtocolKind;
+  readonly script: Script;
+  /** Set by the directive `# simulator: seed N`. The script then always runs in the simulator. */
+  readonly seed: number | undefined;
   /** Warnings about lines that look like mistakes. `run` passes them to `warn`. */
   readonly warnings: readonly SynodError[];
   /**
@@ -81,6 +87,7 @@ export const scenarioProtocols: readonly string[] = Object.keys(grammars);
 export function parseScenario(file: string, content: string, protocol?: string): Scenario {
   const { protocol: chosen, grammar, doubts } = dialectOf(file, content, protocol);
   const script = parseScript(grammar, file, content, doubts);
+  const seed = seedOf(file, content);
   const warnings = [
     ...doubts.map((doubt) => new DoubtfulHeadingError(file, doubt)),
     ...(commandLines(content).length === 0 ? [new EmptyScriptError(file)] : []),
@@ -88,12 +95,32 @@ export function parseScenario(file: string, content: string, protocol?: string):
   return {
     file,
     protocol: chosen,
+    kind: grammar.protocol,
+    script,
+    seed,
     warnings,
-    run(options) {
+    async run(options) {
+      if (seed !== undefined && (options.hosts || options.trace !== undefined)) {
+        const what =
+          'it runs in the simulator, which rules out --hosts and --trace. Omit that option, or the line "# simulator"';
+        throw new BadScenarioError(file, [{ line: undefined, what }]);
+      }
       for (const warning of warnings) options.warn?.(warning);
-      return runScript(script, file, options);
+      return runScript(script, file, { seed, ...options });
     },
   };
+}
+
+function seedOf(file: string, content: string): number | undefined {
+  const lines = linesOf(content);
+  const line = lines.findIndex((source) => /^\s*#+\s*simulator\s*:\s*(?:seed|\d)/i.test(source)) + 1;
+  if (line === 0) return undefined;
+  const [, seed] = /seed\s+(\d{1,15})\s*(?:#.*)?$/i.exec(lines[line - 1]!) ?? [];
+  if (seed !== undefined && commandLines(content).every((command) => command.line > line))
+    return Number(seed);
+  throw new BadScenarioError(file, [
+    { line, what: 'write "# simulator: seed 1", with any whole number, before the first command' },
+  ]);
 }
 
 /** The protocol that a script has selected. */

@@ -8,6 +8,7 @@ import { Cluster } from '../../cluster/cluster.ts';
 import { EventualCluster } from '../../cluster/eventual/eventual-cluster.ts';
 import { ProgramCluster } from '../../cluster/programs/program-cluster.ts';
 import type { ProtocolKind } from '../scenario/actions.ts';
+import { crashCommands } from '../scenario/chat/fault-arguments.ts';
 import type { Commands } from '../scenario/command.ts';
 import { type Bound, bindCommand, runningOn } from '../scenario/command.ts';
 import { LineError, withHint } from '../scenario/errors.ts';
@@ -19,6 +20,7 @@ import { reworded } from './remedies.ts';
 import type { TypedCommand } from './script-writer.ts';
 import { type ReplicationSystem, shellCommands } from './shell-commands.ts';
 import type { ShellOutput, ShellScope } from './shell-language.ts';
+import { node, scheduleCrash } from './shell-language.ts';
 import { transactionCommands } from './transaction-commands.ts';
 
 /** The shell's sender name in the chat room. */
@@ -34,7 +36,14 @@ export interface ClusterCommands {
 
 export function commandsOf(cluster: AnyCluster): ClusterCommands {
   if (cluster instanceof Cluster)
-    return withSystem(cluster.protocol, shellCommands, () => replicationSystem(cluster));
+    return withSystem(
+      cluster.protocol,
+      {
+        ...shellCommands,
+        ...crashCommands<ShellScope, ReplicationSystem & ShellOutput>(cluster.protocol, node, scheduleCrash),
+      },
+      () => replicationSystem(cluster),
+    );
   if (cluster instanceof ProgramCluster)
     return withSystem('module', programCommands, async () => ({ cluster }));
   if (cluster instanceof EventualCluster)

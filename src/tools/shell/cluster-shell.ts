@@ -8,11 +8,10 @@ import { type ClusterCommands, commandsOf, readCommand } from './cluster-command
 import { type ControlSession, controlCommands } from './control-commands.ts';
 import { Experiment } from './experiment.ts';
 import { isCausedByFault, isLocal, withRemedy } from './remedies.ts';
+import { SCHEDULING } from './script-writer.ts';
 import { type Interpreter, type LineContext, type Suggestions, untilAborted } from './shell.ts';
 import type { ShellOutput, ShellScope } from './shell-language.ts';
 
-/** After these commands, a later one can make a node crash. */
-const SCHEDULING = ['timeBombLeader', 'crashBefore', 'crashAfter'];
 /** A scheduled crash may follow the response to a command. The prompt waits for it at most this long. */
 const CRASH_WAIT_MS = 1000;
 

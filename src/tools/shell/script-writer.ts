@@ -17,8 +17,11 @@ export interface TypedCommand {
 
 /** After these, the servers of the eventual store have writes to exchange. */
 const SPREADING = ['set', 'del', 'join', 'restart', 'connect'];
-/** These make a leader send the messages that `timeBombLeader` counts. */
+/** These make a leader send the messages at which a crash is scheduled. */
 const PROPOSING = ['set', 'del', 'send', 'create', 'delete', 'message', 'restart', 'connect'];
+
+/** After these commands, a later one can make a node crash. */
+export const SCHEDULING: readonly string[] = ['timeBombLeader', 'crashBefore', 'crashAfter'];
 
 export class ScriptWriter {
   readonly lines: string[] = [];
@@ -72,7 +75,12 @@ export class ScriptWriter {
     if (name !== 'allClear') this.lines.push(line);
     const hasGossip = this.#grammar.protocol === 'eventual' && (used.has('set') || used.has('del'));
     if (hasGossip && SPREADING.includes(name)) this.#settle();
-    if (used.has('timeBombLeader') && PROPOSING.includes(name)) this.#settle();
+    if (
+      ['paxos', 'raft'].includes(this.#grammar.protocol) &&
+      SCHEDULING.some((other) => used.has(other)) &&
+      PROPOSING.includes(name)
+    )
+      this.#settle();
   }
 
   #settle(): void {

@@ -1,6 +1,8 @@
 import type { AnyCluster } from '../../cluster/any-cluster.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
+import { NodeDownError } from '../../errors.ts';
 import { excerpt } from '../../support/text.ts';
+import type { CrashMoment } from '../scenario/chat/fault-arguments.ts';
 import { type Argument, type Command, type Commands, command, present } from '../scenario/command.ts';
 import { LineError } from '../scenario/errors.ts';
 import { printStatus, statusOf } from './status.ts';
@@ -121,4 +123,25 @@ export function statusCommand(
       note('`help status` explains the columns');
     },
   });
+}
+
+export async function scheduleCrash<Type extends string>(
+  {
+    cluster,
+    note,
+  }: ShellOutput & {
+    readonly cluster: Pick<Cluster, 'settled' | 'isUp'> &
+      Record<CrashMoment, (node: number, type: Type) => void>;
+  },
+  moment: CrashMoment,
+  id: number,
+  type: Type,
+): Promise<void> {
+  // The messages of earlier commands must not count.
+  await cluster.settled();
+  if (!cluster.isUp(id)) throw new NodeDownError(String(id));
+  cluster[moment](id, type);
+  note(
+    `node ${id} will crash ${moment === 'crashBefore' ? 'before' : 'after'} it sends ${type}; a set makes the nodes send messages`,
+  );
 }

@@ -12,12 +12,20 @@ import {
   TransactionOpenError,
   UnknownTransactionError,
 } from '../../errors.ts';
+import type { CrashMoment } from '../scenario/chat/fault-arguments.ts';
 import { type Argument, type Command, type Commands, command, labelled } from '../scenario/command.ts';
 import { LineError } from '../scenario/errors.ts';
 import { key, prefix, value } from '../scenario/store-arguments.ts';
 import { MESSAGE_DETAILS, message, voteDelay } from '../scenario/transactions/fault-arguments.ts';
 import { journalLine } from '../scenario/transactions/transaction-run.ts';
-import { faultCommands, node, type ShellOutput, type ShellScope, statusCommand } from './shell-language.ts';
+import {
+  faultCommands,
+  node,
+  type ShellOutput,
+  type ShellScope,
+  scheduleCrash,
+  statusCommand,
+} from './shell-language.ts';
 import { printEntries, printEntry } from './shell-values.ts';
 
 const LEADER = 0;
@@ -148,8 +156,8 @@ export const transactionCommands: Commands<ShellScope, Session> = {
       note(`node ${id} will vote ${ms} ms late; a set starts the next vote`);
     },
   }),
-  crashBefore: crashAt('before', '0 COMMIT'),
-  crashAfter: crashAt('after', '1 VOTE-YES'),
+  crashBefore: crashAt('crashBefore', '0 COMMIT'),
+  crashAfter: crashAt('crashAfter', '1 VOTE-YES'),
   allClear: plain({
     arguments: [],
     async act({ cluster, note }) {
@@ -189,19 +197,12 @@ export const transactionCommands: Commands<ShellScope, Session> = {
   }),
 };
 
-function crashAt(moment: 'before' | 'after', example: string): Command<ShellScope, Session> {
+function crashAt(moment: CrashMoment, example: string): Command<ShellScope, Session> {
   return command<ShellScope, Session, [number, TransactionMessageType]>({
     arguments: [node, message],
     example,
     details: MESSAGE_DETAILS,
-    async act({ cluster, note }, id, type) {
-      // The messages of earlier transactions must not count.
-      await cluster.settled();
-      requireUp(cluster, id);
-      if (moment === 'before') cluster.crashBefore(id, type);
-      else cluster.crashAfter(id, type);
-      note(`node ${id} will crash ${moment} it sends ${type}; a set starts the next transaction`);
-    },
+    act: (session, id, type) => scheduleCrash(session, moment, id, type),
   });
 }
 

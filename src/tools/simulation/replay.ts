@@ -97,7 +97,12 @@ export async function replay(trace: Trace, options: ReplayOptions = {}): Promise
   return unseeded === undefined ? replayed : { ...replayed, unseeded };
 }
 
-async function rerun(trace: Trace, options: ReplayOptions): Promise<Replayed> {
+/** Replays a trace once. @param look Called with the world when the replay has stopped. */
+export async function rerun(
+  trace: Trace,
+  options: ReplayOptions,
+  look?: (host: System['host']) => void,
+): Promise<Replayed> {
   const { until = Number.POSITIVE_INFINITY, instruments = [], selection, signal } = options;
   const { run, recorded, records, workloads } = simulatedIn(trace);
   if (options.protocol === undefined) checkModuleOf(trace);
@@ -131,6 +136,7 @@ async function rerun(trace: Trace, options: ReplayOptions): Promise<Replayed> {
       recorded,
       trace: compare,
       look: ({ host }: System) => {
+        look?.(host);
         endMs = host.clock.now();
         actors = new Map(host.nodes.map((node) => [node, host.actorsOf(node, selection)]));
       },

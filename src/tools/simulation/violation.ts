@@ -1,3 +1,6 @@
+import type { EventTimes } from '../checks/event-times.ts';
+import type { Anomaly } from '../checks/verdict.ts';
+
 const BRAND = Symbol.for('synod/violation');
 
 /** Thrown when a safety invariant is violated, or when the system fails to make progress in time. */
@@ -45,12 +48,26 @@ export function difference(one: string, other: string): string {
 
 /**
  * Asserts that a history passed its check.
+ * @param times Lets the violation say when its first anomaly occurred.
  * @throws Violation if the verdict is not `ok`.
  */
 export function expectOk(
   invariant: string,
-  { verdict, violations }: { readonly verdict: string; readonly violations: readonly { drawing: string }[] },
+  {
+    verdict,
+    violations,
+  }: {
+    readonly verdict: string;
+    readonly violations: readonly (Pick<Anomaly, 'drawing'> & Partial<Anomaly>)[];
+  },
+  times?: EventTimes,
 ): void {
   if (verdict === 'ok') return;
-  throw new Violation(invariant, violations.map(({ drawing }) => drawing).join('\n') || verdict);
+  const [first = verdict, ...others] = violations.map(({ drawing }) => drawing);
+  const { operations = [] } = violations[0] ?? {};
+  if (times === undefined || operations.length === 0)
+    throw new Violation(invariant, [first, ...others].join('\n'));
+  const [fromMs, toMs] = times.spanOf(operations);
+  const when = `these operations ran from ${fromMs.toFixed(1)} ms to ${toMs.toFixed(1)} ms`;
+  throw Object.assign(new Violation(invariant, [first, when, ...others].join('\n\n')), { occurredMs: toMs });
 }

@@ -1,5 +1,6 @@
 import type { MessagePort } from 'node:worker_threads';
 import type { InspectionEvent } from '../../../core/inspection/inspection.ts';
+import type { ProbeReference } from '../../../core/inspection/probe.ts';
 import type { At, NodeEvent } from '../../../core/inspection/trace.ts';
 import type { NodeQuery, NodeResponses } from '../../../core/inspection/views.ts';
 import type { Cancel } from '../../../core/world.ts';
@@ -143,10 +144,18 @@ export class NodeIncarnation {
   async ask<About extends keyof NodeResponses>(
     query: NodeQuery<About>,
   ): Promise<NodeResponses[About] | undefined> {
+    return (await this.#ask(query)) as NodeResponses[About] | undefined;
+  }
+
+  probe(probe: ProbeReference): Promise<unknown> {
+    return this.#ask(probe);
+  }
+
+  #ask(query: NodeQuery | ProbeReference): Promise<unknown> {
     const request = ++this.#requests;
     const known = new Promise<unknown>((resolve) => this.#queries.set(request, resolve));
     this.#host.post({ type: 'ask', request, query });
-    return (await Promise.race([known, this.ended])) as NodeResponses[About] | undefined;
+    return Promise.race([known, this.ended]);
   }
 
   /** Whether the node runs a program that must be drained before the host closes. */

@@ -1,7 +1,8 @@
 import type { MessagePort } from 'node:worker_threads';
 import type { InspectionEvent } from '../../../core/inspection/inspection.ts';
+import type { ProbeReference } from '../../../core/inspection/probe.ts';
 import type { At, NodeEvent } from '../../../core/inspection/trace.ts';
-import type { NodeQuery, NodeResponses } from '../../../core/inspection/views.ts';
+import type { NodeQuery } from '../../../core/inspection/views.ts';
 import type { ProgramReference } from '../../../core/program.ts';
 import type { ClusterView } from '../../../network/identity/member-record.ts';
 import type { NetworkSettings } from '../../../network/node-network.ts';
@@ -72,7 +73,7 @@ export type HostMessage =
   /** A peer has a new incarnation, and `end` is the link to it. */
   | { readonly type: 'peer'; readonly peer: string; readonly end: LinkEnd }
   | { readonly type: 'link'; readonly link: PeerLink; readonly request: number }
-  | { readonly type: 'ask'; readonly request: number; readonly query: NodeQuery }
+  | { readonly type: 'ask'; readonly request: number; readonly query: NodeQuery | ProbeReference }
   | { readonly type: 'killAfter'; readonly count: number; readonly types: readonly string[] }
   | { readonly type: 'inspect'; readonly inspecting: boolean }
   | { readonly type: 'trace'; readonly tracing: Tracing }
@@ -106,7 +107,7 @@ export type NodeMessage =
   /** The node became idle or busy. */
   | { readonly type: 'idle'; readonly isIdle: boolean }
   | { readonly type: 'linked'; readonly request: number }
-  | { readonly type: 'answer'; readonly request: number; readonly answer: NodeResponses[keyof NodeResponses] }
+  | { readonly type: 'answer'; readonly request: number; readonly answer: unknown }
   | { readonly type: 'warning'; readonly error: PackedError }
   | { readonly type: 'inspection'; readonly event: InspectionEvent }
   | { readonly type: 'traced'; readonly records: readonly At<NodeEvent>[] }

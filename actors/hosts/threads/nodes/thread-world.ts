@@ -1,5 +1,6 @@
 import { CLIENTS } from '../../../core/host.ts';
 import type { InspectionEvent } from '../../../core/inspection/inspection.ts';
+import type { Probe, ProbeReference } from '../../../core/inspection/probe.ts';
 import type { NodeTraffic } from '../../../core/inspection/tally.ts';
 import type { DiskName, StateChange } from '../../../core/inspection/trace.ts';
 import { Node } from '../../../core/node.ts';
@@ -15,6 +16,7 @@ import { packError, unpackError } from '../../../platform/thread-errors.ts';
 import type { Journal } from '../../../storage/journal.ts';
 import { LmdbJournal } from '../../../storage/lmdb/lmdb-journal.ts';
 import { MemoryJournal } from '../../../storage/memory-journal.ts';
+import { importModule } from '../../../support/import-module.ts';
 import { Inbound } from '../links/inbound.ts';
 import { Link, type LinkEnd } from '../links/link.ts';
 import type { PeerLink } from '../links/link-table.ts';
@@ -328,6 +330,14 @@ export class ThreadWorld implements World {
     );
   }
 
+  async #probe(request: number, { module, options }: ProbeReference): Promise<void> {
+    // A tool that only watches must not make the node fail.
+    const answer = await importModule(module)
+      .then(({ probe }) => (probe as Probe)(this.#node.contents, options))
+      .catch(() => undefined);
+    this.sendToHost({ type: 'answer', request, answer });
+  }
+
   #handle(message: HostMessage): void {
     switch (message.type) {
       case 'go':
@@ -344,11 +354,13 @@ export class ThreadWorld implements World {
       case 'ask':
         // Send pending trace records before the response.
         this.#batch.handOver();
-        this.sendToHost({
-          type: 'answer',
-          request: message.request,
-          answer: this.#node.answer(message.query),
-        });
+        if ('module' in message.query) void this.#probe(message.request, message.query);
+        else
+          this.sendToHost({
+            type: 'answer',
+            request: message.request,
+            answer: this.#node.answer(message.query),
+          });
         return;
       case 'killAfter':
         this.#node.killAfter(message.count, message.types, () => {

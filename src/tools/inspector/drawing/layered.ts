@@ -38,6 +38,12 @@ const LEVEL_OPTIONS = {
   'elk.layered.spacing.edgeEdgeBetweenLayers': '9',
 };
 
+/** A named arrow takes a layer of its own, and the usual gaps would make even a small chart taller than a window. */
+const TIGHT_OPTIONS = {
+  'elk.layered.spacing.edgeNodeBetweenLayers': '9',
+  'elk.layered.spacing.edgeEdgeBetweenLayers': '5',
+};
+
 /** Parallel lines that are closer than this look like one line. */
 const LINE_GAP_MIN = 3;
 /** The variations that are tried in turn until a layout has no clashes. */
@@ -61,6 +67,7 @@ export interface LayeredGraph {
   readonly boxOf: (state: ChartState) => StateBox;
   readonly measure: Measure;
   readonly engine: Engine;
+  readonly isTight: boolean;
 }
 
 /** Places states and labels and routes arrows with ELK's layered algorithm, downwards or to the right. */
@@ -106,7 +113,7 @@ async function withClearHeads(graph: LayeredGraph, down: boolean, attempt: Attem
 }
 
 async function run(
-  { parent, closed, links, boxOf, measure, engine }: LayeredGraph,
+  { parent, closed, links, boxOf, measure, engine, isTight }: LayeredGraph,
   down: boolean,
   attempt: Attempt,
   beside: ReadonlySet<ChartState>,
@@ -168,6 +175,7 @@ async function run(
     const [top, left] = beside.has(state) ? [INSET, width + 4] : [height + 8, INSET];
     const layoutOptions = {
       ...LEVEL_OPTIONS,
+      ...(isTight && TIGHT_OPTIONS),
       ...attempt,
       'elk.padding': `[top=${top},left=${left},bottom=${INSET},right=${INSET}]`,
       'elk.nodeSize.constraints': 'MINIMUM_SIZE',
@@ -181,6 +189,7 @@ async function run(
   for (const link of links) connect(startOf(link), link);
   const layoutOptions = {
     ...LEVEL_OPTIONS,
+    ...(isTight && TIGHT_OPTIONS),
     ...attempt,
     'elk.algorithm': 'layered',
     'elk.direction': down ? 'DOWN' : 'RIGHT',

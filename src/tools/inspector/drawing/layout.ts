@@ -23,6 +23,8 @@ export interface LayoutOptions {
   readonly detail: Detail;
   /** The number of tokens to leave room for next to the name of a state. Defaults to 2. */
   readonly tokens?: number;
+  /** Whether to leave less room around the bends of arrows. Defaults to false. */
+  readonly isTight?: boolean;
 }
 
 const TOKEN_WIDTH = 16;
@@ -50,7 +52,7 @@ async function inAllDirections(chart: Chart, layOut: LayOut): Promise<Drawing[]>
 
 /** Like {@link layoutsOf}, but lays out each direction only when the caller first asks for it. */
 export function lazyLayoutsOf(chart: Chart, options: LayoutOptions): LayOut {
-  const { engine, measure, detail } = options;
+  const { engine, measure, detail, isTight = false } = options;
   const top = aroundStates(chart, detail);
   const links = linksOf(top, detail);
   const open = new Set(links.flatMap(({ crossed }) => crossed));
@@ -84,7 +86,7 @@ export function lazyLayoutsOf(chart: Chart, options: LayoutOptions): LayOut {
       found.push(
         isUnconnected
           ? shelves([...closed.values()], down ? 1.2 : 4)
-          : await layered({ parent, closed, links: own, boxOf, measure, engine }, down),
+          : await layered({ parent, closed, links: own, boxOf, measure, engine, isTight }, down),
       );
     }
     return withoutDominated(found);

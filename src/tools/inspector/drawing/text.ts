@@ -46,7 +46,7 @@ export function widthOfAll(lines: readonly Line[], measure: Measure): number {
 }
 
 /** Formats the trigger and guard of a transition, such as `heartbeat [isOlderTerm]` or `after 100 ms`. */
-export function triggerLine(transition: ChartTransition): Part[] {
+function triggerLine(transition: ChartTransition): Part[] {
   const { guard } = transition;
   const event = eventParts(transition);
   const guardParts: Part[] = guard === undefined ? [] : [partOf('guard', `[${guard}]`)];

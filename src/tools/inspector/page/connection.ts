@@ -1,4 +1,5 @@
 import type { LookAnswer, LookRequest, PageOrder, ServerEvent } from '../messages.ts';
+import type { ClusterSample } from '../samples/samples.ts';
 
 /**
  * Subscribes to the server's events and reports changes of the connection status. The browser reconnects
@@ -26,6 +27,10 @@ export async function sendOrder(order: PageOrder): Promise<string> {
 
 export async function look(request: LookRequest, signal?: AbortSignal): Promise<LookAnswer> {
   return (await post('look', request, signal)) as LookAnswer;
+}
+
+export async function sample(request: Pick<LookRequest, 'at'>, signal?: AbortSignal): Promise<ClusterSample> {
+  return (await post('sample', request, signal)) as ClusterSample;
 }
 
 async function post(path: string, body: unknown, signal?: AbortSignal): Promise<unknown> {

@@ -1,5 +1,6 @@
 import { nodeColour } from './colours.ts';
 import { features } from './features.ts';
+import { Lessons } from './panels/narration.tsx';
 import {
   chooseNode,
   focusedNode,
@@ -11,6 +12,8 @@ import {
   order,
   timeline,
 } from './state.ts';
+import { followTimeline } from './stately/follow-timeline.ts';
+import { StatelyButton } from './stately/stately-button.tsx';
 import { Theme } from './theme.tsx';
 import { useLook } from './use-look.ts';
 import { ViewTabs } from './view-tabs.tsx';
@@ -76,6 +79,8 @@ export function Header() {
         ))}
       </div>
       {isConnected.value ? null : <em role="alert">The inspector has stopped</em>}
+      <Lessons />
+      <StatelyButton follow={followTimeline} />
       <Theme />
     </header>
   );

@@ -1,4 +1,5 @@
 import './page.css';
+import './cluster/cluster.css';
 import './console/console.css';
 import './console/tables.css';
 import './console/runs/steps.css';
@@ -7,6 +8,7 @@ import './console/system/phone.css';
 import { render } from 'preact';
 import { useLayoutEffect } from 'preact/hooks';
 import { ChartView } from './chart/chart-view.tsx';
+import { ClusterView } from './cluster/cluster-view.tsx';
 import { Console } from './console/console.tsx';
 import { features, loadFeatures } from './features.ts';
 import { Header } from './header.tsx';
@@ -14,7 +16,7 @@ import { listenToKeys } from './keys.ts';
 import { Side } from './panels/side.tsx';
 import { RaceView } from './race/race-view.tsx';
 import { route } from './route.ts';
-import { begin, introduction } from './state.ts';
+import { begin, introduction, isClusterShown } from './state.ts';
 import { Strip } from './timeline/strip.tsx';
 import { TimeBar } from './timeline/time-bar.tsx';
 
@@ -31,7 +33,7 @@ function TimelineView() {
   return (
     <>
       <Header />
-      <ChartView />
+      {isClusterShown.value ? <ClusterView /> : <ChartView />}
       <Side />
       <footer>
         <TimeBar />

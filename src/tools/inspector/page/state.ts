@@ -1,4 +1,5 @@
 import { batch, computed, signal } from '@preact/signals';
+import { formatId } from '../../../../machines/two-phase-commit/transaction-id.ts';
 import type { Introduction, PageOrder, ServerEvent } from '../messages.ts';
 import { statePathsOf } from './chart/taken-transitions.ts';
 import { listen, sendOrder } from './connection.ts';
@@ -6,6 +7,9 @@ import { loadFeatures } from './features.ts';
 import { type ActorTrack, Timeline } from './timeline/timeline.ts';
 
 /* The state of the page, derived from the history and the selected moment. */
+
+/** A live system can produce records for days. Compacting them takes a moment, so it waits until there are many to drop. */
+const LIVE_RECORDS = { kept: 100_000, max: 150_000 };
 
 export const timeline = new Timeline();
 /** Incremented whenever the history changes. */
@@ -32,6 +36,7 @@ export const chosenNode = signal<string | undefined>(undefined);
 /** The address of the selected actor, if the user selected an actor rather than a node. */
 export const chosenActor = signal<string | undefined>(undefined);
 const chosenRole = signal<string | undefined>(undefined);
+export const choseCluster = signal<boolean | undefined>(undefined);
 
 export const moment = computed(() => {
   version.value;
@@ -61,17 +66,16 @@ export const role = computed(() => {
   );
 });
 export const chart = computed(() => introduction.value?.charts[role.value]);
+/** Whether the Cluster view is shown instead of the chart. */
+export const isClusterShown = computed(
+  () => choseCluster.value ?? (introduction.value?.view.sampled !== undefined && !chart.value?.isHosted),
+);
 export const places = computed(() => (chart.value === undefined ? new Map() : statePathsOf(chart.value)));
 /** The actors of the displayed role, with their states at the selected moment. */
 export const actors = computed(() => {
   version.value;
-  const found = [];
-  for (const track of timeline.actors.values()) {
-    if (track.role !== role.value) continue;
-    const change = timeline.stateAt(track, moment.value);
-    if (change !== undefined) found.push({ track, change });
-  }
-  return found;
+  const latest = timeline.latestOf(role.value, moment.value);
+  return chart.value?.isHosted ? latest.filter(({ isFinished }) => !isFinished) : latest;
 });
 export const focusedNode = computed(
   () => chosenNode.value ?? introduction.value?.violation?.node ?? nodes.value[0]?.node,
@@ -89,6 +93,19 @@ export function chooseNode(node: string): void {
 
 export function chooseRole(name: string): void {
   chosenRole.value = name;
+  choseCluster.value = false;
+}
+
+/** Returns the key of an actor as the shell prints it. */
+export function keyText({ role, key }: Pick<ActorTrack, 'role' | 'key'>): string {
+  return introduction.value?.view.transactionRoles?.includes(role) ? formatId(Number(key)) : key;
+}
+
+export function actorName(track: Pick<ActorTrack, 'role' | 'key'>): string {
+  const isCommander = track.role === 'commander' && introduction.value?.view.sampled !== undefined;
+  return isCommander
+    ? `commander, slot ${track.key.split('.')[2]}`
+    : `${track.role} ${keyText(track)}`.trim();
 }
 
 /** Returns the actor whose state represents the node. */
@@ -145,7 +162,10 @@ function onServerEvent(event: ServerEvent): void {
         return;
       case 'records':
         timeline.take(event.from, event.records, event.summary);
-        if (past.value !== undefined && past.value > timeline.end) past.value = undefined;
+        if (introduction.value?.world === 'threads' && timeline.records.length > LIVE_RECORDS.max)
+          timeline.compact(LIVE_RECORDS.kept);
+        if (past.value !== undefined && (past.value > timeline.end || past.value < timeline.first))
+          past.value = undefined;
         version.value += 1;
         return;
       case 'clock':

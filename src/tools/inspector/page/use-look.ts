@@ -1,38 +1,44 @@
 import { useEffect, useState } from 'preact/hooks';
 import type { LookAnswer, LookRequest } from '../messages.ts';
 import { look } from './connection.ts';
-import { past, systemClock, timeline, version } from './state.ts';
+import { introduction, past, systemClock, version } from './state.ts';
 
-/** While the clock runs, contexts are refreshed at this interval, which is slow enough to read. */
-const INTERVAL_MS = 250;
+/** The pause before each request. In real time, it is long enough to read the last response. */
+const PAUSE_MS = { simulated: 40, recorded: 40, threads: 250 };
+
 const NOTHING: LookAnswer = {};
 
-/**
- * Fetches actor snapshots for the selected moment, and again whenever it changes. Fetches nothing if
- * `request` is undefined.
- */
+/** Fetches actor snapshots for the selected moment. Fetches nothing if `request` is undefined. */
 export function useLook(request: Omit<LookRequest, 'at'> | undefined): LookAnswer {
-  const [answer, setAnswer] = useState(NOTHING);
-  version.value;
-  const at = past.value;
-  const isMoving = systemClock.value.speed > 0;
-  const when =
-    at ?? (isMoving ? `now ${Math.floor(performance.now() / INTERVAL_MS)}` : `now ${timeline.end}`);
-  const requestKey = JSON.stringify(request);
+  const fetchAt = async (when: Pick<LookRequest, 'at'>, signal: AbortSignal) =>
+    request && look({ ...request, ...when }, signal);
+  return useAtMoment(fetchAt, JSON.stringify(request)).result ?? NOTHING;
+}
+
+/**
+ * Fetches something for the selected moment, and again whenever that or `key` changes. One request is in flight at a time, so a
+ * slow server skips moments, but always gets to the last one.
+ */
+export function useAtMoment<Result>(
+  fetchAt: (when: Pick<LookRequest, 'at'>, signal: AbortSignal) => Promise<Result>,
+  key = '',
+): { readonly result: Result | undefined; readonly isOutdated: boolean } {
+  const [fetched, setFetched] = useState<{ readonly wanted: string; readonly result: Result | undefined }>();
+  const wantedNow = (): string => `${key} ${past.value ?? `now ${version.value} ${systemClock.value.nowMs}`}`;
+  const isOutdated = fetched?.wanted !== wantedNow();
   useEffect(() => {
-    if (request === undefined) return;
+    if (!isOutdated) return;
     const controller = new AbortController();
-    const { signal } = controller;
-    // Debounce, so that dragging the slider fetches only the final moment.
     const timer = setTimeout(async () => {
-      const query = { ...request, ...(at !== undefined && { at: at - 1 }) };
-      const found = await look(query, signal).catch(() => NOTHING);
-      if (!signal.aborted) setAnswer(found);
-    }, 40);
+      const wanted = wantedNow();
+      const when = past.value === undefined ? {} : { at: past.value - 1 };
+      const result = await fetchAt(when, controller.signal).catch(() => undefined);
+      if (!controller.signal.aborted) setFetched({ wanted, result });
+    }, PAUSE_MS[introduction.value!.world]);
     return () => {
       controller.abort();
       clearTimeout(timer);
     };
-  }, [when, requestKey]);
-  return answer;
+  }, [fetched, isOutdated, key]);
+  return { result: fetched?.result, isOutdated };
 }

@@ -107,6 +107,12 @@ function regionsInWords(chart: ChartState, value: unknown, regions: readonly str
   return words.join(', ');
 }
 
+const MILLISECONDS = new Intl.NumberFormat('en-US', { minimumFractionDigits: 1, maximumFractionDigits: 1 });
+
+export function timeInWords(atMs: number): string {
+  return `${MILLISECONDS.format(atMs)} ms`;
+}
+
 /** Returns the CSS class for text that may be a table or a drawing, whose lines must not wrap. */
 export function alignmentOf(text: string): string {
   return /[│├]/.test(text) ? 'aligned' : '';

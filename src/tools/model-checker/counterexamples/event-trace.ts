@@ -1,4 +1,5 @@
 import { CLIENTS } from '../../../../actors/core/host.ts';
+import type { NodeContents } from '../../../../actors/core/inspection/probe.ts';
 import type { FrameEvent, TraceEvent, TraceRecord } from '../../../../actors/core/inspection/trace.ts';
 import type { ActorSelection, ActorView } from '../../../../actors/core/inspection/views.ts';
 import { messageTypesOf } from '../../../../actors/encoding/codec.ts';
@@ -23,6 +24,8 @@ export interface EventTrace {
   readonly outcome: RunOutcome;
   /** Returns the actors of each node after the first `count` records. */
   actorsAfter(count: number, selection: ActorSelection): Promise<ReadonlyMap<string, readonly ActorView[]>>;
+  /** Passes the contents of each node at that moment to `read`. */
+  contentsAfter(count: number, read: (node: string, contents: NodeContents) => void): Promise<void>;
 }
 
 /** Replays events, and records them as a trace. */
@@ -51,7 +54,10 @@ export async function traceEvents(small: SmallWorld, events: readonly WorldEvent
       actors.set(node.node, await small.nodes.actorsOf(node, selection));
     return actors;
   };
-  return { records: tracer.records, outcome, actorsAfter };
+  const contentsAfter: EventTrace['contentsAfter'] = async (count, read) => {
+    for (const node of tracer.states[count - 1]!) read(node.node, await small.nodes.contentsOf(node));
+  };
+  return { records: tracer.records, outcome, actorsAfter, contentsAfter };
 }
 
 /** The index of the clients as the end of a link. Any index that is not a node's would do. */

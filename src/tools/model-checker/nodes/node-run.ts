@@ -1,4 +1,5 @@
 import type { Envelope } from '../../../../actors/core/address.ts';
+import type { NodeContents } from '../../../../actors/core/inspection/probe.ts';
 import type { StateChange } from '../../../../actors/core/inspection/trace.ts';
 import type { ActorSelection, ActorView } from '../../../../actors/core/inspection/views.ts';
 import { Node, type NodeState } from '../../../../actors/core/node.ts';
@@ -274,6 +275,10 @@ export class NodeRun implements World {
     const { journal, store } = this.#disks;
     const nowMs = this.#own?.needsTime ? this.#nowMs : 0;
     return { journal: journal.records.copy(), store: store.records.copy(), starts: this.#starts, nowMs };
+  }
+
+  get contents(): NodeContents {
+    return this.#node.contents;
   }
 
   actors(selection: ActorSelection): readonly ActorView[] {

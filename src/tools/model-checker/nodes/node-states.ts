@@ -1,7 +1,9 @@
 import type { Envelope } from '../../../../actors/core/address.ts';
 import { CLIENTS } from '../../../../actors/core/host.ts';
+import type { NodeContents } from '../../../../actors/core/inspection/probe.ts';
 import type { StateChange } from '../../../../actors/core/inspection/trace.ts';
 import type { ActorSelection, ActorView } from '../../../../actors/core/inspection/views.ts';
+import { viewOfRecords } from '../../../../actors/storage/memory-journal.ts';
 import { SortedRecords } from '../../../../actors/storage/sorted-records.ts';
 import { BadProtocolError } from '../../simulation/own-protocol/mistakes.ts';
 import type { Claim, ClaimCollector } from '../claims.ts';
@@ -180,6 +182,11 @@ export class NodeStates {
     if (state.phase === 'down') return [];
     const run = await this.#runAt(state, false);
     return run.actors(selection);
+  }
+
+  async contentsOf(state: NodeState): Promise<NodeContents> {
+    if (state.phase !== 'down') return (await this.#runAt(state, false)).contents;
+    return { journal: viewOfRecords(state.image.journal), store: viewOfRecords(state.image.store) };
   }
 
   /** Crashes a node, which loses its unflushed transactions. */

@@ -7,11 +7,13 @@ import { kv } from '../../../applications/key-value-store/application.ts';
 import { type KeyValueStore, openKeyValueStore } from '../../../applications/key-value-store/client.ts';
 import type { Client } from '../../../client/client.ts';
 import type { Cluster } from '../../../cluster/cluster.ts';
+import type { LinkEndpoint, LinkOptions } from '../../../cluster/link-controls.ts';
 import type { ProtocolName } from '../../../cluster/protocols.ts';
 import { hasCode } from '../errors.ts';
 import { creatorIn } from '../open-cluster.ts';
 import { type ScriptStore, unreachable } from '../shared-commands.ts';
 import type { ChatMember, ChatSystem, OpenChatSystem } from './chat-system.ts';
+import type { CrashMoment } from './fault-arguments.ts';
 
 const UNREACHABLE = ['SYNOD_NO_QUORUM', 'SYNOD_TIMEOUT'];
 
@@ -26,7 +28,7 @@ export function openChatCluster(protocol: ProtocolName): OpenChatSystem {
   };
 }
 
-export class ClusterSystem implements ChatSystem {
+class ClusterSystem implements ChatSystem {
   readonly #cluster: Cluster;
   /**
    * All members share one session, so that their messages stay in script order even when some are retried.
@@ -58,12 +60,12 @@ export class ClusterSystem implements ChatSystem {
     return this.#cluster.restart(server);
   }
 
-  disconnect(serverA: number, serverB: number): Promise<void> {
-    return this.#cluster.disconnect(serverA, serverB);
+  disconnect(a: LinkEndpoint, b: LinkEndpoint, options?: LinkOptions): Promise<void> {
+    return this.#cluster.disconnect(a, b, options);
   }
 
-  connect(serverA: number, serverB: number): Promise<void> {
-    return this.#cluster.connect(serverA, serverB);
+  connect(a: LinkEndpoint, b: LinkEndpoint, options?: LinkOptions): Promise<void> {
+    return this.#cluster.connect(a, b, options);
   }
 
   async crashLeaderAfter(messages: number): Promise<void> {
@@ -72,6 +74,10 @@ export class ClusterSystem implements ChatSystem {
     } catch (error) {
       if (!hasCode(error, UNREACHABLE)) throw error;
     }
+  }
+
+  crashAt(moment: CrashMoment, server: number, message: string): void {
+    this.#cluster[moment](server, message);
   }
 
   hasQuorum(): boolean {

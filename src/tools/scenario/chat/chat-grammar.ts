@@ -1,11 +1,15 @@
+import { CLIENTS } from '../../../../actors/core/host.ts';
 import { TEXT_BYTES_MAX } from '../../../applications/chatroom/application.ts';
-import type { ProtocolKind } from '../actions.ts';
-import { bounded, command, text, wholeNumber } from '../command.ts';
+import type { LinkEndpoint } from '../../../cluster/link-controls.ts';
+import type { ProtocolName } from '../../../cluster/protocols.ts';
+import { type Argument, bounded, type Command, command, text, wholeNumber } from '../command.ts';
+import { LineError } from '../errors.ts';
 import type { Grammar } from '../grammar.ts';
 import { client, clientCount, StartScope, server, serverCount } from '../server-ids.ts';
 import { sharedCommands } from '../shared-commands.ts';
 import { ChatRun } from './chat-run.ts';
 import type { OpenChatSystem } from './chat-system.ts';
+import { crashCommands } from './fault-arguments.ts';
 
 export const BOMB_MESSAGES_MAX = 1_000_000;
 const SKIPPED_SLOTS_MAX = 10_000;
@@ -13,13 +17,30 @@ const SKIPPED_SLOTS_MAX = 10_000;
 const none = command<StartScope, ChatRun, []>;
 const one = command<StartScope, ChatRun, [number]>;
 
+function directionCommand(isConnected: boolean): Command<StartScope, ChatRun> {
+  const end = (label: string): Argument<StartScope, LinkEndpoint> => ({
+    label,
+    read: (line, scope) =>
+      line.fork().word() === CLIENTS ? (line.word() as LinkEndpoint) : server.read(line, scope),
+  });
+  return command<StartScope, ChatRun, [LinkEndpoint, LinkEndpoint]>({
+    arguments: [end('from'), end('to')],
+    example: '1 2',
+    details: 'Each end is a server, or the word clients. Does not wait for earlier commands.',
+    declare(_scope, from, to) {
+      if (from === to) throw new LineError('the two ends of a link must differ');
+    },
+    act: (run, from, to) => run.changeDirection(from, to, isConnected),
+  });
+}
+
 /**
  * Returns the grammar of chat scripts, in which servers replicate a chat room and clients send messages to
  * it.
  */
 export function chatGrammar(
   openSystem: OpenChatSystem,
-  protocol: ProtocolKind = 'paxos',
+  protocol: ProtocolName = 'paxos',
 ): Grammar<StartScope, ChatRun> {
   return {
     protocol,
@@ -54,6 +75,9 @@ export function chatGrammar(
         details: 'Heartbeats do not count. With 0, the leader crashes immediately.',
         act: (run, messages) => run.timeBombLeader(messages),
       }),
+      ...crashCommands(protocol, server, (run: ChatRun, ...crash) => run.crashAt(...crash)),
+      drop: directionCommand(false),
+      pass: directionCommand(true),
       allClear: none({
         arguments: [],
         act: (run) => run.allClear(),

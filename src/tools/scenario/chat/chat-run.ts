@@ -1,9 +1,11 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { ChatStatus } from '../../../applications/chat-service/chat-status.ts';
 import { type ChatServiceClient, chatServiceThrough } from '../../../applications/chat-service/client.ts';
+import type { LinkEndpoint } from '../../../cluster/link-controls.ts';
 import type { Environment, ScenarioRun } from '../grammar.ts';
+import { sleepIn, waitAtMost } from '../script-clock.ts';
 import { type ScriptStore, type SharedRun, unreachable } from '../shared-commands.ts';
 import type { ChatMember, ChatSystem, OpenChatSystem } from './chat-system.ts';
+import type { CrashMoment } from './fault-arguments.ts';
 import { describeResponse, linesOfResponse, type ServiceResponse } from './service-commands.ts';
 
 /** The polling interval of waits. */
@@ -41,8 +43,8 @@ export class ChatRun implements ScenarioRun, SharedRun {
     this.#open = open;
   }
 
-  get signal(): AbortSignal {
-    return this.#environment.signal;
+  sleep(ms: number): Promise<void> {
+    return sleepIn(this.#environment, ms);
   }
 
   print(line: string): void {
@@ -93,6 +95,16 @@ export class ChatRun implements ScenarioRun, SharedRun {
     await this.#cluster.connect(serverA, serverB);
   }
 
+  /** Unlike {@link disconnect}, this does not wait, so it can interrupt work in progress. */
+  changeDirection(from: LinkEndpoint, to: LinkEndpoint, isConnected: boolean): Promise<void> {
+    return this.#cluster[isConnected ? 'connect' : 'disconnect'](from, to, { oneWay: true });
+  }
+
+  async crashAt(moment: CrashMoment, server: number, message: string): Promise<void> {
+    await this.allClear();
+    this.#cluster.crashAt(moment, server, message);
+  }
+
   async timeBombLeader(messages: number): Promise<void> {
     if (messages === 0) await this.#allChosen();
     await this.#cluster.crashLeaderAfter(messages);
@@ -105,7 +117,7 @@ export class ChatRun implements ScenarioRun, SharedRun {
       await this.#allChosen();
       await system.settled();
       await this.#allChosen();
-      while (!(await this.#hasCompleteCopies())) await sleep(POLL_MS);
+      while (!(await this.#hasCompleteCopies())) await this.sleep(POLL_MS);
     } while (this.#outstanding.size > 0 && system.hasQuorum());
   }
 
@@ -213,8 +225,7 @@ export class ChatRun implements ScenarioRun, SharedRun {
     });
     // Ignore a late rejection of abandoned work, which may occur when the cluster closes.
     finished.catch(() => undefined);
-    while (waiting && !this.signal.aborted && this.#cluster.hasQuorum())
-      await Promise.race([finished, sleep(POLL_MS)]);
+    while (waiting && this.#cluster.hasQuorum()) await waitAtMost(this.#environment, POLL_MS, finished);
     return waiting ? undefined : { value: await finished };
   }
 }

@@ -1,4 +1,3 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { SynodError } from '../../../../actors/support/errors.ts';
 import type { EventualClient } from '../../../client/eventual/eventual-client.ts';
 import type { StoreValue } from '../../../client/eventual/steps.ts';
@@ -6,6 +5,7 @@ import type { EventualCluster } from '../../../cluster/eventual/eventual-cluster
 import { hasCode } from '../errors.ts';
 import type { Environment, ScenarioRun } from '../grammar.ts';
 import { creatorIn } from '../open-cluster.ts';
+import { sleepIn } from '../script-clock.ts';
 import type { Connection } from './eventual-ids.ts';
 
 /** The part of a store client that scripts use. */
@@ -144,7 +144,7 @@ export class EventualRun implements ScenarioRun {
 
   async sleep(ms: number): Promise<void> {
     await this.writesDone();
-    await sleep(ms, undefined, { signal: this.#environment.signal });
+    await sleepIn(this.#environment, ms);
   }
 
   /** Waits until all writes are on disk. @throws the error of the first failed write. */

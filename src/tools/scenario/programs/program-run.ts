@@ -1,4 +1,3 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { StateValue } from 'xstate';
 import type { Address, Message } from '../../../../actors/core/address.ts';
 import { nodeOf } from '../../../../actors/core/address.ts';
@@ -10,7 +9,8 @@ import { withinTime } from '../../../support/time-limit.ts';
 import { loadDefinedProtocol, programOf } from '../../simulation/own-protocol/load-protocol.ts';
 import type { Environment, ScenarioRun } from '../grammar.ts';
 import type { LinkRun } from '../link-commands.ts';
-import { clusterOptionsIn } from '../open-cluster.ts';
+import { clusterOptionsIn, eventsIn } from '../open-cluster.ts';
+import { clockOf, sleepIn } from '../script-clock.ts';
 import { jsonOf, stateText } from './program-values.ts';
 
 const TIMEOUT_MS = 5000;
@@ -32,8 +32,8 @@ export class ProgramRun implements ScenarioRun, LinkRun {
     this.#url = url;
   }
 
-  get signal(): AbortSignal {
-    return this.#environment.signal;
+  sleep(ms: number): Promise<void> {
+    return sleepIn(this.#environment, ms);
   }
 
   get cluster(): ProgramCluster {
@@ -43,9 +43,11 @@ export class ProgramRun implements ScenarioRun, LinkRun {
 
   async start(nodes: number): Promise<void> {
     const { definition } = await loadDefinedProtocol(this.#url);
-    this.signal.throwIfAborted();
+    this.#environment.signal.throwIfAborted();
     const options = { ...programOf(definition), nodes, ...clusterOptionsIn(this.#environment) };
-    this.#starting = startProgramLocally(options, this.#environment.hosts);
+    this.#starting =
+      this.#environment.simulator?.startProgram(programOf(definition), nodes, eventsIn(this.#environment)) ??
+      startProgramLocally(options, this.#environment.hosts);
     this.#cluster = await this.#starting;
   }
 
@@ -68,11 +70,11 @@ export class ProgramRun implements ScenarioRun, LinkRun {
   }
 
   async awaitState(address: Address, expected: StateValue): Promise<void> {
-    const untilMs = performance.now() + this.timeoutMs;
+    const untilMs = clockOf(this.#environment).now() + this.timeoutMs;
     for (;;) {
       const value = await this.#valueOf(address);
       if (value !== undefined && matchesState(expected, value)) return;
-      if (performance.now() >= untilMs) {
+      if (clockOf(this.#environment).now() >= untilMs) {
         const absence = this.#isUp(address) ? 'the actor does not exist' : 'its node is down';
         const found = value === undefined ? absence : `its state is ${stateText(value)}`;
         throw new TimeoutError(
@@ -81,7 +83,7 @@ export class ProgramRun implements ScenarioRun, LinkRun {
           `${found}. To wait longer, use "timeout ms"`,
         );
       }
-      await sleep(POLL_MS, undefined, { signal: this.signal });
+      await this.sleep(POLL_MS);
     }
   }
 

@@ -1,4 +1,3 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { RecordLine } from '../../../../machines/two-phase-commit/client-messages.ts';
 import type { Value } from '../../../../machines/two-phase-commit/transaction.ts';
 import { formatId } from '../../../../machines/two-phase-commit/transaction-id.ts';
@@ -12,6 +11,7 @@ import { hasCode } from '../errors.ts';
 import type { Environment, ScenarioRun } from '../grammar.ts';
 import type { LinkRun } from '../link-commands.ts';
 import type { Placement } from '../open-cluster.ts';
+import { sleepIn, waitAtMost } from '../script-clock.ts';
 import { type Unreachable, unreachable } from '../shared-commands.ts';
 
 /** How long a read waits before the script checks whether any follower can serve it. */
@@ -54,8 +54,8 @@ export class TransactionRun implements ScenarioRun, LinkRun {
     this.#openCluster = openCluster;
   }
 
-  get signal(): AbortSignal {
-    return this.#environment.signal;
+  sleep(ms: number): Promise<void> {
+    return sleepIn(this.#environment, ms);
   }
 
   async start(followers: number, clients: number): Promise<void> {
@@ -218,7 +218,7 @@ export class TransactionRun implements ScenarioRun, LinkRun {
     // Ignore a late rejection of an abandoned read, which may occur when the cluster closes.
     read.catch(() => undefined);
     for (;;) {
-      await Promise.race([read, sleep(UNANSWERED_MS, undefined, { signal: this.signal })]);
+      await waitAtMost(this.#environment, UNANSWERED_MS, read);
       if (!isWaiting) return read;
       await Promise.race([read, this.#cluster.settled()]);
       if (isWaiting && !(await this.#cluster.canRead(key)) && isWaiting) return unreachable;

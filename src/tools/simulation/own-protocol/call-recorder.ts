@@ -1,13 +1,7 @@
 import type { Clock } from '../../../../actors/core/world.ts';
 import { BadOptionError } from '../../../errors.ts';
-import {
-  type Call,
-  type EndCall,
-  type Ending,
-  type History,
-  HistoryRecorder,
-  type Operation,
-} from '../../checks/history.ts';
+import { EventTimes } from '../../checks/event-times.ts';
+import { type Call, type EndCall, type Ending, type History, HistoryRecorder } from '../../checks/history.ts';
 import type { ProtocolDefinition } from './definition.ts';
 import { BadProtocolError, located, userLocationOf } from './mistakes.ts';
 
@@ -22,11 +16,10 @@ export class CallRecorder {
   /** The number of calls so far. */
   count = 0;
   readonly #model: ProtocolDefinition['model'];
-  readonly #recorder = new HistoryRecorder();
+  readonly #recorder: HistoryRecorder;
   readonly #idleProcesses: number[] = [];
-  readonly #clock: Clock | undefined;
   /** The time of each event of the history, if there is a clock. */
-  readonly #times: number[] = [];
+  readonly times: EventTimes | undefined;
   /** The number of calls, by their `f`. */
   readonly #invoked = new Map<string, number>();
   readonly #ended = new Set<string>();
@@ -36,7 +29,8 @@ export class CallRecorder {
 
   constructor({ model }: ProtocolDefinition, clock?: Clock) {
     this.#model = model;
-    this.#clock = clock;
+    this.times = clock && new EventTimes(() => clock.now());
+    this.#recorder = new HistoryRecorder(this.times?.note);
   }
 
   /** Names the kinds of calls that never ended. Any model accepts those. */
@@ -54,15 +48,6 @@ export class CallRecorder {
     return [...this.#valueless.values()].filter((note) => note !== undefined);
   }
 
-  /** Returns the times of the first and the last event of some operations. */
-  spanOf(operations: readonly Operation[]): [fromMs: number, toMs: number] {
-    const events = operations
-      .flatMap(({ invoked, completed }) => [invoked, completed])
-      .filter(Number.isFinite);
-    events.sort((one, other) => one - other);
-    return [this.#times[events[0]!]!, this.#times[events.at(-1)!]!];
-  }
-
   get history(): History {
     return this.#recorder.history;
   }
@@ -75,7 +60,6 @@ export class CallRecorder {
     const process = this.#idleProcesses.pop() ?? this.#processes++;
     const end = this.#recorder.invoke({ ...call, process });
     this.#invoked.set(call.f, (this.#invoked.get(call.f) ?? 0) + 1);
-    this.#noteTime();
     return (outcome, ending) => {
       const isBare = ending !== undefined && typeof ending !== 'object';
       // The history would lack the result, so a wrong one could pass.
@@ -86,7 +70,6 @@ export class CallRecorder {
       if (outcome === 'ok' && READS.includes(call.f)) this.#noteRead(call.f, ending);
       end(outcome, ending);
       this.#ended.add(call.f);
-      this.#noteTime();
       if (outcome !== 'info') this.#idleProcesses.push(process);
     };
   }
@@ -97,9 +80,5 @@ export class CallRecorder {
     if (this.#valueless.has(f) || fields.length === 0) return;
     const problem = `"${f}" ends with { ${fields.join(', ')} }, so it counts as nil. Pass its result as in end('ok', { value })`;
     this.#valueless.set(f, located(userLocationOf(new Error()), problem));
-  }
-
-  #noteTime(): void {
-    if (this.#clock !== undefined) this.#times.push(this.#clock.now());
   }
 }

@@ -5,7 +5,7 @@ import { referenceTo } from '../../../cluster/programs/start-program.ts';
 import { checkLinearizability } from '../../checks/linearizability/linearizability.ts';
 import { RECOVERY_MS_MAX } from '../protocols/experiment-defaults.ts';
 import type { System, SystemOptions } from '../system.ts';
-import { expectOk, Violation } from '../violation.ts';
+import { expectOk, type Violation } from '../violation.ts';
 import { instrumentedProgram } from '../watch/instrumented-program.ts';
 import { ViolationRecorder } from '../watch/violation-recorder.ts';
 import { tolerates } from './assumptions.ts';
@@ -151,13 +151,7 @@ export class ProgramSystem implements System {
     if (model === undefined) return;
     const { calls } = this.#clients;
     const findings = checkLinearizability(calls.history, model);
-    const [anomaly] = findings.violations;
-    if (anomaly === undefined) return expectOk('linearizability', findings);
-    const [fromMs, toMs] = calls.spanOf(anomaly.operations);
-    const when = `these operations ran from ${fromMs.toFixed(1)} ms to ${toMs.toFixed(1)} ms`;
-    throw Object.assign(new Violation('linearizability', `${anomaly.drawing}\n\n${when}`), {
-      occurredMs: toMs,
-    });
+    expectOk('linearizability', { ...findings, violations: findings.violations.slice(0, 1) }, calls.times);
   }
 
   diagnose(violation: Violation): void {

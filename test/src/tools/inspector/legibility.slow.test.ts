@@ -1,11 +1,11 @@
 import { join } from 'node:path';
 import { expect } from 'chai';
 import type { Browser, Page } from '../../../../fixtures/browser/index.ts';
-import { RecordedSession } from '../../../../src/tools/inspector/recorded-session.ts';
 import { InspectorServer } from '../../../../src/tools/inspector/server.ts';
-import type { Session } from '../../../../src/tools/inspector/session.ts';
-import { simulatedClusterSession } from '../../../../src/tools/inspector/simulated-cluster-session.ts';
-import { simulatedProgramSession } from '../../../../src/tools/inspector/simulated-program-session.ts';
+import { RecordedSession } from '../../../../src/tools/inspector/sessions/recorded-session.ts';
+import type { Session } from '../../../../src/tools/inspector/sessions/session.ts';
+import { simulatedClusterSession } from '../../../../src/tools/inspector/sessions/simulated-cluster-session.ts';
+import { simulatedProgramSession } from '../../../../src/tools/inspector/sessions/simulated-program-session.ts';
 import { exploreSmallWorld, traceSmallWorld } from '../../../../src/tools/model-checker/explore.ts';
 import { pagePrompt } from '../../../../src/tools/shell/page-prompt.ts';
 import { moduleBeside } from '../../../files.ts';
@@ -24,7 +24,7 @@ async function flawsOn(page: Page, name: string): Promise<string[]> {
         .locator(panel === 'Actor' ? '.context' : panel === 'Data' ? '.contents, .hint' : 'aside section *')
         .first()
         .waitFor();
-      await page.locator('.chart .state').first().waitFor();
+      await page.locator('.chart .state, .cluster table').first().waitFor();
       const place = `${name}-${viewport.width}-${panel}`;
       const folder = process.env.SYNOD_SCREENSHOTS;
       if (folder !== undefined) await page.screenshot({ path: join(folder, `${place}.png`) });
@@ -92,7 +92,7 @@ describe('the panels of the inspector', () => {
   it('show the contexts and the drawing of a counterexample', async () => {
     const settings = { protocol: lazyRegister, surprises: 2 };
     const { found } = await exploreSmallWorld(settings);
-    const { actorsAfter, ...traced } = await traceSmallWorld(settings, found!.events);
+    const traced = await traceSmallWorld(settings, found!.events);
     const run = {
       world: 'simulated',
       protocol: moduleBeside('../simulation/own-protocol/lazy-register', import.meta.url).href,
@@ -101,7 +101,7 @@ describe('the panels of the inspector', () => {
     const header = { trace: 'synod', version: 6, program: '', run } as const;
     await expectLegible(
       'counterexample',
-      new RecordedSession({ file: 'explored', header, ...traced }, actorsAfter),
+      new RecordedSession({ file: 'explored', header, ...traced }, traced),
       async (page) => {
         await page.getByText('Violated: linearizable').click();
         await page.getByRole('button', { name: 'Actor', exact: true }).click();

@@ -5,9 +5,9 @@ import { kv } from '../../../../src/applications/key-value-store/application.ts'
 import { createCluster } from '../../../../src/cluster/create-cluster.ts';
 import { temporaryFolder } from '../../../../src/support/temporary-folder.ts';
 import { openInspector } from '../../../../src/tools/inspector/index.ts';
-import { liveClusterSession } from '../../../../src/tools/inspector/live-cluster-session.ts';
-import type { LiveSession } from '../../../../src/tools/inspector/live-session.ts';
 import type { HistoryRecord } from '../../../../src/tools/inspector/messages.ts';
+import { liveClusterSession } from '../../../../src/tools/inspector/sessions/live-cluster-session.ts';
+import type { LiveSession } from '../../../../src/tools/inspector/sessions/live-session.ts';
 import { pagePrompt } from '../../../../src/tools/shell/page-prompt.ts';
 import { moduleBeside } from '../../../files.ts';
 import { until } from '../../../until.ts';

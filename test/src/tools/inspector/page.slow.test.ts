@@ -1,19 +1,17 @@
-import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
 import type { TraceRecord } from '../../../../actors/hosts/simulated/index.ts';
 import type { Browser, Page } from '../../../../fixtures/browser/index.ts';
 import { chatService } from '../../../../src/applications/chat-service/application.ts';
 import { chatroom } from '../../../../src/applications/chatroom/application.ts';
 import { kv } from '../../../../src/applications/key-value-store/application.ts';
-import { RecordedSession } from '../../../../src/tools/inspector/recorded-session.ts';
 import { InspectorServer } from '../../../../src/tools/inspector/server.ts';
-import { simulatedClusterSession } from '../../../../src/tools/inspector/simulated-cluster-session.ts';
-import type { SimulatedSession } from '../../../../src/tools/inspector/simulated-session.ts';
+import { RecordedSession } from '../../../../src/tools/inspector/sessions/recorded-session.ts';
+import { simulatedClusterSession } from '../../../../src/tools/inspector/sessions/simulated-cluster-session.ts';
+import type { SimulatedSession } from '../../../../src/tools/inspector/sessions/simulated-session.ts';
 import { pagePrompt } from '../../../../src/tools/shell/page-prompt.ts';
 import { traceExperiment } from '../../../../src/tools/simulation/record.ts';
 import { createSimulatedCluster } from '../../../../src/tools/simulation/simulated-cluster.ts';
-import { ROOT } from '../../../files.ts';
-import { openPage, startBrowser } from './browser.ts';
+import { button, openPage, startBrowser } from './browser.ts';
 
 const SEED = 7;
 /** Bounds the DOM size, as a machine-independent check that the page does not slow down on long runs. */
@@ -93,14 +91,6 @@ async function playToLeader(page: Page, { history }: SimulatedSession, not?: str
   throw new Error('no leader was elected');
 }
 
-/** Saves a screenshot for the docs if `SYNOD_PICTURES=1` is set. */
-async function keepPicture(page: Page, name: string): Promise<void> {
-  const path = fileURLToPath(new URL(`docs/pictures/${name}.png`, ROOT));
-  if (process.env.SYNOD_PICTURES !== '1') return;
-  await page.locator('h1').click();
-  await page.screenshot({ path });
-}
-
 describe('the inspector page', () => {
   let browser: Browser | undefined;
   before(async function () {
@@ -112,6 +102,7 @@ describe('the inspector page', () => {
     const session = simulatedClusterSession({ protocol: 'raft', nodes: 3, seed: SEED, prompt: pagePrompt });
     await using inspector = await InspectorServer.open(session);
     const { page, faults } = await openPage(browser!, inspector.url);
+    await button(page, 'server').click();
     const expected = await firstLeader();
     expect(await playToLeader(page, session)).to.equal(expected.node);
     expect(await page.locator('.now').textContent()).to.equal(`${expected.atMs.toFixed(1)} ms`);
@@ -124,9 +115,8 @@ describe('the inspector page', () => {
 
     for (let event = 0; event < 12; event++) await page.keyboard.press('ArrowRight');
     const late = await openPage(browser!, inspector.url, 'dark');
+    await button(late.page, 'server').click();
     expect(await leadersOn(late.page)).to.deep.equal({ header: [next], chart: [next] });
-    await keepPicture(page, 'inspector-light');
-    await keepPicture(late.page, 'inspector-dark');
 
     while ((await leadersOn(page)).header[0] !== expected.node) await page.keyboard.press('Shift+ArrowLeft');
     expect(await leadersOn(page)).to.deep.equal({ header: [expected.node], chart: [expected.node] });

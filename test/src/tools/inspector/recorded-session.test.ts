@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { RecordedSession } from '../../../../src/tools/inspector/recorded-session.ts';
+import { RecordedSession } from '../../../../src/tools/inspector/sessions/recorded-session.ts';
 import { traceExperiment } from '../../../../src/tools/simulation/record.ts';
 
 describe('RecordedSession', () => {

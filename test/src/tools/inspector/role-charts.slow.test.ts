@@ -3,10 +3,13 @@ import { createCluster, kv } from 'synod';
 import { openInspector } from 'synod/inspector';
 import { createMachine } from 'xstate';
 import type { Browser, Page } from '../../../../fixtures/browser/index.ts';
+import { viewOf } from '../../../../src/tools/inspector/protocol-views.ts';
 import { InspectorServer } from '../../../../src/tools/inspector/server.ts';
-import { simulatedClusterSession } from '../../../../src/tools/inspector/simulated-cluster-session.ts';
-import { simulatedProgramSession } from '../../../../src/tools/inspector/simulated-program-session.ts';
+import { simulatedClusterSession } from '../../../../src/tools/inspector/sessions/simulated-cluster-session.ts';
+import { simulatedProgramSession } from '../../../../src/tools/inspector/sessions/simulated-program-session.ts';
+import { SimulatedSession } from '../../../../src/tools/inspector/sessions/simulated-session.ts';
 import { pagePrompt } from '../../../../src/tools/shell/page-prompt.ts';
+import { createSimulatedCluster } from '../../../../src/tools/simulation/simulated-cluster.ts';
 import { mortal } from '../../cluster/programs/mortal.ts';
 import { protocolOf } from '../simulation/own-protocol/given-program.ts';
 import { openPage, shows, startBrowser } from './browser.ts';
@@ -36,13 +39,6 @@ const COUNT_LAYOUTS = `
 /** A browser script that waits until the page has rendered and run its effects. */
 const RENDERED = 'new Promise((resolve) => requestAnimationFrame(() => setTimeout(resolve)))';
 
-/** A browser script that returns, for each label, whether its stem starts on a highlighted arrow of its colour. */
-const ATTACHED = `[...document.querySelectorAll('.plate path')].map((stem) => {
-  const start = stem.getPointAtLength(0);
-  const wire = [...document.querySelectorAll('.lit .age-0')].findLast((each) => each.isPointInStroke(start));
-  return wire !== undefined && getComputedStyle(wire).stroke === getComputedStyle(stem).stroke;
-})`;
-
 const choose = (page: Page, name: string) =>
   page.locator('.chart').getByRole('button', { name, exact: true }).click();
 
@@ -53,17 +49,28 @@ describe('the chart of a role', () => {
   });
   after(() => browser?.close());
 
-  for (const protocol of ['paxos', 'raft', '2pc', 'paxos-commit', 'eventual'] as const)
+  for (const [protocol, role] of [
+    ['paxos', 'leader'],
+    ['raft', 'server'],
+    ['2pc', 'leader'],
+    ['paxos-commit', 'coordinator'],
+    ['eventual', 'router'],
+  ] as const)
     it(`opens whole and legible for ${protocol}`, async () => {
       await using inspector = await InspectorServer.open(
         simulatedClusterSession({ protocol, nodes: 3, seed: 1, prompt: pagePrompt }),
       );
       const { page, faults } = await openPage(browser!, inspector.url);
+      await choose(page, role);
       await page
         .locator(protocol === '2pc' ? '[data-state$=".voting"]' : '.chart .token')
         .first()
         .waitFor();
       expect(await page.evaluate(SMALLEST_TEXT_PX)).to.be.at.least(11);
+      // Only the arrows from the dots of initial states have no event.
+      expect(await page.locator('.chart .label, .chart circle.head').count()).to.equal(
+        await page.locator('.chart .wire[data-arrow]').count(),
+      );
       expect([await page.evaluate(hidden('[data-state]')), faults]).to.deep.equal([0, []]);
       await page.close();
     });
@@ -84,12 +91,12 @@ describe('the chart of a role', () => {
 
     it('costs a single layout for Paxos, which runs in a worker', async () => {
       await page.reload();
+      await choose(page, 'leader');
       await page.locator('svg.detail-outline').waitFor();
       expect(await page.evaluate('layoutCount')).to.equal(1);
     });
 
     it('is not laid out if another chart replaces it before the engine has started', async () => {
-      await page.locator('svg.detail-outline').waitFor();
       await page.route('**/elk-worker.cjs', async (route) => {
         for (const role of ['acceptor', 'leader']) {
           await choose(page, role);
@@ -98,6 +105,7 @@ describe('the chart of a role', () => {
         await route.continue();
       });
       await page.reload();
+      await choose(page, 'leader');
       await page.locator('svg.detail-outline').waitFor();
       expect(await page.evaluate('layoutCount')).to.equal(1);
     });
@@ -105,22 +113,40 @@ describe('the chart of a role', () => {
     it('reports an engine that cannot be loaded', async () => {
       await page.route('**/elk-worker.cjs', (route) => route.abort());
       await page.reload();
+      await choose(page, 'leader');
       await shows(page, 'the layout engine could not be loaded');
     });
   });
 
-  it('attaches a label to its arrow in the same colour when two nodes have taken the transition', async () => {
-    const session = simulatedClusterSession({ protocol: 'raft', nodes: 3, seed: 1, prompt: pagePrompt });
+  it('folds the states for recovery until a node enters them, and keeps a finished scout', async () => {
+    const session = new SimulatedSession({
+      introduction: { title: 'Paxos', subtitle: '', view: viewOf('paxos') },
+      make(trace) {
+        const made = createSimulatedCluster({
+          protocol: 'paxos',
+          nodes: 3,
+          application: kv,
+          seed: 1,
+          journal: 'memory',
+          trace,
+        });
+        void made.cluster.start().catch(() => {});
+        return made;
+      },
+    });
     await using inspector = await InspectorServer.open(session);
     const { page } = await openPage(browser!, inspector.url);
-    await page.locator('svg.detail-outline').waitFor();
-    while ((await page.locator('.plate', { hasText: 'hasMajority' }).count()) === 0) {
-      await session.order({ do: 'step' });
-      await page.locator(`input[type=range][max="${session.history.end}"]`).waitFor();
-    }
-    // The stem can start at a rounded corner, slightly off the line.
-    await page.addStyleTag({ content: '.lit .wire { stroke-width: 6 }' });
-    expect(await page.evaluate(ATTACHED)).to.deep.equal([true, true]);
+    while (session.clock.nowMs < 20) await session.order({ do: 'step' });
+    await choose(page, 'scout');
+    await page.locator('[data-state="scout.adopted"].active').waitFor();
+    expect(await page.locator('.token.finished').allTextContents()).to.deep.equal(['0']);
+
+    await choose(page, 'acceptor');
+    await page.locator('[data-state$=".lostJournal"]').waitFor();
+    const inner = page.locator('[data-state$=".recollecting"]');
+    expect(await inner.count()).to.equal(0);
+    for (const order of ['crash', 'restart'] as const) await session.order({ do: order, node: '1' });
+    await inner.waitFor({ state: 'attached' });
     await page.close();
   });
 

@@ -5,7 +5,7 @@ import { History } from '../../../../src/tools/inspector/history.ts';
 import type { PageOrder } from '../../../../src/tools/inspector/messages.ts';
 import { viewOf } from '../../../../src/tools/inspector/protocol-views.ts';
 import { InspectorServer } from '../../../../src/tools/inspector/server.ts';
-import type { Session } from '../../../../src/tools/inspector/session.ts';
+import type { Session } from '../../../../src/tools/inspector/sessions/session.ts';
 
 class StubSession implements Session {
   readonly history = new History(1000);

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import type { HistoryRecord } from '../../../../src/tools/inspector/messages.ts';
-import { simulatedClusterSession } from '../../../../src/tools/inspector/simulated-cluster-session.ts';
-import type { SimulatedSession } from '../../../../src/tools/inspector/simulated-session.ts';
+import { simulatedClusterSession } from '../../../../src/tools/inspector/sessions/simulated-cluster-session.ts';
+import type { SimulatedSession } from '../../../../src/tools/inspector/sessions/simulated-session.ts';
 import { pagePrompt } from '../../../../src/tools/shell/page-prompt.ts';
 
 const raft = (seed: number) =>

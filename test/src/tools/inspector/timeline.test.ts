@@ -34,6 +34,17 @@ const RECORDS: readonly HistoryRecord[] = [
 describe('Timeline', () => {
   const door = (timeline: Timeline) => timeline.actors.get('0/door')!;
 
+  it('keeps the state when it drops its oldest records, also repeatedly', () => {
+    const timeline = new Timeline();
+    timeline.take(0, RECORDS.slice(0, 6), []);
+    for (const count of [4, 1]) timeline.compact(count);
+    expect([timeline.first, timeline.end, timeline.stateAt(door(timeline), 6)?.after]).to.deep.equal([
+      5,
+      6,
+      'open',
+    ]);
+  });
+
   it('returns the state of actors, nodes and links at any moment', () => {
     const timeline = new Timeline();
     timeline.take(0, RECORDS, []);

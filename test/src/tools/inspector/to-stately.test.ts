@@ -72,6 +72,25 @@ describe('toStately', () => {
     await cluster[Symbol.asyncDispose]();
   });
 
+  it('keeps the announcement of every role among the last 200 events', async () => {
+    const events: { type: string; actorRef: { sessionId: string } }[] = [];
+    const { cluster, world } = createSimulatedCluster({
+      protocol: 'paxos',
+      nodes: 5,
+      application: kv,
+      seed: 7,
+    });
+    await using _ = cluster;
+    await world.runWhile(cluster.start(), 10_000);
+    cluster.inspect(toStately((event) => events.push(event), await cluster.charts()));
+    await world.run(400);
+    expect(events.length).to.be.above(600);
+    for (let end = 200; end <= events.length; end++) {
+      const announced = events.slice(end - 200, end).filter(({ type }) => type === '@xstate.actor');
+      expect(new Set(announced.map(({ actorRef }) => actorRef.sessionId)).size).to.be.at.least(15);
+    }
+  });
+
   for (const machine of [server, replica, coordinator])
     it(`converts the chart of ${machine.id} to a config that produces the same chart`, () => {
       const chart = chartOf(machine);

@@ -15,7 +15,7 @@ import {
   kv,
   startProgram,
 } from '../../../../src/index.ts';
-import { anyClusterSession } from '../../../../src/tools/inspector/live-cluster-session.ts';
+import { anyClusterSession } from '../../../../src/tools/inspector/sessions/live-cluster-session.ts';
 import { ACTIONS, type Action, type ProtocolKind } from '../../../../src/tools/scenario/actions.ts';
 import { parseScenario } from '../../../../src/tools/scenario/scenario.ts';
 import { ClusterShell } from '../../../../src/tools/shell/cluster-shell.ts';

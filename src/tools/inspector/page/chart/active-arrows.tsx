@@ -1,15 +1,11 @@
 import { computed } from '@preact/signals';
-import type { ChartTransition } from '../../../../../actors/core/inspection/chart.ts';
 import { pathThrough } from '../../drawing/draw.ts';
-import type { Arrow, Drawing, Size } from '../../drawing/geometry.ts';
-import { LINE_HEIGHT, textOf, triggerLine } from '../../drawing/text.ts';
+import type { Arrow, Drawing } from '../../drawing/geometry.ts';
 import { actors, chart, introduction, moment, places } from '../state.ts';
 import { colourOf } from '../timeline/lanes.ts';
 import type { ActorTrack, StateChange } from '../timeline/timeline.ts';
-import { placeLabels } from './label-positions.ts';
+import { countUpTo } from '../timeline/timeline.ts';
 import { arrowsOf, takenTransitions } from './taken-transitions.ts';
-import { measure } from './text-width.ts';
-import { wholeView } from './zoom.ts';
 
 /** The number of recent state changes highlighted per actor. Older changes are fainter. */
 const TRAIL = 3;
@@ -23,7 +19,6 @@ interface LitArrow {
   readonly key: string;
   readonly colour: string;
   readonly arrow: Arrow;
-  readonly transition: ChartTransition;
   /** 0 for the latest change, 1 for the change before it, and so on. */
   readonly age: number;
 }
@@ -58,7 +53,6 @@ function litArrows(drawing: Drawing): LitArrow[] {
       key: `${key} ${arrow.target}`,
       colour: colourOf(track),
       arrow,
-      transition,
       age,
     }));
   });
@@ -80,43 +74,12 @@ export function Lit({ drawing }: { readonly drawing: Drawing }) {
   );
 }
 
-/** Labels the most recently taken arrows with their triggers, unless the chart already shows them. */
-export function Plates({ drawing, area }: { readonly drawing: Drawing; readonly area: Size }) {
-  const isUnlabelled = ({ arrow, age }: LitArrow) => age === 0 && arrow.label === undefined;
-  const labels = litArrows(drawing)
-    .filter(isUnlabelled)
-    // Several actors may have taken the same transition. The arrow shows the colour of the last one.
-    .filter(
-      ({ transition }, index, all) => all.findLastIndex((other) => other.transition === transition) === index,
-    )
-    .map(({ key, colour, arrow, transition }) => {
-      const text = textOf(triggerLine(transition));
-      // Without vertical padding, a label fits between two layers of states.
-      return { key, colour, text, arrow, width: measure(text, 'text') + 12, height: LINE_HEIGHT };
-    });
-  const plates = placeLabels(labels, drawing, wholeView(drawing, area), measure);
-  return (
-    <g>
-      {plates.map(({ key, colour, text, x, y, width, height, stem }) => (
-        <g key={key} class="plate" style={{ '--c': colour }}>
-          <path d={pathThrough(stem)} />
-          <rect x={x} y={y} width={width} height={height} rx={6} />
-          <text x={x + width / 2} y={y + 12} text-anchor="middle">
-            {text}
-          </text>
-        </g>
-      ))}
-    </g>
-  );
-}
-
 /** Returns the most recent changes of an actor before `until`, newest first. */
 function lastChanges({ changes }: ActorTrack, until: number): StateChange[] {
-  const found: StateChange[] = [];
-  for (const change of changes.toReversed()) {
-    if (change.at >= until) continue;
-    found.push(change);
-    if (found.length === TRAIL) break;
-  }
-  return found;
+  const end = countUpTo(changes, ({ at }) => at < until);
+  // An actor that has finished keeps the arrow into its last state.
+  return changes
+    .slice(Math.max(0, end - TRAIL), end)
+    .filter(({ after }) => after !== null)
+    .reverse();
 }

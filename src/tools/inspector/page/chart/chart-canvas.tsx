@@ -4,7 +4,7 @@ import type { Drawing, Size, StateBox } from '../../drawing/geometry.ts';
 import { actors, chart, chooseActor, role } from '../state.ts';
 import { colourOf, focusedActor, isUserMachine, labelOf } from '../timeline/lanes.ts';
 import type { ActorTrack } from '../timeline/timeline.ts';
-import { Lit, Plates } from './active-arrows.tsx';
+import { Lit } from './active-arrows.tsx';
 import { StaticLayer } from './static-layer.tsx';
 import { activeStates } from './taken-transitions.ts';
 import { measure } from './text-width.ts';
@@ -56,7 +56,6 @@ export function ChartCanvas({
       <StaticLayer drawing={drawing} part="shapes" />
       <Lit drawing={drawing} />
       <StaticLayer drawing={drawing} part="labels" />
-      <Plates drawing={drawing} area={size} />
       {regions.map((region) => (
         <Tokens key={region.id} drawing={drawing} region={region} />
       ))}
@@ -94,6 +93,7 @@ function Tokens({ drawing, region }: { readonly drawing: Drawing; readonly regio
       });
   });
   const focused = focusedActor.value?.track.address;
+  const finished = actors.value.flatMap(({ track, isFinished }) => (isFinished ? track.address : []));
   return (
     <g class="tokens">
       {tokens
@@ -102,7 +102,7 @@ function Tokens({ drawing, region }: { readonly drawing: Drawing; readonly regio
           // biome-ignore lint/a11y/noStaticElementInteractions: the header and the panel of actors have buttons for them.
           <g
             key={key}
-            class={`token ${key === focused ? 'chosen' : ''}`}
+            class={`token ${key === focused ? 'chosen' : ''} ${finished.includes(key) ? 'finished' : ''}`}
             style={{ '--c': colour, transform: `translate(${x}px, ${y}px)` }}
             onClick={choose}
           >

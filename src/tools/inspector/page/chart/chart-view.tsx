@@ -1,15 +1,26 @@
 import { signal } from '@preact/signals';
 import { useRef } from 'preact/hooks';
-import { chart, chooseRole, introduction, nodes, role } from '../state.ts';
+import type { Chart } from '../../../../../actors/core/inspection/chart.ts';
+import { within } from '../../drawing/outline.ts';
+import {
+  actors,
+  chart,
+  chooseRole,
+  choseCluster,
+  introduction,
+  isClusterShown,
+  nodes,
+  role,
+} from '../state.ts';
 import { isUserMachine } from '../timeline/lanes.ts';
 import { ChartCanvas } from './chart-canvas.tsx';
-import { StartButton } from './start-button.tsx';
-import { type Level, useDrawing, useSize } from './use-drawing.ts';
+import { activeStates } from './taken-transitions.ts';
+import { type Level, type Recovery, useDrawing, useSize } from './use-drawing.ts';
 
 const DETAILS: readonly { readonly detail: Level; readonly name: string; readonly title: string }[] = [
   { detail: 'outline', name: 'Outline', title: 'Only the outermost states' },
-  { detail: 'states', name: 'States', title: 'States and arrows' },
-  { detail: 'events', name: 'Events', title: 'Also show events and delays' },
+  { detail: 'states', name: 'States', title: 'States, and the events of their arrows' },
+  { detail: 'events', name: 'Events', title: 'Also show the events that cause no change of state' },
   { detail: 'all', name: 'All', title: 'Also show guards and actions' },
 ];
 
@@ -23,12 +34,17 @@ export function ChartView() {
   const area = useRef<HTMLDivElement>(null);
   const size = useSize(area);
   const tokens = isUserMachine() ? ACTOR_TOKENS : nodes.value.length;
-  const { drawing, detail, problem } = useDrawing(chart.value, size, tokens, chosenDetail.value);
+  const { drawing, detail, problem } = useDrawing(
+    chart.value,
+    size,
+    tokens,
+    chosenDetail.value,
+    recoveryOf(chart.value),
+  );
   return (
     <main class="chart">
       <nav class="tools">
         <Roles />
-        <StartButton />
         <fieldset class="choice" aria-label="Level of detail">
           {DETAILS.map(({ detail: one, name, title }) => (
             <button
@@ -61,16 +77,39 @@ export function ChartView() {
   );
 }
 
-function Roles() {
+function recoveryOf(shown: Chart | undefined): Recovery | undefined {
+  if (shown === undefined || shown.isHosted) return undefined;
+  const { recoveryStates = [] } = introduction.value!.view;
+  const ids = within(shown).flatMap(({ id, key }) => (recoveryStates.includes(key) ? id : []));
+  const isEntered = (id: string): boolean =>
+    actors.value.some(({ change }) => activeStates(shown, change.after).some((state) => state.id === id));
+  return { unused: ids.filter((id) => !isEntered(id)), entered: ids.filter(isEntered) };
+}
+
+/** Switches between the Cluster view and the charts. */
+export function Roles() {
+  const shown = isClusterShown.value ? undefined : role.value;
   const names = Object.keys(introduction.value?.charts ?? {});
   return (
     <fieldset class="choice" aria-label="Machine">
+      {introduction.value!.view.roles.length === 0 ? null : (
+        <button
+          type="button"
+          class={isClusterShown.value ? 'pressed' : ''}
+          aria-pressed={isClusterShown.value}
+          onClick={() => {
+            choseCluster.value = true;
+          }}
+        >
+          Cluster
+        </button>
+      )}
       {names.map((name) => (
         <button
           key={name}
           type="button"
-          class={role.value === name ? 'pressed' : ''}
-          aria-pressed={role.value === name}
+          class={shown === name ? 'pressed' : ''}
+          aria-pressed={shown === name}
           onClick={() => chooseRole(name)}
         >
           {name}

@@ -62,7 +62,7 @@ export function useZoom(
 }
 
 /** Returns the view that shows the whole drawing in the middle of the area. */
-export function wholeView(drawing: Size, area: Size): View {
+function wholeView(drawing: Size, area: Size): View {
   const scale = scaleIn(drawing, area);
   const [width, height] = [area.width / scale, area.height / scale];
   return { x: (drawing.width - width) / 2, y: (drawing.height - height) / 2, width, height };

@@ -1,3 +1,4 @@
+import { useSignal } from '@preact/signals';
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import type { MachineCharts } from '../../api/machine-charts.ts';
 import type { ActorName, JsonDescription, JsonHistoryEntry } from '../../api/operator.ts';
@@ -5,6 +6,8 @@ import { withoutInternals } from '../../api/step-text.ts';
 import { StateChart } from '../chart/state-chart.tsx';
 import { features } from '../features.ts';
 import { linkTo } from '../route.ts';
+import { type Follow, StatelyButton } from '../stately/stately-button.tsx';
+import type { SharedActor } from '../stately/stately-link.ts';
 import { ActorDetails } from './actor-details.tsx';
 import { usePolled, usePolledLines } from './api.ts';
 import { childCharts, machineChart } from './charts.ts';
@@ -49,6 +52,13 @@ export function ActorView({ machine, id, charts }: ActorName & { readonly charts
     if (previous === undefined && entry.event.type !== 'xstate.init') return undefined;
     return { from: activeIds(chart, previous?.value), to: active, event: entry.event.type };
   }, [moment, active]);
+  const shared = useSignal<SharedActor | undefined>(undefined);
+  useEffect(() => {
+    const on = (entry ?? history.data?.at(-1))?.event.type ?? 'xstate.init';
+    shared.value = chart && value !== undefined ? { name: machine, chart, value, on } : undefined;
+  }, [chart, value]);
+  const follow: Follow = (link) =>
+    shared.subscribe((state) => (state ? link.show(id, state) : link.stop(id)));
   const canChange = actor !== undefined && !features.value.isReadOnly;
   return (
     <LoadMore.Provider value={level < VALUE_BYTES.length - 1 ? () => setLevel(level + 1) : undefined}>
@@ -73,6 +83,7 @@ export function ActorView({ machine, id, charts }: ActorName & { readonly charts
               valueBytesMax={VALUE_BYTES[level]}
             />
           )}
+          {chart && !isFunction ? <StatelyButton follow={follow} /> : null}
         </div>
         <Failure failure={failure} />
         {actor && (

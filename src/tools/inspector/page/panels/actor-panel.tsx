@@ -1,7 +1,16 @@
 import { useEffect, useRef } from 'preact/hooks';
 import { activeStates } from '../chart/taken-transitions.ts';
 import { features } from '../features.ts';
-import { actors, chart, chooseActor, focusedNode, introduction, promptLine, role } from '../state.ts';
+import {
+  actors,
+  chart,
+  chooseActor,
+  focusedNode,
+  introduction,
+  keyText,
+  promptLine,
+  role,
+} from '../state.ts';
 import { colourOf, focusedActor, isUserMachine } from '../timeline/lanes.ts';
 import type { ActorTrack } from '../timeline/timeline.ts';
 import { useLook } from '../use-look.ts';
@@ -14,7 +23,7 @@ const OFFERED_MAX = 200;
  * Shows the context of the focused actor with its latest changes highlighted, and the events that it accepts.
  */
 export function ActorPanel() {
-  const { track, change } = focusedActor.value ?? {};
+  const { track, change, isFinished } = focusedActor.value ?? {};
   const answer = useLook(track && { address: track.address as `${string}/${string}` });
   const view = track && answer[track.node]?.[0];
   const before = usePreviousContext(view?.context, track?.address);
@@ -33,14 +42,20 @@ export function ActorPanel() {
   return (
     <>
       <h2 style={{ color: colourOf(track) }}>
-        {isUserMachine() ? `${track.role} ${track.key}` : track.address}
+        {isUserMachine()
+          ? `${track.role} ${track.key}`
+          : [track.node, track.role, keyText(track)].filter(Boolean).join('/')}
       </h2>
       <OtherActors track={track} />
       {isUserMachine() && introduction.value!.prompt.length > 0 && !features.value.isReadOnly ? (
         <Events track={track} value={change.after} />
       ) : null}
       {view === undefined ? (
-        <p class="hint">The context at this time is not available.</p>
+        <p class="hint">
+          {isFinished
+            ? 'This actor has finished. To see its context, go back in time.'
+            : 'The context at this time is not available.'}
+        </p>
       ) : (
         <ContextTree address={track.address} context={view.context} before={before} />
       )}
@@ -71,7 +86,7 @@ function OtherActors({ track }: { readonly track: ActorTrack }) {
       placeholder="Search traced actors"
       aria-label="Search actors"
       onChange={(event) => {
-        const found = others.find((actor) => actor.track.key === event.currentTarget.value);
+        const found = others.find((actor) => keyText(actor.track) === event.currentTarget.value);
         if (found !== undefined) chooseActor(found.track);
         event.currentTarget.value = '';
       }}
@@ -84,7 +99,7 @@ export function ActorList() {
   return (
     <datalist id="actors">
       {actors.value.slice(-OFFERED_MAX).map(({ track }) => (
-        <option key={track.address} value={track.key} />
+        <option key={track.address} value={keyText(track)} />
       ))}
     </datalist>
   );

@@ -4,9 +4,6 @@ import { nodeColour } from '../colours.ts';
 import { introduction, nodes } from '../state.ts';
 import { useLook } from '../use-look.ts';
 
-/** The operations of the key-value store, indexed by their code in the log. */
-const STORE_OPERATIONS = ['set', 'delete', 'compare and set'];
-
 /** Shows replicated data. If the nodes disagree on an entry, shows the value of each node. */
 export function ContentsPanel() {
   return (
@@ -19,12 +16,11 @@ export function ContentsPanel() {
 }
 
 function Content({ content }: { readonly content: ContentView }) {
-  const { title, role, path, kind } = content;
+  const { title, role, path } = content;
   const answer = useLook({ roles: [role], path, depth: 8, tails: true });
   const running = nodes.value.filter(({ node, isUp }) => isUp && answer[node]?.[0] !== undefined);
-  const byNode = new Map(running.map(({ node }) => [node, entriesOf(kind, answer[node]![0]!)]));
+  const byNode = new Map(running.map(({ node }) => [node, entriesOf(answer[node]![0]!)]));
   const keys = [...new Set([...byNode.values()].flatMap((entries) => [...entries.keys()]))];
-  if (kind !== 'data') keys.sort((one, other) => Number(other) - Number(one));
   return (
     <>
       <h2>{title}</h2>
@@ -56,12 +52,7 @@ function Content({ content }: { readonly content: ContentView }) {
 }
 
 /** Returns the entries of a node, formatted for display. */
-function entriesOf(kind: ContentView['kind'], { context }: ActorView): ReadonlyMap<string, string> {
-  if (kind === 'raftLog') return raftEntries(context as RaftLog);
-  if (kind === 'slots')
-    return new Map(
-      Object.entries((context ?? {}) as object).map(([slot, batch]) => [slot, commandsOf(batch)]),
-    );
+function entriesOf({ context }: ActorView): ReadonlyMap<string, string> {
   // The data is either nested by application or flat.
   const found = new Map<string, string>();
   for (const [name, value] of Object.entries((context ?? {}) as object)) {
@@ -69,50 +60,6 @@ function entriesOf(kind: ContentView['kind'], { context }: ActorView): ReadonlyM
     else for (const [key, inner] of Object.entries(value)) found.set(`${name} ${key}`, textOf(inner));
   }
   return found;
-}
-
-interface RaftLog {
-  readonly base: { readonly index: number };
-  readonly entries: readonly (
-    | { readonly more: number }
-    | { readonly term: number; readonly batch: unknown }
-  )[];
-}
-
-function raftEntries({ base, entries }: RaftLog): ReadonlyMap<string, string> {
-  const found = new Map<string, string>();
-  let index = base.index;
-  for (const entry of entries) {
-    if ('more' in entry) {
-      index += entry.more;
-      continue;
-    }
-    index += 1;
-    found.set(String(index), `term ${entry.term}: ${commandsOf(entry.batch)}`);
-  }
-  return found;
-}
-
-/**
- * Formats a batch of command chunks. Clients encode a chunk as `[1, session, first, acknowledged, operations,
- * application]`.
- */
-function commandsOf(batch: unknown): string {
-  if (!Array.isArray(batch)) return 'on disk';
-  if (batch.length === 0) return 'no-op';
-  const words = batch.map((chunk) => {
-    if (!Array.isArray(chunk)) return textOf(chunk);
-    if (chunk[0] === 0) return 'opens a session';
-    if (chunk[0] === 2) return 'closes a session';
-    const [, , , , operations, application] = chunk as unknown[];
-    const isStore = application === 'kv';
-    const inWords = (operation: unknown) =>
-      isStore && Array.isArray(operation)
-        ? textOf([STORE_OPERATIONS[operation[0]], ...operation.slice(1)])
-        : textOf(operation);
-    return Array.isArray(operations) ? operations.map(inWords).join('; ') : textOf(operations);
-  });
-  return words.join('; ');
 }
 
 function textOf(value: unknown): string {

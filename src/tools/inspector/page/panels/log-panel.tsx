@@ -1,13 +1,22 @@
 import { signal } from '@preact/signals';
 import type { HistoryRecord } from '../../messages.ts';
 import { nodeColour } from '../colours.ts';
-import { introduction, moment, role, timeline, version } from '../state.ts';
+import {
+  actorName,
+  introduction,
+  isClusterShown,
+  keyText,
+  moment,
+  role,
+  timeline,
+  version,
+} from '../state.ts';
 import { goTo } from '../timeline/clock.ts';
-import { alignmentOf, changeInWords, describeEvent, eventInWords } from '../words.ts';
+import { alignmentOf, changeInWords, describeEvent, eventInWords, timeInWords } from '../words.ts';
 
 /** The maximum number of lines to show, and of recent records to search for them. */
 const [LINES_MAX, RECORDS_MAX] = [150, 30_000];
-const SCOPES = { machine: 'This machine', all: 'All machines', messages: 'With messages' } as const;
+const SCOPES = { machine: 'This view', all: 'All machines', messages: 'With messages' } as const;
 type Scope = keyof typeof SCOPES;
 
 const scope = signal<Scope>('machine');
@@ -59,7 +68,7 @@ export function LogPanel() {
               <b class="who">{node}</b>
               <span class={alignmentOf(text)}>{text}</span>
               <small class="when">
-                {atMs.toLocaleString('en-US', { minimumFractionDigits: 1, maximumFractionDigits: 1 })} ms
+                {timeInWords(atMs)}
                 {detail === '' ? '' : ` · ${detail}`}
               </small>
             </button>
@@ -86,17 +95,25 @@ function linesUpTo(end: number): LogLine[] {
   return found;
 }
 
+function isShownRole(name: string): boolean {
+  return isClusterShown.value
+    ? (introduction.value!.view.algorithmRoles?.includes(name) ?? true)
+    : name === role.value;
+}
+
 function lineOf(at: number, record: HistoryRecord): LogLine | undefined {
   const { atMs, event: kind } = record;
   const line = (node: string, text: string, detail = ''): LogLine => ({ at, atMs, node, text, detail, kind });
   if (record.event === 'state') {
-    const [, ofRole = ''] = record.actor.split('/');
-    if (scope.value === 'machine' && ofRole !== role.value) return undefined;
+    const [, ofRole = '', ...key] = record.actor.split('/');
+    if (scope.value === 'machine' && !isShownRole(ofRole)) return undefined;
+    // The last state of a scout or a transaction already says that it has finished.
+    if (scope.value === 'machine' && isClusterShown.value && record.after === null) return undefined;
     const chart = introduction.value?.charts[ofRole];
     if (chart === undefined) return undefined;
     const text = changeInWords(chart, record);
-    const actor = record.actor.slice(record.node.length + 1);
-    const name = ofRole === role.value ? actor.slice(ofRole.length + 1) : actor;
+    const isObvious = ofRole === role.value && !isClusterShown.value;
+    const name = (isObvious ? keyText : actorName)({ role: ofRole, key: key.join('/') });
     return line(record.node, name === '' ? text : `${name}: ${text}`, eventInWords(record.on));
   }
   const isMessage = 'messages' in record;

@@ -61,8 +61,7 @@ export function Prompt() {
 
 /** The last command before the moment, and its outcome. */
 function Outcome() {
-  const { first, records } = timeline;
-  const seen = records.slice(0, moment.value - first);
+  const seen: readonly HistoryRecord[] = timeline.remarks.filter(({ at }) => at < moment.value);
   const lastOrder = seen.findLast((record): record is OrderRecord<'order'> => record.event === 'order');
   if (lastOrder === undefined) return null;
   const outcome = seen.findLast(

@@ -7,6 +7,7 @@ import { ActorList, ActorPanel } from './actor-panel.tsx';
 import { ContentsPanel } from './contents-panel.tsx';
 import { LinksPanel } from './links-panel.tsx';
 import { LogPanel } from './log-panel.tsx';
+import { Narration } from './narration.tsx';
 import { Prompt } from './prompt.tsx';
 
 const PANELS = {
@@ -30,6 +31,7 @@ export function Side() {
   const Panel = PANELS[shown.value];
   return (
     <aside>
+      <Narration />
       <nav class="tabs">
         {names.map((name) => (
           <button
@@ -46,7 +48,7 @@ export function Side() {
         ))}
       </nav>
       {violation === undefined ? null : (
-        <details class="violation">
+        <details class="violation" open={violation.occurredMs !== undefined}>
           <summary>Violated: {violation.invariant}</summary>
           <div>
             {violation.message.split('\n\n').map((part) => (

@@ -5,6 +5,7 @@ import {
   chosenActor,
   focusedNode,
   introduction,
+  isClusterShown,
   mainActor,
   nodes,
   role,
@@ -18,6 +19,9 @@ import type { ActorTrack } from './timeline.ts';
  * machine can have thousands of actors, so colours belong to actors, and only the most recently changed
  * actors get lanes.
  */
+
+/** The end of a link that all clients share. */
+export const CLIENTS = 'clients';
 
 const COLOURS = 8;
 const LANES_MAX = 6;
@@ -34,7 +38,7 @@ export interface Lane {
 
 /** Returns whether the displayed role is a user's machine rather than a protocol role. */
 export function isUserMachine(): boolean {
-  return introduction.value?.charts[role.value]?.isHosted === true;
+  return !isClusterShown.value && introduction.value?.charts[role.value]?.isHosted === true;
 }
 
 export function colourOf({ node, key }: Pick<ActorTrack, 'node' | 'key'>): string {
@@ -62,18 +66,30 @@ export const focusedActor = computed(() => {
 
 export const lanes = computed((): readonly Lane[] => {
   version.value;
-  if (!isUserMachine())
-    return nodes.value.map(({ node }) => ({
-      id: node,
-      label: node,
-      colour: nodeColour(node),
-      tracks: [mainActor(node)].filter((track) => track !== undefined),
-    }));
+  if (!isUserMachine()) return nodeLanes();
   return lastChanged().map((tracks) => {
     const { key } = tracks[0]!;
     return { id: key, label: key, colour: colourOf(tracks[0]!), tracks };
   });
 });
+
+function nodeLanes(): Lane[] {
+  const { transactionRoles } = introduction.value!.view;
+  const transactions =
+    transactionRoles &&
+    [...timeline.actors.values()].filter((track) => transactionRoles.includes(track.role));
+  return [
+    { id: CLIENTS, label: CLIENTS, colour: 'var(--dim)', tracks: [] },
+    ...nodes.value.map(({ node }) => ({
+      id: node,
+      label: node,
+      colour: nodeColour(node),
+      tracks:
+        transactions?.filter((track) => track.node === node) ??
+        [mainActor(node)].filter((track) => track !== undefined),
+    })),
+  ];
+}
 
 /**
  * Returns the most recently changed actors of the role, in start order. Always includes the selected actor.

@@ -1,9 +1,9 @@
-import { activeStates } from '../chart/taken-transitions.ts';
-import { colourValue, toneOf } from '../colours.ts';
+import { colourValue } from '../colours.ts';
 import { introduction, nowMs, past, timeline } from '../state.ts';
-import { type Lane, lanes } from './lanes.ts';
+import { partsOf } from './lane-parts.ts';
+import { CLIENTS, isUserMachine, type Lane, lanes } from './lanes.ts';
 import type { StripWindow } from './strip-window.ts';
-import { type ActorTrack, countUpTo, type MessageTrack } from './timeline.ts';
+import { countUpTo, type MessageTrack } from './timeline.ts';
 
 const BAR_MAX = 15;
 /** The minimum height that fits a line of text. */
@@ -12,7 +12,7 @@ const LABEL_LENGTH_MAX = 14;
 /** Almost no frame is in flight for longer than this. */
 const FLIGHT_MS_MAX = 300;
 /** At most this many messages are drawn, the most recent ones. */
-const MESSAGES_MAX = 3000;
+const MESSAGES_MAX = 1500;
 const UNITS = [0.1, 0.2, 0.5, 1, 2, 5, 10, 20, 50, 100, 200, 500, 1000, 2000, 5000, 10_000, 30_000];
 
 export interface StripDrawing {
@@ -65,6 +65,7 @@ export function drawStrip(drawing: StripDrawing): void {
   context.beginPath();
   context.rect(drawing.view.left, 0, width - drawing.view.left, height);
   context.clip();
+  if (!isUserMachine()) for (const name of names) drawCrashes(pen, name);
   drawMessages(pen);
   drawMoment(pen);
   context.restore();
@@ -110,11 +111,8 @@ function lengthInWords(ms: number): string {
   return ms < 1000 ? `${Math.round(ms)} ms` : `${(ms / 1000).toFixed(1)} s`;
 }
 
-function drawLane(
-  { context, view, font, y, width, bar }: Pen,
-  { id, label, colour, tracks }: Lane,
-  isNamed: boolean,
-): void {
+function drawLane({ context, view, font, y, width, bar }: Pen, lane: Lane, isNamed: boolean): void {
+  const { id, label, colour } = lane;
   const middle = y(id);
   context.textAlign = 'center';
   context.font = font(label.length > 3 ? 10 : 12, 700);
@@ -124,7 +122,7 @@ function drawLane(
   drawLine(context, view.left, middle, width, middle);
   context.textAlign = 'left';
   context.font = font(10.5, 600);
-  for (const { name, tone, fromMs, toMs } of tracks.flatMap((track) => partsOf(track, view.endMs))) {
+  for (const { name, tone, fromMs, toMs } of partsOf(lane, view)) {
     if (toMs < view.fromMs || fromMs > view.toMs) continue;
     const [left, right] = [Math.max(view.left, view.x(fromMs)), Math.min(width, view.x(toMs))];
     context.fillStyle = colourValue(`tone-${tone}`);
@@ -137,44 +135,24 @@ function drawLane(
   }
 }
 
-interface Part {
-  readonly name: string;
-  readonly tone: string;
-  readonly fromMs: number;
-  toMs: number;
-}
-
-/** Returns the intervals that an actor spent in each top-level state, in order. */
-function partsOf(track: ActorTrack, endMs: number): Part[] {
-  const { charts, view } = introduction.value!;
-  const chart = charts[track.role];
-  if (chart === undefined) return [];
-  const ends = (timeline.nodes.get(track.node) ?? []).filter(({ isUp }) => isUp !== true);
-  const region =
-    chart.type === 'parallel' && !chart.isHosted
-      ? chart.states.find(({ key }) => view.regions?.includes(key))
-      : undefined;
-  const parts: Part[] = [];
-  for (const { at, atMs, after } of track.changes) {
-    const last = parts.at(-1);
-    const around = region ?? chart;
-    const active = after === null ? [] : activeStates(chart, after);
-    // A machine may have no states.
-    const state = around.states.length === 0 ? active[0] : active.find((one) => around.states.includes(one));
-    if (last !== undefined && last.toMs > atMs) {
-      if (last.name === state?.key) continue;
-      last.toMs = atMs;
-    }
-    if (state === undefined) continue;
-    const end = ends.find((change) => change.at > at);
-    parts.push({
-      name: state.key,
-      tone: toneOf(state, around.states, chart.isHosted),
-      fromMs: atMs,
-      toMs: end?.atMs ?? endMs,
-    });
+/** Marks each crash with a cross, and the time until the restart with a red band. */
+function drawCrashes({ context, view, font, y, bar }: Pen, node: string): void {
+  const changes = timeline.nodes.get(node) ?? [];
+  for (const [index, { atMs, isUp }] of changes.entries()) {
+    const [left, right] = [view.x(atMs), view.x(changes[index + 1]?.atMs ?? view.endMs)];
+    if (isUp !== false || right < view.left) continue;
+    context.fillStyle = colourValue('lost-routine');
+    context.fillRect(left, y(node) - bar / 2, right - left, bar);
+    context.strokeStyle = colourValue('lost');
+    context.lineWidth = 3;
+    drawCross(context, left, y(node), bar / 2 + 1);
+    context.lineWidth = 1;
+    const textX = Math.max(left, view.left) + 13;
+    context.fillStyle = colourValue('text');
+    context.font = font(10.5, 700);
+    if (bar >= TEXT_HEIGHT && textX + context.measureText('crashed').width < right)
+      context.fillText('crashed', textX, y(node) + 3.5);
   }
-  return parts;
 }
 
 type MessageKind = 'routine' | 'message' | 'lost';
@@ -186,10 +164,14 @@ function drawMessages(pen: Pen): void {
   const end = countUpTo(timeline.messages, ({ atMs }) => atMs <= view.toMs);
   const shown = timeline.messages
     .slice(Math.max(first, end - MESSAGES_MAX), end)
-    .filter(({ from, to }) => names.includes(from) && names.includes(to));
+    .filter(({ from, to }) => names.includes(from) && names.includes(to))
+    // A waiting script asks for the status all the time.
+    .filter(
+      ({ from, to, types }) => ![from, to].includes(CLIENTS) || types.some((type) => !routine.includes(type)),
+    );
   const kindOf = (message: MessageTrack): MessageKind => {
-    if (message.isFutile || message.types.every((type) => routine.includes(type))) return 'routine';
-    return message.end?.isLost === true ? 'lost' : 'message';
+    if (message.types.every((type) => routine.includes(type))) return 'routine';
+    return message.isFutile || message.end?.isLost === true ? 'lost' : 'message';
   };
   const written: LabelArea[] = [];
   const { folds } = view;
@@ -197,11 +179,15 @@ function drawMessages(pen: Pen): void {
   // Some arrivals are never reported, because the trace is sampled or the node has stopped.
   const isForgotten = (message: MessageTrack) =>
     message.end === undefined && view.endMs - message.atMs > FLIGHT_MS_MAX;
-  for (const kind of ['routine', 'lost', 'message'] as const) {
-    for (const message of shown)
-      if (kindOf(message) === kind && !isFolded(message) && !isForgotten(message))
-        drawMessage(pen, message, kind, written);
-  }
+  const visible = shown.filter(
+    (message) => !(kindOf(message) === 'routine' && isFolded(message)) && !isForgotten(message),
+  );
+  const ofKind = (kind: MessageKind) => visible.filter((message) => kindOf(message) === kind);
+  for (const kind of ['routine', 'lost', 'message'] as const)
+    for (const message of ofKind(kind)) drawMessage(pen, message, kind);
+  // No arrow may cross a name, and the messages that arrive get the room first.
+  for (const kind of ['message', 'lost'] as const)
+    for (const message of ofKind(kind)) writeName(pen, message, kind, written);
 }
 
 /** The area that a message label occupies. */
@@ -211,7 +197,7 @@ interface LabelArea {
   readonly top: number;
 }
 
-function drawMessage(pen: Pen, message: MessageTrack, kind: MessageKind, written: LabelArea[]): void {
+function drawMessage(pen: Pen, message: MessageTrack, kind: MessageKind): void {
   const { context, view, y, bar } = pen;
   const { from, to, end } = message;
   const down = Math.sign(y(to) - y(from));
@@ -224,24 +210,24 @@ function drawMessage(pen: Pen, message: MessageTrack, kind: MessageKind, written
   const colour = colourValue(end?.isLost === true ? (kind === 'routine' ? 'lost-routine' : 'lost') : kind);
   context.strokeStyle = colour;
   context.fillStyle = colour;
-  context.lineWidth = kind === 'routine' ? 1 : 1.4;
+  context.lineWidth = kind === 'routine' ? 0.6 : 1.4;
   context.setLineDash(end?.isLost === true ? [3, 3] : []);
   drawLine(context, fromX, fromY, toX, toY);
   context.setLineDash([]);
   if (end?.isLost === true) drawCross(context, toX, toY);
   else if (kind === 'message' && end !== undefined) drawHead(context, fromX, fromY, toX, toY);
   context.lineWidth = 1;
-  if (kind !== 'routine') writeName(pen, message, kind, { x: fromX, y: fromY + down * 11 }, written);
 }
 
 function writeName(
-  { context, font }: Pen,
-  { types }: MessageTrack,
+  { context, font, view, y, lane }: Pen,
+  { types, from, to, atMs }: MessageTrack,
   kind: MessageKind,
-  at: { readonly x: number; readonly y: number },
   written: LabelArea[],
 ): void {
   const { routine } = introduction.value!.view;
+  const at = { x: view.x(atMs), y: y(from) + (Math.sign(y(to) - y(from)) * lane) / 2 };
+  if (at.x < view.left) return;
   const name = types.find((type) => !routine.includes(type)) ?? '';
   context.font = font(10.5);
   const room = { left: at.x + 5, right: at.x + 9 + context.measureText(name).width, top: at.y };
@@ -250,6 +236,11 @@ function writeName(
   if (written.some(isTaken)) return;
   written.push(room);
   context.textAlign = 'left';
+  context.strokeStyle = colourValue('panel');
+  context.lineWidth = 3;
+  context.lineJoin = 'round';
+  context.strokeText(name, room.left, room.top + 3.5);
+  context.lineWidth = 1;
   context.fillStyle = colourValue(kind === 'lost' ? 'lost' : 'text');
   context.fillText(name, room.left, room.top + 3.5);
 }
@@ -291,7 +282,7 @@ function drawHead(
   context.fill();
 }
 
-function drawCross(context: CanvasRenderingContext2D, x: number, y: number): void {
-  drawLine(context, x - 3, y - 3, x + 3, y + 3);
-  drawLine(context, x - 3, y + 3, x + 3, y - 3);
+function drawCross(context: CanvasRenderingContext2D, x: number, y: number, arm = 3): void {
+  drawLine(context, x - arm, y - arm, x + arm, y + arm);
+  drawLine(context, x - arm, y + arm, x + arm, y - arm);
 }

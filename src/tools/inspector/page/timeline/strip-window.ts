@@ -25,9 +25,15 @@ export class StripWindow {
   }
 
   /** Processes new records and scrolls to keep `atMs` visible. `isNow` is true if `atMs` is the present. */
-  update(width: number, atMs: number, isNow: boolean, routine: readonly string[]): void {
+  update(
+    width: number,
+    atMs: number,
+    isNow: boolean,
+    routine: readonly string[],
+    roles?: readonly string[],
+  ): void {
     this.#width = width;
-    this.#fold(routine);
+    this.#fold(routine, roles);
     const lastMs = this.#timeline.timeOf(this.#timeline.end);
     this.endMs = isNow ? Math.max(lastMs, atMs) : lastMs;
     const end = this.#folded.positionOf(this.endMs, this.endMs);
@@ -70,7 +76,7 @@ export class StripWindow {
     return this.#folded.folds(this.fromMs, this.toMs, this.endMs);
   }
 
-  #fold(routine: readonly string[]): void {
+  #fold(routine: readonly string[], roles?: readonly string[]): void {
     const { first, end, records } = this.#timeline;
     if (this.#next > end || this.#next < first) {
       this.#folded.clear();
@@ -81,7 +87,10 @@ export class StripWindow {
         'messages' in record &&
         (record.messages.every((type) => routine.includes(type)) ||
           !this.#timeline.isReachable(record.from, record.to, this.#next + index));
-      if (!isQuiet) this.#folded.add(record.atMs);
+      // The timers of storage change states too, long after the algorithm has come to rest.
+      const isHousekeeping =
+        record.event === 'state' && roles?.includes(record.actor.split('/')[1]!) === false;
+      if (!isQuiet && !isHousekeeping) this.#folded.add(record.atMs);
     }
     this.#next = end;
   }

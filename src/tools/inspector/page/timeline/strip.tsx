@@ -1,5 +1,6 @@
 import { useSignalEffect } from '@preact/signals';
 import { useEffect, useRef, useState } from 'preact/hooks';
+import { features } from '../features.ts';
 import { introduction, nowMs, past, timeline, version } from '../state.ts';
 import { goTo } from './clock.ts';
 import { isUserMachine, lanes } from './lanes.ts';
@@ -7,13 +8,13 @@ import { drawStrip } from './strip-drawing.ts';
 import { StripWindow } from './strip-window.ts';
 
 const TIMES_HEIGHT = 22;
-const LANES_HEIGHT_MAX = 190;
-const LANE_HEIGHT_MAX = 44;
+const LANES_HEIGHT_MAX = 170;
+const LANE_HEIGHT_MAX = 36;
 /**
  * The initial visible span in milliseconds: enough for the messages of an election, or slow enough to follow
  * in real time.
  */
-const SPANS = { simulated: 24, recorded: 60, threads: 1500 } as const;
+const SPANS = { simulated: 16, recorded: 60, threads: 1500 } as const;
 
 /** The timeline: a lane for each node, coloured by its state, with arrows for messages. */
 export function Strip() {
@@ -24,11 +25,17 @@ export function Strip() {
   const lane = Math.min(LANE_HEIGHT_MAX, LANES_HEIGHT_MAX / count);
   const height = TIMES_HEIGHT + count * lane + 2;
   const show = () => {
-    const { routine } = introduction.value!.view;
+    const { routine, algorithmRoles } = introduction.value!.view;
     version.value;
     if (width === 0) return;
-    view.left = isUserMachine() ? 92 : 34;
-    view.update(width, nowMs.value, past.value === undefined, routine);
+    view.left = isUserMachine() ? 92 : 48;
+    view.update(
+      width,
+      nowMs.value,
+      past.value === undefined,
+      routine,
+      features.value.hasConsole ? undefined : algorithmRoles,
+    );
     drawStrip({ canvas: canvas.current!, view, width, height, top: TIMES_HEIGHT, lane });
   };
   useSignalEffect(show);

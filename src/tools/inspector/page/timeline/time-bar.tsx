@@ -10,7 +10,9 @@ import {
   timeline,
   version,
 } from '../state.ts';
+import { timeInWords } from '../words.ts';
 import { changeSpeed, goTo, goToNow, SPEEDS, step, stepChange, togglePlay } from './clock.ts';
+import { StartButton } from './start-button.tsx';
 
 /** The playback controls. */
 export function TimeBar() {
@@ -45,9 +47,7 @@ export function TimeBar() {
       <button type="button" hidden={isRace} title="Next state change (Shift →)" onClick={() => stepChange(1)}>
         <Icon path="M12 3v10M3 3l7 5-7 5z" />
       </button>
-      <output class="now">
-        {nowMs.value.toLocaleString('en-US', { minimumFractionDigits: 1, maximumFractionDigits: 1 })} ms
-      </output>
+      <output class="now">{timeInWords(nowMs.value)}</output>
       {world === 'threads' || isRace ? null : (
         <label title="Playback speed">
           <select value={speed.value} onChange={(event) => changeSpeed(Number(event.currentTarget.value))}>
@@ -67,6 +67,7 @@ export function TimeBar() {
         value={moment.value}
         onInput={(event) => goTo(Number(event.currentTarget.value))}
       />
+      <StartButton />
       {isPast ? (
         <button type="button" class="back" onClick={goToNow} title="Back to now (End)">
           {world === 'simulated' ? 'Viewing the past: an action here discards later events · ' : ''}Back to

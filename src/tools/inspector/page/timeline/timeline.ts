@@ -1,4 +1,5 @@
 import type { HistoryRecord } from '../../messages.ts';
+import { Situation } from '../../situation.ts';
 
 type Of<Event extends HistoryRecord['event']> = Extract<HistoryRecord, { readonly event: Event }>;
 
@@ -25,6 +26,12 @@ export interface ActorTrack {
   /** Distinguishes actors with the same role. Empty if the role has one actor per node. */
   readonly key: string;
   readonly changes: StateChange[];
+}
+
+export interface ShownActor {
+  readonly track: ActorTrack;
+  readonly change: StateChange;
+  readonly isFinished?: true;
 }
 
 export interface NodeChange extends Change {
@@ -62,6 +69,10 @@ export class Timeline {
   /** Keyed by `${from} ${to}`, so each direction has its own entry. */
   readonly links = new Map<string, LinkChange[]>();
   messages: MessageTrack[] = [];
+  /** The orders, their outcomes and the narration, which are rare among the records. */
+  remarks: (Change & Of<'order' | 'outcome' | 'narration'>)[] = [];
+  /** The state before the first record. */
+  #summary: readonly HistoryRecord[] = [];
   /** In-flight messages, by id. */
   readonly #inFlight = new Map<string, MessageTrack>();
 
@@ -83,11 +94,20 @@ export class Timeline {
   take(from: number, records: readonly HistoryRecord[], summary: readonly HistoryRecord[] | undefined): void {
     if (summary !== undefined) this.#clear(from);
     else if (from < this.end) this.#cut(from);
+    this.#summary = summary ?? this.#summary;
     for (const record of summary ?? []) this.#index(record, from - 1);
     for (const record of records) {
       this.#index(record, this.end);
       this.records.push(record);
     }
+  }
+
+  /** Replaces all but the last `count` records with their summary. */
+  compact(count: number): void {
+    const kept = this.records.slice(-count);
+    const situation = new Situation();
+    for (const record of [...this.#summary, ...this.records.slice(0, -count)]) situation.take(record);
+    this.take(this.end - kept.length, kept, situation.toRecords(kept[0]!.atMs));
   }
 
   /** Returns the nodes that exist at a moment, and whether each is up. */
@@ -110,6 +130,25 @@ export class Timeline {
     return nodeState?.isUp === true && nodeState.at <= change.at ? change : undefined;
   }
 
+  /** Returns the running actors of a role. A node that has none has the one that has finished last, in its last state. */
+  latestOf(role: string, moment: number): ShownActor[] {
+    const running: ShownActor[] = [];
+    const finished = new Map<string, ShownActor>();
+    for (const track of this.actors.values()) {
+      if (track.role !== role) continue;
+      const change = this.stateAt(track, moment);
+      if (change !== undefined) running.push({ track, change });
+      const stop = lastBefore(track.changes, moment);
+      const last = stop?.after === null ? lastBefore(track.changes, stop.at) : undefined;
+      if (last !== undefined && last.at > (finished.get(track.node)?.change.at ?? -1))
+        finished.set(track.node, { track, change: last, isFinished: true });
+    }
+    for (const { track } of running) finished.delete(track.node);
+    const hasSurvived = ({ track, change }: ShownActor): boolean =>
+      (lastBefore(this.nodes.get(track.node) ?? [], moment)?.at ?? -1) <= change.at;
+    return [...running, ...[...finished.values()].filter(hasSurvived)];
+  }
+
   /** Returns the state of one direction of a link at a moment. */
   linkAt(from: string, to: string, moment: number): { connected: boolean; lossProbability: number } {
     return (
@@ -127,6 +166,7 @@ export class Timeline {
     this.first = first;
     this.records = [];
     this.messages = [];
+    this.remarks = [];
     for (const all of [this.nodes, this.actors, this.links, this.#inFlight]) all.clear();
   }
 
@@ -143,6 +183,7 @@ export class Timeline {
     cutTracks(this.actors);
     cutTracks(this.links);
     this.messages = this.messages.filter(({ at }) => at < end);
+    this.remarks = this.remarks.filter(({ at }) => at < end);
     this.#inFlight.clear();
     for (const message of this.messages) {
       if (message.end !== undefined && message.end.at >= end) message.end = undefined;
@@ -180,6 +221,11 @@ export class Timeline {
         });
         return;
       }
+      case 'order':
+      case 'outcome':
+      case 'narration':
+        this.remarks.push({ ...record, at });
+        return;
       case 'send':
         this.#send(record, when);
         return;
@@ -232,7 +278,10 @@ export function countUpTo<Item>(items: readonly Item[], passes: (item: Item) => 
   return low;
 }
 
-function lastBefore<Track extends Change>(changes: readonly Track[], moment: number): Track | undefined {
+export function lastBefore<Track extends Change>(
+  changes: readonly Track[],
+  moment: number,
+): Track | undefined {
   return changes[countUpTo(changes, ({ at }) => at < moment) - 1];
 }
 

@@ -1,5 +1,6 @@
 import { pause, type Random } from '../../../../../actors/core/world.ts';
 import { derivedRandom } from '../../../../../actors/hosts/simulated/seed.ts';
+import { EventTimes } from '../../../checks/event-times.ts';
 import { checkSessions } from '../../../checks/index.ts';
 import type { Injector } from '../../faults/fault.ts';
 import { checkLast } from '../../invariants/eventual/last-by-clock-order.ts';
@@ -32,7 +33,8 @@ export class EventualSystem extends WatchedSystem<WatchedServers> implements Sys
   readonly #newcomers: Newcomers;
   readonly #convergence: Convergence;
   readonly #keys: readonly Key[];
-  readonly #recorder = new SessionRecorder();
+  readonly #times = new EventTimes(() => this.host.clock.now());
+  readonly #recorder = new SessionRecorder(this.#times.note);
   readonly #workloads: StoreWorkload[] = [];
   #work: Promise<unknown> = Promise.resolve();
 
@@ -196,7 +198,7 @@ export class EventualSystem extends WatchedSystem<WatchedServers> implements Sys
 
   async judge(): Promise<void> {
     const result = checkSessions(this.#recorder.history, undefined, { siblings: true });
-    expectOk('session guarantees', result);
+    expectOk('session guarantees', result, this.#times);
   }
 
   /** Puts a value at a server, in a new session. */

@@ -183,10 +183,18 @@ export type EndPut = (outcome: Outcome) => void;
  */
 export class SessionRecorder {
   readonly #events: HistoryEvent[] = [];
+  readonly #onEvent: (() => void) | undefined;
+
+  /** @param onEvent Called for each event that is added to the history. */
+  constructor(onEvent?: () => void) {
+    this.#onEvent = onEvent;
+  }
 
   put(session: string, key: string, value: string): EndPut {
     const call = { process: session, f: 'put', key, value };
-    const index = this.#events.push({ ...call, type: 'invoke' }, { ...call, type: 'info' }) - 1;
+    this.#add({ ...call, type: 'invoke' });
+    const index = this.#events.length;
+    this.#add({ ...call, type: 'info' });
     return (outcome) => {
       this.#events[index] = { ...call, type: outcome };
     };
@@ -195,7 +203,13 @@ export class SessionRecorder {
   /** Records a get. A value of `null` means that the key was missing. */
   got(session: string, key: string, value: string | null): void {
     const call = { process: session, f: 'get', key };
-    this.#events.push({ ...call, type: 'invoke', value: null }, { ...call, type: 'ok', value });
+    this.#add({ ...call, type: 'invoke', value: null });
+    this.#add({ ...call, type: 'ok', value });
+  }
+
+  #add(event: HistoryEvent): void {
+    this.#events.push(event);
+    this.#onEvent?.();
   }
 
   get history(): History {

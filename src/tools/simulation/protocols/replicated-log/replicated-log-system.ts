@@ -3,6 +3,7 @@ import { derivedRandom } from '../../../../../actors/hosts/simulated/seed.ts';
 import { chatQuery, chatroom } from '../../../../applications/chatroom/application.ts';
 import { kv, kvQuery } from '../../../../applications/key-value-store/application.ts';
 import type { Client } from '../../../../client/client.ts';
+import { EventTimes } from '../../../checks/event-times.ts';
 import { checkLinearizability, HistoryRecorder } from '../../../checks/index.ts';
 import type { Injector } from '../../faults/fault.ts';
 import { checkExactlyOnceInOrder } from '../../invariants/replicated-log/exactly-once-in-order.ts';
@@ -35,7 +36,8 @@ export class ReplicatedLogSystem extends ClusterSystem<WatchedCluster> implement
   readonly #isWrittenLate: boolean;
   readonly #workloads: Workload[] = [];
   readonly #clients: Client[] = [];
-  readonly #recorder = new HistoryRecorder();
+  readonly #times = new EventTimes(() => this.host.clock.now());
+  readonly #recorder = new HistoryRecorder(this.#times.note);
   #reader: Client | undefined;
   #work: Promise<unknown> = Promise.resolve();
   #administration: Promise<unknown> = Promise.resolve();
@@ -273,7 +275,7 @@ export class ReplicatedLogSystem extends ClusterSystem<WatchedCluster> implement
   }
 
   async judge(): Promise<void> {
-    expectOk('linearizable', checkLinearizability(this.#recorder.history, 'kv'));
+    expectOk('linearizable', checkLinearizability(this.#recorder.history, 'kv'), this.#times);
   }
 
   /** Removes the nodes that are not voters because their membership change timed out or completed late. */

@@ -1,6 +1,7 @@
 import { pause } from '../../../../../actors/core/world.ts';
 import { derivedRandom } from '../../../../../actors/hosts/simulated/seed.ts';
 import type { TransactionClient } from '../../../../client/transactions/transaction-client.ts';
+import { EventTimes } from '../../../checks/event-times.ts';
 import { checkLinearizability, checkSerializability, HistoryRecorder } from '../../../checks/index.ts';
 import { type Attempt, checkReportedOutcomes } from '../../invariants/transactions/clients-hear-the-truth.ts';
 import { addOverSlowLinks } from '../../invariants/transactions/newcomers-come-in.ts';
@@ -31,7 +32,14 @@ export class TransactionSystem extends ClusterSystem<WatchedTransactions> implem
   readonly #operator: Operator | undefined;
   readonly #workloads: TransactionWorkload[] = [];
   readonly #clients: TransactionClient[] = [];
-  readonly #recorders = { transactions: new HistoryRecorder(), singles: new HistoryRecorder() };
+  readonly #times = {
+    transactions: new EventTimes(() => this.host.clock.now()),
+    singles: new EventTimes(() => this.host.clock.now()),
+  };
+  readonly #recorders = {
+    transactions: new HistoryRecorder(this.#times.transactions.note),
+    singles: new HistoryRecorder(this.#times.singles.note),
+  };
   readonly #attempts: Attempt[] = [];
   #work: Promise<unknown> = Promise.resolve();
   #operation: Promise<unknown> = Promise.resolve();
@@ -218,8 +226,12 @@ export class TransactionSystem extends ClusterSystem<WatchedTransactions> implem
   async judge(): Promise<void> {
     checkReportedOutcomes(this.#attempts, this.world.contents.applied);
     const { singles, transactions } = this.#recorders;
-    expectOk('linearizable', checkLinearizability(singles.history, 'kv'));
-    expectOk('strictly serializable', checkSerializability(transactions.history, { realTime: true }));
+    expectOk('linearizable', checkLinearizability(singles.history, 'kv'), this.#times.singles);
+    expectOk(
+      'strictly serializable',
+      checkSerializability(transactions.history, { realTime: true }),
+      this.#times.transactions,
+    );
   }
 
   #workloadOf(

@@ -6,7 +6,7 @@ import {
   type ProtocolDefinition,
   Violation,
 } from 'synod/simulation';
-import { simulatedProgramSession } from '../../../../../src/tools/inspector/simulated-program-session.ts';
+import { simulatedProgramSession } from '../../../../../src/tools/inspector/sessions/simulated-program-session.ts';
 import { rejectionOf } from '../../../../errors.ts';
 import { moduleBeside } from '../../../../files.ts';
 import { definition, protocol, type Register } from './forgetful-register.ts';

@@ -1,11 +1,11 @@
 /* The nodes of a built-in protocol show no actors to other processes, so their inspector draws what `status` reports. */
-import { addressOf } from '../../../actors/core/address.ts';
-import { chartOf } from '../../../actors/core/inspection/chart.ts';
-import { setup } from '../../../actors/xstate/library.ts';
-import type { AnyCluster } from '../../cluster/any-cluster.ts';
-import { statusOf } from '../shell/status.ts';
+import { addressOf } from '../../../../actors/core/address.ts';
+import { chartOf } from '../../../../actors/core/inspection/chart.ts';
+import { setup } from '../../../../actors/xstate/library.ts';
+import type { AnyCluster } from '../../../cluster/any-cluster.ts';
+import { statusOf } from '../../shell/status.ts';
+import { type ProtocolView, programViewOf } from '../protocol-views.ts';
 import type { PolledSource } from './polled-states.ts';
-import { type ProtocolView, programViewOf } from './protocol-views.ts';
 
 const ROLE = 'status';
 

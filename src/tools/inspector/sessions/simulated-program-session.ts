@@ -1,7 +1,7 @@
-import type { DefinedProtocol } from '../simulation/own-protocol/define-protocol.ts';
-import { ProgramSystem } from '../simulation/own-protocol/program-system.ts';
-import { chartsOf } from './protocol-charts.ts';
-import { programViewOf } from './protocol-views.ts';
+import type { DefinedProtocol } from '../../simulation/own-protocol/define-protocol.ts';
+import { ProgramSystem } from '../../simulation/own-protocol/program-system.ts';
+import { chartsOf } from '../protocol-charts.ts';
+import { programViewOf } from '../protocol-views.ts';
 import { SimulatedSession } from './simulated-session.ts';
 
 /**
@@ -21,8 +21,9 @@ export async function simulatedProgramSession(
     make: (trace) => {
       const world = { seed, trace, skipIdle: false };
       const system = new ProgramSystem(protocol.definition, { seed, nodes, world, instruments: [] });
-      // The session starts the cluster, and the clients repeat their requests until the nodes are up.
+      // The clients repeat their requests until the nodes are up.
       void system.work();
+      void system.cluster.start().catch(() => {});
       return { cluster: system.cluster, world: system.host };
     },
   });

@@ -1,12 +1,12 @@
-import type { TraceRecord } from '../../../actors/core/inspection/trace.ts';
-import type { Cancel } from '../../../actors/core/world.ts';
-import { isSynodError } from '../../../actors/support/errors.ts';
-import type { Actors } from '../../actor-system/references/actors.ts';
-import { NodeGroup } from '../../cluster/node-group.ts';
-import type { Prompt } from '../shell/page-prompt.ts';
-import { isShown } from './events.ts';
-import { History } from './history.ts';
-import { lookAtActor } from './look-at-actor.ts';
+import type { TraceRecord } from '../../../../actors/core/inspection/trace.ts';
+import type { Cancel } from '../../../../actors/core/world.ts';
+import { isSynodError } from '../../../../actors/support/errors.ts';
+import type { Actors } from '../../../actor-system/references/actors.ts';
+import { NodeGroup } from '../../../cluster/node-group.ts';
+import { withinTime } from '../../../support/time-limit.ts';
+import type { Prompt } from '../../shell/page-prompt.ts';
+import { isShown } from '../events.ts';
+import { History } from '../history.ts';
 import type {
   ClockStatus,
   HistoryRecord,
@@ -14,8 +14,11 @@ import type {
   LookAnswer,
   LookRequest,
   PageOrder,
-} from './messages.ts';
-import { orderText, perform } from './orders.ts';
+} from '../messages.ts';
+import { orderText, perform } from '../orders.ts';
+import { probeOf } from '../samples/sample-node.ts';
+import type { ClusterSample, NodeSample } from '../samples/samples.ts';
+import { lookAtActor } from './look-at-actor.ts';
 import { type PolledSource, pollStates } from './polled-states.ts';
 import type { Session } from './session.ts';
 
@@ -27,6 +30,8 @@ const REORDER_WINDOW_MS = 60;
 const INTERVAL_MS = 30;
 /** Tracing continues for this long after the last page disconnects, so that a reload loses no records. */
 const LINGER_MS = 5000;
+/** A node whose thread is blocked must not hide the others. */
+const PROBE_MS_MAX = 2000;
 
 export interface LiveSessionOptions {
   readonly introduction: Omit<Introduction, 'world' | 'charts' | 'prompt'>;
@@ -53,6 +58,7 @@ export class LiveSession implements Session {
   /** A reading of the system's clock, and of this process's clock at the same moment. */
   #clockReading = { atMs: 0, nowMs: 0 };
   #orders = 0;
+  readonly #lastSamples = new Map<string, NodeSample>();
   /** The time of the last record in the history. */
   #lastMs = 0;
 
@@ -79,6 +85,31 @@ export class LiveSession implements Session {
     if (at !== undefined) return undefined;
     const { actors, cluster, polled } = this.#options;
     return (actors && (await lookAtActor(actors, selection))) ?? (polled ?? cluster).actors(selection);
+  }
+
+  /** Always samples the present. The disk of a node that is down is not opened, so it keeps its last sample. */
+  async sample(): Promise<ClusterSample> {
+    const { cluster, introduction } = this.#options;
+    const kind = introduction.view.sampled;
+    const sampleOf = async (node: string): Promise<[string, NodeSample]> => {
+      const sample =
+        kind &&
+        ((await withinTime(PROBE_MS_MAX, NodeGroup.probe(cluster, node, probeOf(kind)))) as
+          | NodeSample
+          | undefined);
+      if (sample !== undefined) this.#lastSamples.set(node, sample);
+      return [
+        node,
+        {
+          ...this.#lastSamples.get(node),
+          isUp: cluster.nodes.includes(Number(node)) && cluster.isUp(Number(node)),
+        },
+      ];
+    };
+    return {
+      atMs: this.#nowMs,
+      nodes: Object.fromEntries(await Promise.all(cluster.nodes.map(String).map(sampleOf))),
+    };
   }
 
   /** Starts an order without waiting for it. Its outcome is added to the history later. */

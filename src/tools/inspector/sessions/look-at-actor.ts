@@ -1,10 +1,10 @@
-import { nodeOf, roleOf } from '../../../actors/core/address.ts';
-import { inspectable } from '../../../actors/core/inspection/inspection.ts';
-import { type ActorSelection, viewsOf } from '../../../actors/core/inspection/views.ts';
-import { isSynodError } from '../../../actors/support/errors.ts';
-import { ACTOR_ID } from '../../../machines/actor-system/api/addressing.ts';
-import type { Actors } from '../../actor-system/references/actors.ts';
-import type { LookAnswer } from './messages.ts';
+import { nodeOf, roleOf } from '../../../../actors/core/address.ts';
+import { inspectable } from '../../../../actors/core/inspection/inspection.ts';
+import { type ActorSelection, viewsOf } from '../../../../actors/core/inspection/views.ts';
+import { isSynodError } from '../../../../actors/support/errors.ts';
+import { ACTOR_ID } from '../../../../machines/actor-system/api/addressing.ts';
+import type { Actors } from '../../../actor-system/references/actors.ts';
+import type { LookAnswer } from '../messages.ts';
 
 /**
  * Describes the user's actor at the selected address, even if it is evicted or has failed. Returns undefined if

@@ -1,13 +1,13 @@
-import type { SimulatedHost, TraceRecord } from '../../../actors/hosts/simulated/index.ts';
-import { chatService } from '../../applications/chat-service/application.ts';
-import { chatroom } from '../../applications/chatroom/application.ts';
-import { kv } from '../../applications/key-value-store/application.ts';
-import type { Cluster } from '../../cluster/cluster.ts';
-import type { EventualCluster } from '../../cluster/eventual/eventual-cluster.ts';
-import type { TransactionCluster } from '../../cluster/transactions/transaction-cluster.ts';
-import type { Prompt } from '../shell/page-prompt.ts';
-import { createSimulatedCluster } from '../simulation/simulated-cluster.ts';
-import { viewOf } from './protocol-views.ts';
+import type { SimulatedHost, TraceRecord } from '../../../../actors/hosts/simulated/index.ts';
+import { chatService } from '../../../applications/chat-service/application.ts';
+import { chatroom } from '../../../applications/chatroom/application.ts';
+import { kv } from '../../../applications/key-value-store/application.ts';
+import type { Cluster } from '../../../cluster/cluster.ts';
+import type { EventualCluster } from '../../../cluster/eventual/eventual-cluster.ts';
+import type { TransactionCluster } from '../../../cluster/transactions/transaction-cluster.ts';
+import type { Prompt } from '../../shell/page-prompt.ts';
+import { createSimulatedCluster } from '../../simulation/simulated-cluster.ts';
+import { viewOf } from '../protocol-views.ts';
 import { SimulatedSession } from './simulated-session.ts';
 
 /** A protocol that the inspector can run as a simulated cluster. */
@@ -28,6 +28,7 @@ export function simulatedClusterSession(options: SimulatedClusterSessionOptions)
     introduction: { title: view.title, subtitle: `seed ${seed}`, view },
     make: (trace) => {
       const { cluster, world } = clusterOf(options, trace);
+      void cluster.start().catch(() => {});
       return { cluster, world, prompt: prompt(cluster) };
     },
   });

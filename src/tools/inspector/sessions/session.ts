@@ -1,5 +1,6 @@
-import type { History } from './history.ts';
-import type { ClockStatus, Introduction, LookAnswer, LookRequest, PageOrder } from './messages.ts';
+import type { History } from '../history.ts';
+import type { ClockStatus, Introduction, LookAnswer, LookRequest, PageOrder } from '../messages.ts';
+import type { ClusterSample } from '../samples/samples.ts';
 
 /** The data source of an inspector: a running system or a recorded run. */
 export interface Session extends AsyncDisposable {
@@ -11,6 +12,8 @@ export interface Session extends AsyncDisposable {
    * `signal` cancels slow work that the caller no longer needs.
    */
   look(request: LookRequest, signal?: AbortSignal): Promise<LookAnswer | undefined>;
+  /** Returns the data of the Cluster view, now or after record `at`. */
+  sample(at?: number, signal?: AbortSignal): Promise<ClusterSample>;
   /**
    * Executes a command from the page. The outcome is added to the history. May return a hint to display.
    * @throws SynodError if the command is rejected.

@@ -1,10 +1,5 @@
-import type { Chart } from '../../../actors/core/inspection/chart.ts';
-import type { SimulatedHost, TraceRecord } from '../../../actors/hosts/simulated/index.ts';
-import { isSynodError } from '../../../actors/support/errors.ts';
-import type { NodeGroup } from '../../cluster/node-group.ts';
-import type { Prompt } from '../shell/page-prompt.ts';
-import { isShown } from './events.ts';
-import { History } from './history.ts';
+import type { Chart } from '../../../../actors/core/inspection/chart.ts';
+import { History } from '../history.ts';
 import type {
   ClockStatus,
   HistoryRecord,
@@ -12,21 +7,15 @@ import type {
   LookAnswer,
   LookRequest,
   PageOrder,
-} from './messages.ts';
-import { orderText, perform } from './orders.ts';
+} from '../messages.ts';
+import { sampleWorld } from '../samples/sample-node.ts';
+import type { ClusterSample } from '../samples/samples.ts';
 import type { Session } from './session.ts';
-
-/** A simulated system that has not been started. */
-export interface Simulation {
-  readonly cluster: NodeGroup & { start(): Promise<void> };
-  readonly world: SimulatedHost;
-  readonly prompt?: Prompt;
-}
+import { type MakeSimulation, type PastOrder, Run } from './simulated-run.ts';
 
 export interface SimulatedSessionOptions {
   readonly introduction: Omit<Introduction, 'world' | 'charts' | 'prompt'>;
-  /** Must create an identical system on every call, because rewinding reruns it from the start. */
-  readonly make: (trace: (record: TraceRecord) => void) => Simulation;
+  readonly make: MakeSimulation;
 }
 
 /** The real-time interval at which a playing simulation advances. */
@@ -35,77 +24,19 @@ const INTERVAL_MS = 20;
 const BUSY_MS = 12;
 /** Stepping gives up after this much virtual time without a visible change. */
 const QUIET_MS_MAX = 2000;
-
-/** An executed order and its position in the run, kept for replay. */
-interface ScriptEntry {
-  readonly step: number;
-  readonly atMs: number;
-  readonly order: PageOrder;
-}
-
-/** One execution of a simulated system. */
-class Run {
-  readonly simulation: Simulation;
-  /** The number of simulation events and orders executed so far. */
-  steps = 0;
-  #orders = 0;
-  readonly #onRecord: (record: HistoryRecord, step: number) => void;
-
-  constructor(
-    make: SimulatedSessionOptions['make'],
-    onRecord: (record: HistoryRecord, step: number) => void,
-  ) {
-    this.#onRecord = onRecord;
-    this.simulation = make((record) => {
-      if (isShown(record)) onRecord(record, this.steps);
-    });
-    void this.simulation.cluster.start().catch(() => {});
-  }
-
-  get nowMs(): number {
-    return this.simulation.world.clock.now();
-  }
-
-  async step(): Promise<void> {
-    this.steps += 1;
-    await this.simulation.world.step();
-  }
-
-  /** Starts an order at `atMs`, which must precede the next event. Does not wait for the outcome. */
-  async order(order: PageOrder, atMs: number): Promise<void> {
-    await this.simulation.world.run(atMs);
-    this.steps += 1;
-    const number = ++this.#orders;
-    const emit = (event: 'order' | 'outcome', text: string, failed = false) => {
-      const record = { atMs: this.nowMs, event, order: number, text };
-      this.#onRecord((event === 'outcome' ? { ...record, failed } : record) as HistoryRecord, this.steps);
-    };
-    emit('order', orderText(order));
-    const { cluster, prompt, world } = this.simulation;
-    perform(order, cluster, prompt, world).then(
-      (text) => emit('outcome', text),
-      (error: unknown) => emit('outcome', isSynodError(error) ? error.message : String(error), true),
-    );
-    // Let the work that needs no virtual time finish now.
-    await new Promise((resolve) => setImmediate(resolve));
-  }
-
-  /** Replays the orders of another run, up to `step`. */
-  async follow(script: readonly ScriptEntry[], step: number): Promise<void> {
-    while (this.steps < step) {
-      const entry = script[this.#orders];
-      if (entry?.step === this.steps + 1) await this.order(entry.order, entry.atMs);
-      else await this.step();
-    }
-  }
-}
+/** A command of a script may wait for a timeout of its client. */
+const COMMAND_MS_MAX = 60_000;
 
 /** A session for a simulated system, which the page can pause, step and rewind. */
 export class SimulatedSession implements Session {
   readonly history = new History();
   readonly #options: SimulatedSessionOptions;
-  #run: Run;
-  #script: ScriptEntry[] = [];
+  /** Set by the first work in the queue. */
+  #run!: Run;
+  readonly started: Promise<void>;
+  /** Collected at the start, because a node that is down has no charts. */
+  readonly #charts: Record<string, Chart> = {};
+  #pastOrders: PastOrder[] = [];
   #speed = 0;
   /** The virtual time up to which events have run. */
   #shownMs = 0;
@@ -121,21 +52,26 @@ export class SimulatedSession implements Session {
 
   constructor(options: SimulatedSessionOptions) {
     this.#options = options;
-    this.#run = this.#newRun();
-    // The first step starts the nodes.
-    void this.#enqueue(() => this.#run.step());
+    this.started = this.#enqueue(async () => {
+      this.#run = await Run.start(options.make, this.history);
+      const { world } = this.#run.simulation;
+      for (const node of world.nodes) Object.assign(this.#charts, await world.charts(node));
+    });
   }
 
   get clock(): ClockStatus {
-    return { nowMs: Math.max(this.#shownMs, this.#run.nowMs), speed: this.#speed };
+    return { nowMs: Math.max(this.#shownMs, this.#run?.nowMs ?? 0), speed: this.#speed };
   }
 
   async introduce(): Promise<Introduction> {
-    const { world, prompt } = this.#run.simulation;
-    await this.#queue;
-    const charts: Record<string, Chart> = {};
-    for (const node of world.nodes) Object.assign(charts, await world.charts(node));
-    return { ...this.#options.introduction, world: 'simulated', charts, prompt: prompt?.commands ?? [] };
+    await this.started;
+    const { prompt } = this.#run.simulation;
+    return {
+      ...this.#options.introduction,
+      world: 'simulated',
+      charts: this.#charts,
+      prompt: prompt?.commands ?? [],
+    };
   }
 
   watched(isWatched: boolean): void {
@@ -147,11 +83,17 @@ export class SimulatedSession implements Session {
     this.#orders += 1;
     switch (order.do) {
       case 'play':
-        this.#speed = Math.max(0, order.speed);
-        this.#schedule();
+        this.#play(Math.max(0, order.speed));
         return undefined;
       case 'step':
         return this.#stepUntil(() => true);
+      case 'command':
+        return this.#stepUntil(
+          (record) => record.event === 'outcome' || pausesScript(record),
+          COMMAND_MS_MAX,
+        );
+      case 'comment':
+        return this.#stepUntil(pausesScript, COMMAND_MS_MAX);
       case 'next':
         return this.#stepUntil((record) => isChange(record, order.role));
       case 'rewind':
@@ -166,25 +108,31 @@ export class SimulatedSession implements Session {
   look({ at, ...selection }: LookRequest, signal?: AbortSignal): Promise<LookAnswer> {
     return this.#enqueue(async () => {
       signal?.throwIfAborted();
-      const run = at === undefined || at >= this.history.end - 1 ? this.#run : await this.#runAt(at);
+      const run = await this.#runAt(at);
       const { world } = run.simulation;
       const running = world.running.map(async (node) => [node, (await world.actors(node, selection)) ?? []]);
       return Object.fromEntries(await Promise.all(running)) as LookAnswer;
     });
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
-    clearInterval(this.#timer);
-    await this.#enqueue(async () => {
-      for (const run of [this.#run, this.#past]) await run?.simulation.cluster[Symbol.asyncDispose]();
+  sample(at?: number, signal?: AbortSignal): Promise<ClusterSample> {
+    return this.#enqueue(async () => {
+      signal?.throwIfAborted();
+      return sampleWorld((await this.#runAt(at)).simulation.world, this.#options.introduction.view.sampled);
     });
   }
 
-  #newRun(): Run {
-    const run: Run = new Run(this.#options.make, (record, step) => {
-      if (run === this.#run) this.history.add(record, step);
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#orders += 1;
+    clearInterval(this.#timer);
+    await this.#enqueue(async () => {
+      for (const run of [this.#run, this.#past]) await run?.close();
     });
-    return run;
+  }
+
+  #play(speed: number): void {
+    this.#speed = speed;
+    this.#schedule();
   }
 
   #schedule(): void {
@@ -208,18 +156,26 @@ export class SimulatedSession implements Session {
         this.#shownMs = this.#run.nowMs;
         return;
       }
+      const seen = this.history.end;
       await this.#run.step();
+      if (this.history.from(seen, Number.POSITIVE_INFINITY).some(pausesScript)) {
+        this.#shownMs = this.#run.nowMs;
+        this.#play(0);
+        return;
+      }
     }
     this.#shownMs = untilMs;
   }
 
   /** Pauses playback, then runs events until a record satisfies `isAwaited`. */
-  #stepUntil(isAwaited: (record: HistoryRecord) => boolean): Promise<string | undefined> {
-    this.#speed = 0;
-    this.#schedule();
+  #stepUntil(
+    isAwaited: (record: HistoryRecord) => boolean,
+    msMax = QUIET_MS_MAX,
+  ): Promise<string | undefined> {
+    this.#play(0);
     return this.#enqueue(async () => {
       const { world } = this.#run.simulation;
-      const limitMs = this.#run.nowMs + QUIET_MS_MAX;
+      const limitMs = this.#run.nowMs + msMax;
       const orders = this.#orders;
       let seen = this.history.end;
       let isFound = false;
@@ -229,7 +185,7 @@ export class SimulatedSession implements Session {
         seen = this.history.end;
       }
       this.#shownMs = this.#run.nowMs;
-      return isFound || orders !== this.#orders ? undefined : `Nothing changed for ${QUIET_MS_MAX / 1000} s`;
+      return isFound || orders !== this.#orders ? undefined : `Nothing changed for ${msMax / 1000} s`;
     });
   }
 
@@ -237,35 +193,36 @@ export class SimulatedSession implements Session {
     // The displayed clock may be past the last event, but no event is due before this time.
     const atMs = this.clock.nowMs;
     await this.#run.order(order, atMs);
-    this.#script.push({ step: this.#run.steps, atMs, order });
+    this.#pastOrders.push({ step: this.#run.steps, atMs, order });
   }
 
   async #rewind(to: number): Promise<void> {
     const step = this.history.markOf(to);
     if (step === undefined) return;
-    this.#speed = 0;
-    this.#schedule();
+    this.#play(0);
     const previous = this.#run;
-    const run = this.#newRun();
-    await run.follow(this.#script, step);
-    this.#script = this.#script.filter((entry) => entry.step <= step);
+    const run = await Run.start(this.#options.make);
+    await run.follow(this.#pastOrders, step);
+    this.#pastOrders = this.#pastOrders.filter((entry) => entry.step <= step);
     let end = to + 1;
     while (this.history.markOf(end) === step) end += 1;
     this.history.cut(end);
     this.#run = run;
+    run.history = this.history;
     this.#shownMs = run.nowMs;
-    for (const other of [previous, this.#past]) await other?.simulation.cluster[Symbol.asyncDispose]();
+    for (const other of [previous, this.#past]) await other?.close();
     this.#past = undefined;
   }
 
-  /** Returns a run positioned at the past record `at`. */
-  async #runAt(at: number): Promise<Run> {
+  /** Returns a run positioned at record `at`, or at the present. */
+  async #runAt(at: number | undefined): Promise<Run> {
+    if (at === undefined || at >= this.history.end - 1) return this.#run;
     const step = this.history.markOf(at) ?? 0;
     if (this.#past === undefined || this.#past.steps > step) {
-      await this.#past?.simulation.cluster[Symbol.asyncDispose]();
-      this.#past = new Run(this.#options.make, () => {});
+      await this.#past?.close();
+      this.#past = await Run.start(this.#options.make);
     }
-    await this.#past.follow(this.#script, step);
+    await this.#past.follow(this.#pastOrders, step);
     return this.#past;
   }
 
@@ -281,6 +238,11 @@ export class SimulatedSession implements Session {
     this.#queue = done.catch(() => {});
     return done;
   }
+}
+
+/** Playback stops at the end of each comment's commands, so that the viewer can read. */
+function pausesScript(record: HistoryRecord): boolean {
+  return record.event === 'narration' && record.phase !== 'playing';
 }
 
 function isChange(record: HistoryRecord, role: string): boolean {

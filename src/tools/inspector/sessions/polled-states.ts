@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { Address } from '../../../actors/core/address.ts';
-import type { NodeEvent, TraceRecord } from '../../../actors/core/inspection/trace.ts';
-import type { Cancel } from '../../../actors/core/world.ts';
-import { pause } from '../../../actors/core/world.ts';
-import { realClock } from '../../../actors/platform/real-time.ts';
-import type { NodeGroup } from '../../cluster/node-group.ts';
+import type { Address } from '../../../../actors/core/address.ts';
+import type { NodeEvent, TraceRecord } from '../../../../actors/core/inspection/trace.ts';
+import type { Cancel } from '../../../../actors/core/world.ts';
+import { pause } from '../../../../actors/core/world.ts';
+import { realClock } from '../../../../actors/platform/real-time.ts';
+import type { NodeGroup } from '../../../cluster/node-group.ts';
 
 const POLL_MS = 200;
 

@@ -1,0 +1,4 @@
+COMMIT
+COMMIT
+colour:ERR_CONN
+colour:blue

@@ -1,0 +1,76 @@
+import { formatId } from '../../../../../machines/two-phase-commit/transaction-id.ts';
+import { introduction, timeline } from '../state.ts';
+import { isBlocked, phaseOf, RECORD_PHASES } from '../timeline/transactions.ts';
+import { Chip, NodeTable, type ShownNode, type TableProps } from './node-table.tsx';
+
+const COLUMNS_MAX = 3;
+
+/** The nodes forget a transaction when it ends, so its states come from the timeline, and only its records from the sample. */
+export function Transactions({ nodes, at }: TableProps) {
+  const { transactionRoles = [] } = introduction.value!.view;
+  const sampled = nodes.flatMap(({ transactions }) => transactions?.transactions ?? []);
+  const ids = new Set(sampled.flatMap(({ id, records }) => (records.length > 0 ? id : [])));
+  for (const { role, key, changes } of timeline.actors.values())
+    if (transactionRoles.includes(role) && changes[0]!.at < at) ids.add(Number(key));
+  return (
+    <NodeTable
+      nodes={nodes}
+      title="Nodes"
+      legend="A transaction commits only if all followers vote yes. A follower that is READY may not decide by itself. Finished transactions leave the journals."
+      columns={[...ids].sort((a, b) => a - b).slice(-COLUMNS_MAX)}
+      heading={(id) =>
+        [`transaction ${formatId(id)}`, sampled.find((one) => one.id === id && one.text)?.text ?? []]
+          .flat()
+          .join(': ')
+      }
+      summary={({ transactions }) =>
+        transactions?.stored.length ? `stores ${transactions.stored.join(', ')}` : ''
+      }
+      cell={(shown, id) => <TransactionOn shown={shown} id={id} at={at} />}
+    />
+  );
+}
+
+function TransactionOn({
+  shown: { node, isUp, transactions },
+  id,
+  at,
+}: {
+  readonly shown: ShownNode;
+  readonly id: number;
+  readonly at: number;
+}) {
+  const { records = [], accepted = [], vote } = transactions?.transactions.find((one) => one.id === id) ?? {};
+  const [leader, follower] = ['leader', 'follower'].map((role) =>
+    timeline.actors.get(`${node}/${role}/${id}`),
+  );
+  const changes = (follower ?? leader)?.changes.filter((change) => change.at < at) ?? [];
+  const phases = changes.flatMap(({ after }) => phaseOf(after) ?? []);
+  const track = follower ?? leader;
+  const current = track && timeline.stateAt(track, at);
+  const recorded = RECORD_PHASES[records.at(-1) ?? ''];
+  const hasFinished = changes.at(-1)?.after === null;
+  // A crash has undone what is not in the journal.
+  const traced = current !== undefined || hasFinished ? phases.at(-1) : undefined;
+  const phase = isUp ? (traced ?? recorded) : (recorded ?? traced);
+  if (phase === undefined && accepted.length === 0) return null;
+
+  const hasVotedYes = phases.some(({ name }) => name === 'READY');
+  const hasVotedNo =
+    follower !== undefined && changes.some(({ on, after }) => after === 'aborted' && on !== 'ABORT');
+  const voted = vote ?? (hasVotedYes ? 'yes' : hasVotedNo ? 'no' : undefined);
+  const blocked = isBlocked(current?.after);
+  const text = [phase?.name ?? 'no state', voted ? `voted ${voted}` : [], blocked ? 'BLOCKED' : []]
+    .flat()
+    .join(' · ');
+  return (
+    <Chip
+      colour={blocked ? 'var(--lost)' : `var(--tone-${phase?.tone ?? 'calm'})`}
+      isFinal={/COMMIT|ABORT/.test(text)}
+      text={text}
+    >
+      journal: {records.join(', ') || 'empty'}
+      {accepted.length > 0 ? ` · acceptor: ${accepted.join(', ')}` : ''}
+    </Chip>
+  );
+}

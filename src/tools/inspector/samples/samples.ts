@@ -1,0 +1,93 @@
+/* What the Cluster view knows about each node, as JSON. Each list has only the latest items. */
+
+/** The kind of data that a protocol is about. */
+export type SampleKind = 'raft' | 'paxos' | 'transactions' | 'versions';
+
+export interface ClusterSample {
+  /** The time from which the timers count. */
+  readonly atMs: number;
+  readonly nodes: Readonly<Record<string, NodeSample>>;
+}
+
+export interface NodeSample {
+  readonly isUp: boolean;
+  readonly timer?: ElectionTimer | undefined;
+  /** Set if a record cannot be read. */
+  readonly isDamaged?: true;
+  readonly raft?: RaftSample;
+  readonly paxos?: PaxosSample;
+  readonly transactions?: TransactionsSample;
+  readonly versions?: VersionsSample;
+}
+
+export interface ElectionTimer {
+  /** What happens when it fires. */
+  readonly label: string;
+  readonly leftMs: number;
+  readonly totalMs: number;
+}
+
+/** The replies that a candidate, a scout or a commander has, and how many make a majority. */
+export interface Replies {
+  readonly label: string;
+  readonly from: readonly string[];
+  readonly needed: number;
+}
+
+export interface RaftSample {
+  readonly term: number;
+  readonly votedFor: string | undefined;
+  /** A disk has only the index up to which the entries were applied. */
+  readonly commitIndex: number;
+  /** The last index that a snapshot has replaced. */
+  readonly base: number;
+  readonly entries: readonly { readonly index: number; readonly term: number; readonly text: string }[];
+  readonly replies: readonly Replies[];
+}
+
+/** A ballot is written as `round.node`. */
+export interface PaxosSample {
+  readonly promised: string;
+  readonly accepted: readonly { readonly slot: number; readonly ballot: string; readonly text: string }[];
+  /** All slots up to this one are decided. */
+  readonly applied: number;
+  /** The decided values that the replica still has. */
+  readonly decided: readonly { readonly slot: number; readonly text: string }[];
+  readonly replies: readonly Replies[];
+}
+
+export interface TransactionSample {
+  readonly id: number;
+  /** The writes. */
+  text?: string;
+  vote?: 'yes' | 'no';
+  /** The kinds of its records in the journal. */
+  readonly records: string[];
+  /** In Paxos Commit: the votes that the node's acceptor has accepted, such as `yes of 1`. */
+  readonly accepted: string[];
+}
+
+export interface TransactionsSample {
+  readonly transactions: readonly TransactionSample[];
+  /** The first keys of the store, each as `key = value`. */
+  readonly stored: readonly string[];
+  readonly replies: readonly Replies[];
+}
+
+export interface VersionSample {
+  readonly text: string;
+  readonly writer: number;
+  /** The vector clock, as `server:counter` for each server that has written. */
+  readonly clock: string;
+  /** The number of writes that the clock covers. It is higher for a later version. */
+  readonly writes: number;
+  /** Whether a read returns this version. */
+  readonly isVisible: boolean;
+}
+
+export interface VersionsSample {
+  readonly routes: readonly (readonly [to: number, next: number])[];
+  readonly keys: readonly { readonly key: string; readonly versions: readonly VersionSample[] }[];
+  /** Whether those are all keys of the server. */
+  readonly isComplete: boolean;
+}

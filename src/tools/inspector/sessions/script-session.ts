@@ -1,0 +1,110 @@
+import { basename } from 'node:path';
+import { moduleUrlOf } from '../../../../actors/support/module-files.ts';
+import { BadScenarioError } from '../../scenario/errors.ts';
+import type { Environment } from '../../scenario/grammar.ts';
+import { narrationOf } from '../../scenario/narration.ts';
+import { runSteps } from '../../scenario/run-script.ts';
+import { parseScenario, type Scenario } from '../../scenario/scenario.ts';
+import { ScriptSimulator } from '../../scenario/script-simulator.ts';
+import { pagePrompt } from '../../shell/page-prompt.ts';
+import { loadDefinedProtocol } from '../../simulation/own-protocol/load-protocol.ts';
+import type { HistoryRecord, NarrationEvent, OrderEvent } from '../messages.ts';
+import { chartsOf } from '../protocol-charts.ts';
+import { type ProtocolView, programViewOf, viewOf } from '../protocol-views.ts';
+import type { Simulation } from './simulated-run.ts';
+import { SimulatedSession } from './simulated-session.ts';
+
+const DEFAULT_SEED = 1;
+
+/** A command such as `printStore` can print any amount. */
+const PRINTED_LINES_MAX = 100;
+
+/**
+ * Creates a session that plays a script in the simulator, with its comments as the narration.
+ * @throws BadScenarioError if the script is invalid, or starts no node.
+ */
+export async function scriptSession(
+  file: string,
+  content: string,
+  protocol?: string,
+): Promise<SimulatedSession> {
+  const scenario = parseScenario(file, content, protocol);
+  const narration = narrationOf(content);
+  const view = await viewOfScenario(scenario);
+  const session = new SimulatedSession({
+    introduction: { title: view.title, subtitle: basename(file), view, isScript: true },
+    make: (trace) => play(scenario, narration, trace),
+  });
+  await session.started;
+  return session;
+}
+
+async function viewOfScenario({ kind, protocol }: Scenario): Promise<ProtocolView> {
+  if (kind !== 'module') return viewOf(kind);
+  const defined = await loadDefinedProtocol(moduleUrlOf(protocol));
+  return programViewOf(defined.name, Object.keys(await chartsOf(defined)));
+}
+
+async function play(
+  { file, script, warnings, seed = DEFAULT_SEED }: Scenario,
+  narration: ReturnType<typeof narrationOf>,
+  trace: (record: HistoryRecord) => void,
+): Promise<Simulation> {
+  const simulator = new ScriptSimulator(seed, trace);
+  const ending = new AbortController();
+  const printed = warnings.map(({ message }) => message);
+  let paragraphs: readonly string[] = [];
+  /** The number of the running command. It is negative, because the viewer's orders count from 1. */
+  let order = 0;
+
+  const emit = (event: OrderEvent | NarrationEvent): void => {
+    if (!ending.signal.aborted) trace({ atMs: simulator.world?.clock.now() ?? 0, ...event });
+  };
+  const end = (phase: NarrationEvent['phase'], last: readonly string[]): void => {
+    emit({ event: 'narration', phase, paragraphs: last });
+    ending.abort();
+  };
+  const print = (line: string): void => {
+    if (printed.length <= PRINTED_LINES_MAX) printed.push(printed.length < PRINTED_LINES_MAX ? line : '…');
+  };
+  const environment: Environment = {
+    simulator,
+    dataDir: '',
+    journal: 'lmdb',
+    signal: ending.signal,
+    print,
+    warn: ({ message }) => print(message),
+  };
+
+  const { steps } = script.open(environment);
+  const playing = runSteps(steps, file, environment, {
+    begins({ line, source }) {
+      paragraphs = narration.get(line) ?? paragraphs;
+      if (narration.has(line)) emit({ event: 'narration', phase: 'playing', paragraphs });
+      emit({ event: 'order', order: --order, text: source });
+    },
+    ended() {
+      emit({ event: 'outcome', order, text: printed.splice(0).join('\n'), failed: false });
+      const nextLine = steps[-order]?.line ?? Number.POSITIVE_INFINITY;
+      if (narration.has(nextLine)) emit({ event: 'narration', phase: 'waiting', paragraphs });
+    },
+  });
+  const created = await Promise.race([simulator.created, playing]);
+  if (created === undefined)
+    throw new BadScenarioError(file, [
+      { line: undefined, what: 'there is nothing to inspect, because it starts no node' },
+    ]);
+  playing.then(
+    () => end('finished', narration.get(Number.POSITIVE_INFINITY) ?? paragraphs),
+    (error: Error) => {
+      emit({ event: 'outcome', order, text: error.message, failed: true });
+      end('interrupted', [`The script has failed: ${error.message}`]);
+    },
+  );
+  return {
+    ...created,
+    prompt: pagePrompt(created.cluster),
+    interrupt: () =>
+      end('interrupted', ['You have taken over, so the script has stopped. To resume it, go back in time.']),
+  };
+}
