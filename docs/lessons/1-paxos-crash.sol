@@ -1,2 +1,2 @@
-0 0: red
-1 0: blue
+0 0: tea
+1 0: milk

@@ -1,4 +1,4 @@
 COMMIT
 COMMIT
-colour:ERR_CONN
-colour:blue
+drink:ERR_CONN
+drink:milk

@@ -1,3 +1,3 @@
 COMMIT
 COMMIT
-colour:blue
+drink:milk

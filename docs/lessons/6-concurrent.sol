@@ -1,2 +1,2 @@
-colour:blue
-colour:teal
+drink:milk
+drink:water

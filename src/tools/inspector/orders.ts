@@ -1,3 +1,4 @@
+import { CLIENTS } from '../../../actors/core/host.ts';
 import type { SimulatedHost } from '../../../actors/hosts/simulated/index.ts';
 import {
   anyText,
@@ -86,7 +87,7 @@ export async function perform(
       return '';
     case 'connect':
     case 'disconnect':
-      await cluster[order.do](Number(order.a), Number(order.b));
+      await cluster[order.do](order.a === CLIENTS ? CLIENTS : Number(order.a), Number(order.b));
       return '';
     case 'degrade':
       await cluster.degrade(Number(order.a), Number(order.b), { lossProbability: order.lossProbability });

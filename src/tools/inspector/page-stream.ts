@@ -5,7 +5,7 @@ import type { Session } from './sessions/session.ts';
 
 /** The interval between updates to a page. */
 const INTERVAL_MS = 33;
-/** Nobody can follow a system in real time that closely, and heartbeats alone are not worth drawing the page for. */
+/** Each update draws the page again. A live system needs fewer, and hardly any while it has only heartbeats. */
 const LIVE_INTERVALS = { busyMs: 200, idleMs: 2000 };
 const RECORDS_PER_EVENT = 2000;
 

@@ -23,6 +23,8 @@ export interface ProtocolView {
   readonly tones: Readonly<Record<string, Tone>>;
   /** The message types that nodes exchange at their start, or even when idle. */
   readonly routine: readonly string[];
+  /** A message that often travels with the next request, and then does not name their frame. */
+  readonly piggybacked?: string;
   /** The values shown next to the name of a node, as paths into the context of its role. */
   readonly facts: readonly { readonly label: string; readonly path: readonly string[] }[];
   /** The replicated data to compare across nodes. */
@@ -71,6 +73,7 @@ const VIEWS: Readonly<Record<string, ProtocolView>> = {
     title: 'Raft',
     roles: ['server'],
     sampled: 'raft',
+    piggybacked: 'commit',
     algorithmRoles: ['server'],
     recoveryStates: ['installing'],
     tones: { lostJournal: 'bad', follower: 'calm', candidate: 'busy', leader: 'lead' },
@@ -85,6 +88,7 @@ const VIEWS: Readonly<Record<string, ProtocolView>> = {
     title: 'Multi-Paxos',
     roles: ['leader'],
     sampled: 'paxos',
+    piggybacked: 'decision',
     algorithmRoles: ['leader', 'acceptor', 'scout', 'commander'],
     recoveryStates: ['lostJournal', 'installing'],
     tones: { preempted: 'calm', preVote: 'busy', scouting: 'busy', active: 'lead' },

@@ -110,7 +110,7 @@ async function transactionStatus(cluster: TransactionCluster): Promise<Status> {
     ? []
     : nodes.filter(({ node, pending = 0 }) => node !== 0 && pending > 0);
   const remarks = blocked.map(
-    ({ node }) => `node ${node} is blocked: it has voted yes, and no leader can tell it the decision`,
+    ({ node }) => `node ${node} is blocked: it has voted yes, and no leader can send it the decision`,
   );
   return { noun: 'node', rows, cut, remarks };
 }

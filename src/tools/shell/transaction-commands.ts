@@ -218,7 +218,7 @@ async function requireDecided(cluster: TransactionCluster, name: string): Promis
   if (await cluster.canRead(name)) return;
   throw new SynodError(
     'SYNOD_NO_LEADER',
-    'the key is blocked: the followers have voted to change it, and no leader can tell them the decision',
+    'the key is blocked: the followers have voted to change it, and no leader can send them the decision',
   );
 }
 

@@ -4,7 +4,7 @@ import type { Introduction, PageOrder, ServerEvent } from '../messages.ts';
 import { statePathsOf } from './chart/taken-transitions.ts';
 import { listen, sendOrder } from './connection.ts';
 import { loadFeatures } from './features.ts';
-import { type ActorTrack, Timeline } from './timeline/timeline.ts';
+import { type ActorTrack, type MessageTrack, Timeline } from './timeline/timeline.ts';
 
 /* The state of the page, derived from the history and the selected moment. */
 
@@ -99,6 +99,13 @@ export function chooseRole(name: string): void {
 /** Returns the key of an actor as the shell prints it. */
 export function keyText({ role, key }: Pick<ActorTrack, 'role' | 'key'>): string {
   return introduction.value?.view.transactionRoles?.includes(role) ? formatId(Number(key)) : key;
+}
+
+/** Returns the type by which a frame is known, or undefined if it has only routine messages. */
+export function mainTypeOf({ types }: Pick<MessageTrack, 'types'>): string | undefined {
+  const { routine, piggybacked } = introduction.value!.view;
+  const notable = types.filter((type) => !routine.includes(type));
+  return notable.find((type) => type !== piggybacked) ?? notable[0];
 }
 
 export function actorName(track: Pick<ActorTrack, 'role' | 'key'>): string {

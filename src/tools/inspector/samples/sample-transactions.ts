@@ -42,7 +42,7 @@ export function sampleTransactions(contents: NodeContents): TransactionsSample {
     const vote = decodeVote(batch);
     if (vote !== undefined)
       sampleOf(vote.group).accepted.push(
-        `${voteOf(vote.refused, vote.count)} of ${vote.participants[slot - vote.firstSlot]}`,
+        `${vote.participants[slot - vote.firstSlot]} voted ${voteOf(vote.refused, vote.count)}`,
       );
   }
 

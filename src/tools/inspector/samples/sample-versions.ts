@@ -3,7 +3,7 @@ import { loadServerRecords } from '../../../../machines/eventual/replica/records
 import { ServerState } from '../../../../machines/eventual/replica/server-state.ts';
 import type { RouterContext } from '../../../../machines/eventual/routing/router.ts';
 import { arbitrate } from '../../../../machines/eventual/versions/causality.ts';
-import { serverOf } from '../../../../machines/eventual/versions/origin.ts';
+import { SERVER_ID_LIMIT, serverOf } from '../../../../machines/eventual/versions/origin.ts';
 import { valueIn } from '../../../../machines/eventual/versions/siblings.ts';
 import { type VectorClock, withCounter } from '../../../../machines/eventual/versions/vector-clock.ts';
 import { contextOf, LATEST, valueText } from './reading.ts';
@@ -52,14 +52,17 @@ function versionsOf({ versions }: ServerState, key: string): VersionSample[] {
     return {
       text: sibling.isTombstone ? '(deleted)' : valueText(valueIn(sibling.bytes, sibling.offsets)),
       writer: serverOf(sibling.origin),
-      // A prime marks the writes of a server since it has lost its data.
-      clock: clock
-        .map(([origin, counter]) => `${serverOf(origin)}${origin === serverOf(origin) ? '' : '′'}:${counter}`)
-        .join(' '),
+      clock: clock.map(([origin, counter]) => `${originText(origin)}:${counter}`).join(' '),
       writes: clock.reduce((sum, [, counter]) => sum + counter, 0),
       isVisible: sibling === arbitrate(siblings),
     };
   });
+}
+
+/** A server that has lost its data counts its writes anew, under a random incarnation. */
+function originText(origin: number): string {
+  const incarnation = Math.floor(origin / SERVER_ID_LIMIT);
+  return incarnation === 0 ? String(origin) : `${serverOf(origin)}′${incarnation.toString(36)}`;
 }
 
 function pairsOf(clock: VectorClock): [origin: number, counter: number][] {

@@ -63,7 +63,7 @@ export interface TransactionSample {
   vote?: 'yes' | 'no';
   /** The kinds of its records in the journal. */
   readonly records: string[];
-  /** In Paxos Commit: the votes that the node's acceptor has accepted, such as `yes of 1`. */
+  /** In Paxos Commit: the votes that the node's acceptor has accepted, such as `1 voted yes`. */
   readonly accepted: string[];
 }
 

@@ -1,3 +1,4 @@
+import { pagePrompt } from '../../shell/page-prompt.ts';
 import type { DefinedProtocol } from '../../simulation/own-protocol/define-protocol.ts';
 import { ProgramSystem } from '../../simulation/own-protocol/program-system.ts';
 import { chartsOf } from '../protocol-charts.ts';
@@ -24,7 +25,7 @@ export async function simulatedProgramSession(
       // The clients repeat their requests until the nodes are up.
       void system.work();
       void system.cluster.start().catch(() => {});
-      return { cluster: system.cluster, world: system.host };
+      return { cluster: system.cluster, world: system.host, prompt: pagePrompt(system.cluster) };
     },
   });
 }

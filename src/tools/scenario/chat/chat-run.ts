@@ -1,8 +1,11 @@
+import { CLIENTS } from '../../../../actors/core/host.ts';
+import type { Cancel } from '../../../../actors/core/world.ts';
+import { SynodError } from '../../../../actors/support/errors.ts';
 import { ChatStatus } from '../../../applications/chat-service/chat-status.ts';
 import { type ChatServiceClient, chatServiceThrough } from '../../../applications/chat-service/client.ts';
 import type { LinkEndpoint } from '../../../cluster/link-controls.ts';
 import type { Environment, ScenarioRun } from '../grammar.ts';
-import { sleepIn, waitAtMost } from '../script-clock.ts';
+import { clockOf, sleepIn } from '../script-clock.ts';
 import { type ScriptStore, type SharedRun, unreachable } from '../shared-commands.ts';
 import type { ChatMember, ChatSystem, OpenChatSystem } from './chat-system.ts';
 import type { CrashMoment } from './fault-arguments.ts';
@@ -36,6 +39,8 @@ export class ChatRun implements ScenarioRun, SharedRun {
   readonly #outstanding = new Set<Promise<void>>();
   /** The number of slots in the room that are known to be filled. */
   #length = 0;
+  /** The directions between the clients and the servers that are cut, each as `from to`. */
+  readonly #clientCuts = new Set<string>();
   #failure: { readonly cause: unknown } | undefined;
 
   constructor(environment: Environment, open: OpenChatSystem) {
@@ -97,6 +102,8 @@ export class ChatRun implements ScenarioRun, SharedRun {
 
   /** Unlike {@link disconnect}, this does not wait, so it can interrupt work in progress. */
   changeDirection(from: LinkEndpoint, to: LinkEndpoint, isConnected: boolean): Promise<void> {
+    if (isConnected) this.#clientCuts.delete(`${from} ${to}`);
+    else if ([from, to].includes(CLIENTS)) this.#clientCuts.add(`${from} ${to}`);
     return this.#cluster[isConnected ? 'connect' : 'disconnect'](from, to, { oneWay: true });
   }
 
@@ -106,6 +113,7 @@ export class ChatRun implements ScenarioRun, SharedRun {
   }
 
   async timeBombLeader(messages: number): Promise<void> {
+    this.#assertReachable();
     if (messages === 0) await this.#allChosen();
     await this.#cluster.crashLeaderAfter(messages);
   }
@@ -219,13 +227,27 @@ export class ChatRun implements ScenarioRun, SharedRun {
 
   /** Runs work that needs a quorum. Resolves to undefined if the quorum is lost first. */
   async #whileQuorum<Value>(work: () => Promise<Value>): Promise<{ readonly value: Value } | undefined> {
-    let waiting = true;
-    const finished = work().finally(() => {
-      waiting = false;
-    });
-    // Ignore a late rejection of abandoned work, which may occur when the cluster closes.
-    finished.catch(() => undefined);
-    while (waiting && this.#cluster.hasQuorum()) await waitAtMost(this.#environment, POLL_MS, finished);
-    return waiting ? undefined : { value: await finished };
+    this.#assertReachable();
+    let cancel: Cancel | undefined;
+    return new Promise<{ readonly value: Value } | undefined>((resolve, reject) => {
+      const { signal } = this.#environment;
+      const poll = (): void => {
+        if (signal.aborted) reject(signal.reason);
+        else if (this.#cluster.hasQuorum()) cancel = clockOf(this.#environment).after(POLL_MS, poll);
+        else resolve(undefined);
+      };
+      work().then((value) => resolve({ value }), reject);
+      poll();
+    }).finally(() => cancel?.());
+  }
+
+  /** Only the clients can find out whether the servers are done, so a wait would otherwise never end. */
+  #assertReachable(): void {
+    const [cut] = this.#clientCuts;
+    if (cut !== undefined)
+      throw new SynodError(
+        'SYNOD_UNREACHABLE',
+        `this command waits for the servers, but a link of the clients is cut. Write "pass ${cut}" before it`,
+      );
   }
 }

@@ -7,6 +7,7 @@ import { chatroom } from '../../../../src/applications/chatroom/application.ts';
 import { HistoryRecorder } from '../../../../src/tools/checks/history.ts';
 import { InspectorServer } from '../../../../src/tools/inspector/server.ts';
 import { RecordedSession } from '../../../../src/tools/inspector/sessions/recorded-session.ts';
+import { scriptSession } from '../../../../src/tools/inspector/sessions/script-session.ts';
 import { simulatedClusterSession } from '../../../../src/tools/inspector/sessions/simulated-cluster-session.ts';
 import { pagePrompt } from '../../../../src/tools/shell/page-prompt.ts';
 import { traceExperiment } from '../../../../src/tools/simulation/record.ts';
@@ -28,13 +29,13 @@ const STOPS = [
   [
     'Paxos loses',
     5,
-    /p2a.*crashed.*timeout in \d+ ms.*commander, slot 3: 1 of 2.*slot 3 open.*on its disk: promised 1.0/s,
+    /p2a.*crashed.*timeout in \d+ ms.*commander, slot 3: has 1, needs 2.*slot 3 open.*on its disk: promised 1.0/s,
   ],
-  ['Two Paxos', 4, /cut both ways.*leads.*leads.*scout 2.2: adopted.*slot 2 ✓ decided.*send green/s],
-  ['A Raft leader', 3, /votes: 1 of 2.*commit index 2.*send blue\s+term 1\s[^✓]/s],
-  ['Two-phase commit', 3, /1\.2: set colour blue.*BEGIN, COMMIT.*READY · voted yes · BLOCKED/s],
-  ['Paxos Commit', 3, /stores colour = blue.*COMMIT · voted yes.*yes of 1, yes of 2/s],
-  ['A partition', 4, /routes to 1, 2\s+green\s+\[0:2\] from 0\s+blue\s+\[0:1 2:1\]/s],
+  ['Two Paxos', 4, /cut both ways.*leads.*leads.*scout 2.2: adopted.*slot 2 ✓ decided.*send juice/s],
+  ['A Raft leader', 3, /votes: has 1, needs 2.*commit index 2.*send milk\s+term 1\s[^✓]/s],
+  ['Two-phase commit', 3, /1\.2: set drink milk.*BEGIN, COMMIT.*READY · voted yes · BLOCKED/s],
+  ['Paxos Commit', 3, /stores drink = milk.*COMMIT · voted yes.*1 voted yes, 2 voted yes/s],
+  ['A partition', 4, /routes to 1, 2\s+juice\s+\[0:2\] from 0\s+milk\s+\[0:1 2:1\]/s],
 ] as const;
 
 const untilSays = (page: Page, text: RegExp) =>
@@ -76,9 +77,12 @@ describe('the Cluster view', () => {
       await keepPicture(dark.page, 'inspector-dark');
     }
     await button(page, 'Back').click();
-    await untilSays(page, /no routes\s+blue/);
+    await untilSays(page, /no routes\s+milk/);
     await page.getByTitle('Crash node 1').click();
     await shows(page, 'You have taken over');
+    await button(page, 'Back').click();
+    await page.getByTitle('Play (Space)').click();
+    await shows(page, 'The partition heals');
     expect([session.clock.nowMs < 1, faults]).to.deep.equal([true, []]);
     await page.close();
   });
@@ -93,10 +97,11 @@ describe('the Cluster view', () => {
       await using cluster = await createCluster({ ...options, nodes: 2, dataDir: newPath() } as never);
       await using inspector = await openInspector(cluster);
       const { page, faults } = await openPage(browser!, inspector.url);
-      await type(page, 'set colour blue');
-      await shows(page.locator('.cluster tbody tr').nth(1), 'blue');
+      await type(page, 'set drink milk');
+      await shows(page.locator('.cluster tbody tr').nth(1), 'milk');
+      await until(async () => (await page.locator('.flight').count()) === 0);
       await cluster.crash(1);
-      await untilSays(page, /last sample.*blue/s);
+      await untilSays(page, /last sample.*milk/s);
       expect([await page.locator('.timer').count(), faults]).to.deep.equal([0, []]);
       await page.close();
     });
@@ -123,6 +128,25 @@ describe('the Cluster view', () => {
     const { page } = await openPage(browser!, inspector.url);
     await shows(page.locator('.violation'), 'invented');
     await shows(page.locator('.now'), `${occurredMs.toFixed(1)} ms`);
+
+    const strip = () => page.evaluate<string>("document.querySelector('canvas').toDataURL()");
+    await page.locator('.cluster[aria-busy=false]').waitFor();
+    const atViolation = await strip();
+    await page.keyboard.press('End');
+    await until(async () => (await strip()) !== atViolation);
+    await page.close();
+  });
+
+  it('shows a no vote, and the abort on a leader that has ended in the same step', async () => {
+    const session = await scriptSession(
+      'a',
+      '# coordinator: replicated\nstart 2 1\nvoteNo 1\nset 0 a 1\nallClear',
+      '2pc',
+    );
+    await session.order({ do: 'comment' });
+    await using inspector = await InspectorServer.open(session);
+    const { page } = await openPage(browser!, inspector.url);
+    await untilSays(page, /ABORT\s+journal.*ABORT · voted no.*ABORT · voted yes/s);
     await page.close();
   });
 });

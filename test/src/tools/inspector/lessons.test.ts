@@ -59,7 +59,7 @@ const CHECKS: Record<string, (trace: string, stops: ClusterSample['nodes'][]) =>
       '2/commander/2.2.3 decided',
     );
     expect(beforeCrash).not.to.include('p2a');
-    expect(JSON.stringify(stops[2])).not.to.include('blue');
+    expect(JSON.stringify(stops[2])).not.to.include('milk');
     expect(stops[2]![2]!.timer!.leftMs).to.be.below(stops[2]![1]!.timer!.leftMs);
     expect(stops[3]![2]!.paxos!.replies).to.deep.equal([
       { label: 'scout, ballot 2.2', from: ['2'], needed: 2 },
@@ -67,7 +67,7 @@ const CHECKS: Record<string, (trace: string, stops: ClusterSample['nodes'][]) =>
     expect(stops[4]![2]!.paxos!.replies).to.deep.equal([
       { label: 'commander, slot 3', from: ['2'], needed: 2 },
     ]);
-    expect(stops[5]![2]!.paxos!.decided.at(-1)).to.deep.equal({ slot: 3, text: 'send blue' });
+    expect(stops[5]![2]!.paxos!.decided.at(-1)).to.deep.equal({ slot: 3, text: 'send milk' });
   },
   'Two Paxos leaders compete'(trace, stops) {
     const parts = expectInOrder(
@@ -81,14 +81,14 @@ const CHECKS: Record<string, (trace: string, stops: ClusterSample['nodes'][]) =>
     expect(parts.slice(0, 3).join()).not.to.include('0/leader preempted');
     const lastAccepted = (stop: number) =>
       Object.values(stops[stop]!).map(({ paxos }) => Object.values(paxos!.accepted.at(-1)!).join(' '));
-    expect(lastAccepted(1)).to.deep.equal(['2 1.0 send blue', '2 1.0 send blue', '1 1.0 new client']);
+    expect(lastAccepted(1)).to.deep.equal(['2 1.0 send milk', '2 1.0 send milk', '1 1.0 new client']);
     for (const stop of [3, 4])
-      expect(lastAccepted(stop)).to.deep.equal(['3 1.0 send green', '2 2.2 send blue', '2 2.2 send blue']);
+      expect(lastAccepted(stop)).to.deep.equal(['3 1.0 send juice', '2 2.2 send milk', '2 2.2 send milk']);
   },
   'A Raft leader overwrites an uncommitted entry'(trace, stops) {
     expectInOrder(
       trace,
-      'send 0 blue',
+      'send 0 milk',
       '2/server candidate:preVote',
       '2/server leader',
       '0/server follower',
@@ -100,9 +100,9 @@ const CHECKS: Record<string, (trace: string, stops: ClusterSample['nodes'][]) =>
         .slice(3)
         .map((nodes) => ({ ...nodes[0]!.raft!.entries.at(-1), commitIndex: nodes[0]!.raft!.commitIndex })),
     ).to.deep.equal([
-      { index: 3, term: 1, text: 'send blue', commitIndex: 2 },
+      { index: 3, term: 1, text: 'send milk', commitIndex: 2 },
       { index: 3, term: 2, text: 'no-op', commitIndex: 3 },
-      { index: 4, term: 2, text: 'send blue', commitIndex: 4 },
+      { index: 4, term: 2, text: 'send milk', commitIndex: 4 },
     ]);
   },
   'Two-phase commit blocks'(trace, stops) {
@@ -118,7 +118,7 @@ const CHECKS: Record<string, (trace: string, stops: ClusterSample['nodes'][]) =>
     );
     expect(stops[1]![1]!.transactions!.transactions.at(-1)).to.deep.include({
       records: ['READY'],
-      accepted: ['yes of 1', 'yes of 2'],
+      accepted: ['1 voted yes', '2 voted yes'],
     });
   },
   'A partition produces concurrent versions'(trace, stops) {
@@ -134,8 +134,8 @@ const CHECKS: Record<string, (trace: string, stops: ClusterSample['nodes'][]) =>
       [2, 1],
     ]);
     expect(stops[3]![1]!.versions!.keys[0]!.versions).to.deep.equal([
-      { text: 'green', writer: 0, clock: '0:2', writes: 2, isVisible: false },
-      { text: 'blue', writer: 2, clock: '0:1 2:1', writes: 2, isVisible: true },
+      { text: 'juice', writer: 0, clock: '0:2', writes: 2, isVisible: false },
+      { text: 'milk', writer: 2, clock: '0:1 2:1', writes: 2, isVisible: true },
     ]);
     expect(stops[4]![1]!.versions!.keys[0]!.versions.map(({ clock }) => clock)).to.deep.equal(['0:3 2:1']);
   },

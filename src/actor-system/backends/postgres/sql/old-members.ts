@@ -31,7 +31,7 @@ export async function readOldMembers(
 }
 
 /**
- * Resolves once no old process has a lease. Only a renewal tells a running process from a killed one.
+ * Resolves once no old process has a lease. Only a renewal distinguishes a running process from a killed one.
  * @throws OldProcessError if such a process renews its lease or joins.
  */
 export async function awaitOldMembers(

@@ -53,28 +53,31 @@ export function PaxosSlots({ nodes }: TableProps) {
     <NodeTable
       nodes={nodes}
       title="Acceptors"
-      legend="Ballot 2.1 is round 2 of node 1. A value is chosen once a majority has accepted it in one ballot, and decided once a leader has their replies."
+      legend="Ballot 2.1 is round 2 of node 1. A value is chosen, and filled, once a majority has accepted it in one ballot, and decided once a leader has their replies."
       columns={lastPositions(
         samples.map(({ accepted, applied }) => Math.max(applied, accepted.at(-1)?.slot ?? 0)),
       )}
       heading={(slot) => (
         <>
           slot {slot}{' '}
-          {isDecided(slot) ? <em>✓ decided</em> : <i>{chosenIn(slot) === undefined ? 'open' : 'chosen'}</i>}
+          {isDecided(slot) ? (
+            <em>✓ decided</em>
+          ) : chosenIn(slot) === undefined ? (
+            <i>open</i>
+          ) : (
+            <em>chosen</em>
+          )}
         </>
       )}
       summary={({ paxos }) => paxos && `promised ${paxos.promised}`}
       cell={({ paxos }, slot) => {
         const accepted = paxos?.accepted.find((one) => one.slot === slot);
-        if (accepted === undefined) return null;
+        if (accepted === undefined)
+          return paxos && slot <= paxos.applied ? <small>its replica has the decision</small> : null;
         const { ballot, text } = accepted;
         const hasLost = (chosenIn(slot) ?? text) !== text;
         return (
-          <Chip
-            colour={nodeColour(ballot.split('.')[1]!)}
-            isFinal={isDecided(slot) && chosenIn(slot) === text}
-            text={text}
-          >
+          <Chip colour={nodeColour(ballot.split('.')[1]!)} isFinal={chosenIn(slot) === text} text={text}>
             ballot {ballot}
             {hasLost ? ', not chosen' : ''}
           </Chip>

@@ -1,6 +1,6 @@
 import { useRef } from 'preact/hooks';
 import { useSize } from '../chart/use-drawing.ts';
-import { introduction, nowMs, timeline } from '../state.ts';
+import { introduction, mainTypeOf, nowMs, systemClock, timeline } from '../state.ts';
 import { CLIENTS } from '../timeline/lanes.ts';
 import { countUpTo, type MessageTrack } from '../timeline/timeline.ts';
 import { NodeCard } from './node-card.tsx';
@@ -124,7 +124,7 @@ function Flight({ curve, message }: { readonly curve: Curve; readonly message: M
   // The time of an arrival in the future is unknown, so such a message only approaches its receiver.
   const progress = 0.25 + 0.5 * Math.min(1, ageMs / (end === undefined ? ageMs + 1 : end.atMs - atMs || 1));
   const isForward = from === curve.a;
-  const type = typeOf(message);
+  const type = mainTypeOf(message);
   return (
     <span
       class={type ? 'flight' : 'flight routine'}
@@ -143,16 +143,14 @@ function flightsAt(at: number): Map<string, MessageTrack> {
   const flights = new Map<string, MessageTrack>();
   for (const message of timeline.messages.slice(Math.max(0, sent - RECENT_MESSAGES_MAX), sent)) {
     const { from, to, atMs, end, isFutile } = message;
-    const isInFlight = isLive ? timeline.timeOf(at) - atMs < LINGER_MS : end === undefined || end.at >= at;
+    const isInFlight = isLive
+      ? systemClock.value.nowMs - atMs < LINGER_MS
+      : end === undefined || end.at >= at;
     if (!isInFlight || isFutile) continue;
     const showsRoutine = !isLive && from !== CLIENTS && to !== CLIENTS && !flights.has(`${from} ${to}`);
-    if (showsRoutine || typeOf(message) !== undefined) flights.set(`${from} ${to}`, message);
+    if (showsRoutine || mainTypeOf(message) !== undefined) flights.set(`${from} ${to}`, message);
   }
   return flights;
-}
-
-function typeOf({ types }: MessageTrack): string | undefined {
-  return types.find((type) => !introduction.value!.view.routine.includes(type));
 }
 
 function faultOf({ a, b }: Curve, at: number): string | undefined {

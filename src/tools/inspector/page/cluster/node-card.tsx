@@ -69,10 +69,10 @@ function Timer({
 
 function Count({ replies: { label, from, needed } }: { readonly replies: Replies }) {
   return (
-    <div class="replies" title={`Replies from: ${from.join(', ') || 'nobody'}`}>
+    <div class="replies" title={`Replies from: ${from.join(', ') || 'no node'}`}>
       {label}:{' '}
       <b>
-        {from.length} of {needed} needed
+        has {from.length}, needs {needed}
       </b>
     </div>
   );

@@ -1,6 +1,14 @@
 import { formatId } from '../../../../../machines/two-phase-commit/transaction-id.ts';
 import { introduction, timeline } from '../state.ts';
-import { isBlocked, phaseOf, RECORD_PHASES } from '../timeline/transactions.ts';
+import type { StateChange } from '../timeline/timeline.ts';
+import {
+  ENDED,
+  isBlocked,
+  isDecision,
+  type Phase,
+  phaseOf,
+  RECORD_PHASES,
+} from '../timeline/transactions.ts';
 import { Chip, NodeTable, type ShownNode, type TableProps } from './node-table.tsx';
 
 const COLUMNS_MAX = 3;
@@ -31,6 +39,19 @@ export function Transactions({ nodes, at }: TableProps) {
   );
 }
 
+function voteIn(changes: readonly StateChange[]): string | undefined {
+  if (changes.some((change) => phaseOf(change)?.name === 'READY')) return 'yes';
+  return changes.some(({ on, after }) => after === 'aborted' && on !== 'ABORT') ? 'no' : undefined;
+}
+
+function decisionOf(id: number, at: number): Phase | undefined {
+  return [...timeline.nodes.keys()]
+    .flatMap((node) => timeline.actors.get(`${node}/follower/${id}`)?.changes ?? [])
+    .filter((change) => change.at < at)
+    .map(phaseOf)
+    .find(isDecision);
+}
+
 function TransactionOn({
   shown: { node, isUp, transactions },
   id,
@@ -44,21 +65,19 @@ function TransactionOn({
   const [leader, follower] = ['leader', 'follower'].map((role) =>
     timeline.actors.get(`${node}/${role}/${id}`),
   );
-  const changes = (follower ?? leader)?.changes.filter((change) => change.at < at) ?? [];
-  const phases = changes.flatMap(({ after }) => phaseOf(after) ?? []);
   const track = follower ?? leader;
+  const changes = track?.changes.filter((change) => change.at < at) ?? [];
+  const phases = changes.flatMap((change) => phaseOf(change) ?? []);
   const current = track && timeline.stateAt(track, at);
   const recorded = RECORD_PHASES[records.at(-1) ?? ''];
   const hasFinished = changes.at(-1)?.after === null;
+  const last = phases.at(-1) === ENDED ? (decisionOf(id, at) ?? ENDED) : phases.at(-1);
   // A crash has undone what is not in the journal.
-  const traced = current !== undefined || hasFinished ? phases.at(-1) : undefined;
+  const traced = current !== undefined || hasFinished ? last : undefined;
   const phase = isUp ? (traced ?? recorded) : (recorded ?? traced);
   if (phase === undefined && accepted.length === 0) return null;
 
-  const hasVotedYes = phases.some(({ name }) => name === 'READY');
-  const hasVotedNo =
-    follower !== undefined && changes.some(({ on, after }) => after === 'aborted' && on !== 'ABORT');
-  const voted = vote ?? (hasVotedYes ? 'yes' : hasVotedNo ? 'no' : undefined);
+  const voted = vote ?? voteIn(changes);
   const blocked = isBlocked(current?.after);
   const text = [phase?.name ?? 'no state', voted ? `voted ${voted}` : [], blocked ? 'BLOCKED' : []]
     .flat()
@@ -66,10 +85,10 @@ function TransactionOn({
   return (
     <Chip
       colour={blocked ? 'var(--lost)' : `var(--tone-${phase?.tone ?? 'calm'})`}
-      isFinal={/COMMIT|ABORT/.test(text)}
+      isFinal={isDecision(phase)}
       text={text}
     >
-      journal: {records.join(', ') || 'empty'}
+      journal: {records.join(', ') || (hasFinished ? 'cleared' : 'empty')}
       {accepted.length > 0 ? ` · acceptor: ${accepted.join(', ')}` : ''}
     </Chip>
   );

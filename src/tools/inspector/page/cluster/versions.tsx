@@ -40,5 +40,5 @@ export function Versions({ nodes }: TableProps) {
 
 function routesText(routes: readonly (readonly [to: number, next: number])[]): string {
   if (routes.length === 0) return 'no routes';
-  return `routes to ${routes.map(([to, next]) => (to === next ? to : `${to} via ${next}`)).join(', ')}`;
+  return `routes to ${routes.map(([to, next]) => (to === next ? to : `${to} (via ${next})`)).join(', ')}`;
 }

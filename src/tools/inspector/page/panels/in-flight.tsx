@@ -1,17 +1,17 @@
-import { introduction, moment, nodes, order, timeline, version } from '../state.ts';
+import { introduction, mainTypeOf, moment, nodes, order, timeline, version } from '../state.ts';
 
 const SHOWN_MAX = 12;
 
 /** Lists the in-flight messages of a simulation, with buttons to deliver one next or drop it. */
 export function InFlight() {
   version.value;
-  const { world, view } = introduction.value!;
+  const { world } = introduction.value!;
   if (world !== 'simulated') return null;
   const names = nodes.value.map(({ node }) => node);
   const all = timeline.messages
     .filter(({ at, end, isFutile }) => !isFutile && at < moment.value && !(end && end.at < moment.value))
     .flatMap(({ id, from, to, types }) => {
-      const type = types.find((one) => !view.routine.includes(one));
+      const type = mainTypeOf({ types });
       const isOfNodes = names.includes(from) && names.includes(to);
       // Hide routine traffic with clients, such as the page's own status requests.
       if (type === undefined && !isOfNodes) return [];

@@ -2,6 +2,7 @@ import { signal } from '@preact/signals';
 import { nodeColour } from '../colours.ts';
 import { features } from '../features.ts';
 import { moment, nodes, order, timeline, version } from '../state.ts';
+import { CLIENTS } from '../timeline/lanes.ts';
 import { InFlight } from './in-flight.tsx';
 
 const [WIDTH, HEIGHT, RADIUS] = [256, 200, 74];
@@ -29,6 +30,7 @@ export function LinksPanel() {
     positions.slice(index + 1).map((other) => [one, other] as const),
   );
   const broken = links.filter(([a, b]) => stateOf(a.node, b.node) !== 'connected');
+  const unreached = nodes.value.filter(({ node }) => stateOf(CLIENTS, node) === 'cut');
   const change = (ends: readonly (readonly [string, string])[], to: LinkState) => {
     for (const [a, b] of ends) changeLink(a, b, to);
   };
@@ -90,6 +92,18 @@ export function LinksPanel() {
             }
           >
             Heal all links
+          </button>
+        </div>
+      ) : null}
+      {unreached.length > 0 ? (
+        <div class="actions">
+          <button
+            type="button"
+            onClick={() => {
+              for (const { node } of unreached) void order({ do: 'connect', a: CLIENTS, b: node });
+            }}
+          >
+            Reconnect the clients
           </button>
         </div>
       ) : null}

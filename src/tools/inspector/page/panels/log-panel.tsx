@@ -76,7 +76,11 @@ export function LogPanel() {
         ))}
       </ol>
       {lines.length === 0 ? (
-        <p class="hint">No events yet. Press ▶ to run, or step to the next change.</p>
+        <p class="hint">
+          {moment.value > RECORDS_MAX
+            ? 'No recent events. For earlier ones, go back in time.'
+            : 'No events yet. Press ▶ to run, or step to the next change.'}
+        </p>
       ) : null}
     </>
   );

@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks';
 import type { HistoryRecord } from '../../messages.ts';
-import { introduction, moment, order, promptLine, timeline, version } from '../state.ts';
+import { introduction, isPlaying, moment, order, promptLine, timeline, version } from '../state.ts';
 import { alignmentOf } from '../words.ts';
 
 /** A prompt for the commands of the `synod start` shell, with the outcome of the last command. */
@@ -68,11 +68,12 @@ function Outcome() {
     (record): record is OrderRecord<'outcome'> =>
       record.event === 'outcome' && record.order === lastOrder.order,
   );
+  const pending = isPlaying.value ? 'pending' : 'pending: waiting for time to advance';
   return (
     <output class={outcome?.failed ? 'failed' : ''}>
       <b>{lastOrder.text}</b>
       <pre class={alignmentOf(outcome?.text ?? '')}>
-        {outcome === undefined ? 'pending: waiting for time to advance' : outcome.text || 'done'}
+        {outcome === undefined ? pending : outcome.text || 'done'}
       </pre>
     </output>
   );

@@ -23,7 +23,8 @@ const isSimulated = () => introduction.value?.world === 'simulated';
 
 export function togglePlay(): void {
   if (isPlaying.value) pause();
-  else if (past.value !== undefined) replay();
+  // A script runs again instead, so that it pauses at its comments, and forgets a fault of the viewer.
+  else if (past.value !== undefined && !introduction.value?.isScript) replay();
   else if (isSimulated()) void order({ do: 'play', speed: speed.value });
 }
 

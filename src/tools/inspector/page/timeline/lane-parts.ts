@@ -31,7 +31,7 @@ function transactionSteps(tracks: readonly ActorTrack[], { toMs }: StripWindow):
   const begun = tracks.filter(({ changes }) => changes[0]!.atMs <= toMs).slice(-TRANSACTIONS_MAX);
   const steps = begun.flatMap((track) =>
     track.changes.flatMap((change): Step[] => {
-      const phase = phaseOf(change.after);
+      const phase = phaseOf(change);
       return phase
         ? [
             [

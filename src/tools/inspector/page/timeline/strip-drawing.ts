@@ -1,5 +1,5 @@
 import { colourValue } from '../colours.ts';
-import { introduction, nowMs, past, timeline } from '../state.ts';
+import { introduction, mainTypeOf, nowMs, past, timeline } from '../state.ts';
 import { partsOf } from './lane-parts.ts';
 import { CLIENTS, isUserMachine, type Lane, lanes } from './lanes.ts';
 import type { StripWindow } from './strip-window.ts';
@@ -202,8 +202,9 @@ function drawMessage(pen: Pen, message: MessageTrack, kind: MessageKind): void {
   const { from, to, end } = message;
   const down = Math.sign(y(to) - y(from));
   const [fromX, fromY] = [view.x(message.atMs), y(from) + (down * bar) / 2];
-  // A lost or in-flight message stops short of its destination.
-  const share = end?.isLost === false ? 1 : 0.62;
+  // A lost or in-flight message stops just short of its destination, and so never on the lane of a third node.
+  const share =
+    end?.isLost === false ? 1 : 1 - (0.38 * (pen.lane - bar)) / Math.abs(Math.abs(y(to) - y(from)) - bar);
   const toX = fromX + (view.x(end?.atMs ?? view.endMs) - fromX) * share;
   const toY = fromY + (y(to) - (down * bar) / 2 - fromY) * share;
   if (toX < view.left) return;
@@ -225,10 +226,9 @@ function writeName(
   kind: MessageKind,
   written: LabelArea[],
 ): void {
-  const { routine } = introduction.value!.view;
   const at = { x: view.x(atMs), y: y(from) + (Math.sign(y(to) - y(from)) * lane) / 2 };
   if (at.x < view.left) return;
-  const name = types.find((type) => !routine.includes(type)) ?? '';
+  const name = mainTypeOf({ types }) ?? '';
   context.font = font(10.5);
   const room = { left: at.x + 5, right: at.x + 9 + context.measureText(name).width, top: at.y };
   const isTaken = ({ left, right, top }: LabelArea) =>

@@ -87,7 +87,7 @@ export class StripWindow {
         'messages' in record &&
         (record.messages.every((type) => routine.includes(type)) ||
           !this.#timeline.isReachable(record.from, record.to, this.#next + index));
-      // The timers of storage change states too, long after the algorithm has come to rest.
+      // The timers of storage change states too, long after the algorithm is idle.
       const isHousekeeping =
         record.event === 'state' && roles?.includes(record.actor.split('/')[1]!) === false;
       if (!isQuiet && !isHousekeeping) this.#folded.add(record.atMs);

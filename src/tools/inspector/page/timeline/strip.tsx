@@ -26,7 +26,8 @@ export function Strip() {
   const height = TIMES_HEIGHT + count * lane + 2;
   const show = () => {
     const { routine, algorithmRoles } = introduction.value!.view;
-    version.value;
+    // The effect follows only the signals that it has read, also before the width is known.
+    for (const signal of [version, nowMs, past, lanes]) signal.value;
     if (width === 0) return;
     view.left = isUserMachine() ? 92 : 48;
     view.update(

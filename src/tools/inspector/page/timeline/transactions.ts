@@ -1,4 +1,5 @@
 import type { Tone } from '../../protocol-views.ts';
+import type { StateChange } from './timeline.ts';
 
 /** The state of a transaction on one node, as textbooks name it. */
 export interface Phase {
@@ -24,9 +25,20 @@ export const RECORD_PHASES: Readonly<Record<string, Phase | undefined>> = {
   ABORT: PHASES.aborted,
 };
 
-/** Returns undefined for a state that keeps the previous phase, such as `ended`. */
-export function phaseOf(value: unknown): Phase | undefined {
-  return PHASES[typeof value === 'string' ? value : (Object.keys(value ?? {})[0] ?? '')];
+/** A leader that needs no acknowledgements decides and ends in one step, so its states do not show the decision. */
+export const ENDED: Phase = { name: 'ENDED', tone: 'calm' };
+
+export function isDecision(phase: Phase | undefined): boolean {
+  return phase?.name === 'COMMIT' || phase?.name === 'ABORT';
+}
+
+/** Returns undefined if the previous phase continues. */
+export function phaseOf({ before, after }: StateChange): Phase | undefined {
+  const [earlier, later] = [before, after].map(
+    (value) => PHASES[typeof value === 'string' ? value : (Object.keys(value ?? {})[0] ?? '')],
+  );
+  const ends = after === null ? earlier !== undefined : after === 'ended' || after === 'forgotten';
+  return later ?? (ends && !isDecision(earlier) ? ENDED : undefined);
 }
 
 /** Returns whether a follower has voted yes, and the decision is overdue. */
