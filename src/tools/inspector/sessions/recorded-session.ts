@@ -85,7 +85,8 @@ export class RecordedSession implements Session {
     await this.#inTurn<unknown>(at, signal, (until) =>
       this.#explored === undefined
         ? rerun(this.#trace, { until, selection: { actorsMax: 0 }, ...(signal && { signal }) }, (world) => {
-            sample = sampleWorld(world, kind);
+            // The replay of another release's trace can be at another moment by then.
+            if (world.clock.now() === this.#trace.records[until - 1]?.atMs) sample = sampleWorld(world, kind);
           })
         : this.#explored.contentsAfter(until, (node, contents) => {
             nodes[node] = probe(contents, kind);

@@ -104,7 +104,12 @@ async function play(
   return {
     ...created,
     prompt: pagePrompt(created.cluster),
-    interrupt: () =>
-      end('interrupted', ['You have taken over, so the script has stopped. To resume it, go back in time.']),
+    script: {
+      signal: ending.signal,
+      interrupt: () =>
+        end('interrupted', [
+          'You have taken over, so the script has stopped. To resume it, go back in time.',
+        ]),
+    },
   };
 }

@@ -13,8 +13,12 @@ export interface Simulation {
   readonly cluster: NodeGroup;
   readonly world: SimulatedHost;
   readonly prompt?: Prompt;
-  /** Called before each order of the viewer that changes the system. */
-  interrupt?(): void;
+  readonly script?: {
+    /** Aborted once the script has ended. */
+    readonly signal: AbortSignal;
+    /** Called before each order of the viewer that changes the system. */
+    interrupt(): void;
+  };
 }
 
 /** Must create an identical system on every call, because rewinding reruns it from the start. */
@@ -67,14 +71,15 @@ export class Run {
 
   /** Starts an order at `atMs`, which must precede the next event. Does not wait for the outcome. */
   async order(order: PageOrder, atMs: number): Promise<void> {
-    await this.simulation.world.run(atMs);
+    // Events can be due at this very time, such as the next command of a script. They belong to the step of the order.
     this.steps += 1;
+    this.simulation.script?.interrupt();
+    await this.simulation.world.run(atMs);
     const number = ++this.#orders;
     const emit = (event: 'order' | 'outcome', text: string, failed = false) => {
       const record = { atMs: this.nowMs, event, order: number, text };
       this.history?.add((event === 'outcome' ? { ...record, failed } : record) as HistoryRecord, this.steps);
     };
-    this.simulation.interrupt?.();
     emit('order', orderText(order));
     const { cluster, prompt, world } = this.simulation;
     perform(order, cluster, prompt, world).then(

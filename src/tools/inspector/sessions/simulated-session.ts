@@ -24,8 +24,6 @@ const INTERVAL_MS = 20;
 const BUSY_MS = 12;
 /** Stepping gives up after this much virtual time without a visible change. */
 const QUIET_MS_MAX = 2000;
-/** A command of a script may wait for a timeout of its client. */
-const COMMAND_MS_MAX = 60_000;
 
 /** A session for a simulated system, which the page can pause, step and rewind. */
 export class SimulatedSession implements Session {
@@ -88,12 +86,9 @@ export class SimulatedSession implements Session {
       case 'step':
         return this.#stepUntil(() => true);
       case 'command':
-        return this.#stepUntil(
-          (record) => record.event === 'outcome' || pausesScript(record),
-          COMMAND_MS_MAX,
-        );
+        return this.#stepUntil((record) => record.event === 'outcome' || pausesScript(record), 'script');
       case 'comment':
-        return this.#stepUntil(pausesScript, COMMAND_MS_MAX);
+        return this.#stepUntil(pausesScript, 'script');
       case 'next':
         return this.#stepUntil((record) => isChange(record, order.role));
       case 'rewind':
@@ -170,12 +165,13 @@ export class SimulatedSession implements Session {
   /** Pauses playback, then runs events until a record satisfies `isAwaited`. */
   #stepUntil(
     isAwaited: (record: HistoryRecord) => boolean,
-    msMax = QUIET_MS_MAX,
+    limit: 'quiet' | 'script' = 'quiet',
   ): Promise<string | undefined> {
     this.#play(0);
     return this.#enqueue(async () => {
-      const { world } = this.#run.simulation;
-      const limitMs = this.#run.nowMs + msMax;
+      const { world, script } = this.#run.simulation;
+      if (limit === 'script' && script?.signal.aborted !== false) return 'No script is running';
+      const limitMs = limit === 'script' ? Number.POSITIVE_INFINITY : this.#run.nowMs + QUIET_MS_MAX;
       const orders = this.#orders;
       let seen = this.history.end;
       let isFound = false;
@@ -185,7 +181,7 @@ export class SimulatedSession implements Session {
         seen = this.history.end;
       }
       this.#shownMs = this.#run.nowMs;
-      return isFound || orders !== this.#orders ? undefined : `Nothing changed for ${msMax / 1000} s`;
+      return isFound || orders !== this.#orders ? undefined : `Nothing changed for ${QUIET_MS_MAX / 1000} s`;
     });
   }
 

@@ -175,6 +175,8 @@ describe('a script in the inspector', () => {
     await session.order({ do: 'crash', node: '0' });
     while (session.clock.nowMs < 500) await session.order({ do: 'step' });
     expect([phaseOf(session), outputOf(session)]).to.deep.equal(['interrupted', []]);
+    expect(traceOf(session)).not.to.include('sleep 50');
+    expect(await session.order({ do: 'comment' })).to.equal('No script is running');
     await session.order({ do: 'rewind', to });
     await play(session);
     expect(outputOf(session)).to.deep.equal(['a:1']);
@@ -184,12 +186,12 @@ describe('a script in the inspector', () => {
     const module = fileURLToPath(moduleBeside('../shell/echo-protocol', import.meta.url));
     await using session = await scriptSession(
       'a',
-      'start 2\nsleep 50000\nrequest 1/server {"type":"read","value":7}',
+      'start 2\nsleep 500000\nrequest 1/server {"type":"read","value":7}',
       module,
     );
     await play(session);
     expect(outputOf(session)).to.deep.equal(['{"type":"echo","value":7}']);
-    expect(session.clock.nowMs).to.be.above(50_000);
+    expect(session.clock.nowMs).to.be.above(500_000);
   });
 
   for (const [protocol, message] of [

@@ -17,9 +17,16 @@ export function ClusterView() {
   const { result, isOutdated } = useAtMoment(sample);
   // Nodes on threads can only be sampled in the present.
   const at = world === 'threads' ? timeline.end : moment.value;
-  const nodes = timeline
-    .nodesAt(at)
-    .map(({ node, isUp }): ShownNode => ({ ...result?.nodes[node], node, isUp }));
+  const traced = new Map(timeline.nodesAt(at).map(({ node, isUp }) => [node, isUp]));
+  // A node on another host is not traced, but counts towards a majority.
+  const names = world === 'threads' && result ? Object.keys(result.nodes) : [...traced.keys()];
+  const nodes = names.map(
+    (node): ShownNode => ({
+      ...result?.nodes[node],
+      node,
+      isUp: traced.get(node) ?? result!.nodes[node]!.isUp,
+    }),
+  );
   const Table = view.sampled && TABLES[view.sampled];
   const hasNoData = result !== undefined && Object.keys(result.nodes).length === 0;
   return (
@@ -33,7 +40,9 @@ export function ClusterView() {
       <section class="cluster" aria-label="Cluster" aria-busy={isOutdated && !isPlaying.value}>
         <Network nodes={nodes} at={at} sampledMs={result?.atMs ?? 0} />
         {Table && hasNoData ? (
-          <p class="hint">This trace has no data of the nodes, because it cannot be replayed.</p>
+          <p class="hint">
+            The data of the nodes is unknown, because this moment of the trace cannot be replayed.
+          </p>
         ) : null}
         {Table && result && !hasNoData ? <Table nodes={nodes} at={at} /> : null}
       </section>

@@ -69,6 +69,7 @@ export function ActorView({ machine, id, charts }: ActorName & { readonly charts
           </a>
           <h2>{id}</h2>
           {actor && <Status status={actor.status} isPaused={actor.isPaused} />}
+          {chart && !isFunction ? <StatelyButton follow={follow} /> : null}
           {canChange ? (
             <Repairs
               repairs={['Retry', 'Skip', 'Pause', 'Resume', 'Cancel actor']}
@@ -83,7 +84,6 @@ export function ActorView({ machine, id, charts }: ActorName & { readonly charts
               valueBytesMax={VALUE_BYTES[level]}
             />
           )}
-          {chart && !isFunction ? <StatelyButton follow={follow} /> : null}
         </div>
         <Failure failure={failure} />
         {actor && (
