@@ -122,7 +122,9 @@ describe('inspecting the actors of a system', () => {
         'paid active',
       ]);
       expect(before.states('courier')).to.deep.equal(['driving active']);
-      for (const id of ['o-1', 'courier']) expect(before.of('actor', id)).to.have.length(1);
+      // `toStately` repeats an announcement with the same reference, whereas a new registration has a new one.
+      for (const id of ['o-1', 'courier'])
+        expect(new Set(before.of('actor', id).map(({ actorRef }) => actorRef))).to.have.length(1);
       {
         await using system = await createActorSystem<typeof import('./machines.ts')>({
           machines,

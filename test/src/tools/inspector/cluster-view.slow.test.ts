@@ -76,6 +76,8 @@ describe('the Cluster view', () => {
       await untilSays(dark.page, text);
       await keepPicture(dark.page, 'inspector-dark');
     }
+    // A sample can be ahead of the records, by which Back finds its moment.
+    await shows(page, 'drink:milk');
     await button(page, 'Back').click();
     await untilSays(page, /no routes\s+milk/);
     await page.getByTitle('Crash node 1').click();
@@ -90,7 +92,11 @@ describe('the Cluster view', () => {
   for (const options of [
     { protocol: 'raft', application: [kv, chatroom] },
     { protocol: 'paxos', application: [kv, chatroom] },
-    { protocol: '2pc', coordinator: 'replicated' },
+    {
+      protocol: '2pc',
+      coordinator: 'replicated',
+      settings: { voteTimeoutMs: 60_000, electionTimeoutMs: 60_000 },
+    },
     { protocol: 'eventual' },
   ])
     it(`shows ${options.protocol} on threads without timers, and keeps the last sample of a crashed node`, async () => {
