@@ -13,7 +13,7 @@ const HELP: Readonly<Record<ProtocolName, { readonly example: string; readonly d
       'MESSAGE is one of these. A leader sends p1a once, and then p2a and decision for each slot. An acceptor responds with p1b and p2b.',
   },
   raft: {
-    example: '0 appendEntries',
+    example: '1 appended',
     details:
       'MESSAGE is one of these. A candidate sends preVote and requestVote, and gets preVoteReply and voteReply. ' +
       'A leader sends appendEntries, gets appended, and sends commit.',
