@@ -9,7 +9,6 @@ import {
   checkOption,
   checkOptions,
   milliseconds,
-  oneOf,
   optionsOf,
   required,
   text,
@@ -206,18 +205,12 @@ export class Cluster extends NodeGroup {
    * `appendEntries`, `appended` or `commit`.
    */
   crashBefore(node: number, message: string): void {
-    this.#crashAt(node, 0, message);
+    this.crashAtMessage(node, 0, message, this.#protocol.messages);
   }
 
   /** Crashes a node just after it has next sent a message of this type to one other node. See {@link crashBefore}. */
   crashAfter(node: number, message: string): void {
-    this.#crashAt(node, 1, message);
-  }
-
-  #crashAt(node: number, messages: number, type: string): void {
-    this.calls.assertOpen('scheduling a crash');
-    checkOption(required(oneOf(this.#protocol.messages)), type, 'message');
-    this.crashWhenSent(this.nameOf(node), messages, [type]);
+    this.crashAtMessage(node, 1, message, this.#protocol.messages);
   }
 
   /**

@@ -20,6 +20,7 @@ import {
   checkOptions,
   countMax,
   flag,
+  oneOf,
   optionsOf,
   type Rules,
   required,
@@ -480,6 +481,13 @@ export abstract class NodeGroup implements AsyncDisposable {
   protected crashWhenSent(name: string, count: number, types: readonly string[]): void {
     this.stopRestarting(name);
     this.host.killAfter(name, count, types);
+  }
+
+  /** Implements `crashBefore` and `crashAfter`. @param known The message types that the caller may name. */
+  protected crashAtMessage(node: number, count: number, type: string, known: readonly string[]): void {
+    this.calls.assertOpen('scheduling a crash');
+    checkOption(required(oneOf(known)), type, 'message');
+    this.crashWhenSent(this.nameOf(node), count, [type]);
   }
 
   /**

@@ -1,5 +1,5 @@
 import type { Host } from '../../../actors/core/host.ts';
-import { checkOption, checkOptions, milliseconds, oneOf, required } from '../../../actors/support/options.ts';
+import { checkOption, checkOptions, milliseconds, required } from '../../../actors/support/options.ts';
 import { majorityOf } from '../../../machines/replication/sessions/batch.ts';
 import { PARTICIPANT, type RecordLine } from '../../../machines/two-phase-commit/client-messages.ts';
 import type { Value } from '../../../machines/two-phase-commit/transaction.ts';
@@ -33,7 +33,6 @@ export const TRANSACTION_MESSAGES = [
 /** A type of message between two nodes, at which `crashBefore` and `crashAfter` can crash the sender. */
 export type TransactionMessageType = (typeof TRANSACTION_MESSAGES)[number];
 
-const MESSAGE = required(oneOf(TRANSACTION_MESSAGES));
 const DELAY = required(milliseconds(0));
 
 export const COORDINATOR_KINDS = ['single', 'replicated'] as const;
@@ -157,12 +156,12 @@ export class TransactionCluster extends NodeGroup {
 
   /** Crashes a node just before it next sends a message of this type to another node. */
   crashBefore(node: number, message: TransactionMessageType): void {
-    this.#crashAt(node, 0, message);
+    this.crashAtMessage(node, 0, message, TRANSACTION_MESSAGES);
   }
 
   /** Crashes a node just after it has next sent a message of this type to one other node. */
   crashAfter(node: number, message: TransactionMessageType): void {
-    this.#crashAt(node, 1, message);
+    this.crashAtMessage(node, 1, message, TRANSACTION_MESSAGES);
   }
 
   /**
@@ -260,12 +259,6 @@ export class TransactionCluster extends NodeGroup {
   /** Not for direct use. */
   static roundOf(cluster: TransactionCluster, node: number): Promise<number | undefined> {
     return cluster.calls.run('requesting a report', () => cluster.#observer.round(cluster.nameOf(node)));
-  }
-
-  #crashAt(node: number, messages: number, type: TransactionMessageType): void {
-    this.calls.assertOpen('scheduling a crash');
-    checkOption(MESSAGE, type, 'message');
-    this.crashWhenSent(this.nameOf(node), messages, [type]);
   }
 
   get #isReplicated(): boolean {

@@ -125,6 +125,10 @@ export function statusCommand(
   });
 }
 
+export function requireUp(cluster: Pick<Cluster, 'isUp'>, id: number): void {
+  if (!cluster.isUp(id)) throw new NodeDownError(String(id));
+}
+
 export async function scheduleCrash<Type extends string>(
   {
     cluster,
@@ -139,7 +143,7 @@ export async function scheduleCrash<Type extends string>(
 ): Promise<void> {
   // The messages of earlier commands must not count.
   await cluster.settled();
-  if (!cluster.isUp(id)) throw new NodeDownError(String(id));
+  requireUp(cluster, id);
   cluster[moment](id, type);
   note(
     `node ${id} will crash ${moment === 'crashBefore' ? 'before' : 'after'} it sends ${type}; a set makes the nodes send messages`,

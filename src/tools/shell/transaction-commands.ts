@@ -6,7 +6,6 @@ import type {
   TransactionMessageType,
 } from '../../cluster/transactions/transaction-cluster.ts';
 import {
-  NodeDownError,
   NoFollowerError,
   NoLeaderError,
   TransactionOpenError,
@@ -21,6 +20,7 @@ import { journalLine } from '../scenario/transactions/transaction-run.ts';
 import {
   faultCommands,
   node,
+  requireUp,
   type ShellOutput,
   type ShellScope,
   scheduleCrash,
@@ -204,10 +204,6 @@ function crashAt(moment: CrashMoment, example: string): Command<ShellScope, Sess
     details: MESSAGE_DETAILS,
     act: (session, id, type) => scheduleCrash(session, moment, id, type),
   });
-}
-
-function requireUp(cluster: TransactionCluster, id: number): void {
-  if (!cluster.isUp(id)) throw new NodeDownError(String(id));
 }
 
 /** Fails fast instead of waiting for a decision that no node can send. */
