@@ -6,6 +6,7 @@ import { coordinator, replica } from '../../../../machines/index.ts';
 import { server } from '../../../../machines/raft/server.ts';
 import { configOf } from '../../../../src/actor-system/inspection/machine-config.ts';
 import { kv } from '../../../../src/applications/key-value-store/application.ts';
+import { StatelyLink } from '../../../../src/tools/inspector/page/stately/stately-link.ts';
 import { toStately } from '../../../../src/tools/inspector/to-stately.ts';
 import { createSimulatedCluster } from '../../../../src/tools/simulation/simulated-cluster.ts';
 
@@ -97,4 +98,16 @@ describe('toStately', () => {
       const plain = (value: unknown) => JSON.parse(JSON.stringify(value));
       expect(plain(chartOf(createMachine(configOf(chart))))).to.deep.equal(plain(chart));
     });
+});
+
+describe('StatelyLink', () => {
+  it("keeps the id of a child out of an event's type, unless the chart names it", () => {
+    const sent: unknown[] = [];
+    const link = new StatelyLink({ postMessage: (event: unknown) => sent.push(event) } as never, '');
+    const chart = chartOf(createMachine({ on: { 'xstate.done.actor.charge': {} } }));
+    for (const id of ['secret', 'charge'])
+      link.show('a', { name: 'order', chart, value: `${sent.length}`, on: `xstate.done.actor.${id}` });
+    expect(JSON.stringify(sent)).not.to.include('secret');
+    expect(sent.at(-1)).to.deep.include({ event: { type: 'xstate.done.actor.charge' } });
+  });
 });

@@ -15,6 +15,13 @@ export interface SharedActor {
   readonly on: string;
 }
 
+/** The events of a child have its id in their type. That id is data, unless the chart names it too. */
+function withoutChildId({ chart, on }: SharedActor): string {
+  const isNamed = (state: Chart): boolean =>
+    state.transitions.some((transition) => transition.on === on) || state.states.some(isNamed);
+  return isNamed(chart) ? on : on.replace(/^(xstate\.(?:done\.actor|error\.actor|snapshot))\..*/s, '$1');
+}
+
 /**
  * Sends actors to one connection of Stately's page. The library's own adapter is not used, because it posts to any origin, and
  * replays only its last events.
@@ -44,9 +51,10 @@ export class StatelyLink {
 
   /** Announces an actor, or reports its new state. */
   show(id: string, actor: SharedActor): void {
-    const { name, chart, value, on } = actor;
+    const { name, chart, value } = actor;
     const known = this.#actors.get(id);
     if (known !== undefined && JSON.stringify(known.value) === JSON.stringify(value)) return;
+    const on = withoutChildId(actor);
     const sessionId = known?.sessionId ?? `synod:${++StatelyLink.#sessions}`;
     const snapshot = { status: 'active', value } as const;
     this.#actors.set(id, { ...actor, sessionId });
