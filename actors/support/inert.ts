@@ -11,7 +11,7 @@ export function inert(text: string): string {
   return text.replace(ACTIVE, escaped);
 }
 
-/** Applies {@link inert} to each line of a text. */
+/** Applies {@link inert} to each line of a string. */
 export function inertLines(text: string): string {
   return text.split('\n').map(inert).join('\n');
 }

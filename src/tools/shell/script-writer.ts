@@ -88,7 +88,7 @@ export class ScriptWriter {
   }
 }
 
-/** Prompts and scripts quote differently, so the writer tries each spelling until the script reads the same texts. */
+/** Prompts and scripts quote differently, so the writer tries each spelling until the script reads the same strings. */
 function spellingsOf(text: string, values: readonly unknown[]): string[] {
   if (values.some((value) => typeof value === 'object')) return [text];
   const quoted = (value: unknown): string =>

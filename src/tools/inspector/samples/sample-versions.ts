@@ -59,7 +59,7 @@ function versionsOf({ versions }: ServerState, key: string): VersionSample[] {
   });
 }
 
-/** A server that has lost its data counts its writes anew, under a random incarnation. */
+/** A server that has lost its data restarts its counter, under a random incarnation. */
 function originText(origin: number): string {
   const incarnation = Math.floor(origin / SERVER_ID_LIMIT);
   return incarnation === 0 ? String(origin) : `${serverOf(origin)}′${incarnation.toString(36)}`;

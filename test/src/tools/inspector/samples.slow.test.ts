@@ -24,7 +24,7 @@ const OPTIONS = {
 } as const;
 const MOMENTS = 12;
 
-/** Returns the first of this test's values in a text or in a record. */
+/** Returns the first of this test's values in a string or in a record. */
 const valueIn = (data: string | Uint8Array = '') => /<\d+>/.exec(Buffer.from(data).toString('latin1'))?.[0];
 
 /** Compares a sample with the records on a node's disk, which this function decodes by itself. */
