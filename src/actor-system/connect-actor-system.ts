@@ -110,7 +110,7 @@ async function connect<Module>(
   const { postgres, onOpen: _, ...host } = options as ConnectPostgresActorSystemOptions & OnOpenOption<never>;
   const system = await systemOptionsOf(host);
   const { connectPostgres } = await import('./backends/postgres/start-postgres.ts');
-  return connectPostgres({ host, system }, postgres);
+  return connectPostgres({ host, system }, postgres, { excludesOldReleases: true });
 }
 
 async function connectReplicated<Module>(

@@ -201,7 +201,7 @@ export class ProgramRun {
   }
 
   noteVersion(report: Received<VersionReport>): Effect[] {
-    this.#effects.push(...this.#upgrade!.warningsFor(report));
+    this.#effects.push(...this.#upgrade!.rejectIfOld(report));
     const operation = this.#upgrade!.receive(report, this.#run!);
     if (operation !== undefined) this.#commit([operation], () => {});
     return this.#takeEffects();

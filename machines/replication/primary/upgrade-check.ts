@@ -2,6 +2,7 @@ import { addressOf, nodeOf, type Received } from '../../../actors/core/address.t
 import { type Effect, sendEarly, warn } from '../../../actors/core/effects.ts';
 import type { ReadableState } from '../application/application.ts';
 import { type OldestPeer, OldNodeError } from '../application/oldest-peer.ts';
+import type { Resign } from '../replica-messages.ts';
 import { FORMAT, formatOf, type JournalOperation } from './journal-operations.ts';
 import type { VersionReport, VersionRequest } from './messages.ts';
 
@@ -14,6 +15,8 @@ const UNANSWERED_MAX = 8;
 export interface UpgradeCheckOptions {
   /** The role that runs the program, which has this name on every member. */
   readonly role: string;
+  /** The role that takes part in elections. */
+  readonly leaderRole: string;
   /** The latest version of the program's journal that this node reads. */
   readonly journalVersion: number;
   readonly oldestPeer?: OldestPeer | undefined;
@@ -52,20 +55,26 @@ export class UpgradeCheck {
    * From then on, an older member cannot run the program, so it must not be able to stop the cluster by returning.
    */
   get allowsStart(): boolean {
-    const { oldestPeer, members, state } = this.#options;
-    if (oldestPeer === undefined || formatOf(state().get(FORMAT)) >= oldestPeer.format) return true;
+    const { oldestPeer, members } = this.#options;
+    if (oldestPeer === undefined || this.#hasFormatOf(oldestPeer)) return true;
     return members().every(
       (member) => this.#isDown(member) || (this.#reported.get(member) ?? 0) >= oldestPeer.level,
     );
   }
 
-  /** Returns a warning if a report is the first since an older member has come up. Call it before {@link receive}. */
-  warningsFor({ version, from }: Received<VersionReport>): Effect[] {
-    const { oldestPeer } = this.#options;
+  /**
+   * Handles a report if it comes from an older member: warns once, and keeps that member out of elections as soon as it
+   * could no longer run the program. Call it before {@link receive}.
+   */
+  rejectIfOld({ version, from }: Received<VersionReport>): Effect[] {
+    const { oldestPeer, leaderRole } = this.#options;
     const member = nodeOf(from);
     if (oldestPeer === undefined || version >= oldestPeer.level) return [];
     const isKnown = this.#reported.get(member) === version && !this.#isDown(member);
-    return isKnown ? [] : [warn(new OldNodeError(member, oldestPeer))];
+    const warnings = isKnown ? [] : [warn(new OldNodeError(member, oldestPeer))];
+    if (!this.#hasFormatOf(oldestPeer)) return warnings;
+    // Every release that reports its version obeys this message, and keeps voting and replicating.
+    return [...warnings, sendEarly<Resign>(addressOf(member, leaderRole), { type: 'resign' })];
   }
 
   /** Asks all members, including this node. */
@@ -89,6 +98,10 @@ export class UpgradeCheck {
     if (common === this.#stored) return undefined;
     this.#stored = common;
     return ['write', run, true, [[VERSION, Uint8Array.of(common)]]];
+  }
+
+  #hasFormatOf({ format }: OldestPeer): boolean {
+    return formatOf(this.#options.state().get(FORMAT)) >= format;
   }
 
   #isDown(member: string): boolean {

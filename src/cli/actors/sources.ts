@@ -92,7 +92,9 @@ export async function withOperator<Result>(
     // The two variables may name different systems, and a command can delete actors.
     if (url !== undefined && source.postgres === undefined && source.schema === undefined)
       throw new UsageError('SYNOD_INSPECTOR_URL and SYNOD_POSTGRES_URL are both set; unset one of them');
-    await using system = await connectPostgres({ host: { onWarning }, system: settings }, postgres, signal);
+    await using system = await connectPostgres({ host: { onWarning }, system: settings }, postgres, {
+      signal,
+    });
     return await work(new LocalOperator(BaseActorSystem.actorsOf(system)));
   }
   // The message omits the URL, because it is a secret.

@@ -117,7 +117,7 @@ export interface ShardRow {
 export interface View {
   readonly members: readonly MemberRow[];
   readonly shards: readonly ShardRow[];
-  /** Describes the processes of an old release, if a worker is among them. That can join after a client, which does not migrate the schema. */
+  /** Describes the processes of an old release, if a worker is among them. That can join after a client that has not raised the version. */
   readonly oldProcesses?: readonly string[];
   /** Null while the table of actors is off. */
   readonly actorTable?: { readonly epoch: number; readonly filled: readonly number[] } | null;

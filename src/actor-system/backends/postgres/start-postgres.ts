@@ -17,7 +17,7 @@ import { type PostgresActorSystemStatus, PostgresBackend } from './postgres-back
 import { releaseOf } from './release.ts';
 import { serveSchemas } from './schema-bridge.ts';
 import { InboxConnection } from './sql/inbox-connection.ts';
-import { openSchema } from './sql/open-schema.ts';
+import { type OpenOptions, openSchema } from './sql/open-schema.ts';
 import { servePassword } from './sql/password-bridge.ts';
 import { inboxWriter } from './sql/transactions.ts';
 import { backUpSchema } from './stored/back-up.ts';
@@ -47,25 +47,28 @@ export function startPostgres<Module>(
 
 /**
  * Connects a process that runs no actors.
- * @param signal Ends the wait for the leases of old processes.
+ * @param opening Its `signal` ends the wait for the leases of old processes.
  */
 export function connectPostgres<Module>(
   options: Omit<BackendOptions, 'shards'>,
   target: unknown,
-  signal?: AbortSignal,
+  opening: OpenOptions,
 ): Promise<PostgresActorSystem<Module>> {
-  return openMember(postgresSettings(target), options, undefined, signal);
+  return openMember(postgresSettings(target), options, undefined, opening);
 }
 
 async function openMember<Module>(
   settings: PostgresSettings,
   { host, system }: Omit<BackendOptions, 'shards'>,
   actors: MemberActors | undefined,
-  signal?: AbortSignal,
+  opening: OpenOptions = {},
 ): Promise<PostgresActorSystem<Module>> {
   const { schema, leaseMs, encryption, client } = settings;
   const runsActors = actors !== undefined;
-  const shards = await openSchema(settings, runsActors, { warn: warningCallback(host.onWarning), signal });
+  const shards = await openSchema(settings, runsActors, {
+    warn: warningCallback(host.onWarning),
+    ...opening,
+  });
   const id = runsActors ? freshId() : clientIdOf(freshId());
   const inbox = new InboxConnection(settings);
   const bridge =

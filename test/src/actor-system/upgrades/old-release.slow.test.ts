@@ -75,12 +75,14 @@ describe('a live process of release 0.3.0', () => {
     expect(await current.call('state', 'ledger', 'a')).to.equal('open');
   });
 
-  it('gets no call from a client of this release that has connected first', async () => {
+  it('cannot start after a client of this release, and gets no call from one that has left the version alone', async () => {
     const options = newSchema();
     const client = spawn(CURRENT);
     const old = await open(tooOld(), options);
     await old.call('close');
     await client.call('connect', options);
+    expect((await rejectionOf(old.call('open', options))).message).to.include('has version 15');
+    await server().query(`UPDATE ${options.postgres.schema}.settings SET version = 4`);
     await old.call('open', options);
     await until(() => client.warnings.includes(OLD_RELEASE));
     expect((await rejectionOf(client.call('tryStart', 'ledger', 'a'))).message).to.include(

@@ -122,6 +122,20 @@ for (const protocol of PROTOCOL_NAMES) {
       expect(world.hasRun()).to.equal(true);
     });
 
+    it('is never elected once it has returned to a raised format', async () => {
+      await using world = await open(protocol, {});
+      await world.start('a', 1000);
+      await world.restart(2, OLD);
+      for (let election = 0; election < 10; election++) {
+        await world.wait(2000);
+        const leader = await world.leader();
+        await world.run(world.cluster.crash(leader));
+        await world.wait(2000);
+        expect([leader, await world.leader()]).to.have.members([0, 1]);
+        await world.run(world.cluster.restart(leader));
+      }
+    });
+
     it('is named, but stops no actor, if it returns after the format has been raised', async () => {
       await using world = await open(protocol, {});
       await world.start('a', 1000);

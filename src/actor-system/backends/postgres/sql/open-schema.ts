@@ -15,9 +15,14 @@ import { quoted, SCHEMA_VERSION, schemaSql, TABLES_VERSION, versionSql } from '.
 /** The SQLSTATEs with which creating the schema fails if another process has been faster. */
 export const DUPLICATES = ['23505', '42P06', '42P07', '42710', '42723'];
 
-interface OpenOptions extends Partial<WaitOptions> {
+/** At a higher isolation level, a migration would fail in all but one of the processes that start together. */
+const READ_COMMITTED = 'SET TRANSACTION ISOLATION LEVEL READ COMMITTED;';
+
+export interface OpenOptions extends Partial<WaitOptions> {
   /** Whether the caller will put its current key into use if that is new. */
   readonly mayAddKey?: boolean;
+  /** Whether the caller is the client of an application, rather than an operator's command, which changes no version. */
+  readonly excludesOldReleases?: boolean;
 }
 
 /**
@@ -29,7 +34,12 @@ interface OpenOptions extends Partial<WaitOptions> {
 export async function openSchema(
   settings: PostgresSettings,
   runsActors: boolean,
-  { mayAddKey = runsActors, warn = warningCallback(undefined), signal }: OpenOptions = {},
+  {
+    mayAddKey = runsActors,
+    excludesOldReleases = false,
+    warn = warningCallback(undefined),
+    signal,
+  }: OpenOptions = {},
 ): Promise<number> {
   await using connection = connectionFor(settings);
   await assertWritable(connection);
@@ -39,6 +49,7 @@ export async function openSchema(
   await awaitOldMembers(connection, settings.schema, { warn, signal });
   if (runsActors) await migrateSchema(connection, settings);
   await assertKeysFit(connection, settings, mayAddKey);
+  if (excludesOldReleases) await excludeOldReleases(connection, settings.schema);
   // If this fails, the member warns and tries again.
   if (runsActors) await reviseSchema(connection, settings.schema);
   if (runsActors && settings.actorTable) await enableActorTable(connection, settings.schema);
@@ -72,10 +83,7 @@ export async function migrateSchema(
   // An update needs its privilege even if it matches no row.
   if ((await connection.query(`SELECT FROM ${table} WHERE version < ${SCHEMA_VERSION}`)).length === 0) return;
   try {
-    // At a higher isolation level, the update would fail in all but one of the processes that start together.
-    await connection.query(
-      `SET TRANSACTION ISOLATION LEVEL READ COMMITTED; ${versionSql(schema, keySql('admit_key', settings))}`,
-    );
+    await connection.query(`${READ_COMMITTED} ${versionSql(schema, keySql('admit_key', settings))}`);
   } catch (error) {
     if ((error as { code?: string }).code !== 'SYNOD_POSTGRES_PRIVILEGE') throw error;
     throw new PostgresError(
@@ -83,6 +91,19 @@ export async function migrateSchema(
       `the schema ${schema} must be migrated to version ${SCHEMA_VERSION}, but this role may not change it. As the owner of its tables, run the output of: npx synod postgres schema --migrate --schema ${schema}`,
     );
   }
+}
+
+/**
+ * Raises the version for a client, so that no old worker can start, which could not serve its calls. Creating tables and adding
+ * keys is left to a worker.
+ */
+async function excludeOldReleases(connection: Connection, schema: string): Promise<void> {
+  const table = `${quoted(schema)}.settings`;
+  const raisable = await connection.query(
+    `SELECT FROM ${table} WHERE version >= ${TABLES_VERSION} AND version < ${SCHEMA_VERSION} AND has_table_privilege($1, 'UPDATE')`,
+    [table],
+  );
+  if (raisable.length > 0) await connection.query(`${READ_COMMITTED} ${versionSql(schema)}`);
 }
 
 /**
