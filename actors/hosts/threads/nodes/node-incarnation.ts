@@ -59,13 +59,13 @@ export class NodeIncarnation {
   readonly #closed = deferred();
   readonly #quiesced = deferred();
   readonly #drained = deferred();
-  readonly #linked = new Map<number, () => void>();
-  readonly #queries = new Map<number, (response: unknown) => void>();
+  readonly #pending = new Map<number, (response: unknown) => void>();
   #cluster: ClusterView | undefined;
   #requests = 0;
   #wasRunning = false;
   #wasKilled = false;
   #isOver = false;
+  #hasEnded = false;
   #hasLoaded = false;
   #startingWorkers = 0;
   #graceMs: number | undefined;
@@ -93,6 +93,10 @@ export class NodeIncarnation {
       ...(task.disks === undefined ? [] : [task.disks.journalDisk, task.disks.storeDisk]),
     ];
     this.ended = this.#run(thread, { ...task, host: theirs }, ports);
+    void this.ended.then(() => {
+      this.#hasEnded = true;
+      for (const request of this.#pending.keys()) this.#respond(request);
+    });
   }
 
   /** Whether the actors are running. */
@@ -134,10 +138,7 @@ export class NodeIncarnation {
 
   /** Updates one of the node's links. Resolves when the node has applied the change or has stopped. */
   async setLink(link: PeerLink): Promise<void> {
-    const request = ++this.#requests;
-    const known = new Promise<void>((resolve) => this.#linked.set(request, resolve));
-    this.#host.post({ type: 'link', link, request });
-    await Promise.race([known, this.ended]);
+    await this.#request((request) => ({ type: 'link', link, request }));
   }
 
   /** Sends an inspection query to the node. Resolves with undefined if the node has stopped. */
@@ -152,10 +153,20 @@ export class NodeIncarnation {
   }
 
   #ask(query: NodeQuery | ProbeReference): Promise<unknown> {
+    return this.#request((request) => ({ type: 'ask', request, query }));
+  }
+
+  /** Does not race with {@link ended}, because that would retain every response until the node ends. */
+  #request(messageOf: (request: number) => HostMessage): Promise<unknown> {
+    if (this.#hasEnded) return Promise.resolve();
     const request = ++this.#requests;
-    const known = new Promise<unknown>((resolve) => this.#queries.set(request, resolve));
-    this.#host.post({ type: 'ask', request, query });
-    return Promise.race([known, this.ended]);
+    this.#host.post(messageOf(request));
+    return new Promise((resolve) => this.#pending.set(request, resolve));
+  }
+
+  #respond(request: number, response?: unknown): void {
+    this.#pending.get(request)?.(response);
+    this.#pending.delete(request);
   }
 
   /** Whether the node runs a program that must be drained before the host closes. */
@@ -288,12 +299,10 @@ export class NodeIncarnation {
         this.#running.resolve();
         return;
       case 'linked':
-        this.#linked.get(message.request)?.();
-        this.#linked.delete(message.request);
+        this.#respond(message.request);
         return;
       case 'answer':
-        this.#queries.get(message.request)?.(message.answer);
-        this.#queries.delete(message.request);
+        this.#respond(message.request, message.answer);
         return;
       case 'idle':
         this.#handlers.idle(message.isIdle);

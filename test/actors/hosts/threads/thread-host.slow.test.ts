@@ -1,6 +1,8 @@
 import { execFile } from 'node:child_process';
 import { readdirSync } from 'node:fs';
 import { promisify } from 'node:util';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { expect } from 'chai';
 import type { InspectionEvent } from '../../../../actors/core/inspection/inspection.ts';
 import type { TraceRecord } from '../../../../actors/core/inspection/trace.ts';
@@ -23,6 +25,16 @@ const turnOfEventLoop = (): Promise<void> => new Promise((resolve) => setImmedia
 
 describe('ThreadHost', () => {
   const folder = useTemporaryFolder();
+
+  it('retains no response to a query while its node runs', async () => {
+    await using bench = new Workbench(folder());
+    await bench.host.start(['a']);
+    const response = await bench.host.tally('a').then((tally) => new WeakRef(tally!));
+    await bench.host.tally('a');
+    setFlagsFromString('--expose-gc');
+    runInNewContext('gc')();
+    expect(response.deref()).to.equal(undefined);
+  });
 
   describe('frames', () => {
     it('carries frames from a client to a node, between nodes, and back to the client', async () => {
