@@ -30,6 +30,11 @@ describe('the simulation of partitions', () => {
       expect(control.counts.checkedResults).to.be.above(0);
     });
 
+  it('waits for a probe whose code is held back after repeated crashes', async () => {
+    const { counts } = await experiment({ protocol: actors, seed: 38, settings: { mode: 'raft' } });
+    expect(counts.lostLeases).to.be.above(0);
+  });
+
   it('violates no invariant, and reaches every cluster size and every way in which partitions move', async () => {
     const situations = [...SITUATIONS, ...SIZES.map((size) => `${size} nodes`)];
     await reachSituations({ suite: 'partitions', seedsMin: CLEAN_SEEDS_MIN, situations }, async (seed) => {

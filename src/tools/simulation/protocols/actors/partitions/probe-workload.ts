@@ -65,7 +65,10 @@ export class ProbeWorkload extends OptionalWorkload<ProbeClient> {
    * @throws Violation if the partitions do not become balanced, or an event between them is lost or repeated.
    */
   async check(patienceMs: number): Promise<void> {
-    const imbalance = await this.imbalanceAfter(BALANCE_MS_MAX);
+    let imbalance = await this.imbalanceAfter(BALANCE_MS_MAX);
+    // A shard that has warned about a suspect holds back its code on purpose.
+    const trialsMs = this.world.trialsEndMs - this.clock.now();
+    if (imbalance !== undefined && trialsMs > 0) imbalance = await this.imbalanceAfter(trialsMs);
     if (imbalance !== undefined) throw new Violation(BALANCED, imbalance);
     await this.eventually(patienceMs, () => this.#checkReports(), 5 * POLL_MS);
   }
