@@ -112,6 +112,19 @@ describe('the Cluster view', () => {
       await page.close();
     });
 
+  it('reconnects the clients to a node from which they were cut off', async () => {
+    await using cluster = await createCluster({ protocol: 'eventual', nodes: 1, dataDir: newPath() });
+    await using inspector = await openInspector(cluster);
+    const { page } = await openPage(browser!, inspector.url);
+    await cluster.disconnect('clients', 0);
+    await page.getByRole('tab', { name: 'Links' }).click();
+    await button(page, 'Reconnect the clients').click();
+    await type(page, 'set drink milk');
+    await untilSays(page, /milk/);
+    await button(page, 'Reconnect the clients').waitFor({ state: 'detached' });
+    await page.close();
+  });
+
   it('opens on the operations that violate the history', async () => {
     const { invoke } = HistoryRecorder.prototype;
     let reads = 0;

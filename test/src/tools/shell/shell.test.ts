@@ -206,6 +206,14 @@ describe('interactive shell', () => {
     expect(await status).to.equal(0);
   });
 
+  it('wraps an error between its words in a narrow terminal', async () => {
+    Object.assign(terminal.output, { columns: 20 });
+    terminal.type('frobnicate\r');
+    await terminal.shows('unknown command\n"frobnicate". Type\nhelp');
+    terminal.type(CTRL_D);
+    await status;
+  });
+
   it('exits on the exit command', async () => {
     terminal.type('exit\r');
     expect(await status).to.equal(0);

@@ -1,4 +1,5 @@
 import { computed } from '@preact/signals';
+import type { CLIENTS as HOST_CLIENTS } from '../../../../../actors/core/host.ts';
 import { nodeColour } from '../colours.ts';
 import {
   actors,
@@ -21,7 +22,8 @@ import type { ActorTrack } from './timeline.ts';
  */
 
 /** The end of a link that all clients share. */
-export const CLIENTS = 'clients';
+/** The host's module cannot load in a browser, so the type checker keeps the two constants equal. */
+export const CLIENTS: typeof HOST_CLIENTS = 'clients';
 
 const COLOURS = 8;
 const LANES_MAX = 6;
