@@ -50,9 +50,8 @@ export const program: LoadProgram = async (world, options) => {
   const programs = await programsOf(
     applications,
     () => nodes,
-    'leader',
+    { leaderRole: 'leader', anyMemberCanLead: true, electionTimeoutMs: settings.electionTimeoutMs },
     state,
-    settings.electionTimeoutMs,
     world,
   );
   const hasLostJournal = memory === 'lost' || records.hasLostJournal;

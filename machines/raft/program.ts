@@ -57,9 +57,8 @@ export const program: LoadProgram = async (world, options) => {
   const programs = await programsOf(
     applications,
     current,
-    'server',
+    { leaderRole: 'server', anyMemberCanLead: false, electionTimeoutMs: settings.electionTimeoutMs },
     state,
-    settings.electionTimeoutMs,
     world,
   );
   return {

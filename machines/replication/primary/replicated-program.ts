@@ -48,6 +48,11 @@ export function programRoleOf(application: string): string {
   return `program-${application}`;
 }
 
+/** How a protocol elects its leader. */
+interface Elections extends Pick<ProgramRunOptions, 'leaderRole' | 'anyMemberCanLead'> {
+  readonly electionTimeoutMs: number;
+}
+
 /**
  * Starts the workers of the applications that have a program. Returns the roles and hooks that a node runs
  * for them alongside its replica.
@@ -55,9 +60,8 @@ export function programRoleOf(application: string): string {
 export async function programsOf(
   applications: readonly Application[],
   members: ProgramRunOptions['members'],
-  leaderRole: string,
+  { leaderRole, anyMemberCanLead, electionTimeoutMs }: Elections,
   state: ReplicatedState,
-  electionTimeoutMs: number,
   { node, clock, random, timeMs, alarm, inject, tracer, processId, startWorker }: ProgramContext,
 ): Promise<Pick<Program, 'roles' | 'start' | 'hosted' | 'drain'>> {
   const withPrograms = applications.filter(({ program }) => program !== undefined);
@@ -99,6 +103,7 @@ export async function programsOf(
           members,
           role,
           leaderRole,
+          anyMemberCanLead,
           ...data,
           program: program!,
           workers,

@@ -17,6 +17,11 @@ export interface UpgradeCheckOptions {
   readonly role: string;
   /** The role that takes part in elections. */
   readonly leaderRole: string;
+  /**
+   * Whether a member can win an election however short its log is. Otherwise, no member may be kept out of elections,
+   * because it can be the only running one whose log is long enough.
+   */
+  readonly anyMemberCanLead: boolean;
   /** The latest version of the program's journal that this node reads. */
   readonly journalVersion: number;
   readonly oldestPeer?: OldestPeer | undefined;
@@ -63,16 +68,16 @@ export class UpgradeCheck {
   }
 
   /**
-   * Handles a report if it comes from an older member: warns once, and keeps that member out of elections as soon as it
-   * could no longer run the program. Call it before {@link receive}.
+   * Handles a report if it comes from an older member: warns once. If the protocol allows it, also keeps that member out
+   * of elections as soon as it could no longer run the program. Call it before {@link receive}.
    */
   rejectIfOld({ version, from }: Received<VersionReport>): Effect[] {
-    const { oldestPeer, leaderRole } = this.#options;
+    const { oldestPeer, leaderRole, anyMemberCanLead } = this.#options;
     const member = nodeOf(from);
     if (oldestPeer === undefined || version >= oldestPeer.level) return [];
     const isKnown = this.#reported.get(member) === version && !this.#isDown(member);
     const warnings = isKnown ? [] : [warn(new OldNodeError(member, oldestPeer))];
-    if (!this.#hasFormatOf(oldestPeer)) return warnings;
+    if (!anyMemberCanLead || !this.#hasFormatOf(oldestPeer)) return warnings;
     // Every release that reports its version obeys this message, and keeps voting and replicating.
     return [...warnings, sendEarly<Resign>(addressOf(member, leaderRole), { type: 'resign' })];
   }

@@ -122,18 +122,36 @@ for (const protocol of PROTOCOL_NAMES) {
       expect(world.hasRun()).to.equal(true);
     });
 
-    it('is never elected once it has returned to a raised format', async () => {
+    if (protocol === 'paxos')
+      it('is never elected once it has returned to a raised format', async () => {
+        await using world = await open(protocol, {});
+        await world.start('a', 1000);
+        await world.restart(2, OLD);
+        for (let election = 0; election < 10; election++) {
+          await world.wait(2000);
+          const leader = await world.leader();
+          await world.run(world.cluster.crash(leader));
+          await world.wait(2000);
+          expect([leader, await world.leader()]).to.have.members([0, 1]);
+          await world.run(world.cluster.restart(leader));
+        }
+      });
+
+    it('lets a majority elect a leader, although only the old member has the last entries', async () => {
       await using world = await open(protocol, {});
       await world.start('a', 1000);
-      await world.restart(2, OLD);
-      for (let election = 0; election < 10; election++) {
-        await world.wait(2000);
-        const leader = await world.leader();
-        await world.run(world.cluster.crash(leader));
-        await world.wait(2000);
-        expect([leader, await world.leader()]).to.have.members([0, 1]);
-        await world.run(world.cluster.restart(leader));
-      }
+      const leader = await world.leader();
+      const [old, behind] = [1, 2].map((offset) => (leader + offset) % NODES.length) as [number, number];
+      await world.restart(old, OLD);
+      await world.wait(2000);
+      await world.run(world.cluster.crash(behind));
+      // The leader gets no acknowledgement, so the entries stay uncommitted, and no follower can fetch them.
+      await world.run(world.cluster.disconnect(old, leader, { oneWay: true }));
+      await rejectionOf(world.start('b', 100));
+      await world.run(world.cluster.crash(leader));
+      await world.run(world.cluster.restart(behind));
+      await world.wait(5000);
+      expect(await world.leader()).to.be.oneOf([old, behind]);
     });
 
     it('is named, but stops no actor, if it returns after the format has been raised', async () => {
