@@ -97,6 +97,8 @@ export interface Host extends AsyncDisposable {
    * was attempted yet.
    */
   whyDown?(node: string): string | undefined;
+  /** Returns the address of a node. Undefined unless the host starts a process for each node. */
+  addressOf?(node: string): string | undefined;
   /** Opens the nodes' storage, which determines {@link nodes}. {@link start} calls this automatically. */
   open(): Promise<void>;
   /**
@@ -161,7 +163,7 @@ export interface Host extends AsyncDisposable {
    * trace records are delivered first.
    */
   actors(node: string, selection?: ActorSelection): Promise<readonly ActorView[] | undefined>;
-  /** Runs a probe on the thread of a node. Resolves with undefined unless the node is running in this process. */
+  /** Runs a probe on the thread of a node. Resolves with undefined unless this host runs the node. */
   probe?(node: string, probe: ProbeReference): Promise<unknown>;
   /**
    * Sets the listener for the inspection events of all actors on all nodes. Pass undefined to stop

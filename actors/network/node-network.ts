@@ -145,6 +145,12 @@ export class NodeNetwork {
     return [...this.#peers.values()].filter(({ dialer }) => dialer.isUp).length;
   }
 
+  /** For each peer that is not connected, the reason. */
+  get unreached(): Record<string, string> {
+    const down = [...this.#peers.values()].filter(({ dialer }) => !dialer.isUp);
+    return Object.fromEntries(down.map(({ name, dialer }) => [name, dialer.failure ?? 'no response']));
+  }
+
   /** Whether a frame to or from a running peer would still be lost. */
   get isConnecting(): boolean {
     return [...this.#peers.values()].some(({ isConnecting }) => isConnecting);

@@ -4,13 +4,15 @@ import { resolve } from 'node:path';
 import { realClock } from '../../actors/platform/real-time.ts';
 import { makeFolder } from '../../actors/storage/folder/files.ts';
 import type { JournalKind } from '../../actors/storage/memory.ts';
-import { startProgramLocally } from '../cluster/create-on-hosts.ts';
+import { startProgramOn } from '../cluster/create-on-hosts.ts';
 import type { Members } from '../cluster/network/network-options.ts';
 import { connectProgram } from '../cluster/programs/connect-program.ts';
 import type { ProgramCluster } from '../cluster/programs/program-cluster.ts';
+import type { Testbed } from '../cluster/testbed/testbed.ts';
 import { EXIT_OK, interruptible, UsageError } from '../support/exit-status.ts';
-import { temporaryFolder } from '../support/temporary-folder.ts';
+import { type TemporaryFolder, temporaryFolder } from '../support/temporary-folder.ts';
 import { drawPlot } from '../tools/bench/plot.ts';
+import { FaultScript } from '../tools/bench/programs/fault-script.ts';
 import type { ProgramResults } from '../tools/bench/programs/program-bench.ts';
 import { ProgramBench } from '../tools/bench/programs/program-bench.ts';
 import type { History } from '../tools/checks/history.ts';
@@ -29,18 +31,22 @@ import {
 } from '../tools/simulation/own-protocol/load-protocol.ts';
 import { BadProtocolError } from '../tools/simulation/own-protocol/mistakes.ts';
 import { CLIENTS_DEFAULT } from '../tools/simulation/protocols/experiment-defaults.ts';
+import { nameOfInput, readInput } from './input.ts';
 import type { NetworkArguments } from './network-arguments.ts';
 import { networkOptionsOf } from './network-arguments.ts';
-import { drawRates } from './output/bench-tables.ts';
+import { drawFaults, drawRates } from './output/bench-tables.ts';
 import { drawFindings, findingsReport, STATUS_BY_VERDICT } from './output/findings-report.ts';
 import { ProgressBar } from './output/progress-bar.ts';
 import { messageWithCode } from './output/service-log.ts';
 import { writeError, writeOut } from './output/streams.ts';
+import { nodesOn } from './testbed-arguments.ts';
 
 export interface ModuleBenchArguments extends NetworkArguments {
   readonly connect?: Members | readonly string[];
   readonly nodes?: number;
   readonly hosts?: number;
+  readonly testbed?: Testbed | undefined;
+  readonly faults?: string;
   readonly journal: JournalKind;
   readonly data?: string;
   readonly inFlight?: readonly number[];
@@ -51,9 +57,10 @@ export interface ModuleBenchArguments extends NetworkArguments {
   readonly json: boolean;
 }
 
-const NETWORK_FLAGS = ['--cluster', '--tls', '--insecure', '--nats', '--nats-credentials'];
-const LOCAL_FLAGS = ['--nodes', '--hosts', '--journal', '--data'];
-const MODULE_FLAGS = ['--connect', '--time-limit', ...NETWORK_FLAGS];
+const TLS_FLAGS = ['--tls', '--insecure'];
+const NETWORK_FLAGS = ['--cluster', '--nats', '--nats-credentials'];
+const PLACEMENT_FLAGS = ['--nodes', '--hosts', '--on', '--via', '--journal', '--data'];
+const MODULE_FLAGS = ['--connect', '--faults', '--time-limit', ...NETWORK_FLAGS];
 const COMMON_FLAGS = [
   '--protocol',
   '--in-flight',
@@ -61,7 +68,8 @@ const COMMON_FLAGS = [
   '--rounds',
   '--plot',
   '--json',
-  ...LOCAL_FLAGS,
+  ...PLACEMENT_FLAGS,
+  ...TLS_FLAGS,
 ];
 
 /** @throws UsageError if one of the given flags would have no effect. */
@@ -70,6 +78,10 @@ export function checkBenchFlags(given: readonly string[], isModule: boolean): vo
     const flag = given.find((name) => flags.includes(name));
     if (flag !== undefined) throw new UsageError(`${flag} ${reason}`);
   };
+  if (!given.includes('--on')) {
+    reject(['--via'], 'requires --on, which lists the hosts');
+    if (!given.includes('--connect')) reject(TLS_FLAGS, 'requires --connect or --on');
+  }
   if (!isModule) {
     reject(MODULE_FLAGS, 'requires a module as --protocol');
     return;
@@ -77,8 +89,19 @@ export function checkBenchFlags(given: readonly string[], isModule: boolean): vo
   const others = given.filter((flag) => !COMMON_FLAGS.includes(flag) && !MODULE_FLAGS.includes(flag));
   reject(others, 'applies only to the built-in protocols. A module has its own workload');
   if (given.includes('--connect'))
-    reject(LOCAL_FLAGS, 'cannot be combined with --connect, which uses running nodes');
+    reject([...PLACEMENT_FLAGS, '--faults'], 'cannot be combined with --connect, which uses running nodes');
   else reject(NETWORK_FLAGS, 'requires --connect');
+}
+
+/** Creates a temporary folder on the disk to measure. On a testbed, each watchdog does that instead. */
+export async function benchFolderOf({
+  data,
+  testbed,
+}: Pick<ModuleBenchArguments, 'data' | 'testbed'>): Promise<TemporaryFolder | undefined> {
+  if (testbed !== undefined) return undefined;
+  const disk = resolve(data ?? tmpdir());
+  makeFolder(disk);
+  return temporaryFolder(disk);
 }
 
 /** `synod bench` for a user's protocol: measures its workload, and then checks the history. Returns the exit status. */
@@ -90,8 +113,12 @@ export async function benchModule(url: string, options: ModuleBenchArguments): P
     return EXIT_OK;
   });
   if (status !== EXIT_OK || results === undefined) return status;
-  const { rows, notes, history } = results;
-  writeOut(options.json ? rows.map((row) => `${JSON.stringify(row)}\n`).join('') : drawRates(rows));
+  const { rows, faultRows, notes, history } = results;
+  writeOut(
+    options.json
+      ? [...rows, ...faultRows].map((row) => `${JSON.stringify(row)}\n`).join('')
+      : drawRates(rows) + drawFaults(faultRows),
+  );
   for (const line of notes) note(line);
   // The check blocks the thread, so Ctrl-C stops it only while no handler is installed.
   const verdictStatus = definition.model === undefined ? EXIT_OK : check(history, definition.model, options);
@@ -106,27 +133,40 @@ async function measure(
 ): Promise<ProgramResults> {
   const { clients = CLIENTS_DEFAULT } = definition;
   const { inFlight = [clients], seconds, rounds } = options;
-  const disk = resolve(options.data ?? tmpdir());
-  makeFolder(disk);
-  await using folder = await temporaryFolder(disk);
-  await using cluster = await openCluster(definition, options, folder.path, signal);
+  const nodes = options.nodes ?? options.hosts ?? nodesOn(options.testbed, defaultSizeOf(definition));
+  const faults =
+    options.faults === undefined
+      ? undefined
+      : new FaultScript(nameOfInput(options.faults), await readInput(options.faults), nodes);
+  await using folder = await benchFolderOf(options);
+  await using cluster = await openCluster(definition, { ...options, nodes }, folder?.path, signal);
   note(`measuring ${definition.name} on ${cluster.nodes.length} nodes`);
   using bar = new ProgressBar();
   const progress = (activity: string, done: number): void => bar.update(done, activity);
-  return await new ProgramBench(definition, cluster, { inFlight, seconds, rounds, signal, progress }).run();
+  return await new ProgramBench(definition, cluster, {
+    inFlight,
+    seconds,
+    rounds,
+    faults,
+    signal,
+    progress,
+  }).run();
 }
 
 async function openCluster(
   definition: ProtocolDefinition,
-  options: ModuleBenchArguments,
-  dataDir: string,
+  options: ModuleBenchArguments & { readonly nodes: number },
+  dataDir: string | undefined,
   signal: AbortSignal,
 ): Promise<ProgramCluster> {
-  const { connect: members, hosts, nodes = hosts ?? defaultSizeOf(definition), journal } = options;
+  const { connect: members, hosts, testbed, nodes, journal } = options;
   const warn = (error: Error): void => note(messageWithCode(error));
   if (members === undefined) {
     const placement = clusterOptionsIn({ dataDir, journal, warn });
-    return startProgramLocally({ ...programOf(definition), nodes, ...placement }, hosts !== undefined);
+    return startProgramOn(
+      { hosts: testbed ?? hosts !== undefined, signal },
+      { ...programOf(definition), nodes, ...placement },
+    );
   }
   using aborted = rejectOnAbort(signal);
   const connecting = connectProgram({

@@ -100,6 +100,11 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, ListedCommand>>>> 
       ],
       load: async () => (await import('./commands/status-command.ts')).statusCommand,
     },
+    watchdog: {
+      summary: 'Run the nodes of a host for --on, which starts it',
+      example: ['# prints its version, and ends with its input', 'echo | npx synod watchdog'],
+      load: async () => (await import('./commands/watchdog-command.ts')).watchdogCommand,
+    },
   },
   'Keep data': {
     backup: {

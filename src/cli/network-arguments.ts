@@ -15,11 +15,15 @@ export interface NetworkArguments {
   readonly natsCredentials?: string;
 }
 
-export function withNetworkOptions(command: Command): Command {
+export function withTlsOptions(command: Command): Command {
   return command
-    .option('--cluster <name>', 'cluster name, to distinguish several clusters (default: synod)')
     .option('--tls <folder>', 'folder that contains ca.pem, cert.pem and key.pem')
-    .option('--insecure', 'allow connections between machines without TLS')
+    .option('--insecure', 'allow connections between machines without TLS');
+}
+
+export function withNetworkOptions(command: Command): Command {
+  command.option('--cluster <name>', 'cluster name, to distinguish several clusters (default: synod)');
+  return withTlsOptions(command)
     .option(
       '--nats <servers>',
       'connect through NATS (nats://host:4222); list nodes by id, without addresses',

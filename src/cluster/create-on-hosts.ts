@@ -1,36 +1,64 @@
 import { protocolOfProgram } from '../../actors/core/user-programs.ts';
-import { ProcessHost } from '../../actors/hosts/processes/process-host.ts';
-import { type createCluster, createWith } from './create-cluster.ts';
+import { ProcessHost, type ProcessHostOptions } from '../../actors/hosts/processes/process-host.ts';
+import { createCluster, createWith } from './create-cluster.ts';
+import { transportOf } from './network/network-options.ts';
 import type { ProgramCluster } from './programs/program-cluster.ts';
-import type { StartProgramOptions } from './programs/start-program.ts';
-import { startProgramWith, storedNameOf } from './programs/start-program.ts';
+import { type StartProgramOptions, startProgramWith, storedNameOf } from './programs/start-program.ts';
 import { groupOptionsOf, type StartNodes, startOnThreads } from './start-on-threads.ts';
+import type { Testbed } from './testbed/testbed.ts';
+import { WatchdogLauncher } from './testbed/watchdog-launcher.ts';
 
-/**
- * Creates a cluster like `createCluster`, but runs each node in its own local process, as if on a separate
- * machine. Requires `dataDir`, and does not support `trace`.
- */
-export const createOnHosts = ((options: Parameters<typeof createWith>[1]) =>
-  createWith(startInProcesses, options, true)) as typeof createCluster;
+/** Where the nodes of a cluster run. */
+export interface Hosting {
+  /**
+   * Gives each node a process instead of a thread: on this machine if true, or on those of a testbed. Processes support
+   * neither a trace nor journals in memory. A testbed has its own temporary folders, and ignores `dataDir`.
+   */
+  readonly hosts?: boolean | Testbed | undefined;
+  /** Interrupts the start of processes. */
+  readonly signal?: AbortSignal | undefined;
+}
 
-/** Starts all nodes of a user's program on this machine: on threads, or with `hosts` in a process each. */
-export function startProgramLocally(options: StartProgramOptions, hosts = false): Promise<ProgramCluster> {
-  if (hosts) return startProgramWith(startInProcesses, options, protocolOfProgram(options.name));
+/** Returns a function like `createCluster`, whose nodes run in the given place. */
+export function creatorOn(hosting: Hosting): typeof createCluster {
+  if (!hosting.hosts) return createCluster;
+  return ((options: Parameters<typeof createWith>[1]) =>
+    createWith(inProcesses(hosting), options, true)) as typeof createCluster;
+}
+
+/** Starts all nodes of a user's program in the given place. */
+export function startProgramOn(hosting: Hosting, options: StartProgramOptions): Promise<ProgramCluster> {
+  if (hosting.hosts) return startProgramWith(inProcesses(hosting), options, protocolOfProgram(options.name));
   return startProgramWith(startOnThreads, options, storedNameOf(options.name));
 }
 
-const startInProcesses: StartNodes = async (
-  { nodes, program, protocol, flushesItself, events, threads },
-  makeGroup,
-  start,
-) => {
-  const host = new ProcessHost({ nodes, program, protocol, flushesItself, dataDir: threads.dataDir! });
-  const group = makeGroup(host, groupOptionsOf(events), async () => {});
-  try {
-    await start(group);
-  } catch (error) {
-    await group[Symbol.asyncDispose]();
-    throw error;
-  }
-  return group;
-};
+/** Creates a host whose nodes run under watchdogs. Without a testbed, they run on this machine. */
+export function createProcessHost(
+  options: Omit<ProcessHostOptions, 'launcher' | 'transport'>,
+  { dataDir, testbed }: { readonly dataDir?: string | undefined; readonly testbed?: Testbed },
+): ProcessHost {
+  const transport = transportOf(testbed?.network ?? {}, []);
+  const { tlsFolder } = transport;
+  const launcher = new WatchdogLauncher({ testbed, dataDir, tlsFolder, module: options.program.module });
+  return new ProcessHost({ ...options, launcher, transport });
+}
+
+function inProcesses({ hosts, signal }: Hosting): StartNodes {
+  return async ({ nodes, program, protocol, flushesItself, events, threads }, makeGroup, start) => {
+    signal?.throwIfAborted();
+    const place = typeof hosts === 'object' ? { testbed: hosts } : { dataDir: threads.dataDir };
+    const host = createProcessHost({ nodes, program, protocol, flushesItself }, place);
+    const group = makeGroup(host, groupOptionsOf(events), async () => {});
+    const interrupt = (): void => void group.close();
+    signal?.addEventListener('abort', interrupt);
+    try {
+      await start(group);
+      return group;
+    } catch (error) {
+      await group.close();
+      throw error;
+    } finally {
+      signal?.removeEventListener('abort', interrupt);
+    }
+  };
+}

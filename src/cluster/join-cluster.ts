@@ -1,12 +1,13 @@
 import { assertNotOnNodeThread } from '../../actors/hosts/threads/nodes/nested-host.ts';
 import { required, text } from '../../actors/support/options.ts';
+import { BadOptionError } from '../errors.ts';
 import { type AnyCluster, clusterOf } from './any-cluster.ts';
 import type { Cluster } from './cluster.ts';
 import { checkMemberOptions } from './cluster-options.ts';
 import { planOf } from './cluster-plan.ts';
 import type { CreateClusterOptions, CreateEventualClusterOptions } from './create-cluster.ts';
 import type { EventualCluster } from './eventual/eventual-cluster.ts';
-import type { ProtocolName } from './protocols.ts';
+import { PROTOCOLS, type ProtocolName } from './protocols.ts';
 import {
   initialMembersOf,
   type LogMemberPlace,
@@ -33,6 +34,13 @@ export interface JoinClusterOptions<Name extends ProtocolName = ProtocolName>
     MemberOptions,
     LogMemberPlace {}
 
+/** Options for {@link joinCluster} with a replicated log that is not persistent. */
+export interface JoinInMemoryOptions<Name extends ProtocolName = ProtocolName>
+  extends Omit<JoinClusterOptions<Name>, 'dataDir'> {
+  /** Keeps all of the node's data in memory. The cluster needs at least three members. */
+  readonly journal: 'memory';
+}
+
 /** Options for {@link joinCluster} with two-phase commit. */
 export interface JoinTransactionClusterOptions
   extends Omit<CreateTransactionClusterOptions, SingleProcessOption>,
@@ -43,7 +51,11 @@ export interface JoinEventualClusterOptions
   extends Omit<CreateEventualClusterOptions, SingleProcessOption>,
     MemberOptions {}
 
-type AnyJoinOptions = JoinClusterOptions | JoinTransactionClusterOptions | JoinEventualClusterOptions;
+type AnyJoinOptions =
+  | JoinClusterOptions
+  | JoinInMemoryOptions
+  | JoinTransactionClusterOptions
+  | JoinEventualClusterOptions;
 
 /**
  * Runs one node of a two-phase commit cluster in this process, and connects it to the other nodes. Resolves when
@@ -72,6 +84,13 @@ export function joinCluster(options: JoinTransactionClusterOptions): Promise<Tra
  */
 export function joinCluster(options: JoinEventualClusterOptions): Promise<EventualCluster>;
 /**
+ * Runs one node of a Raft or Multi-Paxos cluster in this process, without a data folder. After each restart, the other
+ * nodes repair it, as if it had lost its disk. Stopping a majority can lose all data. A new cluster waits for all members.
+ *
+ * @throws BadOptionError if `dataDir` is set, or if there are fewer than three members.
+ */
+export function joinCluster<Name extends ProtocolName>(options: JoinInMemoryOptions<Name>): Promise<Cluster>;
+/**
  * Runs one node of a Raft or Multi-Paxos cluster in this process, and connects it to the other nodes. Resolves
  * when the cluster has a majority and a leader. By default, the call waits indefinitely. If it fails, the node is
  * stopped before the promise rejects.
@@ -95,17 +114,40 @@ export function joinCluster(options: JoinEventualClusterOptions): Promise<Eventu
 export function joinCluster<Name extends ProtocolName>(options: JoinClusterOptions<Name>): Promise<Cluster>;
 export async function joinCluster(options: AnyJoinOptions): Promise<AnyCluster> {
   assertNotOnNodeThread();
+  const isInMemory = (options as Partial<JoinInMemoryOptions> | undefined)?.journal === 'memory';
   checkMemberOptions(options, {
     ...memberRules(options),
-    dataDir: required(text),
+    journal: THREAD_RULES.journal,
+    dataDir: isInMemory ? text : required(text),
     journalBytesMax: THREAD_RULES.journalBytesMax,
     memoryMbMax: THREAD_RULES.memoryMbMax,
     loadingMsMax: THREAD_RULES.loadingMsMax,
   });
+  const obstacle = isInMemory ? obstacleToMemory(options) : undefined;
+  if (obstacle !== undefined)
+    throw new BadOptionError('journal', 'memory', '', `journal: 'memory' ${obstacle}`);
   return startMember(options, (all) => {
     // Only a replicated log leaves a joining node out of its initial members.
     const isLog = options.protocol !== '2pc' && options.protocol !== 'eventual';
     const plan = planOf(options, isLog ? initialMembersOf(all, options) : all, true);
     return { ...plan, make: (host, group, afterwards) => clusterOf(plan.protocol, host, group, afterwards) };
   });
+}
+
+/** With fewer members, those that remain after a restart are no majority. */
+const MEMORY_MEMBERS_MIN = 3;
+
+/** Returns why a node cannot keep its journal in memory. The text follows the name of the option. */
+export function obstacleToMemory(node: {
+  readonly protocol: string;
+  readonly members: MemberPlace['members'];
+  readonly dataDir?: string | undefined;
+}): string | undefined {
+  if (node.dataDir !== undefined)
+    return 'cannot be combined with a data folder, because the node stores nothing';
+  if (!Object.hasOwn(PROTOCOLS, node.protocol))
+    return 'requires the protocol raft or paxos, because no other protocol can repair a node that has lost its journal';
+  if (Object.keys(node.members).length < MEMORY_MEMBERS_MIN)
+    return 'requires at least three members, because a majority must stay up to repair a node that restarts';
+  return undefined;
 }

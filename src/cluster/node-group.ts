@@ -185,6 +185,16 @@ export abstract class NodeGroup implements AsyncDisposable {
     return group.isOwn(String(node));
   }
 
+  /** Not for direct use. Returns whether the group has started a process for each node. */
+  static hasProcesses(group: NodeGroup): boolean {
+    return group.host.addressOf !== undefined;
+  }
+
+  /** Not for direct use. Returns the address of a node for which the group has started a process. */
+  static addressOf(group: NodeGroup, node: number): string | undefined {
+    return group.host.addressOf?.(String(node));
+  }
+
   /** Not for direct use. Returns the cut links, and the running nodes that have lost their journals. */
   static faultsOf(group: NodeGroup): { cut: Topology['cut']; nonVoting: readonly string[] } {
     return { cut: group.topology.cut, nonVoting: group.gateway.outages.voters?.nonVoting ?? [] };
@@ -461,6 +471,8 @@ export abstract class NodeGroup implements AsyncDisposable {
       return new Map();
     } catch (error) {
       if (isSynodError(error) && SAME_ON_ALL.has(error.code)) throw error;
+      // An experiment in processes must not begin with a node missing, because its machine is set up wrongly.
+      if (NodeGroup.hasProcesses(this)) throw error;
       if (this.host.own !== undefined) return new Map(names.map((name) => [name, error as Error]));
     }
     const started = await Promise.allSettled(

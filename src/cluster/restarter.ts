@@ -26,6 +26,9 @@ const PERMANENT: ReadonlySet<string> = new Set([
   'SYNOD_WRONG_FOLDER',
 ]);
 
+/** After these errors, not even one restart is worth trying. */
+const FINAL: ReadonlySet<string> = new Set(['SYNOD_HOST_LOST', 'SYNOD_NODE_REMOVED']);
+
 /** A full disk clears up whenever space is freed, so it does not count towards the restart limit. */
 const TEMPORARY = 'SYNOD_DISK_FULL';
 
@@ -116,8 +119,7 @@ export class Restarter {
     const code = isSynodError(error) ? error.code : undefined;
     if (code !== TEMPORARY) this.#failures += 1;
     const hasFailedTooOften = this.#failures > restartsMax;
-    const isPermanent =
-      code === 'SYNOD_NODE_REMOVED' || (!this.#isEnding && code !== undefined && PERMANENT.has(code));
+    const isPermanent = code !== undefined && (FINAL.has(code) || (!this.#isEnding && PERMANENT.has(code)));
     if (hasFailedTooOften || isPermanent) this.#watchdog.send({ type: 'stop' });
     const reported = hasFailedTooOften ? new StaysDownError(name, this.#failures, error) : error;
     if (hasFailedTooOften || isPermanent) this.#finalError = reported;

@@ -3,6 +3,7 @@ import type { ProgramReference } from '../../actors/core/program.ts';
 import { clientsOfThisProcess, MemberHost } from '../../actors/hosts/members/member-host.ts';
 import { memberThreadOptions } from '../../actors/hosts/members/member-threads.ts';
 import { ThreadHost } from '../../actors/hosts/threads/thread-host.ts';
+import { NotPersistentError } from '../../actors/network/identity/errors.ts';
 import { type MemberPolicy, OPEN_POLICY } from '../../actors/network/identity/member-list.ts';
 import { parseAddress } from '../../actors/network/tls/credentials.ts';
 import { openTransport } from '../../actors/network/transports/open-transport.ts';
@@ -89,8 +90,8 @@ type Limits = Pick<ThreadOptions, 'journalBytesMax' | 'memoryMbMax' | 'loadingMs
 type StartOptions = LogMemberPlace &
   Limits &
   GroupOptions['events'] & {
-    /** The node's data folder. */
-    readonly dataDir: string;
+    /** The node's data folder. Without it, the journal is in memory. */
+    readonly dataDir?: string;
   };
 
 /** The program that a node runs, and a factory for the cluster object that the caller receives. */
@@ -134,8 +135,9 @@ export async function startMember<Group extends AnyCluster>(
   const { protocol, program, flushesItself, make } = memberOf(Object.keys(addresses));
   const joins = options.joins === true;
   const network = { cluster, protocol, policy: policyOf(protocol), joins, listen, addresses, transport };
+  const storage = dataDir === undefined ? { journal: 'memory' as const } : { dataDir };
   const threads = new ThreadHost(
-    memberThreadOptions(name, { program, dataDir, flushesItself, clients, network, ...limitsOf(options) }),
+    memberThreadOptions(name, { program, flushesItself, clients, network, ...storage, ...limitsOf(options) }),
   );
   const host = new MemberHost({
     cluster,
@@ -152,6 +154,7 @@ export async function startMember<Group extends AnyCluster>(
     if (warning.code === 'SYNOD_WAITING') lastWait = warning;
     group.onWarning?.(warning);
   };
+  if (dataDir === undefined) onWarning(new NotPersistentError(name));
   const member = make(host, { ...group, onWarning }, async () => {});
   const monitoring = NodeGroup.monitoringOf(member);
   const watched = {

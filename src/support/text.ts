@@ -53,6 +53,11 @@ export function shortened(text: string, lengthMax: number): string {
 /** Quotes an argument for the shell of this platform, if necessary. */
 export function shellQuoted(argument: string): string {
   if (process.platform === 'win32') return /[\s&()^;,']/.test(argument) ? `"${argument}"` : argument;
+  return posixQuoted(argument);
+}
+
+/** Quotes an argument for `sh`, on any platform. */
+export function posixQuoted(argument: string): string {
   return /^[\w%+,./:=@-]+$/.test(argument) ? argument : `'${argument.replaceAll("'", `'\\''`)}'`;
 }
 

@@ -41,6 +41,7 @@ const PROGRAMS: Readonly<Record<string, RegExp>> = {
   pgbouncer: /\bstartPgBouncer\(this/,
   promtool: /'promtool'/,
   'qemu-aarch64': /'node-arm64'/,
+  sshd: /\bneedsSshHosts\(this/,
 };
 
 /** The text by which a test starts real threads, processes, sockets or timers. */

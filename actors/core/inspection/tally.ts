@@ -19,6 +19,8 @@ export interface NodeTraffic {
   readonly answers: number;
   /** The number of currently connected nodes in other processes. */
   readonly peers: number;
+  /** For each known node in another process that is not connected, the reason. */
+  readonly unreached?: Readonly<Record<string, string>> | undefined;
   /** The number of frames dropped because the queue for their receiver was full. */
   readonly framesLost: number;
 }

@@ -4,10 +4,7 @@ import { isSynodError } from '../../support/errors.ts';
 import type { ThreadHostOptions } from '../threads/thread-host-options.ts';
 
 /** Options for a node whose peers run in other processes. */
-type MemberThreadOptions = Omit<
-  ThreadHostOptions,
-  'nodes' | 'identity' | 'damaged' | 'journal' | 'network' | 'trace'
-> & {
+type MemberThreadOptions = Omit<ThreadHostOptions, 'nodes' | 'identity' | 'damaged' | 'network' | 'trace'> & {
   readonly network: NonNullable<ThreadHostOptions['network']>;
 };
 

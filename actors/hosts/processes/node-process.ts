@@ -1,8 +1,10 @@
-// The entry point of a node's child process. A ProcessHost starts it and controls it over the IPC channel.
+// The entry point of a node's child process. A watchdog starts it, and relays the messages of a ProcessHost over the IPC channel.
+
 import { packError } from '../../platform/thread-errors.ts';
 import { deferred } from '../../platform/worker-threads.ts';
 import { ThreadHost } from '../threads/thread-host.ts';
-import type { FromNodeProcess, NodeProcessTask, ToNodeProcess } from './process-messages.ts';
+import type { ThreadHostOptions } from '../threads/thread-host-options.ts';
+import type { FromNodeProcess, ToNodeProcess } from './process-messages.ts';
 
 const allLoaded = deferred();
 let host: ThreadHost | undefined;
@@ -12,12 +14,12 @@ process.on('message', (message: ToNodeProcess) => {
   else if (message.type === 'go') allLoaded.resolve();
   else void call(message);
 });
-// The parent process has exited.
-process.on('disconnect', () => process.exit());
+// The watchdog has exited. A normal exit would wait for a thread that is blocked in a system call.
+process.on('disconnect', () => process.kill(process.pid, 'SIGKILL'));
 // Ctrl-C reaches every process in the terminal's group. Leave the decision to the host.
 process.on('SIGINT', () => {});
 
-function open(task: NodeProcessTask): ThreadHost {
+function open(task: ThreadHostOptions): ThreadHost {
   const threads = new ThreadHost({
     ...task,
     mayRun: () => {

@@ -1,39 +1,36 @@
-import { rm } from 'node:fs/promises';
-import { join } from 'node:path';
 import type { Envelope } from '../../core/address.ts';
 import { CLIENTS, type Host, type HostHandlers, type LinkDirection } from '../../core/host.ts';
+import type { ProbeReference } from '../../core/inspection/probe.ts';
 import type { NodeTally } from '../../core/inspection/tally.ts';
+import type { TraceRecord } from '../../core/inspection/trace.ts';
 import type { ActorSelection, ActorView, NodeResponses } from '../../core/inspection/views.ts';
-import type { ProgramReference } from '../../core/program.ts';
-import { type Clock, type Random, seededRandom } from '../../core/world.ts';
+import { type Clock, pause, type Random, seededRandom } from '../../core/world.ts';
 import { OPEN_POLICY } from '../../network/identity/member-list.ts';
-import { openTransport } from '../../network/transports/open-transport.ts';
-import { freshSeed, realClock } from '../../platform/real-time.ts';
+import { openTransport, type TransportSettings } from '../../network/transports/open-transport.ts';
+import { freshId, freshSeed, realClock } from '../../platform/real-time.ts';
 import { type Deferred, deferred } from '../../platform/worker-threads.ts';
 import { BadOptionError, ClosedError, isSynodError, NoSuchNodeError } from '../../support/errors.ts';
 import { clientsOfThisProcess } from '../members/member-host.ts';
-import { memberThreadOptions } from '../members/member-threads.ts';
 import { RemoteNodes } from '../members/remote-nodes.ts';
+import { brokenLinks, linkEventsOf } from '../threads/host-trace.ts';
 import { LinkTable } from '../threads/links/link-table.ts';
 import type { ThreadHostOptions } from '../threads/thread-host-options.ts';
-import { freeAddress, releaseAddress } from './free-address.ts';
+import { type MissingConnection, startErrorAt, unreachedError } from './host-errors.ts';
+import type { Launcher, NodePlace } from './launcher.ts';
 import { ProcessIncarnation } from './process-incarnation.ts';
 import type { NodeCalls } from './process-messages.ts';
 
-export interface ProcessHostOptions
-  extends Pick<
-    ThreadHostOptions,
-    'nodes' | 'flushesItself' | 'journalBytesMax' | 'memoryMbMax' | 'loadingMsMax'
-  > {
-  readonly program: ProgramReference;
+export interface ProcessHostOptions extends Pick<ThreadHostOptions, 'nodes' | 'program' | 'flushesItself'> {
   /** The name of the nodes' protocol, which is recorded in their data folders. */
   readonly protocol: string;
-  /** The parent folder of the nodes' data folders. */
-  readonly dataDir: string;
+  /** The host closes it. */
+  readonly launcher: Launcher;
+  /** How the clients connect to the nodes. */
+  readonly transport: TransportSettings;
 }
 
-const CLUSTER = 'processes';
-const TCP = { kind: 'tcp' } as const;
+/** How long a node on another machine may stay unconnected. That exceeds one handshake, whose failure gives the reason. */
+const CONNECT = { msMax: 8000, pollMs: 20, responseMsMax: 1000 };
 /** A process that asks for a reserved port by its number still gets it, so startup is retried with new ports. */
 const ADDRESS_TRIES_MAX = 5;
 const NO_HANDLERS: HostHandlers = { receive: () => {}, ended: () => {}, warn: () => {} };
@@ -42,21 +39,28 @@ const NO_HANDLERS: HostHandlers = { receive: () => {}, ended: () => {}, warn: ()
 interface NodeEntry {
   readonly incarnation: ProcessIncarnation;
   readonly connected: Deferred<void>;
-  readonly disconnected: Deferred<void>;
+  disconnected: Deferred<void>;
+  /** Resolves when the handlers know of the incarnation's end. */
+  readonly reported: Promise<void>;
   isRunning: boolean;
 }
 
 /**
- * Runs each node in its own local process, as if on a separate machine: nodes communicate only over sockets,
- * and a killed node exits as with `kill -9`. The IPC channels carry only control messages, such as injected
- * faults.
+ * Runs each node in a process of its own, on this machine or on others. Nodes communicate only over sockets, and a
+ * killed node exits as with `kill -9`. The launcher carries only control messages, such as injected faults.
  */
 export class ProcessHost implements Host {
   readonly clock: Clock = realClock;
   readonly random: Random = seededRandom(freshSeed());
   readonly clients = clientsOfThisProcess();
   readonly #options: ProcessHostOptions;
-  readonly #addresses = new Map<string, string>();
+  /** Unique, so that the nodes reject those of another master that uses the same machines. */
+  readonly #cluster = `processes-${freshId()}`;
+  readonly #places = new Map<string, NodePlace>();
+  /** The nodes whose connections have worked once. A later outage is part of the experiment. */
+  readonly #proven = new Set<string>();
+  readonly #tracers = new Set<(record: TraceRecord) => void>();
+  #tlsError: Error | undefined;
   #members: readonly string[];
   #removed: readonly string[] = [];
   readonly #entries = new Map<string, NodeEntry>();
@@ -69,16 +73,16 @@ export class ProcessHost implements Host {
   #pendingKillAfters = 0;
   readonly #waiting: (() => void)[] = [];
   #handlers = NO_HANDLERS;
-  #isOpen = false;
+  #opening: Promise<void> | undefined;
   #isDisposed = false;
 
   constructor(options: ProcessHostOptions) {
     this.#options = options;
     this.#members = options.nodes;
-    const network = { cluster: CLUSTER, addresses: {}, clients: this.clients };
+    const network = { cluster: this.#cluster, addresses: {}, clients: this.clients };
     this.#remote = new RemoteNodes({ ...network, own: undefined }, this, () => ({
       receive: (envelopes, from) => this.#handlers.receive(envelopes, from),
-      started: (node) => this.#entries.get(node)?.connected.resolve(),
+      started: (node) => this.#noteConnected(this.#entries.get(node)),
       ended: (node) => this.#entries.get(node)?.disconnected.resolve(),
       warn: (error) => this.#handlers.warn(error),
     }));
@@ -96,9 +100,16 @@ export class ProcessHost implements Host {
     return this.#removed;
   }
 
-  async open(): Promise<void> {
-    if (!this.#isOpen) this.#remote.open(openTransport(TCP, this, (error) => this.#handlers.warn(error)));
-    this.#isOpen = true;
+  addressOf(node: string): string | undefined {
+    return this.#places.get(node)?.address;
+  }
+
+  open(): Promise<void> {
+    const { launcher, transport } = this.#options;
+    this.#opening ??= launcher
+      .open()
+      .then(() => this.#remote.open(openTransport(transport, this, this.#warn)));
+    return this.#opening;
   }
 
   async add(node: string): Promise<void> {
@@ -119,8 +130,9 @@ export class ProcessHost implements Host {
     this.#removed = [...this.#removed, node];
     this.#links.forget(node);
     this.#remote.forget(node);
-    this.#releaseAddresses([node]);
-    await rm(join(this.#options.dataDir, node), { recursive: true, force: true });
+    this.#places.delete(node);
+    this.#proven.delete(node);
+    await this.#options.launcher.remove(node);
   }
 
   async start(nodes: readonly string[]): Promise<void> {
@@ -134,7 +146,7 @@ export class ProcessHost implements Host {
       } catch (reason) {
         const isTaken = isSynodError(reason) && reason.code === 'SYNOD_ADDRESS';
         if (!isTaken || tries === ADDRESS_TRIES_MAX) throw reason;
-        this.#releaseAddresses(names);
+        for (const name of names) this.#places.delete(name);
       }
     }
   }
@@ -143,6 +155,12 @@ export class ProcessHost implements Host {
     const entry = this.#entries.get(node);
     await entry?.incarnation.kill();
     await this.#retire(node, entry);
+  }
+
+  async fail(node: string, cause: Error): Promise<void> {
+    const entry = this.#entries.get(node);
+    await this.#call(node, 'fail', node, cause);
+    await entry?.reported;
   }
 
   killAfter(node: string, count: number, types: readonly string[]): void {
@@ -166,6 +184,8 @@ export class ProcessHost implements Host {
       string,
     ];
     this.#links.change(sender, receiver, changes);
+    for (const event of linkEventsOf(from, to, changes, this.#links.direction(sender, receiver)))
+      for (const listener of this.#tracers) listener({ atMs: this.clock.now(), ...event });
     await Promise.all(
       [sender, receiver].map((end) => this.#call(end, 'changeLink', sender, receiver, changes)),
     );
@@ -193,49 +213,49 @@ export class ProcessHost implements Host {
     return this.#call(node, 'actors', node, selection);
   }
 
+  probe(node: string, probe: ProbeReference): Promise<unknown> {
+    return this.#call(node, 'probe', node, probe);
+  }
+
   /** Not supported: inspection needs a single clock, and a thread that sees all frames. */
   inspect(): void {}
 
-  /** Not supported, for the same reason as {@link inspect}. */
-  trace(): () => void {
-    return () => {};
+  /** Reports only the links, for the same reason as {@link inspect}. */
+  trace(listener: (record: TraceRecord) => void): () => void {
+    const nameOf = (end: string): string => (end === this.clients ? CLIENTS : end);
+    const links = this.#links.broken.map((link) => ({
+      ...link,
+      from: nameOf(link.from),
+      to: nameOf(link.to),
+    }));
+    for (const event of brokenLinks(links)) listener({ atMs: this.clock.now(), ...event });
+    this.#tracers.add(listener);
+    return () => this.#tracers.delete(listener);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#isDisposed = true;
-    await Promise.all(this.#members.map((node) => this.kill(node)));
+    const killed = this.#members.map((node) => this.kill(node));
+    await Promise.all([...killed, this.#options.launcher[Symbol.asyncDispose]()]);
     this.#remote.close();
-    this.#releaseAddresses(this.#members);
   }
 
-  #releaseAddresses(nodes: readonly string[]): void {
-    for (const [node, address] of this.#addresses)
-      if (nodes.includes(node)) {
-        releaseAddress(address);
-        this.#addresses.delete(node);
-      }
-  }
+  readonly #warn = (warning: Error): void => {
+    if (isSynodError(warning) && /^SYNOD_(?:CERTIFICATE|TLS)_/.test(warning.code)) this.#tlsError = warning;
+    this.#handlers.warn(warning);
+  };
 
   async #start(names: readonly string[]): Promise<void> {
     for (const name of this.#members)
-      if (!this.#addresses.has(name)) this.#addresses.set(name, await freeAddress());
-    if (this.#isDisposed) {
-      this.#releaseAddresses(this.#members);
-      throw new ClosedError('starting nodes');
-    }
+      if (!this.#places.has(name)) this.#places.set(name, await this.#options.launcher.place(name));
+    if (this.#isDisposed) throw new ClosedError('starting nodes');
     const entries = names.map((name) => this.#launch(name));
     try {
-      const running = entries.map(({ incarnation }) => incarnation.call('start', [incarnation.name]));
-      await Promise.race([
-        Promise.all(running),
-        Promise.all(entries.map(({ incarnation }) => incarnation.loaded)),
-      ]);
-      for (const { incarnation } of entries) incarnation.go();
-      await Promise.all(running);
-      for (const { incarnation, connected } of entries) {
-        this.#remote.reach(incarnation.name, this.#addresses.get(incarnation.name)!);
+      await this.#run(entries.map(({ incarnation }) => incarnation));
+      for (const name of names) this.#remote.reach(name, this.addressOf(name)!);
+      await this.#checkConnections(names.filter((name) => this.#places.get(name)!.host !== undefined));
+      for (const { incarnation, connected } of entries)
         await Promise.race([connected.promise, incarnation.ended]);
-      }
       const dead = entries.find(({ incarnation }) => incarnation.isOver);
       if (dead !== undefined) throw dead.incarnation.outcome.error;
       for (const entry of entries) entry.isRunning = true;
@@ -245,32 +265,85 @@ export class ProcessHost implements Host {
     }
   }
 
-  #launch(name: string): NodeEntry {
-    const { dataDir, protocol, nodes: _, ...options } = this.#options;
-    const addresses = Object.fromEntries(this.#addresses);
+  /** Lets the nodes run once all have loaded. */
+  async #run(incarnations: readonly ProcessIncarnation[]): Promise<void> {
+    const forAll = (work: (incarnation: ProcessIncarnation) => Promise<void>): Promise<unknown> =>
+      Promise.all(
+        incarnations.map((incarnation) => {
+          const place = this.#places.get(incarnation.name)!;
+          return work(incarnation).catch((error) => Promise.reject(startErrorAt(place, error)));
+        }),
+      );
+    const running = forAll((incarnation) => incarnation.call('start', [incarnation.name]));
+    await Promise.race([running, forAll(({ loaded }) => loaded)]);
+    for (const incarnation of incarnations) incarnation.go();
+    await running;
+  }
+
+  /**
+   * A blocked port would otherwise look like a partition that no command has caused.
+   * @throws HostPortError if a connection of these starting nodes stays missing.
+   */
+  async #checkConnections(names: readonly string[]): Promise<void> {
+    const untilMs = this.clock.now() + CONNECT.msMax;
+    for (;;) {
+      const missing = await this.#findMissingConnection(names.filter((name) => this.#entries.has(name)));
+      if (missing === undefined) break;
+      if (this.clock.now() > untilMs)
+        throw unreachedError(missing, this.#places.get(missing.to)!, this.#tlsError);
+      await pause(this.clock, CONNECT.pollMs);
+    }
+    for (const name of names) this.#proven.add(name);
+  }
+
+  async #findMissingConnection(names: readonly string[]): Promise<MissingConnection | undefined> {
+    const down = names.find((name) => !this.#remote.isUp(name));
+    if (down !== undefined)
+      return { from: 'the master', to: down, reason: this.#remote.whyDown(down) ?? 'no response' };
+    const added = names.filter((name) => !this.#proven.has(name));
+    if (added.length === 0) return undefined;
+    for (const node of [...this.#entries.keys()]) {
+      // A node whose thread is blocked does not respond.
+      const overdue = pause(this.clock, CONNECT.responseMsMax, false).then(() => undefined);
+      const traffic = await Promise.race([this.#call(node, 'traffic', node), overdue]);
+      const needed = added.includes(node) ? [...this.#entries.keys()] : added;
+      for (const [to, reason] of Object.entries(traffic?.unreached ?? {}))
+        if (needed.includes(to))
+          return { from: `node ${node} on ${this.#places.get(node)?.host}`, to, reason };
+    }
+    return undefined;
+  }
+
+  #launch(node: string): NodeEntry {
+    const { launcher, protocol, program, flushesItself } = this.#options;
     const network = {
-      cluster: CLUSTER,
+      cluster: this.#cluster,
       protocol,
       // This host manages the members itself.
       policy: OPEN_POLICY,
       joins: false,
-      listen: addresses[name]!,
-      addresses,
-      transport: TCP,
+      addresses: Object.fromEntries(Array.from(this.#places, ([name, { address }]) => [name, address])),
     };
-    const task = memberThreadOptions(name, {
-      ...options,
-      dataDir: join(dataDir, name),
-      clients: clientsOfThisProcess(),
-      network,
-    });
-    const incarnation = new ProcessIncarnation(task, (error) => this.#handlers.warn(error));
-    const entry = { incarnation, connected: deferred(), disconnected: deferred(), isRunning: false };
-    this.#entries.set(name, entry);
+    const task = { node, program, flushesItself, clients: clientsOfThisProcess(), network };
+    const incarnation = new ProcessIncarnation(launcher, task, this.#warn);
+    const entry: NodeEntry = {
+      incarnation,
+      connected: deferred(),
+      disconnected: deferred(),
+      reported: incarnation.ended.then(() => this.#noteEnded(entry)),
+      isRunning: false,
+    };
+    this.#entries.set(node, entry);
     for (const { from, to, direction } of this.#links.broken)
-      if (from === name || to === name) void incarnation.call('changeLink', from, to, direction);
-    void incarnation.ended.then(() => this.#noteEnded(entry));
+      if (from === node || to === node) void incarnation.call('changeLink', from, to, direction);
     return entry;
+  }
+
+  #noteConnected(entry: NodeEntry | undefined): void {
+    if (entry === undefined) return;
+    entry.connected.resolve();
+    // A real network can break a connection while its node keeps running.
+    entry.disconnected = deferred();
   }
 
   async #noteEnded(entry: NodeEntry): Promise<void> {
@@ -282,7 +355,7 @@ export class ProcessHost implements Host {
 
   /** Removes a stopped node once its connection has closed, at which point all its frames have arrived. */
   async #retire(name: string, entry: NodeEntry | undefined): Promise<void> {
-    if (entry?.isRunning) await entry.disconnected.promise;
+    if (entry?.isRunning && !entry.incarnation.isLost) await entry.disconnected.promise;
     if (this.#entries.get(name) === entry) this.#entries.delete(name);
   }
 

@@ -1,46 +1,52 @@
-import { type ChildProcess, fork } from 'node:child_process';
 import { unpackError } from '../../platform/thread-errors.ts';
-import { type Deferred, deferred, threadFile } from '../../platform/worker-threads.ts';
+import { type Deferred, deferred } from '../../platform/worker-threads.ts';
 import { NodeDiedError } from '../../support/errors.ts';
-import type { FromNodeProcess, NodeCalls, NodeProcessTask, ToNodeProcess } from './process-messages.ts';
+import type { Launcher, NodeProcess } from './launcher.ts';
+import type { FromNodeProcess, NodeCalls, NodeProcessTask } from './process-messages.ts';
 
-/** The host's handle to one incarnation of a node in a child process. */
+/** The host's handle to one incarnation of a node in a process of its own. */
 export class ProcessIncarnation {
   readonly name: string;
   /** Resolves when the program has loaded, or rejects if the process exits first. */
   readonly loaded: Promise<void>;
   /** Resolves when the process has exited. */
   readonly ended: Promise<void>;
-  readonly #child: ChildProcess;
+  readonly #process: NodeProcess;
   readonly #loaded = deferred();
   readonly #calls = new Map<number, Deferred<unknown>>();
   readonly #warn: (error: Error) => void;
   #requests = 0;
   #wasKilled = false;
   #isOver = false;
-  /** The reason that the node reported when it stopped on its own. */
+  #isLost = false;
+  /** Why the node has stopped. */
   #reason: { readonly error: Error | undefined } | undefined;
 
-  constructor(task: NodeProcessTask, warn: (error: Error) => void) {
-    this.name = task.nodes[0]!;
+  constructor(launcher: Launcher, task: NodeProcessTask, warn: (error: Error) => void) {
+    const ended = deferred();
+    this.name = task.node;
     this.loaded = this.#loaded.promise;
+    this.ended = ended.promise;
     this.#warn = warn;
-    this.#child = fork(threadFile('node-process', import.meta.url), {
-      serialization: 'advanced',
-      stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
-    });
-    this.#child.on('message', (message: FromNodeProcess) => this.#receive(message));
-    // The process could not be spawned, or no longer accepts messages. A `close` event follows.
-    this.#child.on('error', (error) => {
+    const end = (error: Error): void => {
       this.#reason ??= { error };
+      this.#isOver = true;
+      this.#failCalls();
+      ended.resolve();
+    };
+    this.#process = launcher.launch(task, {
+      receive: (message) => this.#receive(message),
+      exited: (how) => end(new NodeDiedError(this.name, `its process ${how}`)),
+      lost: (error) => {
+        this.#isLost = true;
+        end(error);
+      },
     });
-    this.ended = new Promise((resolve) => {
-      this.#child.once('close', () => {
-        this.#end();
-        resolve();
-      });
-    });
-    this.#send({ type: 'task', task });
+  }
+
+  /** Whether the node's machine is out of reach, so that its process may still be running. */
+  get isLost(): boolean {
+    return this.#isLost;
   }
 
   get isOver(): boolean {
@@ -52,16 +58,15 @@ export class ProcessIncarnation {
    * {@link Host.killAfter}.
    */
   get outcome(): { readonly wasKilled: boolean; readonly error: Error | undefined } {
-    const lost = new NodeDiedError(this.name, new Error('its process was killed externally'));
-    return { wasKilled: this.#wasKilled, error: this.#reason === undefined ? lost : this.#reason.error };
+    return { wasKilled: this.#wasKilled, error: this.#reason?.error };
   }
 
   go(): void {
-    this.#send({ type: 'go' });
+    this.#process.send({ type: 'go' });
   }
 
   /**
-   * Calls a method of the host in the child process. Rejects with the method's error, or with NodeDiedError
+   * Calls a method of the host in the node's process. Rejects with the method's error, or with NodeDiedError
    * if the process exits first.
    */
   call<Method extends keyof NodeCalls>(
@@ -72,20 +77,15 @@ export class ProcessIncarnation {
     const done = deferred<unknown>();
     this.#calls.set(request, done);
     if (this.#isOver) this.#failCalls();
-    else this.#send({ type: 'call', request, method, args });
+    else this.#process.send({ type: 'call', request, method, args });
     return done.promise as Promise<Awaited<ReturnType<NodeCalls[Method]>>>;
   }
 
   /** Kills the process with SIGKILL, and resolves when it has exited. */
   kill(): Promise<void> {
     this.#wasKilled = true;
-    this.#child.kill('SIGKILL');
+    this.#process.kill();
     return this.ended;
-  }
-
-  #send(message: ToNodeProcess): void {
-    // Send errors are ignored, because pending calls are rejected when the process exits.
-    if (this.#child.connected) this.#child.send(message, () => {});
   }
 
   #receive(message: FromNodeProcess): void {
@@ -110,11 +110,6 @@ export class ProcessIncarnation {
       default:
         message satisfies never;
     }
-  }
-
-  #end(): void {
-    this.#isOver = true;
-    this.#failCalls();
   }
 
   #failCalls(): void {

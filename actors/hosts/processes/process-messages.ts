@@ -1,16 +1,24 @@
-import type { Host } from '../../core/host.ts';
+import type { NetworkSettings } from '../../network/node-network.ts';
 import type { PackedError } from '../../platform/thread-errors.ts';
+import type { ThreadHost } from '../threads/thread-host.ts';
 import type { ThreadHostOptions } from '../threads/thread-host-options.ts';
 
-/** The startup options of a node's process, as plain data. */
-export type NodeProcessTask = Omit<ThreadHostOptions, 'trace' | 'mayRun'>;
+/** What a node runs, as plain data. Its machine adds the data folder, the certificates and the address to listen on. */
+export interface NodeProcessTask extends Pick<ThreadHostOptions, 'program' | 'flushesItself'> {
+  readonly node: string;
+  readonly clients: string;
+  readonly network: Omit<NetworkSettings, 'listen' | 'transport'>;
+}
 
 /** The methods that the host can call in a node's process. */
-export type NodeCalls = Pick<Host, 'start' | 'changeLink' | 'killAfter' | 'tally' | 'charts' | 'actors'>;
+export type NodeCalls = Pick<
+  ThreadHost,
+  'start' | 'fail' | 'traffic' | 'probe' | 'changeLink' | 'killAfter' | 'tally' | 'charts' | 'actors'
+>;
 
 /** Messages from the host to a node's process. */
 export type ToNodeProcess =
-  | { readonly type: 'task'; readonly task: NodeProcessTask }
+  | { readonly type: 'task'; readonly task: Omit<ThreadHostOptions, 'trace' | 'mayRun'> }
   /** All nodes that start together have loaded, so the node may run. */
   | { readonly type: 'go' }
   | {

@@ -93,7 +93,19 @@ function stateOf(node: string, actor: Address, after: unknown): NodeEvent {
   return { event: 'state', node, actor, on: 'xstate.init', before: null, after };
 }
 
-function brokenLinks(links: CurrentState['links']): NodeEvent[] {
+/** Returns the records of a change, after which the link has this direction. */
+export function linkEventsOf(
+  from: string,
+  to: string,
+  { connected, ...quality }: Partial<LinkDirection>,
+  { lossProbability, delayMs }: LinkDirection,
+): NodeEvent[] {
+  const events: NodeEvent[] = connected === undefined ? [] : [{ event: 'link', from, to, connected }];
+  if (Object.keys(quality).length > 0) events.push({ event: 'degrade', from, to, lossProbability, delayMs });
+  return events;
+}
+
+export function brokenLinks(links: CurrentState['links']): NodeEvent[] {
   return links.flatMap(({ from, to, direction: { connected, lossProbability, delayMs } }) => [
     ...(connected ? [] : [{ event: 'link', from, to, connected } as const]),
     ...(lossProbability + delayMs === 0

@@ -71,7 +71,7 @@ export interface ThreadHostOptions extends HostOptions {
   readonly preloadedWorker?: string;
   /** The name of this host's clients, if other processes also have clients. Defaults to {@link CLIENTS}. */
   readonly clients?: string;
-  /** How to reach nodes and clients in other processes. Applies to a host with a single node on disk. */
+  /** How to reach nodes and clients in other processes. Applies to a host with a single node. */
   readonly network?: NetworkSettings;
   /**
    * Called after the nodes have loaded. They run when the promise resolves, which lets them start together

@@ -29,7 +29,7 @@ import { BadOptionError, ClosedError, NodeDiedError, NoSuchNodeError } from '../
 import { isolatedCallback } from '../../support/isolated-callback.ts';
 import { checkOptions } from '../../support/options.ts';
 import { startRepairing } from '../members/member-threads.ts';
-import { HostTrace } from './host-trace.ts';
+import { HostTrace, linkEventsOf } from './host-trace.ts';
 import { Inbound } from './links/inbound.ts';
 import { createLink } from './links/link.ts';
 import { LinkTable } from './links/link-table.ts';
@@ -247,7 +247,8 @@ export class ThreadHost implements Host {
   async changeLink(from: string, to: string, changes: Partial<LinkDirection>): Promise<void> {
     this.#idlePause.end();
     this.#links.change(from, to, changes);
-    this.#traceLink(from, to, changes);
+    for (const event of linkEventsOf(from, to, changes, this.#links.direction(from, to)))
+      this.#trace?.add(event);
     if (to === CLIENTS) this.#arrivalsFrom(from).change(this.#links.direction(from, to));
     await Promise.all([this.#updateLinks([from], to), this.#updateLinks([to], from)]);
   }
@@ -547,8 +548,8 @@ export class ThreadHost implements Host {
 
   #membershipOf(name: string, damage: Error | undefined): NodeMembership | undefined {
     const { network, dataDir } = this.#options;
-    if (network === undefined || dataDir === undefined) return undefined;
-    const nodeFolder = join(resolve(dataDir), folderNameOf(name));
+    if (network === undefined) return undefined;
+    const nodeFolder = dataDir === undefined ? undefined : join(resolve(dataDir), folderNameOf(name));
     return { ...network, folder: this.#storage!.id, nodeFolder, damage: damage && packError(damage) };
   }
 
@@ -571,13 +572,6 @@ export class ThreadHost implements Host {
     this.#counts.set(node, incarnation);
     this.#crashes.delete(node);
     this.#trace?.add({ event: 'start', node, life: incarnation });
-  }
-
-  #traceLink(from: string, to: string, { connected, ...quality }: Partial<LinkDirection>): void {
-    if (connected !== undefined) this.#trace?.add({ event: 'link', from, to, connected });
-    if (Object.keys(quality).length === 0) return;
-    const { lossProbability, delayMs } = this.#links.direction(from, to);
-    this.#trace?.add({ event: 'degrade', from, to, lossProbability, delayMs });
   }
 
   /**

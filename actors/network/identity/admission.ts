@@ -36,6 +36,8 @@ export interface Candidate extends MemberList {
   readonly joins: boolean;
   /** Whether the node's journal is known to have been lost, and is now empty. */
   readonly isLost: boolean;
+  /** Whether the node keeps nothing across a restart, and so cannot tell its first start from a later one. */
+  readonly isVolatile: boolean;
   /** The error that prevents the node's files from being opened, if any. */
   readonly damage: Error | undefined;
   /** The number of transactions in the node's journal. */
@@ -152,14 +154,19 @@ function enter(
   cluster: readonly RespondingPeer[],
   peers: readonly PeerReport[],
 ): Verdict {
-  const { name, state, joins, policy, isLost, damage } = candidate;
+  const { name, state, joins, policy, isLost, isVolatile, damage } = candidate;
   const witness = cluster.find(({ standing }) => isEstablished(name, standing));
   const { standing: view } = witness ?? cluster.find(hasQuorum) ?? cluster[0]!;
   if (state === 'empty' && !(joins && policy.membership === 'changing')) {
     const contradictions = cluster.map(({ standing }) => contradictionOf(candidate, standing));
     if (contradictions.every((one) => one !== undefined)) return fail(contradictions[0]!);
   }
-  if (witness === undefined && !isLost && damage === undefined) return { kind: 'start', cluster: view };
+  // A member that does not respond may be the only one that has seen an earlier run of a volatile node.
+  const isSilent = (member: string): boolean =>
+    member !== name && !peers.some((peer) => peer.name === member && peer.standing !== undefined);
+  const mayHaveRun = witness !== undefined || isLost || (isVolatile && view.members.some(isSilent));
+  if (!mayHaveRun && damage === undefined) return { kind: 'start', cluster: view };
+  if (isVolatile) return rejoin(candidate, `node ${name} keeps its journal in memory`, view, cluster, peers);
   const reason =
     damage?.message ??
     `the data folder of node ${name} ${state === 'empty' ? 'is empty' : 'holds a backup or has lost its member.json'}, but the node has run in cluster ${view.roster.cluster}`;
@@ -171,23 +178,20 @@ function enter(
  * available to repair it.
  */
 function rejoin(
-  { name, state, record, policy, isLost, damage }: Candidate,
+  candidate: Candidate,
   reason: string,
   view: ClusterView,
   cluster: readonly RespondingPeer[],
   peers: readonly PeerReport[],
 ): Verdict {
+  const { name, state, record, policy, isLost, damage } = candidate;
   const { members } = cluster.find(hasQuorum)?.standing ?? view;
   const others = members.filter((member) => member !== name);
-  if (!policy.canRejoin || others.length <= members.length / 2) {
-    const remedy =
-      'The other nodes cannot repair it: restore the latest copy of its folder, or restore all nodes together';
-    const order = policy.needsAll ? ', and start this one last' : ', including this one again';
-    return fail(damage ?? new OutdatedNodeError(reason, record.outdated ? remedy + order : remedy));
-  }
+  if (!policy.canRejoin || others.length <= members.length / 2)
+    return fail(damage ?? new OutdatedNodeError(reason, remedyWithoutRepair(candidate)));
   const serving = cluster.filter((peer) => peer.standing.status === 'serving' && others.includes(peer.name));
   if (serving.length <= members.length / 2) {
-    const obstacle = obstacleToRejoin(name, view, cluster, peers);
+    const obstacle = obstacleToRejoin(candidate, view, cluster, peers);
     return wait('waiting', `${reason}. To rejoin it needs a majority with data, ${obstacle}`);
   }
   if (damage !== undefined || !(isLost || state === 'empty')) return fail(new RejoinRequest(reason));
@@ -199,12 +203,22 @@ function rejoin(
   return { kind: 'start', cluster: view, lostAfterRun: Math.max(...runs.map((run) => run ?? 0)) };
 }
 
+const START_EMPTY = 'stop all nodes and start them again, which creates an empty cluster';
+
+function remedyWithoutRepair({ record, policy, isVolatile }: Candidate): string {
+  if (isVolatile) return `A cluster of fewer than three members cannot repair it: ${START_EMPTY}`;
+  const remedy =
+    'The other nodes cannot repair it: restore the latest copy of its folder, or restore all nodes together';
+  if (record.outdated === undefined) return remedy;
+  return remedy + (policy.needsAll ? ', and start this one last' : ', including this one again');
+}
+
 /**
  * Describes what a rejoining node is waiting for. Its own view may predate a membership change, so the views
  * of its peers count too.
  */
 function obstacleToRejoin(
-  name: string,
+  { name, isVolatile }: Candidate,
   view: ClusterView,
   cluster: readonly RespondingPeer[],
   peers: readonly PeerReport[],
@@ -223,8 +237,9 @@ function obstacleToRejoin(
           failure: 'it is not in the list of members',
         },
     );
+  const remedy = isVolatile ? START_EMPTY : 'stop all nodes and restore a backup';
   if (missing.length > 0)
-    return `and is missing ${describePeers(missing, view)}. If these have lost their data too, stop all nodes and restore a backup`;
+    return `and is missing ${describePeers(missing, view)}. If these have lost their data too, ${remedy}`;
   if (cluster.length > 0)
     return `but none of the nodes that it can reach is connected to a majority: ${cluster.map((peer) => `node ${peer.name} at ${peer.address}`).join(', ')}`;
   return 'but all other members that it knows were removed. Start it with the current list of members';
@@ -236,12 +251,13 @@ function bootstrap(
   responding: readonly RespondingPeer[],
   peers: readonly PeerReport[],
 ): Verdict {
-  const { name, state, record, joins, policy, isLost, damage, quietMs } = candidate;
+  const { name, state, record, joins, policy, isLost, isVolatile, damage, quietMs } = candidate;
   if (damage !== undefined && (peers.length === 0 || !policy.canRejoin)) return fail(damage);
   if (joins || isLost || damage !== undefined)
     return wait(
       'waiting',
-      `it needs a running member of its cluster, and has tried ${describePeers(peers, record)}`,
+      `it needs a running member of its cluster, and has tried ${describePeers(peers, record)}` +
+        (isVolatile && isLost ? `. If these have lost their data too, ${START_EMPTY}` : ''),
     );
   const holder = state === 'empty' ? responding.find(({ standing }) => standing.hasData) : undefined;
   if (holder !== undefined)
@@ -250,10 +266,12 @@ function bootstrap(
       `its data folder is empty, and node ${holder.name} has data. Restore the same backup on a majority`,
     );
   if (policy.membership === 'open') return { kind: 'start' };
+  // A majority of volatile nodes may have restarted, while another node still has the data.
+  const needsAll = policy.needsAll || isVolatile;
   // The list may be out of date, and a cluster may run at other addresses. Its members dial this node if it is one of them. The
   // status is not `founding` yet, so that no peer that has waited for longer counts this node towards its majority.
   const unreached = peers.filter(({ standing }) => standing === undefined);
-  if (state === 'empty' && !policy.needsAll && unreached.length > 0 && quietMs < QUIET_MS_MIN)
+  if (state === 'empty' && !needsAll && unreached.length > 0 && quietMs < QUIET_MS_MIN)
     return wait(
       'checking',
       `its data folder is empty, and a cluster may already exist: it cannot reach ${describePeers(unreached)}`,
@@ -263,14 +281,14 @@ function bootstrap(
   );
   const founders = [name, ...partners.map((peer) => peer.name)];
   const { length } = record.founders;
-  if (policy.needsAll ? founders.length >= length : founders.length > length / 2) return { kind: 'start' };
+  if (needsAll ? founders.length >= length : founders.length > length / 2) return { kind: 'start' };
   const missing = describePeers(
     peers.filter((peer) => !founders.includes(peer.name)),
     record,
   );
   return wait(
     'founding',
-    `a new cluster needs ${policy.needsAll ? 'all' : 'a majority'} of its members, and is missing ${missing}`,
+    `a new cluster needs ${needsAll ? 'all' : 'a majority'} of its members, and is missing ${missing}`,
   );
 }
 

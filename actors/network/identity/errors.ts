@@ -75,3 +75,14 @@ export class ClusterRestoredError extends SynodError {
     );
   }
 }
+
+/** A warning: the node keeps its journal in memory. */
+export class NotPersistentError extends SynodError {
+  constructor(node: string) {
+    super(
+      'SYNOD_NOT_PERSISTENT',
+      `node ${node} keeps its journal in memory, so stopping a majority of the nodes can lose all data. ` +
+        'Restart one node at a time, and wait until it votes again',
+    );
+  }
+}

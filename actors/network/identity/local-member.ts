@@ -94,8 +94,14 @@ export class LocalMember {
   }
 
   decide(peers: readonly PeerReport[], waitedMs: number, quietMs: number): Verdict {
-    const { name, listed, joins, policy, damage } = this.#options;
-    const own = { record: this.#record, state: this.#state, isLost: this.#isLost, writes: this.writes };
+    const { name, listed, joins, policy, damage, store } = this.#options;
+    const own = {
+      record: this.#record,
+      state: this.#state,
+      isLost: this.#isLost,
+      isVolatile: store.isVolatile,
+      writes: this.writes,
+    };
     const listedFirst = own.state === 'empty' ? undefined : (own.record.listed ?? listed);
     return admit({ ...own, name, listed, listedFirst, policy, joins, damage, waitedMs, quietMs }, peers);
   }

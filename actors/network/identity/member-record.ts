@@ -41,6 +41,8 @@ export interface MemberRecord extends ClusterView {
 export type EarlierPeers = Readonly<Record<string, { readonly folder?: string; readonly address?: string }>>;
 
 export interface MemberStore {
+  /** Whether the record is lost when the node stops, as its journal is. */
+  readonly isVolatile: boolean;
   read(): MemberRecord | undefined;
   readEarlierPeers(): EarlierPeers;
   /** Writes the record, and returns after it is on disk. */
@@ -55,6 +57,7 @@ export function memberFileIn(nodeFolder: string): MemberStore {
   const path = join(nodeFolder, 'member.json');
   const earlierPath = join(nodeFolder, 'peers.json');
   return {
+    isVolatile: false,
     read() {
       const file = readCheckedJson(path);
       if (file !== undefined && file.checksum !== 'valid') throw checksumError(path);
@@ -72,6 +75,14 @@ export function memberFileIn(nodeFolder: string): MemberStore {
     },
   };
 }
+
+/** The store of a node without a data folder. Every start of that node finds nothing. */
+export const NO_MEMBER_FILE: MemberStore = {
+  isVolatile: true,
+  read: () => undefined,
+  readEarlierPeers: () => ({}),
+  write: () => {},
+};
 
 /** Returns the record of a node that has not run yet. */
 export function initialRecord(cluster: string, founders: readonly string[]): MemberRecord {

@@ -1,4 +1,5 @@
 import type { NodeDisks } from '../../hosts/threads/nodes/node-messages.ts';
+import { freshId } from '../../platform/real-time.ts';
 import type { Memory } from '../memory.ts';
 import type { FlushTimes } from './flush-times.ts';
 
@@ -59,7 +60,7 @@ export function discard({ disks }: PreparedNode): void {
 
 /** Storage for nodes that keep all data in memory. Nothing is written to disk. */
 export class MemoryStorage implements NodeStorage {
-  readonly id = 'memory';
+  readonly id: string = freshId();
   readonly #members: Set<string>;
   readonly #removed = new Set<string>();
   readonly #ran = new Set<string>();

@@ -1,15 +1,14 @@
 import { writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { Command, Option } from 'commander';
 import { makeFolder } from '../../../actors/storage/folder/files.ts';
 import type { JournalKind } from '../../../actors/storage/memory.ts';
 import { looksLikePath } from '../../../actors/support/module-files.ts';
 import { PROTOCOL_NAMES } from '../../cluster/protocols.ts';
+import type { Testbed, TestbedOptions } from '../../cluster/testbed/testbed.ts';
 import { COORDINATOR_KINDS, type CoordinatorKind } from '../../cluster/transactions/transaction-cluster.ts';
 import { TRANSACTION_NODES_MIN } from '../../cluster/transactions/transaction-options.ts';
 import { EXIT_OK, interruptible, UsageError } from '../../support/exit-status.ts';
-import { temporaryFolder } from '../../support/temporary-folder.ts';
 import { BACKLOG_OPERATIONS, benchBacklogs } from '../../tools/bench/actors/backlog.ts';
 import {
   COMPARED_WORKLOADS,
@@ -40,7 +39,7 @@ import {
   type WorkloadTopology,
 } from '../../tools/scenario/eventual/store-workload.ts';
 import type { ModuleBenchArguments } from '../bench-module.ts';
-import { benchModule, checkBenchFlags } from '../bench-module.ts';
+import { benchFolderOf, benchModule, checkBenchFlags } from '../bench-module.ts';
 import { journalOption } from '../input.ts';
 import { addressList, withNetworkOptions } from '../network-arguments.ts';
 import { duration, integer, nodeCount } from '../option-values.ts';
@@ -48,6 +47,7 @@ import { type AnyRow, drawRows, nameOf } from '../output/bench-tables.ts';
 import { ProgressBar } from '../output/progress-bar.ts';
 import { writeError, writeOut } from '../output/streams.ts';
 import { protocolAmong } from '../protocol-option.ts';
+import { nodesOn, testbedIn, withTestbedOptions } from '../testbed-arguments.ts';
 
 const IN_FLIGHT_MAX = 65_536;
 const SECONDS_MAX = 3600;
@@ -90,6 +90,7 @@ interface BenchArguments {
   readonly coordinator?: readonly CoordinatorKind[];
   readonly nodes?: number;
   readonly hosts?: number;
+  readonly testbed?: Testbed | undefined;
   readonly peer?: BenchPeer;
   readonly journal: JournalKind;
   readonly operations?: readonly AnyOperation[];
@@ -108,6 +109,7 @@ interface BenchArguments {
 }
 
 type CommandArguments = Omit<BenchArguments, 'protocol'> &
+  TestbedOptions &
   Omit<ModuleBenchArguments, 'seconds'> & { readonly protocol: ReturnType<typeof protocolsOrModule> };
 
 /** These operations are measured only if `--operations` names them. */
@@ -132,7 +134,7 @@ const OPERATIONS: Readonly<Record<BenchProtocol, readonly AnyOperation[]>> = {
   actors: ACTOR_OPERATIONS,
 };
 
-/** `synod bench`: measures the performance of a cluster on this machine. */
+/** `synod bench`: measures the performance of a cluster, on this machine or on a testbed. */
 export function benchCommand(setExitStatus: (status: number) => void): Command {
   const command = new Command('bench')
     .description(
@@ -166,7 +168,7 @@ export function benchCommand(setExitStatus: (status: number) => void): Command {
     .addOption(journalOption())
     .option(
       '--operations <list>',
-      `operations to measure: ${ALL_OPERATIONS.join(', ')} (default: all except ${OPTIONAL_OPERATIONS.join(', ')})`,
+      `operations to measure: ${ALL_OPERATIONS.join(', ')} (default: all except ${OPTIONAL_OPERATIONS.join(', ')}; --on adds failover)`,
       listOf('--operations', ALL_OPERATIONS),
     )
     .option(
@@ -219,6 +221,10 @@ export function benchCommand(setExitStatus: (status: number) => void): Command {
       'with a module: measure running nodes, and change their data',
       addressList,
     )
+    .option(
+      '--faults <file>',
+      'with a module: run this script of sleep, crash, restart, fail, disconnect and connect during the load',
+    )
     .addOption(
       new Option(
         '--time-limit <time>',
@@ -227,19 +233,24 @@ export function benchCommand(setExitStatus: (status: number) => void): Command {
         .argParser(duration('--time-limit'))
         .default(60_000, '1m'),
     );
-  return withNetworkOptions(command).action(async ({ protocol, ...options }: CommandArguments) => {
-    const given = command.options.filter(
-      (option) => command.getOptionValueSource(option.attributeName()) === 'cli',
-    );
-    checkBenchFlags(
-      given.map((option) => `--${option.name()}`),
-      typeof protocol === 'string',
-    );
-    checkPlacement(options);
-    if (typeof protocol === 'string')
-      setExitStatus(await benchModule(protocol, { seconds: SECONDS, ...options }));
-    else setExitStatus(await interruptible((signal) => runBench({ ...options, protocol }, signal)));
-  });
+  return withNetworkOptions(withTestbedOptions(command)).action(
+    async ({ protocol, ...options }: CommandArguments) => {
+      const given = command.options.filter(
+        (option) => command.getOptionValueSource(option.attributeName()) === 'cli',
+      );
+      checkBenchFlags(
+        given.map((option) => `--${option.name()}`),
+        typeof protocol === 'string',
+      );
+      checkPlacement(options);
+      const hosts = options.on === undefined ? undefined : testbedIn(options);
+      const testbed = hosts && { ...hosts, disk: options.data && resolve(options.data) };
+      if (typeof protocol === 'string')
+        setExitStatus(await benchModule(protocol, { seconds: SECONDS, ...options, testbed }));
+      else
+        setExitStatus(await interruptible((signal) => runBench({ ...options, protocol, testbed }, signal)));
+    },
+  );
 }
 
 /** Returns built-in names, or the URL of a module. */
@@ -250,7 +261,7 @@ function protocolsOrModule(text: string): readonly BenchProtocol[] | string {
 }
 
 const HOSTS_USAGE =
-  '--hosts requires --protocol paxos, raft, 2pc or a module and --journal lmdb, and cannot be combined with --nodes';
+  '--hosts requires --protocol paxos, raft, 2pc, eventual or a module and --journal lmdb, and cannot be combined with --nodes';
 
 function checkPlacement({ journal, data, nodes, hosts }: Omit<BenchArguments, 'protocol'>): void {
   if (journal === 'memory' && data !== undefined)
@@ -259,7 +270,7 @@ function checkPlacement({ journal, data, nodes, hosts }: Omit<BenchArguments, 'p
 }
 
 async function runBench(options: BenchArguments, signal: AbortSignal): Promise<number> {
-  const { journal, data } = options;
+  const { journal } = options;
   if (options.protocol.includes('2pc') && (options.nodes ?? TRANSACTION_NODES_MIN) < TRANSACTION_NODES_MIN)
     throw new UsageError('--protocol 2pc requires --nodes 2 or more: a leader and its followers');
   if (!options.protocol.includes('2pc') && options.coordinator !== undefined)
@@ -272,14 +283,13 @@ async function runBench(options: BenchArguments, signal: AbortSignal): Promise<n
   )
     throw new UsageError(`--postgres and --operations ${POSTGRES_OPERATIONS.join(', ')} require each other`);
   checkPeer(options);
+  checkTestbed(options);
   for (const protocol of options.protocol) operationsOf(protocol, options.operations);
   if (journal === 'memory' && options.operations?.includes('restart') === true)
     throw new UsageError(
       '--operations restart requires --journal lmdb. In-memory journals do not survive a restart',
     );
-  const disk = resolve(data ?? tmpdir());
-  makeFolder(disk);
-  await using folder = await temporaryFolder(disk);
+  await using folder = await benchFolderOf(options);
   using bar = new ProgressBar();
   const rows: AnyRow[] = [];
   const notes: string[] = [];
@@ -292,8 +302,8 @@ async function runBench(options: BenchArguments, signal: AbortSignal): Promise<n
   for (const [index, system] of systems.entries()) {
     const progress = (what: string, done: number) =>
       bar.update((index + done) / systems.length, `${nameOf(system)}: ${what}`);
-    const dataDir = join(folder.path, String(index));
-    makeFolder(dataDir);
+    const dataDir = join(folder?.path ?? '', String(index));
+    if (folder !== undefined) makeFolder(dataDir);
     for await (const row of rowsOf(system, options, { dataDir, signal, progress, note })) {
       if (options.json) writeOut(`${JSON.stringify(row)}\n`);
       rows.push(row);
@@ -311,11 +321,25 @@ async function runBench(options: BenchArguments, signal: AbortSignal): Promise<n
  */
 function checkPeer({ protocol, hosts, peer }: BenchArguments): void {
   const isLog = protocol.every((name) => name !== 'eventual' && name !== 'actors');
-  if (hosts !== undefined && !isLog) throw new UsageError(HOSTS_USAGE);
+  if (hosts !== undefined && protocol.includes('actors')) throw new UsageError(HOSTS_USAGE);
   if (peer === undefined) return;
   if (!isLog) throw new UsageError('--peer requires --protocol paxos, raft or 2pc');
   if (!hasEtcd())
     throw new UsageError('--peer etcd: `etcd` was not found on the PATH. On Debian, install etcd-server');
+}
+
+/** @throws UsageError if `--on` is combined with a measurement that needs this machine. */
+function checkTestbed({ testbed, protocol, peer, operations = [] }: BenchArguments): void {
+  if (testbed === undefined) return;
+  if (protocol.includes('actors'))
+    throw new UsageError('--on requires --protocol paxos, raft, 2pc, eventual or a module');
+  if (peer !== undefined)
+    throw new UsageError(
+      '--peer cannot be combined with --on, because the peer would run on this machine. Use --hosts',
+    );
+  const local = operations.find((name) => name === 'restart' || name === 'simulation');
+  if (local !== undefined)
+    throw new UsageError(`--operations ${local} is measured only on this machine. Omit it, or omit --on`);
 }
 
 function isRate(row: AnyRow): row is RateRow {
@@ -332,7 +356,8 @@ interface MeasuredKind {
 type Dependencies = Pick<ComparisonOptions, 'dataDir' | 'signal' | 'progress' | 'note'>;
 
 /** The arguments and dependencies that the benchmarks of every protocol share. */
-type SharedOptions = Omit<BenchArguments, 'hosts' | 'nodes' | 'coordinator'> & Dependencies;
+type SharedOptions = Omit<BenchArguments, 'hosts' | 'nodes' | 'coordinator'> &
+  Dependencies & { readonly hosts: Testbed | boolean };
 
 async function* rowsOf(
   { protocol, ...kind }: MeasuredKind,
@@ -340,19 +365,21 @@ async function* rowsOf(
   dependencies: Dependencies,
 ): AsyncGenerator<AnyRow> {
   const requested = operationsOf(protocol, options.operations);
-  const shared = { ...options, ...dependencies };
+  const { testbed } = options;
+  const shared = { ...options, ...dependencies, hosts: testbed ?? hosts !== undefined };
   if (protocol === 'actors') {
     yield* actorRows(requested, shared, nodes ?? 1);
   } else if (protocol === 'eventual') {
-    yield* eventualRows(requested, shared, nodes ?? WORKLOAD_DEFAULTS.servers);
+    yield* eventualRows(requested, shared, nodes ?? nodesOn(testbed, WORKLOAD_DEFAULTS.servers));
   } else {
     const plan = {
       ...planOf(shared, IN_FLIGHT),
       ...kind,
-      nodes: nodes ?? (protocol === '2pc' ? 4 : 3),
-      hosts: hosts !== undefined,
+      nodes: nodes ?? nodesOn(testbed, protocol === '2pc' ? 4 : 3),
     };
     const operations = among(requested, BENCH_OPERATIONS);
+    const canFailOver = protocol !== '2pc' && plan.nodes >= 3;
+    if (testbed !== undefined && options.operations === undefined && canFailOver) operations.push('failover');
     if (operations.length > 0) yield* bench({ ...plan, protocol, operations });
     if (protocol !== '2pc' && requested.includes('simulation')) yield* benchSimulation(protocol, plan);
   }

@@ -2,8 +2,9 @@ import { stat } from 'node:fs/promises';
 import { Command } from 'commander';
 import type { JournalKind } from '../../../actors/storage/memory.ts';
 import { inert } from '../../../actors/support/inert.ts';
+import type { Hosting } from '../../cluster/create-on-hosts.ts';
+import type { TestbedOptions } from '../../cluster/testbed/testbed.ts';
 import { EXIT_FAILED, EXIT_OK, interruptible, UsageError } from '../../support/exit-status.ts';
-import { temporaryFolder } from '../../support/temporary-folder.ts';
 import { scriptSession } from '../../tools/inspector/sessions/script-session.ts';
 import { compareLines, drawComparison } from '../../tools/scenario/compare.ts';
 import { readExpected } from '../../tools/scenario/folder.ts';
@@ -14,11 +15,13 @@ import { isTerminal, runShell } from '../../tools/shell/shell.ts';
 import { colorsFor } from '../../tools/shell/terminal.ts';
 import { journalOption, nameOfInput, readInput, reading, STANDARD_INPUT } from '../input.ts';
 import { type InspectArguments, showPage, withInspect } from '../inspect-option.ts';
+import { withTlsOptions } from '../network-arguments.ts';
 import { writeError, writeOut } from '../output/streams.ts';
 import { protocolOption } from '../protocol-option.ts';
 import { runFolder } from '../run-folder.ts';
+import { testbedIn, withTestbedOptions } from '../testbed-arguments.ts';
 
-interface RunArguments extends InspectArguments {
+interface RunArguments extends InspectArguments, TestbedOptions {
   readonly protocol?: string;
   readonly journal: JournalKind;
   readonly hosts: boolean;
@@ -28,9 +31,15 @@ interface RunArguments extends InspectArguments {
   readonly json: boolean;
 }
 
+/** The arguments, with `--on` and its companions resolved. */
+type RunPlan = Omit<RunArguments, 'hosts'> & Pick<Hosting, 'hosts'>;
+
 /** `synod run`: runs a script, or every script of a folder against its expected output. */
 export function runCommand(setExitStatus: (status: number) => void): Command {
-  return withInspect(new Command('run'), 'play the script in the simulator, and watch it in a browser')
+  const command = withInspect(
+    new Command('run'),
+    'play the script in the simulator, and watch it in a browser',
+  )
     .description('Run a scenario script on a new cluster and print its output.')
     .argument(
       '[path]',
@@ -42,19 +51,21 @@ export function runCommand(setExitStatus: (status: number) => void): Command {
     .option('--expect <file>', 'compare the output with this file; exit with status 1 if it differs')
     .option('--trace <file>', 'write a trace of node events and messages to this file (single script only)')
     .option('--verbose', 'log each command and its effect to stderr', false)
-    .option('--json', 'print one JSON line per script (folder only)', false)
-    .action(async (path: string | undefined, options: RunArguments, command: Command) => {
+    .option('--json', 'print one JSON line per script (folder only)', false);
+  return withTlsOptions(withTestbedOptions(command)).action(
+    async (path: string | undefined, options: RunArguments) => {
       if (options.inspect)
         return setExitStatus(await interruptible((signal) => inspectScript(path, options, signal)));
       if (path === undefined && !isTerminal(process.stdin, process.stdout))
         command.error("error: missing required argument 'path'");
-      if (options.hosts) checkHostsOptions(options);
+      const plan = { ...options, hosts: testbedIn(options) ?? options.hosts };
       setExitStatus(
         await interruptible((signal) =>
-          path === undefined ? runTyped(options, signal) : runPath(path, options, signal),
+          path === undefined ? runTyped(plan, signal) : runPath(path, plan, signal),
         ),
       );
-    });
+    },
+  );
 }
 
 async function inspectScript(
@@ -66,9 +77,10 @@ async function inspectScript(
     throw new UsageError(
       '--inspect requires the path of one script. For the lessons, run `npx synod simulate --protocol paxos --inspect`',
     );
-  const { hosts, trace, expect, json, verbose } = options;
+  const { hosts, on, trace, expect, json, verbose } = options;
   for (const [name, value] of Object.entries({
     hosts,
+    on,
     trace,
     expect,
     json,
@@ -87,11 +99,11 @@ async function inspectScript(
   return EXIT_OK;
 }
 
-async function runTyped(options: RunArguments, signal: AbortSignal): Promise<number> {
+async function runTyped(options: RunPlan, signal: AbortSignal): Promise<number> {
   const { protocol, journal, hosts, trace } = options;
   for (const name of ['expect', 'json', 'verbose'] as const)
     if (options[name]) throw new UsageError(`--${name} requires the path of a script or a folder`);
-  await using master = new Master({ protocol, journal, hosts, trace, warn });
+  await using master = new Master({ protocol, journal, hosts, trace, warn, signal });
   const { greeting, suggestions } = master;
   const { stdin: input, stdout: output, stderr: errors } = process;
   return await runShell(master, {
@@ -105,7 +117,7 @@ async function runTyped(options: RunArguments, signal: AbortSignal): Promise<num
   });
 }
 
-async function runPath(path: string, options: RunArguments, signal: AbortSignal): Promise<number> {
+async function runPath(path: string, options: RunPlan, signal: AbortSignal): Promise<number> {
   const watch = options.verbose ? progressPrinter() : undefined;
   if (path !== STANDARD_INPUT && (await isFolder(path))) {
     if (options.expect !== undefined)
@@ -121,9 +133,7 @@ async function runPath(path: string, options: RunArguments, signal: AbortSignal)
   const scenario = parseScenario(nameOfInput(path), await readInput(path), options.protocol);
   const expected = options.expect === undefined ? undefined : await readExpected(options.expect);
   const printed: string[] = [];
-  await using folder = await temporaryFolder();
   await scenario.run({
-    dataDir: folder.path,
     journal: options.journal,
     hosts: options.hosts,
     trace: options.trace,
@@ -139,13 +149,6 @@ async function runPath(path: string, options: RunArguments, signal: AbortSignal)
   if (comparison === undefined) return EXIT_OK;
   process.stderr.write(`${drawComparison(comparison, colorsFor(process.stderr))}\n`);
   return EXIT_FAILED;
-}
-
-function checkHostsOptions({ journal, trace }: RunArguments): void {
-  if (journal === 'memory')
-    throw new UsageError('--hosts requires --journal lmdb, because nodes are crashed with kill -9');
-  if (trace !== undefined)
-    throw new UsageError('--trace cannot be combined with --hosts, because processes do not share a clock');
 }
 
 async function isFolder(path: string): Promise<boolean> {

@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { resolve } from 'node:path';
 import { Command, Option } from 'commander';
+import type { JournalKind } from '../../../actors/storage/memory.ts';
 import { isSynodError } from '../../../actors/support/errors.ts';
 import { importModule } from '../../../actors/support/import-module.ts';
 import type { FileUrl } from '../../../actors/support/module-files.ts';
@@ -11,15 +12,17 @@ import { chatroom } from '../../applications/chatroom/application.ts';
 import { kv } from '../../applications/key-value-store/application.ts';
 import type { AnyCluster } from '../../cluster/any-cluster.ts';
 import { Cluster } from '../../cluster/cluster.ts';
-import { joinCluster, type MemberOptions } from '../../cluster/join-cluster.ts';
+import { joinCluster, type MemberOptions, obstacleToMemory } from '../../cluster/join-cluster.ts';
 import type { Members } from '../../cluster/network/network-options.ts';
 import type { NodeGroupOptions } from '../../cluster/node-group.ts';
 import { joinProgram } from '../../cluster/programs/join-program.ts';
 import { PROTOCOL_NAMES, type ProtocolName } from '../../cluster/protocols.ts';
+import type { MemberPlace } from '../../cluster/start-member.ts';
 import { COORDINATOR_KINDS, type CoordinatorKind } from '../../cluster/transactions/transaction-cluster.ts';
 import { EXIT_FAILED, interruptible, UsageError } from '../../support/exit-status.ts';
 import { loadDefinedProtocol, programOf } from '../../tools/simulation/own-protocol/load-protocol.ts';
 import { withConfigFile } from '../config-file.ts';
+import { journalOption } from '../input.ts';
 import {
   memberList,
   type NetworkArguments,
@@ -32,7 +35,8 @@ import { protocolOption } from '../protocol-option.ts';
 interface ServeArguments extends NetworkArguments {
   readonly node: number;
   readonly members: Members;
-  readonly data: string;
+  readonly data?: string;
+  readonly journal: JournalKind;
   readonly protocol: ProtocolName | '2pc' | 'eventual' | FileUrl;
   readonly coordinator?: CoordinatorKind;
   readonly join: boolean;
@@ -53,7 +57,8 @@ export function serveCommand(setExitStatus: (status: number) => void): Command {
     .description('Run one node of a multi-host cluster until SIGTERM or Ctrl-C.')
     .requiredOption('--node <number>', 'id of this node', nodeNumber)
     .requiredOption('--members <list>', 'all nodes: 0=host0:7400,1=host1:7400,2=host2:7400', memberList)
-    .requiredOption('--data <folder>', 'data folder of this node')
+    .option('--data <folder>', 'data folder of this node (required, except with --journal memory)')
+    .addOption(journalOption())
     .addOption(protocolOption([...PROTOCOL_NAMES, '2pc', 'eventual'], 'protocol').default('raft'))
     .addOption(
       new Option('--coordinator <kind>', '2pc coordinator, as for `synod start`').choices(COORDINATOR_KINDS),
@@ -71,6 +76,8 @@ export function serveCommand(setExitStatus: (status: number) => void): Command {
     .addOption(new Option('--log <form>', 'log format').choices(['plain', 'json']).default('plain'));
   withConfigFile(withNetworkOptions(command), ['data', 'tls', 'natsCredentials', 'application']);
   return command.action(async (options: ServeArguments) => {
+    if (options.data === undefined && options.journal !== 'memory')
+      command.error("error: required option '--data <folder>' not specified");
     setExitStatus(await interruptible((signal) => serve(options, signal)));
   });
 }
@@ -78,10 +85,12 @@ export function serveCommand(setExitStatus: (status: number) => void): Command {
 async function serve(options: ServeArguments, signal: AbortSignal): Promise<number> {
   const { node, members, data, listen, listenMetrics } = options;
   if (isFileUrl(options.protocol)) checkModuleOptions(options);
+  const obstacle = options.journal === 'memory' ? obstacleToMemory({ ...options, dataDir: data }) : undefined;
+  if (obstacle !== undefined) throw new UsageError(`--journal memory ${obstacle}`);
   const log = openLog(options.log, process.stdout);
   log(
     'info',
-    `node ${node} is starting ${options.nats === undefined ? `at ${members[node]}` : 'over NATS'}; data in ${resolve(data)}`,
+    `node ${node} is starting ${options.nats === undefined ? `at ${members[node]}` : 'over NATS'}; data in ${data === undefined ? 'memory' : resolve(data)}`,
   );
   const changes = new EventTarget();
   signal.addEventListener('abort', () => changes.dispatchEvent(new Event('change')), { once: true });
@@ -89,7 +98,6 @@ async function serve(options: ServeArguments, signal: AbortSignal): Promise<numb
     ...networkOptionsOf(options),
     node,
     members,
-    dataDir: resolve(data),
     ...(listen !== undefined && { listen }),
     ...(listenMetrics !== undefined && { listenMetrics }),
     signal,
@@ -143,11 +151,20 @@ async function joinModule(
 
 function join(
   options: ServeArguments,
-  nodeOptions: MemberOptions & NodeGroupOptions,
+  place: MemberPlace & NodeGroupOptions,
   application: readonly Application[],
   log: Log,
 ): Promise<AnyCluster> {
-  const { protocol, coordinator, join: joins } = options;
+  const { protocol, coordinator, data, join: joins } = options;
+  if (data === undefined)
+    return joinCluster({
+      protocol: protocol as ProtocolName,
+      ...place,
+      journal: 'memory',
+      joins,
+      application,
+    });
+  const nodeOptions = { ...place, dataDir: resolve(data) };
   if (isFileUrl(protocol)) return joinModule(protocol, nodeOptions, log);
   switch (protocol) {
     case '2pc':

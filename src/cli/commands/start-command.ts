@@ -10,16 +10,15 @@ import { chatService } from '../../applications/chat-service/application.ts';
 import { chatroom } from '../../applications/chatroom/application.ts';
 import { kv } from '../../applications/key-value-store/application.ts';
 import type { AnyCluster } from '../../cluster/any-cluster.ts';
-import { createCluster } from '../../cluster/create-cluster.ts';
-import { startProgramLocally } from '../../cluster/create-on-hosts.ts';
+import { creatorOn, startProgramOn } from '../../cluster/create-on-hosts.ts';
 import type { ClusterEvents } from '../../cluster/node-group.ts';
 import { programWarningEmitter } from '../../cluster/node-warnings.ts';
 import { PROTOCOL_NAMES, type ProtocolName } from '../../cluster/protocols.ts';
 import type { ThreadOptions } from '../../cluster/start-on-threads.ts';
+import type { Testbed, TestbedOptions } from '../../cluster/testbed/testbed.ts';
 import { COORDINATOR_KINDS, type CoordinatorKind } from '../../cluster/transactions/transaction-cluster.ts';
 import { TRANSACTION_NODES_MIN } from '../../cluster/transactions/transaction-options.ts';
 import { interruptible, UsageError } from '../../support/exit-status.ts';
-import { temporaryFolder } from '../../support/temporary-folder.ts';
 import { isTerminal } from '../../tools/shell/shell.ts';
 import { colorsFor } from '../../tools/shell/terminal.ts';
 import {
@@ -30,13 +29,15 @@ import {
 import { journalOption } from '../input.ts';
 import { type InspectArguments, withInspect } from '../inspect-option.ts';
 import { runInspectedShell } from '../inspected-shell.ts';
+import { withTlsOptions } from '../network-arguments.ts';
 import { nodeCount } from '../option-values.ts';
 import { protocolOption } from '../protocol-option.ts';
+import { nodesOn, testbedIn, withTestbedOptions } from '../testbed-arguments.ts';
 
 const NODES = 3;
 const HISTORY_FILE = 'shell-history';
 
-interface StartArguments extends InspectArguments {
+interface StartArguments extends InspectArguments, TestbedOptions {
   readonly protocol: ProtocolName | '2pc' | 'eventual' | FileUrl;
   readonly nodes?: number;
   readonly coordinator?: CoordinatorKind;
@@ -45,17 +46,17 @@ interface StartArguments extends InspectArguments {
   readonly trace?: string;
 }
 
-/** `synod start`: runs a local cluster with an interactive shell. */
+/** `synod start`: runs a cluster with an interactive shell. */
 export function startCommand(setExitStatus: (status: number) => void): Command {
   const protocols = [...PROTOCOL_NAMES, '2pc', 'eventual'];
   const command = new Command('start')
     .description(
-      'Start a cluster in this process, with an interactive shell to use it, inject faults and watch it.',
+      'Start a cluster in this process or on hosts, with an interactive shell to use it, inject faults and watch it.',
     )
     .addOption(protocolOption(protocols, 'protocol').default('paxos'))
     .option(
       '--nodes <number>',
-      'number of nodes; with paxos and raft, 2f + 1 nodes tolerate f failures; with 2pc, includes the leader (default: 3, or the first of the sizes of a module)',
+      'number of nodes; with paxos and raft, 2f + 1 nodes tolerate f failures; with 2pc, includes the leader (default: 3, or the first of the sizes of a module; with --on, at least one for each host)',
       nodeCount('--nodes'),
     )
     .addOption(
@@ -68,6 +69,7 @@ export function startCommand(setExitStatus: (status: number) => void): Command {
     .option('--data <folder>', 'keep the data in this folder (default: discard it on exit)')
     .option('--trace <file>', 'write a trace of node events and messages to this file')
     .addHelpText('after', '\nYou can also pipe commands to stdin, one per line. Results go to stdout.');
+  withTlsOptions(withTestbedOptions(command));
   return withInspect(command, 'also show the cluster in the browser inspector').action(
     async (options: StartArguments) => {
       setExitStatus(await interruptible((signal) => start(options, signal)));
@@ -83,8 +85,12 @@ async function start(options: StartArguments, signal: AbortSignal): Promise<numb
     throw new UsageError('--protocol 2pc requires --nodes 2 or more: a leader and its followers');
   if (protocol !== '2pc' && coordinator !== undefined)
     throw new UsageError('--coordinator requires --protocol 2pc');
-  await using temporary = data === undefined && journal === 'lmdb' ? await temporaryFolder() : undefined;
-  const folder = data === undefined ? temporary?.path : resolve(data);
+  if (options.on !== undefined && data !== undefined)
+    throw new UsageError(
+      '--data cannot be combined with --on, which leaves nothing on the hosts. To keep data there, run `synod serve` on each',
+    );
+  const testbed = testbedIn(options);
+  const folder = data === undefined ? undefined : resolve(data);
   if (folder !== undefined) makeFolder(folder);
   const clusterOptions = {
     journal,
@@ -92,7 +98,7 @@ async function start(options: StartArguments, signal: AbortSignal): Promise<numb
     ...(trace === undefined ? {} : { trace }),
     ...events(),
   };
-  await using cluster = await clusterOf(options, clusterOptions);
+  await using cluster = await clusterOf(options, clusterOptions, { hosts: testbed, signal });
   // A terminal has this among its suggestions.
   const hint = isTerminal(process.stdin, process.stdout)
     ? ''
@@ -102,40 +108,42 @@ async function start(options: StartArguments, signal: AbortSignal): Promise<numb
     input: process.stdin,
     output: process.stdout,
     errors: process.stderr,
-    greeting: `${greetingOf(options, cluster)}\n${describeStorage(data, folder)}${hint}`,
+    greeting: `${greetingOf(options, cluster)}\n${describeStorage(journal, folder, testbed)}${hint}`,
     historyFile: data === undefined ? undefined : join(resolve(data), HISTORY_FILE),
     signal,
   };
-  // The `await` is needed because the temporary folder is removed when this function returns.
+  // The `await` is needed because the cluster is closed when this function returns.
   return await runInspectedShell(cluster, shell, options);
 }
 
 async function clusterOf(
   options: StartArguments,
   clusterOptions: ThreadOptions & ClusterEvents,
+  hosting: { readonly hosts: Testbed | undefined; readonly signal: AbortSignal },
 ): Promise<AnyCluster> {
-  const { protocol, nodes = NODES, coordinator } = options;
+  const { protocol, nodes = nodesOn(hosting.hosts, NODES), coordinator } = options;
+  const create = creatorOn(hosting);
   if (isFileUrl(protocol)) {
     const { definition } = await loadDefinedProtocol(protocol);
-    return startProgramLocally({
+    return startProgramOn(hosting, {
       ...programOf(definition),
-      nodes: options.nodes ?? defaultSizeOf(definition),
+      nodes: options.nodes ?? nodesOn(hosting.hosts, defaultSizeOf(definition)),
       ...clusterOptions,
       onWarning: programWarningEmitter(),
     });
   }
   switch (protocol) {
     case '2pc':
-      return createCluster({
+      return create({
         protocol,
         nodes,
         ...(coordinator === undefined ? {} : { coordinator }),
         ...clusterOptions,
       });
     case 'eventual':
-      return createCluster({ protocol, nodes, ...clusterOptions });
+      return create({ protocol, nodes, ...clusterOptions });
     default:
-      return createCluster({ protocol, nodes, application: [kv, chatroom, chatService], ...clusterOptions });
+      return create({ protocol, nodes, application: [kv, chatroom, chatService], ...clusterOptions });
   }
 }
 
@@ -166,9 +174,14 @@ function greetingOf({ protocol, coordinator }: StartArguments, cluster: AnyClust
   }
 }
 
-function describeStorage(data: string | undefined, folder: string | undefined): string {
-  if (folder === undefined) return 'data in memory, lost when the nodes stop';
-  return data === undefined
+function describeStorage(
+  journal: JournalKind,
+  folder: string | undefined,
+  testbed: Testbed | undefined,
+): string {
+  if (testbed !== undefined) return 'data in a temporary folder on each host, which is removed on exit';
+  if (journal === 'memory') return 'data in memory, lost when the nodes stop';
+  return folder === undefined
     ? 'data in a temporary folder that is removed on exit\n`npx synod start --data FOLDER` keeps it'
     : `data in ${folder}`;
 }

@@ -10,7 +10,7 @@ import { type ActorRow, RATED_ACTORS } from '../../tools/bench/actors/sends.ts';
 import type { BenchRow } from '../../tools/bench/bench.ts';
 import type { Measurement } from '../../tools/bench/closed-loop.ts';
 import type { EventualBenchRow } from '../../tools/bench/eventual-bench.ts';
-import type { ProgramRow } from '../../tools/bench/programs/program-bench.ts';
+import type { FaultRow, ProgramRow } from '../../tools/bench/programs/program-bench.ts';
 import type { RateRow } from '../../tools/bench/rates.ts';
 import { RATED_OPERATIONS } from '../../tools/bench/rates.ts';
 import type { SimulationRow } from '../../tools/bench/simulation-bench.ts';
@@ -46,7 +46,7 @@ type Column<Row> = readonly [
 ];
 
 /** The headings of the columns that contain names. All others contain numbers. */
-const LEFT_ALIGNED: readonly string[] = ['protocol', 'operation', 'workload', 'system', 'actors'];
+const LEFT_ALIGNED: readonly string[] = ['protocol', 'operation', 'workload', 'system', 'actors', 'command'];
 
 /** Formats the rows as human-readable tables, one per kind of row. */
 export function drawRows(rows: readonly AnyRow[]): string {
@@ -258,4 +258,16 @@ export function drawRates(rows: readonly (RateRow | ProgramRow)[]): string {
     ['flushes', (row) => row.flushes?.toFixed(2)],
     ['MB', (row) => ('memoryMb' in row ? row.memoryMb : undefined)],
   ]);
+}
+
+/** Returns the table of a script of faults, which shows how the load has fared during each command. */
+export function drawFaults(rows: readonly FaultRow[]): string {
+  const columns: readonly Column<FaultRow>[] = [
+    ['in flight', (row) => row.inFlight],
+    ['at s', (row) => (row.atMs / 1000).toFixed(1)],
+    ['command', (row) => row.command],
+    ['took ms', (row) => grouped(row.tookMs)],
+    ['completed', (row) => grouped(row.completed)],
+  ];
+  return drawTable(rows, columns, { compact: true });
 }

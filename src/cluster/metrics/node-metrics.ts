@@ -27,7 +27,8 @@ export interface WatchedNode {
   readonly behind?: (() => Promise<number | undefined>) | undefined;
   traffic(): Promise<NodeTraffic | undefined>;
   readonly flushTimes: FlushTimes | undefined;
-  readonly dataDir: string;
+  /** Undefined if the journal is in memory. */
+  readonly dataDir: string | undefined;
   readonly transport: TransportSettings;
 }
 
@@ -93,7 +94,7 @@ export class NodeMetrics implements Disposable {
     const [state, traffic, dataBytes] = await Promise.all([
       this.#node.state(),
       Promise.race([this.#node.traffic(), pause(realClock, TRAFFIC_MS_MAX, false).then(() => undefined)]),
-      folderSize(this.#node.dataDir),
+      this.#node.dataDir === undefined ? undefined : folderSize(this.#node.dataDir),
     ]);
     const { problem, leads, term, applied, durable, voters, learners } = state;
     const values = {

@@ -127,16 +127,18 @@ export function addressesOf(
   return Object.fromEntries(Object.values(members).map((node) => [node, `synod.${cluster}.${node}`]));
 }
 
-const LOOPBACK = /^(localhost|127\.\d+\.\d+\.\d+|::1)$/;
+export const LOOPBACK = /^(localhost|127\.\d+\.\d+\.\d+|::1)$/;
 
 /**
  * Builds the transport settings from the network options.
  * @param addresses The addresses of all known nodes.
+ * @param prefix What precedes the name of an option in an error.
  * @throws BadOptionError if `tls` is misplaced, or is required but missing.
  */
 export function transportOf(
   { transport, tls, insecure = false }: NetworkOptions,
   addresses: readonly string[],
+  prefix: '' | '--' = '',
 ): TransportSettings {
   if (transport !== undefined) {
     if (tls !== undefined)
@@ -149,9 +151,9 @@ export function transportOf(
   const remote = firstRemote(addresses);
   if (remote !== undefined && !insecure)
     throw new BadOptionError(
-      'tls',
+      `${prefix}tls`,
       tls,
-      `certificates, since ${remote} is not on this machine, or insecure: true`,
+      `certificates, since ${remote} is not on this machine, or ${prefix ? '--insecure' : 'insecure: true'}`,
     );
   return { kind: 'tcp' };
 }

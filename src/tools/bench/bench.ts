@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import type { JournalKind } from '../../../actors/storage/memory.ts';
+import type { Hosting } from '../../cluster/create-on-hosts.ts';
 import type { ProtocolName } from '../../cluster/protocols.ts';
 import type { CoordinatorKind } from '../../cluster/transactions/transaction-cluster.ts';
 import { repeat } from './closed-loop.ts';
@@ -40,13 +41,11 @@ export const BENCH_PEERS = ['etcd'] as const;
 export type BenchPeer = (typeof BENCH_PEERS)[number];
 
 /** The options of {@link bench}. */
-export interface BenchOptions extends TurnOptions {
+export interface BenchOptions extends TurnOptions, Pick<Hosting, 'hosts'> {
   readonly protocol: BenchProtocol;
   /** The coordinator of `2pc`; node 0 by default. */
   readonly coordinator?: CoordinatorKind;
   readonly nodes: number;
-  /** Whether each node runs in its own process. */
-  readonly hosts?: boolean;
   /** A system to compare with. It gets the same number of nodes, and the rounds alternate. */
   readonly peer?: BenchPeer;
   readonly operations: readonly BenchOperation[];
@@ -55,7 +54,7 @@ export interface BenchOptions extends TurnOptions {
   readonly keys: number;
   /** Whether the journals are on disk or in memory. */
   readonly journal: JournalKind;
-  /** An existing empty folder on the disk to measure, for the nodes' data. Unused with `memory` journals. */
+  /** An existing empty folder on the disk to measure, for the nodes' data. Unused with `memory` journals, and on a testbed. */
   readonly dataDir: string;
 }
 

@@ -1,7 +1,6 @@
 import { join } from 'node:path';
-import { makeFolder } from '../../../actors/storage/folder/files.ts';
 import type { EventualClient } from '../../client/eventual/eventual-client.ts';
-import { createCluster } from '../../cluster/create-cluster.ts';
+import { creatorOn } from '../../cluster/create-on-hosts.ts';
 import { EventualRun, openStore } from '../scenario/eventual/eventual-run.ts';
 import {
   type StoreCommand,
@@ -33,7 +32,7 @@ const FILL_IN_FLIGHT = 4096;
 /** The options of {@link benchEventual}. */
 export interface EventualBenchOptions
   extends TurnOptions,
-    Pick<BenchOptions, 'inFlight' | 'keys' | 'journal' | 'dataDir'> {
+    Pick<BenchOptions, 'inFlight' | 'keys' | 'journal' | 'dataDir' | 'hosts'> {
   /** The number of servers, and also of clients. */
   readonly nodes: number;
   readonly operations: readonly EventualOperation[];
@@ -105,8 +104,7 @@ async function* rateRows(
   const { nodes, inFlight, journal, dataDir, seconds, signal } = options;
   report('starting', 0);
   const folder = join(dataDir, operation);
-  makeFolder(folder);
-  await using cluster = await createCluster({
+  await using cluster = await creatorOn(options)({
     protocol: 'eventual',
     nodes,
     ...(journal === 'memory' ? { journal } : { dataDir: folder }),
@@ -164,7 +162,6 @@ async function* workloadRows(
     const commands = [...commandsOf(workload, options)];
     for (const inFlight of WORKLOAD_IN_FLIGHT) {
       const dataDir = join(options.dataDir, `workload-${index}-${inFlight}`);
-      makeFolder(dataDir);
       const figures = await measureWorkload(commands, inFlight, { ...options, dataDir }, (part) =>
         report(`${workload.topology}, ${workload.commands} commands, ${inFlight} in flight`, part),
       );
@@ -183,13 +180,20 @@ function commandsOf(
 async function measureWorkload(
   commands: readonly StoreCommand[],
   inFlightMax: number,
-  { dataDir, journal, signal }: EventualBenchOptions,
+  { dataDir, journal, hosts, signal }: EventualBenchOptions,
   report: (part: number) => void,
 ): Promise<Pick<WorkloadRow, 'perSecond' | 'seconds' | 'stabilizeMs'>> {
   const fail = (what: string): never => {
     throw new Error(`unexpected output during the workload: ${what}`);
   };
-  const environment = { dataDir, journal, signal, print: fail, warn: (error: Error) => fail(error.message) };
+  const environment = {
+    dataDir,
+    journal,
+    hosts,
+    signal,
+    print: fail,
+    warn: (error: Error) => fail(error.message),
+  };
   await using run = new EventualRun(environment, { open: openStore, inFlightMax });
   const puts = commands.filter(({ command }) => command === 'put').length;
   let startedMs: number | undefined;

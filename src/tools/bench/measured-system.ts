@@ -2,8 +2,7 @@ import type { NodeTally } from '../../../actors/core/inspection/tally.ts';
 import type { JournalKind } from '../../../actors/storage/memory.ts';
 import { kv } from '../../applications/key-value-store/application.ts';
 import { openKeyValueStore } from '../../applications/key-value-store/client.ts';
-import { createCluster } from '../../cluster/create-cluster.ts';
-import { createOnHosts } from '../../cluster/create-on-hosts.ts';
+import { creatorOn, type Hosting } from '../../cluster/create-on-hosts.ts';
 import type { NodeGroup } from '../../cluster/node-group.ts';
 import type { ProtocolName } from '../../cluster/protocols.ts';
 import type { CoordinatorKind } from '../../cluster/transactions/transaction-cluster.ts';
@@ -30,10 +29,8 @@ export interface MeasuredSystem extends AsyncDisposable {
 }
 
 /** The configuration of a system to measure. */
-export interface SystemPlan {
+export interface SystemPlan extends Hosting {
   readonly nodes: number;
-  /** Whether each node runs in its own process. */
-  readonly hosts?: boolean;
   readonly journal: JournalKind;
   /** The folder for the nodes' data. */
   readonly dataDir: string;
@@ -43,15 +40,13 @@ export interface SystemPlan {
 export async function openReplicatedLog({
   protocol,
   nodes,
-  hosts,
   inFlightMax,
   ...plan
 }: SystemPlan & { readonly protocol: ProtocolName }): Promise<MeasuredSystem> {
-  const create = hosts === true ? createOnHosts : createCluster;
-  const cluster = await create({ protocol, nodes, application: kv, ...storageOptions(plan) });
+  const cluster = await creatorOn(plan)({ protocol, nodes, application: kv, ...storageOptions(plan) });
   const store = openKeyValueStore(await cluster.client({ inFlightMax }));
   return {
-    ...ofGroup(cluster, hosts),
+    ...ofGroup(cluster, plan),
     store,
     settled: () => cluster.settled(),
     measureFailover: (workload) => measureFailover(cluster, store, workload),
@@ -61,16 +56,14 @@ export async function openReplicatedLog({
 /** Opens a two-phase commit cluster. Each write is a single-key transaction, and reads go to a follower. */
 export async function openTransactions({
   nodes,
-  hosts,
   coordinator = 'single',
   inFlightMax,
   ...plan
 }: SystemPlan & { readonly coordinator?: CoordinatorKind }): Promise<MeasuredSystem> {
-  const create = hosts === true ? createOnHosts : createCluster;
-  const cluster = await create({ protocol: '2pc', nodes, coordinator, ...storageOptions(plan) });
+  const cluster = await creatorOn(plan)({ protocol: '2pc', nodes, coordinator, ...storageOptions(plan) });
   const client = await cluster.client({ inFlightMax });
   return {
-    ...ofGroup(cluster, hosts),
+    ...ofGroup(cluster, plan),
     store: {
       get: (key) => client.get(key),
       async put(key, value) {
@@ -90,7 +83,7 @@ function storageOptions({ journal, dataDir }: Pick<SystemPlan, 'journal' | 'data
 
 function ofGroup(
   group: NodeGroup,
-  hosts = false,
+  { hosts }: Hosting,
 ): Pick<MeasuredSystem, 'tally' | 'memoryBytes' | typeof Symbol.asyncDispose> {
   return {
     tally: () => group.tally(),

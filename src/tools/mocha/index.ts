@@ -9,9 +9,12 @@ import { fileURLToPath } from 'node:url';
 import { describe, it, type Suite } from 'mocha';
 import picocolors from 'picocolors';
 import { emitWarning } from '../../../actors/support/inert.ts';
+import { checkOptions, optionsOf } from '../../../actors/support/options.ts';
+import { TESTBED_RULES, type TestbedOptions, testbedOf } from '../../cluster/testbed/testbed.ts';
 import { drawComparison } from '../scenario/compare.ts';
 import { runPair, scenariosOf } from '../scenario/folder.ts';
 
+export type { TestbedOptions } from '../../cluster/testbed/testbed.ts';
 export type { HeardMessage } from './doubles/double.ts';
 export { ScriptedFollower, transactionsOf } from './doubles/scripted-follower.ts';
 export { type ScriptedGroup, ScriptedLeader } from './doubles/scripted-leader.ts';
@@ -27,7 +30,7 @@ export {
 const SCENARIO_TIMEOUT_MS = 60_000;
 
 /** The options of {@link scenarios}. */
-export interface ScenarioTestOptions {
+export interface ScenarioTestOptions extends TestbedOptions {
   /** Overrides the protocol that the scripts name, with a built-in one or the path of a module. */
   readonly protocol?: string;
   /** Whether each node runs in a process of its own instead of a thread. Defaults to false. */
@@ -41,6 +44,7 @@ export interface ScenarioTestOptions {
  * must print exactly the lines of NAME.sol. Call this function wherever you would call `describe`.
  * @returns The suite, as `describe` does.
  * @throws Error if the folder contains no NAME.test file.
+ * @throws BadOptionError if an option for other machines is invalid.
  * @example
  * ```ts
  * import { scenarios } from 'synod/mocha';
@@ -52,9 +56,13 @@ export function scenarios(folder: string | URL, options: ScenarioTestOptions = {
   const path = typeof folder === 'string' ? folder : fileURLToPath(folder);
   const pairs = scenariosOf(path);
   if (pairs.length === 0) throw new Error(`no NAME.test files found in ${path}`);
-  const { protocol, hosts = false, timeoutMs = SCENARIO_TIMEOUT_MS } = options;
+  const { protocol, timeoutMs = SCENARIO_TIMEOUT_MS, on, via, tls, insecure } = options;
+  checkOptions(optionsOf(TESTBED_RULES), { on, via, tls, insecure });
+  // The other options may stay in a suite whose `on` comes from an environment variable.
+  const hosts = on === undefined ? options.hosts : testbedOf(options);
+  const place = on === undefined ? 'as processes' : `on ${on}`;
   const title = `scenarios of ${basename(path)}${protocol === undefined ? '' : ` on ${protocol}`}`;
-  return describe(hosts ? `${title}, as processes` : title, () => {
+  return describe(hosts ? `${title}, ${place}` : title, () => {
     for (const pair of pairs) {
       it(pair.name, async () => {
         // Abort before Mocha's own timeout, so that the cluster is stopped before the test ends.

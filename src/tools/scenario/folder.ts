@@ -1,7 +1,6 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { UnreadableTextError } from '../../errors.ts';
-import { temporaryFolder } from '../../support/temporary-folder.ts';
 import { readTextFile, whyUnreadable } from '../../support/text-file.ts';
 import { compareLines, expectedLines } from './compare.ts';
 import { BadScenarioError } from './errors.ts';
@@ -46,8 +45,7 @@ export async function runPair(
   const scenario = parseScenario(pair.test, await readTextFile(pair.test), protocol);
   const expected = await readExpected(pair.expected);
   const printed: string[] = [];
-  await using folder = await temporaryFolder();
-  await scenario.run({ ...options, dataDir: folder.path, print: (line) => void printed.push(line) });
+  await scenario.run({ ...options, print: (line) => void printed.push(line) });
   return compareLines(expected, printed);
 }
 

@@ -1,20 +1,16 @@
 import type { JournalKind } from '../../../actors/storage/memory.ts';
-import { createCluster } from '../../cluster/create-cluster.ts';
-import { createOnHosts } from '../../cluster/create-on-hosts.ts';
+import type { createCluster } from '../../cluster/create-cluster.ts';
+import { creatorOn, type Hosting } from '../../cluster/create-on-hosts.ts';
 import type { ClusterEvents } from '../../cluster/node-group.ts';
 import type { ThreadOptions } from '../../cluster/start-on-threads.ts';
 import type { ScriptSimulator } from './script-simulator.ts';
 
 /** Describes where and how a script's nodes run. */
-export interface Placement {
-  /** The data folder of the nodes. It must exist and be empty, and the caller removes it afterwards. */
-  readonly dataDir: string;
+export interface Placement extends Hosting {
+  /** The data folder of the nodes. It must be empty. Defaults to a temporary folder, which is removed with the cluster. */
+  readonly dataDir?: string | undefined;
   /** The journal backend of the nodes. */
   readonly journal: JournalKind;
-  /**
-   * Whether each node runs in its own process, as if on a separate host. Otherwise, each runs in a thread.
-   */
-  readonly hosts?: boolean | undefined;
   /** The file to write a trace to. Not supported with `hosts`. */
   readonly trace?: string | undefined;
   /** If set, the nodes run in its simulated world instead. */
@@ -29,14 +25,14 @@ export function creatorIn(placement: Placement): typeof createCluster {
   if (simulator !== undefined)
     return (options: object) =>
       simulator.startCluster({ ...options, journal, ...eventsIn(placement) }) as Promise<never>;
-  const create = (placement.hosts ? createOnHosts : createCluster) as (options: object) => Promise<never>;
+  const create = creatorOn(placement) as (options: object) => Promise<never>;
   return (options: object) => create({ ...options, ...clusterOptionsIn(placement) });
 }
 
 export function clusterOptionsIn(placement: Placement): ThreadOptions & ClusterEvents {
   const { dataDir, journal, trace } = placement;
   return {
-    ...(journal === 'memory' ? { journal } : { dataDir }),
+    ...(journal === 'memory' || dataDir === undefined ? { journal } : { dataDir }),
     ...(trace === undefined ? {} : { trace }),
     ...eventsIn(placement),
   };

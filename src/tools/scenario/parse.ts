@@ -51,23 +51,39 @@ export function parseScript<Scope, Run extends ScenarioRun>(
   doubts: readonly Mistake[] = [],
 ): Script {
   const reader = new ScriptReader(grammar);
-  const mistakes: Mistake[] = [];
-  const bound: (CommandLine & { readonly act: Act<Run> })[] = [];
-  for (const { line, source } of commandLines(content)) {
-    try {
-      bound.push({ line, source, act: reader.read(source).act });
-    } catch (error) {
-      if (!(error instanceof LineError)) throw error;
-      mistakes.push({ line, what: error.message });
-    }
-  }
-  if (mistakes.length > 0) throw new BadScenarioError(file, [...doubts, ...mistakes]);
+  const bound = bindLines(file, content, (source) => reader.read(source), doubts);
   return {
     open(environment) {
       const run = grammar.open(environment);
       return { run, steps: bound.map(({ line, source, act }) => ({ line, source, act: () => act(run) })) };
     },
   };
+}
+
+/** A valid command. */
+export interface BoundLine<Run> extends CommandLine {
+  readonly act: Act<Run>;
+}
+
+/** Reads each command of a script. @throws BadScenarioError listing the doubts, and every line for which `read` throws. */
+export function bindLines<Run>(
+  file: string,
+  content: string,
+  read: (source: string) => Bound<Run>,
+  doubts: readonly Mistake[] = [],
+): BoundLine<Run>[] {
+  const mistakes: Mistake[] = [];
+  const bound: BoundLine<Run>[] = [];
+  for (const { line, source } of commandLines(content)) {
+    try {
+      bound.push({ line, source, act: read(source).act });
+    } catch (error) {
+      if (!(error instanceof LineError)) throw error;
+      mistakes.push({ line, what: error.message });
+    }
+  }
+  if (mistakes.length > 0) throw new BadScenarioError(file, [...doubts, ...mistakes]);
+  return bound;
 }
 
 /** Reads the commands of a script in order, and checks each against the declarations of the earlier ones. */

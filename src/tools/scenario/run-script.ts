@@ -2,6 +2,7 @@ import type { JournalKind } from '../../../actors/storage/memory.ts';
 import { SynodError } from '../../../actors/support/errors.ts';
 import { ScenarioFailedError } from './errors.ts';
 import type { Environment, ScenarioRun } from './grammar.ts';
+import type { Placement } from './open-cluster.ts';
 import type { Script, Step } from './parse.ts';
 import { sleepIn } from './script-clock.ts';
 import { ScriptSimulator } from './script-simulator.ts';
@@ -16,15 +17,9 @@ export interface Progress {
 }
 
 /** Options for running a script. */
-export interface RunOptions {
-  /** The data folder of the nodes. It must exist and be empty. */
-  readonly dataDir: string;
+export interface RunOptions extends Pick<Placement, 'dataDir' | 'hosts' | 'trace'> {
   /** The journal backend of the nodes. Defaults to `lmdb`. With `memory`, the folder stays empty. */
   readonly journal?: JournalKind | undefined;
-  /** Whether to run each node in its own process, as if on a separate host. */
-  readonly hosts?: boolean | undefined;
-  /** The file to write a trace of the nodes to. */
-  readonly trace?: string | undefined;
   /** Runs the nodes in the simulator, with this seed. */
   readonly seed?: number | undefined;
   print(line: string): void;

@@ -102,7 +102,7 @@ export function parseScenario(file: string, content: string, protocol?: string):
     async run(options) {
       if (seed !== undefined && (options.hosts || options.trace !== undefined)) {
         const what =
-          'it runs in the simulator, which rules out --hosts and --trace. Omit that option, or the line "# simulator"';
+          'it runs in the simulator, which rules out --hosts, --on and --trace. Omit that option, or the line "# simulator"';
         throw new BadScenarioError(file, [{ line: undefined, what }]);
       }
       for (const warning of warnings) options.warn?.(warning);

@@ -4,7 +4,6 @@ import { dirname, extname, isAbsolute, relative, resolve, sep } from 'node:path'
 import { SynodError } from '../../../actors/support/errors.ts';
 import { inert } from '../../../actors/support/inert.ts';
 import { pathOf } from '../../../actors/support/module-files.ts';
-import { temporaryFolder } from '../../support/temporary-folder.ts';
 import { excerpt, shellQuoted } from '../../support/text.ts';
 import type { ProtocolKind } from '../scenario/actions.ts';
 import { compareLines, expectedLines } from '../scenario/compare.ts';
@@ -141,9 +140,8 @@ function headingsOf({ protocol, module }: ExperimentOptions, file: string): stri
 
 async function outputOf(scenario: Scenario, signal: AbortSignal): Promise<string[]> {
   const printed: string[] = [];
-  await using folder = await temporaryFolder();
   try {
-    await scenario.run({ dataDir: folder.path, signal, print: (line) => void printed.push(line) });
+    await scenario.run({ signal, print: (line) => void printed.push(line) });
   } catch (error) {
     if (error instanceof SynodError)
       throw new NotSavedError(`the scenario fails on a new cluster: ${error.message}`);

@@ -1,4 +1,3 @@
-import { temporaryFolder } from '../../support/temporary-folder.ts';
 import { bindCommand } from '../scenario/command.ts';
 import { BadScenarioError, LineError, withHint } from '../scenario/errors.ts';
 import type { ScenarioRun } from '../scenario/grammar.ts';
@@ -107,18 +106,15 @@ export class Master implements Interpreter, AsyncDisposable {
 
   /** Runs the first command. Ctrl-C does not end this wait, because no other command could use a half-started cluster. */
   async #begin(script: OpenScript, act: (run: ScenarioRun) => void | Promise<void>): Promise<void> {
-    const folder = await temporaryFolder();
     const closing = new AbortController();
     const run = script.dialect.grammar.open({
       ...this.#options,
-      dataDir: folder.path,
-      signal: closing.signal,
+      signal: AbortSignal.any([closing.signal, this.#options.signal ?? closing.signal]),
       print: (line) => this.#print(line),
       note: (line) => this.#context!.note(line),
     });
     const close = async (): Promise<void> => {
       closing.abort();
-      await using _ = folder;
       await run[Symbol.asyncDispose]();
     };
     try {

@@ -4,6 +4,7 @@ import { inert } from '../../../actors/support/inert.ts';
 import type { AnyCluster } from '../../cluster/any-cluster.ts';
 import { Cluster } from '../../cluster/cluster.ts';
 import { EventualCluster } from '../../cluster/eventual/eventual-cluster.ts';
+import { NodeGroup } from '../../cluster/node-group.ts';
 import { ProgramCluster, QUERY_MS_MAX } from '../../cluster/programs/program-cluster.ts';
 import { TransactionCluster } from '../../cluster/transactions/transaction-cluster.ts';
 import { withinTime } from '../../support/time-limit.ts';
@@ -32,7 +33,17 @@ export interface Status {
   readonly own?: number | undefined;
 }
 
-export function statusOf(cluster: AnyCluster): Promise<Status> {
+export async function statusOf(cluster: AnyCluster): Promise<Status> {
+  const status = await protocolStatus(cluster);
+  if (!NodeGroup.hasProcesses(cluster)) return status;
+  const rows = status.rows.map((row) => ({
+    ...row,
+    columns: { ...row.columns, address: NodeGroup.addressOf(cluster, row.node) },
+  }));
+  return { ...status, rows };
+}
+
+function protocolStatus(cluster: AnyCluster): Promise<Status> {
   if (cluster instanceof Cluster) return replicationStatus(cluster);
   if (cluster instanceof EventualCluster) return eventualStatus(cluster);
   return cluster instanceof ProgramCluster ? programStatus(cluster) : transactionStatus(cluster);

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect } from 'chai';
 import { kv, openKeyValueStore } from 'synod';
-import { createOnHosts } from '../../../src/cluster/create-on-hosts.ts';
+import { creatorOn } from '../../../src/cluster/create-on-hosts.ts';
 import { WAIT_MS_MAX } from '../../timeouts.ts';
 import { mortal } from './programs/mortal.ts';
 
@@ -14,7 +14,7 @@ import { mortal } from './programs/mortal.ts';
  */
 const MESSAGES_PER_SECOND_MAX = 100;
 
-describe('createOnHosts', () => {
+describe('a cluster with a process for each node', () => {
   let dataDir: string;
   beforeEach(() => {
     dataDir = mkdtempSync(join(tmpdir(), 'synod-test-'));
@@ -22,11 +22,12 @@ describe('createOnHosts', () => {
   afterEach(() => rmSync(dataDir, { recursive: true, force: true }));
 
   const clusters = {
-    raft: () => createOnHosts({ protocol: 'raft', nodes: 3, application: kv, dataDir }),
-    paxos: () => createOnHosts({ protocol: 'paxos', nodes: 3, application: kv, dataDir }),
-    'Paxos Commit': () => createOnHosts({ protocol: '2pc', nodes: 3, coordinator: 'replicated', dataDir }),
+    raft: () => creatorOn({ hosts: true })({ protocol: 'raft', nodes: 3, application: kv, dataDir }),
+    paxos: () => creatorOn({ hosts: true })({ protocol: 'paxos', nodes: 3, application: kv, dataDir }),
+    'Paxos Commit': () =>
+      creatorOn({ hosts: true })({ protocol: '2pc', nodes: 3, coordinator: 'replicated', dataDir }),
     'the eventually consistent store': () =>
-      createOnHosts({ protocol: 'eventual', nodes: [0, 1, 2], dataDir }),
+      creatorOn({ hosts: true })({ protocol: 'eventual', nodes: [0, 1, 2], dataDir }),
   };
   for (const [protocol, create] of Object.entries(clusters)) {
     it(`sends few messages while idle: ${protocol}`, async () => {
@@ -44,7 +45,7 @@ describe('createOnHosts', () => {
 
   it('restarts a node that has failed', async () => {
     const restarted: number[] = [];
-    await using cluster = await createOnHosts({
+    await using cluster = await creatorOn({ hosts: true })({
       protocol: 'raft',
       nodes: 3,
       application: mortal,
@@ -60,7 +61,12 @@ describe('createOnHosts', () => {
   });
 
   it('blocks all clients from a node whose client link is cut', async () => {
-    await using cluster = await createOnHosts({ protocol: 'raft', nodes: 1, application: kv, dataDir });
+    await using cluster = await creatorOn({ hosts: true })({
+      protocol: 'raft',
+      nodes: 1,
+      application: kv,
+      dataDir,
+    });
     const store = openKeyValueStore(await cluster.client());
     await store.put('colour', 'blue');
     await cluster.disconnect('clients', 0);
@@ -73,7 +79,12 @@ describe('createOnHosts', () => {
   it('reports the cause when no node can load its program', async () => {
     const module = `data:text/javascript,${encodeURIComponent('throw new Error("no licence here")')}`;
     const application = { name: 'echo', module, apply: () => 1, query: () => 1 };
-    const error = await createOnHosts({ protocol: 'raft', nodes: 3, application, dataDir }).catch((e) => e);
+    const error = await creatorOn({ hosts: true })({
+      protocol: 'raft',
+      nodes: 3,
+      application,
+      dataDir,
+    }).catch((e) => e);
     expect(error).to.have.property('code', 'SYNOD_MODULE_FAILED');
     expect(error.message).to.match(/no licence here/);
   });

@@ -27,8 +27,8 @@ export interface NodeDisks {
 export interface NodeMembership extends NetworkSettings {
   /** The id of the node's data folder. */
   readonly folder: string;
-  /** The folder in which the node stores its identity. */
-  readonly nodeFolder: string;
+  /** The folder in which the node stores its identity. Undefined if its journal is in memory. */
+  readonly nodeFolder: string | undefined;
   /** Set if the node's files cannot be opened. The node then only checks whether its peers can repair it. */
   readonly damage: PackedError | undefined;
 }

@@ -95,7 +95,11 @@ export class ThreadWorld implements World {
   }
 
   get connections(): Omit<NodeTraffic, 'answers'> {
-    return { peers: this.#network?.connected ?? 0, framesLost: this.#framesLost };
+    return {
+      peers: this.#network?.connected ?? 0,
+      unreached: this.#network?.unreached,
+      framesLost: this.#framesLost,
+    };
   }
 
   /** The built-in protocols have status messages of their own, and their contexts may hold decrypted data. */
@@ -186,7 +190,7 @@ export class ThreadWorld implements World {
 
   /** Resolves when the peers have admitted the node. A permanent rejection fails the node. */
   async #awaitAdmission({ nodeFolder, damage, ...settings }: NodeMembership): Promise<Admission> {
-    const { MarkedJournal, memberFileIn, NodeNetwork, openTransport } = await importBeside<
+    const { MarkedJournal, memberFileIn, NO_MEMBER_FILE, NodeNetwork, openTransport } = await importBeside<
       typeof networkCode
     >('network-code', import.meta.url);
     const { name, memory } = this.#task;
@@ -198,7 +202,7 @@ export class ThreadWorld implements World {
       name,
       memory,
       journal,
-      store: memberFileIn(nodeFolder),
+      store: nodeFolder === undefined ? NO_MEMBER_FILE : memberFileIn(nodeFolder),
       damage: damage && unpackError(damage),
     };
     const transport = openTransport(settings.transport, this, warn);

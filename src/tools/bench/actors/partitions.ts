@@ -1,11 +1,11 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ProcessHost } from '../../../../actors/hosts/processes/process-host.ts';
 import { replicatedSystem } from '../../../../machines/actor-system/backends/replicated.ts';
 import type { ReplicatedActorSystem } from '../../../actor-system/backends/replicated/replicated-backend.ts';
 import { openReplicated } from '../../../actor-system/backends/replicated/replicated-backend.ts';
 import { loadMachines } from '../../../actor-system/client/machines-module.ts';
 import { Cluster } from '../../../cluster/cluster.ts';
+import { createProcessHost } from '../../../cluster/create-on-hosts.ts';
 import { settingsBetweenHosts } from '../../../cluster/network/multi-host-settings.ts';
 import { PROTOCOLS } from '../../../cluster/protocols.ts';
 import { rounded } from '../figures.ts';
@@ -88,12 +88,10 @@ async function openHosts(hosts: number, { threads, dataDir, signal }: ActorBench
     applications: [replicatedSystem({ ...SYSTEM_SETTINGS, threads, partitions: PARTITIONS })],
     settings: settingsBetweenHosts(PROTOCOL, undefined),
   });
-  const host = new ProcessHost({
-    nodes,
-    program,
-    protocol: PROTOCOL,
-    dataDir: join(dataDir, `hosts-${hosts}`),
-  });
+  const host = createProcessHost(
+    { nodes, program, protocol: PROTOCOL },
+    { dataDir: join(dataDir, `hosts-${hosts}`) },
+  );
   const cluster = new Cluster(PROTOCOL, host, {}, async () => {});
   try {
     await cluster.start();

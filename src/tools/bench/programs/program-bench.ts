@@ -11,6 +11,7 @@ import type { ReportPart } from '../turns.ts';
 import { type TurnOptions, wait } from '../turns.ts';
 import type { Costs } from './cost-meter.ts';
 import { CostMeter } from './cost-meter.ts';
+import type { FaultScript } from './fault-script.ts';
 import { WorkloadClients } from './workload-clients.ts';
 
 const WARM_UP_MS = 1000;
@@ -25,14 +26,28 @@ export interface ProgramPlan extends TurnOptions {
   /** The numbers of concurrent clients. */
   readonly inFlight: readonly number[];
   readonly historyBytesMax?: number;
+  /** Runs after the warm-up of each number of clients. Rounds are added until it has ended. */
+  readonly faults?: FaultScript | undefined;
 }
 
 export interface ProgramRow extends Omit<RateRow, 'operation'> {
   readonly operation: 'workload';
 }
 
+/** The load during one command of the script of faults. */
+export interface FaultRow {
+  readonly operation: 'fault';
+  readonly inFlight: number;
+  readonly command: string;
+  /** The start of the command, from that of the script. */
+  readonly atMs: number;
+  readonly tookMs: number;
+  readonly completed: number;
+}
+
 export interface ProgramResults {
   readonly rows: readonly ProgramRow[];
+  readonly faultRows: readonly FaultRow[];
   /** All calls, including those of the warm-up. */
   readonly history: History;
   readonly notes: readonly string[];
@@ -43,6 +58,8 @@ export class ProgramBench {
   readonly #cluster: ProgramCluster;
   readonly #plan: ProgramPlan;
   readonly #clients: WorkloadClients;
+  readonly #faultRows: FaultRow[] = [];
+  #faults: 'none' | 'running' | 'cut' = 'none';
   #startedRounds = 0;
 
   constructor(definition: ProtocolDefinition, cluster: ProgramCluster, plan: ProgramPlan) {
@@ -67,7 +84,12 @@ export class ProgramBench {
         'no operation has completed, although all nodes are up. Check it with `synod simulate`, or increase --seconds';
       throw new TimeoutError('the workload', Math.round(performance.now() - startedMs), remedy);
     }
-    return { rows, history: this.#clients.calls.history, notes: this.#notes(meter) };
+    return {
+      rows,
+      faultRows: this.#faultRows,
+      history: this.#clients.calls.history,
+      notes: this.#notes(meter),
+    };
   }
 
   get #isFull(): boolean {
@@ -104,18 +126,51 @@ export class ProgramBench {
       progress(`${inFlight} in flight: warming up`, this.#startedRounds / total),
     );
     const measured: Measurement[] = [];
-    do {
-      const activity = `${inFlight} in flight: round ${measured.length + 1} of ${rounds}`;
-      const earlier = this.#startedRounds++;
-      measured.push(
-        await this.#measureFor(loop, seconds * 1000, (part) => progress(activity, (earlier + part) / total)),
-      );
-    } while (measured.length < rounds && !this.#isFull);
+    const stopping = new AbortController();
+    const injecting = this.#injectFaults(loop, inFlight, stopping.signal);
+    try {
+      do {
+        const isPlanned = measured.length < rounds;
+        const activity = `${inFlight} in flight: round ${measured.length + 1} ${isPlanned ? `of ${rounds}` : 'for the remaining faults'}`;
+        const earlier = isPlanned ? this.#startedRounds++ : this.#startedRounds;
+        const round = this.#measureFor(loop, seconds * 1000, (part) =>
+          progress(activity, (earlier + (isPlanned ? part : 0)) / total),
+        );
+        // Only a failure of the script ends the wait for a round.
+        measured.push(await Promise.race([round, injecting.then(() => round)]));
+      } while ((measured.length < rounds || this.#faults === 'running') && !this.#isFull);
+    } finally {
+      if (this.#faults === 'running') this.#faults = 'cut';
+      stopping.abort();
+    }
     return measured;
   }
 
+  async #injectFaults(loop: ClosedLoop, inFlight: number, signal: AbortSignal): Promise<void> {
+    const { faults } = this.#plan;
+    if (faults === undefined) return;
+    const startedMs = performance.now();
+    let before = { atMs: 0, completed: loop.completed };
+    this.#faults = 'running';
+    await faults.run(this.#cluster, signal, ({ source }) => {
+      const after = { atMs: Math.round(performance.now() - startedMs), completed: loop.completed };
+      this.#faultRows.push({
+        operation: 'fault',
+        inFlight,
+        command: source,
+        atMs: before.atMs,
+        tookMs: after.atMs - before.atMs,
+        completed: after.completed - before.completed,
+      });
+      before = after;
+    });
+    if (!signal.aborted) this.#faults = 'none';
+  }
+
   #measureFor(loop: ClosedLoop, ms: number, report: ReportPart): Promise<Measurement> {
-    return loop.measure(() => wait(ms, this.#plan.signal, report, () => loop.hasFailed || this.#isFull));
+    return loop.measure(() =>
+      wait(ms, this.#plan.signal, report, () => loop.hasFailed || this.#isFull || this.#faults === 'cut'),
+    );
   }
 
   #notes({ missed }: CostMeter): string[] {
@@ -133,6 +188,8 @@ export class ProgramBench {
       notes.push('no operation has completed, so the run shows nothing about the protocol');
     if (this.#isFull)
       notes.push(`the run ended early, after ${calls.count} calls, so that its whole history can be checked`);
+    if (this.#faults === 'cut')
+      notes.push('the rest of the script of faults did not run. Shorten it, or lower --in-flight');
     return notes;
   }
 }

@@ -12,6 +12,8 @@ import { type ProtocolView, programViewOf, viewOf } from '../protocol-views.ts';
 import { LiveSession } from './live-session.ts';
 import { statusSource, statusViewOf } from './status-source.ts';
 
+const SAMPLED = 'on hosts, sampled states only';
+
 /** Creates an inspector session for a cluster that runs on threads, and for its `actors` if it hosts any. */
 export function liveClusterSession(
   cluster: Cluster | TransactionCluster | EventualCluster,
@@ -30,14 +32,23 @@ export function liveClusterSession(
 export async function anyClusterSession(cluster: AnyCluster): Promise<LiveSession> {
   const prompt = pagePrompt(cluster);
   if (cluster instanceof ProgramCluster) {
-    const isRemote = !isLocal(cluster);
+    const isRemote = !isLocal(cluster) || NodeGroup.hasProcesses(cluster);
     const view = programViewOf(cluster.protocol, Object.keys(await cluster.charts()));
-    const subtitle = isRemote ? 'on hosts, sampled states only' : 'live';
+    const subtitle = isRemote ? SAMPLED : 'live';
     return new LiveSession({
       introduction: { title: view.title, subtitle, view },
       cluster,
       prompt,
       polled: isRemote ? cluster : undefined,
+    });
+  }
+  if (NodeGroup.hasProcesses(cluster)) {
+    const view = builtInViewOf(cluster);
+    return new LiveSession({
+      introduction: { title: view.title, subtitle: SAMPLED, view },
+      cluster,
+      prompt,
+      polled: cluster,
     });
   }
   if (cluster.nodes.some((node) => NodeGroup.runsHere(cluster, node)))

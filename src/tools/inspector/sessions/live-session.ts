@@ -149,7 +149,13 @@ export class LiveSession implements Session {
     const { cluster } = this.#options;
     this.#timer = setInterval(() => this.#sort(), INTERVAL_MS);
     if (this.#options.polled !== undefined) {
-      this.#stop = pollStates(this.#options.polled, (record) => this.#onRecord(record));
+      const onRecord = (record: TraceRecord): void => this.#onRecord({ ...record, atMs: performance.now() });
+      const stopPolling = pollStates(this.#options.polled, onRecord);
+      const stopLinks = NodeGroup.hasProcesses(cluster) ? cluster.trace(onRecord) : undefined;
+      this.#stop = () => {
+        stopPolling();
+        stopLinks?.();
+      };
       return;
     }
     const stopNodes = cluster.trace((record) => this.#onRecord(record), { sampled: true });

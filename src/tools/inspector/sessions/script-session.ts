@@ -69,7 +69,6 @@ async function play(
   };
   const environment: Environment = {
     simulator,
-    dataDir: '',
     journal: 'lmdb',
     signal: ending.signal,
     print,

@@ -2,7 +2,7 @@ import type { StateValue } from 'xstate';
 import type { Address, Message } from '../../../../actors/core/address.ts';
 import { nodeOf } from '../../../../actors/core/address.ts';
 import { matchesState } from '../../../../actors/xstate/browser.ts';
-import { startProgramLocally } from '../../../cluster/create-on-hosts.ts';
+import { startProgramOn } from '../../../cluster/create-on-hosts.ts';
 import { ProgramCluster } from '../../../cluster/programs/program-cluster.ts';
 import { TimeoutError } from '../../../errors.ts';
 import { withinTime } from '../../../support/time-limit.ts';
@@ -47,7 +47,7 @@ export class ProgramRun implements ScenarioRun, LinkRun {
     const options = { ...programOf(definition), nodes, ...clusterOptionsIn(this.#environment) };
     this.#starting =
       this.#environment.simulator?.startProgram(programOf(definition), nodes, eventsIn(this.#environment)) ??
-      startProgramLocally(options, this.#environment.hosts);
+      startProgramOn(this.#environment, options);
     this.#cluster = await this.#starting;
   }
 

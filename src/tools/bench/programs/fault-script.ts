@@ -1,0 +1,81 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { SynodError } from '../../../../actors/support/errors.ts';
+import type { NodeGroup } from '../../../cluster/node-group.ts';
+import { ACTIONS } from '../../scenario/actions.ts';
+import { bindCommand, type Command, command } from '../../scenario/command.ts';
+import { BadScenarioError, ScenarioFailedError } from '../../scenario/errors.ts';
+import { Language } from '../../scenario/language.ts';
+import { LineReader } from '../../scenario/line-reader.ts';
+import { type LinkRun, linkCommands } from '../../scenario/link-commands.ts';
+import { type BoundLine, bindLines, type CommandLine } from '../../scenario/parse.ts';
+import { StartScope, server } from '../../scenario/server-ids.ts';
+
+interface FaultRun extends LinkRun {
+  readonly cluster: NodeGroup;
+}
+
+function nodeCommand(name: 'crash' | 'restart' | 'fail'): Command<StartScope, FaultRun> {
+  return command<StartScope, FaultRun, [number]>({
+    arguments: [server],
+    act: ({ cluster }, node) => cluster[name](node),
+  });
+}
+
+const COMMANDS = {
+  ...linkCommands(server),
+  crash: nodeCommand('crash'),
+  restart: nodeCommand('restart'),
+  fail: nodeCommand('fail'),
+};
+const LANGUAGE = new Language<StartScope, FaultRun>(
+  'module',
+  'script',
+  COMMANDS,
+  ACTIONS.filter(({ name }) => name in COMMANDS),
+);
+
+/** A script of faults and pauses, which runs beside the load of a benchmark. */
+export class FaultScript {
+  readonly #file: string;
+  readonly #lines: readonly BoundLine<FaultRun>[];
+
+  /** @throws BadScenarioError listing every invalid line. */
+  constructor(file: string, content: string, nodes: number) {
+    const scope = new StartScope('');
+    scope.declare(nodes, 0);
+    this.#file = file;
+    this.#lines = bindLines(file, content, (source) => {
+      const reader = new LineReader(source);
+      const word = reader.word()!;
+      return bindCommand(word, LANGUAGE.find(word).command, reader, scope);
+    });
+    if (this.#lines.length === 0)
+      throw new BadScenarioError(file, [
+        { line: undefined, what: `it has no command. Use ${LANGUAGE.names.sort().join(', ')}` },
+      ]);
+  }
+
+  /**
+   * Runs the script until its end, or until the signal aborts.
+   * @param ended Called after each command.
+   * @throws ScenarioFailedError if a command fails.
+   */
+  async run(cluster: NodeGroup, signal: AbortSignal, ended: (line: CommandLine) => void): Promise<void> {
+    const run: FaultRun = {
+      cluster,
+      sleep: (ms) => sleep(ms, undefined, { signal }),
+      disconnect: (a, b) => cluster.disconnect(a, b),
+      connect: (a, b) => cluster.connect(a, b),
+    };
+    for (const step of this.#lines) {
+      try {
+        await step.act(run);
+      } catch (cause) {
+        if (!signal.aborted)
+          throw cause instanceof SynodError ? new ScenarioFailedError(this.#file, step.line, cause) : cause;
+      }
+      if (signal.aborted) return;
+      ended(step);
+    }
+  }
+}
