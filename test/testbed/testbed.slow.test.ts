@@ -3,6 +3,7 @@ import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { buildSync } from 'esbuild';
+import { posixQuoted } from '../../src/support/text.ts';
 import { blocksOf, filesIn } from '../doc-pages.ts';
 import { ENGINE_FLAGS } from '../engine-flags.ts';
 import { ROOT } from '../files.ts';
@@ -106,7 +107,7 @@ describe('a testbed with SSH and the packed package', () => {
 
   /** Hides a path on host1 behind another one while a master runs. */
   async function withMount(source: string, target: string, line: string): Promise<Ended> {
-    const [from, to] = [source, target].map((path) => `'${path.replaceAll("'", `'\\''`)}'`);
+    const [from, to] = [source, target].map(posixQuoted);
     await hosts.run('host1', `mount --bind ${from} ${to}`);
     try {
       return await finish(start(line));
@@ -227,7 +228,7 @@ describe('a testbed with SSH and the packed package', () => {
   describe('synod bench', () => {
     it('measures writes, reads and failover', async () => {
       const line = 'bench --protocol raft --json --in-flight 2 --keys 100 --seconds 1 --rounds 1';
-      const { status, stdout } = await finish(start(line));
+      const { status, stdout } = await finish(start(line, THREE, '--data', project('new', 'disk')));
       const rows = stdout
         .trim()
         .split('\n')
@@ -291,6 +292,17 @@ describe('a testbed with SSH and the packed package', () => {
 
     it('of missing certificates', async () => {
       expectError(await withMount(project('scenarios'), hosts.tls, 'start'), 'on host1', 'ca.pem');
+    });
+
+    it("of another host's certificate", async () => {
+      const copy = project('certificates');
+      await hosts.run('host0', `cp -r ${hosts.tls} ${posixQuoted(copy)}`);
+      expectError(
+        await withMount(copy, hosts.tls, 'start'),
+        'the master cannot connect to node 1 on host1: the certificate of ',
+        'is for another host name',
+        '(SYNOD_CERTIFICATE_',
+      );
     });
 
     for (const [source, rule] of [

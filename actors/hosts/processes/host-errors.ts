@@ -10,20 +10,22 @@ export class HostPortError extends SynodError {
 
 /** A connection to a node that is still missing. */
 export interface MissingConnection {
-  /** Describes the side that connects. */
-  readonly from: string;
+  /** The node that connects, or undefined for the master. */
+  readonly from: string | undefined;
   readonly to: string;
   readonly reason: string;
 }
 
-/** @param tlsError The last warning about a certificate, which is then the likelier cause than a firewall. */
+/** @param tlsError The last warning of either side about a certificate, which is then the likelier cause than a firewall. */
 export function unreachedError(
   { from, to, reason }: MissingConnection,
-  { host, address }: NodePlace,
-  tlsError: Error | undefined,
-): HostPortError {
-  const problem = `${from} cannot connect to node ${to} on ${host}`;
-  if (tlsError !== undefined) return new HostPortError(`${problem}: ${tlsError.message}`, tlsError);
+  places: ReadonlyMap<string, NodePlace>,
+  tlsError: SynodError | undefined,
+): SynodError {
+  const { host, address } = places.get(to)!;
+  const dialer = from === undefined ? 'the master' : `node ${from} on ${places.get(from)?.host}`;
+  const problem = `${dialer} cannot connect to node ${to} on ${host}`;
+  if (tlsError !== undefined) return withPrefix(problem, tlsError);
   return new HostPortError(
     `${problem} (${reason}). Let the master and all hosts reach ${address} through the firewall, or choose an open port by writing the host as host:port`,
   );
@@ -32,8 +34,18 @@ export function unreachedError(
 /** Adds the name of its machine to the error of a node that cannot start. */
 export function startErrorAt({ host }: NodePlace, error: Error): Error {
   if (host === undefined || !isSynodError(error) || error.code === 'SYNOD_HOST_LOST') return error;
-  const message = `on ${host}: ${error.message}`;
-  if (error.code !== 'SYNOD_ADDRESS')
-    return new SynodError(error.code as `SYNOD_${string}`, message, { cause: error });
-  return new HostPortError(`${message}. For another port, write the host as host:port`, error);
+  if (error.code !== 'SYNOD_ADDRESS') return withPrefix(`on ${host}`, error);
+  return new HostPortError(
+    `on ${host}: ${error.message}. For another port, write the host as host:port`,
+    error,
+  );
+}
+
+/** Adds the name of its machine to the warning of a node, which may speak of "this process". */
+export function warningAt({ host }: NodePlace, warning: Error): Error {
+  return host !== undefined && isSynodError(warning) ? withPrefix(`on ${host}`, warning) : warning;
+}
+
+function withPrefix(prefix: string, cause: SynodError): SynodError {
+  return new SynodError(cause.code as `SYNOD_${string}`, `${prefix}: ${cause.message}`, { cause });
 }

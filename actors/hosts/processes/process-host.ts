@@ -9,13 +9,19 @@ import { OPEN_POLICY } from '../../network/identity/member-list.ts';
 import { openTransport, type TransportSettings } from '../../network/transports/open-transport.ts';
 import { freshId, freshSeed, realClock } from '../../platform/real-time.ts';
 import { type Deferred, deferred } from '../../platform/worker-threads.ts';
-import { BadOptionError, ClosedError, isSynodError, NoSuchNodeError } from '../../support/errors.ts';
+import {
+  BadOptionError,
+  ClosedError,
+  isSynodError,
+  NoSuchNodeError,
+  type SynodError,
+} from '../../support/errors.ts';
 import { clientsOfThisProcess } from '../members/member-host.ts';
 import { RemoteNodes } from '../members/remote-nodes.ts';
 import { brokenLinks, linkEventsOf } from '../threads/host-trace.ts';
 import { LinkTable } from '../threads/links/link-table.ts';
 import type { ThreadHostOptions } from '../threads/thread-host-options.ts';
-import { type MissingConnection, startErrorAt, unreachedError } from './host-errors.ts';
+import { type MissingConnection, startErrorAt, unreachedError, warningAt } from './host-errors.ts';
 import type { Launcher, NodePlace } from './launcher.ts';
 import { ProcessIncarnation } from './process-incarnation.ts';
 import type { NodeCalls } from './process-messages.ts';
@@ -60,7 +66,8 @@ export class ProcessHost implements Host {
   /** The nodes whose connections have worked once. A later outage is part of the experiment. */
   readonly #proven = new Set<string>();
   readonly #tracers = new Set<(record: TraceRecord) => void>();
-  #tlsError: Error | undefined;
+  /** The last warning about TLS from each node. The key of the master is undefined. */
+  readonly #tlsErrors = new Map<string | undefined, SynodError>();
   #members: readonly string[];
   #removed: readonly string[] = [];
   readonly #entries = new Map<string, NodeEntry>();
@@ -240,8 +247,9 @@ export class ProcessHost implements Host {
     this.#remote.close();
   }
 
-  readonly #warn = (warning: Error): void => {
-    if (isSynodError(warning) && /^SYNOD_(?:CERTIFICATE|TLS)_/.test(warning.code)) this.#tlsError = warning;
+  readonly #warn = (warning: Error, node?: string): void => {
+    if (isSynodError(warning) && /^SYNOD_(?:CERTIFICATE|TLS)_/.test(warning.code))
+      this.#tlsErrors.set(node, warning);
     this.#handlers.warn(warning);
   };
 
@@ -289,8 +297,8 @@ export class ProcessHost implements Host {
     for (;;) {
       const missing = await this.#findMissingConnection(names.filter((name) => this.#entries.has(name)));
       if (missing === undefined) break;
-      if (this.clock.now() > untilMs)
-        throw unreachedError(missing, this.#places.get(missing.to)!, this.#tlsError);
+      const tlsError = this.#tlsErrors.get(missing.from) ?? this.#tlsErrors.get(missing.to);
+      if (this.clock.now() > untilMs) throw unreachedError(missing, this.#places, tlsError);
       await pause(this.clock, CONNECT.pollMs);
     }
     for (const name of names) this.#proven.add(name);
@@ -299,7 +307,7 @@ export class ProcessHost implements Host {
   async #findMissingConnection(names: readonly string[]): Promise<MissingConnection | undefined> {
     const down = names.find((name) => !this.#remote.isUp(name));
     if (down !== undefined)
-      return { from: 'the master', to: down, reason: this.#remote.whyDown(down) ?? 'no response' };
+      return { from: undefined, to: down, reason: this.#remote.whyDown(down) ?? 'no response' };
     const added = names.filter((name) => !this.#proven.has(name));
     if (added.length === 0) return undefined;
     for (const node of [...this.#entries.keys()]) {
@@ -308,14 +316,14 @@ export class ProcessHost implements Host {
       const traffic = await Promise.race([this.#call(node, 'traffic', node), overdue]);
       const needed = added.includes(node) ? [...this.#entries.keys()] : added;
       for (const [to, reason] of Object.entries(traffic?.unreached ?? {}))
-        if (needed.includes(to))
-          return { from: `node ${node} on ${this.#places.get(node)?.host}`, to, reason };
+        if (needed.includes(to)) return { from: node, to, reason };
     }
     return undefined;
   }
 
   #launch(node: string): NodeEntry {
     const { launcher, protocol, program, flushesItself } = this.#options;
+    const place = this.#places.get(node)!;
     const network = {
       cluster: this.#cluster,
       protocol,
@@ -325,7 +333,9 @@ export class ProcessHost implements Host {
       addresses: Object.fromEntries(Array.from(this.#places, ([name, { address }]) => [name, address])),
     };
     const task = { node, program, flushesItself, clients: clientsOfThisProcess(), network };
-    const incarnation = new ProcessIncarnation(launcher, task, this.#warn);
+    const incarnation = new ProcessIncarnation(launcher, task, (warning) =>
+      this.#warn(warningAt(place, warning), node),
+    );
     const entry: NodeEntry = {
       incarnation,
       connected: deferred(),

@@ -203,7 +203,8 @@ function rejoin(
   return { kind: 'start', cluster: view, lostAfterRun: Math.max(...runs.map((run) => run ?? 0)) };
 }
 
-const START_EMPTY = 'stop all nodes and start them again, which creates an empty cluster';
+const START_EMPTY =
+  'stop all nodes and start them again, which creates an empty cluster. Give each node that has a disk an empty data folder first';
 
 function remedyWithoutRepair({ record, policy, isVolatile }: Candidate): string {
   if (isVolatile) return `A cluster of fewer than three members cannot repair it: ${START_EMPTY}`;

@@ -7,7 +7,7 @@ import { HostDiffersError } from './errors.ts';
 /** The SHA-256 digest of each file, by its absolute path. */
 export type FileDigests = Readonly<Record<string, string>>;
 
-const RELATIVE_IMPORT = /\b(?:from|import|require)\s*\(?\s*['"](\.\.?\/[^'"\n]*)['"]/g;
+const RELATIVE_IMPORT = /\b(?:from|import|require)\s*\(?\s*['"`](\.\.?\/[^'"`\n]*)['"`]/g;
 /** CommonJS and the loaders for TypeScript let an import omit these endings. */
 const ENDINGS = ['', '.js', '.json', '/index.js'];
 

@@ -12,6 +12,7 @@ import type { TransportSettings } from '../../../actors/network/transports/open-
 import { realClock } from '../../../actors/platform/real-time.ts';
 import { packError } from '../../../actors/platform/thread-errors.ts';
 import { deferred, threadFile } from '../../../actors/platform/worker-threads.ts';
+import { makeFolder } from '../../../actors/storage/folder/files.ts';
 import { type TemporaryFolder, temporaryFolder } from '../../support/temporary-folder.ts';
 import { versionOfPackage } from '../../support/version.ts';
 import { transportOf } from '../network/network-options.ts';
@@ -111,6 +112,7 @@ export class WatchdogProcess {
     const { files, tlsFolder, dataDir, disk } = setup;
     assertSameFiles(files);
     const transport = transportOf(tlsFolder === undefined ? {} : { tls: tlsFolder }, []);
+    if (disk !== undefined) makeFolder(disk);
     if (dataDir === undefined) this.#folder = await temporaryFolder(disk);
     this.#settings = { ...setup, transport, dataDir: dataDir ?? this.#folder!.path };
   }

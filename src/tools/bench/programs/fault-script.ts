@@ -11,13 +11,13 @@ import { type BoundLine, bindLines, type CommandLine } from '../../scenario/pars
 import { StartScope, server } from '../../scenario/server-ids.ts';
 
 interface FaultRun extends LinkRun {
-  readonly cluster: NodeGroup;
+  readonly nodes: Readonly<Record<'crash' | 'restart' | 'fail', (node: number) => Promise<void>>>;
 }
 
 function nodeCommand(name: 'crash' | 'restart' | 'fail'): Command<StartScope, FaultRun> {
   return command<StartScope, FaultRun, [number]>({
     arguments: [server],
-    act: ({ cluster }, node) => cluster[name](node),
+    act: ({ nodes }, node) => nodes[name](node),
   });
 }
 
@@ -38,6 +38,7 @@ const LANGUAGE = new Language<StartScope, FaultRun>(
 export class FaultScript {
   readonly #file: string;
   readonly #lines: readonly BoundLine<FaultRun>[];
+  readonly #repairs: (() => Promise<void>)[] = [];
 
   /** @throws BadScenarioError listing every invalid line. */
   constructor(file: string, content: string, nodes: number) {
@@ -62,9 +63,19 @@ export class FaultScript {
    */
   async run(cluster: NodeGroup, signal: AbortSignal, ended: (line: CommandLine) => void): Promise<void> {
     const run: FaultRun = {
-      cluster,
+      nodes: {
+        crash: (node) => {
+          this.#repairs.push(() => cluster.restart(node));
+          return cluster.crash(node);
+        },
+        restart: (node) => cluster.restart(node),
+        fail: (node) => cluster.fail(node),
+      },
       sleep: (ms) => sleep(ms, undefined, { signal }),
-      disconnect: (a, b) => cluster.disconnect(a, b),
+      disconnect: (a, b) => {
+        this.#repairs.push(() => cluster.connect(a, b));
+        return cluster.disconnect(a, b);
+      },
       connect: (a, b) => cluster.connect(a, b),
     };
     for (const step of this.#lines) {
@@ -77,5 +88,10 @@ export class FaultScript {
       if (signal.aborted) return;
       ended(step);
     }
+  }
+
+  /** Restarts the nodes that the last run has left down, and restores the links that it has left cut. */
+  async undo(): Promise<void> {
+    for (const repair of this.#repairs.splice(0)) await repair();
   }
 }

@@ -98,6 +98,7 @@ export class ProgramBench {
   }
 
   async #measure(inFlight: number, meter: CostMeter): Promise<ProgramRow> {
+    await this.#plan.faults?.undo();
     const before = await meter.read();
     const loop = new ClosedLoop(this.#clients.starterOf(inFlight));
     loop.start(inFlight);

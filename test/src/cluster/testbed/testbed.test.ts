@@ -1,5 +1,9 @@
+import { writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { expect } from 'chai';
 import { listenAddressFor } from '../../../../src/cluster/testbed/addresses.ts';
+import { digestsOf } from '../../../../src/cluster/testbed/file-digests.ts';
 import { inheritedOptions } from '../../../../src/cluster/testbed/login.ts';
 import { testbedOf } from '../../../../src/cluster/testbed/testbed.ts';
 import { credentialsOf, writeCredentials } from '../../../certificate-files.ts';
@@ -72,6 +76,18 @@ describe('the options of a testbed', () => {
     );
     expect(() => testbedOf({ via: 'ssh' }, '--')).to.throw('--via requires --on');
     expect(testbedOf({ on: 'localhost' })?.via).to.deep.equal(['ssh']);
+  });
+});
+
+describe('the files that the master compares', () => {
+  const folder = useTemporaryFolder();
+
+  it('include those that a module imports, in any kind of quotes', () => {
+    const main = join(folder(), 'main.js');
+    writeFileSync(main, `import './a.js'; require("./b"); await import(\`./c.js\`);`);
+    for (const name of ['a.js', 'b.js', 'c.js', 'unused.js']) writeFileSync(join(folder(), name), '');
+    const files = Object.keys(digestsOf([pathToFileURL(main).href])).map((file) => basename(file));
+    expect(files).to.have.members(['main.js', 'a.js', 'b.js', 'c.js']);
   });
 });
 
