@@ -17,7 +17,7 @@ const EMIT = ['--noEmit', 'false', '--rewriteRelativeImportExtensions', '--outDi
 /** packed-orders.slow.test.ts runs the remaining example, in a default lane. */
 describe('with the packed package', () => {
   const installed = useFolderOnce(async (folder) =>
-    installExamples(folder, ['abd-register', 'agent', 'chain-replication'], {
+    installExamples(folder, ['abd-register', 'agent', 'chain-replication', 'viewstamped-replication'], {
       ...dependenciesOf(installFixture('ai-sdk')),
       ...dependenciesOf(installFixture('servers')),
     }),
@@ -26,7 +26,39 @@ describe('with the packed package', () => {
   describe('the agent example', () => testAgent(() => join(installed(), 'agent')));
   describe('the ABD example', () => testRegister(() => join(installed(), 'abd-register')));
   describe('the chain replication example', () => testChain(() => join(installed(), 'chain-replication')));
+  describe('the Viewstamped Replication example', () =>
+    testViews(() => join(installed(), 'viewstamped-replication')));
 });
+
+function testViews(folder: () => string): void {
+  const node = (...args: readonly string[]) => runNode(args, folder());
+  const synod = async (line: string): Promise<string> =>
+    (await node('node_modules/synod/dist/src/cli/main.js', ...line.split(' '))).printed;
+
+  before('type-checks', async () => {
+    expect(await node('node_modules/typescript/bin/tsc', ...EMIT)).to.deep.equal({ printed: '', status: 0 });
+  });
+
+  it('passes its own tests', async () => {
+    const { printed } = await node(MOCHA, '--timeout', String(PROGRAM_MS_MAX), 'out/replica.test.js');
+    expect(printed).to.include('1 passing');
+    await expectScenariosToPass(folder());
+  });
+
+  it("has the paper's defect, which the search of its page finds", async () => {
+    const [block] = blocksOf('examples/viewstamped-replication/README.md');
+    const { command, printed } = commandsIn(block!.text).at(-1)!;
+    const found = await synod(command.replace('npx synod ', '').replace(/(\S+)\.ts/, 'out/$1.js'));
+    for (const part of printed.split(/…|\n/)) expect(found).to.include(part.trim());
+    expect(await synod(/reproduce: npx synod (.*)/.exec(found)![1]!)).to.include('the violation recurred');
+  });
+
+  it('loses an entry if a view change adopts the longest log', async () => {
+    expect(await synod('search --protocol out/longest-log.js --runs 1500')).to.include(
+      'stopped at a violation',
+    );
+  });
+}
 
 function testRegister(folder: () => string): void {
   it('type-checks, survives a crash on threads, and passes its own tests', async () => {

@@ -271,9 +271,9 @@ export class Node {
    * do not modify it.
    */
   get state(): NodeState {
-    const actors = this.#actors.all.flatMap(({ address, snapshot }) =>
-      snapshot === undefined ? [] : [{ address, snapshot }],
-    );
+    const actors: NodeState['actors'][number][] = [];
+    for (const { address, snapshot } of this.#actors.all)
+      if (snapshot !== undefined) actors.push({ address, snapshot });
     return { actors: actors.concat(this.#actors.finished), timers: this.#actors.timers };
   }
 

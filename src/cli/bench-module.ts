@@ -192,7 +192,8 @@ function check(
   note(`checking that ${length} operations are linearizable`);
   const checkHistory = connect === undefined ? checkLinearizability : checkContinuedHistory;
   const findings = checkHistory(history, model, { clock: realClock, timeLimitMs: timeLimit });
-  writeOut(json ? `${JSON.stringify(findingsReport(history, model, findings))}\n` : drawFindings(findings));
+  const name = typeof model === 'string' ? model : 'custom';
+  writeOut(json ? `${JSON.stringify(findingsReport(history, name, findings))}\n` : drawFindings(findings));
   if (findings.verdict === 'violated' && connect !== undefined)
     note(
       'this assumes that no other client was writing, and that no unfinished write of an earlier run took effect during this one',

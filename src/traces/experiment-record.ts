@@ -17,6 +17,15 @@ export interface BeginEvent {
   readonly worldSeed?: number;
   /** The protocol's optional workloads that the seed could select. Absent in traces of earlier releases. */
   readonly workloads?: readonly string[];
+  readonly short?: ShortRun;
+}
+
+/** Describes a short run of a search, which ends without waiting for the system to recover. */
+export interface ShortRun {
+  /** The longest pause of a client between two operations. */
+  readonly pauseMsMax: number;
+  /** The virtual time at which the run ends. It is 0 while the rounds have yet to be drawn. */
+  readonly endMs: number;
 }
 
 /**
@@ -31,6 +40,8 @@ export interface StrikeEvent {
   readonly kind: number;
   readonly waitMs: number;
   readonly steps: number;
+  /** Set if the injection precedes the first turn of any node. */
+  readonly isAtStart?: true;
 }
 
 /** Marks the end of a fault injection. */
@@ -77,8 +88,9 @@ export function recordedFaultsIn(records: Iterable<ExperimentRecord | FaultEvent
     if (record.event === 'strike') started = record;
     else if (record.event === 'calm') calm = record;
     else if (record.event === 'struck' && started !== undefined) {
-      const { fault, kind, waitMs, steps } = started;
-      (calm === undefined ? strikes : afterwards).push({ fault, kind, waitMs, steps, draws: record.draws });
+      const { fault, kind, waitMs, steps, isAtStart } = started;
+      const strike = { fault, kind, waitMs, steps, ...(isAtStart && { isAtStart }), draws: record.draws };
+      (calm === undefined ? strikes : afterwards).push(strike);
       started = undefined;
     }
   }

@@ -3,7 +3,12 @@ import type { ExperimentRecord } from './experiment-record.ts';
 
 /** Formats an event as one line, for example `  1204.311 ms  1 → 2: p2a`. */
 export function showRecord(record: ExperimentRecord): string {
-  return `${record.atMs.toFixed(3).padStart(11)} ms  ${describeEvent(record)}`;
+  return showAt(record.atMs, describeEvent(record));
+}
+
+/** Puts a time before a text, as {@link showRecord} does. */
+export function showAt(atMs: number, text: string): string {
+  return `${atMs.toFixed(3).padStart(11)} ms  ${text}`;
 }
 
 /** Formats an event without its timestamp. */
@@ -50,6 +55,12 @@ export function describeEvent(record: ExperimentRecord): string {
       const arrival = record.isCopy ? 'will arrive again' : 'will arrive';
       return `the ${subject} ${record.from} → ${record.to} ${arrival} ${record.delayMs.toFixed(1)} ms late`;
     }
+    case 'filter': {
+      if (record.types.length === 0) return 'no type of message is dropped any more';
+      return `every ${record.types.join(' and ')}${record.receiver === undefined ? '' : ` to ${record.receiver}`} is dropped`;
+    }
+    case 'repeat':
+      return `the ${record.types.join(', ')} ${record.from} → ${record.to} of ${record.sentMs.toFixed(1)} ms is repeated`;
     case 'begin':
       return `${record.nodes} nodes; faults: ${Object.keys(record.faults).join(', ') || 'none'}`;
     case 'strike':

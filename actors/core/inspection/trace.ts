@@ -147,6 +147,16 @@ export type TraceEvent =
       readonly delayMs: number;
       readonly isCopy: boolean;
     }
+  /** From now on, the frames between nodes with a message of these types are dropped: all, or those to one node. */
+  | { readonly event: 'filter'; readonly types: readonly string[]; readonly receiver?: string }
+  /** The network repeats the frame that was sent at `sentMs`. The copy then has its own `send` event. */
+  | {
+      readonly event: 'repeat';
+      readonly from: string;
+      readonly to: string;
+      readonly types: readonly string[];
+      readonly sentMs: number;
+    }
   /** The network settings have changed. Settings that are not listed keep their values. */
   | { readonly event: 'network'; readonly changes: Partial<NetworkSettings> };
 

@@ -13,6 +13,8 @@ interface NetworkOptions {
   readonly settings: Partial<NetworkSettings>;
   /** See `SimulatedHostOptions.ordersDuplicates`. */
   readonly ordersDuplicates?: boolean | undefined;
+  /** See `SimulatedHostOptions.keepsFrames`. */
+  readonly keepsFrames?: boolean | undefined;
   /** Returns whether a receiver is running. */
   readonly isUp: (name: string) => boolean;
   readonly deliver: (from: string, to: string, frame: Uint8Array<ArrayBuffer>) => void;
@@ -31,6 +33,13 @@ export interface LateFrame {
   readonly delayMs: number;
   /** Delivers the frame normally, and a duplicate late. */
   readonly isCopy: boolean;
+}
+
+/** Selects the frames between nodes that contain a message of one of these types. */
+export interface MessageFilter {
+  readonly types: readonly string[];
+  /** Selects only the frames to this node. */
+  readonly receiver?: string;
 }
 
 interface Flight {
@@ -64,6 +73,9 @@ const LATE_AFTER = 100_000;
  */
 export const PAUSABLE_FLIGHT_MAX = 200_000;
 
+/** The number of sent frames that can be repeated. */
+const KEPT_FRAMES_MAX = 512;
+
 const HEALTHY: LinkQuality = { lossProbability: 0, delayMs: 0 };
 
 /**
@@ -83,6 +95,9 @@ export class SimulatedNetwork {
   readonly #inFlight = new Map<string, TracedFlight>();
   /** A frame that was in flight at one of these times is dropped if it arrives much later. */
   readonly #lossTimes: number[] = [];
+  /** The last frames that were sent to nodes, oldest first. */
+  readonly #kept: Flight[] = [];
+  #filter: MessageFilter = { types: [] };
   #settings: NetworkSettings;
   #frames = 0;
 
@@ -125,6 +140,40 @@ export class SimulatedNetwork {
   delayNext(late: LateFrame): void {
     this.#late.push(late);
     this.#options.tracer()?.({ event: 'late', ...late, type: late.type ?? '' });
+  }
+
+  /** Drops the selected frames from now on, instead of those that an earlier call has selected. */
+  dropMessages(filter: MessageFilter): void {
+    this.#filter = filter;
+    this.#options.tracer()?.({ event: 'filter', ...filter });
+  }
+
+  /** Sends a frame of the last `ageMsMax` again, whether or not it has arrived. Each type of message is equally likely. */
+  repeatFrame(random: Random, ageMsMax: number): void {
+    const since = this.#options.clock.nowMicroseconds - 1000 * ageMsMax;
+    const byType = new Map<string | undefined, Flight[]>();
+    for (const flight of this.#kept.filter(({ sentAt }) => sentAt >= since)) {
+      const [type] = messageTypesOf(flight.frame);
+      if (!byType.has(type)) byType.set(type, []);
+      byType.get(type)!.push(flight);
+    }
+    const flights = [...byType.values()][Math.floor(random.next() * byType.size)] ?? [];
+    const old = flights[Math.floor(random.next() * flights.length)];
+    if (old === undefined) return;
+    const { from, to } = old;
+    const frame = old.frame.slice();
+    const traced = this.#options.tracer() && this.#describe(from, to, frame);
+    const flight: Flight = { ...old, frame, traced };
+    if (traced !== undefined)
+      this.#options.tracer()?.({
+        event: 'repeat',
+        from,
+        to,
+        types: traced.messages,
+        sentMs: old.sentAt / 1000,
+      });
+    this.#trace(flight, { event: 'send' });
+    this.#arriveAt(this.#drawArrival(flight, 0), flight);
   }
 
   /**
@@ -206,6 +255,7 @@ export class SimulatedNetwork {
     const sentAt = this.#options.clock.nowMicroseconds;
     const flight: Flight = { from, to, frame, traced, removals: this.#removalsOf(to), sentAt };
     this.#trace(flight, { event: 'send' });
+    if (this.#options.keepsFrames && to !== CLIENTS) this.#keep(flight);
     const { lossProbability, clientLossProbability, reorderProbability, duplicateProbability } =
       this.#settings;
     if (this.isCut(flight)) {
@@ -222,7 +272,11 @@ export class SimulatedNetwork {
     const isClientLink = from === CLIENTS || to === CLIENTS;
     const degraded = this.#degraded.get(`${from} ${to}`);
     const isLost = this.#happens(isClientLink ? clientLossProbability : lossProbability);
-    if (isLost || this.#happens(degraded?.lossProbability ?? 0)) {
+    if (
+      isLost ||
+      this.#happens(degraded?.lossProbability ?? 0) ||
+      (!isClientLink && this.#isFiltered(flight))
+    ) {
       this.#trace(flight, { event: 'drop', reason: 'lost' });
       return;
     }
@@ -242,6 +296,16 @@ export class SimulatedNetwork {
       // Decoded binaries are views into the frame, so each copy needs its own bytes.
       this.#arriveAt(arrival, { ...flight, frame: frame.slice() });
     }
+  }
+
+  #keep(flight: Flight): void {
+    this.#kept.push({ ...flight, frame: flight.frame.slice() });
+    if (this.#kept.length > KEPT_FRAMES_MAX) this.#kept.shift();
+  }
+
+  #isFiltered({ to, frame }: Flight): boolean {
+    const { types, receiver = to } = this.#filter;
+    return types.length > 0 && receiver === to && messageTypesOf(frame).some((type) => types.includes(type));
   }
 
   #arriveAt(microseconds: number, flight: Flight): void {

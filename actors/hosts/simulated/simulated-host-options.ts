@@ -47,6 +47,8 @@ export interface SimulatedHostOptions extends HostOptions {
   readonly onLife?: (event: LifeEvent, error?: unknown) => void;
   /** Whether a duplicate never arrives before its original, so that it overtakes no earlier frame. Defaults to false. */
   readonly ordersDuplicates?: boolean;
+  /** Whether the network keeps the last frames, so that `repeatFrame` can send them again. Defaults to false. */
+  readonly keepsFrames?: boolean;
   /** Selects the actors that `stateOf` still lists after they have reached a final state. Defaults to none. */
   readonly keepsDone?: KeepsDone;
   /** Called after every turn. */
@@ -91,6 +93,7 @@ export const SIMULATED_HOST_RULES = required(
     ...WORLD_RULES,
     onLife: callback,
     ordersDuplicates: flag,
+    keepsFrames: flag,
     keepsDone: callback,
     onTurn: callback,
     onSchedule: callback,

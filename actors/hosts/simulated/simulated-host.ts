@@ -20,7 +20,7 @@ import { BadSimulationError } from './errors.ts';
 import { EventLoop } from './event-loop.ts';
 import { IdleSkip } from './idle-skip.ts';
 import { LostConnections } from './lost-connections.ts';
-import { type LateFrame, SimulatedNetwork } from './network.ts';
+import { type LateFrame, type MessageFilter, SimulatedNetwork } from './network.ts';
 import { NodeTable } from './node-table.ts';
 import { derivedRandom } from './seed.ts';
 import { CALM_DISK, type DiskSettings, type NetworkSettings, type Pace } from './settings.ts';
@@ -119,6 +119,7 @@ export class SimulatedHost implements Host {
       random: derivedRandom(seed, 'network'),
       settings: options.network ?? {},
       ordersDuplicates: options.ordersDuplicates,
+      keepsFrames: options.keepsFrames,
       isUp: (name) => this.#isUp(name),
       faulted: (link, fault) => idleSkip?.noteFrameFault(link, fault),
       deliver: (from, to, frame) => {
@@ -306,6 +307,18 @@ export class SimulatedHost implements Host {
   /** Delays the next matching frame, or a duplicate of it. */
   delayNext(late: LateFrame): void {
     this.#network.delayNext(late);
+  }
+
+  /** Drops all frames between nodes that contain a message of these types, until the next call. */
+  dropMessages(filter: MessageFilter): void {
+    this.#network.dropMessages(filter);
+    this.#idleSkip?.noteChange();
+  }
+
+  /** Sends a random frame of the last `ageMsMax` milliseconds again. Does nothing without the option `keepsFrames`. */
+  repeatFrame(random: Random, ageMsMax: number): void {
+    this.#network.repeatFrame(random, ageMsMax);
+    this.#idleSkip?.noteChange();
   }
 
   /**

@@ -1,7 +1,7 @@
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Command } from 'commander';
-import { EXIT_FAILED, EXIT_OK, interruptible } from '../../support/exit-status.ts';
+import { EXIT_FAILED, EXIT_OK, EXIT_UNKNOWN, interruptible } from '../../support/exit-status.ts';
 import type { Strengths } from '../../tools/simulation/faults/index.ts';
 import { SIMULATED_PROTOCOL_NAMES } from '../../tools/simulation/protocols/index.ts';
 import { type Explained, explain } from '../../tools/simulation/search/explain.ts';
@@ -19,6 +19,8 @@ import { faultList, protocolOf, protocolReference } from '../simulate-options.ts
 /** The maximum number of corpus runs that `--keep` saves. */
 const KEPT_MAX = 300;
 const UNTIL_MS = 60_000;
+const INTERRUPTED =
+  'the last run was interrupted, and has no verdict. If that happens with any --until, look for an endless loop';
 
 interface SearchArguments {
   readonly protocol: string;
@@ -36,7 +38,7 @@ interface SearchArguments {
 export function searchCommand(setExitStatus: (status: number) => void): Command {
   return new Command('search')
     .description(
-      'Search simulated clusters for rare bugs by keeping and mutating the runs that reach new states. At the first violation, shrinks the run, prints it and exits with status 1.',
+      'Search simulated clusters for rare bugs with many short runs full of faults, and by varying the runs that reach new states. At the first violation, shrinks the run, prints it and exits with status 1.',
     )
     .option(
       '--protocol <name>',
@@ -46,7 +48,7 @@ export function searchCommand(setExitStatus: (status: number) => void): Command 
     )
     .option(
       '--until <time>',
-      'start no new run after this time: 90s, 10m, 2h (default: 1m, unless --runs is set)',
+      'stop after this time: 90s, 10m, 2h (default: 1m, unless --runs is set)',
       duration('--until'),
     )
     .option('--runs <count>', 'stop after this many runs', integer('--runs', 1))
@@ -75,6 +77,7 @@ async function search(options: SearchArguments, signal: AbortSignal): Promise<nu
   const startedMs = performance.now();
   let examined = 0;
   let failing: Failing | undefined;
+  const notes = new Set<string>();
   const { corpus } = await guidedSwarm({
     ...settings,
     seed,
@@ -82,7 +85,9 @@ async function search(options: SearchArguments, signal: AbortSignal): Promise<nu
     ...(runs === undefined ? {} : { runsMax: runs }),
     ...(untilMs === undefined ? {} : { untilMs }),
     signal,
-    onExamined: ({ schedule, failure }, { reached, size }) => {
+    onInterrupted: () => notes.add(INTERRUPTED),
+    onExamined: ({ schedule, failure, notes: ofRun = [] }, { reached, size }) => {
+      for (const note of ofRun) notes.add(note);
       examined += 1;
       const elapsedMs = performance.now() - startedMs;
       bar.update(
@@ -97,18 +102,26 @@ async function search(options: SearchArguments, signal: AbortSignal): Promise<nu
   if (keep !== undefined) writeKeptRuns(keep, name, corpus.best(KEPT_MAX));
   const file = options.trace ?? join(tmpdir(), `synod-${name}-${seed}-${examined}.jsonl`);
   if (found !== undefined) bar.describe(`${name}: found a violation; shrinking the run`);
-  const explained =
-    found && !signal.aborted ? await explain(found, { ...settings, file, signal }) : undefined;
+  const explained = found && (await explain(found, { ...settings, file, signal }));
   bar[Symbol.dispose]();
   const seconds = (performance.now() - startedMs) / 1000;
   const tally = { protocol: name, runs: examined, states: corpus.reached, kept: corpus.size };
   const violation = explained && { ...explained, trace: file };
-  writeOut(
-    json
-      ? `${JSON.stringify({ ...tally, seconds: Number(seconds.toFixed(1)), violation })}\n`
-      : `${[...(explained ? explanationOf(explained, replayCommandFor(protocol, file)) : []), lineOf(tally, seconds, found)].join('\n')}\n`,
-  );
-  return found === undefined ? EXIT_OK : EXIT_FAILED;
+  const shown = found === undefined ? [...notes] : [];
+  const report = {
+    ...tally,
+    seconds: Number(seconds.toFixed(1)),
+    violation,
+    ...(shown.length > 0 && { notes: shown }),
+  };
+  const lines = [
+    ...(explained ? explanationOf(explained, replayCommandFor(protocol, file)) : []),
+    lineOf(tally, seconds, found),
+    ...shown.map((note) => `note: ${note}`),
+  ];
+  writeOut(`${json ? JSON.stringify(report) : lines.join('\n')}\n`);
+  if (found !== undefined) return EXIT_FAILED;
+  return examined === 0 ? EXIT_UNKNOWN : EXIT_OK;
 }
 
 function lineOf(

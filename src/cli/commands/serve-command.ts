@@ -141,6 +141,8 @@ async function joinModule(
   const { name, assumes } = definition;
   if (assumes?.timelyMessages)
     log('warn', `${name} assumes timelyMessages, which a real network does not guarantee`);
+  if (assumes?.downMax !== undefined || assumes?.reliable !== undefined)
+    log('warn', `${name} assumes that some nodes stay up, which real hosts do not guarantee`);
   if (assumes?.crashStop === undefined) return joinProgram({ ...programOf(definition), ...options });
   log(
     'warn',

@@ -1,6 +1,6 @@
 import { Command } from 'commander';
 import { checkOption } from '../../../actors/support/options.ts';
-import { EXIT_FAILED, EXIT_OK, interruptible, UsageError } from '../../support/exit-status.ts';
+import { EXIT_FAILED, EXIT_OK, EXIT_UNKNOWN, interruptible, UsageError } from '../../support/exit-status.ts';
 import type { Session } from '../../tools/inspector/sessions/session.ts';
 import { simulatedClusterSession } from '../../tools/inspector/sessions/simulated-cluster-session.ts';
 import { simulatedProgramSession } from '../../tools/inspector/sessions/simulated-program-session.ts';
@@ -51,7 +51,7 @@ export function simulateCommand(setExitStatus: (status: number) => void): Comman
     )
     .option('--seed-from <number>', 'first seed', integer('--seed-from', 0), 1)
     .option('--seed <number>', 'run only this seed and print a summary of the run', integer('--seed', 0))
-    .option('--until <time>', 'start no new seed after this time: 90s, 10m, 2h', duration('--until'))
+    .option('--until <time>', 'stop after this time: 90s, 10m, 2h', duration('--until'))
     .option(
       '--faults <list>',
       `inject only these faults, each with an optional maximum strength (loss=0.5): ${FAULT_NAMES.join(', ')}`,
@@ -96,8 +96,8 @@ async function sessionOf({ protocol, seed = 1, nodes }: SimulateArguments): Prom
 
 async function simulate(options: SimulateArguments, signal: AbortSignal): Promise<number> {
   const { protocol, seed, seedFrom, until, faults, nodes, trace, json } = options;
-  if (seed !== undefined && (options.seeds !== undefined || until !== undefined))
-    throw new UsageError('--seed runs a single seed and cannot be combined with --seeds or --until');
+  if (seed !== undefined && options.seeds !== undefined)
+    throw new UsageError('--seed runs a single seed and cannot be combined with --seeds');
   const settings: SwarmSettings = {
     protocol,
     ...(faults === undefined ? {} : { faults }),
@@ -132,10 +132,15 @@ async function simulate(options: SimulateArguments, signal: AbortSignal): Promis
     ...(until === undefined ? {} : { untilMs: until }),
     signal,
     onVerdict,
+    onInterrupted: (interrupted) =>
+      tally.notes.add(
+        `seed ${interrupted} was interrupted, and has no verdict. To run it alone: ${simulateCommandFor(options, interrupted)}`,
+      ),
   });
   bar[Symbol.dispose]();
-  if (seed === undefined) print(showTally(tally, json));
+  if (seed === undefined || tally.seeds === 0) print(showTally(tally, json));
   if (!json) for (const note of tally.notes) print(`note: ${note}`);
+  if (tally.seeds === 0) return EXIT_UNKNOWN;
   if (trace !== undefined) await record(trace, { ...settings, seed: recorded, signal });
   return tally.violated === 0 ? EXIT_OK : EXIT_FAILED;
 }

@@ -1,5 +1,8 @@
-import { Command, Option } from 'commander';
+import { Command, InvalidArgumentError, Option } from 'commander';
 import { realClock } from '../../../actors/platform/real-time.ts';
+import { importModule } from '../../../actors/support/import-module.ts';
+import { type FileUrl, looksLikePath, moduleUrlOf } from '../../../actors/support/module-files.ts';
+import { checkOption } from '../../../actors/support/options.ts';
 import { UsageError } from '../../support/exit-status.ts';
 import {
   type CheckLimits,
@@ -10,6 +13,7 @@ import {
   type History,
   readHistory,
 } from '../../tools/checks/index.ts';
+import { MODEL, type SequentialModel } from '../../tools/checks/linearizability/sequential-models.ts';
 import { nameOfInput, readInput } from '../input.ts';
 import { duration } from '../option-values.ts';
 import { drawFindings, findingsReport, STATUS_BY_VERDICT } from '../output/findings-report.ts';
@@ -19,7 +23,7 @@ const MODELS = ['register', 'kv', 'transactions', 'sessions'] as const;
 type Model = (typeof MODELS)[number];
 
 interface VerifyArguments {
-  readonly model: Model;
+  readonly model: Model | FileUrl;
   readonly strict: boolean;
   readonly siblings: boolean;
   readonly timeLimit: number;
@@ -34,7 +38,12 @@ export function verifyCommand(setExitStatus: (status: number) => void): Command 
     )
     .argument('<file>', 'history in EDN or JSON Lines; - for standard input')
     .addOption(
-      new Option('--model <name>', 'data model of the operations').choices(MODELS).makeOptionMandatory(),
+      new Option(
+        '--model <name>',
+        `data model of the operations: ${MODELS.join(', ')}, or a module that exports "model"`,
+      )
+        .argParser(modelOrModule)
+        .makeOptionMandatory(),
     )
     .option('--strict', 'transactions: also require real-time order (strict serializability)', false)
     .option('--siblings', 'sessions: the store keeps concurrent puts to a key as siblings', false)
@@ -49,6 +58,19 @@ export function verifyCommand(setExitStatus: (status: number) => void): Command 
     });
 }
 
+function modelOrModule(text: string): VerifyArguments['model'] {
+  const known = MODELS.find((name) => name === text);
+  if (known !== undefined) return known;
+  if (looksLikePath(text)) return moduleUrlOf(text) as FileUrl;
+  throw new InvalidArgumentError(`Allowed choices are ${MODELS.join(', ')}, or the path of a module.`);
+}
+
+async function loadModel(url: FileUrl): Promise<SequentialModel> {
+  const { model } = await importModule(url);
+  checkOption(MODEL, model, `the export "model" of ${url}`);
+  return model as SequentialModel;
+}
+
 async function verify(path: string, options: VerifyArguments): Promise<number> {
   if (options.strict && options.model !== 'transactions')
     throw new UsageError(
@@ -60,7 +82,7 @@ async function verify(path: string, options: VerifyArguments): Promise<number> {
   // An empty history is valid for every system, so it would prove nothing.
   if (history.operations.length === 0)
     throw history.wrong(0, 'the history is empty: it contains no client operations');
-  const findings = check(history, options);
+  const findings = await check(history, options);
   writeOut(
     options.json
       ? `${JSON.stringify(findingsReport(history, options.model, findings))}\n`
@@ -69,7 +91,10 @@ async function verify(path: string, options: VerifyArguments): Promise<number> {
   return STATUS_BY_VERDICT[findings.verdict];
 }
 
-function check(history: History, { model, strict, siblings, timeLimit }: VerifyArguments): Findings {
+async function check(
+  history: History,
+  { model, strict, siblings, timeLimit }: VerifyArguments,
+): Promise<Findings> {
   const limits: CheckLimits = { clock: realClock, timeLimitMs: timeLimit };
   switch (model) {
     case 'register':
@@ -79,5 +104,7 @@ function check(history: History, { model, strict, siblings, timeLimit }: VerifyA
       return checkSerializability(history, { limits, realTime: strict });
     case 'sessions':
       return checkSessions(history, limits, { siblings });
+    default:
+      return checkLinearizability(history, await loadModel(model), limits);
   }
 }

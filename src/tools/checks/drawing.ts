@@ -2,7 +2,7 @@ import { escaped } from '../../../actors/support/inert.ts';
 import { revealed, shortened } from '../../support/text.ts';
 import { Keyword } from './formats/edn.ts';
 import type { History, Operation, Outcome } from './history.ts';
-import { isList, textOf, type Value } from './values.ts';
+import { isList, sameValue, textOf, type Value } from './values.ts';
 
 /** A drawing that exceeds this width or number of operations is replaced by a list. */
 const LANES_WIDTH_MAX = 160;
@@ -14,6 +14,9 @@ const LINE_MAX = 160;
 const ELEMENTS_MAX = 8;
 const ELEMENTS_SHOWN = 3;
 
+/** The operations of the built-in models, each of which has only one value. */
+const BUILT_IN: readonly string[] = ['read', 'write', 'get', 'put', 'append', 'cas', 'delete', 'txn'];
+
 /** Returns a label such as `put "x" "1"`. */
 function labelOf(operation: Operation): string {
   const { f, key, applied } = operation;
@@ -21,11 +24,17 @@ function labelOf(operation: Operation): string {
   const parts = [
     f,
     key === null ? '' : textOf(key),
-    value === null && f === 'delete' ? '' : textOf(withoutMiddles(value)),
+    value === null && (f === 'delete' || !BUILT_IN.includes(f)) ? '' : textOf(withoutMiddles(value)),
   ];
+  if (hasOwnResult(operation)) parts.push('→', textOf(withoutMiddles(operation.result)));
   // Escape invisible and look-alike characters.
   const words = revealed(parts.filter((part) => part !== '').join(' '), escaped);
   return applied === undefined ? words : `${words} (${applied ? '' : 'not '}applied)`;
+}
+
+/** A completion without a result repeats the argument. */
+function hasOwnResult({ f, outcome, argument, result }: Operation): boolean {
+  return outcome === 'ok' && !BUILT_IN.includes(f) && !sameValue(argument, result);
 }
 
 /** Returns the value that an operation read or attempted to write. */

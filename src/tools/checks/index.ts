@@ -29,6 +29,12 @@ export {
   type Outcome,
   type Process,
 } from './history.ts';
+export {
+  BadModelError,
+  type CustomModel,
+  type ModelCall,
+  type ModelOutcome,
+} from './linearizability/custom-model.ts';
 export { checkLinearizability, type LinearizabilityAnomaly } from './linearizability/linearizability.ts';
 export type { SequentialModel } from './linearizability/sequential-models.ts';
 export type { CycleAnomaly } from './serializability/cycle-anomalies.ts';

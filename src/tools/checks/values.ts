@@ -46,6 +46,17 @@ export function toValue(given: unknown): Value {
   );
 }
 
+/** Converts a value for a user's code. A keyword becomes its name, and a map with only such keys and strings an object. */
+export function plainOf(value: Value): unknown {
+  if (isList(value)) return value.map(plainOf);
+  if (value instanceof Keyword) return value.name;
+  if (value instanceof EdnLiteral) return textOf(value);
+  if (value instanceof EdnSet) return new Set(value.elements.map(plainOf));
+  if (!(value instanceof EdnMap)) return value;
+  const entries = value.entries.map(([key, item]) => [plainOf(key), plainOf(item)] as const);
+  return entries.every(([key]) => typeof key === 'string') ? Object.fromEntries(entries) : new Map(entries);
+}
+
 function mapOf(entries: readonly (readonly [unknown, unknown])[]): Value {
   return canonical(new EdnMap(entries.map(([key, item]) => [toValue(key), toValue(item)])));
 }

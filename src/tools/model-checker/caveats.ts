@@ -10,10 +10,12 @@ const ADDITIONS =
 const FIXED_DRAWS =
   `other random numbers were not explored: only the first ${BRANCHING.perTurnMax} draws of a turn from at most ` +
   `${BRANCHING.sizeMax} integers take every value`;
+const CONSTRAINED =
+  'the constraint has cut runs short. Nothing beyond it was checked, and such a run counts neither as a deadlock nor for eventually';
 
 /** Returns what a finished exploration cannot vouch for, beyond its bounds. */
 export function caveatsOf(
-  { protocol: { own }, nodes: { used }, operations, names, liveness, coverage }: SmallWorld,
+  { protocol: { own }, nodes: { used }, operations, names, liveness, checks, coverage }: SmallWorld,
   passes: Passes,
   deadlock: Explanation | undefined,
 ): string[] {
@@ -34,8 +36,9 @@ export function caveatsOf(
     );
   if (space.surprises !== undefined && space.surprises < 2)
     caveats.push(`${ADDITIONS} cost 2 surprises, and were not explored`);
-  if (!isWhole) for (const name of own?.unreached ?? []) caveats.push(`no run so far reaches "${name}"`);
+  if (checks?.hasCutRuns) caveats.push(CONSTRAINED);
   caveats.push(
+    ...undecidedGoals([...(own?.unreached ?? [])], isWhole, used.fixedDraws),
     ...(own?.caveats(operations.filter((_, index) => !coverage.answered.has(index))) ?? []),
     ...(own?.doubts() ?? []),
     ...liveness.notes,
@@ -62,6 +65,14 @@ export function caveatsOf(
   if (space.hasOwnClocks && used.timersMax > 2)
     caveats.push('a node had more than two timers at once, and some of their orders may be missing');
   return caveats;
+}
+
+function undecidedGoals(names: readonly string[], isWhole: boolean, hasFixedDraws: boolean): string[] {
+  if (!isWhole) return names.map((name) => `no run so far reaches "${name}"`);
+  if (!hasFixedDraws) return [];
+  return names.map(
+    (name) => `sometimes "${name}" is undecided: no run has reached it, but other random numbers might`,
+  );
 }
 
 /** Names the parts of the roles that no run has reached. */

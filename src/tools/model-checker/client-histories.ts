@@ -1,6 +1,6 @@
 import type { Envelope } from '../../../actors/core/address.ts';
 import type { Call } from '../checks/linearizability/calls.ts';
-import { searchOrder } from '../checks/linearizability/order-search.ts';
+import { type AnyAction, hasOrder } from '../checks/linearizability/linearizability.ts';
 import type { Action } from '../checks/linearizability/sequential-models.ts';
 import type { Frames } from './frames.ts';
 import { Interned } from './interned.ts';
@@ -23,7 +23,7 @@ type Progress =
       readonly kind: 'answered';
       readonly invoked: number;
       readonly completed: number;
-      readonly action: Action;
+      readonly action: AnyAction;
     };
 
 /** A request and its response, as the numbers of frames that hold only them. */
@@ -152,13 +152,13 @@ export class ClientHistories {
   /** Returns whether the history is still linearizable if the action `last` follows all other operations. */
   explains({ operations, moments }: ClientHistory, last: Action): boolean {
     const calls = [...this.#callsOn(operations), { action: last, invoked: moments, completed: moments + 1 }];
-    return searchOrder(calls, () => false) !== 'none';
+    return hasOrder(calls);
   }
 
   #intern(operations: readonly Progress[], moments: number, exchanges: readonly Exchange[]): ClientHistory {
     const create = (number: number): ClientHistory => {
-      const isLinearizable = [...new Set(this.#operations.map(({ key }) => key))].every(
-        (key) => searchOrder(this.#callsOn(operations, key), () => false) !== 'none',
+      const isLinearizable = [...new Set(this.#operations.map(({ key }) => key))].every((key) =>
+        hasOrder(this.#callsOn(operations, key)),
       );
       const isRefused = operations.some(({ kind }) => kind === 'refused');
       return { number, operations, exchanges, moments, isLinearizable, isRefused };
@@ -166,14 +166,14 @@ export class ClientHistories {
     return this.at(this.#all.numberOf(JSON.stringify([operations, exchanges]), create));
   }
 
-  #callsOn(operations: readonly Progress[], key?: string): Call[] {
+  #callsOn(operations: readonly Progress[], key?: string): Call<AnyAction>[] {
     return this.callsOf(operations).flatMap((call, index) =>
       call !== undefined && this.#operations[index]!.key === key ? [call] : [],
     );
   }
 
   /** Returns the call of each operation, or undefined for an operation that cannot have had an effect. */
-  callsOf(operations: readonly Progress[]): (Call | undefined)[] {
+  callsOf(operations: readonly Progress[]): (Call<AnyAction> | undefined)[] {
     return operations.map((progress, index) => {
       if (!('invoked' in progress)) return undefined;
       if (progress.kind === 'answered') return progress;

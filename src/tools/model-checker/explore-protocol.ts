@@ -1,4 +1,5 @@
-import { BadOptionError } from '../../../actors/support/errors.ts';
+import { BadOptionError, SynodError } from '../../../actors/support/errors.ts';
+import { emitWarning } from '../../../actors/support/inert.ts';
 import { moduleUrlOf } from '../../../actors/support/module-files.ts';
 import { checkOption, checkOptions, countMax, flag, optionsOf } from '../../../actors/support/options.ts';
 import { MODULE } from '../../cluster/programs/start-program.ts';
@@ -68,16 +69,22 @@ export async function exploreProtocol(
     ].join('\n');
     throw violation;
   }
-  if (!explored.areBasicRunsWhole || explored.unreached.length > 0)
+  if (!explored.areBasicRunsWhole || (!explored.isWhole && explored.unreached.length > 0))
     throw new BadOptionError(
       'options',
       options,
       `smaller bounds, because these admit over ${explored.states} states`,
     );
+  for (const goal of explored.unreached)
+    emitWarning(
+      new SynodError(
+        'SYNOD_PROTOCOL_NOTE',
+        `sometimes "${goal}" is undecided, because not all random numbers were explored`,
+      ),
+    );
   return explored;
 }
 
-/** @throws BadOptionError if the module does not export the result of `defineProtocol`. */
 /** Options that can pass between threads: `protocol` is the name of a built-in protocol, or the URL of a module. */
 export type NamedSettings = { readonly protocol: string } & {
   readonly [Name in Exclude<keyof ExploreOptions, 'protocol' | 'instruments' | 'isOver'>]?:

@@ -1,3 +1,4 @@
+import { realClock } from '../../../actors/platform/real-time.ts';
 import {
   callback,
   checkOption,
@@ -111,6 +112,8 @@ export interface Explored extends SearchProgress {
   readonly isWhole: boolean;
   /** Whether at least the basic runs within the bounds were explored. See docs/reference/protocols/model-checking.md. */
   readonly areBasicRunsWhole: boolean;
+  /** Whether the protocol's `constraint` has cut runs short. */
+  readonly isConstrained: boolean;
   /** The searches that have run, without those that a larger complete one includes. */
   readonly passes: readonly ExploredPass[];
   /** The names in `sometimes` that no state has satisfied. */
@@ -156,6 +159,8 @@ export const DEFAULT_BOUNDS = {
 
 /** A million states use about 1 GB, and the Node.js heap is limited to 2 to 4 GB. */
 const STATES_MAX = 2_000_000;
+/** How long a counterexample is still shortened after the exploration is over. */
+const SHORTENING_MS_MAX = 1000;
 const ALL_FAULTS: PossibleFaults = {
   duplicates: true,
   overtakes: true,
@@ -194,8 +199,8 @@ async function explore(small: SmallWorld | Violation, options: ExploreOptions): 
         ...(own?.faults ?? ALL_FAULTS),
         ...(options.retries !== undefined && { losesResponses: true }),
       },
-      // An invariant that remembers can distinguish the orders of independent events.
-      reduces: (options.reduces ?? true) && !own?.remembers,
+      // An invariant that remembers, or a constraint, can distinguish the orders of independent events.
+      reduces: (options.reduces ?? true) && !own?.remembers && own?.constraint === undefined,
     },
   );
   const progress = (): SearchProgress => {
@@ -213,7 +218,13 @@ async function explore(small: SmallWorld | Violation, options: ExploreOptions): 
   await passes.run(statesMax, () => isOver(progress()));
 
   const { isWhole, leftOut, space, found: finding } = passes.main;
-  const explained = (found: Finding | undefined) => found && counterexampleOf(small, options, found);
+  let overMs: number | undefined;
+  const isTooLate = (): boolean => {
+    if (isOver(progress())) overMs ??= realClock.now();
+    return overMs !== undefined && realClock.now() - overMs > SHORTENING_MS_MAX;
+  };
+  const explained = (found: Finding | undefined) =>
+    found && counterexampleOf(small, options, found, isTooLate);
   const unreached = [...(own?.unreached ?? [])];
   const deadlock = await explained(
     finding ? undefined : passes.results.find((each) => each.deadlock)?.deadlock,
@@ -240,7 +251,9 @@ async function explore(small: SmallWorld | Violation, options: ExploreOptions): 
     caveats: [...caveatsOf(small, passes, deadlock?.story), ...(counterexample?.story.notes ?? [])],
     nodeStates: small.nodes.size,
     nodeSteps: small.nodes.steps,
-    found: isWhole ? missedGoals(unreached) : counterexample,
+    // Other random numbers might reach the goals, which a caveat says.
+    found: isWhole ? missedGoals(small.nodes.used.fixedDraws ? [] : unreached) : counterexample,
+    isConstrained: small.checks?.hasCutRuns ?? false,
   };
 }
 
@@ -254,8 +267,9 @@ async function counterexampleOf(
   small: SmallWorld,
   settings: SmallWorldSettings,
   found: Finding,
+  isTooLate: () => boolean,
 ): Promise<Explored['found']> {
-  const events = await shorten(small, eventsOf(found.trail), found.violation);
+  const events = await shorten(small, eventsOf(found.trail), found.violation, isTooLate);
   const story = await replaySmallWorld(settings, events);
   if (story.violation === undefined)
     throw new BadProtocolError(
@@ -381,6 +395,7 @@ function foundAtStart(violation: Violation, bounds: WorldBounds): Explored {
     isWhole: false,
     leftOut: { ...NO_COUNTS },
     areBasicRunsWhole: false,
+    isConstrained: false,
     passes: [],
     unreached: [],
     neverEntered: {},

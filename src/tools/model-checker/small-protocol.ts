@@ -4,6 +4,7 @@ import type { NodeState } from '../../../actors/core/node.ts';
 import type { Program, ProgramContext, ProgramReference } from '../../../actors/core/program.ts';
 import type { KeepsDone } from '../../../actors/core/world.ts';
 import type { Call } from '../checks/linearizability/calls.ts';
+import type { AnyAction } from '../checks/linearizability/linearizability.ts';
 import type { Action } from '../checks/linearizability/sequential-models.ts';
 import type { ClusterSource } from '../simulation/own-protocol/cluster-states.ts';
 import type { Assumptions } from '../simulation/own-protocol/definition.ts';
@@ -100,6 +101,8 @@ export interface OwnProtocol {
   readonly keepsDone: KeepsDone;
   /** Whether the protocol has any predicate in `eventually`. */
   readonly hasEventually: boolean;
+  /** Returns whether a state satisfies the protocol's `constraint`. Undefined if it has none. */
+  readonly constraint: ((state: ClusterSource) => boolean) | undefined;
   /** Whether a deadlock is a violation. */
   readonly deadlockFree: boolean;
   /** The names in `sometimes` that no state has satisfied so far. */
@@ -116,7 +119,7 @@ export interface OwnProtocol {
   /** Returns what may have misled the properties, in either direction. */
   doubts(): readonly string[];
   /** Shows a history that is not linearizable. `calls` has the call of each operation that may have had an effect. */
-  draw(calls: readonly (Call | undefined)[]): string;
+  draw(calls: readonly (Call<AnyAction> | undefined)[]): string;
   /** Returns the limits of a finished exploration that its bounds do not show. */
   caveats(unanswered: readonly SmallOperation[]): readonly string[];
 }
@@ -144,12 +147,12 @@ export interface SmallOperation extends Asked {
    * never will; `unknown` if the client gives up; `again` if the node rejected it and the client may retry; or undefined if the response
    * belongs to another operation.
    */
-  outcomeOf(answer: Envelope): Action | 'nothing' | 'unknown' | 'again' | undefined;
+  outcomeOf(answer: Envelope): AnyAction | 'nothing' | 'unknown' | 'again' | undefined;
   /**
    * The effect that the operation may have if it never gets a response, or undefined if it has no visible
    * effect.
    */
-  readonly unanswered: Action | undefined;
+  readonly unanswered: AnyAction | undefined;
   /** Identifies the register, if there are several. */
   readonly key?: string;
   /** The nodes that the operation may be sent to. Defaults to the leaders. */

@@ -48,6 +48,8 @@ export interface SmallWorld {
   readonly nodes: NodeStates;
   readonly world: World;
   readonly liveness: Liveness;
+  /** Undefined for a built-in protocol. */
+  readonly checks: StateChecks | undefined;
   readonly coverage: Coverage;
   readonly start: WorldState;
   /** Whether nothing has happened since the nodes have started, so that the search can vary their start too. */
@@ -88,7 +90,7 @@ export async function createSmallWorld(options: SmallWorldOptions): Promise<Smal
   const clients = new ClientHistories(operations, frames, tracked);
   const shared = { names, operations, frames, nodes, facts, clients, claims: new ClaimSets(), own };
   const checks = own && new StateChecks(own, frames, tracked);
-  const liveness = new Liveness(new World(shared), nodes, protocol, checks);
+  const liveness = new Liveness({ world: new World(shared), nodes, frames, checks }, protocol);
   const world = new World({ ...shared, checks, liveness, coverage, assumes: own?.assumes });
   let start = stateOrThrow((await world.start())!);
   if (own === undefined) start = await settled(world, start);
@@ -101,7 +103,7 @@ export async function createSmallWorld(options: SmallWorldOptions): Promise<Smal
   // Setup events do not count toward the bounds.
   start = { ...start, ...NO_COUNTS, hasOtherFaults: hasFaults(start) };
   const isFresh = own !== undefined && options.after.length === 0;
-  return { protocol, names, operations, frames, nodes, world, liveness, coverage, start, isFresh };
+  return { protocol, names, operations, frames, nodes, world, liveness, checks, coverage, start, isFresh };
 }
 
 /**

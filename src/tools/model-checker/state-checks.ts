@@ -25,6 +25,7 @@ export class StateChecks {
   readonly #frames: Frames;
   readonly #tracked: Tracked;
   readonly #checked = new Interned<Checked | undefined>();
+  readonly #withinConstraint = new Map<string, boolean>();
   #untracked: UntrackedError | undefined;
 
   constructor(protocol: OwnProtocol, frames: Frames, tracked: Tracked) {
@@ -50,6 +51,22 @@ export class StateChecks {
       });
       return remembers ? checked : 0;
     });
+  }
+
+  /** Whether the constraint has kept a run from continuing. */
+  get hasCutRuns(): boolean {
+    return [...this.#withinConstraint.values()].includes(false);
+  }
+
+  /** Returns whether the protocol's constraint lets a run continue from this state. */
+  isWithinConstraint(state: WorldState): boolean {
+    const { constraint } = this.#protocol;
+    if (constraint === undefined) return true;
+    const key = this.#keyOf(state);
+    const isWithin =
+      this.#withinConstraint.get(key) ?? this.#evaluate(() => constraint(this.#sourceOf(state)));
+    this.#withinConstraint.set(key, isWithin);
+    return isWithin;
   }
 
   /** Returns the violation of `eventually` that it would be to return to this state forever, if any. */

@@ -2,6 +2,7 @@ import { types } from 'node:util';
 import type { Message } from '../../../actors/core/address.ts';
 import { CLIENTS } from '../../../actors/core/host.ts';
 import { isError } from '../../../actors/support/realms.ts';
+import { downMaxOf } from '../simulation/fault-injector.ts';
 import type { Assumptions } from '../simulation/own-protocol/definition.ts';
 import { userLocationOf } from '../simulation/own-protocol/mistakes.ts';
 import { Violation } from '../simulation/violation.ts';
@@ -216,10 +217,13 @@ export class World {
 
   /** Returns whether the protocol's assumptions allow a step in which a node crashes. */
   #mayCrash({ nodes }: WorldState, { next }: Step): boolean {
-    const crashStop = this.#options.assumes?.crashStop;
-    if (crashStop === undefined) return true;
-    const stopped = nodes.filter(({ phase, image }) => phase === 'down' && image.starts > 0);
-    return next.phase === 'down' && stopped.length < crashStop;
+    const { assumes = {} } = this.#options;
+    if (assumes.reliable?.includes(next.node)) return false;
+    if (assumes.crashStop !== undefined && next.phase !== 'down') return false;
+    const stopped = nodes.filter(
+      ({ phase, image, index }) => phase === 'down' && image.starts > 0 && index !== next.index,
+    );
+    return stopped.length < downMaxOf(assumes);
   }
 
   /** Checks a user's invariants. */

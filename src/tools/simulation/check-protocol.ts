@@ -3,12 +3,13 @@ import { emitWarning } from '../../../actors/support/inert.ts';
 import { moduleUrlOf } from '../../../actors/support/module-files.ts';
 import { checkOption, checkOptions, optionsOf, whole } from '../../../actors/support/options.ts';
 import { MODULE } from '../../cluster/programs/start-program.ts';
+import { showRecord } from '../../traces/show-record.ts';
 import { DRAWN_RULES, experiment } from './experiment.ts';
 import { isDefinedProtocol } from './own-protocol/define-protocol.ts';
 import { isMistake } from './own-protocol/mistakes.ts';
 import { loadProtocol } from './protocols/index.ts';
 import { inspectCommandFor } from './swarm/commands.ts';
-import { failureOf } from './swarm/examine.ts';
+import { examine, failureOf } from './swarm/examine.ts';
 import { Violation } from './violation.ts';
 
 /** Options for {@link checkProtocol}. */
@@ -32,7 +33,7 @@ const CHECK_OPTIONS = optionsOf<CheckProtocolOptions>({
  * warning with the code `SYNOD_PROTOCOL_NOTE`.
  *
  * @param module The URL or path of a module that exports `protocol`.
- * @throws Violation for the first seed that fails. Its message has a command that opens the run in the
+ * @throws Violation for the first seed that fails. Its message has the last events, and a command that opens the run in the
  * inspector, and its `cause` is the original error.
  * @throws BadProtocolError if an invariant or an address has a mistake.
  * @throws BadOptionError if the protocol has a `model`, but its workload never calls `invoke`.
@@ -59,10 +60,13 @@ export async function checkProtocol(module: URL | string, options: CheckProtocol
       if (isMistake(cause)) throw cause;
       const { invariant, message } = failureOf(cause, []);
       const detail = cause instanceof Violation ? message.slice(`${invariant}: `.length) : message;
-      const command = inspectCommandFor({ protocol: url, ...size }, seed);
-      throw Object.assign(new Violation(invariant, `${detail}\nseed ${seed} failed; inspect: ${command}`), {
-        cause,
-      });
+      const { lastSteps = [] } = (await examine({ protocol, seed, ...size })).failure ?? {};
+      const lines = [
+        detail,
+        ...(lastSteps.length === 0 ? [] : ['last steps:', ...lastSteps.map(showRecord)]),
+        `seed ${seed} failed; inspect: ${inspectCommandFor({ protocol: url, ...size }, seed)}`,
+      ];
+      throw Object.assign(new Violation(invariant, lines.join('\n')), { cause });
     }
   }
   for (const note of allNotes)

@@ -11,13 +11,19 @@ const EXCLUDES: Readonly<Partial<Record<FaultName, readonly FaultName[]>>> = {
  * Draws a random subset of the `possible` faults for a seed, each with a strength (swarm testing: Groce et
  * al., ISSTA 2012). A fault in `requested` is always enabled, up to the given strength, or disabled if that
  * strength is 0. Each fault has its own random stream, so omitting a fault does not affect the others.
+ * @param isShort Enables every fault that has moves, because the rounds of a short run draw their own mix of those.
  */
-export function drawFaults(seed: number, possible: readonly FaultName[], requested: Strengths): Strengths {
+export function drawFaults(
+  seed: number,
+  possible: readonly FaultName[],
+  requested: Strengths,
+  isShort = false,
+): Strengths {
   const strengths: Partial<Record<FaultName, number>> = {};
   for (const name of FAULT_NAMES) {
-    const { probability, strengthMax }: Fault = FAULTS[name];
+    const { probability, strengthMax, moves }: Fault = FAULTS[name];
     const random = derivedRandom(seed, 'fault', name);
-    const isDrawn = random.next() < probability;
+    const isDrawn = random.next() < probability || (isShort && moves !== undefined);
     const share = 0.1 + 0.9 * random.next();
     const max = requested[name] ?? (isDrawn ? strengthMax : 0);
     if (max > 0 && possible.includes(name)) strengths[name] = share * max;

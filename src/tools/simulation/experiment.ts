@@ -13,11 +13,13 @@ import {
   required,
   whole,
 } from '../../../actors/support/options.ts';
-import type { ExperimentRecord, RecordedFaults } from '../../traces/experiment-record.ts';
+import type { ExperimentRecord, RecordedFaults, ShortRun } from '../../traces/experiment-record.ts';
 import { drawFaults, drawWorld } from './draw.ts';
-import { FaultInjector } from './fault-injector.ts';
+import { downMaxOf, FaultInjector, strikesAtStart } from './fault-injector.ts';
 import { FAULT_NAMES, type FaultName, type Strengths } from './faults/index.ts';
-import { pick } from './pick.ts';
+import { drawMagnitude, pick } from './pick.ts';
+import { describeActors } from './report.ts';
+import { MARGIN_MS, Rounds } from './rounds.ts';
 import { Runner } from './runner.ts';
 import { isProtocol, type SimulatedProtocol, type System } from './system.ts';
 import { Violation } from './violation.ts';
@@ -48,6 +50,11 @@ export interface ExperimentOptions {
   /** The faults of an earlier experiment, which are injected instead of those that the seed would draw. */
   readonly recorded?: RecordedExperiment;
   /**
+   * Makes this a short run of a search, whose rounds are drawn from this seed. They continue a `recorded` short run at its
+   * end. The protocol must have `hasShortRuns`.
+   */
+  readonly rounds?: number;
+  /**
    * Called when the experiment finishes, whether it passed or failed, with the system and the injected
    * faults.
    */
@@ -75,6 +82,7 @@ const EXPERIMENT_OPTIONS = required(
     instruments: INSTRUMENTS,
     trace: callback,
     recorded: object,
+    rounds: whole(0),
     look: callback,
     onTurn: callback,
   }),
@@ -86,6 +94,7 @@ export interface RecordedExperiment {
   readonly storm: RecordedFaults;
   /** The seed of the network, the disks and the nodes, if it differs from the seed of the clients. */
   readonly worldSeed?: number;
+  readonly short?: ShortRun;
 }
 
 /**
@@ -126,6 +135,12 @@ const RESTARTING_FAULTS: readonly FaultName[] = [
   'volatile',
 ];
 const START_MS_MAX = 20_000;
+/** The share of the seeds in which faults strike before the first turn. */
+const AT_START_SHARE = 0.3;
+/** If those faults keep a system from starting, they end after this time. */
+const AT_START_MS_MAX = 300;
+/** The range of a short run's longest pause between two operations of a client. */
+const PAUSE_MS_MAX = { min: 20, max: 600 };
 
 /**
  * Runs one simulated experiment: starts a cluster, injects faults while clients run, and checks the
@@ -157,9 +172,10 @@ async function runExperiment(options: ExperimentOptions): Promise<ExperimentResu
   const { protocol, seed, settings = {}, instruments = [], onTurn } = options;
   if (protocol.settings !== undefined) checkOption(protocol.settings, settings, 'settings');
   const random = derivedRandom(seed, 'experiment');
-  const faults = options.recorded?.faults ?? drawFaults(seed, protocol.faults, options.faults ?? {});
+  const short = shortRunOf(options);
+  const faults = faultsOf(options);
   const sizes = protocol.sizes(faults, { seed, settings });
-  const drawn = pick(random, sizes);
+  const drawn = pick(random, short === undefined ? sizes : smallSizesAmong(sizes));
   const nodes = Array.from({ length: options.nodes ?? drawn }, (_, node) => String(node));
   // Some experiments inject faults in quick succession, while others leave time for each fault to take
   // effect.
@@ -184,8 +200,14 @@ async function runExperiment(options: ExperimentOptions): Promise<ExperimentResu
     faults,
     ...world,
     ...(workloads.length > 0 && { workloads }),
+    ...(short && { short }),
   });
-  await using system = protocol.create({
+  let rounds: Rounds | undefined;
+  const noteTurn = (node: string): void => {
+    rounds?.noteTurn(node);
+    onTurn?.(node, system);
+  };
+  await using system: System = protocol.create({
     seed,
     nodes,
     faults,
@@ -195,10 +217,12 @@ async function runExperiment(options: ExperimentOptions): Promise<ExperimentResu
       skipIdle: false,
       ...drawWorld(seed, faults),
       ...(trace === undefined ? {} : { trace: emit }),
-      ...(onTurn === undefined ? {} : { onTurn: (node: string) => onTurn(node, system) }),
+      ...((onTurn ?? short) && { onTurn: noteTurn }),
+      ...(short && faults.late !== undefined && { keepsFrames: true }),
     },
     markedForCrash,
     doomed: markedForCrash,
+    pauseMsMax: short?.pauseMsMax,
     settings,
     instruments,
   });
@@ -210,6 +234,8 @@ async function runExperiment(options: ExperimentOptions): Promise<ExperimentResu
     random: derivedRandom(seed, 'storm'),
     faults,
     crashStop: protocol.crashStop,
+    downMax: protocol.downMax,
+    reliable: protocol.reliable,
     steps: protocol.steps,
     orders: protocol.orders ?? [],
     markedForCrash,
@@ -217,8 +243,14 @@ async function runExperiment(options: ExperimentOptions): Promise<ExperimentResu
     remainderMs: protocol.injectionGapMsMax,
     onEvent: (event) => emit({ atMs: system.host.clock.now(), ...event }),
   });
+  if (options.rounds !== undefined) {
+    const roundMsMax = protocol.recoveryMsMax;
+    rounds = new Rounds({ injector, runner, random: derivedRandom(options.rounds, 'rounds'), roundMsMax });
+  }
   try {
-    const recoveryMs = await runPhases({ options, system, runner, injector, faults, calmMsMax });
+    const phases = { options, system, runner, injector, faults, calmMsMax };
+    await start(phases);
+    const recoveryMs = short === undefined ? await runPhases(phases) : await runShort(phases, short, rounds);
     const { struck } = injector;
     const endMs = system.host.clock.now();
     const { counts, notes = [] } = system;
@@ -233,14 +265,38 @@ async function runExperiment(options: ExperimentOptions): Promise<ExperimentResu
       ...(notes.length > 0 && { notes }),
     };
   } catch (error) {
-    if (error instanceof Violation) system.diagnose?.(error);
+    if (!(error instanceof Violation)) throw error;
+    system.diagnose?.(error);
+    if (error.invariant === 'liveness') error.message += `\n${describeActors(system.host)}`;
     throw error;
   } finally {
-    const { record } = injector;
-    options.look?.(system, { nodes: nodes.length, recorded: { faults, storm: record, ...world } });
+    const ended = short && { short: { ...short, endMs: system.host.clock.now() } };
+    options.look?.(system, {
+      nodes: nodes.length,
+      recorded: { faults, storm: injector.record, ...world, ...ended },
+    });
     // Events emitted while the system is disposed do not belong in the trace.
     trace = undefined;
   }
+}
+
+function faultsOf({ protocol, seed, faults = {}, recorded, rounds }: ExperimentOptions): Strengths {
+  return recorded?.faults ?? drawFaults(seed, protocol.faults, faults, rounds !== undefined);
+}
+
+function shortRunOf({ seed, recorded, rounds }: ExperimentOptions): ShortRun | undefined {
+  if (recorded !== undefined || rounds === undefined) return recorded?.short;
+  return {
+    pauseMsMax: drawMagnitude(derivedRandom(seed, 'pace'), PAUSE_MS_MAX.min, PAUSE_MS_MAX.max),
+    endMs: 0,
+  };
+}
+
+/** Returns mostly the smallest size at which a majority can leave a node out, and sometimes the smallest of two or more. */
+function smallSizesAmong(sizes: readonly number[]): number[] {
+  const smallestFrom = (min: number): number =>
+    Math.min(...sizes.filter((size) => size >= min), Math.max(...sizes));
+  return [smallestFrom(2), ...Array<number>(7).fill(smallestFrom(3))];
 }
 
 interface Phases {
@@ -252,12 +308,49 @@ interface Phases {
   readonly calmMsMax: number;
 }
 
-/** Runs the phases of an experiment. Returns how long the system took to recover, in ms. */
+/** Starts the nodes and the clients, in some experiments under faults. */
+async function start({ options, system, runner, injector }: Phases): Promise<void> {
+  const { protocol, seed, recorded } = options;
+  const { faultsAtStart = [] } = protocol;
+  const hasFaults =
+    recorded === undefined
+      ? faultsAtStart.length > 0 && derivedRandom(seed, 'faults at start').next() < AT_START_SHARE
+      : strikesAtStart(recorded.storm).length > 0;
+  const started = system.start();
+  if (!hasFaults) {
+    await within(runner, started, START_MS_MAX, 'all nodes to start');
+    await within(runner, system.work(), START_MS_MAX, 'the clients to start');
+    return;
+  }
+  runner.violations.watch(started);
+  // This loads the programs, but runs no event.
+  await runner.run(0, () => true);
+  await injector.strikeAtStart(faultsAtStart);
+  const cancel = system.host.clock.after(AT_START_MS_MAX, () => injector.healNetwork());
+  await within(runner, started, START_MS_MAX, 'all nodes to start');
+  await within(runner, system.work(), START_MS_MAX, 'the clients to start');
+  cancel();
+}
+
+/** Runs the recorded part of a short run, and then any new rounds. Returns 0, because nothing waits for a recovery. */
+async function runShort(
+  { options, system, runner, injector }: Phases,
+  { endMs }: ShortRun,
+  rounds: Rounds | undefined,
+): Promise<number> {
+  const { clock } = system.host;
+  await injector.repeat();
+  const waitMs = options.recorded && Math.max(0, endMs - clock.now()) + MARGIN_MS;
+  if (waitMs !== undefined) await runner.run(waitMs);
+  await rounds?.run(waitMs);
+  await system.judgeUnfinished?.();
+  return 0;
+}
+
+/** Runs the phases of a started experiment. Returns how long the system took to recover, in ms. */
 async function runPhases({ options, system, runner, injector, faults, calmMsMax }: Phases): Promise<number> {
   const { protocol, stormMs = STORM_MS } = options;
   const { clock } = system.host;
-  await within(runner, system.start(), START_MS_MAX, 'all nodes to start');
-  await within(runner, system.work(), START_MS_MAX, 'the clients to start');
   await injector.run(stormMs, calmMsMax);
   await injector.stop();
   await injector.heal();
@@ -284,7 +377,8 @@ async function runPhases({ options, system, runner, injector, faults, calmMsMax 
     });
     await idleContent();
     await recovered();
-    await restartAll(injector, faults.volatile === undefined, recovered);
+    const isSimultaneous = faults.volatile === undefined && downMaxOf(protocol) >= injector.nodes.length;
+    await restartAll(injector, isSimultaneous, recovered);
   } else await recovered();
   if ((await idleContent()) !== before)
     throw new Violation('nothing is lost', 'the content changed after all nodes restarted');

@@ -7,21 +7,19 @@ import {
   type RecordedStrike,
   recordedFaultsIn,
 } from '../../traces/experiment-record.ts';
-import type { Fault, Injector, Strike } from './faults/fault.ts';
+import type { Fault, Injector, MoveName, Strike } from './faults/fault.ts';
 import { FAULT_NAMES, FAULTS, type Strengths } from './faults/index.ts';
-import { pick, takeRandom } from './pick.ts';
+import { pick, pickWeighted, takeRandom } from './pick.ts';
 import { RecordedRandom } from './recorded-random.ts';
 import type { Runner } from './runner.ts';
-import type { System } from './system.ts';
+import type { SimulatedProtocol, System } from './system.ts';
 import { hasDamagedDisk } from './watch/disk-watch.ts';
 
-export interface FaultInjectorOptions {
+export interface FaultInjectorOptions extends Pick<SimulatedProtocol, 'crashStop' | 'downMax' | 'reliable'> {
   readonly system: System;
   readonly runner: Runner;
   readonly random: Random;
   readonly faults: Strengths;
-  /** If set, at most this many nodes crash, and none restarts. */
-  readonly crashStop?: number | undefined;
   /** The message types that advance the protocol. A node may crash after sending any of them. */
   readonly steps: readonly string[];
   /** The message types that administrators send. */
@@ -38,8 +36,18 @@ export interface FaultInjectorOptions {
 interface PossibleInjection extends Pick<RecordedStrike, 'fault' | 'kind'> {
   readonly weight: number;
   readonly strike: Strike;
+  readonly move?: MoveName;
 }
 
+/** A move of a short run. */
+export interface Move {
+  /** `other` is any injection of a long run. */
+  readonly name: MoveName | 'other' | 'nothing';
+  /** The index of the node that the move affects, if it affects one. By default, that is drawn. */
+  readonly node?: number | undefined;
+}
+
+const AT_START_MAX = 3;
 const RESTART_MS_MAX = 2000;
 /**
  * A recording is cut short if its experiment failed. The replay then runs this much longer for the failure to
@@ -67,7 +75,6 @@ export class FaultInjector implements Injector {
   readonly #options: FaultInjectorOptions;
   readonly #events: FaultEvent[] = [];
   readonly #possible: readonly PossibleInjection[];
-  readonly #weights: number;
   #injected = 0;
   #performed = 0;
 
@@ -82,9 +89,12 @@ export class FaultInjector implements Injector {
       const strength = faults[name];
       if (strength === undefined) return [];
       const strikes = [...(fault.strikes?.(strength) ?? []), ...(system.strikes?.[name] ?? [])];
-      return strikes.map(([weight, strike], kind) => ({ fault: name, kind, weight, strike }));
+      const moves = Object.entries(fault.moves?.(strength) ?? {}) as [MoveName, Strike][];
+      return [
+        ...strikes.map(([weight, strike]) => ({ weight, strike })),
+        ...moves.map(([move, strike]) => ({ weight: 0, strike, move })),
+      ].map((injection, kind) => ({ fault: name, kind, ...injection }));
     });
-    this.#weights = this.#possible.reduce((sum, { weight }) => sum + weight, 0);
   }
 
   /** The number of fault injections so far. */
@@ -97,10 +107,42 @@ export class FaultInjector implements Injector {
     return recordedFaultsIn(this.#events);
   }
 
+  /** Injects up to three of these faults at once, or those that a recording has at its start. */
+  async strikeAtStart(faults: readonly string[]): Promise<void> {
+    const { recorded } = this.#options;
+    if (recorded !== undefined) {
+      for (const injection of strikesAtStart(recorded))
+        await this.#inject(injection, this.#strikeOf(injection));
+      return;
+    }
+    const possible = this.#possible.filter(({ fault }) => faults.includes(fault));
+    for (let count = this.#schedule.integer(1, AT_START_MAX); count > 0; count--) {
+      const { fault, kind, strike } = drawAmong(possible, this.#schedule);
+      await this.#inject({ fault, kind, waitMs: 0, steps: 0, isAtStart: true, draws: [] }, strike);
+    }
+  }
+
+  /** Returns whether an enabled fault provides this move. */
+  hasMove(name: MoveName): boolean {
+    return this.#possible.some(({ move }) => move === name);
+  }
+
+  /** Makes a move now, and records it with the time that has passed since the previous injection. */
+  async move({ name, node }: Move, waitMs: number, random: Random): Promise<void> {
+    const providers = this.#possible.flatMap((each) => (each.move === name ? { ...each, weight: 1 } : []));
+    const { fault, kind, strike } = drawAmong(name === 'other' ? this.#possible : providers, random);
+    const draws = node === undefined ? [] : [node];
+    await this.#inject({ fault, kind, waitMs, steps: 0, draws }, strike, random);
+  }
+
   /** Injects faults for `ms`, with up to `calmMsMax` between two injections. */
   async run(ms: number, calmMsMax: number): Promise<void> {
     const { runner, recorded } = this.#options;
-    if (recorded !== undefined) return this.#repeat(recorded);
+    if (recorded !== undefined) {
+      await this.repeat();
+      if (recorded.calm === undefined) await runner.run(this.#options.remainderMs ?? REMAINDER_MS);
+      return;
+    }
     const untilMs = this.host.clock.now() + ms;
     while (this.host.clock.now() < untilMs) {
       const waitMs = this.#schedule.next() * calmMsMax;
@@ -108,8 +150,19 @@ export class FaultInjector implements Injector {
       // A fault can be injected between any two events, even if they have the same virtual time.
       const steps = this.#schedule.integer(0, 12);
       await this.#step(steps);
-      const { fault, kind, strike } = this.#drawInjection();
+      const { fault, kind, strike } = drawAmong(this.#possible, this.#schedule);
       await this.#inject({ fault, kind, waitMs, steps, draws: [] }, strike);
+    }
+  }
+
+  /** Repeats the recorded injections that follow the start, if there are any. */
+  async repeat(): Promise<void> {
+    const { runner, recorded } = this.#options;
+    if (recorded === undefined) return;
+    for (const { isAtStart: _, ...injection } of recorded.strikes.slice(strikesAtStart(recorded).length)) {
+      await runner.run(injection.waitMs);
+      await this.#step(injection.steps);
+      await this.#inject(injection, this.#strikeOf(injection));
     }
   }
 
@@ -140,8 +193,7 @@ export class FaultInjector implements Injector {
   /** Removes all faults: restarts all crashed nodes, restores all links and resets the network settings. */
   async heal(): Promise<void> {
     const { system, runner, markedForCrash } = this.#options;
-    this.host.changeNetwork(CALM);
-    this.host.mendLinks();
+    this.healNetwork();
     this.host.loseLate();
     for (const name of this.host.running) {
       this.host.disarm(name);
@@ -154,6 +206,11 @@ export class FaultInjector implements Injector {
     for (const name of this.nodes) await this.restart(name);
     for (const name of this.nodes) if (hasDamagedDisk(this.host, name)) await this.#crashAndRestart(name);
     if (system.heal !== undefined) await runner.runWhile(system.heal(), RESTART_MS_MAX);
+  }
+
+  healNetwork(): void {
+    this.host.changeNetwork(CALM);
+    this.host.mendLinks();
   }
 
   get nodes(): readonly string[] {
@@ -243,11 +300,10 @@ export class FaultInjector implements Injector {
 
   /** Returns whether a node may crash. For an in-memory node, a crash is equivalent to losing its files. */
   #mayCrash(name: string): boolean {
-    const { crashStop, markedForCrash } = this.#options;
-    if (crashStop !== undefined) {
-      const down = this.nodes.filter((node) => !this.host.running.includes(node));
-      if (new Set([name, ...down, ...markedForCrash]).size > crashStop) return false;
-    }
+    const { reliable, markedForCrash } = this.#options;
+    if (reliable?.includes(name)) return false;
+    const down = this.nodes.filter((node) => !this.host.running.includes(node));
+    if (new Set([name, ...down, ...markedForCrash]).size > downMaxOf(this.#options)) return false;
     return !this.#isVolatile || this.#mayLoseFiles(name);
   }
 
@@ -283,26 +339,21 @@ export class FaultInjector implements Injector {
     return this.#options.faults.volatile !== undefined;
   }
 
-  async #repeat({ strikes, calm }: RecordedFaults): Promise<void> {
-    const { runner } = this.#options;
-    for (const recorded of strikes) {
-      const { fault, kind, waitMs, steps } = recorded;
-      await runner.run(waitMs);
-      await this.#step(steps);
-      const known =
-        this.#possible.find((strike) => strike.fault === fault && strike.kind === kind) ?? NOTHING;
-      await this.#inject(recorded, known.strike);
-    }
-    if (calm === undefined) await runner.run(this.#options.remainderMs ?? REMAINDER_MS);
+  #strikeOf({ fault, kind }: RecordedStrike): Strike {
+    return (this.#possible.find((known) => known.fault === fault && known.kind === kind) ?? NOTHING).strike;
   }
 
   async #step(steps: number): Promise<void> {
     for (let remaining = steps; remaining > 0; remaining--) await this.#options.runner.step();
   }
 
-  async #inject({ draws, ...injection }: RecordedStrike, strike: Strike): Promise<void> {
+  async #inject(
+    { draws, ...injection }: RecordedStrike,
+    strike: Strike,
+    fresh = this.#schedule,
+  ): Promise<void> {
     this.#emit({ event: 'strike', ...injection });
-    this.random.begin(draws);
+    this.random.begin(draws, fresh);
     try {
       await strike(this);
     } finally {
@@ -316,13 +367,19 @@ export class FaultInjector implements Injector {
     this.#events.push(event);
     this.#options.onEvent(event);
   }
+}
 
-  #drawInjection(): PossibleInjection {
-    let remaining = this.#schedule.next() * this.#weights;
-    for (const strike of this.#possible) {
-      remaining -= strike.weight;
-      if (remaining < 0) return strike;
-    }
-    return NOTHING;
-  }
+/** Returns the leading injections of a recording that precede the start. A mutation may have moved others further back. */
+export function strikesAtStart({ strikes }: RecordedFaults): readonly RecordedStrike[] {
+  const later = strikes.findIndex(({ isAtStart }) => !isAtStart);
+  return later < 0 ? strikes : strikes.slice(0, later);
+}
+
+/** Returns how many nodes may be down at a time. */
+export function downMaxOf({ crashStop, downMax }: Pick<SimulatedProtocol, 'crashStop' | 'downMax'>): number {
+  return Math.min(crashStop ?? Number.POSITIVE_INFINITY, downMax ?? Number.POSITIVE_INFINITY);
+}
+
+function drawAmong(possible: readonly PossibleInjection[], random: Random): PossibleInjection {
+  return pickWeighted(random, possible, ({ weight }) => weight) ?? NOTHING;
 }

@@ -5,7 +5,7 @@ import type { Random } from '../../../actors/core/world.ts';
  * was drawn for a different purpose, as happens in a mutated schedule, is mapped into the requested range.
  */
 export class RecordedRandom implements Random {
-  readonly #random: Random;
+  #random: Random;
   #recorded: readonly number[] = [];
   #draws: number[] = [];
 
@@ -30,8 +30,9 @@ export class RecordedRandom implements Random {
     );
   }
 
-  /** Starts a new recording. The `recorded` numbers are replayed in order, followed by fresh numbers. */
-  begin(recorded: readonly number[]): void {
+  /** Starts a new recording. The `recorded` numbers are replayed in order, followed by numbers from `fresh`. */
+  begin(recorded: readonly number[], fresh: Random = this.#random): void {
+    this.#random = fresh;
     this.#recorded = recorded;
     this.#draws = [];
   }

@@ -179,11 +179,11 @@ function simulatedIn({ file, header: { run }, records }: Trace): SimulatedTrace 
   const [begin] = records;
   if (begin?.event !== 'begin')
     throw new BadTraceError(file, 2, 'the first record of an experiment must be a "begin" event');
-  const { nodes, faults, worldSeed, workloads = [] } = begin;
+  const { nodes, faults, worldSeed, workloads = [], short } = begin;
   const world = worldSeed === undefined ? {} : { worldSeed };
   return {
     run: { ...drawn, nodes },
-    recorded: { faults, storm: recordedFaultsIn(records), ...world },
+    recorded: { faults, storm: recordedFaultsIn(records), ...world, ...(short && { short }) },
     records,
     workloads,
   };

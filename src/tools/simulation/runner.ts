@@ -18,12 +18,12 @@ export class Runner {
   }
 
   /**
-   * Advances virtual time by `ms`.
+   * Advances virtual time by `ms`, or until `isOver` returns true.
    * @throws The first violation, as soon as it is recorded.
    */
-  async run(ms: number): Promise<void> {
+  async run(ms: number, isOver?: () => boolean): Promise<void> {
     try {
-      await this.host.runUntil(() => this.violations.hasViolation, ms);
+      await this.host.runUntil(() => this.violations.hasViolation || isOver?.() === true, ms);
     } catch (error) {
       // The event queue is empty if all nodes are down and no client is waiting.
       if (!isOutOfTime(error)) throw error;

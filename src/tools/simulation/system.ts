@@ -15,6 +15,14 @@ export interface SimulatedProtocol {
   readonly faults: readonly FaultName[];
   /** If set, at most this many nodes crash, and none restarts. */
   readonly crashStop?: number | undefined;
+  /** If set, at most this many nodes are down at a time. */
+  readonly downMax?: number | undefined;
+  /** The nodes that never crash. */
+  readonly reliable?: readonly string[] | undefined;
+  /** The faults that may also strike while the nodes start. By default, none does. */
+  readonly faultsAtStart?: readonly FaultName[];
+  /** Whether a search may also use short runs, after which it calls {@link System.judgeUnfinished}. Defaults to false. */
+  readonly hasShortRuns?: boolean;
   /** The message types that advance the protocol. A node may crash after sending any of them. */
   readonly steps: readonly string[];
   /** The message types that administrators send. These messages may be delayed or duplicated. */
@@ -55,7 +63,7 @@ export function isProtocol(value: unknown): value is SimulatedProtocol {
 /** The options of the simulated host that an experiment sets for every protocol. */
 export type SimulatedWorld = Pick<
   SimulatedHostOptions,
-  'seed' | 'network' | 'disk' | 'journal' | 'clockRates' | 'skipIdle' | 'trace' | 'onTurn'
+  'seed' | 'network' | 'disk' | 'journal' | 'clockRates' | 'skipIdle' | 'keepsFrames' | 'trace' | 'onTurn'
 >;
 
 /** The options passed to {@link SimulatedProtocol.create}. */
@@ -74,6 +82,8 @@ export interface SystemOptions {
   readonly markedForCrash: ReadonlySet<string>;
   /** @deprecated Use `markedForCrash`. */
   readonly doomed?: ReadonlySet<string>;
+  /** In a short run, the longest pause of a client between two operations. A system may draw its own instead. */
+  readonly pauseMsMax?: number | undefined;
   /** Protocol settings to use instead of randomly drawn values. */
   readonly settings: Readonly<Record<string, unknown>>;
   /** Functions that modify the programs of the nodes. */
@@ -153,6 +163,8 @@ export interface System extends LegacyNames, AsyncDisposable {
    * @throws Violation if a history is incorrect.
    */
   judge(): Promise<void>;
+  /** Checks the histories at the end of a short run, instead of all steps from {@link finish} on. Calls may still be open. */
+  judgeUnfinished?(): Promise<void>;
   /**
    * Called with the violation that ends an experiment, in order to add its likely cause to the message.
    * @throws An error to report instead, if the violation only results from a mistake in the test.

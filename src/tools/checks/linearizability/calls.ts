@@ -2,8 +2,8 @@ import { isList, textOf, type Value } from '../values.ts';
 import type { Action } from './sequential-models.ts';
 
 /** An operation on a single register. */
-export interface Call {
-  readonly action: Action;
+export interface Call<Effect = Action> {
+  readonly action: Effect;
   readonly invoked: number;
   /** Infinity for a pending call, which may take effect at any time after `invoked`, or never. */
   readonly completed: number;

@@ -1,4 +1,5 @@
 import { checkOption } from '../../../../actors/support/options.ts';
+import type { SearchResult } from '../backtracking-search.ts';
 import { drawOperations, nameOf } from '../drawing.ts';
 import { HISTORY, type History, type Operation } from '../history.ts';
 import { textOf, type Value } from '../values.ts';
@@ -14,9 +15,11 @@ import {
   OUT_OF_TIME,
 } from '../verdict.ts';
 import type { Call } from './calls.ts';
+import { type CustomModel, type ModelAction, modelActionOf } from './custom-model.ts';
+import { lastCallsBeforeFailure, searchModelOrder } from './model-search.ts';
 import type { OrderSearcher } from './order-search.ts';
 import { searchOrder } from './order-search.ts';
-import { actionOf, MODEL, type SequentialModel } from './sequential-models.ts';
+import { type Action, actionOf, MODEL, type SequentialModel } from './sequential-models.ts';
 import { smallestPart } from './smallest-part.ts';
 import { searchAfterAnyValue, searchAfterUnfinished } from './unknown-past.ts';
 
@@ -27,21 +30,32 @@ export interface LinearizabilityAnomaly extends Anomaly {
   readonly key: Value;
 }
 
-interface KnownCall extends Call {
+interface KnownCall<Effect> extends Call<Effect> {
   readonly operation: Operation;
 }
 
-interface KeyCalls {
+interface KeyCalls<Effect> {
   readonly key: Value;
-  readonly calls: readonly KnownCall[];
+  readonly calls: readonly KnownCall<Effect>[];
+}
+
+/** How the calls to one key are checked. */
+interface KeyCheck<Effect> {
+  actionOf(history: History, operation: Operation): Effect | undefined;
+  search(calls: readonly Call<Effect>[], deadline: Deadline): SearchResult;
+  /** Reduces calls that have no order to those that a report shows. */
+  select(calls: readonly KnownCall<Effect>[], deadline: Deadline): readonly KnownCall<Effect>[];
+  /** Whether the selected calls have no order regardless of the earlier ones. */
+  readonly isSelfContained: boolean;
 }
 
 /**
  * Checks linearizability (Herlihy and Wing, 1990): whether all operations can be totally ordered so that each
  * takes effect between its invocation and its completion. Linearizability is a local property, so keys are
  * checked separately. For the first key that fails, a minimal non-linearizable subset of its operations is
- * reported. All keys start without a value.
+ * reported. All keys start without a value, or in the `initial` state of a custom model.
  * @throws BadHistoryError if the history contains an operation that the model does not support.
+ * @throws BadModelError if a custom model throws, or returns something that is no outcome.
  * @example
  * const { verdict, violations } = checkLinearizability(history, 'kv');
  * if (verdict === 'violated') console.log(violations[0]?.drawing);
@@ -53,7 +67,8 @@ export function checkLinearizability(
 ): Findings<LinearizabilityAnomaly> {
   checkOption(HISTORY, history, 'history');
   checkOption(MODEL, model, 'model');
-  return checkKeys(history, model, deadlineOf(limits), searchOrder);
+  if (typeof model === 'object') return checkKeys(history, customCheck(model), deadlineOf(limits));
+  return checkKeys(history, builtInCheck(model, searchOrder), deadlineOf(limits));
 }
 
 /**
@@ -65,31 +80,81 @@ export function checkContinuedHistory(
   model: SequentialModel,
   limits?: CheckLimits,
 ): Findings<LinearizabilityAnomaly> {
-  const findings = checkKeys(history, model, deadlineOf(limits), searchAfterAnyValue);
+  if (typeof model === 'object') {
+    // Earlier clients may have left a custom model in any state.
+    const fresh = checkLinearizability(history, model, limits);
+    return fresh.verdict === 'violated' ? { ...fresh, verdict: 'unknown', reason: EARLIER_CLIENTS } : fresh;
+  }
+  const findings = checkKeys(history, builtInCheck(model, searchAfterAnyValue), deadlineOf(limits));
   if (findings.verdict !== 'violated') return findings;
-  const lenient = checkKeys(history, model, deadlineOf(limits), searchAfterUnfinished, searchAfterAnyValue);
+  const lenient = checkKeys(
+    history,
+    builtInCheck(model, searchAfterUnfinished, searchAfterAnyValue),
+    deadlineOf(limits),
+  );
   return lenient.verdict === 'violated'
     ? lenient
     : { ...findings, verdict: 'unknown', reason: EARLIER_CLIENTS };
 }
 
-/** @param searchPart The search with which a violation is reduced to a few operations. */
-function checkKeys(
-  history: History,
+/** The action of an operation in any model. */
+export type AnyAction = Action | ModelAction;
+
+/** Returns the action of an operation, or undefined if the operation cannot have had an effect. */
+export function anyActionOf(
   model: SequentialModel,
-  deadline: Deadline,
+  history: History,
+  operation: Operation,
+): AnyAction | undefined {
+  return typeof model === 'object' ? modelActionOf(model, operation) : actionOf(model, history, operation);
+}
+
+/** Returns whether a few calls to one key, whose actions are of the same model, are linearizable. */
+export function hasOrder(calls: readonly Call<AnyAction>[]): boolean {
+  const result =
+    calls[0]?.action.kind === 'custom'
+      ? searchModelOrder(calls as readonly Call<ModelAction>[], () => false)
+      : searchOrder(calls as readonly Call[], () => false);
+  return result !== 'none';
+}
+
+/** @param searchPart The search with which a violation is reduced to a few operations. */
+function builtInCheck(
+  model: Extract<SequentialModel, string>,
   search: OrderSearcher,
   searchPart = search,
+): KeyCheck<Action> {
+  return {
+    actionOf: (history, operation) => actionOf(model, history, operation),
+    search,
+    select: (calls, deadline) => smallestPart(calls, deadline, searchPart),
+    isSelfContained: true,
+  };
+}
+
+function customCheck(model: CustomModel): KeyCheck<ModelAction> {
+  return {
+    actionOf: (_history, operation) => modelActionOf(model, operation),
+    search: searchModelOrder,
+    select: lastCallsBeforeFailure,
+    isSelfContained: false,
+  };
+}
+
+function checkKeys<Effect>(
+  history: History,
+  check: KeyCheck<Effect>,
+  deadline: Deadline,
 ): Findings<LinearizabilityAnomaly> {
   let reason: string | undefined;
-  let left = [...callsByKey(history, model)];
+  let left = [...callsByKey(history, check)];
   // The first pass gives each key a small budget, so that one hard key cannot use up the time of the others.
   for (const deadlineChecks of [FIRST_PASS_CHECKS, Number.POSITIVE_INFINITY]) {
-    const undecided: KeyCalls[] = [];
+    const undecided: KeyCalls<Effect>[] = [];
     for (const { key, calls } of left) {
-      const result = search(calls, atMost(deadlineChecks, deadline));
+      const result = check.search(calls, atMost(deadlineChecks, deadline));
       if (result === 'none')
-        return { verdict: 'violated', violations: [violation(history, key, calls, deadline, searchPart)] };
+        return { verdict: 'violated', violations: [violation(history, { key, calls }, check, deadline)] };
       if (result === OUT_OF_MEMORY) reason = OUT_OF_MEMORY;
       if (result === OUT_OF_TIME) undecided.push({ key, calls });
     }
@@ -104,10 +169,10 @@ function checkKeys(
 /** The budget of each key in the first pass, as a number of deadline checks. */
 const FIRST_PASS_CHECKS = 200;
 
-function callsByKey(history: History, model: SequentialModel): Iterable<KeyCalls> {
-  const byKey = new Map<string, { readonly key: Value; readonly calls: KnownCall[] }>();
+function callsByKey<Effect>(history: History, check: KeyCheck<Effect>): Iterable<KeyCalls<Effect>> {
+  const byKey = new Map<string, { readonly key: Value; readonly calls: KnownCall<Effect>[] }>();
   for (const operation of history.operations) {
-    const action = actionOf(model, history, operation);
+    const action = check.actionOf(history, operation);
     if (action === undefined) continue;
     const { key, invoked, completed } = operation;
     const text = textOf(key);
@@ -118,15 +183,19 @@ function callsByKey(history: History, model: SequentialModel): Iterable<KeyCalls
   return byKey.values();
 }
 
-function violation(
+function violation<Effect>(
   history: History,
-  key: Value,
-  calls: readonly KnownCall[],
+  { key, calls }: KeyCalls<Effect>,
+  check: KeyCheck<Effect>,
   deadline: Deadline,
-  search: OrderSearcher,
 ): LinearizabilityAnomaly {
-  const operations = smallestPart(calls, deadline, search).map(({ operation }) => operation);
-  const headline = `no order of these operations${nameOf(key)} explains what they returned:`;
+  const operations = check.select(calls, deadline).map(({ operation }) => operation);
+  const earlier = calls.filter(
+    ({ operation }) => operation.invoked < operations.at(-1)!.invoked && !operations.includes(operation),
+  );
+  const before =
+    check.isSelfContained || earlier.length === 0 ? '' : ` and of the ${earlier.length} before them`;
+  const headline = `no order of these operations${nameOf(key)}${before} explains what they returned:`;
   return {
     name: 'not linearizable',
     key,

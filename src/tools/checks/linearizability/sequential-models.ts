@@ -1,6 +1,7 @@
-import { oneOf, required } from '../../../../actors/support/options.ts';
+import { checkOption, type Rule } from '../../../../actors/support/options.ts';
 import type { History, Operation } from '../history.ts';
 import { isList, sameValue, textOf, type Value } from '../values.ts';
+import { CUSTOM_MODEL, type CustomModel } from './custom-model.ts';
 
 /**
  * Describes what an operation reveals about the value of a register or key, and how it changes that value.
@@ -20,17 +21,26 @@ export type Action =
 
 /**
  * The sequential specification to check against. `register` supports read, write and cas. `kv` supports get,
- * put, append, cas and delete per key.
+ * put, append, cas and delete per key. A {@link CustomModel} describes any other object.
  */
-export type SequentialModel = 'register' | 'kv';
+export type SequentialModel = BuiltInModel | CustomModel;
 
-export const MODEL = required(oneOf(['register', 'kv'] satisfies SequentialModel[]));
+type BuiltInModel = 'register' | 'kv';
+
+export const MODEL: Rule = {
+  expected: 'one of register, kv, or an object with `initial` and `step`',
+  accepts: (value) => value === 'register' || value === 'kv' || (typeof value === 'object' && value !== null),
+  checkInside(value, option) {
+    if (typeof value === 'object') checkOption(CUSTOM_MODEL, value, option);
+  },
+  isRequired: true,
+};
 
 /**
  * Returns the action of an operation, or undefined if the operation failed or is a read without a result.
  * @throws BadHistoryError if the model does not support the operation.
  */
-export function actionOf(model: SequentialModel, history: History, operation: Operation): Action | undefined {
+export function actionOf(model: BuiltInModel, history: History, operation: Operation): Action | undefined {
   const { f, outcome } = operation;
   const known = ACTIONS[model];
   const action = Object.hasOwn(known, f) ? known[f] : undefined;
@@ -76,7 +86,7 @@ const remove: ToAction = (_history, { applied }) => {
   return applied ? { kind: 'take' } : { kind: 'read', value: null };
 };
 
-const ACTIONS: Readonly<Record<SequentialModel, Readonly<Record<string, ToAction>>>> = {
+const ACTIONS: Readonly<Record<BuiltInModel, Readonly<Record<string, ToAction>>>> = {
   register: { read, write, cas: compareAndSet },
   kv: { get: read, put: write, append, cas: compareAndSet, delete: remove },
 };

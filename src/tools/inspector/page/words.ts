@@ -1,4 +1,5 @@
 import type { ChartState } from '../../../../actors/core/inspection/chart.ts';
+import { describeEvent as describeInFull } from '../../../traces/show-record.ts';
 import { timerText } from '../drawing/timer-text.ts';
 import type { HistoryRecord } from '../messages.ts';
 import { activeStates } from './chart/taken-transitions.ts';
@@ -92,6 +93,9 @@ export function describeEvent(record: HistoryRecord): string | undefined {
       return `pauses for ${Math.round(record.ms)} ms`;
     case 'late':
       return `a message ${record.from} → ${record.to} is delayed`;
+    case 'filter':
+    case 'repeat':
+      return describeInFull(record);
     default:
       return undefined;
   }

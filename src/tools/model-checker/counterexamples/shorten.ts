@@ -8,8 +8,10 @@ export function shorten(
   { world, start }: SmallWorld,
   events: readonly WorldEvent[],
   { invariant }: Violation,
+  isOver: () => boolean = () => false,
 ): Promise<readonly WorldEvent[]> {
   return minimize(events, async (current, first, count) => {
+    if (isOver()) return undefined;
     const applied: WorldEvent[] = [];
     let state = start;
     for (const event of current.toSpliced(first, count)) {

@@ -1,13 +1,17 @@
 import { types } from 'node:util';
+import { floodOf } from '../../simulation/own-protocol/flood.ts';
 import { Violation } from '../../simulation/violation.ts';
+import type { Breaks } from '../breaks.ts';
 import { EventSteps } from '../event-steps.ts';
+import type { Frames } from '../frames.ts';
 import type { NodeStates } from '../nodes/node-states.ts';
 import { PackedStates } from '../search/packed-states.ts';
 import type { OwnProtocol } from '../small-protocol.ts';
+import type { StateChecks } from '../state-checks.ts';
 import type { World } from '../world.ts';
 import type { WorldEvent } from '../world-events.ts';
 import type { WorldState } from '../world-state.ts';
-import { changed, isQuiet, NO_COUNTS, nextTimerMsOf } from '../world-state.ts';
+import { changed, framesInFlight, isQuiet, NO_COUNTS, nextTimerMsOf } from '../world-state.ts';
 import type { Move, Position } from './fair-run.ts';
 import { FairRun, ROUNDS_MAX } from './fair-run.ts';
 import type { Goal } from './goals.ts';
@@ -23,6 +27,8 @@ export interface FairEvents {
 
 export interface FailedRun extends FairEvents {
   readonly violation: Violation;
+  /** Set if the messages of the run multiply. The path then has only its first events. */
+  readonly isFlood?: true;
 }
 
 /** How a fair run ends. The violation of an undecided run is only a suspicion. */
@@ -31,14 +37,18 @@ type Ending =
   | { readonly kind: 'random' | 'endless'; readonly violation: Violation | undefined }
   | ({ readonly kind: 'failed' } & FailedRun);
 
-interface LivenessOptions {
+export interface LivenessOptions {
   /** A world that does not check a user's invariants, because fair runs ignore the bounds that those may rely on. */
   readonly world: World;
   readonly nodes: NodeStates;
+  readonly frames: Frames;
+  readonly checks: StateChecks | undefined;
   readonly own: OwnProtocol | undefined;
 }
 
 const MET: Ending = { kind: 'met' };
+/** A fair run serves every link in turn, so this many frames pile up only if each causes several more. */
+const FLOOD = { frames: 1000, eventsShown: 12 };
 const ENDLESS_RUNS_MAX = 10;
 /** Enough rounds to recognize a state that is a dead end itself. */
 const DEAD_END_ROUNDS_MAX = 8;
@@ -63,6 +73,9 @@ export class LivenessCheck {
   readonly #passedPatiently = new Set<string>();
   readonly #suspects = { random: new Set<string>(), endless: new Set<string>(), repeated: new Set<string>() };
   #endlessRuns = 0;
+  #breaks: Breaks | undefined;
+  /** Stays true if a break ends a run that was already long. */
+  #isInLongRun = false;
 
   constructor(goal: Goal, options: LivenessOptions) {
     this.#goal = goal;
@@ -71,7 +84,8 @@ export class LivenessCheck {
   }
 
   /** Returns the fair run from this state if it misses the goal. */
-  async check(state: WorldState): Promise<FailedRun | undefined> {
+  async check(state: WorldState, breaks: Breaks | undefined): Promise<FailedRun | undefined> {
+    this.#breaks = breaks;
     const mayBeDeadEnd = (): boolean => isQuiet(state) && !Number.isFinite(nextTimerMsOf(state));
     if (this.#hasStopped && !mayBeDeadEnd()) return undefined;
     const start = this.#positionOf(state);
@@ -79,7 +93,8 @@ export class LivenessCheck {
     const run = this.#runFrom(start, this.#options.own !== undefined);
     const ending = await this.#follow(run, this.#goal, this.#passed);
     if (ending.kind === 'failed') {
-      if (!(await this.#isCausedByRepetitions([start, run.position], ending))) return ending;
+      if (ending.isFlood || !(await this.#isCausedByRepetitions([start, run.position], ending)))
+        return ending;
       this.#suspects.repeated.add(ending.violation.invariant);
       this.#passed.add(start.key);
       return undefined;
@@ -103,6 +118,10 @@ export class LivenessCheck {
     for (const suspect of repeated)
       notes.push(
         `${name}: "${suspect}" is undecided. It is violated only if clients repeat their requests before every timer. Run the simulator, whose clients repeat them every 100 ms`,
+      );
+    if (this.#isInLongRun)
+      notes.push(
+        `${name}: a long run without faults was interrupted, and is undecided. Allow more time, or add a constraint`,
       );
     if (this.#endlessRuns === 0) return notes;
     const runs = this.#hasStopped
@@ -151,10 +170,11 @@ export class LivenessCheck {
   }
 
   async #follow(run: FairRun, goal: Goal, passed: ReadonlySet<string>): Promise<Ending> {
-    const { world, nodes } = this.#options;
+    const { world, nodes, checks } = this.#options;
     let reached = goal.isReached?.(run.position.state);
     for (const event of run.events()) {
       if (reached) break;
+      if (this.#breaks?.isDue) await this.#takeBreak(run);
       const steps = new EventSteps(nodes, event);
       const after = world.after(run.position.state, event, steps);
       const next = types.isPromise(after) ? await after : after;
@@ -163,10 +183,26 @@ export class LivenessCheck {
       const { state, key } = this.#positionOf(next);
       const hasDraws = steps.draws.length > 0 || steps.active.some((step) => step?.hasFixedDraws);
       run.moves.push({ state, key, event, hasDraws });
-      reached = passed.has(key) || goal.isReached?.(state);
+      if (state.links.reduce((sum, link) => sum + link.length, 0) > FLOOD.frames) return this.#floodIn(run);
+      // The caveat about the constraint says that such a run is undecided.
+      reached = passed.has(key) || checks?.isWithinConstraint(state) === false || goal.isReached?.(state);
     }
     if (reached instanceof Violation) return failed(reached, eventsOf(run.moves));
     return reached ? MET : this.#judge(run, goal);
+  }
+
+  async #takeBreak({ moves }: FairRun): Promise<void> {
+    this.#isInLongRun = moves.length > ROUNDS_MAX;
+    await this.#breaks?.take();
+    this.#isInLongRun = false;
+  }
+
+  #floodIn({ moves, position }: FairRun): Ending {
+    const messages = framesInFlight(position.state).flatMap(({ frame }) =>
+      this.#options.frames.envelopesOf(frame),
+    );
+    const path = eventsOf(moves.slice(0, FLOOD.eventsShown));
+    return { kind: 'failed', violation: floodOf(messages), path, loop: undefined, isFlood: true };
   }
 
   #judge({ moves, loopStart, position }: FairRun, goal: Goal): Ending {

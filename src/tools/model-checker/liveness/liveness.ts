@@ -1,32 +1,28 @@
 import type { Violation } from '../../simulation/violation.ts';
-import type { NodeStates } from '../nodes/node-states.ts';
+import type { Breaks } from '../breaks.ts';
 import type { OwnProtocol, SmallProtocol } from '../small-protocol.ts';
-import type { StateChecks } from '../state-checks.ts';
 import type { LivenessChecks, World, WorldListener } from '../world.ts';
 import type { CheckEvent } from '../world-events.ts';
 import type { WorldState } from '../world-state.ts';
 import type { Goal } from './goals.ts';
 import { allAnswered, allSettled, Deadlock, mayDeadlock } from './goals.ts';
-import type { FairEvents } from './liveness-check.ts';
+import type { FairEvents, LivenessOptions } from './liveness-check.ts';
 import { LivenessCheck } from './liveness-check.ts';
 
 /** The liveness checks of a protocol, which the events `rest` and `eventually` run. */
 export class Liveness implements LivenessChecks {
+  /** Set while a search runs, so that its time limit also interrupts a fair run. */
+  breaks: Breaks | undefined;
   readonly #world: World;
   readonly #own: OwnProtocol | undefined;
   readonly #checks: Readonly<Record<CheckEvent['kind'], LivenessCheck | undefined>>;
   #beyondBounds: Violation | undefined;
 
-  /** @param world A world for fair runs, which has no checks of its own. */
-  constructor(
-    world: World,
-    nodes: NodeStates,
-    { own, settle }: SmallProtocol,
-    checks: StateChecks | undefined,
-  ) {
+  constructor(options: Omit<LivenessOptions, 'own'>, { own, settle }: SmallProtocol) {
+    const { world, checks } = options;
     this.#world = world;
     this.#own = own;
-    const checkOf = (goal: Goal | undefined) => goal && new LivenessCheck(goal, { world, nodes, own });
+    const checkOf = (goal: Goal | undefined) => goal && new LivenessCheck(goal, { ...options, own });
     this.#checks = {
       rest: checkOf(settle === undefined ? allAnswered(world.clients) : allSettled(settle, world.clients)),
       eventually: checkOf(checks && { name: 'eventually', failureIn: (state) => checks.unmetIn(state) }),
@@ -41,9 +37,9 @@ export class Liveness implements LivenessChecks {
     const seeksDeadlock = kind === 'rest' && this.#own !== undefined;
     // A shortened run may lack the operation that a client waits for.
     if (seeksDeadlock && !mayDeadlock(state, this.#world.clients)) return undefined;
-    const run = await this.#checks[kind]?.check(state);
+    const run = await this.#checks[kind]?.check(state, this.breaks);
     if (run === undefined) return undefined;
-    if (seeksDeadlock && !this.#own.deadlockFree && !(run.violation instanceof Deadlock)) {
+    if (seeksDeadlock && !this.#own.deadlockFree && !(run.violation instanceof Deadlock) && !run.isFlood) {
       // The protocol has asked for no run beyond the bounds, within which it may be correct.
       this.#beyondBounds ??= run.violation;
       return undefined;

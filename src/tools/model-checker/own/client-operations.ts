@@ -14,8 +14,11 @@ import { isError } from '../../../../actors/support/realms.ts';
 import { MESSAGE } from '../../../cluster/programs/program-cluster.ts';
 import { type EndCall, type Ending, HistoryRecorder, type Outcome } from '../../checks/history.ts';
 import type { Call } from '../../checks/linearizability/calls.ts';
-import { checkLinearizability } from '../../checks/linearizability/linearizability.ts';
-import { type Action, actionOf } from '../../checks/linearizability/sequential-models.ts';
+import {
+  type AnyAction,
+  anyActionOf,
+  checkLinearizability,
+} from '../../checks/linearizability/linearizability.ts';
 import { textOf, toValue } from '../../checks/values.ts';
 import { READS } from '../../simulation/own-protocol/call-recorder.ts';
 import type { ClientOperation, ProtocolDefinition } from '../../simulation/own-protocol/definition.ts';
@@ -47,7 +50,7 @@ const RESULT = required(
 const READ_VALUE = required({ ...anything, expected: 'the value that was read, or null for none' });
 
 /** An action that remembers its response, so that a history can be drawn. */
-type EndedAction = Action & { readonly ending?: Ending };
+type EndedAction = AnyAction & { readonly ending?: Ending };
 
 /** Adapts the `operations` of a user's protocol to the model checker. */
 export class ClientOperations {
@@ -79,7 +82,11 @@ export class ClientOperations {
         );
       if (operation.call === undefined || operation.call === null) continue;
       if (model === undefined)
-        throw new BadOptionError('model', model, `'register' or 'kv', because ${name} has a call`);
+        throw new BadOptionError(
+          'model',
+          model,
+          `'register', 'kv' or your own model, because ${name} has a call`,
+        );
       if ([...READS, 'cas'].includes(operation.call.f) && operation.result === undefined)
         throw new BadOptionError(
           `${name}.result`,
@@ -103,7 +110,7 @@ export class ClientOperations {
   }
 
   /** Implements `OwnProtocol.draw`. */
-  draw(calls: readonly (Call | undefined)[]): string {
+  draw(calls: readonly (Call<AnyAction> | undefined)[]): string {
     const recorder = new HistoryRecorder();
     const events = calls.flatMap((call, process) => {
       if (call === undefined) return [];
@@ -155,7 +162,7 @@ export class ClientOperations {
       const recorder = new HistoryRecorder();
       recorder.invoke({ ...call, process: index })(outcome, ending);
       const { history } = recorder;
-      const action = actionOf(this.#model!, history, history.operations[0]!);
+      const action = anyActionOf(this.#model!, history, history.operations[0]!);
       return action && { ...action, ending };
     });
   }

@@ -5,6 +5,7 @@ import { loadProgram, type Program, type ProgramContext } from '../../../../acto
 import type { KeepsDone } from '../../../../actors/core/world.ts';
 import { referenceTo } from '../../../cluster/programs/start-program.ts';
 import type { Call } from '../../checks/linearizability/calls.ts';
+import type { AnyAction } from '../../checks/linearizability/linearizability.ts';
 import { tolerates } from '../../simulation/own-protocol/assumptions.ts';
 import type { ClusterSource } from '../../simulation/own-protocol/cluster-states.ts';
 import { ClusterStates } from '../../simulation/own-protocol/cluster-states.ts';
@@ -13,8 +14,8 @@ import type { Assumptions, ProtocolDefinition } from '../../simulation/own-proto
 import { BadProtocolError, located, userLocationOf } from '../../simulation/own-protocol/mistakes.ts';
 import {
   hasEventually,
+  holdsIn,
   invariantChecker,
-  isReached,
   unmetIn,
 } from '../../simulation/own-protocol/properties.ts';
 import { Recipients } from '../../simulation/own-protocol/recipients.ts';
@@ -96,6 +97,7 @@ class UserProtocol implements OwnProtocol {
   readonly keepsDone: KeepsDone;
   readonly hasEventually: boolean;
   readonly deadlockFree: boolean;
+  readonly constraint: OwnProtocol['constraint'];
   readonly unreached: Set<string>;
   readonly #definition: ProtocolDefinition;
   readonly #nodes: readonly string[];
@@ -135,6 +137,9 @@ class UserProtocol implements OwnProtocol {
     this.keepsDone = this.#states.keepsDone;
     this.assumes = definition.assumes ?? {};
     this.hasEventually = hasEventually(definition);
+    const { constraint } = definition;
+    this.constraint =
+      constraint && ((state) => holdsIn('the constraint', constraint, this.#states.of(state)));
     this.deadlockFree = definition.deadlockFree === true;
     this.unreached = new Set(Object.keys(definition.sometimes ?? {}));
     this.#operations = new ClientOperations(definition, nodes);
@@ -210,7 +215,8 @@ class UserProtocol implements OwnProtocol {
     for (const state of states) check(this.#states.of(state));
     const last = this.#states.of(states.at(-1)!);
     for (const name of this.unreached)
-      if (isReached(name, this.#definition.sometimes![name]!, last)) this.unreached.delete(name);
+      if (holdsIn(`sometimes "${name}"`, this.#definition.sometimes![name]!, last))
+        this.unreached.delete(name);
   }
 
   unmetIn(state: ClusterSource): Violation | undefined {
@@ -230,7 +236,7 @@ class UserProtocol implements OwnProtocol {
     return changedFields(this.#copies.of(before as NodeState, elapsedMs), after as NodeState);
   }
 
-  draw(calls: readonly (Call | undefined)[]): string {
+  draw(calls: readonly (Call<AnyAction> | undefined)[]): string {
     return this.#operations.draw(calls);
   }
 

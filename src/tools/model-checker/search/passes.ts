@@ -1,5 +1,5 @@
 import { getHeapStatistics } from 'node:v8';
-import { nextTurn, realClock } from '../../../../actors/platform/real-time.ts';
+import { Breaks, Interrupted } from '../breaks.ts';
 import type { SmallWorld } from '../small-world.ts';
 import type { Bounds, Space } from './bounds.ts';
 import { Search, type SearchOptions, type SearchResult } from './search.ts';
@@ -12,7 +12,6 @@ const FIRST_PASS_STATES_MAX = 100_000;
 export const LONG_PASS = { timers: 32, statesMax: 100_000 } as const;
 /** If the basic runs may never end, the long pass starts when they have this many states. */
 const STATES_BEFORE_LONG_PASS = 10_000;
-const MS_BETWEEN_BREAKS = 50;
 /** The states of nodes vary too much in size for `statesMax` alone to protect the heap. */
 const HEAP_SHARE_MAX = 0.85;
 const BASIC = { isBasic: true, batches: 0, overlaps: 0, retries: 0 } as const;
@@ -91,7 +90,18 @@ export class Passes {
    * @param statesMax Beyond this many states in all running passes, the largest one is abandoned.
    */
   async run(statesMax: number, isOver: () => boolean): Promise<void> {
-    let lastBreakMs = realClock.now();
+    const breaks = new Breaks(() => isOver() || isHeapFull());
+    this.#small.liveness.breaks = breaks;
+    try {
+      await this.#takeTurns(statesMax, breaks);
+    } catch (error) {
+      if (!(error instanceof Interrupted)) throw error;
+    } finally {
+      this.#small.liveness.breaks = undefined;
+    }
+  }
+
+  async #takeTurns(statesMax: number, breaks: Breaks): Promise<void> {
     // Each pass is added again after its turn.
     for (const pass of this.#running) {
       const { track, results, search } = pass;
@@ -107,10 +117,7 @@ export class Passes {
         this.#long = { ...this.#basic, ...LONG_PASS };
         this.#addTrack(only(this.#long));
       }
-      if (realClock.now() - lastBreakMs < MS_BETWEEN_BREAKS) continue;
-      await nextTurn();
-      lastBreakMs = realClock.now();
-      if (isOver() || isHeapFull()) return;
+      if (breaks.isDue) await breaks.take();
     }
   }
 

@@ -135,7 +135,9 @@ export class Search {
 
   async *#run(): AsyncGenerator<void> {
     const { result } = this;
-    this.#admit({ state: this.#packed.pack(this.#small.start), trail: undefined, sleep: 0, only: undefined });
+    const { start } = this.#small;
+    if (this.#isWithinConstraint(start))
+      this.#admit({ state: this.#packed.pack(start), trail: undefined, sleep: 0, only: undefined });
     let [before, earlier]: [Visit[], Visit[]] = [[], []];
     for (let count = 0; count <= (result.space.surprises ?? 0); count++) {
       for (const weight of [2, 1, 0] as const) {
@@ -209,12 +211,17 @@ export class Search {
     // An event and its variation may both count toward one bound.
     if (!this.#limits.contains(reached)) return;
     if (this.#variations) events.push(...this.#variations.of(state, event, steps, mayDeviate).filter(isNew));
+    if (!this.#isWithinConstraint(reached)) return;
     const slot = this.#slotOf(event);
     // Events that clients can observe are not independent.
     const isIndependent = slot !== 0 && reached.clients === state.clients;
     const sleep = isIndependent ? expansion.asleep & ~dependentOn(event, this.#small.names.length) : 0;
     this.#admit({ state: this.#packed.pack(reached), trail, sleep, only: undefined });
     expansion.asleep |= slot;
+  }
+
+  #isWithinConstraint(state: WorldState): boolean {
+    return this.#small.checks?.isWithinConstraint(state) ?? true;
   }
 
   #eventsOf(state: WorldState, weight: 0 | 1 | 2, isFirst: boolean): WorldEvent[] {

@@ -39,6 +39,18 @@ export type Strike = (injector: Injector) => Promise<void>;
 /** Fault injections to choose from. Each is drawn with a probability proportional to its weight. */
 export type WeightedStrikes = readonly (readonly [weight: number, strike: Strike])[];
 
+/** The ways in which a round of a short run can change the world. Several faults may provide the same move. */
+export type MoveName =
+  | 'isolate'
+  | 'cut'
+  | 'mend'
+  | 'drop'
+  | 'pass'
+  | 'repeat'
+  | 'crash'
+  | 'reboot'
+  | 'restart';
+
 /** The options of a simulated host that faults can change. */
 export type WorldChanges = Partial<Pick<SimulatedHostOptions, 'network' | 'disk' | 'journal' | 'clockRates'>>;
 
@@ -56,6 +68,8 @@ export interface Fault {
   world?(strength: number, random: Random): WorldChanges;
   /** Returns the actions that inject the fault at random times, and the actions that heal it. */
   strikes?(strength: number): WeightedStrikes;
+  /** Returns further actions, by name, which only the rounds of a short run use. */
+  moves?(strength: number): Readonly<Partial<Record<MoveName, Strike>>>;
 }
 
 /** The unit of a strength that is used as the weight of the fault's injections. */

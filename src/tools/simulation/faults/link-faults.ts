@@ -12,6 +12,7 @@ export const cut: Fault = {
     [weight, cutOneWay],
     [weight, healLinks],
   ],
+  moves: () => ({ isolate: isolateOne, cut: cutOnlyOne, mend: healLinks }),
 };
 
 export const clientCut: Fault = {
@@ -71,14 +72,38 @@ export const partition: Fault = {
     [weight, partitionNodes],
     [weight / 2, healLinks],
   ],
+  moves: () => ({ isolate: isolateOne, cut: partitionAnew, mend: healLinks }),
 };
 
 /**
  * Partitions the network into a random topology. With probability 0.5, links that were already cut stay cut.
  */
 async function partitionNodes(injector: Injector): Promise<void> {
-  const { random, nodes, host } = injector;
-  if (random.next() < 0.5) host.mendLinks();
+  if (injector.random.next() < 0.5) injector.host.mendLinks();
+  cutIntoShape(injector);
+}
+
+async function partitionAnew(injector: Injector): Promise<void> {
+  injector.host.mendLinks();
+  cutIntoShape(injector);
+}
+
+async function isolateOne(injector: Injector): Promise<void> {
+  const name = injector.randomNode();
+  injector.host.mendLinks();
+  for (const other of injector.nodes) injector.cut(name, other);
+}
+
+/** Leaves one link cut, in one or both directions. */
+async function cutOnlyOne(injector: Injector): Promise<void> {
+  const [from = '', to = from] = injector.shuffled(injector.nodes);
+  injector.host.mendLinks();
+  injector.cutOneWay(from, to);
+  if (injector.random.next() < 0.5) injector.cutOneWay(to, from);
+}
+
+function cutIntoShape(injector: Injector): void {
+  const { random, nodes } = injector;
   const areConnected = SHAPES[pick(random, SHAPE_NAMES)]!;
   const order = injector.shuffled(nodes);
   order.forEach((name, a) => {

@@ -30,9 +30,20 @@ function networkFault(
 
 const PROBABILITY = 'probability per frame';
 
-export const loss = networkFault('frames between nodes are lost', PROBABILITY, 0.2, (lossProbability) => ({
-  lossProbability,
-}));
+export const loss: Fault = {
+  ...networkFault('frames between nodes are lost', PROBABILITY, 0.2, (lossProbability) => ({
+    lossProbability,
+  })),
+  moves: () => ({ drop: dropTypes, pass: async ({ host }) => host.dropMessages({ types: [] }) }),
+};
+
+/** Drops all messages of one or two types, to one node or to all. */
+async function dropTypes(injector: Injector): Promise<void> {
+  const { host, random } = injector;
+  const receiver = injector.randomNode();
+  const drawn = Array.from({ length: random.integer(1, 2) }, () => injector.randomStep() ?? []);
+  host.dropMessages({ types: [...new Set(drawn.flat())], ...(random.next() < 0.5 && { receiver }) });
+}
 
 export const clientLoss = networkFault(
   'frames between clients and nodes are lost',
@@ -75,6 +86,7 @@ export const late: Fault = {
         host.changeNetwork({ reorderMsMax: CALM_NETWORK.reorderMsMax + random.next() ** 2 * ms }),
     ],
   ],
+  moves: (ms) => ({ repeat: async ({ host, random }) => host.repeatFrame(random, ms) }),
 };
 
 async function delayOne(injector: Injector, from: string, msMax: number): Promise<void> {

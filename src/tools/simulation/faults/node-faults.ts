@@ -12,6 +12,7 @@ export const crash: Fault = {
     [2 * weight, restartOne],
     [2 * weight, restartAll],
   ],
+  moves: () => ({ crash: crashOne, reboot: crashAndRestartOne, restart: restartAll }),
 };
 
 export const midTurn: Fault = {

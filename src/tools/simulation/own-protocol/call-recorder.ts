@@ -55,7 +55,11 @@ export class CallRecorder {
   /** A process of a history has at most one open operation, and is retired by an unknown outcome. */
   invoke(call: Omit<Call, 'process'>): EndCall {
     if (this.#model === undefined)
-      throw new BadOptionError('model', undefined, "'register' or 'kv' if the workload calls invoke");
+      throw new BadOptionError(
+        'model',
+        undefined,
+        "'register', 'kv' or your own model if the workload calls invoke",
+      );
     this.count += 1;
     const process = this.#idleProcesses.pop() ?? this.#processes++;
     const end = this.#recorder.invoke({ ...call, process });

@@ -82,12 +82,16 @@ export class ClusterStates {
     // An invariant about a misspelled role would always hold.
     if (!this.#roles.has(role)) checkOption(required(oneOf([...this.#roles])), role, 'role');
     this.#asked.add(role);
-    return this.#nodes.flatMap((node) => {
+    const found: RoleActor<Context>[] = [];
+    for (const node of this.#nodes) {
       const isDown = !source.isUp(node);
-      if (isDown && omitsDown) return [];
-      const actors = source.actorsOf(node).filter(({ address }) => roleOf(address) === role);
-      if (isDown && actors.length > 0) this.#shownAsRestarted.add(role);
-      return actors.map(({ address, snapshot: { value, context } }) => ({ node, address, value, context }));
-    });
+      if (isDown && omitsDown) continue;
+      for (const { address, snapshot } of source.actorsOf(node)) {
+        if (roleOf(address) !== role) continue;
+        if (isDown) this.#shownAsRestarted.add(role);
+        found.push({ node, address, value: snapshot.value, context: snapshot.context });
+      }
+    }
+    return found;
   }
 }

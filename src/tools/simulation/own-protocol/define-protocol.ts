@@ -12,6 +12,8 @@ import {
   whole,
 } from '../../../../actors/support/options.ts';
 import { PROGRAM_RULES } from '../../../cluster/programs/start-program.ts';
+import { BadOptionError } from '../../../errors.ts';
+import { MODEL } from '../../checks/linearizability/sequential-models.ts';
 import { RECOVERY_MS_MAX } from '../protocols/experiment-defaults.ts';
 import type { SimulatedProtocol, SystemOptions } from '../system.ts';
 import { faultsOf, SUPPORTED_FAULTS } from './assumptions.ts';
@@ -37,6 +39,10 @@ function nonEmptyListOf(what: string, accepts: Rule['accepts']): Rule {
   };
 }
 
+function isNodeNumber(name: unknown): boolean {
+  return typeof name === 'string' && /^(?:0|[1-9]\d*)$/.test(name);
+}
+
 const DEFINITION = required(
   optionsOf<ProtocolDefinition>({
     ...PROGRAM_RULES,
@@ -54,10 +60,16 @@ const DEFINITION = required(
     sometimes: PREDICATES,
     eventually: PREDICATES,
     keepsDone: listOf('roles', text.accepts),
-    assumes: optionsOf<Assumptions>({ timelyMessages: flag, crashStop: whole(0) }),
+    assumes: optionsOf<Assumptions>({
+      timelyMessages: flag,
+      crashStop: whole(0),
+      downMax: whole(0),
+      reliable: listOf("names of nodes, such as '0',", isNodeNumber),
+    }),
+    constraint: callback,
     deadlockFree: flag,
     times: listOf('field names', text.accepts),
-    model: oneOf(['register', 'kv']),
+    model: { ...MODEL, isRequired: false },
     sizes: nonEmptyListOf('positive integers', whole(1).accepts),
     clients: whole(1),
     faults: listOf(`the faults ${SUPPORTED_FAULTS.join(', ')}`, oneOf(SUPPORTED_FAULTS).accepts),
@@ -86,10 +98,22 @@ const DEFINITION = required(
 export function defineProtocol(definition: ProtocolDefinition): DefinedProtocol {
   checkOptions(DEFINITION, definition);
   const { name, messages, sizes = [3], assumes, recoveryMsMax = RECOVERY_MS_MAX } = definition;
+  const nodes = Math.max(...sizes);
+  if (assumes?.reliable?.some((node) => Number(node) >= nodes))
+    throw new BadOptionError(
+      'assumes.reliable',
+      assumes.reliable,
+      `names of nodes from '0' to '${nodes - 1}'`,
+    );
+  const faults = faultsOf(definition);
   return {
     name,
-    faults: faultsOf(definition),
+    faults,
+    faultsAtStart: faults,
+    hasShortRuns: true,
     crashStop: assumes?.crashStop,
+    downMax: assumes?.downMax,
+    reliable: assumes?.reliable,
     steps: messages,
     recoveryMsMax,
     injectionGapMsMax: INJECTION_GAP_MS_MAX,

@@ -3,6 +3,7 @@ import type { Random } from '../../../../actors/core/world.ts';
 import type { ProgramCluster } from '../../../cluster/programs/program-cluster.ts';
 import type { ProgramOptions } from '../../../cluster/programs/start-program.ts';
 import type { Call, EndCall, Ending, Outcome } from '../../checks/history.ts';
+import type { SequentialModel } from '../../checks/linearizability/sequential-models.ts';
 import type { FaultName } from '../faults/index.ts';
 
 /** The argument of `defineProtocol`. */
@@ -25,12 +26,17 @@ export interface ProtocolDefinition extends ProgramOptions {
   readonly eventually?: Predicates;
   /** The roles whose spawned actors stay in `actors(role)` after they have reached a final state. */
   readonly keepsDone?: readonly string[];
-  /** What the protocol relies on. Neither the simulator nor the model checker violates these assumptions. */
+  /** What the protocol relies on. Neither the simulator, the search nor the model checker violates these assumptions. */
   readonly assumes?: Assumptions;
+  /**
+   * Limits the model checker, as a state constraint does in TLC. A state for which this returns false is checked against the
+   * invariants, but nothing that follows it is explored. The simulator and the search ignore it.
+   */
+  readonly constraint?: (cluster: ClusterState) => boolean;
   /** Makes the model checker report a deadlock as a violation instead of in a note. Defaults to false. */
   readonly deadlockFree?: boolean;
   /** The operations that the workload records with `invoke` must be linearizable under this model. */
-  readonly model?: 'register' | 'kv';
+  readonly model?: SequentialModel;
   /** The operations of the model checker, which start in this order. Each is a single request. */
   readonly operations?:
     | readonly ClientOperation[]
@@ -56,6 +62,10 @@ export interface Assumptions {
   readonly timelyMessages?: boolean;
   /** At most this many nodes crash, and none restarts. By default, any node may crash, and restarts later. */
   readonly crashStop?: number;
+  /** At most this many nodes are down at a time. By default, all nodes may be down together. */
+  readonly downMax?: number;
+  /** The names of the nodes that never crash, such as `['0']`. Their links may still fail. */
+  readonly reliable?: readonly string[];
 }
 
 /** Conditions by name. */

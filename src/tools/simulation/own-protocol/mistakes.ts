@@ -10,7 +10,7 @@ export class BadProtocolError extends SynodError {
 }
 
 export function isMistake(error: unknown): error is BadProtocolError {
-  return isSynodError(error) && error.code === 'SYNOD_BAD_PROTOCOL';
+  return isSynodError(error) && ['SYNOD_BAD_PROTOCOL', 'SYNOD_BAD_MODEL'].includes(error.code);
 }
 
 /** The compiled files are in `dist`, but source maps name the sources beside it. */

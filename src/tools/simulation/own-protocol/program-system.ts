@@ -12,6 +12,7 @@ import { tolerates } from './assumptions.ts';
 import { ClusterStates } from './cluster-states.ts';
 import { CodeNotes } from './code-notes.ts';
 import type { ClusterState, ProtocolDefinition } from './definition.ts';
+import { FloodCheck } from './flood.ts';
 import { hasEventually, invariantChecker, unmetIn } from './properties.ts';
 import { Recipients } from './recipients.ts';
 import { SimulatedClients } from './simulated-clients.ts';
@@ -20,6 +21,8 @@ import { SimulatedClients } from './simulated-clients.ts';
 const STABLE_MS = 1000;
 const BLOCKED =
   'after a crash, some requests to running nodes had no response, and ended as `info`. To require a response, use responses() in eventually';
+const UNDECIDED =
+  'the history of a run had too many possible orders to be checked. Use fewer clients, several keys, or a model with fewer states';
 
 /** Runs the program and the checks of a {@link ProtocolDefinition} in a simulated world. */
 export class ProgramSystem implements System {
@@ -33,16 +36,25 @@ export class ProgramSystem implements System {
   readonly #states: ClusterStates;
   readonly #clients: SimulatedClients;
   readonly #code = new CodeNotes();
+  readonly #flood = new FloodCheck();
   #watches: readonly Disposable[] = [];
   #checkInvariants = () => {};
   #mustBeSettled = false;
+  /** Whether the check of the history has reached its limit. */
+  #isUndecided = false;
   /** Why a node could not read a frame, which to the protocol looks like a loss. */
   #droppedFrame: string | undefined;
   #working: Promise<unknown> | undefined;
 
   constructor(
     definition: ProtocolDefinition,
-    { seed, nodes, world, instruments }: Pick<SystemOptions, 'seed' | 'nodes' | 'world' | 'instruments'>,
+    {
+      seed,
+      nodes,
+      world,
+      instruments,
+      pauseMsMax,
+    }: Pick<SystemOptions, 'seed' | 'nodes' | 'world' | 'instruments' | 'pauseMsMax'>,
   ) {
     this.#definition = definition;
     this.nodes = nodes;
@@ -62,6 +74,7 @@ export class ProgramSystem implements System {
       ...(definition.assumes?.timelyMessages && { network: { ...world.network, reorderMsMax: 0 } }),
       onTurn: (node) => {
         this.violations.runCheck(this.#checkInvariants);
+        this.violations.runCheck(() => this.#flood.check(() => this.host.pendingMessages));
         if (this.#mustBeSettled) this.violations.runCheck(() => this.#checkSettled());
         world.onTurn?.(node);
       },
@@ -80,6 +93,7 @@ export class ProgramSystem implements System {
     });
     this.#clients = new SimulatedClients(definition, {
       seed,
+      pauseMsMax,
       host: this.host,
       cluster: this.cluster,
       recipients: this.#recipients,
@@ -91,7 +105,7 @@ export class ProgramSystem implements System {
   }
 
   async start(): Promise<void> {
-    this.#watches = [this.#recipients.watch(), this.#code.watch()];
+    this.#watches = [this.#recipients.watch(), this.#code.watch(), this.#flood.watch()];
     await this.cluster.start();
     const roles = Object.keys(await this.cluster.charts());
     const actors = this.nodes.flatMap((node) => this.host.stateOf(node)?.actors ?? []);
@@ -151,7 +165,13 @@ export class ProgramSystem implements System {
     if (model === undefined) return;
     const { calls } = this.#clients;
     const findings = checkLinearizability(calls.history, model);
+    this.#isUndecided = findings.verdict === 'unknown';
+    if (this.#isUndecided) return;
     expectOk('linearizability', { ...findings, violations: findings.violations.slice(0, 1) }, calls.times);
+  }
+
+  judgeUnfinished(): Promise<void> {
+    return this.judge();
   }
 
   diagnose(violation: Violation): void {
@@ -171,6 +191,7 @@ export class ProgramSystem implements System {
       ...this.#recipients.notes,
       ...ofCalls,
       ...(this.#clients.wasBlocked ? [BLOCKED] : []),
+      ...(this.#isUndecided ? [UNDECIDED] : []),
     ];
   }
 

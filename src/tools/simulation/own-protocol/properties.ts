@@ -87,11 +87,11 @@ function failedAssertionOf(property: string, cause: unknown): string {
 }
 
 /**
- * Evaluates a predicate of `sometimes`.
+ * Evaluates the `constraint`, or a predicate of `sometimes`.
  * @throws BadProtocolError if the predicate throws, or returns no boolean.
  */
-export function isReached(
-  name: string,
+export function holdsIn(
+  what: string,
   predicate: (cluster: ClusterState) => boolean,
   state: ClusterState,
 ): boolean {
@@ -101,7 +101,7 @@ export function isReached(
     return result === true;
   } catch (cause) {
     throw new BadProtocolError(
-      located(userLocationOf(Object(cause)), `sometimes "${name}" has a mistake (${String(cause)})`),
+      located(userLocationOf(Object(cause)), `${what} has a mistake (${String(cause)})`),
       { cause },
     );
   }

@@ -10,13 +10,14 @@ import { CallRecorder } from './call-recorder.ts';
 import type { ClientExchange, ProtocolDefinition, WorkloadClient } from './definition.ts';
 import type { Recipients } from './recipients.ts';
 
-/** The longest pause of a client between two operations. */
+/** The longest pause of a client between two operations, except in a short run. */
 const PAUSE_MS_MAX = 40;
 /** How often an operation checks whether it waits for a node that has stopped permanently. */
 const PATIENCE_MS = 100;
 
 interface SimulatedClientsOptions {
   readonly seed: number;
+  readonly pauseMsMax?: number | undefined;
   readonly host: SimulatedHost;
   readonly cluster: ProgramCluster;
   readonly recipients: Recipients;
@@ -34,12 +35,17 @@ export class SimulatedClients {
   readonly #host: SimulatedHost;
   readonly #cluster: ProgramCluster;
   readonly #recipients: Recipients;
+  readonly #pauseMsMax: number;
   readonly #clients: readonly WorkloadClient[];
   /** Under `crashStop`, the current operation of each client. */
   readonly #operations = new Map<number, AbandonableOperation>();
   #isStopping = false;
 
-  constructor(definition: ProtocolDefinition, { seed, host, cluster, recipients }: SimulatedClientsOptions) {
+  constructor(
+    definition: ProtocolDefinition,
+    { seed, pauseMsMax = PAUSE_MS_MAX, host, cluster, recipients }: SimulatedClientsOptions,
+  ) {
+    this.#pauseMsMax = pauseMsMax;
     this.#definition = definition;
     this.#host = host;
     this.#cluster = cluster;
@@ -56,7 +62,7 @@ export class SimulatedClients {
         await this.#operate(client);
         // No time is left for a pause.
         if (this.wasBlocked) return;
-        await pause(this.#host.clock, client.random.next() * PAUSE_MS_MAX);
+        await pause(this.#host.clock, client.random.next() * this.#pauseMsMax);
       }
     });
     return Promise.all(loops);

@@ -1,5 +1,6 @@
 import { type Clock, pause } from '../../../../actors/core/world.ts';
 import type { FaultName, Strengths } from '../faults/index.ts';
+import type { SimulatedProtocol } from '../system.ts';
 
 /** The maximum number of clients in an experiment. */
 export const CLIENTS_MAX = 4;
@@ -29,3 +30,19 @@ export async function until(clock: Clock, condition: () => boolean): Promise<voi
 
 /** The number of clients of a user's protocol that does not set `clients`. */
 export const CLIENTS_DEFAULT = 3;
+
+/** What the built-in protocols have in common. Their clusters cannot finish starting if a node crashes. */
+export const BUILT_IN: Pick<SimulatedProtocol, 'faultsAtStart' | 'hasShortRuns'> = {
+  faultsAtStart: [
+    'loss',
+    'client-loss',
+    'delay',
+    'duplication',
+    'reordering',
+    'late',
+    'cut',
+    'client-cut',
+    'partition',
+  ],
+  hasShortRuns: true,
+};

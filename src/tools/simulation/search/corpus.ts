@@ -1,16 +1,34 @@
 import type { Random } from '../../../../actors/core/world.ts';
-import type { WholeSchedule } from './mutation.ts';
-import type { Examined } from './schedule.ts';
+import { pickWeighted } from '../pick.ts';
+import type { Visit } from './coverage.ts';
+import type { WholeSchedule } from './schedule.ts';
+import { type Examined, isShort } from './schedule.ts';
+
+/** How often a run continues at a transition. These are far fewer than states, and a rare one more often begins a bug. */
+const TRANSITION_SHARE = 0.6;
 
 interface Kept {
   readonly schedule: WholeSchedule;
   readonly reached: readonly number[];
 }
 
-/** Stores the runs that reached new states, and counts how many runs reached each state. */
+/** A state that short runs have reached, and the run that has reached it soonest. */
+interface BranchPoint {
+  schedule: WholeSchedule;
+  visit: Visit;
+  /** The number of short runs that have reached the state. */
+  hits: number;
+}
+
+/** Stores the runs that reached new states, and counts how many runs reached each state. Short and long runs count separately. */
 export class Corpus {
   readonly #kept: Kept[] = [];
+  readonly #long: Kept[] = [];
+  /** The number of long runs that have reached each state. */
   readonly #hits = new Map<number, number>();
+  readonly #points = new Map<number, BranchPoint>();
+  readonly #transitions: BranchPoint[] = [];
+  readonly #reached = new Set<number>();
 
   get size(): number {
     return this.#kept.length;
@@ -18,7 +36,7 @@ export class Corpus {
 
   /** The number of distinct states reached. */
   get reached(): number {
-    return this.#hits.size;
+    return this.#reached.size;
   }
 
   /**
@@ -47,24 +65,45 @@ export class Corpus {
   }
 
   /** Counts a run's states, and keeps the run if any of them are new. Returns the number of new states. */
-  add({ schedule, reached }: Omit<Examined, 'failure'>): number {
-    const fresh = reached.filter((state) => !this.#hits.has(state));
-    for (const state of reached) this.#hits.set(state, (this.#hits.get(state) ?? 0) + 1);
-    if (fresh.length > 0) this.#kept.push({ schedule, reached });
-    return fresh.length;
+  add(examined: Omit<Examined, 'failure'>): number {
+    const { schedule, reached } = examined;
+    const fresh = isShort(schedule) ? this.#addShort(examined) : this.#addLong(examined);
+    for (const state of reached) this.#reached.add(state);
+    if (fresh > 0) this.#kept.push({ schedule, reached });
+    return fresh;
   }
 
-  /**
-   * Draws a run from the corpus, favoring runs that reached rare states. Returns undefined if the corpus is
-   * empty.
-   */
+  /** Draws a long run, favoring runs that reached rare states. Returns undefined if there is none. */
   choose(random: Random): WholeSchedule | undefined {
-    const weights = this.#kept.map(({ reached }) => this.#weightOf(reached));
-    let remaining = random.next() * weights.reduce((sum, weight) => sum + weight, 0);
-    return this.#kept.find((_kept, index) => {
-      remaining -= weights[index]!;
-      return remaining < 0;
-    })?.schedule;
+    if (this.#long.length === 0) return undefined;
+    return pickWeighted(random, this.#long, ({ reached }) => this.#weightOf(reached))?.schedule;
+  }
+
+  /** Draws a rare state, and returns the part of a short run that leads to it. Returns undefined if there is none. */
+  choosePrefix(random: Random): WholeSchedule | undefined {
+    const prefersTransition = random.next() < TRANSITION_SHARE && this.#transitions.length > 0;
+    const points = prefersTransition ? this.#transitions : [...this.#points.values()];
+    const point = pickWeighted(random, points, ({ hits }) => 1 / hits);
+    return point && prefixOf(point.schedule, point.visit.atMs);
+  }
+
+  #addLong({ schedule, reached }: Omit<Examined, 'failure'>): number {
+    const { length: fresh } = reached.filter((state) => !this.#hits.has(state));
+    for (const state of reached) this.#hits.set(state, (this.#hits.get(state) ?? 0) + 1);
+    if (fresh > 0) this.#long.push({ schedule, reached });
+    return fresh;
+  }
+
+  #addShort({ schedule, reached, visits = [] }: Omit<Examined, 'failure'>): number {
+    const known = this.#points.size;
+    for (const [index, visit] of visits.entries()) {
+      const point = this.#points.get(reached[index]!) ?? { schedule, visit, hits: 0 };
+      this.#points.set(reached[index]!, point);
+      if (point.hits === 0 && visit.isTransition) this.#transitions.push(point);
+      point.hits += 1;
+      if (visit.turns < point.visit.turns) Object.assign(point, { schedule, visit });
+    }
+    return this.#points.size - known;
   }
 
   #weightOf(reached: readonly number[]): number {
@@ -72,4 +111,18 @@ export class Corpus {
     for (const state of reached) weight += 1 / this.#hits.get(state)!;
     return weight;
   }
+}
+
+/** Returns a short run that ends at an earlier time. */
+function prefixOf(schedule: WholeSchedule, endMs: number): WholeSchedule {
+  const { recorded } = schedule;
+  let atMs = 0;
+  const strikes = recorded.storm.strikes.filter(({ waitMs, isAtStart }) => {
+    atMs += waitMs;
+    return isAtStart || atMs < endMs;
+  });
+  return {
+    ...schedule,
+    recorded: { ...recorded, storm: { ...recorded.storm, strikes }, short: { ...recorded.short!, endMs } },
+  };
 }

@@ -1,11 +1,11 @@
 import { threadFile } from '../../../../actors/platform/worker-threads.ts';
 import { STORM_MS } from '../experiment.ts';
 import type { FaultName } from '../faults/index.ts';
+import { loadProtocol } from '../protocols/index.ts';
 import { throwMistake } from '../swarm/examine.ts';
-import { simulationThreads } from '../swarm/simulation-threads.ts';
+import { endingSignal, simulationThreads } from '../swarm/simulation-threads.ts';
 import type { SwarmSettings } from '../swarm/swarm.ts';
-import type { WholeSchedule } from './mutation.ts';
-import type { Examined } from './schedule.ts';
+import type { Examined, WholeSchedule } from './schedule.ts';
 import { type RunSearchOptions, runSearch, Search } from './search.ts';
 import type { ScheduleTask } from './search-thread.ts';
 
@@ -18,10 +18,12 @@ export interface GuidedSwarmOptions
   readonly kept?: readonly WholeSchedule[];
   /** Aborts all running experiments. */
   readonly signal: AbortSignal;
+  /** Called if the time limit has interrupted a run that was taking long. */
+  readonly onInterrupted?: () => void;
 }
 
 /** The number of concurrent runs. It is large enough to keep all threads busy while one run is slow. */
-const WINDOW = 8;
+const WINDOW = 48;
 
 /** Returns whether a saved run has the requested number of nodes and uses no disabled fault. */
 function fits(
@@ -35,9 +37,20 @@ function fits(
 
 /** Runs a guided search with one thread per processor. Returns the search, including its corpus. */
 export async function guidedSwarm(options: GuidedSwarmOptions): Promise<Search> {
-  const { seed, kept = [], signal, runsMax, untilMs, onExamined, ...settings } = options;
+  const {
+    seed,
+    kept = [],
+    signal: given,
+    runsMax,
+    untilMs,
+    onExamined,
+    onInterrupted,
+    ...settings
+  } = options;
+  const { hasShortRuns } = await loadProtocol(settings.protocol);
+  const signal = endingSignal(given, untilMs);
   const stormMs = STORM_MS;
-  const search = new Search({ seed, stormMs, kept: kept.filter((run) => fits(run, settings)) });
+  const search = new Search({ seed, stormMs, hasShortRuns, kept: kept.filter((run) => fits(run, settings)) });
   const pool = simulationThreads(threadFile('search-thread', import.meta.url));
   try {
     await runSearch({
@@ -56,6 +69,7 @@ export async function guidedSwarm(options: GuidedSwarmOptions): Promise<Search> 
     });
   } catch (error) {
     if (!signal.aborted) throw error;
+    if (!given.aborted) onInterrupted?.();
   } finally {
     await pool.destroy();
   }

@@ -2,7 +2,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { renameWithRetry } from '../../../../actors/storage/folder/files.ts';
 import { BadOptionError } from '../../../errors.ts';
 import type { RecordedStrike } from '../../../traces/experiment-record.ts';
-import type { WholeSchedule } from './mutation.ts';
+import type { WholeSchedule } from './schedule.ts';
 
 /** The first line of a file of saved runs. Each following line is one run. */
 interface Header {

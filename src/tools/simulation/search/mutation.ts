@@ -3,10 +3,7 @@ import type { RecordedStrike } from '../../../traces/experiment-record.ts';
 import type { RecordedExperiment } from '../experiment.ts';
 import type { FaultName, Strengths } from '../faults/index.ts';
 import { pick } from '../pick.ts';
-import type { Schedule } from './schedule.ts';
-
-/** The schedule of a finished run, including everything drawn from its seed. */
-export type WholeSchedule = Required<Schedule>;
+import type { WholeSchedule } from './schedule.ts';
 
 /** An upper bound on the number of fault injections that a seed draws. */
 const INJECTIONS_MAX = 80;

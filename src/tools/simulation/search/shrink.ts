@@ -2,8 +2,8 @@ import { minimize } from '../../../support/delta-debugging.ts';
 import type { RecordedStrike } from '../../../traces/experiment-record.ts';
 import type { FaultName } from '../faults/index.ts';
 import type { Failure } from '../swarm/examine.ts';
-import type { WholeSchedule } from './mutation.ts';
-import { completed, type Examined, type Schedule } from './schedule.ts';
+import type { WholeSchedule } from './schedule.ts';
+import { completed, type Examined, isShort, type Schedule } from './schedule.ts';
 
 export interface ShrinkOptions {
   readonly examine: (schedule: Schedule) => Promise<Examined>;
@@ -12,11 +12,18 @@ export interface ShrinkOptions {
   readonly signal?: AbortSignal;
 }
 
+type Recorded = WholeSchedule['recorded'];
+
 /** A schedule and the failure that it causes. */
 export interface Failing {
   readonly schedule: WholeSchedule;
   readonly failure: Failure;
 }
+
+/** Without some of its faults, a short run may fail a little later. */
+const SLACK_MS = 300;
+/** Clients do more in the same time without a fault. A short run that grows beyond this factor is no simpler. */
+const GROWTH_MAX = 2;
 
 /**
  * Minimizes a failing schedule. Removes as many fault injections as possible while the same invariant is
@@ -28,21 +35,29 @@ export async function shrink(
 ): Promise<Failing> {
   let smallest = failing;
   let runs = 0;
+  let turnsMax = Number.POSITIVE_INFINITY;
   /** Tries a change to the schedule, and keeps it if the same failure still occurs. */
-  const stillFails = async (recorded: Partial<WholeSchedule['recorded']>): Promise<boolean> => {
+  const stillFails = async (recorded: Partial<Recorded>): Promise<boolean> => {
     if (runs >= runsMax || signal?.aborted === true) return false;
     runs += 1;
     const schedule = { ...smallest.schedule, recorded: { ...smallest.schedule.recorded, ...recorded } };
-    const { failure } = await examine(schedule);
-    if (failure === undefined || !isSame(failure, failing.failure)) return false;
+    const { failure, turns = 0 } = await examine(schedule);
+    if (failure === undefined || !isSame(failure, failing.failure) || turns > turnsMax) return false;
+    if (isShort(schedule)) turnsMax = Math.min(turnsMax, GROWTH_MAX * turns);
     // Keep the candidate, because the schedule that `examine` returns is cut short by the failure.
     smallest = { schedule, failure };
     return true;
   };
 
-  const { storm, faults } = failing.schedule.recorded;
-  if (storm.calm === undefined) await stillFails(completed(failing.schedule).recorded);
-  await minimize(storm.strikes, async (current, first, count) => {
+  const { storm, faults, short } = failing.schedule.recorded;
+  if (short !== undefined) {
+    await stillFails({ short: { ...short, endMs: short.endMs + SLACK_MS } });
+    await minimize(storm.strikes, async (_current, first, count) => {
+      const recorded = withoutRounds(smallest.schedule.recorded, first, count);
+      return (await stillFails(recorded)) ? [...recorded.storm.strikes] : undefined;
+    });
+  } else if (storm.calm === undefined) await stillFails(completed(failing.schedule).recorded);
+  await minimize(smallest.schedule.recorded.storm.strikes, async (current, first, count) => {
     const strikes = without(current, first, count);
     const fails = await stillFails({ storm: { ...smallest.schedule.recorded.storm, strikes } });
     return fails ? strikes : undefined;
@@ -56,11 +71,29 @@ export async function shrink(
 
 /** Removes a range of injections. The following injections keep their times. */
 function without(strikes: readonly RecordedStrike[], first: number, count: number): RecordedStrike[] {
-  const waitMs = strikes.slice(first, first + count).reduce((sum, strike) => sum + strike.waitMs, 0);
+  const waitMs = durationOf(strikes.slice(first, first + count));
   const rest = strikes.slice(first + count);
   const [next] = rest;
   if (next !== undefined) rest[0] = { ...next, waitMs: next.waitMs + waitMs };
   return [...strikes.slice(0, first), ...rest];
+}
+
+/** Removes a range of injections from a short run, together with the rounds that they begin. */
+function withoutRounds(recorded: Recorded, first: number, count: number): Recorded {
+  const { storm, short } = recorded;
+  const rest = storm.strikes.slice(first + count);
+  const [next] = rest;
+  if (next !== undefined) rest[0] = { ...next, waitMs: storm.strikes[first]!.waitMs };
+  const removedMs = next === undefined ? 0 : durationOf(storm.strikes.slice(first + 1, first + count + 1));
+  return {
+    ...recorded,
+    storm: { ...storm, strikes: [...storm.strikes.slice(0, first), ...rest] },
+    short: { ...short!, endMs: Math.max(0, short!.endMs - removedMs) },
+  };
+}
+
+function durationOf(strikes: readonly RecordedStrike[]): number {
+  return strikes.reduce((sum, { waitMs }) => sum + waitMs, 0);
 }
 
 /**

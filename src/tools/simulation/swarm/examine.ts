@@ -1,5 +1,6 @@
 import { isError } from '../../../../actors/support/realms.ts';
 import type { ExperimentRecord } from '../../../traces/experiment-record.ts';
+import { describeEvent } from '../../../traces/show-record.ts';
 import { type ExperimentOptions, type ExperimentResult, experiment } from '../experiment.ts';
 import { BadProtocolError, isMistake } from '../own-protocol/mistakes.ts';
 import { unseededCallIn } from '../own-protocol/unseeded.ts';
@@ -49,18 +50,21 @@ export async function examine(options: Omit<ExperimentOptions, 'trace'>): Promis
   } catch (thrown) {
     error = thrown;
   }
-  const steps: ExperimentRecord[] = [];
-  const { occurredMs = Number.POSITIVE_INFINITY } = failureOf(error, []);
+  const steps = new Map<unknown, ExperimentRecord>();
+  const { invariant, occurredMs = Number.POSITIVE_INFINITY } = failureOf(error, []);
   const trace = (record: ExperimentRecord) => {
     if (IMPLIED.includes(record.event) || record.atMs > occurredMs) return;
-    steps.push(record);
-    if (steps.length > STEPS_MAX) steps.shift();
+    // While requests wait, their repetitions and heartbeats would push everything else out.
+    const key = invariant === 'liveness' ? describeEvent(record) : record;
+    steps.delete(key);
+    steps.set(key, record);
+    if (steps.size > STEPS_MAX) steps.delete(steps.keys().next().value);
   };
   let again: unknown;
   await experiment({ ...options, trace }).catch((thrown: unknown) => {
     again = thrown;
   });
-  const failure = failureOf(error, steps);
+  const failure = failureOf(error, [...steps.values()]);
   if (again !== undefined || failure.isMistake) return { seed, result: undefined, failure };
   const cause = await unseededCallIn(() => experiment(options));
   return { seed, result: undefined, failure: nondeterminism(failure, cause) };

@@ -1,5 +1,7 @@
+import { setMaxListeners } from 'node:events';
 import { availableParallelism } from 'node:os';
 import { Piscina } from 'piscina';
+import { realClock } from '../../../../actors/platform/real-time.ts';
 import { poolOptions } from '../../../../actors/platform/worker-threads.ts';
 
 // No entry point exports from this file, because Piscina's declarations compile only with `resolveJsonModule`.
@@ -28,4 +30,18 @@ export function simulationThreads(filename: string, threadsMax = Number.POSITIVE
     if (!error.message.startsWith('Unexpected message from Worker')) throw error;
   });
   return pool;
+}
+
+/** How long a run may continue after the time limit. */
+const GRACE_MS = 5000;
+
+/** Returns the signal for the tasks of a pool, which also aborts if they overrun the time limit. */
+export function endingSignal(signal: AbortSignal, untilMs: number = Number.POSITIVE_INFINITY): AbortSignal {
+  const ending = new AbortController();
+  // Each waiting task adds a listener.
+  setMaxListeners(0, ending.signal);
+  if (signal.aborted) ending.abort();
+  signal.addEventListener('abort', () => ending.abort(), { once: true });
+  if (Number.isFinite(untilMs)) realClock.after(untilMs + GRACE_MS, () => ending.abort(), false);
+  return ending.signal;
 }

@@ -13,7 +13,7 @@ import {
 import { DRAWN_RULES } from '../experiment.ts';
 import type { Strengths } from '../faults/index.ts';
 import { throwMistake, type Verdict } from './examine.ts';
-import { simulationThreads } from './simulation-threads.ts';
+import { endingSignal, simulationThreads } from './simulation-threads.ts';
 
 /** The options shared by all experiments of a swarm. */
 export interface SwarmSettings {
@@ -30,9 +30,9 @@ export interface SwarmSettings {
   readonly settings?: Readonly<Record<string, unknown>>;
 }
 
-/** A task for a worker thread, consisting of a batch of seeds. */
-export interface SeedsTask extends SwarmSettings {
-  readonly seeds: readonly number[];
+/** A task for a worker thread, consisting of one seed. */
+export interface SeedTask extends SwarmSettings {
+  readonly seed: number;
 }
 
 /** Options for {@link swarm}. */
@@ -41,12 +41,14 @@ export interface SwarmOptions extends SwarmSettings {
   readonly from: number;
   /** The number of seeds. Unlimited by default. */
   readonly count?: number;
-  /** No new seed starts after this many ms of real time. Unlimited by default. */
+  /** No new seed starts after this many ms of real time, and 5 s later the running ones are interrupted. Unlimited by default. */
   readonly untilMs?: number;
   /** Aborts all running experiments. */
   readonly signal: AbortSignal;
   /** Called with the result of each seed. Results may arrive in any order. */
   readonly onVerdict: (verdict: Verdict) => void;
+  /** Called for each seed that has no result, because the time limit or the signal has interrupted it. */
+  readonly onInterrupted?: (seed: number) => void;
 }
 
 const SWARM_OPTIONS = required(
@@ -58,11 +60,13 @@ const SWARM_OPTIONS = required(
     untilMs: milliseconds(0),
     signal: required(abortSignal),
     onVerdict: required(callback),
+    onInterrupted: callback,
   }),
 );
 
-/** Batching seeds reduces the overhead of messaging between threads. */
-const SEEDS_PER_TASK = 4;
+/** A thread costs more to start than a few seeds do. */
+const SEEDS_PER_THREAD_MIN = 4;
+
 /**
  * Runs one experiment per seed in parallel, with one thread per processor. Resolves when all experiments have
  * finished or were aborted.
@@ -83,30 +87,39 @@ const SEEDS_PER_TASK = 4;
  */
 export async function swarm(options: SwarmOptions): Promise<void> {
   checkOptions(SWARM_OPTIONS, options);
-  const { from, count = Number.POSITIVE_INFINITY, untilMs, signal, onVerdict, ...settings } = options;
+  const {
+    from,
+    count = Number.POSITIVE_INFINITY,
+    untilMs,
+    signal: given,
+    onVerdict,
+    onInterrupted,
+    ...settings
+  } = options;
+  const signal = endingSignal(given, untilMs);
   const deadlineMs = performance.now() + (untilMs ?? Number.POSITIVE_INFINITY);
   const pool = simulationThreads(
     threadFile('swarm-thread', import.meta.url),
-    Math.ceil(count / SEEDS_PER_TASK),
+    Math.ceil(count / SEEDS_PER_THREAD_MIN),
   );
   let next = from;
   const work = async () => {
     while (next < from + count && performance.now() < deadlineMs && !signal.aborted) {
-      const size = Math.min(SEEDS_PER_TASK, from + count - next);
-      const seeds = Array.from({ length: size }, (_, index) => next + index);
-      next += size;
-      const task: SeedsTask = { ...settings, seeds };
-      const verdicts: readonly Verdict[] = await pool.run(task, { signal });
-      for (const verdict of verdicts) {
-        throwMistake(verdict.failure);
-        onVerdict(verdict);
+      const task: SeedTask = { ...settings, seed: next++ };
+      let verdict: Verdict;
+      try {
+        verdict = await pool.run(task, { signal });
+      } catch (error) {
+        if (!signal.aborted) throw error;
+        onInterrupted?.(task.seed);
+        return;
       }
+      throwMistake(verdict.failure);
+      onVerdict(verdict);
     }
   };
   try {
     await Promise.all(Array.from({ length: pool.options.maxThreads }, work));
-  } catch (error) {
-    if (!signal.aborted) throw error;
   } finally {
     await pool.destroy();
   }

@@ -44,6 +44,23 @@ describe('synod verify', () => {
     expect(outcome).to.deep.equal({ status: 0, stdout: 'ok\n', stderr: '' });
   });
 
+  it('takes a sequential model from a module', async () => {
+    workplace.file(
+      'model.mjs',
+      'export const model = { initial: 0, step: (count) => ({ state: count + 1, value: count }) };',
+    );
+    const verdictOf = async (second: string): Promise<string> => {
+      const calls = ['0', second].flatMap((value) => [
+        '{"process":0,"type":"invoke","f":"next","value":null}',
+        `{"process":0,"type":"ok","f":"next","value":${value}}`,
+      ]);
+      workplace.file('history.jsonl', calls.join('\n'));
+      return (await workplace.run(['verify', '--model', './model.mjs', 'history.jsonl'])).stdout;
+    };
+    expect(await verdictOf('1')).to.equal('ok\n');
+    expect(await verdictOf('0')).to.match(/^violated\n/);
+  });
+
   it('prints "violated", draws the offending operations, and exits with status 1', async () => {
     const outcome = await workplace.run(['verify', '--model', 'kv', STALE]);
     expect(outcome).to.deep.equal({

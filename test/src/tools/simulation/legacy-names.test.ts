@@ -4,7 +4,7 @@ import {
   experiment,
   SIMULATED_PROTOCOLS,
 } from '../../../../src/tools/simulation/index.ts';
-import { Coverage } from '../../../../src/tools/simulation/search/abstraction.ts';
+import { Coverage } from '../../../../src/tools/simulation/search/coverage.ts';
 import type { System, SystemOptions } from '../../../../src/tools/simulation/system.ts';
 
 const { raft } = SIMULATED_PROTOCOLS;
@@ -32,12 +32,16 @@ describe('legacy names in the simulation API', () => {
   });
 
   it('are accepted in the state description that Coverage uses', () => {
-    const host = { nodes: ['0'], stateOf: () => ({ actors: [{ address: '0/server', snapshot: {} }] }) };
+    const host = {
+      nodes: ['0'],
+      clock: { now: () => 0 },
+      stateOf: () => ({ actors: [{ address: '0/server', snapshot: {} }] }),
+    };
     const coverage = new Coverage(host as unknown as ConstructorParameters<typeof Coverage>[0], {
       foremost: ([first]) => first!,
       tell: (node) => [...node.keys()].join(),
     });
-    coverage.addState();
+    coverage.noteTurn('0');
     expect(coverage.reached.size).to.equal(1);
   });
 });

@@ -63,7 +63,9 @@ const REGRESSIONS: readonly (readonly [protocol: SimulatedProtocolName, seed: nu
 describe('regression seeds', () => {
   for (const [protocol, seed, bug] of REGRESSIONS)
     it(`no longer reproduces: ${bug} (${protocol}, seed ${seed})`, async () => {
-      await experiment({ protocol: SIMULATED_PROTOCOLS[protocol], seed }).catch((error: unknown) => {
+      // These seeds exposed their bugs in runs that started without faults.
+      const simulated = { ...SIMULATED_PROTOCOLS[protocol], faultsAtStart: [] };
+      await experiment({ protocol: simulated, seed }).catch((error: unknown) => {
         throw new Error(`to inspect: ${inspectCommandFor({ protocol }, seed)}`, { cause: error });
       });
     });

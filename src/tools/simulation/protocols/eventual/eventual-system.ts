@@ -196,7 +196,11 @@ export class EventualSystem extends WatchedSystem<WatchedServers> implements Sys
       );
   }
 
-  async judge(): Promise<void> {
+  judge(): Promise<void> {
+    return this.judgeUnfinished();
+  }
+
+  async judgeUnfinished(): Promise<void> {
     const result = checkSessions(this.#recorder.history, undefined, { siblings: true });
     expectOk('session guarantees', result, this.#times);
   }

@@ -5,7 +5,7 @@ import { EVENTUAL_RULE, type EventualSettings } from '../../../../../machines/ev
 import { FAULT_NAMES, type Strengths } from '../../faults/index.ts';
 import { type Abstraction, type LiveActors, maxBy } from '../../search/abstraction.ts';
 import type { SimulatedProtocol } from '../../system.ts';
-import { mayFilesBeLost, RECOVERY_MS_MAX } from '../experiment-defaults.ts';
+import { BUILT_IN, mayFilesBeLost, RECOVERY_MS_MAX } from '../experiment-defaults.ts';
 import { EventualSystem } from './eventual-system.ts';
 
 /** A timeout that is longer than any experiment. */
@@ -66,6 +66,7 @@ function heldBy(node: LiveActors) {
 
 /** The simulation protocol for the eventually consistent store. */
 export const eventual: SimulatedProtocol = {
+  ...BUILT_IN,
   name: 'eventual',
   faults: FAULT_NAMES,
   steps: [

@@ -9,7 +9,7 @@ import { PromisesNeverGoBack } from '../../invariants/paxos/promises-never-go-ba
 import { type Abstraction, comparison, type LiveActors, maxBy, stateOf } from '../../search/abstraction.ts';
 import type { SimulatedProtocol } from '../../system.ts';
 import { watchActions } from '../../watch/instrumented-program.ts';
-import { RECOVERY_MS_MAX } from '../experiment-defaults.ts';
+import { BUILT_IN, RECOVERY_MS_MAX } from '../experiment-defaults.ts';
 import { forPaxos } from '../instruments.ts';
 import {
   drawnWriteBehind,
@@ -179,6 +179,7 @@ function contextsOf(node: LiveActors) {
 
 /** Simulates Multi-Paxos. */
 export const paxos: SimulatedProtocol = {
+  ...BUILT_IN,
   name: 'paxos',
   faults: LOG_FAULTS,
   steps: ['p1a', 'p2a', 'p1b', 'p2b', 'decision'],

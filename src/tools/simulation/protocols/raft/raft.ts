@@ -20,7 +20,7 @@ import {
 } from '../../search/abstraction.ts';
 import type { SimulatedProtocol } from '../../system.ts';
 import { watchActions } from '../../watch/instrumented-program.ts';
-import { RECOVERY_MS_MAX } from '../experiment-defaults.ts';
+import { BUILT_IN, RECOVERY_MS_MAX } from '../experiment-defaults.ts';
 import { forRaft } from '../instruments.ts';
 import {
   drawnWriteBehind,
@@ -199,6 +199,7 @@ export class RaftRoles implements LogRoles {
 }
 
 export const raft: SimulatedProtocol = {
+  ...BUILT_IN,
   name: 'raft',
   faults: [...LOG_FAULTS, 'members'],
   steps: [

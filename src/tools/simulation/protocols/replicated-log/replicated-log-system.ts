@@ -274,7 +274,11 @@ export class ReplicatedLogSystem extends ClusterSystem<WatchedCluster> implement
       throw new Violation('bounded memory', JSON.stringify(Object.fromEntries(retained)));
   }
 
-  async judge(): Promise<void> {
+  judge(): Promise<void> {
+    return this.judgeUnfinished();
+  }
+
+  async judgeUnfinished(): Promise<void> {
     expectOk('linearizable', checkLinearizability(this.#recorder.history, 'kv'), this.#times);
   }
 

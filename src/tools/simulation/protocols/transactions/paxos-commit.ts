@@ -9,7 +9,7 @@ import { VotesAreChosen } from '../../invariants/transactions/votes-are-chosen.t
 import { type Abstraction, comparison, type LiveActors, maxBy, stateOf } from '../../search/abstraction.ts';
 import type { SimulatedProtocol } from '../../system.ts';
 import { watchActions } from '../../watch/instrumented-program.ts';
-import { RECOVERY_MS_MAX } from '../experiment-defaults.ts';
+import { BUILT_IN, RECOVERY_MS_MAX } from '../experiment-defaults.ts';
 import type { OpenTwoPhaseCommit } from '../instruments.ts';
 import { AcceptorDisks } from '../paxos/acceptor-disks.ts';
 import { nonZero } from '../watched-world.ts';
@@ -109,6 +109,7 @@ export class PaxosCommitRoles extends TransactionRoles {
  * other node knows.
  */
 export const paxosCommit: SimulatedProtocol = {
+  ...BUILT_IN,
   name: 'paxos-commit',
   faults: TRANSACTION_FAULTS,
   steps: [

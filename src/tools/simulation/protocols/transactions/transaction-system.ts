@@ -225,6 +225,10 @@ export class TransactionSystem extends ClusterSystem<WatchedTransactions> implem
 
   async judge(): Promise<void> {
     checkReportedOutcomes(this.#attempts, this.world.contents.applied);
+    await this.judgeUnfinished();
+  }
+
+  async judgeUnfinished(): Promise<void> {
     const { singles, transactions } = this.#recorders;
     expectOk('linearizable', checkLinearizability(singles.history, 'kv'), this.#times.singles);
     expectOk(

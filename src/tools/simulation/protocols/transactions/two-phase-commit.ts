@@ -12,7 +12,7 @@ import {
   stateOf,
 } from '../../search/abstraction.ts';
 import type { SimulatedProtocol } from '../../system.ts';
-import { RECOVERY_MS_MAX } from '../experiment-defaults.ts';
+import { BUILT_IN, RECOVERY_MS_MAX } from '../experiment-defaults.ts';
 import {
   drawnSettings,
   TRANSACTION_FAULTS,
@@ -81,6 +81,7 @@ function markOf(node: LiveActors): number {
  * data. If nodes run in memory, the leader never crashes.
  */
 export const twoPhaseCommit: SimulatedProtocol = {
+  ...BUILT_IN,
   name: '2pc',
   faults: [...TRANSACTION_FAULTS, 'volatile', 'members'],
   steps: [...TRANSACTION_MESSAGES, 'teach', 'learn', 'fetched', 'learning', 'invite', 'joined', 'welcome'],

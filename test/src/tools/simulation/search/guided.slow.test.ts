@@ -33,7 +33,8 @@ async function firstFailingRun(protocol: SimulatedProtocolName): Promise<Failing
   let failing: Failing | undefined;
   let runs = 0;
   let reportedMs = performance.now();
-  const search = new Search({ seed: useSeed(), stormMs: STORM_MS, kept });
+  const { hasShortRuns } = SIMULATED_PROTOCOLS[protocol];
+  const search = new Search({ seed: useSeed(), stormMs: STORM_MS, hasShortRuns, kept });
   await runSearch({
     search,
     examine: (schedule) =>

@@ -2,8 +2,12 @@ import { expect } from 'chai';
 import { derivedRandom } from '../../../../../actors/hosts/simulated/seed.ts';
 import { Corpus } from '../../../../../src/tools/simulation/search/corpus.ts';
 import { guidedSwarm } from '../../../../../src/tools/simulation/search/guided-swarm.ts';
-import { mutate, type WholeSchedule } from '../../../../../src/tools/simulation/search/mutation.ts';
-import type { Examined, Schedule } from '../../../../../src/tools/simulation/search/schedule.ts';
+import { mutate } from '../../../../../src/tools/simulation/search/mutation.ts';
+import type {
+  Examined,
+  Schedule,
+  WholeSchedule,
+} from '../../../../../src/tools/simulation/search/schedule.ts';
 import { runSearch, Search } from '../../../../../src/tools/simulation/search/search.ts';
 import type { RecordedStrike } from '../../../../../src/traces/experiment-record.ts';
 

@@ -29,7 +29,7 @@ export interface BugSearch {
   readonly runsMax: number;
 }
 
-/** A run of a guided search: a seed, the index of a kept run, or a mutated schedule. */
+/** A run of a guided search: a seed, the index of a kept run, or any other schedule. */
 export type PinnedRun = number | { readonly keptRun: number } | Schedule;
 
 /** The failing run and the number of runs needed to find it, or undefined if the bug was not found. */
@@ -66,6 +66,7 @@ async function searchGuided(
   const search = new Search({
     seed,
     stormMs,
+    hasShortRuns: common.protocol.hasShortRuns,
     kept: [...(pinned ? [pinned] : []), ...firstSeeds.map((first) => ({ seed: first })), ...kept],
   });
   let runs = 0;
@@ -88,7 +89,7 @@ async function searchGuided(
 }
 
 function pinOf(schedule: Schedule, kept: readonly Schedule[]): PinnedRun {
-  if (schedule.recorded === undefined) return schedule.seed;
+  if (schedule.recorded === undefined && schedule.rounds === undefined) return schedule.seed;
   return kept.includes(schedule) ? { keptRun: kept.indexOf(schedule) } : schedule;
 }
 

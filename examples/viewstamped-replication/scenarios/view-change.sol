@@ -1,0 +1,4 @@
+{"type":"reply","value":7}
+{"type":"reply","value":7}
+{"type":"reply","value":8}
+{"type":"reply","value":8}
