@@ -32,8 +32,8 @@ export function simulationThreads(filename: string, threadsMax = Number.POSITIVE
   return pool;
 }
 
-/** How long a run may continue after the time limit. */
-const GRACE_MS = 5000;
+/** How long a run may continue after the time limit. An ordinary run ends within it, even on a busy machine. */
+const GRACE_MS = 15_000;
 
 /** Returns the signal for the tasks of a pool, which also aborts if they overrun the time limit. */
 export function endingSignal(signal: AbortSignal, untilMs: number = Number.POSITIVE_INFINITY): AbortSignal {

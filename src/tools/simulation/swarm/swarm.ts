@@ -41,7 +41,7 @@ export interface SwarmOptions extends SwarmSettings {
   readonly from: number;
   /** The number of seeds. Unlimited by default. */
   readonly count?: number;
-  /** No new seed starts after this many ms of real time, and 5 s later the running ones are interrupted. Unlimited by default. */
+  /** No new seed starts after this many ms of real time, and 15 s later the running ones are interrupted. Unlimited by default. */
   readonly untilMs?: number;
   /** Aborts all running experiments. */
   readonly signal: AbortSignal;
