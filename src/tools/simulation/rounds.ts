@@ -76,18 +76,25 @@ export class Rounds {
     for (let count = random.integer(min, max); count > 0; count--) {
       do {
         const [name] = pickWeighted(random, moves, ([, weight]) => weight)!;
-        await injector.move({ name, node: this.#drawTarget(name) }, waitMs, random);
+        await this.#move({ name, node: this.#drawTarget(name) }, waitMs);
         waitMs = 0;
       } while (random.next() < 0.3);
       waitMs = await this.#wait();
     }
     // Some bugs show only when the nodes compare their logs, or when a client reads.
     for (const name of (['mend', 'pass', 'restart'] as const).filter((move) => injector.hasMove(move))) {
-      await injector.move({ name }, waitMs, random);
+      await this.#move({ name }, waitMs);
       waitMs = 0;
     }
     const end = this.#turns + TURNS.max / 2;
     await this.#options.runner.run(this.#options.roundMsMax, () => this.#turns >= end);
+  }
+
+  async #move(move: Move, waitMs: number): Promise<void> {
+    const { injector, runner, random } = this.#options;
+    // A replay runs the events that are due before each injection, even if no time passes.
+    if (waitMs === 0) await runner.run(0);
+    await injector.move(move, waitMs, random);
   }
 
   /** Each run stresses a few kinds of rounds, because some bugs need one kind many times, and others a combination. */

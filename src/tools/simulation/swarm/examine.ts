@@ -40,6 +40,8 @@ const IMPLIED: readonly ExperimentRecord['event'][] = [
   'struck',
   'calm',
 ];
+/** Liveness is checked after the faults, so the last events of these kinds only say that all is normal again. */
+const RESTORED: readonly ExperimentRecord['event'][] = ['network', 'pace', 'pause'];
 
 /** Runs an experiment. If it fails, reruns it with tracing to collect the last events before the failure. */
 export async function examine(options: Omit<ExperimentOptions, 'trace'>): Promise<Verdict> {
@@ -54,6 +56,7 @@ export async function examine(options: Omit<ExperimentOptions, 'trace'>): Promis
   const { invariant, occurredMs = Number.POSITIVE_INFINITY } = failureOf(error, []);
   const trace = (record: ExperimentRecord) => {
     if (IMPLIED.includes(record.event) || record.atMs > occurredMs) return;
+    if (invariant === 'liveness' && RESTORED.includes(record.event)) return;
     // While requests wait, their repetitions and heartbeats would push everything else out.
     const key = invariant === 'liveness' ? describeEvent(record) : record;
     steps.delete(key);

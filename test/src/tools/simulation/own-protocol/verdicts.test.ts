@@ -30,7 +30,7 @@ describe('the verdict on a protocol', () => {
     };
     const ring = define(
       { on: { go: does((context, event) => [pass(context, {}), ok(event)]), token: does(pass) } },
-      { eventually: { never: () => false } },
+      { eventually: { silent: ({ messages }) => messages().length === 0 } },
     );
     const result = await explore(ring, { isOver: () => hops > 300 });
     expect(result).to.include({ found: undefined, isWhole: false });
