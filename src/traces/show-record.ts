@@ -11,19 +11,26 @@ export function showAt(atMs: number, text: string): string {
   return `${atMs.toFixed(3).padStart(11)} ms  ${text}`;
 }
 
+const TYPES_SHOWN_MAX = 32;
+
+function listed(types: readonly string[]): string {
+  const omitted = types.length - TYPES_SHOWN_MAX;
+  return types.slice(0, TYPES_SHOWN_MAX).join(', ') + (omitted > 0 ? ` and ${omitted} more` : '');
+}
+
 /** Formats an event without its timestamp. */
 export function describeEvent(record: ExperimentRecord): string {
   switch (record.event) {
     case 'send':
-      return `${record.from} sends to ${record.to}: ${record.messages.join(', ')}`;
+      return `${record.from} sends to ${record.to}: ${listed(record.messages)}`;
     case 'deliver':
-      return `${record.from} → ${record.to}: ${record.messages.join(', ')}`;
+      return `${record.from} → ${record.to}: ${listed(record.messages)}`;
     case 'drop':
-      return `${record.from} ⇢ ${record.to}: ${record.messages.join(', ')} (${record.reason})`;
+      return `${record.from} ⇢ ${record.to}: ${listed(record.messages)} (${record.reason})`;
     case 'duplicate':
-      return `${record.from} → ${record.to}: ${record.messages.join(', ')} (will arrive twice)`;
+      return `${record.from} → ${record.to}: ${listed(record.messages)} (will arrive twice)`;
     case 'reorder':
-      return `${record.from} → ${record.to}: ${record.messages.join(', ')} (delayed)`;
+      return `${record.from} → ${record.to}: ${listed(record.messages)} (delayed)`;
     case 'turn':
       return `${record.node} runs a turn`;
     case 'timer':

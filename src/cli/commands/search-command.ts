@@ -78,7 +78,7 @@ async function search(options: SearchArguments, signal: AbortSignal): Promise<nu
   let examined = 0;
   let failing: Failing | undefined;
   const notes = new Set<string>();
-  const { corpus } = await guidedSwarm({
+  const { corpus, untried } = await guidedSwarm({
     ...settings,
     seed,
     kept,
@@ -99,7 +99,8 @@ async function search(options: SearchArguments, signal: AbortSignal): Promise<nu
     },
   });
   const found = failing as Failing | undefined;
-  if (keep !== undefined) writeKeptRuns(keep, name, corpus.best(KEPT_MAX));
+  if (keep !== undefined)
+    writeKeptRuns(keep, name, [...corpus.best(KEPT_MAX), ...untried].slice(0, KEPT_MAX));
   const file = options.trace ?? join(tmpdir(), `synod-${name}-${seed}-${examined}.jsonl`);
   if (found !== undefined) bar.describe(`${name}: found a violation; shrinking the run`);
   const explained = found && (await explain(found, { ...settings, file, signal }));

@@ -1,7 +1,7 @@
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { realClock } from '../../../actors/platform/real-time.ts';
 import { importModule } from '../../../actors/support/import-module.ts';
-import { type FileUrl, looksLikePath, moduleUrlOf } from '../../../actors/support/module-files.ts';
+import { type FileUrl, moduleExists, moduleUrlOf } from '../../../actors/support/module-files.ts';
 import { checkOption } from '../../../actors/support/options.ts';
 import { UsageError } from '../../support/exit-status.ts';
 import {
@@ -61,7 +61,7 @@ export function verifyCommand(setExitStatus: (status: number) => void): Command 
 function modelOrModule(text: string): VerifyArguments['model'] {
   const known = MODELS.find((name) => name === text);
   if (known !== undefined) return known;
-  if (looksLikePath(text)) return moduleUrlOf(text) as FileUrl;
+  if (moduleExists(text)) return moduleUrlOf(text) as FileUrl;
   throw new InvalidArgumentError(`Allowed choices are ${MODELS.join(', ')}, or the path of a module.`);
 }
 

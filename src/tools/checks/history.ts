@@ -213,7 +213,7 @@ export interface Ending {
   readonly applied?: boolean;
 }
 
-/** Records the completion of a call. The value defaults to that of the invocation. */
+/** Records the completion of a call. Without the field `value`, the result is the argument of the invocation. */
 export type EndCall = (outcome: Outcome, ending?: Ending) => void;
 
 /**
@@ -243,7 +243,10 @@ export class HistoryRecorder {
     const call = { process, f, ...(key === undefined ? {} : { key: toValue(key) }) };
     const argument = toValue(value);
     this.#add({ ...call, type: 'invoke', value: argument });
-    return (outcome, { value: result = argument, applied } = {}) => {
+    return (outcome, ending = {}) => {
+      // A response of `undefined` is no echo of the argument. A transaction has no meaning without its steps.
+      const isNil = outcome === 'ok' && f !== 'txn' && Object.hasOwn(ending, 'value');
+      const { value: result = isNil ? null : argument, applied } = ending;
       this.#add({
         ...call,
         type: outcome,

@@ -8,7 +8,7 @@ import {
   required,
 } from '../../../../actors/support/options.ts';
 import { isError } from '../../../../actors/support/realms.ts';
-import type { Operation } from '../history.ts';
+import type { Ending, Operation } from '../history.ts';
 import { plainOf, textOf, toValue } from '../values.ts';
 
 /**
@@ -68,6 +68,11 @@ export class BadModelError extends SynodError {
 export interface ModelAction extends Pick<Operation, 'f' | 'argument' | 'result' | 'applied' | 'outcome'> {
   readonly kind: 'custom';
   readonly model: CustomModel;
+}
+
+/** A recorder replaces a missing result with the argument. That suits a write, but a user's model would take it for a response. */
+export function endingFor(model: string | CustomModel | undefined, ending: Ending = {}): Ending {
+  return typeof model === 'object' ? { ...ending, value: ending.value ?? null } : ending;
 }
 
 /** Returns undefined if the operation failed, and so had no effect. */

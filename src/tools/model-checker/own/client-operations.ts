@@ -14,6 +14,7 @@ import { isError } from '../../../../actors/support/realms.ts';
 import { MESSAGE } from '../../../cluster/programs/program-cluster.ts';
 import { type EndCall, type Ending, HistoryRecorder, type Outcome } from '../../checks/history.ts';
 import type { Call } from '../../checks/linearizability/calls.ts';
+import { endingFor } from '../../checks/linearizability/custom-model.ts';
 import {
   type AnyAction,
   anyActionOf,
@@ -155,7 +156,8 @@ export class ClientOperations {
     return operation;
   }
 
-  #actionOf(index: number, outcome: Outcome, ending: Ending): EndedAction | undefined {
+  #actionOf(index: number, outcome: Outcome, given: Ending): EndedAction | undefined {
+    const ending = endingFor(this.#model, given);
     const { call } = this.all[index]!;
     if (!call) return undefined;
     return guarded(`operations[${index}]`, () => {

@@ -1,4 +1,5 @@
 import { types } from 'node:util';
+import { BadProtocolError } from '../../simulation/own-protocol/mistakes.ts';
 import { Violation } from '../../simulation/violation.ts';
 import { EventSteps } from '../event-steps.ts';
 import { Deadlock } from '../liveness/goals.ts';
@@ -136,8 +137,11 @@ export class Search {
   async *#run(): AsyncGenerator<void> {
     const { result } = this;
     const { start } = this.#small;
-    if (this.#isWithinConstraint(start))
-      this.#admit({ state: this.#packed.pack(start), trail: undefined, sleep: 0, only: undefined });
+    if (!this.#isWithinConstraint(start))
+      throw new BadProtocolError(
+        'the constraint is false in the initial state, so nothing would be checked. Correct it, and check the names of its fields',
+      );
+    this.#admit({ state: this.#packed.pack(start), trail: undefined, sleep: 0, only: undefined });
     let [before, earlier]: [Visit[], Visit[]] = [[], []];
     for (let count = 0; count <= (result.space.surprises ?? 0); count++) {
       for (const weight of [2, 1, 0] as const) {

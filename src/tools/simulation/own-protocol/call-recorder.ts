@@ -2,6 +2,7 @@ import type { Clock } from '../../../../actors/core/world.ts';
 import { BadOptionError } from '../../../errors.ts';
 import { EventTimes } from '../../checks/event-times.ts';
 import { type Call, type EndCall, type Ending, type History, HistoryRecorder } from '../../checks/history.ts';
+import { endingFor } from '../../checks/linearizability/custom-model.ts';
 import type { ProtocolDefinition } from './definition.ts';
 import { BadProtocolError, located, userLocationOf } from './mistakes.ts';
 
@@ -72,7 +73,7 @@ export class CallRecorder {
         throw new BadProtocolError(located(userLocationOf(new Error()), problem));
       }
       if (outcome === 'ok' && READS.includes(call.f)) this.#noteRead(call.f, ending);
-      end(outcome, ending);
+      end(outcome, endingFor(this.#model, ending));
       this.#ended.add(call.f);
       if (outcome !== 'info') this.#idleProcesses.push(process);
     };

@@ -5,6 +5,7 @@ import { loadProtocol } from '../protocols/index.ts';
 import { throwMistake } from '../swarm/examine.ts';
 import { endingSignal, simulationThreads } from '../swarm/simulation-threads.ts';
 import type { SwarmSettings } from '../swarm/swarm.ts';
+import type { Corpus } from './corpus.ts';
 import type { Examined, WholeSchedule } from './schedule.ts';
 import { type RunSearchOptions, runSearch, Search } from './search.ts';
 import type { ScheduleTask } from './search-thread.ts';
@@ -25,18 +26,27 @@ export interface GuidedSwarmOptions
 /** The number of concurrent runs. It is large enough to keep all threads busy while one run is slow. */
 const WINDOW = 48;
 
-/** Returns whether a saved run has the requested number of nodes and uses no disabled fault. */
+/** Returns whether a saved run has the requested number of nodes and uses only faults that are still allowed. */
 function fits(
   { nodes, recorded }: WholeSchedule,
   requested: Pick<SwarmSettings, 'nodes' | 'faults'>,
+  possible: readonly FaultName[],
 ): boolean {
   const { faults = {} } = requested;
-  const hasForbidden = Object.keys(recorded.faults).some((name) => faults[name as FaultName] === 0);
+  const hasForbidden = (Object.keys(recorded.faults) as FaultName[]).some(
+    (name) => faults[name] === 0 || !possible.includes(name),
+  );
   return nodes === (requested.nodes ?? nodes) && !hasForbidden;
 }
 
-/** Runs a guided search with one thread per processor. Returns the search, including its corpus. */
-export async function guidedSwarm(options: GuidedSwarmOptions): Promise<Search> {
+export interface GuidedSwarmResult {
+  readonly corpus: Corpus;
+  /** The saved runs that the corpus has not received, and that a later search may still need. */
+  readonly untried: readonly WholeSchedule[];
+}
+
+/** Runs a guided search with one thread per processor. */
+export async function guidedSwarm(options: GuidedSwarmOptions): Promise<GuidedSwarmResult> {
   const {
     seed,
     kept = [],
@@ -47,10 +57,12 @@ export async function guidedSwarm(options: GuidedSwarmOptions): Promise<Search> 
     onInterrupted,
     ...settings
   } = options;
-  const { hasShortRuns } = await loadProtocol(settings.protocol);
+  const { hasShortRuns, faults: possible } = await loadProtocol(settings.protocol);
   const signal = endingSignal(given, untilMs);
   const stormMs = STORM_MS;
-  const search = new Search({ seed, stormMs, hasShortRuns, kept: kept.filter((run) => fits(run, settings)) });
+  const fitting = kept.filter((run) => fits(run, settings, possible));
+  const search = new Search({ seed, stormMs, hasShortRuns, kept: fitting });
+  let passed = 0;
   const pool = simulationThreads(threadFile('search-thread', import.meta.url));
   try {
     await runSearch({
@@ -65,7 +77,10 @@ export async function guidedSwarm(options: GuidedSwarmOptions): Promise<Search> 
       ...(runsMax === undefined ? {} : { runsMax }),
       ...(untilMs === undefined ? {} : { untilMs }),
       signal,
-      onExamined,
+      onExamined(examined, corpus) {
+        if (examined.failure === undefined) passed += 1;
+        return onExamined(examined, corpus);
+      },
     });
   } catch (error) {
     if (!signal.aborted) throw error;
@@ -73,5 +88,8 @@ export async function guidedSwarm(options: GuidedSwarmOptions): Promise<Search> 
   } finally {
     await pool.destroy();
   }
-  return search;
+  return {
+    corpus: search.corpus,
+    untried: [...fitting.slice(passed), ...kept.filter((run) => !fitting.includes(run))],
+  };
 }

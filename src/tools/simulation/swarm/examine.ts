@@ -40,7 +40,7 @@ const IMPLIED: readonly ExperimentRecord['event'][] = [
   'struck',
   'calm',
 ];
-/** Liveness is checked after the faults, so the last events of these kinds only say that all is normal again. */
+/** After the faults, events of these kinds only say that all is normal again. */
 const RESTORED: readonly ExperimentRecord['event'][] = ['network', 'pace', 'pause'];
 
 /** Runs an experiment. If it fails, reruns it with tracing to collect the last events before the failure. */
@@ -54,9 +54,11 @@ export async function examine(options: Omit<ExperimentOptions, 'trace'>): Promis
   }
   const steps = new Map<unknown, ExperimentRecord>();
   const { invariant, occurredMs = Number.POSITIVE_INFINITY } = failureOf(error, []);
+  let isCalm = false;
   const trace = (record: ExperimentRecord) => {
+    isCalm ||= record.event === 'calm';
     if (IMPLIED.includes(record.event) || record.atMs > occurredMs) return;
-    if (invariant === 'liveness' && RESTORED.includes(record.event)) return;
+    if (isCalm && RESTORED.includes(record.event)) return;
     // While requests wait, their repetitions and heartbeats would push everything else out.
     const key = invariant === 'liveness' ? describeEvent(record) : record;
     steps.delete(key);

@@ -28,6 +28,35 @@ describe('synod search', () => {
     expect(JSON.parse(resumed.stdout).states).to.be.above(200);
   });
 
+  it('neither runs nor forgets the saved runs whose faults the protocol no longer lists', async () => {
+    const greeters = moduleBeside('../../cluster/programs/greeters-protocol', import.meta.url);
+    const simulation = import.meta.resolve('synod/simulation');
+    const resume = async (faults: string, runs: string) => {
+      const module = workplace.file(
+        'protocol.mjs',
+        `import { defineProtocol } from '${simulation}';
+        import { protocol as all } from '${greeters}';
+        const invariants = { up: ({ actors }) => ${faults}.length > 0 || actors('peer', { nodes: 'up' }).length === 2 };
+        export const protocol = defineProtocol({ ...all.definition, sizes: [2], faults: ${faults}, invariants });`,
+      );
+      const { status } = await workplace.run([
+        'search',
+        '--protocol',
+        module,
+        '--keep',
+        'kept',
+        '--runs',
+        runs,
+      ]);
+      return { status, lines: readFileSync(join(workplace.path, 'kept'), 'utf8').split('\n') };
+    };
+    const { lines } = await resume("['crash']", '10');
+    const narrowed = await resume('[]', '3');
+    expect(narrowed.status).to.equal(0);
+    expect(narrowed.lines).to.include.members(lines.filter((line) => line.includes('"crash"')));
+    expect((await resume("['crash']", '1')).lines).to.have.length(narrowed.lines.length);
+  });
+
   it('explains a violation in at most twenty lines and writes a trace that reproduces it', async () => {
     const file = join(workplace.path, 'found.jsonl');
     const args = ['search', '--protocol', FAULTY, '--nodes', '3', '--runs', '50', '--trace', file];

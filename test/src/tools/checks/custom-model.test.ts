@@ -5,7 +5,7 @@ import {
   type EndCall,
   HistoryRecorder,
   readHistory,
-} from 'synod/simulation';
+} from '../../../../src/tools/checks/index.ts';
 import { checkContinuedHistory } from '../../../../src/tools/checks/linearizability/linearizability.ts';
 import fc from '../../../fast-check.ts';
 
@@ -101,6 +101,11 @@ describe('a custom model', () => {
     expect(verdictOf(['acquire'], ['acquire'])).to.equal('violated');
     expect(verdictOf(['acquire'], ['release', null, 'info'], ['acquire'])).to.equal('ok');
     expect(verdictOf(['acquire'], ['release', null, 'info'], ['release'])).to.equal('ok');
+  });
+
+  it('sees a result of undefined as null, and not as the argument', () => {
+    const swap: CustomModel = { initial: null, step: (state, { value }) => ({ state: value, value: state }) };
+    expect(checkLinearizability(inTurn(['swap', 5], ['swap', 6, 5]), swap).verdict).to.equal('ok');
   });
 
   it('may have several outcomes', () => {

@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import { send } from 'synod/runtime';
 import { type DefinedProtocol, experiment, type ProtocolDefinition } from 'synod/simulation';
 import { assign } from 'xstate';
+import { rejectionOf } from '../../../../errors.ts';
 import type { Any } from '../../../actor-system/functions/harness.ts';
 import { does } from './classics.ts';
 import { changed, counts, define, every, explore, explored, ok, simulated } from './verdicts.ts';
@@ -91,6 +92,11 @@ describe('a constraint', () => {
       'small',
       'passed',
     ]);
+  });
+
+  it('is a mistake if it excludes the initial state', async () => {
+    const error = await rejectionOf(explore(changed(counting, { constraint: below(0) })));
+    expect(error).to.include({ code: 'SYNOD_BAD_PROTOCOL' });
   });
 
   it('is not mentioned if it cuts nothing', async () => {

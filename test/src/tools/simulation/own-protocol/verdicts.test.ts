@@ -7,7 +7,7 @@ import { describeEvent } from '../../../../../src/traces/show-record.ts';
 import { rejectionOf } from '../../../../errors.ts';
 import type { Any } from '../../../actor-system/functions/harness.ts';
 import { does } from './classics.ts';
-import { changed, counts, define, expectBoth, explore, ok } from './verdicts.ts';
+import { changed, counts, define, expectBoth, explore, explored, ok, simulated } from './verdicts.ts';
 
 describe('the verdict on a protocol', () => {
   it('is a violation in both tools if messages multiply', async () => {
@@ -126,6 +126,28 @@ describe('a model of the user', () => {
     const simulated = await rejectionOf(experiment({ protocol: counting([0, 1]), seed: 1 }));
     for (const { message } of [found!.story.violation!, simulated])
       expect(message).to.match(/^linearizab.*increment → 1.*increment → 1/s);
+  });
+
+  it('does not take the argument for a missing result in either tool', async () => {
+    const call = { f: 'add', value: 1 };
+    const silent = (value: unknown) =>
+      define(
+        { on: { go: does((_context, event) => ok(event)) } },
+        {
+          model: { initial: 0, step: (state) => ({ state, value }) },
+          operations: [{ to: '0/peer', message: { type: 'go' }, call }],
+          async workload({ request, invoke }) {
+            const end = invoke(call);
+            await request('0/peer', { type: 'go' });
+            end('ok');
+          },
+        },
+      );
+    expect([await explored(silent(1)), await simulated(silent(1))]).to.deep.equal([
+      'linearizable',
+      'linearizability',
+    ]);
+    await expectBoth(silent(undefined), 'passed');
   });
 
   it('is blamed in both tools if it throws', async () => {
