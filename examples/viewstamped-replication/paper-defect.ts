@@ -5,7 +5,7 @@ import { noVotes, type Replica, type Step } from './context.ts';
 import { protocol as correct } from './protocol.ts';
 import { programOf, replica } from './replica.ts';
 
-/** A replica that hears of a view whose start it has missed cuts its log, and enters that view at once. */
+/** A replica that learns of a view whose start it has missed cuts its log, and enters that view at once. */
 function noteMissedView({ context, event }: Step): Partial<Replica> {
   assertEvent(event, ['prepare', 'commit']);
   return {

@@ -8,7 +8,7 @@ export class LoginFailedError extends SynodError {
   constructor(host: string, reason: string, command: string) {
     super(
       'SYNOD_LOGIN_FAILED',
-      `cannot log in to ${host}: ${reason}. Make \`${command} true\` work without any question, or pass another command with --via`,
+      `cannot log in to ${host}: ${reason}. Make \`${command} true\` work without a prompt, or pass another command with --via`,
     );
   }
 }

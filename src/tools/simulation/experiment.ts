@@ -15,7 +15,7 @@ import {
 } from '../../../actors/support/options.ts';
 import type { ExperimentRecord, RecordedFaults, ShortRun } from '../../traces/experiment-record.ts';
 import { drawFaults, drawWorld } from './draw.ts';
-import { downMaxOf, FaultInjector, strikesAtStart } from './fault-injector.ts';
+import { downMaxOf, FaultInjector, injectionsAtStart } from './fault-injector.ts';
 import { FAULT_NAMES, type FaultName, type Strengths } from './faults/index.ts';
 import { drawMagnitude, pick } from './pick.ts';
 import { describeActors } from './report.ts';
@@ -135,7 +135,7 @@ const RESTARTING_FAULTS: readonly FaultName[] = [
   'volatile',
 ];
 const START_MS_MAX = 20_000;
-/** The share of the seeds in which faults strike before the first turn. */
+/** The share of the seeds in which faults are injected before the first turn. */
 const AT_START_SHARE = 0.3;
 /** If those faults keep a system from starting, they end after this time. */
 const AT_START_MS_MAX = 300;
@@ -315,7 +315,7 @@ async function start({ options, system, runner, injector }: Phases): Promise<voi
   const hasFaults =
     recorded === undefined
       ? faultsAtStart.length > 0 && derivedRandom(seed, 'faults at start').next() < AT_START_SHARE
-      : strikesAtStart(recorded.storm).length > 0;
+      : injectionsAtStart(recorded.storm).length > 0;
   const started = system.start();
   if (!hasFaults) {
     await within(runner, started, START_MS_MAX, 'all nodes to start');
@@ -325,7 +325,7 @@ async function start({ options, system, runner, injector }: Phases): Promise<voi
   runner.violations.watch(started);
   // This loads the programs, but runs no event.
   await runner.run(0, () => true);
-  await injector.strikeAtStart(faultsAtStart);
+  await injector.injectAtStart(faultsAtStart);
   const cancel = system.host.clock.after(AT_START_MS_MAX, () => injector.healNetwork());
   await within(runner, started, START_MS_MAX, 'all nodes to start');
   await within(runner, system.work(), START_MS_MAX, 'the clients to start');

@@ -108,10 +108,10 @@ export class FaultInjector implements Injector {
   }
 
   /** Injects up to three of these faults at once, or those that a recording has at its start. */
-  async strikeAtStart(faults: readonly string[]): Promise<void> {
+  async injectAtStart(faults: readonly string[]): Promise<void> {
     const { recorded } = this.#options;
     if (recorded !== undefined) {
-      for (const injection of strikesAtStart(recorded))
+      for (const injection of injectionsAtStart(recorded))
         await this.#inject(injection, this.#strikeOf(injection));
       return;
     }
@@ -159,7 +159,7 @@ export class FaultInjector implements Injector {
   async repeat(): Promise<void> {
     const { runner, recorded } = this.#options;
     if (recorded === undefined) return;
-    for (const { isAtStart: _, ...injection } of recorded.strikes.slice(strikesAtStart(recorded).length)) {
+    for (const { isAtStart: _, ...injection } of recorded.strikes.slice(injectionsAtStart(recorded).length)) {
       await runner.run(injection.waitMs);
       await this.#step(injection.steps);
       await this.#inject(injection, this.#strikeOf(injection));
@@ -370,7 +370,7 @@ export class FaultInjector implements Injector {
 }
 
 /** Returns the leading injections of a recording that precede the start. A mutation may have moved others further back. */
-export function strikesAtStart({ strikes }: RecordedFaults): readonly RecordedStrike[] {
+export function injectionsAtStart({ strikes }: RecordedFaults): readonly RecordedStrike[] {
   const later = strikes.findIndex(({ isAtStart }) => !isAtStart);
   return later < 0 ? strikes : strikes.slice(0, later);
 }

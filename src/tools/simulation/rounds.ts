@@ -12,7 +12,7 @@ import { stateOf } from './search/abstraction.ts';
 
 /** The kinds of rounds, with the weights of their moves. Partitions weigh most, because they let nodes diverge. */
 const KINDS: Readonly<Record<string, Readonly<Partial<Record<MoveName, number>>>>> = {
-  partition: { isolate: 14, cut: 3, mend: 3 },
+  partition: { isolate: 14, cut: 3, heal: 3 },
   drop: { drop: 6, pass: 1 },
   repeat: { repeat: 5 },
   crash: { reboot: 3, crash: 2, restart: 2 },
@@ -21,7 +21,7 @@ const KINDS: Readonly<Record<string, Readonly<Partial<Record<MoveName, number>>>
 const ROUNDS = { fresh: [4, 12], continued: [1, 5] } as const;
 /** The length of a round that nothing cuts short. It usually suffices to elect a leader, and to complete a request. */
 const TURNS = { min: 30, max: 100 };
-/** The share of the runs that cut rounds short, and so strike in the middle of a reaction. */
+/** The share of the runs that cut rounds short, and so inject faults in the middle of a reaction. */
 const HASTY_SHARE = 0.5;
 /** The share of the changes of state, such as from candidate to leader, that end the rounds of such a run. */
 const TRIGGER_SHARE = 0.4;
@@ -82,7 +82,7 @@ export class Rounds {
       waitMs = await this.#wait();
     }
     // Some bugs show only when the nodes compare their logs, or when a client reads.
-    for (const name of (['mend', 'pass', 'restart'] as const).filter((move) => injector.hasMove(move))) {
+    for (const name of (['heal', 'pass', 'restart'] as const).filter((move) => injector.hasMove(move))) {
       await this.#move({ name }, waitMs);
       waitMs = 0;
     }

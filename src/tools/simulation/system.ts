@@ -19,7 +19,7 @@ export interface SimulatedProtocol {
   readonly downMax?: number | undefined;
   /** The nodes that never crash. */
   readonly reliable?: readonly string[] | undefined;
-  /** The faults that may also strike while the nodes start. By default, none does. */
+  /** The faults that may also be injected while the nodes start. By default, none does. */
   readonly faultsAtStart?: readonly FaultName[];
   /** Whether a search may also use short runs, after which it calls {@link System.judgeUnfinished}. Defaults to false. */
   readonly hasShortRuns?: boolean;

@@ -43,7 +43,7 @@ export type WeightedStrikes = readonly (readonly [weight: number, strike: Strike
 export type MoveName =
   | 'isolate'
   | 'cut'
-  | 'mend'
+  | 'heal'
   | 'drop'
   | 'pass'
   | 'repeat'

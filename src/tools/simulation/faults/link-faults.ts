@@ -12,7 +12,7 @@ export const cut: Fault = {
     [weight, cutOneWay],
     [weight, healLinks],
   ],
-  moves: () => ({ isolate: isolateOne, cut: cutOnlyOne, mend: healLinks }),
+  moves: () => ({ isolate: isolateOne, cut: cutOnlyOne, heal: healLinks }),
 };
 
 export const clientCut: Fault = {
@@ -72,7 +72,7 @@ export const partition: Fault = {
     [weight, partitionNodes],
     [weight / 2, healLinks],
   ],
-  moves: () => ({ isolate: isolateOne, cut: partitionAnew, mend: healLinks }),
+  moves: () => ({ isolate: isolateOne, cut: partitionAnew, heal: healLinks }),
 };
 
 /**

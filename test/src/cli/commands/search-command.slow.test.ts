@@ -17,9 +17,9 @@ describe('synod search', () => {
   it('reports the number of states reached, and resumes from the runs saved by --keep', async () => {
     const file = join(workplace.path, 'kept.jsonl');
     const args = ['search', '--protocol', 'raft', '--nodes', '3', '--keep', file];
-    const first = await workplace.run([...args, '--runs', '5']);
+    const first = await workplace.run([...args, '--runs', '20']);
     expect(first.stderr).to.equal('');
-    expect(first.stdout).to.match(/^raft: 5 runs reached \d+ states, \d+ runs kept; no violations; /);
+    expect(first.stdout).to.match(/^raft: 20 runs reached \d+ states, \d+ runs kept; no violations; /);
     expect(first.status).to.equal(0);
     const kept = readFileSync(file, 'utf8').trim().split('\n').slice(1);
     expect(kept).to.have.length.above(3);
@@ -31,6 +31,7 @@ describe('synod search', () => {
   it('neither runs nor forgets the saved runs whose faults the protocol no longer lists', async () => {
     const greeters = moduleBeside('../../cluster/programs/greeters-protocol', import.meta.url);
     const simulation = import.meta.resolve('synod/simulation');
+    const kept = join(workplace.path, 'kept.jsonl');
     const resume = async (faults: string, runs: string) => {
       const module = workplace.file(
         'protocol.mjs',
@@ -44,11 +45,11 @@ describe('synod search', () => {
         '--protocol',
         module,
         '--keep',
-        'kept',
+        kept,
         '--runs',
         runs,
       ]);
-      return { status, lines: readFileSync(join(workplace.path, 'kept'), 'utf8').split('\n') };
+      return { status, lines: readFileSync(kept, 'utf8').split('\n') };
     };
     const { lines } = await resume("['crash']", '10');
     const narrowed = await resume('[]', '3');

@@ -45,7 +45,7 @@ describe('synod verify', () => {
   });
 
   it('takes a sequential model from a module', async () => {
-    workplace.file(
+    const model = workplace.file(
       'model.mjs',
       'export const model = { initial: 0, step: (count) => ({ state: count + 1, value: count }) };',
     );
@@ -54,8 +54,8 @@ describe('synod verify', () => {
         '{"process":0,"type":"invoke","f":"next","value":null}',
         `{"process":0,"type":"ok","f":"next","value":${value}}`,
       ]);
-      workplace.file('history.jsonl', calls.join('\n'));
-      return (await workplace.run(['verify', '--model', './model.mjs', 'history.jsonl'])).stdout;
+      const history = workplace.file('history.jsonl', calls.join('\n'));
+      return (await workplace.run(['verify', '--model', model, history])).stdout;
     };
     expect(await verdictOf('1')).to.equal('ok\n');
     expect(await verdictOf('0')).to.match(/^violated\n/);
