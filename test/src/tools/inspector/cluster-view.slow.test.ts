@@ -117,7 +117,7 @@ describe('the Cluster view', () => {
     await using inspector = await openInspector(cluster);
     const { page } = await openPage(browser!, inspector.url);
     await cluster.disconnect('clients', 0);
-    await page.getByRole('tab', { name: 'Links' }).click();
+    await page.getByRole('button', { name: 'Links', exact: true }).click();
     await button(page, 'Reconnect the clients').click();
     await type(page, 'set drink milk');
     await untilSays(page, /milk/);
