@@ -145,6 +145,8 @@ export class Dialer {
     let isWelcome = false;
     const connection = new FrameSocket(socket, this.#clock, HANDSHAKE_BYTES_MAX, {
       frame: (frame) => {
+        // Frames still arrive during a graceful close. One that announces a member would make the owner dial it.
+        if (this.#isClosed && (!isWelcome || isForConnection(frame))) return;
         if (isWelcome) this.#receive(frame);
         else isWelcome = this.#handleResponse(frame, connection);
       },

@@ -37,6 +37,7 @@ export class RemoteNodes {
   readonly #withQuorum = new Set<string>();
   #replacement: SynodError | undefined;
   #transport: Transport | undefined;
+  #isClosed = false;
 
   constructor(
     options: RemoteNodesOptions,
@@ -119,12 +120,14 @@ export class RemoteNodes {
   }
 
   close(): void {
+    this.#isClosed = true;
     for (const dialer of this.#dialers.values()) dialer.close();
     this.#transport?.close();
   }
 
   #connect(node: string): void {
-    if (node === this.#options.own || this.#dialers.has(node)) return;
+    // A dialer that starts after closing would keep the process alive.
+    if (this.#isClosed || node === this.#options.own || this.#dialers.has(node)) return;
     const dialer: Dialer = new Dialer(node, this.#world, this.#transport!, {
       addresses: () => [
         this.#addresses.get(node),
