@@ -1,7 +1,6 @@
 /*
  * Prints how many runs a random search and a guided search need to find each planted bug. Each figure is the
- * median of SEARCHES searches (an environment variable, 1 by default). Build
- * with `npx tsc`, then run:
+ * median of SEARCHES searches (an environment variable, 1 by default). Build with `npx tsc`, then run:
  *
  *   node dist/test/src/tools/simulation/planted-bugs/print-table.js [PROTOCOL ...]
  */
