@@ -156,7 +156,7 @@ function testChain(folder: () => string): void {
   });
 
   it('prints a command that loads a TypeScript protocol through the same loader', async () => {
-    const args = ['simulate', '--protocol', 'with bug/protocol.ts', '--seed', '6'];
+    const args = ['simulate', '--protocol', 'with bug/protocol.ts', '--seed', '14'];
     const { printed } = await node('--import', 'tsx', MAIN, ...args);
     const [command] = /NODE_OPTIONS=.* replay .*(?= --inspect)/.exec(printed) ?? [printed];
     expect((await shell(command)).printed).to.include('the violation recurred');
