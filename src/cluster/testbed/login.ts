@@ -29,7 +29,7 @@ export function spawnWatchdog(login: readonly string[] | undefined): ChildProces
   const main = executable();
   const synod = [...(isTypeScript(main) ? inheritedOptions() : []), main];
   if (login === undefined) return spawn(process.execPath, [...synod, 'watchdog']);
-  // Without the terminal, SSH fails instead of asking a question, and Ctrl-C leaves it to the master to close in order.
+  // Without the terminal, SSH fails instead of prompting, and Ctrl-C leaves it to the master to close in order.
   const child = spawn(login[0]!, [...login.slice(1), 'sh'], { detached: process.platform !== 'win32' });
   child.stdin.write(scriptFor(synod));
   return child;

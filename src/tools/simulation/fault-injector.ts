@@ -42,7 +42,7 @@ interface PossibleInjection extends Pick<RecordedStrike, 'fault' | 'kind'> {
 /** A move of a short run. */
 export interface Move {
   /** `other` is any injection of a long run. */
-  readonly name: MoveName | 'other' | 'nothing';
+  readonly name: MoveName | 'other';
   /** The index of the node that the move affects, if it affects one. By default, that is drawn. */
   readonly node?: number | undefined;
 }

@@ -1,8 +1,7 @@
 import type { Random } from '../../../../actors/core/world.ts';
 import { pickWeighted } from '../pick.ts';
 import type { Visit } from './coverage.ts';
-import type { WholeSchedule } from './schedule.ts';
-import { type Examined, isShort } from './schedule.ts';
+import { type Examined, isShort, type WholeSchedule } from './schedule.ts';
 
 /** How often a run continues at a transition. These are far fewer than states, and a rare one more often begins a bug. */
 const TRANSITION_SHARE = 0.6;

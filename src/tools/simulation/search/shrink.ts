@@ -2,8 +2,7 @@ import { minimize } from '../../../support/delta-debugging.ts';
 import type { RecordedStrike } from '../../../traces/experiment-record.ts';
 import type { FaultName } from '../faults/index.ts';
 import type { Failure } from '../swarm/examine.ts';
-import type { WholeSchedule } from './schedule.ts';
-import { completed, type Examined, isShort, type Schedule } from './schedule.ts';
+import { completed, type Examined, isShort, type Schedule, type WholeSchedule } from './schedule.ts';
 
 export interface ShrinkOptions {
   readonly examine: (schedule: Schedule) => Promise<Examined>;
