@@ -1,7 +1,8 @@
 import type { Command } from 'commander';
 
 export interface ListedCommand {
-  readonly summary: string;
+  /** The command's line in `synod --help`. A command that only Synod itself starts has none. */
+  readonly summary?: string;
   /** The lines with which the command's help ends. A test runs them. */
   readonly example: readonly string[];
   /** Only the requested command is loaded, because loading all of them takes several times as long. */
@@ -101,8 +102,7 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, ListedCommand>>>> 
       load: async () => (await import('./commands/status-command.ts')).statusCommand,
     },
     watchdog: {
-      summary: 'Run the nodes of a host for --on, which starts it',
-      example: ['# prints its version, and ends with its input', 'echo | npx synod watchdog'],
+      example: ['# prints its version, and exits when its input ends', 'npx synod watchdog < /dev/null'],
       load: async () => (await import('./commands/watchdog-command.ts')).watchdogCommand,
     },
   },
@@ -172,10 +172,12 @@ export const COMMANDS: Readonly<Record<string, ListedCommand>> = Object.assign({
 /** Returns the text of `synod --help`. Headings on lines of their own would not fit a screen of 24 lines. */
 export function overview(): string {
   const rows = Object.entries(GROUPS).flatMap(([group, commands]) =>
-    Object.entries(commands).map(
-      ([name, { summary }], index) =>
-        `${(index === 0 ? group : '').padEnd(13)}  ${name.padEnd(9)}  ${summary}\n`,
-    ),
+    Object.entries(commands)
+      .filter(([, { summary }]) => summary !== undefined)
+      .map(
+        ([name, { summary }], index) =>
+          `${(index === 0 ? group : '').padEnd(13)}  ${name.padEnd(9)}  ${summary}\n`,
+      ),
   );
   return `Usage: synod COMMAND [options]  |  synod COMMAND --help  |  synod --version\n${rows.join('')}`;
 }

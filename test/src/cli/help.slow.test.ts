@@ -21,12 +21,14 @@ const SYNOD = [process.execPath, fileURLToPath(new URL('dist/src/cli/main.js', R
 describe('the help of the command line', () => {
   const server = usePostgres();
 
-  it('has one line for each command, on a screen of 80 by 24', async () => {
+  it('has one line for each command that users start, on a screen of 80 by 24', async () => {
     using workplace = new Workplace();
     const lines = (await workplace.run(['--help'])).stdout.trimEnd().split('\n');
     expect(lines.length).to.be.below(24);
     expect(lines.filter((line) => line.length > 80)).to.deep.equal([]);
-    expect(lines.slice(1).map((line) => line.split(/ {2,}/)[1])).to.deep.equal(Object.keys(COMMANDS));
+    expect(lines.slice(1).map((line) => line.split(/ {2,}/)[1])).to.deep.equal(
+      Object.keys(COMMANDS).filter((name) => name !== 'watchdog'),
+    );
   });
 
   it('ends with an example that runs, for each command', async function () {
