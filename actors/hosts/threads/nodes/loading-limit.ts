@@ -53,7 +53,10 @@ export function limitLoading(
       now.active - last.active,
       (now.processMs - last.processMs) / (loading * parents),
     );
-    usedMs += (isWaiting?.() ? 0 : now.idle - last.idle) + computedMs;
+    const idleMs = isWaiting?.() ? 0 : now.idle - last.idle;
+    // A sample is late if this thread was blocked, for example by the disk. The other thread may then have
+    // loaded long ago, with its message still unread, so the delay does not count.
+    usedMs += Math.min(idleMs + computedMs, SAMPLE_MS);
     last = now;
     if (usedMs < limitMs) {
       cancelSample = realClock.after(SAMPLE_MS, sample);
