@@ -4,6 +4,7 @@ import { importModule } from '../../../actors/support/import-module.ts';
 import { type FileUrl, moduleExists, moduleUrlOf } from '../../../actors/support/module-files.ts';
 import { checkOption } from '../../../actors/support/options.ts';
 import { UsageError } from '../../support/exit-status.ts';
+import { isPair } from '../../tools/checks/formats/event-list.ts';
 import {
   type CheckLimits,
   checkLinearizability,
@@ -26,6 +27,7 @@ interface VerifyArguments {
   readonly model: Model | FileUrl;
   readonly strict: boolean;
   readonly siblings: boolean;
+  readonly independent?: boolean;
   readonly timeLimit: number;
   readonly json: boolean;
 }
@@ -47,6 +49,8 @@ export function verifyCommand(setExitStatus: (status: number) => void): Command 
     )
     .option('--strict', 'transactions: also require real-time order (strict serializability)', false)
     .option('--siblings', 'sessions: the store keeps concurrent puts to a key as siblings', false)
+    .option('--independent', 'values are the [key value] pairs of jepsen.independent')
+    .option('--no-independent', 'values that are pairs contain no key')
     .addOption(
       new Option('--time-limit <time>', 'report unknown after this time: 90s, 10m, 2h')
         .argParser(duration('--time-limit'))
@@ -78,10 +82,7 @@ async function verify(path: string, options: VerifyArguments): Promise<number> {
     );
   if (options.siblings && options.model !== 'sessions')
     throw new UsageError('--siblings requires --model sessions. The other models have one value per key');
-  const history = readHistory(nameOfInput(path), await readInput(path));
-  // An empty history is valid for every system, so it would prove nothing.
-  if (history.operations.length === 0)
-    throw history.wrong(0, 'the history is empty: it contains no client operations');
+  const history = await read(path, options);
   const findings = await check(history, options);
   writeOut(
     options.json
@@ -89,6 +90,23 @@ async function verify(path: string, options: VerifyArguments): Promise<number> {
       : drawFindings(findings),
   );
   return STATUS_BY_VERDICT[findings.verdict];
+}
+
+async function read(path: string, { model, independent }: VerifyArguments): Promise<History> {
+  // The names of operations say nothing about the arguments of a user's model.
+  const isUnknown = independent === undefined && !MODELS.some((name) => name === model);
+  const history = readHistory(nameOfInput(path), await readInput(path), {
+    independent: isUnknown ? false : independent,
+  });
+  const { operations } = history;
+  // An empty history is valid for every system, so it would prove nothing.
+  if (operations.length === 0)
+    throw history.wrong(0, 'the history is empty: it contains no client operations');
+  if (isUnknown && operations.every(({ key, argument }) => key === null && isPair(argument)))
+    throw new UsageError(
+      'every operation has a pair as its value. Pass --independent if the pairs are [key value], or --no-independent if your model takes them whole',
+    );
+  return history;
 }
 
 async function check(

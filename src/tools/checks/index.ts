@@ -9,6 +9,7 @@
  */
 
 export { EdnLiteral, EdnMap, EdnSet, Keyword } from './formats/edn.ts';
+export type { ReadOptions } from './formats/event-list.ts';
 export {
   readEdnLines,
   readHistory,

@@ -3,6 +3,15 @@ import { BadHistoryError, History, type HistoryEvent, type Outcome, type Process
 import { canonical, isList, textOf, type Value } from '../values.ts';
 import { type Edn, EdnLiteral, Keyword, writeEdn } from './edn.ts';
 
+/** Options for reading a history. */
+export interface ReadOptions {
+  /**
+   * Whether each value is a `[key value]` pair of `jepsen.independent`. By default, the operations of the built-in models
+   * decide that. Set it for a model of your own, whose arguments may be pairs too.
+   */
+  readonly independent?: boolean | undefined;
+}
+
 /** Collects the events of a history file. */
 export class EventList {
   readonly #file: string;
@@ -52,8 +61,12 @@ export class EventList {
   }
 
   /** Builds the history. @throws BadHistoryError if it is not well-formed. */
-  toHistory(): History {
-    const events = separateKeys(this.#events, (index, message) => this.wrong(this.#lines[index]!, message));
+  toHistory(options: ReadOptions = {}): History {
+    const events = separateKeys(
+      this.#events,
+      (index, message) => this.wrong(this.#lines[index]!, message),
+      options,
+    );
     return new History(events, { file: this.#file, lines: this.#lines });
   }
 }
@@ -129,20 +142,21 @@ const KEYED: readonly string[] = ['get', 'put', 'append', 'delete'];
 export function separateKeys(
   events: readonly HistoryEvent[],
   wrong: (index: number, message: string) => Error,
+  { independent }: ReadOptions = {},
 ): readonly HistoryEvent[] {
-  if (events.some(({ key }) => key !== undefined)) return events;
+  if (independent === false || events.some(({ key }) => key !== undefined)) return events;
   const invoked = events.filter(({ type }) => type === 'invoke');
   const keyedExample = invoked.find(mustBeKeyed);
-  if (keyedExample === undefined) return events;
+  if (keyedExample === undefined && independent === undefined) return events;
+  const problem =
+    keyedExample === undefined
+      ? 'but independent keys need a [key value] pair in every operation'
+      : `but other values are [key value] pairs, such as ${textOf(keyedExample.value)}. Use a key in every operation or in none`;
   return events.map((event, index) => {
     const { type, f, value } = event;
     if (f === 'txn' ? isKeyedTransaction(value) : isPair(value)) return separated(event, value as Pair);
     if (type === 'invoke' || (type === 'ok' && value !== null))
-      throw wrong(
-        index,
-        `the value of :${f} is ${textOf(value)}, but other values are [key value] pairs, such as ${textOf(keyedExample.value)}. ` +
-          'Use a key in every operation or in none',
-      );
+      throw wrong(index, `the value of :${f} is ${textOf(value)}, ${problem}`);
     // This completion has no value, or carries the failure reason in place of the value.
     return type === 'ok' ? event : { ...event, value: null };
   });
@@ -170,7 +184,8 @@ function mustBeKeyed({ f, value }: HistoryEvent): boolean {
   return KEYED.includes(f) || (f === 'read' && own === null);
 }
 
-function isPair(value: Value): value is Pair {
+/** Returns whether a value has the form of a `[key value]` pair. */
+export function isPair(value: Value): value is Pair {
   return isList(value) && value.length === 2 && value[0] !== null;
 }
 

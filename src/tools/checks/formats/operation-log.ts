@@ -2,7 +2,7 @@ import { LineCounter, plainText } from '../../../support/text.ts';
 import { BadHistoryError, type History } from '../history.ts';
 import { DocumentReader } from './document-reader.ts';
 import type { Edn } from './edn.ts';
-import { EventList } from './event-list.ts';
+import { EventList, type ReadOptions } from './event-list.ts';
 import { DocumentError } from './text-scanner.ts';
 
 /**
@@ -20,7 +20,7 @@ export function isOperationLog(text: string): boolean {
  * Parses the history in a Jepsen log and ignores all other lines. `file` is used only in error messages.
  * @throws BadHistoryError if the history is malformed.
  */
-export function readOperationLog(file: string, text: string): History {
+export function readOperationLog(file: string, text: string, options?: ReadOptions): History {
   const plain = plainText(text);
   const events = new EventList(file);
   const lines = new LineCounter(plain);
@@ -37,7 +37,7 @@ export function readOperationLog(file: string, text: string): History {
     };
     events.add(line, (name) => fields[name]);
   }
-  return events.toHistory();
+  return events.toHistory(options);
 }
 
 /** Parses the first value in `text`. Returns null if `text` is blank. */

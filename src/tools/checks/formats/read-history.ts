@@ -1,10 +1,17 @@
-import { anyText, checkOption, required } from '../../../../actors/support/options.ts';
+import {
+  anyText,
+  checkOption,
+  checkOptions,
+  flag,
+  optionsOf,
+  required,
+} from '../../../../actors/support/options.ts';
 import { excerpt, LineCounter, plainText } from '../../../support/text.ts';
 import { BadHistoryError, EVENTS, type History, type HistoryEvent } from '../history.ts';
 import type { Value } from '../values.ts';
 import { DocumentReader, type Language } from './document-reader.ts';
 import { EdnLiteral, EdnMap, EdnSet, Keyword, writeEdn } from './edn.ts';
-import { EventList } from './event-list.ts';
+import { EventList, type ReadOptions } from './event-list.ts';
 import { isOperationLog, readOperationLog } from './operation-log.ts';
 import { DocumentError } from './text-scanner.ts';
 
@@ -14,6 +21,8 @@ const JSON_START =
 /** Matches the start of an EDN map, tag or comment, optionally inside a list, or empty input. */
 const EDN_START = /^\s*(?:[[(]\s*)?(?:[{}#;\])]|$)/;
 
+const READ_OPTIONS = optionsOf<ReadOptions>({ independent: flag });
+
 /**
  * Parses a history from JSON, EDN or a Jepsen log. The format is detected from the content.
  * @param file The file name to use in error messages.
@@ -21,13 +30,14 @@ const EDN_START = /^\s*(?:[[(]\s*)?(?:[{}#;\])]|$)/;
  * @example
  * const history = readHistory('history.edn', readFileSync('history.edn', 'utf8'));
  */
-export function readHistory(file: string, text: string): History {
+export function readHistory(file: string, text: string, options: ReadOptions = {}): History {
   checkOption(TEXT, file, 'file');
   checkOption(TEXT, text, 'text');
+  checkOptions(READ_OPTIONS, options);
   const plain = plainText(text);
-  if (JSON_START.test(plain)) return readJsonLines(file, plain);
-  if (EDN_START.test(plain)) return readEdnLines(file, plain);
-  if (isOperationLog(plain)) return readOperationLog(file, plain);
+  if (JSON_START.test(plain)) return readDocument(file, plain, 'JSON', options);
+  if (EDN_START.test(plain)) return readDocument(file, plain, 'EDN', options);
+  if (isOperationLog(plain)) return readOperationLog(file, plain, options);
   const [firstLine = ''] = plain.trimStart().split('\n', 1);
   throw new BadHistoryError(
     file,
@@ -116,7 +126,7 @@ const EVENT: Readonly<Record<Language, string>> = {
 
 export const TEXT = required(anyText);
 
-export function readDocument(file: string, text: string, language: Language): History {
+export function readDocument(file: string, text: string, language: Language, options?: ReadOptions): History {
   checkOption(TEXT, file, 'file');
   checkOption(TEXT, text, 'text');
   const plain = plainText(text);
@@ -133,5 +143,5 @@ export function readDocument(file: string, text: string, language: Language): Hi
     if (!(error instanceof DocumentError)) throw error;
     throw new BadHistoryError(file, error.line, `column ${error.column}: ${error.message}`);
   }
-  return events.toHistory();
+  return events.toHistory(options);
 }

@@ -61,6 +61,31 @@ describe('synod verify', () => {
     expect(await verdictOf('0')).to.match(/^violated\n/);
   });
 
+  it('asks whether pairs contain keys if the model is a module, whatever its operations are called', async () => {
+    const model = workplace.file(
+      'queue.mjs',
+      `export const model = { initial: [], step: (items, { f, value }) =>
+        f === 'enqueue' ? { state: [...items, value] } : { state: items.slice(1), value: items[0] } };`,
+    );
+    for (const take of ['dequeue', 'read']) {
+      const calls = [
+        ['enqueue', '[1 7]', '[1 7]'],
+        ['enqueue', '[2 8]', '[2 8]'],
+        [take, '[2 nil]', '[2 8]'],
+      ].map(
+        ([f, argument, result]) =>
+          `{:process 0 :type :invoke :f :${f} :value ${argument}}\n{:process 0 :type :ok :f :${f} :value ${result}}`,
+      );
+      const verify = (...flags: string[]) =>
+        workplace.run(['verify', '--model', model, ...flags, workplace.file('queues.edn', calls.join('\n'))]);
+      const unsure = await verify();
+      expect(unsure.status).to.equal(2);
+      expect(unsure.stderr).to.include('Pass --independent');
+      expect((await verify('--independent')).stdout).to.equal('ok\n');
+      expect((await verify('--no-independent')).stdout).to.match(/^violated\n/);
+    }
+  });
+
   it('prints "violated", draws the offending operations, and exits with status 1', async () => {
     const outcome = await workplace.run(['verify', '--model', 'kv', STALE]);
     expect(outcome).to.deep.equal({
