@@ -403,6 +403,7 @@ export class Node {
   #deliverLocal(): void {
     // The array grows during the loop, because a delivery can send further local messages.
     for (let next = 0; next < this.#local.length; next++) {
+      this.#world.checkLocal?.(this.#local);
       const { to, from, message } = this.#local[next]!;
       // A local role can produce large data without having received any.
       if (message.isLarge === true && nodeOf(from) === this.name)

@@ -3,6 +3,7 @@ import { uniformInt } from 'pure-rand/distribution/uniformInt';
 import { xoroshiro128plus } from 'pure-rand/generator/xoroshiro128plus';
 import type { AnyMachineSnapshot, EventObject } from 'xstate';
 import type { Journal } from '../storage/journal.ts';
+import type { Envelope } from './address.ts';
 import type { InspectionEvent } from './inspection/inspection.ts';
 import type { NodeTraffic } from './inspection/tally.ts';
 import type { StateChange } from './inspection/trace.ts';
@@ -38,6 +39,8 @@ export interface World {
   readonly answersClientQueries?: boolean;
   /** Called at each checkpoint of a turn. To crash the node at that point, the world throws. */
   readonly turnStep?: (step: TurnStep) => void;
+  /** Called before each delivery within the node, with the turn's messages so far. To end an endless turn, the world throws. */
+  readonly checkLocal?: ((messages: readonly Envelope[]) => void) | undefined;
   /** Reports to the host that the node has failed and stopped. */
   failed(error: unknown): void;
   /** Called when the node becomes idle or busy. Undefined if the host does not track idleness. */

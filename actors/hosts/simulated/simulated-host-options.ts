@@ -1,3 +1,4 @@
+import type { Envelope } from '../../core/address.ts';
 import { HOST_RULES, type HostOptions } from '../../core/host.ts';
 import type { LifeEvent, TraceRecord } from '../../core/inspection/trace.ts';
 import type { WorkerContext, WorkerProgram, WorkerReference } from '../../core/worker.ts';
@@ -51,6 +52,8 @@ export interface SimulatedHostOptions extends HostOptions {
   readonly keepsFrames?: boolean;
   /** Selects the actors that `stateOf` still lists after they have reached a final state. Defaults to none. */
   readonly keepsDone?: KeepsDone;
+  /** Called before each delivery within a node, with the turn's messages so far. If it throws, the node fails. */
+  readonly checkLocal?: (messages: readonly Envelope[]) => void;
   /** Called after every turn. */
   readonly onTurn?: (node: string) => void;
   /** Called whenever an event is scheduled, so that a caller can run the host on demand. */
@@ -95,6 +98,7 @@ export const SIMULATED_HOST_RULES = required(
     ordersDuplicates: flag,
     keepsFrames: flag,
     keepsDone: callback,
+    checkLocal: callback,
     onTurn: callback,
     onSchedule: callback,
     sharedOptions: object,

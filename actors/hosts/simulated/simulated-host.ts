@@ -664,6 +664,7 @@ export class SimulatedHost implements Host {
       reportLifecycle: (event, error) => this.#reportLifecycle(event, error),
       onTurn: this.#options.onTurn,
       keepsDone: this.#options.keepsDone,
+      checkLocal: this.#options.checkLocal,
       loadWorker: (reference, context) => (this.#options.loadWorker ?? loadWorker)(reference, context, name),
       tracer: () => this.#trace,
     });

@@ -43,6 +43,7 @@ interface SimulatedNodeOptions {
   readonly reportLifecycle: (event: LifeEvent, error?: unknown) => void;
   readonly onTurn: ((node: string) => void) | undefined;
   readonly keepsDone: KeepsDone | undefined;
+  readonly checkLocal: World['checkLocal'];
   readonly loadWorker: SimulatedWorkerHome['loadWorker'];
   /** Returns the trace listener, or undefined while tracing is off. */
   readonly tracer: () => ((event: TraceEvent) => void) | undefined;
@@ -108,6 +109,10 @@ export class SimulatedNode implements World {
 
   get inspect(): ((event: InspectionEvent) => void) | undefined {
     return this.#options.inspector();
+  }
+
+  get checkLocal(): World['checkLocal'] {
+    return this.#options.checkLocal;
   }
 
   get keepsDone(): KeepsDone | undefined {

@@ -359,7 +359,7 @@ export class FaultInjector implements Injector {
     } finally {
       this.#emit({ event: 'struck', draws: this.random.draws });
     }
-    this.#injected += 1;
+    if (strike !== NOTHING.strike) this.#injected += 1;
     this.#options.runner.violations.throwFirst();
   }
 

@@ -7,6 +7,7 @@ import type { Timer } from '../../../../actors/core/timers.ts';
 import type { Clock, Random, World } from '../../../../actors/core/world.ts';
 import type { JournalKey } from '../../../../actors/storage/journal.ts';
 import { MemoryDisk, MemoryJournal } from '../../../../actors/storage/memory-journal.ts';
+import { checkLocalFlood } from '../../simulation/own-protocol/flood.ts';
 import { type DiskListener, watchDisk } from '../../simulation/watch/disk-watch.ts';
 import type { Frames } from '../frames.ts';
 import type { LoadNode, OwnProtocol } from '../small-protocol.ts';
@@ -67,6 +68,7 @@ export class NodeRun implements World {
   readonly inspect = undefined;
   readonly traceState: World['traceState'];
   readonly keepsDone: World['keepsDone'];
+  readonly checkLocal = checkLocalFlood;
   coverage: World['coverage'];
   /** The changes of state values that the caller has not removed yet. */
   readonly changes: StateChange[] = [];

@@ -1,9 +1,12 @@
-import type { Envelope } from '../../../../actors/core/address.ts';
+import { type Envelope, nodeOf } from '../../../../actors/core/address.ts';
 import { RECIPIENTS } from '../../../../actors/core/effects.ts';
 import { Violation } from '../violation.ts';
 
 /** No protocol on a few nodes needs this many messages at once. */
 const PENDING_MAX = 20_000;
+/** Nor do the roles of one node need this many to react to one input. */
+const LOCAL_MAX = 100_000;
+const INVARIANT = 'messages do not multiply';
 
 /** Detects messages that multiply, and that would otherwise keep a run from ever ending. */
 export class FloodCheck {
@@ -28,14 +31,30 @@ export class FloodCheck {
   }
 }
 
+/**
+ * Detects roles of one node that keep each other busy. Their turn would never end, so no other check would run.
+ * @throws Violation
+ */
+export function checkLocalFlood(messages: readonly Envelope[]): void {
+  if (messages.length <= LOCAL_MAX) return;
+  throw new Violation(
+    INVARIANT,
+    `the roles of node ${nodeOf(messages[0]!.to)} have sent each other over ${LOCAL_MAX.toLocaleString('en-US')} messages in one turn, ` +
+      `mostly "${commonestType(messages)}". Look for a role that responds to every such message with another`,
+  );
+}
+
 /** Returns the violation of a state in which these messages are on their way. */
 export function floodOf(messages: readonly Pick<Envelope, 'message'>[]): Violation {
-  const counts = new Map<string, number>();
-  for (const { message } of messages) counts.set(message.type, (counts.get(message.type) ?? 0) + 1);
-  const [type] = [...counts].reduce((most, other) => (other[1] > most[1] ? other : most));
   return new Violation(
-    'messages do not multiply',
-    `${messages.length.toLocaleString('en-US')} messages are on their way, mostly "${type}". ` +
+    INVARIANT,
+    `${messages.length.toLocaleString('en-US')} messages are on their way, mostly "${commonestType(messages)}". ` +
       'Look for a role that responds to every copy of a message with several more',
   );
+}
+
+function commonestType(messages: readonly Pick<Envelope, 'message'>[]): string {
+  const counts = new Map<string, number>();
+  for (const { message } of messages) counts.set(message.type, (counts.get(message.type) ?? 0) + 1);
+  return [...counts].reduce((most, other) => (other[1] > most[1] ? other : most))[0];
 }

@@ -1,7 +1,9 @@
+import { inspect } from 'node:util';
 import { pause } from '../../../../actors/core/world.ts';
 import { SimulatedHost } from '../../../../actors/hosts/simulated/index.ts';
 import { ProgramCluster } from '../../../cluster/programs/program-cluster.ts';
 import { referenceTo } from '../../../cluster/programs/start-program.ts';
+import { excerpt } from '../../../support/text.ts';
 import { checkLinearizability } from '../../checks/linearizability/linearizability.ts';
 import { RECOVERY_MS_MAX } from '../protocols/experiment-defaults.ts';
 import type { System, SystemOptions } from '../system.ts';
@@ -12,7 +14,7 @@ import { tolerates } from './assumptions.ts';
 import { ClusterStates } from './cluster-states.ts';
 import { CodeNotes } from './code-notes.ts';
 import type { ClusterState, ProtocolDefinition } from './definition.ts';
-import { FloodCheck } from './flood.ts';
+import { checkLocalFlood, FloodCheck } from './flood.ts';
 import { hasEventually, invariantChecker, unmetIn } from './properties.ts';
 import { Recipients } from './recipients.ts';
 import { SimulatedClients } from './simulated-clients.ts';
@@ -69,6 +71,7 @@ export class ProgramSystem implements System {
       program: this.#instrumented?.reference ?? program,
       damaged: 'refuse',
       keepsDone: this.#states.keepsDone,
+      checkLocal: checkLocalFlood,
       ordersDuplicates: !tolerates(definition, ['reordering', 'late']),
       // A duplicate must be timely too.
       ...(definition.assumes?.timelyMessages && { network: { ...world.network, reorderMsMax: 0 } }),
@@ -176,6 +179,9 @@ export class ProgramSystem implements System {
 
   diagnose(violation: Violation): void {
     const doubt = this.#recipients.check(violation);
+    if (violation.invariant === 'liveness')
+      for (const { to, request } of this.#clients.waiting)
+        violation.message += `\n${to} has not responded to ${excerpt(inspect(request, { breakLength: Number.POSITIVE_INFINITY }))}`;
     if (doubt !== undefined && violation.invariant === 'liveness') violation.message += `\n${doubt}`;
     if (this.#droppedFrame !== undefined) violation.message += `\nnote: ${this.#droppedFrame}`;
     const notes = [...this.#states.notes, ...this.#code.notes, ...this.#clients.calls.doubts];

@@ -27,6 +27,8 @@ interface SimulatedClientsOptions {
 export class SimulatedClients {
   readonly calls: CallRecorder;
   readonly exchanges: ClientExchange[] = [];
+  /** The requests that have neither a response nor an error yet. */
+  readonly waiting = new Set<ClientExchange>();
   /** The number of operations that have ended. */
   completed = 0;
   /** Whether operations were abandoned that may have been waiting for running nodes. */
@@ -118,13 +120,16 @@ export class SimulatedClients {
   ): Promise<Message & Response> {
     this.#recipients.note({ to, message: request }, true);
     const responded = this.#cluster.request<Response>(to, request, options);
-    const index = this.exchanges.push({ to, request, response: undefined }) - 1;
+    const exchange: ClientExchange = { to, request, response: undefined };
+    const index = this.exchanges.push(exchange) - 1;
+    this.waiting.add(exchange);
     responded.then(
       (response) => {
+        this.waiting.delete(exchange);
         this.exchanges[index] = { to, request, response };
       },
       // The workload receives the error.
-      () => {},
+      () => this.waiting.delete(exchange),
     );
     const operation = this.#operations.get(client);
     return operation?.waitFor(responded, nodeOf(to), Number.isFinite(options?.timeoutMs)) ?? responded;

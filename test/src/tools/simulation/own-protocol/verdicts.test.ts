@@ -22,6 +22,18 @@ describe('the verdict on a protocol', () => {
     );
   });
 
+  for (const copies of [1, 2])
+    it(`is a violation in both tools if a role responds to itself without end, with ${copies} of each message`, async () => {
+      const toItself = () => Array.from({ length: copies }, () => send('0/peer', { type: 'again' }));
+      const endless = define({ on: { go: does(toItself), again: does(toItself) } });
+      await expectBoth(endless, 'messages do not multiply');
+    });
+
+  it('counts no injected fault if the protocol allows none', async () => {
+    const protocol = define({ on: { go: does((_context, event) => ok(event)) } });
+    expect((await experiment({ protocol, seed: 1 })).struck).to.equal(0);
+  });
+
   it('keeps the results so far if the time ends during a long fair run', async () => {
     let hops = 0;
     const pass = ({ others }: Any, { hop = 0 }: Any) => {
@@ -71,6 +83,7 @@ describe('the verdict on a protocol', () => {
       },
     });
     const { message, lastSteps } = (await examine({ protocol: stuck, seed: 1 })).failure!;
+    expect(message).to.match(/0\/peer has not responded to .*go/);
     expect(message).to.include('0/peer: awaitingVote\n  1/peer: idle');
     expect(lastSteps.map(describeEvent)).to.deep.equal([
       '0 starts, incarnation 1',
