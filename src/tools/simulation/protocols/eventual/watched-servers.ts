@@ -1,3 +1,4 @@
+import { pause } from '../../../../../actors/core/world.ts';
 import { type LifeEvent, SimulatedHost } from '../../../../../actors/hosts/simulated/index.ts';
 import type { ClientAnswer } from '../../../../../machines/eventual/client-messages.ts';
 import { eventualProgram } from '../../../../../machines/eventual/program.ts';
@@ -184,8 +185,11 @@ export class Newcomers {
 
   async finish(): Promise<void> {
     do {
+      const joined = this.#joined;
       this.joinNext();
       await this.#joining;
+      // After a violation has closed the world, a join fails at once. Retrying without a pause would block the thread.
+      if (this.#waiting.length > 0 && this.#joined === joined) await pause(this.#simulated.host.clock, 1);
     } while (this.#waiting.length > 0);
   }
 
