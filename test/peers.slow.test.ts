@@ -27,7 +27,7 @@ describe('npm run bench:peers', () => {
   it('prints a rate for every workload of Synod, and removes its data', async () => {
     const [[status], table, progress] = await start('synod-postgres --seconds 1 --jobs 50').ended;
     expect(status, progress).to.equal(0);
-    expect(table).to.match(/^\| synod-postgres( \| +[\d,.]+){7} \|$/m);
+    expect(table).to.match(/^\| synod-postgres( \| +[\d,.]+){8} \|$/m);
     expect(dataFolders()).to.deep.equal([]);
   });
 
