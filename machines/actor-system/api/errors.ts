@@ -404,6 +404,23 @@ export class QueueDelayedError extends SynodError {
   }
 }
 
+/** A warning that jobs or events have stayed in the inbox for long. */
+export class UnreadBacklogError extends SynodError {
+  /** @param machine Null if the inbox has to be read in order, whatever the machines of its rows. */
+  constructor(machine: string | null, queue: string | undefined, waitedMs: number) {
+    const ofMachine = machine === null ? 'jobs or events' : `starts or events of the machine '${machine}'`;
+    const others =
+      machine === null
+        ? 'All others wait behind them, because an earlier release has written some, they name too many machines, or the schema lacks a revision'
+        : 'Other machines do not wait for them';
+    super(
+      'SYNOD_QUEUE_DELAYED',
+      `${queue === undefined ? ofMachine : `jobs of the queue '${queue}'`} have waited unread in the inbox for ${waitedMs / 1000} s, ` +
+        `so no description counts them yet. ${others}. After a large \`enqueue\`, this ends by itself. Otherwise, add workers`,
+    );
+  }
+}
+
 /** A warning that a close or a move has aborted attempts. Only its message passes between threads, so that starts with their number. */
 export class AttemptsAbortedError extends SynodError {
   constructor(count: number) {

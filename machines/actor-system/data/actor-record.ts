@@ -25,7 +25,7 @@ export interface ActorRecord {
   /** Undefined until the machine has initialized. */
   snapshot: SnapshotLog | undefined;
   steps: number;
-  /** The time from which the actor must be in memory (see the `due` table), or {@link ALWAYS_DUE}. */
+  /** The time from which the actor must be in memory (see the `due` table), {@link ALWAYS_DUE}, or the bucket of a job's queue. */
   dueMs: number | undefined;
   /** Set once the actor has failed permanently. */
   error: Uint8Array | undefined;

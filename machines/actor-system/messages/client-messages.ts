@@ -55,8 +55,10 @@ export interface Submit extends Numbered {
   readonly awaiting: readonly number[];
   /** Set if all callers that write have chosen to wait for longer than usual. */
   readonly isPatient?: true;
-  /** Set if the operations must follow those that are committed to the inbox. */
+  /** Set if the operations must follow those that are committed to the inbox for their actors, and for `inboxMachines`. */
   readonly followsInbox?: true;
+  /** Defaults to all machines, as release 0.4.0 expects. */
+  readonly inboxMachines?: readonly string[];
 }
 
 /**

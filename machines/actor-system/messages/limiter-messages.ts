@@ -81,6 +81,12 @@ export type FifoNote =
   | (EarlierStarts & { readonly kind: 'flush'; readonly number: number })
   /** A shard with a backlog responds early. `pendingMs` is then the earliest place that a remaining start can have. */
   | { readonly kind: 'flushed'; readonly queue: string; readonly number: number; readonly pendingMs?: number }
+  /** Like `complete`, but the jobs in these buckets are still missing. Only a shard that has set `readsListed` gets it. */
+  | {
+      readonly kind: 'listed';
+      readonly declared?: RankedQueues | undefined;
+      readonly unlisted: readonly number[];
+    }
   /**
    * Follows the tickets that the sender had when it learned the epoch of the receiver. It is repeated with the sender's
    * declarations once those are known. A coordinator of 0.4.0 sends `flush` only to a shard that has set `canFlush`.
@@ -97,4 +103,6 @@ export type FifoNotes = {
   readonly offset: number;
   readonly received: number;
   readonly notes: readonly FifoNote[];
+  /** Release 0.4.0 lacks this field, and does not know the note `listed`. */
+  readonly readsListed?: true;
 };

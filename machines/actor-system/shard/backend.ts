@@ -14,36 +14,52 @@ export interface StoredOperation {
   readonly operation: Operation;
   /** When it was written, by the shard's clock. Only the timers that were due before then precede it. */
   readonly writtenMs?: number | undefined;
-  /** The same time by the database's clock, which orders the rows of all shards. */
+  /** Its place, which orders the rows of all shards. That is the same time by the database's clock, but never decreases. */
   readonly acceptedMs?: number | undefined;
 }
 
-/** Holds operations that do not come through a session. */
+/** The operations that something waits for: those of one actor, or those of the machines that a function selects. */
+export type InboxScope = ActorKey | ((machine: string) => boolean);
+
+/** The part of a shard that receives the operations of its inbox. */
+export interface InboxReader {
+  /** Calls `deleted` when the deletion of the operations is durable, which may be never if the shard has stopped serving. */
+  accept(operations: readonly StoredOperation[], deleted: () => void): void;
+  /** Returns whether the operations of a machine should stay in the inbox for now, unless something waits for their actors. */
+  isBusyWith(machine: string): boolean;
+}
+
+/** Holds operations that do not come through a session. Each actor gets its own in order, and the machines take turns. */
 export interface Inbox {
+  /** Called once the shard can accept the operations. */
+  listen(reader: InboxReader): void;
+  /** Continues to read the machines that no longer have to wait. Called on every turn. */
+  advance(): void;
   /**
-   * Called once the shard can accept the operations. It calls `deleted` when their deletion is durable, which may be
-   * never if it has stopped serving.
+   * Returns a function that checks whether the shard has accepted all operations of a scope that were committed before this
+   * call. If not, that function requests a read, in which an actor goes ahead of the others of its machine.
    */
-  listen(accept: (operations: readonly StoredOperation[], deleted: () => void) => void): void;
-  /**
-   * Returns a function that checks whether the shard has accepted all operations that were committed before this call.
-   * If not, that function requests a read.
-   */
-  mark(): () => boolean;
+  mark(): (scope: InboxScope) => boolean;
   /**
    * Like {@link mark}, but the function returns the place up to which the shard has accepted those operations: undefined
    * at first, and `Infinity` in the end.
    */
-  markProgress(): () => number | undefined;
+  markProgress(machines: (machine: string) => boolean): () => number | undefined;
   /**
    * Returns the place for a call that has waited for a {@link mark}, if the database has told the time of that read. That time is within
    * the call, so consecutive calls keep their order however the clocks of their shards differ.
    */
   nextPlaceMs(): number | undefined;
-  /** The shard has accepted all operations that were committed before this time. */
-  readonly acceptedUntilMs: number;
+  /** Returns the time before which all committed operations of a scope have been accepted. */
+  acceptedUntilMs(scope: InboxScope): number;
+  /** Returns whether operations of a machine may have been left behind that are older than some accepted ones. */
+  isBehindWith(machine: string): boolean;
+  /** Returns the machines whose operations have been waiting for this long. Null stands for operations of any machine. */
+  delayedFor(ms: number): readonly (string | null)[];
   /** The number of operations that this run of the shard has accepted. */
   readonly acceptedCount: number;
+  /** Increases whenever the result of a mark may have changed. */
+  readonly changes: number;
 }
 
 /** What a shard knows about a table with a row for each actor, which applications query. See `ActorRows`. */

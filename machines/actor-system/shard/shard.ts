@@ -8,13 +8,14 @@ import type { JournalWrite } from '../../../actors/storage/journal.ts';
 import { SynodError } from '../../../actors/support/errors.ts';
 import { AttemptsGivenUpError } from '../api/errors.ts';
 import { type ActorKey, keyOf } from '../messages/addresses.ts';
-import type { Count, Counted, ToShard } from '../messages/client-messages.ts';
+import type { Count, Counted, Submit, ToShard } from '../messages/client-messages.ts';
 import { unpackReports } from '../messages/executor-frames.ts';
 import type { Report, SentReport } from '../messages/executor-messages.ts';
 import { OPERATION, type Operation } from '../messages/operations.ts';
 import { placeActor } from '../messages/placement.ts';
 import { assemble } from './assemble.ts';
 import type { ShardOptions } from './assembly/setup.ts';
+import type { InboxScope } from './backend.ts';
 import { Admission } from './delivery/admission.ts';
 import { rejectedOperation } from './delivery/stored-operations.ts';
 import { Drain } from './executors/drain.ts';
@@ -109,14 +110,16 @@ export class Shard {
       (decoded ??= hasOperations ? message.operations.map(OPERATION.decode) : []);
     const { inbox, leavesToSuccessor } = this.#options.backend;
     const isInboxRead = inbox?.mark();
-    const followsInbox = message.type === 'submit' && message.followsInbox === true;
+    const followed = message.type === 'submit' ? followedScopesOf(message, operations) : [];
+    // Each check requests its part of the read.
+    const areRead = (scopes: readonly InboxScope[]): boolean =>
+      !scopes.map((scope) => isInboxRead!(scope)).includes(false);
     // This requests the read now, so that it overlaps with the load of the records.
-    if (isInboxRead && (followsInbox || intake.alwaysNeedsInbox(operations()))) isInboxRead();
+    if (isInboxRead) areRead([...followed, ...intake.alwaysAwaitedBy(operations())]);
     const mayRun = (): boolean => {
       if (!this.isServing) return true;
       if (operations().some(({ machine }) => leavesToSuccessor?.(machine))) return false;
-      const needsInbox = followsInbox || intake.needsInbox(operations());
-      return !needsInbox || isInboxRead!();
+      return areRead([...followed, ...intake.awaitedBy(operations())]);
     };
     this.#reads.when(
       message.from,
@@ -171,6 +174,7 @@ export class Shard {
     this.#parts.probation?.advance(isServing);
     this.#route();
     this.#parts.intake.endTurn();
+    if (isServing) backend.inbox?.advance();
     inquiries.advance();
     this.#parts.events.advance();
     if (isServing) limiter.grant(this.#evicted);
@@ -305,7 +309,7 @@ export class Shard {
         inquiries.inquire(message);
         return;
       case 'readInbox':
-        this.#options.backend.inbox?.mark()();
+        this.#options.backend.inbox?.mark()(() => true);
         return;
       case 'readEvents':
         this.#parts.events.handle(message);
@@ -348,7 +352,7 @@ export class Shard {
         destination === node &&
         this.#reads.isReady(() => intake.probe([operation])) &&
         outbox.isEmptyFor(node) &&
-        !intake.followsHeldTimer([operation]);
+        !intake.mustFollowInbox(operation);
       if (isDirect) intake.accept(operation);
       else outbox.push(destination, operation);
     }
@@ -501,4 +505,13 @@ export class Shard {
     this.#parts.balancer?.noteDrained(link);
     this.#drain?.noteDrained(link);
   }
+}
+
+/** Returns what the calls of a client must not overtake, because the client has written it in transactions. */
+function followedScopesOf(
+  { followsInbox, inboxMachines }: Submit,
+  operations: () => readonly Operation[],
+): InboxScope[] {
+  if (!followsInbox) return [];
+  return [(machine) => inboxMachines?.includes(machine) ?? true, ...operations().map(keyOf)];
 }

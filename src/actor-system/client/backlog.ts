@@ -27,8 +27,8 @@ export interface Submission extends Outcome {
   sends: number;
   /** Whether the caller has an outcome, which may be a timeout. */
   hasReply: boolean;
-  /** See `Submit.followsInbox`. Decided when the operation is first sent. */
-  followsInbox: boolean;
+  /** Set if the operation must follow the inbox. See `Submit`. Decided when the operation is first sent. */
+  inboxMachines: readonly string[] | undefined;
 }
 
 /**

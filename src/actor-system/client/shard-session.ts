@@ -141,7 +141,7 @@ export class ShardSession implements GatewayUser {
       position: 0,
       sends: 0,
       hasReply: false,
-      followsInbox: false,
+      inboxMachines: undefined,
     };
     if (!this.#link.transit?.holds(submission, () => this.#admit(submission))) this.#admit(submission);
     return submission;
@@ -190,13 +190,13 @@ export class ShardSession implements GatewayUser {
     }
     const nowMs = this.#now;
     const operations: Operation[] = [];
-    let followsInbox = false;
+    let inboxMachines: readonly string[] | undefined;
     let isPatient: boolean | undefined;
     for (let number = start; number < queue.nextToSend; number++) {
       const submission = queue.at(number)!;
       if (submission.sends === 0)
-        submission.followsInbox ||= this.#transactions.noteSending(submission.operation, nowMs);
-      followsInbox ||= submission.followsInbox;
+        submission.inboxMachines ??= this.#transactions.noteSending(submission.operation, nowMs);
+      inboxMachines = joined(inboxMachines, submission.inboxMachines);
       submission.sends += 1;
       operations.push(submission.operation);
       if (!isReadOnly(submission.operation))
@@ -205,7 +205,7 @@ export class ShardSession implements GatewayUser {
     const mustAcknowledge = this.#receivedBytes >= UNACKNOWLEDGED_BYTES_MAX;
     if (operations.length === 0 && this.#overdue.length === 0 && !mustAcknowledge) return;
     for (const { from, items, bytes } of partsBySize(operations, bytesOf))
-      this.#send(start + from, items, bytes, { isPatient, followsInbox });
+      this.#send(start + from, items, bytes, { isPatient, inboxMachines });
   }
 
   receive(received: Message, node: string): void {
@@ -315,7 +315,10 @@ export class ShardSession implements GatewayUser {
     first: number,
     operations: readonly Operation[],
     bytes: number,
-    { isPatient = false, followsInbox = false } = {},
+    {
+      isPatient,
+      inboxMachines,
+    }: { isPatient?: boolean | undefined; inboxMachines?: readonly string[] | undefined } = {},
   ): void {
     const message: Submit = {
       type: 'submit',
@@ -327,7 +330,7 @@ export class ShardSession implements GatewayUser {
       received: this.#received.splice(0),
       awaiting: this.#overdue.splice(0),
       ...(isPatient && { isPatient }),
-      ...(followsInbox && { followsInbox }),
+      ...(inboxMachines && { followsInbox: true, inboxMachines }),
       ...sizeMark(bytes),
     };
     this.#receivedBytes = 0;
@@ -513,4 +516,11 @@ function adviceFor(operation: Operation, isAccepted: boolean): string | undefine
   if (operation.kind === 'keyed') return isAccepted && operation.awaits === 'response' ? NO_REPLY : REPEAT;
   if (!isAccepted || operation.kind !== 'ask') return undefined;
   return operation.wantsResponse ? NO_REPLY : NOT_PROCESSED;
+}
+
+function joined(
+  one: readonly string[] | undefined,
+  other: readonly string[] | undefined,
+): readonly string[] | undefined {
+  return one === undefined || other === undefined ? (one ?? other) : [...one, ...other];
 }

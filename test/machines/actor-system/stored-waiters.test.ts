@@ -22,9 +22,9 @@ describe('StoredWaiters', () => {
     time.increment(9000);
     waiters.noteLoaded(uniqueName(['wide', 'a']));
     time.increment(9000);
-    expect([waiters.scan(() => {}), warnings]).to.deep.equal([false, []]);
+    expect([waiters.scan(() => {}), warnings]).to.deep.equal([undefined, []]);
     time.increment(1000);
-    expect(waiters.scan(() => {})).to.equal(true);
+    expect(waiters.scan(() => {})).to.deep.equal([]);
     expect(warnings[0]).to.include({ code: 'SYNOD_ORDER_UNKNOWN' });
     expect(warnings[0]!.message).to.include('wide/b and 1 more');
   });

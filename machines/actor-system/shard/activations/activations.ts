@@ -82,8 +82,8 @@ export class Activations {
 
   activate(actor: ManagedActor): void {
     const { executors, streams, probation, recordingFor } = this.#options;
-    const { key, name, activation: previous, processed } = actor;
-    const { incarnation, snapshot, lastChild, dueMs } = actor.record!;
+    const { key, name, activation: previous, processed, dueMs } = actor;
+    const { incarnation, snapshot, lastChild } = actor.record!;
     const activation = executors.nextActivation();
     if (previous !== undefined) this.#byActivation.delete(previous);
     this.#byActivation.set(activation, actor);

@@ -1,3 +1,4 @@
+import { machineOf } from '../../messages/addresses.ts';
 import type { Executors, Partition } from '../executors/executors.ts';
 import type { Pace } from '../pace.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
@@ -27,7 +28,8 @@ export class Loads {
   readonly #countShardsHere: () => number;
   readonly #loads = new Map<ManagedActor, Load>();
   readonly #bytesByPartition: number[];
-  readonly #starts = new Set<ManagedActor>();
+  /** The actors whose `start` an executor has yet to process, by machine. */
+  readonly #starts = new Map<string, Set<ManagedActor>>();
   #bytes = 0;
   #isOverfull = false;
 
@@ -42,9 +44,9 @@ export class Loads {
     return this.#loads.size;
   }
 
-  /** Whether an executor has yet to process the `start` of an actor. */
-  get hasStarts(): boolean {
-    return this.#starts.size > 0;
+  /** The machines of the actors whose `start` an executor has yet to process. */
+  get startingMachines(): Iterable<string> {
+    return this.#starts.keys();
   }
 
   /** Whether a deploy must wait before it loads another actor, so that due timers and permits go first. */
@@ -77,7 +79,8 @@ export class Loads {
     const partition = isWoken ? this.#executors.partitionOf(actor.key).number : undefined;
     const bytes = LOAD_BYTES + ENTRY_BYTES * actor.mailbox.length + (actor.record!.snapshot?.byteLength ?? 0);
     this.#loads.set(actor, { partition, bytes });
-    if (!actor.hasSnapshot) this.#starts.add(actor);
+    const machine = machineOf(actor.key);
+    if (!actor.hasSnapshot) this.#starts.set(machine, (this.#starts.get(machine) ?? new Set()).add(actor));
     this.#count(partition, bytes);
   }
 
@@ -85,7 +88,9 @@ export class Loads {
     const load = this.#loads.get(actor);
     if (load === undefined) return;
     this.#loads.delete(actor);
-    this.#starts.delete(actor);
+    const machine = machineOf(actor.key);
+    const starts = this.#starts.get(machine);
+    if (starts?.delete(actor) && starts.size === 0) this.#starts.delete(machine);
     this.#count(load.partition, -load.bytes);
   }
 

@@ -23,7 +23,7 @@ export function assembleQueries({ options }: Setup, parts: WithDelivery) {
   const { clock, transaction, durability, records, notices, reads, journal, nonce, arrivals } = parts;
   const { entries, index, repair, eventsMax, logs, directory, executors, limiter, monitor } = parts;
   const { probation, interruptions, starts, summaryOf, activations, runner, stranded, reindex } = parts;
-  const { deploys, balancer, intake, senders, outbox, wakeUps } = parts;
+  const { deploys, balancer, intake, senders, outbox } = parts;
   const lists = new Lists({
     directory,
     index,
@@ -68,7 +68,6 @@ export function assembleQueries({ options }: Setup, parts: WithDelivery) {
     transit: settings.transit,
     directory,
     runner,
-    wakeUps,
     summaryOf,
   });
   const inquiries = new InquiryServer({

@@ -38,7 +38,7 @@ export interface Acceptor<Op> {
     readonly actor: boolean;
     /** Returns the hash of an idempotency key. */
     key?(operation: Op): string | undefined;
-    /** When the operations that were committed to the inbox earlier must come first. They may start the actor. */
+    /** When the actor's operations that were committed to the inbox earlier must come first. They may start the actor. */
     readonly inbox: 'always' | 'ifMissing' | 'never';
   };
   /** Whether a crowded shard may queue the operation without calling `accept`, if another actor has sent it. */
@@ -103,40 +103,35 @@ export class Intake {
     for (const operation of operations) keys.probe(handlers[operation.kind].needs.key?.(operation));
   }
 
-  /** Returns whether an operation must wait for the inbox, whatever the records say. */
-  alwaysNeedsInbox(operations: readonly Operation[]): boolean {
-    return operations.some(({ kind }) => this.#options.handlers[kind].needs.inbox === 'always');
+  /** Returns the actors whose operations in the inbox must come first, whatever the records say. */
+  alwaysAwaitedBy(operations: readonly Operation[]): ActorKey[] {
+    return operations.filter(({ kind }) => this.#options.handlers[kind].needs.inbox === 'always').map(keyOf);
   }
 
-  /** Returns whether an operation must wait for the inbox. Needs the reads of {@link probe}. */
-  needsInbox(operations: readonly Operation[]): boolean {
-    const { handlers } = this.#options;
-    const isNeeded = operations.some((operation) => {
-      const { inbox } = handlers[operation.kind].needs;
-      return inbox === 'always' || (inbox === 'ifMissing' && this.isFree(keyOf(operation)));
-    });
-    return isNeeded || this.followsHeldTimer(operations);
+  /** Returns the actors whose operations in the inbox must come first. Needs the reads of {@link probe}. */
+  awaitedBy(operations: readonly Operation[]): ActorKey[] {
+    return operations
+      .filter((operation) => this.#needsInbox(operation) || this.#followsHeldTimer(operation))
+      .map(keyOf);
+  }
+
+  /**
+   * Returns whether an operation from an actor of this shard must wait for a read of the inbox. Its sender may have
+   * overtaken the start of its receiver there. Needs the reads of {@link probe}.
+   */
+  mustFollowInbox(operation: Operation): boolean {
+    const { inbox } = this.#options;
+    if (inbox === undefined) return false;
+    return (
+      (inbox.isBehindWith(operation.machine) && this.#needsInbox(operation)) ||
+      this.#followsHeldTimer(operation)
+    );
   }
 
   /** Returns whether a start, such as one in the inbox, would create an actor. Needs the reads of {@link probe}. */
   isFree(key: ActorKey): boolean {
     const { directory, retention, fitsKey } = this.#options;
     return fitsKey(key) && (!directory.has(key) || retention.hasExpired(key));
-  }
-
-  /** Returns whether an operation follows a timer that must wait for the inbox. Needs the reads of {@link probe}. */
-  followsHeldTimer(operations: readonly Operation[]): boolean {
-    const { inbox, directory, records, clock } = this.#options;
-    if (inbox === undefined) return false;
-    return this.#actorsOf(operations.filter((operation) => !isReadOnly(operation))).some((key) => {
-      const actor = directory.inMemory(key);
-      if (actor !== undefined && actor.heldInputs > 0) return true;
-      const untilMs = actor === undefined ? clock.timeMs() : this.#overdueUntilMs(actor);
-      if (untilMs === undefined || untilMs <= inbox.acceptedUntilMs) return false;
-      // The record of a paused actor has no due time.
-      const { dueMs = untilMs, isPaused = false } = (actor ?? records.actor(key))?.record ?? {};
-      return isPaused || dueMs < untilMs;
-    });
   }
 
   /** Accepts an operation from a client or from another actor. Operations from actors have no `caller`. */
@@ -203,6 +198,25 @@ export class Intake {
   endTurn(): void {
     this.#crowdedLoads = 0;
     this.#options.held.release();
+  }
+
+  #needsInbox(operation: Operation): boolean {
+    const { inbox } = this.#options.handlers[operation.kind].needs;
+    return inbox === 'always' || (inbox === 'ifMissing' && this.isFree(keyOf(operation)));
+  }
+
+  /** Returns whether an operation follows a timer that must wait for the inbox. */
+  #followsHeldTimer(operation: Operation): boolean {
+    const { inbox, handlers, fitsKey, directory, records, clock } = this.#options;
+    const key = keyOf(operation);
+    if (isReadOnly(operation) || !handlers[operation.kind].needs.actor || !fitsKey(key)) return false;
+    const actor = directory.inMemory(key);
+    if (actor !== undefined && actor.heldInputs > 0) return true;
+    const untilMs = actor === undefined ? clock.timeMs() : this.#overdueUntilMs(actor);
+    if (untilMs === undefined || untilMs <= inbox!.acceptedUntilMs(key)) return false;
+    // The record of a paused actor has no due time.
+    const { dueMs = untilMs, isPaused = false } = (actor ?? records.actor(key))?.record ?? {};
+    return isPaused || dueMs < untilMs;
   }
 
   #sourceOf({ kind }: Operation, caller: Caller | undefined): Source {
@@ -276,7 +290,7 @@ export class Intake {
   /** Returns the time before which a due timer precedes an operation. No timer may overtake an unread inbox row. */
   #afterTimersMs(operation: Operation, overdueUntilMs: number | undefined): number | undefined {
     if (!isEvent(operation)) return undefined;
-    const limitMs = this.#options.inbox?.acceptedUntilMs ?? Number.POSITIVE_INFINITY;
+    const limitMs = this.#options.inbox?.acceptedUntilMs(keyOf(operation)) ?? Number.POSITIVE_INFINITY;
     return this.#writtenMs ?? (overdueUntilMs && Math.min(overdueUntilMs, limitMs));
   }
 

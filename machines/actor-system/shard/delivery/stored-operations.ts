@@ -1,4 +1,4 @@
-import type { JournalView } from '../../../../actors/storage/journal.ts';
+import type { JournalKey, JournalView } from '../../../../actors/storage/journal.ts';
 import { readValue, remove, TABLES, type Writes } from '../../data/records.ts';
 import type { Operation } from '../../messages/operations.ts';
 import { OPERATION } from '../../messages/operations.ts';
@@ -8,7 +8,7 @@ import type { Transaction } from '../storage/transaction.ts';
 /**
  * Takes the place of a node in the `forward` table. A restore stores the operations that were in transit under
  * this name, in the journal of their receiver. The key of an operation from an inbox ends with the time of its writing,
- * in whole milliseconds and then microseconds.
+ * in whole milliseconds and then microseconds, and then with its place in microseconds. Older backups lack that place.
  */
 export const RESTORED = 'restored';
 
@@ -32,8 +32,13 @@ export function restoredOperationsIn(journal: JournalView): StoredOperation[] {
     key,
     operation: readValue(bytes, OPERATION)!,
     writtenMs: key[3] as number | undefined,
-    acceptedMs: key[4] === undefined ? undefined : Number(key[3]) + Number(key[4]) / 1000,
+    acceptedMs: placeMsIn(key),
   }));
+}
+
+function placeMsIn([, , , ms, microseconds, place]: JournalKey): number | undefined {
+  if (place !== undefined) return Number(place) / 1000;
+  return microseconds === undefined ? undefined : Number(ms) + Number(microseconds) / 1000;
 }
 
 /**

@@ -39,8 +39,9 @@ export class PlainJobs {
     const { summaryOf, loads, streams, timeMs } = this.#options;
     const summary = summaryOf(machineOf(key));
     if (summary?.job === undefined) return undefined;
-    // The job must not overtake an earlier start, which may be for the same queue.
-    if (loads.hasStarts) return undefined;
+    // The job must not overtake an earlier start for the same queue. Only a job shows its queue in advance.
+    for (const machine of loads.startingMachines)
+      if ((summaryOf(machine)?.jobQueue ?? summary.jobQueue) === summary.jobQueue) return undefined;
     // Only executors create spans.
     if (trace !== undefined || (data?.byteLength ?? 0) > INPUT_BYTES_MAX) return undefined;
     const { job, version } = summary;

@@ -25,6 +25,8 @@ interface Channel {
   received: number;
   /** The value of `received` in the last message. */
   confirmed: number;
+  /** See `FifoNotes`. */
+  readsListed?: true | undefined;
 }
 
 interface ChannelListener {
@@ -69,6 +71,10 @@ export class FifoChannels {
     return this.#channels.keys();
   }
 
+  readsListed(node: string): boolean {
+    return this.#channelTo(node).readsListed === true;
+  }
+
   connectAll(): void {
     for (const node of this.#options.nodes) if (node !== this.#options.node) this.#channelTo(node);
   }
@@ -80,12 +86,13 @@ export class FifoChannels {
     this.#hasChanged = true;
   }
 
-  receive(node: string, { epoch, peerEpoch, offset, received, notes }: FifoNotes): void {
+  receive(node: string, { epoch, peerEpoch, offset, received, notes, readsListed }: FifoNotes): void {
     let channel = this.#channelTo(node);
     if (epoch < channel.epoch) return;
     if (epoch > channel.epoch) {
       this.#due.delete(channel);
       channel = this.#open(node, epoch);
+      channel.readsListed = readsListed;
       this.#listener.connected(node);
     }
     this.#hasChanged = true;
@@ -104,7 +111,7 @@ export class FifoChannels {
 
   /**
    * Sends the notes and acknowledgements of this turn.
-   * @param isBulk Makes new notes wait until the earlier ones are acknowledged, so that none is repeated.
+   * @param isBulk Makes new notes wait while enough earlier ones are in flight to be acknowledged at once, so that few are repeated.
    */
   flush(isBulk: boolean): void {
     if (!this.#hasChanged) return;
@@ -112,13 +119,21 @@ export class FifoChannels {
     for (const channel of this.#channels.values()) {
       const { node, epoch: peerEpoch, unacknowledged, acknowledged: offset, received } = channel;
       const count = Math.min(unacknowledged.length, NOTES_PER_MESSAGE_MAX);
-      const hasUnsent = offset + count > channel.sent && !(isBulk && channel.sent > offset);
+      const hasUnsent =
+        offset + count > channel.sent && !(isBulk && channel.sent >= offset + UNACKNOWLEDGED_MAX);
       if (!this.#due.delete(channel) && !hasUnsent) continue;
       channel.confirmed = received;
       if (hasUnsent) channel.sent = offset + count;
       const notes = hasUnsent ? unacknowledged.slice(0, count) : [];
       const epochs = { epoch: this.#epoch, peerEpoch };
-      const message: FifoNotes = { type: 'quotaNotes', ...epochs, offset, received, notes };
+      const message: FifoNotes = {
+        type: 'quotaNotes',
+        ...epochs,
+        offset,
+        received,
+        notes,
+        readsListed: true,
+      };
       this.#options.transaction.send(addressOf(node, SHARD), message);
     }
     this.#scheduleResend();

@@ -15,7 +15,13 @@ import {
   type PermitRequest,
   processOf,
 } from './permit-request.ts';
-import { coordinatorOf, DELAY_WARNING_MS, type ProtocolOptions } from './protocol.ts';
+import {
+  coordinatorOf,
+  DELAY_WARNING_MS,
+  isListed,
+  type ProtocolOptions,
+  type Unlisted,
+} from './protocol.ts';
 import type { QueueRecords } from './queue-records.ts';
 import type { RateRecords } from './rate-records.ts';
 import type { Routes } from './routes.ts';
@@ -49,11 +55,12 @@ export class FifoClient implements PermitClient {
   readonly #granted = new Map<Ticket, Grant>();
   /** The shards that wait for all of this shard's tickets, including those of its stored waiters. */
   readonly #incomplete = new Set<string>();
-  /** The shards whose current run has listed its tickets. */
-  readonly #listed = new Set<string>();
+  /** Those of them that know what it has yet to list. */
+  readonly #informed = new Set<string>();
+  /** What the current run of each shard has yet to list. */
+  readonly #unlistedOf = new Map<string, Unlisted>();
   readonly #flushes: Flushes;
-  /** Whether this shard has made requests for all its stored waiters. No permit is granted before. */
-  hasAllWaiters = false;
+  #unlisted: Unlisted;
   #lastTicket = 0;
 
   constructor(options: ProtocolOptions, rates: RateRecords, queues: QueueRecords, routes: Routes) {
@@ -67,16 +74,17 @@ export class FifoClient implements PermitClient {
       isBusy: () => this.#byNumber.size > 0 || !this.#coordinator.isEmpty,
     });
     this.#flushes = new Flushes(options, (to, note) => this.#send(to, note));
-    this.#listed.add(options.node);
+    this.#unlistedOf.set(options.node, []);
     const others = options.nodes.filter((node) => node !== options.node);
     this.#coordinator = new FifoCoordinator(
       options,
       rates,
       queues,
       {
-        hasListed: (node) => {
-          if (!this.#listed.has(node)) this.#channels.connectAll();
-          return this.#listed.has(node);
+        hasListed: (node, queue) => {
+          const hasListed = isListed(this.#unlistedOf.get(node), queue);
+          if (!hasListed) this.#channels.connectAll();
+          return hasListed;
         },
         send: (node, note) => this.#send(node, note),
       },
@@ -84,9 +92,22 @@ export class FifoClient implements PermitClient {
     );
   }
 
+  /** Whether this shard has made requests for all its stored waiters. */
+  get hasAllWaiters(): boolean {
+    return this.#unlisted?.length === 0;
+  }
+
   /** Whether anything waits for {@link hasAllWaiters}. */
   get isInUse(): boolean {
     return this.#byNumber.size + this.#incomplete.size > 0 || !this.#coordinator.isEmpty;
+  }
+
+  /** Notes the progress of the search for stored waiters. A queue grants no permit while any of its own may be missing. */
+  noteUnlisted(unlisted: Unlisted): void {
+    if (unlisted === undefined || unlisted === this.#unlisted) return;
+    this.#unlisted = unlisted;
+    this.#informed.clear();
+    this.#coordinator.noteListed(this.#options.node, unlisted);
   }
 
   permitsOf(queue: string, process?: string): number {
@@ -100,6 +121,7 @@ export class FifoClient implements PermitClient {
     for (const [name] of this.#queues.own!.queues)
       this.#incomplete.add(coordinatorOf(semaphoreOfQueue(name), nodes));
     this.#incomplete.delete(self);
+    this.#informed.clear();
   }
 
   acquire(request: PermitRequest): void {
@@ -137,11 +159,11 @@ export class FifoClient implements PermitClient {
   }
 
   advance(granted: OnGranted): void {
-    const isComplete = this.hasAllWaiters;
-    if (isComplete) this.#announceComplete();
+    const mayGrant = this.#unlisted !== undefined;
+    if (mayGrant) this.#announceListed();
     do {
       this.#flushes.advance();
-      if (isComplete)
+      if (mayGrant)
         this.#coordinator.grant(({ node, number, borrower }, isCounted) =>
           this.#sendPermit(node, number, isCounted, borrower),
         );
@@ -150,16 +172,25 @@ export class FifoClient implements PermitClient {
         granted(ticket.request, grant);
       }
       // An actor that cannot be loaded has just released its permit. A barrier may have just asked this shard.
-    } while (isComplete && (this.#coordinator.hasChanged || this.#flushes.advance()));
+    } while (mayGrant && (this.#coordinator.hasChanged || this.#flushes.advance()));
     this.#channels.flush(!this.hasAllWaiters);
   }
 
-  /** Tells the coordinators that they have all tickets of this run, so that they drop those of earlier runs. */
-  #announceComplete(): void {
-    if (this.#incomplete.size === 0) return;
-    for (const node of this.#incomplete)
-      this.#channels.push(node, { kind: 'complete', declared: this.#declaredFor(node), canFlush: true });
-    this.#incomplete.clear();
+  /** Tells the coordinators for which queues they have all tickets of this run, so that they drop those of earlier runs. */
+  #announceListed(): void {
+    if (this.#incomplete.size === this.#informed.size) return;
+    for (const node of this.#incomplete) {
+      if (this.#informed.has(node)) continue;
+      const declared = this.#declaredFor(node);
+      if (this.hasAllWaiters) {
+        this.#channels.push(node, { kind: 'complete', declared, canFlush: true });
+        this.#incomplete.delete(node);
+        continue;
+      }
+      if (this.#channels.readsListed(node))
+        this.#channels.push(node, { kind: 'listed', declared, unlisted: this.#unlisted! });
+      this.#informed.add(node);
+    }
   }
 
   #sendPermit(node: string, ticket: number, isCounted: boolean, borrower: string | undefined): void {
@@ -222,7 +253,8 @@ export class FifoClient implements PermitClient {
       this.#flushes.add(from, note);
       return;
     }
-    if (note.kind === 'complete') this.#listed.add(from);
+    if (note.kind === 'complete') this.#unlistedOf.set(from, []);
+    if (note.kind === 'listed') this.#unlistedOf.set(from, note.unlisted);
     if (note.kind === 'closed' && note.unavailable !== undefined)
       this.#routes.noteUnavailable(note.unavailable);
     if (note.kind === 'opened' && !this.#coordinator.isRecovered) this.#channels.connectAll();
@@ -246,7 +278,8 @@ export class FifoClient implements PermitClient {
   /** Lists this shard's tickets again for a new run of another shard, because coordinators do not store them. */
   #connected(node: string): void {
     this.#options.warnings.forget(`silent coordinator ${node} `);
-    this.#listed.delete(node);
+    this.#unlistedOf.delete(node);
+    this.#informed.delete(node);
     this.#flushes.noteNewRun(node);
     this.#coordinator.noteNewRun(node);
     for (const ticket of this.#byNumber.values()) if (ticket.coordinator === node) this.#announce(ticket);

@@ -4,7 +4,7 @@ import { isSerial, Semaphore, type SemaphoreLimits } from '../../api/retry/semap
 import type { Demand, FifoNote } from '../../messages/limiter-messages.ts';
 import { hasRate } from '../../messages/limiter-messages.ts';
 import { queueOfSemaphore, semaphoreOfQueue } from '../../messages/queues.ts';
-import type { ProtocolOptions } from './protocol.ts';
+import { isListed, type ProtocolOptions, type Unlisted } from './protocol.ts';
 import type { QueueRecords } from './queue-records.ts';
 import type { RateRecords, StoredWindow } from './rate-records.ts';
 import { type AllShards, StartBarrier } from './start-barrier.ts';
@@ -18,6 +18,7 @@ interface Ticket extends Demand, Waiter {
 }
 
 interface DeclaredQueue {
+  readonly name: string;
   limits: SemaphoreLimits;
   readonly keys: Set<CoordinatedSemaphore>;
   /** Its tickets are placeholders. */
@@ -48,7 +49,7 @@ class CoordinatedSemaphore extends Semaphore<Ticket> {
 
 /**
  * Grants the permits of this shard's semaphores. See `Semaphore` for their order. A semaphore exists only while it has tickets, and
- * tickets are not stored. After a restart, the coordinator grants nothing until every shard has listed its tickets.
+ * tickets are not stored. After a restart, a queue grants nothing until every shard has listed its tickets for that queue.
  */
 export class FifoCoordinator {
   readonly #options: ProtocolOptions;
@@ -61,7 +62,12 @@ export class FifoCoordinator {
   readonly #changed = new Set<CoordinatedSemaphore>();
   /** The semaphores whose windows are being loaded. */
   readonly #loading = new Set<CoordinatedSemaphore>();
+  /** The other shards that may hold permits from an earlier run, until they have listed any tickets. */
   readonly #awaited: Set<string>;
+  /** What those shards and this one have yet to list. */
+  readonly #unlisted = new Map<string, Unlisted>();
+  /** The semaphores that wait for that. */
+  readonly #incomplete = new Set<CoordinatedSemaphore>();
   readonly #queues: QueueRecords;
   /** The semaphores for all keys of each declared queue. */
   readonly #totals = new Set<CoordinatedSemaphore>();
@@ -83,10 +89,11 @@ export class FifoCoordinator {
     this.#rates = rates;
     this.#queues = queues;
     this.#awaited = new Set(awaited);
+    for (const node of [options.node, ...awaited]) this.#unlisted.set(node, undefined);
     if (this.isRecovered) this.#rates.begin();
   }
 
-  /** Whether every shard has listed its tickets, so that all held permits are known. */
+  /** Whether all held permits are known. Each shard lists them before any waiters. */
   get isRecovered(): boolean {
     return this.#awaited.size === 0;
   }
@@ -107,10 +114,9 @@ export class FifoCoordinator {
   }
 
   receive(node: string, note: Exclude<FifoNote, { readonly kind: 'granted' | 'flush' }>): void {
-    if (note.kind === 'complete') {
+    if (note.kind === 'complete' || note.kind === 'listed') {
       if (note.declared !== undefined) this.#queues.noteDeclared(node, note.declared);
-      for (const ticket of this.#inherited.get(node)?.splice(0) ?? []) this.#close(ticket);
-      if (this.#awaited.delete(node) && this.isRecovered) this.#rates.begin();
+      this.noteListed(node, note.kind === 'listed' ? note.unlisted : []);
     } else if (note.kind === 'opened') {
       this.#open(node, note);
     } else if (note.kind === 'flushed') {
@@ -120,6 +126,24 @@ export class FifoCoordinator {
       if (note.kind === 'started') this.#noteStart(ticket);
       else if (this.#tickets.get(node)!.delete(note.ticket)) this.#close(ticket);
     }
+  }
+
+  /** Notes that a shard, which may be this one, has listed all its tickets but those of some buckets. */
+  noteListed(node: string, unlisted: readonly number[]): void {
+    const kept: Ticket[] = [];
+    for (const ticket of this.#inherited.get(node) ?? [])
+      if (isListed(unlisted, ticket.semaphore.declared?.name)) this.#close(ticket);
+      else kept.push(ticket);
+    this.#inherited.set(node, kept);
+    if (this.#awaited.delete(node) && this.isRecovered) this.#rates.begin();
+    if (!this.#unlisted.has(node)) return;
+    if (unlisted.length === 0) this.#unlisted.delete(node);
+    else this.#unlisted.set(node, unlisted);
+    for (const semaphore of this.#incomplete)
+      if (this.#hasAllTickets(semaphore)) {
+        this.#incomplete.delete(semaphore);
+        this.#noteChanged({ semaphore });
+      }
   }
 
   /**
@@ -143,12 +167,16 @@ export class FifoCoordinator {
   grant(granted: (ticket: Ticket, hasRate: boolean) => void): void {
     const { reads, clock } = this.#options;
     this.#followQueues();
-    if (this.isRecovered) for (const { declared } of this.#totals) this.#advanceBarrier(declared!);
+    for (const total of this.#totals) if (this.#hasAllTickets(total)) this.#advanceBarrier(total.declared!);
     if (!reads.isLoading) for (const semaphore of this.#loading) this.#noteChanged({ semaphore });
     if (!this.hasChanged) return;
     for (const semaphore of this.#changed) {
       this.#changed.delete(semaphore);
       const { name, declared } = semaphore;
+      if (!this.#hasAllTickets(semaphore)) {
+        this.#incomplete.add(semaphore);
+        continue;
+      }
       if (!this.#loadWindow(semaphore)) {
         this.#loading.add(semaphore);
         continue;
@@ -171,6 +199,11 @@ export class FifoCoordinator {
       declared?.keys.delete(semaphore);
       if (semaphore.window !== undefined) this.#rates.close(semaphore.window);
     }
+  }
+
+  #hasAllTickets({ declared }: CoordinatedSemaphore): boolean {
+    for (const unlisted of this.#unlisted.values()) if (!isListed(unlisted, declared?.name)) return false;
+    return true;
   }
 
   #advanceBarrier({ barrier, limits }: DeclaredQueue): void {
@@ -263,7 +296,12 @@ export class FifoCoordinator {
     if (!this.#semaphores.has(name)) {
       const barrier = this.#barriers.get(queue) ?? new StartBarrier(queue, this.#options, this.#shards);
       this.#barriers.set(queue, barrier);
-      const declared: DeclaredQueue = { limits: this.#queues.limitsOf(queue), keys: new Set(), barrier };
+      const declared: DeclaredQueue = {
+        name: queue,
+        limits: this.#queues.limitsOf(queue),
+        keys: new Set(),
+        barrier,
+      };
       this.#totals.add(this.#semaphoreOf(name, undefined, undefined, declared));
     }
     return this.#semaphores.get(name);

@@ -3,6 +3,7 @@ import type { JournalWrite } from '../../../../actors/storage/journal.ts';
 import { TopicWarnings } from '../../../shared/topic-warnings.ts';
 import { LimitReplacedError } from '../../api/errors.ts';
 import { ALWAYS_DUE, type DuePosition } from '../../data/actor-record.ts';
+import { bucketOf, isBucket } from '../../data/queues/queue-buckets.ts';
 import type { Writes } from '../../data/records.ts';
 import { type ActorKey, uniqueName } from '../../messages/addresses.ts';
 import type { Decline } from '../../messages/attempts/remote-attempts.ts';
@@ -122,7 +123,7 @@ interface LimiterOptions
  * The permit of a job may be for another process, to which the shard then {@link lend}s the attempt.
  *
  * Only the permits of remote attempts are stored, so none can leak in a crash. Instead, an actor with claims is stored as
- * overdue since it began to wait. The next run of the shard makes its requests again from a `StoredWaiter`, or else
+ * overdue since it began to wait, and a job under the bucket of its queue. The next run of the shard makes its requests again from a `StoredWaiter`, or else
  * loads the actor, which then reports its claims. Each run has a higher epoch, which invalidates the messages of earlier
  * runs. A protocol stores its epoch on first use, so a system without limits stores nothing.
  */
@@ -172,7 +173,7 @@ export class Limiter {
       permitsOf: (queue, process) => this.#fifo.permitsOf(queue, process),
     });
     this.#stored = new StoredWaiters(shared);
-    this.#fifo.hasAllWaiters = options.origin !== 0;
+    if (options.origin !== 0) this.#fifo.noteUnlisted([]);
     if (options.lending !== undefined)
       options.lending.onChange = () => this.#fifo.isInUse && options.clock.requestTurn();
   }
@@ -259,6 +260,11 @@ export class Limiter {
     return requests
       ?.filter((request) => isUnsent(request) && !request.mayHaveRun)
       .map(({ attemptId }) => attemptId);
+  }
+
+  /** Starts the scan for stored waiters, unless it has run. */
+  requireStoredWaiters(): void {
+    this.#needsStoredWaiters = true;
   }
 
   /** Returns whether the scan for stored waiters is still going to reach an overdue actor. If not, the caller must load it. */
@@ -373,7 +379,9 @@ export class Limiter {
       timerMs: queued.length < requests.length ? ALWAYS_DUE : dueMs,
     });
     for (const request of requests) this.#send(actor, request);
-    return this.#overdueMsOf(actor, dueMs);
+    // A job has no other request.
+    const queue = requests[0]?.mayBeJob ? requests[0].limits.queue : undefined;
+    return queue !== undefined && dueMs === undefined ? bucketOf(queue) : this.#overdueMsOf(actor, dueMs);
   }
 
   #noteReplaced({ limits, label: { name } }: PermitRequest): void {
@@ -388,7 +396,9 @@ export class Limiter {
 
   #overdueMsOf(actor: ManagedActor, dueMs: number | undefined): number {
     const nowMs = Math.max(ALWAYS_DUE + 1, Math.floor(this.#options.clock.timeMs()));
-    return Math.min(dueMs ?? nowMs, actor.record!.dueMs || nowMs, nowMs);
+    const overdueMs = Math.min(dueMs ?? nowMs, actor.dueMs || nowMs, nowMs);
+    // A time so early in 1970 would look like the bucket of some queue.
+    return isBucket(overdueMs) ? ALWAYS_DUE + 1 : overdueMs;
   }
 
   noteStarted({ name }: ManagedActor, attemptId: string): void {
@@ -434,12 +444,12 @@ export class Limiter {
     return claimant !== undefined;
   }
 
-  /** Grants the free permits. A new run first queues its stored waiters, so that no later attempt overtakes them. */
+  /** Grants the free permits. A new run first queues the stored waiters of a queue, so that no later attempt overtakes them. */
   grant(actors: EvictedActors): void {
     const fifo = this.#fifo;
     this.#followRoutes();
     if (!fifo.hasAllWaiters && (fifo.isInUse || this.#needsStoredWaiters)) {
-      fifo.hasAllWaiters = this.#stored.scan((key, waiter) => this.#restore(key, waiter, actors));
+      fifo.noteUnlisted(this.#stored.scan((key, waiter) => this.#restore(key, waiter, actors), actors.wake));
       // An inquiry may be waiting for the census.
       if (fifo.hasAllWaiters) this.#options.clock.requestTurn();
     }

@@ -1,6 +1,7 @@
 import type { JournalView, JournalWrite } from '../../../../actors/storage/journal.ts';
 import type { Arrivals } from '../../../shared/arrivals.ts';
 import type { TopicWarnings } from '../../../shared/topic-warnings.ts';
+import { bucketOf } from '../../data/queues/queue-buckets.ts';
 import type { EarlierStarts } from '../../messages/limiter-messages.ts';
 import { placeActor } from '../../messages/placement.ts';
 import type { ShardClock } from '../clock.ts';
@@ -17,6 +18,18 @@ export const DELAY_WARNING_MS = 60_000;
 
 /** Yields the earliest place that a remaining start can have, or undefined while that is unknown. */
 export type Flushing = Generator<number | undefined, void, void>;
+
+/**
+ * The stored waiters for which a new run of a shard has not made requests yet: undefined if they may wait for anything, and
+ * otherwise the buckets of their queues. See `bucketOf`.
+ */
+export type Unlisted = readonly number[] | undefined;
+
+/** Returns whether no stored waiter is missing for a declared queue, or else for the inline limits. */
+export function isListed(unlisted: Unlisted, queue: string | undefined): boolean {
+  if (unlisted === undefined) return false;
+  return unlisted.length === 0 || queue === undefined || !unlisted.includes(bucketOf(queue));
+}
 
 export interface ProtocolOptions {
   readonly node: string;

@@ -10,8 +10,8 @@ const RESPONSE_MS = 10_000;
 
 /** How a coordinator reaches all shards, including its own. */
 export interface AllShards {
-  /** Returns whether the current run of a shard has listed its tickets. */
-  hasListed(node: string): boolean;
+  /** Returns whether the current run of a shard has listed its tickets for a queue. */
+  hasListed(node: string, queue: string): boolean;
   send(node: string, note: FifoNote): void;
 }
 
@@ -134,7 +134,7 @@ export class StartBarrier<Ticket extends { readonly sinceMs: number }> {
       yield;
       return 0;
     }
-    for (const node of nodes) while (!this.#shards.hasListed(node)) yield;
+    for (const node of nodes) while (!this.#shards.hasListed(node, this.#queue)) yield;
     for (const place of ['transit', 'mailboxes'] as const)
       untilMs = yield* this.#flushAll({ queue: this.#queue, machines, untilMs, place });
     return untilMs;
@@ -154,7 +154,9 @@ export class StartBarrier<Ticket extends { readonly sinceMs: number }> {
     const { nodes, clock, transaction } = this.#options;
     const { awaited, sentMs } = this.#flush;
     const isOverdue = this.#round !== undefined && clock.now() - sentMs > RESPONSE_MS;
-    const silent = nodes.filter((node) => !this.#shards.hasListed(node) || (isOverdue && awaited.has(node)));
+    const silent = nodes.filter(
+      (node) => !this.#shards.hasListed(node, this.#queue) || (isOverdue && awaited.has(node)),
+    );
     transaction.warn(new QueueDelayedError(this.#queue, DELAY_WARNING_MS, silent));
   }
 }

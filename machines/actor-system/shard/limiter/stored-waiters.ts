@@ -3,12 +3,14 @@ import { encodeKey } from '../../../../actors/encoding/key-bytes.ts';
 import { Queue } from '../../../shared/queue.ts';
 import { OrderUnknownError } from '../../api/errors.ts';
 import { type DuePosition, dueKey } from '../../data/actor-record.ts';
+import { isBucket } from '../../data/queues/queue-buckets.ts';
 import { type ActorKey, uniqueName } from '../../messages/addresses.ts';
 import { labelOfSemaphore } from '../../messages/legacy/semaphore-names.ts';
 import type { Demand, Limits } from '../../messages/limiter-messages.ts';
 import type { JobLabel } from '../../messages/queues.ts';
+import type { DueActor } from '../storage/actor-records.ts';
 import type { PermitRequest } from './permit-request.ts';
-import type { ProtocolOptions } from './protocol.ts';
+import type { ProtocolOptions, Unlisted } from './protocol.ts';
 
 /** All shards together load this many waiters for their terms in each period, so that the checks delay no permit. */
 const CHECKS = { count: 256, perMs: 1000 };
@@ -87,8 +89,12 @@ export class StoredWaiters {
   /** The waiters that have yet to be loaded, by their machine and terms. The groups take turns. */
   readonly #unchecked = new Map<string, Queue<ActorKey>>();
   #isResting = false;
+  /** The position of the search that finds the waiters without a bucket, and the first job of each bucket. */
   #from: DuePosition = { dueMs: 0 };
   #isScanned = false;
+  /** The positions in the buckets that have jobs left. They take turns. */
+  readonly #buckets = new Map<number, DuePosition>();
+  #unlisted: Unlisted;
   /** The waiters whose requests only a load can show, by their unique names. */
   readonly #loading = new Map<string, ActorKey>();
   #cancelStall: Cancel | undefined;
@@ -102,10 +108,16 @@ export class StoredWaiters {
     return this.#isScanned || encodeKey(dueKey(due)) <= encodeKey(dueKey(this.#from));
   }
 
-  /** Continues the search, and returns whether all requests are known. `found` gets no waiter if those are not stored. */
-  scan(found: Found): boolean {
+  /**
+   * Continues the search, and returns what it has yet to find. The result is the same object for as long as that does not
+   * change. `found` gets no waiter if the requests are not stored.
+   */
+  scan(found: Found, wake: (key: ActorKey) => void): Unlisted {
     this.#isScanned ||= this.#scanPage(found);
-    return this.#isScanned && this.#loading.size === 0;
+    if (this.#isScanned) this.#scanBucket(found, wake);
+    if (this.#isScanned && this.#loading.size === 0 && this.#unlisted?.length !== this.#buckets.size)
+      this.#unlisted = [...this.#buckets.keys()];
+    return this.#unlisted;
   }
 
   awaitLoad(key: ActorKey): void {
@@ -133,14 +145,50 @@ export class StoredWaiters {
   }
 
   #scanPage(found: Found): boolean {
-    const { pace, reads, records, clock } = this.#options;
-    for (const due of reads.scan(records.due(this.#from), 2 * pace(), () => clock.requestTurn())) {
+    const { clock } = this.#options;
+    for (const due of this.#read(this.#from)) {
       if (due === undefined) return false;
+      if (isBucket(due.dueMs)) {
+        this.#buckets.set(due.dueMs, due);
+        this.#from = { dueMs: due.dueMs + 1 };
+        clock.requestTurn();
+        return false;
+      }
       if (due.dueMs > clock.timeMs()) break;
       this.#from = due;
       if (due.claimsNote !== undefined) found(due.key, decodeWaiter(due.claimsNote));
     }
     return true;
+  }
+
+  /** Reads a page of the bucket whose turn it is. */
+  #scanBucket(found: Found, wake: (key: ActorKey) => void): void {
+    const [first] = this.#buckets;
+    if (first === undefined) return;
+    const [bucket, from] = first;
+    let position = from;
+    let count = 0;
+    for (const due of this.#read(from)) {
+      if (due === undefined) {
+        // A bucket keeps its turn until it advances, because a load for another may displace its records. The first is a repeat.
+        if (count > 1) this.#buckets.delete(bucket);
+        this.#buckets.set(bucket, position);
+        return;
+      }
+      if (due.dueMs !== bucket) break;
+      position = due;
+      count += 1;
+      if (due.claimsNote !== undefined) found(due.key, decodeWaiter(due.claimsNote));
+      // This is a timer of early 1970, which `WakeUps` skips with its bucket.
+      else if (due.dueMs <= this.#options.clock.timeMs()) wake(due.key);
+    }
+    this.#buckets.delete(bucket);
+    this.#options.clock.requestTurn();
+  }
+
+  #read(from: DuePosition): Iterable<DueActor | undefined> {
+    const { pace, reads, records, clock } = this.#options;
+    return reads.scan(records.due(from), 2 * pace(), () => clock.requestTurn());
   }
 
   check(key: ActorKey, requests: readonly StoredRequest[]): void {

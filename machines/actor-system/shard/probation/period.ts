@@ -45,8 +45,7 @@ export class Period {
     return sequence <= this.#lastSequence;
   }
 
-  coversLoad({ record, mailbox }: ManagedActor): boolean {
-    const { dueMs = Number.POSITIVE_INFINITY } = record!;
+  coversLoad({ dueMs = Number.POSITIVE_INFINITY, mailbox }: ManagedActor): boolean {
     if (dueMs <= this.#lastDueMs) return true;
     const head = mailbox.at(0);
     // Without mail or a due timer, a deploy has caused the load, and every run would repeat it.

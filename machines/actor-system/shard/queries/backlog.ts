@@ -3,7 +3,7 @@ import { type ActorKey, keyOf, uniqueName } from '../../messages/addresses.ts';
 import type { BacklogInquiry, BacklogMark, BacklogReport } from '../../messages/inquiries.ts';
 import type { Operation } from '../../messages/operations.ts';
 import { matchesKey, type SummaryFilter } from '../../messages/summary.ts';
-import type { Inbox } from '../backend.ts';
+import type { Inbox, InboxScope } from '../backend.ts';
 import type { ShardClock } from '../clock.ts';
 import type { Outbox } from '../delivery/outbox.ts';
 import type { Runner } from '../lifecycle/runner.ts';
@@ -35,9 +35,9 @@ export class Backlog {
     return { timeMs: clock.timeMs(), arrivalMs: arrivals.nextMs(), sequence: entries.last };
   }
 
-  *untilInboxRead(): Work {
+  *untilInboxRead(filter: SummaryFilter): Work {
     const isRead = this.#options.inbox?.mark();
-    while (isRead?.() === false) yield;
+    while (isRead?.(scopeOf(filter)) === false) yield;
   }
 
   /** Waits until the other shards have accepted the starts that the actors of this one have sent. */
@@ -51,7 +51,7 @@ export class Backlog {
   *untilProcessed(filter: SummaryFilter, skipsStarts = false): Work {
     const { entries, runner } = this.#options;
     const { last, unloaded } = entries;
-    for (const [name, mailbox] of unloaded) {
+    for (const [name, mailbox] of unloaded.entries()) {
       if (mailbox.sequences[0]! > last) break;
       if (!matchesKey(filter, mailbox.key) || (skipsStarts && mailbox.startMs !== undefined)) continue;
       while (unloaded.get(name) === mailbox) yield;
@@ -77,7 +77,7 @@ export class Backlog {
     }
     const counts = outbox.countsOf((operation) => isStartFor(filter, operation, mark.arrivalMs));
     const count = [...counts.values()].reduce((sum, each) => sum + each, 0);
-    if (inbox === undefined || inbox.acceptedUntilMs > mark.timeMs)
+    if (inbox === undefined || inbox.acceptedUntilMs(scopeOf(filter)) > mark.timeMs)
       return { mark, isEmpty: count === 0, progress: -count };
     return { mark, isEmpty: false, progress: inbox.acceptedCount - count };
   }
@@ -98,6 +98,10 @@ export class Backlog {
     if (actor === undefined || !this.#options.runner.busy.has(actor)) return false;
     return (actor.mailbox.at(0)?.sequence ?? Number.POSITIVE_INFINITY) <= last;
   }
+}
+
+function scopeOf({ machine }: SummaryFilter): InboxScope {
+  return (name) => machine === undefined || name === machine;
 }
 
 function isStartFor(

@@ -39,7 +39,7 @@ interface Client {
 interface Waiting {
   readonly read: EventRead;
   readonly client: Client;
-  readonly isInboxRead: (() => boolean) | undefined;
+  readonly isInboxRead: ReturnType<Inbox['mark']> | undefined;
 }
 
 /**
@@ -94,7 +94,8 @@ export class EventServer {
       const { read, client, isInboxRead } = waiting;
       const page = reads.isReady(() => pages.pageFor(read)) ? pages.pageFor(read) : 'missing';
       if (page === 'undecided') continue;
-      if (typeof page === 'object' && mayPrecedeStart(read, page) && isInboxRead?.() === false) continue;
+      if (typeof page === 'object' && mayPrecedeStart(read, page) && isInboxRead?.(read.actor) === false)
+        continue;
       count += 1;
       if (page === 'unchanged') this.#due.delete(waiting);
       if (typeof page === 'string') continue;

@@ -93,7 +93,7 @@ export class InquiryServer {
       inquiry,
       () => directory.probe(actor),
       wait,
-      () => !intake.isFree(actor) || isInboxRead(),
+      () => !intake.isFree(actor) || isInboxRead(actor),
     );
   }
 
@@ -141,7 +141,7 @@ export class InquiryServer {
     if (inquiry.kind === 'backlog' && inquiry.place === 'mailboxes')
       return yield* backlog.untilProcessed(filter);
     const skipsStarts = inquiry.kind === 'list' && inquiry.skipsStarts === true;
-    if (!skipsStarts) yield* backlog.untilInboxRead();
+    if (!skipsStarts) yield* backlog.untilInboxRead(filter);
     if (inquiry.kind === 'backlog' || inquiry.kind === 'queues') yield* backlog.untilForwarded(filter);
     if (inquiry.kind !== 'backlog') yield* backlog.untilProcessed(filter, skipsStarts);
   }
@@ -153,11 +153,13 @@ export class InquiryServer {
   }
 
   #finish(waiting: Waiting, hasCaughtUp: boolean): void {
-    const { answers, backlog } = this.#options;
+    const { answers, backlog, limiter } = this.#options;
     const { inquiry, respond, cancelTimeout } = waiting;
     this.#waiting.delete(waiting);
     cancelTimeout();
-    if (this.#lacksIndex(inquiry)) {
+    // A description can say that it is incomplete, so it need not wait until a new run has counted a backlog.
+    const isPartial = inquiry.kind === 'queues' && limiter.queues.isReady();
+    if (this.#lacksIndex(inquiry) && !isPartial) {
       respond(undefined);
     } else if (inquiry.kind === 'backlog') {
       const mark = inquiry.mark!;

@@ -9,7 +9,6 @@ import type { Flushing } from '../limiter/protocol.ts';
 import type { Transit } from '../settings.ts';
 import type { Directory } from '../state/directory.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
-import type { WakeUps } from '../timers/wake-ups.ts';
 
 interface PendingStartsOptions {
   readonly inbox: Inbox | undefined;
@@ -17,7 +16,6 @@ interface PendingStartsOptions {
   readonly transit: Transit | undefined;
   readonly directory: Directory;
   readonly runner: Runner;
-  readonly wakeUps: WakeUps;
   readonly summaryOf: (machine: string) => MachineSummary | undefined;
 }
 
@@ -37,7 +35,8 @@ export class PendingStarts {
   *untilFlushed(wanted: EarlierStarts): Flushing {
     if (wanted.place === 'mailboxes') return yield* untilPassed([...this.#inMailboxes(wanted)]);
     const { inbox, transit } = this.#options;
-    const readUntilMs = inbox?.markProgress() ?? (() => Number.POSITIVE_INFINITY);
+    const readUntilMs =
+      inbox?.markProgress((machine) => this.#mayUse(machine, wanted)) ?? (() => Number.POSITIVE_INFINITY);
     while (readUntilMs() === undefined) yield;
     while ([...(transit?.held ?? [])].some((held) => this.#placeOf(held, wanted) !== undefined)) yield;
     for (const placeMs of untilPassed([...this.#inOutbox(wanted)])) yield Math.min(placeMs, readUntilMs()!);
@@ -53,17 +52,13 @@ export class PendingStarts {
   }
 
   *#inMailboxes(wanted: EarlierStarts): Iterable<PendingStart> {
-    const { directory, runner, wakeUps } = this.#options;
+    const { directory, runner } = this.#options;
     const pending = (key: ActorKey, placeMs: number): PendingStart => ({
       placeMs,
       hasPassed: () => !this.#isEarlier(machineOf(key), this.#startMsOf(key), wanted),
     });
-    for (const { key, startMs } of directory.unloaded.values()) {
-      if (!this.#isEarlier(machineOf(key), startMs, wanted)) continue;
-      // Otherwise, the whole queue would wait for the backlogs of other machines.
-      wakeUps.prefer(key);
-      yield pending(key, startMs!);
-    }
+    for (const { key, startMs } of directory.unloaded.values())
+      if (this.#isEarlier(machineOf(key), startMs, wanted)) yield pending(key, startMs!);
     for (const actor of runner.busy) {
       const startMs = startMsIn(actor);
       if (this.#isEarlier(machineOf(actor.key), startMs, wanted)) yield pending(actor.key, startMs!);
@@ -84,12 +79,11 @@ export class PendingStarts {
     return this.#isEarlier(operation.machine, placeMs, wanted) ? placeMs : undefined;
   }
 
-  #isEarlier(
-    machine: string,
-    placeMs: number | undefined,
-    { queue, machines, untilMs }: EarlierStarts,
-  ): boolean {
-    if (placeMs === undefined || placeMs > untilMs) return false;
+  #isEarlier(machine: string, placeMs: number | undefined, wanted: EarlierStarts): boolean {
+    return placeMs !== undefined && placeMs <= wanted.untilMs && this.#mayUse(machine, wanted);
+  }
+
+  #mayUse(machine: string, { queue, machines }: EarlierStarts): boolean {
     const summary = this.#options.summaryOf(machine);
     // A new run of the shard may not know its code yet.
     return summary === undefined || summary.jobQueue === queue || machines.includes(machine);

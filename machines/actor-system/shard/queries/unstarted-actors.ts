@@ -13,7 +13,7 @@ import {
 import type { Group } from '../state/index-records.ts';
 import { byTime } from '../state/index-scans.ts';
 import type { MailboxEntries } from '../state/mailbox-entries.ts';
-import type { UnloadedMailbox } from '../state/stored-mail.ts';
+import type { UnloadedMailbox } from '../state/unloaded-mailboxes.ts';
 
 type Mailboxes = IterableIterator<[name: string, mailbox: UnloadedMailbox]>;
 

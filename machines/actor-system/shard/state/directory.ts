@@ -22,7 +22,7 @@ import type { Histories } from './histories.ts';
 import type { IndexRepair } from './legacy/index-repair.ts';
 import type { MailboxEntries } from './mailbox-entries.ts';
 import { ManagedActor } from './managed-actor.ts';
-import type { UnloadedMailbox } from './stored-mail.ts';
+import type { UnloadedMailbox, UnloadedMailboxes } from './unloaded-mailboxes.ts';
 
 interface DirectoryOptions {
   /** Undefined for an in-memory shard. */
@@ -68,7 +68,7 @@ export class Directory {
   }
 
   /** The mailboxes whose actors are waiting to be loaded. */
-  get unloaded(): ReadonlyMap<string, UnloadedMailbox> {
+  get unloaded(): Omit<UnloadedMailboxes, 'add' | 'delete'> {
     return this.#options.entries.unloaded;
   }
 

@@ -7,7 +7,8 @@ import { entryWrite, readEntry, type StoredEntry } from '../../data/stored-entry
 import type { Operation } from '../../messages/operations.ts';
 import type { Subscription } from '../responses/streams.ts';
 import type { ShardJournal } from '../storage/reads.ts';
-import { addUnloaded, type StoredMail, type UnloadedMailbox } from './stored-mail.ts';
+import type { StoredMail } from './stored-mail.ts';
+import type { UnloadedMailbox, UnloadedMailboxes } from './unloaded-mailboxes.ts';
 
 /** An operation in the mailbox of its actor. */
 export interface Entry extends StoredEntry {
@@ -47,8 +48,8 @@ const CHILDREN_PER_MS = 1000;
  * entry is never written.
  */
 export class MailboxEntries {
-  /** The mailboxes that were found at startup or postponed, by the unique name of their actor, until it enters memory. The oldest is first. */
-  readonly unloaded: Map<string, UnloadedMailbox>;
+  /** The mailboxes that were found at startup or postponed. */
+  readonly unloaded: UnloadedMailboxes;
   readonly #journal: ShardJournal;
   readonly #run: ShardRun;
   readonly #unwritten = new Set<Entry>();
@@ -170,7 +171,7 @@ export class MailboxEntries {
   postpone(entry: Entry): void {
     this.#unwritten.delete(entry);
     this.#packed.set(entry.sequence, entryWrite(entry.sequence, entry).value);
-    addUnloaded(this.unloaded, entry, entry.sequence);
+    this.unloaded.add(entry, entry.sequence);
   }
 
   noteDurable(upTo: number): void {

@@ -9,6 +9,7 @@ import {
   type FoundRecord,
 } from '../../data/actor-record.ts';
 import { isCancel } from '../../data/event-type.ts';
+import { isBucket } from '../../data/queues/queue-buckets.ts';
 import { put, putOrRemove, remove, TABLES } from '../../data/records.ts';
 import {
   type ActorKey,
@@ -110,6 +111,12 @@ export class ManagedActor {
     this.summary = summary;
     const { snapshot, dueMs, failedOperation, heldResponses } = this.record ?? {};
     this.#stored = { snapshot, dueMs, watchers: this.#currentWatchers, failedOperation, heldResponses };
+  }
+
+  /** The due time of the record. For a waiting job, which has a bucket instead, this is when it began to wait. */
+  get dueMs(): number | undefined {
+    const { dueMs } = this.record ?? {};
+    return isBucket(dueMs) ? (this.summary?.enteredAt ?? dueMs) : dueMs;
   }
 
   get isPaused(): boolean {

@@ -14,6 +14,8 @@ import type { Summary } from '../../messages/summary.ts';
 import { SUMMARY } from '../../messages/summary.ts';
 import type { ShardJournal } from './reads.ts';
 
+export type DueActor = Required<DuePosition> & { readonly claimsNote?: string };
+
 /** Reads actors from the journal of a shard. */
 export class ActorRecords {
   readonly #journal: JournalView;
@@ -65,7 +67,7 @@ export class ActorRecords {
    * Yields the actors that have a due time, earliest first. Reflects at least the state at the last
    * {@link settle}.
    */
-  *due(from: DuePosition): IterableIterator<Required<DuePosition> & { readonly claimsNote?: string }> {
+  *due(from: DuePosition): IterableIterator<DueActor> {
     for (const [key, claimsNote] of this.#settled.range([TABLES.due], dueKey(from)))
       yield claimsNote.byteLength === 0
         ? readDueKey(key)

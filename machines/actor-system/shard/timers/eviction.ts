@@ -166,7 +166,7 @@ export class Eviction {
       if (limiter.park(actor, (key) => wakeUps.noteInterrupted(key))) continue;
       // Waking an unreadable actor would be futile. Its due time stays in the journal for the next run.
       if (actor.record?.dueMs !== undefined && actor.state !== 'unreadable')
-        wakeUps.noteEvicted(actor.record.dueMs);
+        wakeUps.noteEvicted(actor.key, actor.record.dueMs);
     }
   }
 

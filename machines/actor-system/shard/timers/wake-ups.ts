@@ -1,6 +1,7 @@
 import type { Cancel } from '../../../../actors/core/world.ts';
 import { Queue } from '../../../shared/queue.ts';
 import type { DuePosition } from '../../data/actor-record.ts';
+import { BUCKETS, isBucket } from '../../data/queues/queue-buckets.ts';
 import { type ActorKey, uniqueName } from '../../messages/addresses.ts';
 import type { Loads } from '../activations/loads.ts';
 import type { ShardClock } from '../clock.ts';
@@ -19,7 +20,7 @@ const PER_TURN_FACTOR = 4;
 /** The attempts of other semaphores wait behind the loads from load groups, so only this many are in flight. */
 const GROUP_LOADS_MAX = 16;
 
-/** A backlog of more mailboxes than this waits while actors that cannot be evicted fill the memory. */
+/** A machine with more mailboxes than this waits while actors that cannot be evicted fill the memory. */
 const BACKLOG_MIN = 16;
 /** How often such a backlog looks for actors to evict, and after how long without room it doubles its limit. */
 const BACKLOG = { checkMs: 100, stallMs: 10_000 };
@@ -54,10 +55,10 @@ export class WakeUps {
   #postponedCount = 0;
   /** The actors to wake once the journal has loaded their records, by unique name. */
   readonly #unread = new Map<string, ActorKey>();
-  /** The unique names of the unloaded mailboxes that go before the others. */
-  readonly #preferred = new Set<string>();
   /** No evicted actor is due before this position. */
   #from: DuePosition = { dueMs: 0 };
+  /** False if this run has begun in the first second of 1970, as in a simulation. Its timers may then look like buckets. */
+  readonly #skipsBuckets: boolean;
   #isDue = true;
   #isMailFirst = false;
   /** The number of actors in memory beyond which a backlog of mail waits, and since when it has been waiting. */
@@ -70,9 +71,14 @@ export class WakeUps {
   constructor(options: WakeUpsOptions) {
     this.#options = options;
     this.#backlogLimit = options.inMemoryMax;
+    this.#skipsBuckets = options.clock.timeMs() >= BUCKETS.end;
   }
 
-  noteEvicted(dueMs: number): void {
+  noteEvicted(key: ActorKey, dueMs: number): void {
+    if (this.#skips(dueMs)) {
+      this.noteInterrupted(key);
+      return;
+    }
     if (dueMs <= this.#from.dueMs) this.#from = { dueMs };
     this.#setAlarm(dueMs);
   }
@@ -86,9 +92,13 @@ export class WakeUps {
       );
   }
 
-  /** Moves an unloaded mailbox to the front of the backlog. */
-  prefer(key: ActorKey): void {
-    this.#preferred.add(uniqueName(key));
+  /**
+   * Returns whether a machine has enough mail waiting to keep the executors busy. Mail that waits for memory does not count,
+   * because the actors in memory may need further mail to finish.
+   */
+  isBusyWith(machine: string): boolean {
+    const { directory, loads } = this.#options;
+    return this.#stalledMs === undefined && directory.unloaded.countOf(machine) >= loads.pace();
   }
 
   /**
@@ -97,7 +107,7 @@ export class WakeUps {
    */
   wake(): void {
     const { directory, runner, loads, reads, clock } = this.#options;
-    if (directory.unloaded.size === 0) this.#stalledMs = undefined;
+    if (directory.unloaded.size <= BACKLOG_MIN) this.#stalledMs = undefined;
     const hasQueued =
       this.#interrupted.length + this.#loadGroups.size + this.#postponedCount + this.#unread.size > 0;
     if (loads.isFull || directory.isFull || reads.isLoading) return;
@@ -130,31 +140,22 @@ export class WakeUps {
       this.#unread.delete(name);
       yield key;
     }
-    for (const key of this.#withMail()) {
-      if (!this.#hasRoomForMail()) break;
-      yield key;
-    }
-    if (this.#isMailFirst) yield* this.#withTimers();
-  }
-
-  *#withMail(): IterableIterator<ActorKey> {
     const { unloaded } = this.#options.directory;
-    for (const name of this.#preferred)
-      if (unloaded.has(name)) yield unloaded.get(name)!.key;
-      else this.#preferred.delete(name);
-    for (const { key } of unloaded.values()) yield key;
+    for (const { key } of unloaded.inTurn((count) => count <= BACKLOG_MIN || this.#hasRoomForBacklog()))
+      yield key;
+    if (this.#isMailFirst) yield* this.#withTimers();
   }
 
   /**
    * Actors with running promises usually become idle soon, so a backlog waits for them. But they may also run forever,
    * or wait for an actor in the backlog.
    */
-  #hasRoomForMail(): boolean {
+  #hasRoomForBacklog(): boolean {
     const { directory, clock, inMemoryMax } = this.#options;
     if (directory.size < inMemoryMax) this.#backlogLimit = inMemoryMax;
     if (clock.now() - (this.#stalledMs ?? clock.now()) >= BACKLOG.stallMs)
       this.#backlogLimit = 2 * directory.size;
-    if (directory.size <= this.#backlogLimit || directory.unloaded.size <= BACKLOG_MIN) {
+    if (directory.size <= this.#backlogLimit) {
       this.#stalledMs = undefined;
       return true;
     }
@@ -227,6 +228,13 @@ export class WakeUps {
         return;
       }
       const { dueMs, key, claimsNote: loadGroup } = due;
+      if (this.#skips(dueMs)) {
+        // The limiter reads the waiting jobs, so that no timer waits behind them.
+        limiter.requireStoredWaiters();
+        this.#from = { dueMs: BUCKETS.end };
+        clock.requestTurn();
+        return;
+      }
       this.#from = due;
       if (dueMs > nowMs) {
         this.#isDue = false;
@@ -238,6 +246,11 @@ export class WakeUps {
       yield loadGroup === undefined ? key : undefined;
     }
     this.#isDue = false;
+  }
+
+  /** Returns whether the search for due actors leaves out the actors with a due time. */
+  #skips(dueMs: number): boolean {
+    return this.#skipsBuckets && isBucket(dueMs);
   }
 
   #setAlarm(dueMs: number): void {

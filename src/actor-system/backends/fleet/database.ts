@@ -133,8 +133,23 @@ export interface ExchangeRequest {
   readonly member: string;
   /** The parcel for each receiving member. */
   readonly parcels: ReadonlyMap<string, Uint8Array>;
-  /** The shards whose oldest inbox rows to return. */
-  readonly inboxes: readonly number[];
+  readonly inboxes: readonly InboxRequest[];
+}
+
+/**
+ * Asks for the oldest rows of each machine in the inbox of a shard. While that inbox has a row that does not name its machine,
+ * and so may belong to any actor, the result has the oldest rows of all machines together instead.
+ */
+export interface InboxRequest {
+  readonly shard: number;
+  /** The number of rows for each machine, and for each of `actors`. */
+  readonly countMax: number;
+  /** The machines whose rows are not wanted. */
+  readonly skipped: readonly string[];
+  /** The actors whose oldest rows are wanted in any case. */
+  readonly actors: readonly ActorKey[];
+  /** Whether the read must get a place. That writes to the database. */
+  readonly needsPlace: boolean;
 }
 
 /** An operation that the application has written in one of its own transactions. */
@@ -143,10 +158,15 @@ export type InboxRow = {
   readonly shard: number;
   /** When the row was written, by the database's clock. Unknown before revision 1 of the schema. */
   readonly writtenMs?: number | null;
+  /** The same, but higher than all earlier places even if that clock was set back. Unknown before revision 5. */
+  readonly placeMs?: number | null;
 } & (
   | {
       readonly kind: 'packed';
       readonly operation: Uint8Array;
+      /** These repeat what the operation says. Release 0.4.0 omits them, and not every database can encode all names. */
+      readonly machine?: string | null;
+      readonly actor?: string | null;
       /** Why the operation cannot be decrypted. */
       readonly problem?: string | undefined;
     }
@@ -160,16 +180,32 @@ export type InboxRow = {
     }
 );
 
+/** The rows of a machine that a read has left behind. */
+export interface UnreadRows {
+  /** Null if they may belong to any machine. */
+  readonly machine: string | null;
+  /** None of them has a lower id, or an earlier place. */
+  readonly id: number;
+  readonly placeMs: number;
+}
+
+/** What one snapshot of a shard's inbox has for an {@link InboxRequest}. */
 export interface InboxPage {
-  /** The oldest rows of a shard, in the order of their ids. */
+  /** In the order of their ids. For each actor, these are its oldest rows. */
   readonly rows: readonly InboxRow[];
-  /** Whether further rows may be waiting. */
-  readonly hasMore: boolean;
-  /** If so, none of the rows that were committed before the read has a higher id. */
+  readonly unread: readonly UnreadRows[];
+  /** For some of the requested actors: the index in the request, and the lowest id that is left, if any. */
+  readonly actors: readonly { readonly index: number; readonly id: number | null }[];
+  /** None of the rows that were committed before the read has a higher id. */
   readonly lastId?: number | undefined;
   /** The time of the read, by the database's clock. It may be unknown before revision 3 of the schema. */
   readonly readMs?: number | undefined;
+  /** The place of the read among the rows, if it was requested. The next {@link READ_PLACES} microseconds belong to it. */
+  readonly placeMs?: number | undefined;
 }
+
+/** The number of starts that can follow one read, and still precede all later rows while the clock is behind the places. */
+export const READ_PLACES = 100;
 
 export interface Exchanged {
   /** Some of the parcels for the member, oldest first. They are returned at most once. */

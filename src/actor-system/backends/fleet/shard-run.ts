@@ -80,7 +80,15 @@ export class ShardRun {
     this.channel = channel;
     this.lending = lending;
     this.locks = probation.locks;
-    this.inbox = new ShardInbox(this.shard, options.services.timeMs, readInbox, convertRows);
+    this.inbox = new ShardInbox({
+      shard: this.shard,
+      clock: options.services.clock,
+      timeMs: options.services.timeMs,
+      countShardsHere,
+      requestRead: readInbox,
+      leavesToSuccessor,
+      convertRows,
+    });
     const noteDetached = (thread: number, number: number): void => {
       if (!this.detached.has(thread)) this.detached.set(thread, []);
       this.detached.get(thread)!.push(number);

@@ -45,6 +45,18 @@ function valueText(limit: QueueLimits['concurrencyMax' | 'rate']): string {
 export const INCOMPLETE_TEXT =
   'This is incomplete: some jobs that were accepted have not reached their steps yet.';
 
+/** Shows the number of waiting jobs, without making an incomplete description look like an empty queue. */
+export function waitingText({
+  waiting,
+  isIncomplete,
+}: {
+  waiting: number;
+  isIncomplete?: true | undefined;
+}): string {
+  if (!isIncomplete) return waiting.toLocaleString();
+  return waiting === 0 ? '?' : `${waiting.toLocaleString()}+`;
+}
+
 export function blockedText(queue: string, { count, message }: NonNullable<JsonQueue['blocked']>): string {
   return `${count} ${count === 1 ? 'job' : 'jobs'} in the queue '${queue}' cannot start. ${message}`;
 }

@@ -10,7 +10,7 @@ describe('the loads of a shard', () => {
       () => 8,
     );
     const load = (byteLength: number): void =>
-      loads.add({ mailbox: [], record: { snapshot: { byteLength } } } as never, false);
+      loads.add({ key: ['job', 'a'], mailbox: [], record: { snapshot: { byteLength } } } as never, false);
     load(10 * 1024 * 1024);
     expect(loads.isOverfull).to.equal(false);
     shardsHere = 4;

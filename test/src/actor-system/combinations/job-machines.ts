@@ -63,6 +63,11 @@ export const booking = fromJob(
   { queue: 'line', key: 'key' },
 );
 
+export const alarm = fromSteps(async ({ self, step, sleep }: Steps) => {
+  await sleep('wait', ENTRY_MS);
+  await step('ring', () => void Ledger.current.jobSteps.add(self.id));
+});
+
 export const offer = fromSteps(({ input, self, step, sleep }: Steps<number>) => {
   const send = () => Ledger.current.check(false, 'a deadline precedes a later permit', self.id);
   return Promise.race([step('send', send, { queue: 'line' }), sleep('deadline', input)]);

@@ -19,6 +19,12 @@ export function idsFor(machine: string, count: number): string[] {
 /** More than a full shard starts together. */
 const MAIL_IDS = idsFor('mail', 40);
 const LATER_IDS = [...idsFor('mail', 80).slice(MAIL_IDS.length), ...idsFor('letter', 1)];
+/** Repeated starts, which only fill the inbox. */
+const UNREAD_MAILS = MAIL_IDS.map((id) => ({ id }));
+const BOOKING_ID = idsFor('booking', 1)[0]!;
+const ALARM_ID = idsFor('alarm', 1)[0]!;
+/** Less than the time for which a backlog waits for memory. */
+const OVERTAKING_MS_MAX = 5000;
 const LAST_MAILS = [...'abcd'].map((id) => ({ id }));
 /** More steps than are stored with a due time. */
 const WIDE_STEPS = 18;
@@ -104,6 +110,7 @@ export class Jobs {
       await this.#deployment.recovered();
       await pause(ledger.clock, POLL_MS);
       await this.#findBacklog();
+      await this.#overtakeBacklog();
     }
     await this.#enqueue('mail', LAST_MAILS);
     const { cancelled } = await this.#system.cancel(filter, WAIT);
@@ -141,6 +148,21 @@ export class Jobs {
     ledger.check(isComplete, 'an accepted job can be found', `${total} counted, ${ids.length} listed`);
     if (listed.some(({ value }) => value === undefined))
       ledger.check(isIncomplete, 'a queue admits that it is incomplete', total);
+  }
+
+  /** Uses a call, a timer and a second queue, while the backlog cannot finish. All of these are in the shard of the backlog. */
+  async #overtakeBacklog(): Promise<void> {
+    const ledger = this.#ledger;
+    const startMs = ledger.clock.now();
+    await this.#enqueue('mail', UNREAD_MAILS);
+    await this.#enqueue('booking', [{ id: BOOKING_ID }]);
+    await this.#system.start('alarm', { ...WAIT, id: ALARM_ID });
+    await this.#until('the work beside a backlog', async () =>
+      [BOOKING_ID, ALARM_ID].every((id) => ledger.jobSteps.has(id)),
+    );
+    const waitedMs = ledger.clock.now() - startMs;
+    ledger.check(waitedMs < OVERTAKING_MS_MAX, 'a backlog delays only itself', waitedMs);
+    ledger.tally.add('other work beside a backlog');
   }
 
   async #serveLine({ kind, whileWaiting, whileServed, isHasty }: JobScript): Promise<void> {

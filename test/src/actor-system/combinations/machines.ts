@@ -268,7 +268,7 @@ const QUEUES = {
 export const queues = query.get('isMisdeclared') === 'true' ? { work: { concurrencyMax: '1' } } : QUEUES;
 
 export const { plainLeft, plainRight, keyedLeft, keyedRight } = twinsOf(RELEASE);
-export { booking, campaign, echo, entry, letter, mail, occurrence, offer } from './job-machines.ts';
+export { alarm, booking, campaign, echo, entry, letter, mail, occurrence, offer } from './job-machines.ts';
 
 export { throttled } from './resident-machines.ts';
 

@@ -18,6 +18,7 @@ const SITUATIONS = [
   'a deadline before a permit',
   'a result before its deadline',
   'a backlog larger than memory',
+  'other work beside a backlog',
   'jobs that are halted before their start',
   'a line with one key',
   'a line with a key for each job',

@@ -6,7 +6,8 @@ import {
 } from '../../../../src/actor-system/client/transaction-order.ts';
 import fc from '../../../fast-check.ts';
 
-const operation = (kind: string, id: string) => ({ kind, machine: 'order', id }) as Operation;
+const operation = (kind: string, id: string) =>
+  ({ kind, machine: id === 'c' ? 'cart' : 'order', id }) as Operation;
 
 describe('TransactionOrder', () => {
   it('lets no call overtake a committed row, however long the inbox stays unread', () => {
@@ -25,11 +26,13 @@ describe('TransactionOrder', () => {
           if (openMs !== null) {
             order.noteWritten(operation('post', id), nowMs);
             unread.push({ id, committedMs: nowMs + openMs });
-          } else if (order.noteSending(operation('send', id), nowMs)) {
-            unread = unread.filter(({ committedMs }) => committedMs > nowMs);
-          } else {
-            expect(unread.filter((row) => row.id === id && row.committedMs <= nowMs)).to.deep.equal([]);
+            continue;
           }
+          const machines = order.noteSending(operation('send', id), nowMs);
+          const isAwaited = (other: string) =>
+            machines && (other === id || machines.includes(operation('post', other).machine));
+          unread = unread.filter((row) => row.committedMs > nowMs || !isAwaited(row.id));
+          expect(unread.filter((row) => row.id === id && row.committedMs <= nowMs)).to.deep.equal([]);
         }
       }),
     );
@@ -39,11 +42,11 @@ describe('TransactionOrder', () => {
     const order = new TransactionOrder();
     order.noteWritten(operation('post', 'a'), 0);
     order.noteWritten(operation('start', 'b'), 0);
-    expect(order.noteSending(operation('read', 'a'), 0)).to.equal(false);
-    expect(order.noteSending(operation('send', 'b'), 0)).to.equal(false);
+    expect(order.noteSending(operation('read', 'a'), 0)).to.equal(undefined);
+    expect(order.noteSending(operation('send', 'b'), 0)).to.equal(undefined);
     const waits = [1, 2, 2].map((period) =>
       order.noteSending(operation('send', 'a'), period * TRANSACTION_MS_MAX),
     );
-    expect(waits).to.deep.equal([true, true, false]);
+    expect(waits).to.deep.equal([[], ['order'], undefined]);
   });
 });

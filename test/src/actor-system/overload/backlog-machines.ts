@@ -1,5 +1,5 @@
 import { assign, createMachine } from 'xstate';
-import { fromSteps, type Steps } from '../../../../machines/actor-system/index.ts';
+import { fromJob, fromSteps, type Steps } from '../../../../machines/actor-system/index.ts';
 
 const RELEASE = new URL(import.meta.url).searchParams.get('release');
 export const DUE_MS = 30_000;
@@ -15,7 +15,14 @@ export const tally = createMachine({
   on: { add: { actions: assign({ count: ({ context }) => context.count + 1 }) } },
 });
 
-export const queues = { single: { concurrencyMax: 1 } };
+export const queues = {
+  single: { concurrencyMax: 1 },
+  bulk: { concurrencyMax: 5 },
+  urgent: { concurrencyMax: 1 },
+};
+
+export const bulkJob = fromJob(() => {}, { queue: 'bulk' });
+export const urgentJob = fromJob(() => 'done', { queue: 'urgent' });
 
 /** The job with the input 0 keeps its permit. */
 export const queued = fromSteps(({ input, step }: Steps<number>) =>

@@ -106,8 +106,8 @@ describe('a shard on the simulated PostgreSQL', () => {
       // The simulated server would return too few rows at a time to crowd the shard.
       const { readInbox } = Tables.prototype;
       using _pages = patch(Tables.prototype, {
-        readInbox(this: Tables, shard) {
-          return readInbox.call(this, shard, jobs.length);
+        readInbox(this: Tables, request) {
+          return readInbox.call(this, { ...request, countMax: jobs.length });
         },
       });
       let peak = 0;

@@ -12,8 +12,8 @@ describe('the PostgreSQL schema', () => {
     const hash = createHash('sha256').update(sql.replaceAll(/\s+/g, ' ')).digest('hex').slice(0, 16);
     expect({ version: SCHEMA_VERSION, revision: SCHEMA_REVISION, hash }).to.deep.equal({
       version: 15,
-      revision: 4,
-      hash: '977ba8624ebd03d3',
+      revision: 5,
+      hash: '6646602b4bbcf9c6',
     });
   });
 });

@@ -485,7 +485,11 @@ describe("operations in the application's transactions", () => {
     });
     using _closing = { [Symbol.dispose]: () => database.close() };
     const kinds = async (): Promise<string[]> => {
-      const request = { member: 'late', parcels: new Map(), inboxes: [0] };
+      const request = {
+        member: 'late',
+        parcels: new Map(),
+        inboxes: [{ shard: 0, countMax: 16, skipped: [], actors: [], needsPlace: false }],
+      };
       const result = await new Promise((resolve) => database.exchange(request, resolve));
       return (result as Exchanged).inboxes.flatMap(({ rows }) => rows.map(({ kind }) => kind));
     };

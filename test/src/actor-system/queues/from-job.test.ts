@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { createActor, createMachine, toPromise } from 'xstate';
 import { DataCodec } from '../../../../machines/actor-system/data/codec/data-codec.ts';
+import { isBucket } from '../../../../machines/actor-system/data/queues/queue-buckets.ts';
 import { Activation } from '../../../../machines/actor-system/executor/activation/activation.ts';
 import { fromJob, fromSteps, type Job, type Steps } from '../../../../machines/actor-system/index.ts';
 import { Limiter } from '../../../../machines/actor-system/shard/limiter/limiter.ts';
@@ -267,7 +268,9 @@ describe('a waiting job', () => {
         const { record, summary, claimsNote } = managed;
         const saved: Any = new DataCodec(codecs as never).unpack(record.snapshot.bytes);
         saved.snapshot.signature = undefined;
-        stored.push({ ...record, snapshot: saved, summary, claimsNote });
+        // Only a job has the bucket of its queue as its due time.
+        expect(isBucket(record.dueMs)).to.equal(define === fromJob);
+        stored.push({ ...record, dueMs: managed.dueMs, snapshot: saved, summary, claimsNote });
       }
       expect(stored[0]).to.deep.equal(stored[1]);
     });

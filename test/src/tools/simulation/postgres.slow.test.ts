@@ -28,7 +28,7 @@ const SITUATIONS = [
     'lostCommits',
     'abandonedCommits',
   ],
-  ...['committedTransactions', 'abortedTransactions', 'overtakingTransactions'],
+  ...['committedTransactions', 'abortedTransactions', 'overtakingTransactions', 'overtakenBacklogs'],
 ];
 const NO_FAULTS = Object.fromEntries(FAULT_NAMES.map((name) => [name, 0]));
 const NO_WORKLOADS = Object.fromEntries(actors.workloads!.map((name) => [name, false]));

@@ -67,8 +67,8 @@ describe('the simulation of queues', () => {
     const { scan } = waiters;
     const plant = () =>
       patch(waiters, {
-        scan(this: StoredWaiters) {
-          return scan.call(this, () => {});
+        scan(this: StoredWaiters, _found, wake) {
+          return scan.call(this, () => {}, wake);
         },
       });
     await firstViolation(

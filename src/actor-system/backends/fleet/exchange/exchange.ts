@@ -127,11 +127,11 @@ export class Exchange {
     for (const [receiver, items] of this.#outgoing) parcels.set(receiver, pack(PARCEL.encode(items)));
     if (parcels.size > 0) this.#activeMs = clock.now();
     this.dropOutgoing();
-    const request = { member, parcels, inboxes: reads.map(({ shard }) => shard) };
+    const request = { member, parcels, inboxes: reads.map(({ request }) => request) };
     // The lost parcels may have had this item. A next request that asks for less would also hide a lasting error.
     const failed = (): void => {
       for (const receiver of parcels.keys()) this.send(receiver, { kind: 'changed' });
-      for (const { shard } of reads) this.#wanted.add(shard);
+      for (const { shard } of request.inboxes) this.#wanted.add(shard);
       if (reads.length > 0) this.#readsMax = Math.ceil(reads.length / 4);
     };
     database.exchange(
@@ -144,7 +144,7 @@ export class Exchange {
     const reads = this.#options.beginInboxReads(this.#inboxes.isDue ? undefined : this.#wanted);
     this.#wanted.clear();
     if (this.#inboxes.isDue) this.#inboxes.clearFor(INBOX_MS);
-    for (const { shard } of reads.slice(this.#readsMax)) this.#wanted.add(shard);
+    for (const { request } of reads.slice(this.#readsMax)) this.#wanted.add(request.shard);
     return reads.slice(0, this.#readsMax);
   }
 

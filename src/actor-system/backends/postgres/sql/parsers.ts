@@ -9,13 +9,14 @@ function parseBytea(text: string): Buffer {
   return Buffer.from(unescaped, 'latin1');
 }
 
-/** By type id: `boolean`, `bytea`, `integer`, `float8` and `integer[]`. */
+/** By type id: `boolean`, `bytea`, `integer`, `float8`, `integer[]` and `numeric`. */
 const PARSERS: Readonly<Record<number, Parser>> = {
   16: (text) => text === 't',
   17: parseBytea,
   23: Number,
   701: Number,
   1007: (text) => JSON.parse(`[${text.slice(1, -1)}]`),
+  1700: Number,
 };
 
 /** The `types` option of `pg`. Its default parsers are global, so the application may have replaced them. */

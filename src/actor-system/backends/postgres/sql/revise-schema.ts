@@ -7,6 +7,7 @@ const RISKS = [
   [1, 'a timer can overtake an event that a transaction has committed before it was due'],
   [3, 'jobs that are started milliseconds apart can swap'],
   [4, 'a stalled client of an old release can return'],
+  [5, 'a large enqueue delays other calls and queues'],
 ] as const;
 
 /**

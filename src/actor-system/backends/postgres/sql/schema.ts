@@ -2,6 +2,7 @@ import { OLDEST_PEER, STORED_LEVEL } from '../../../../../machines/actor-system/
 import { actorRoutines, actorTables, writeActors } from '../actor-table/schema.ts';
 import { keyRoutines, keyTables } from '../encryption/schema.ts';
 import { OLD_RELEASE_CAUSE, OLD_RELEASE_REMEDY } from '../errors.ts';
+import { inboxAdditions, readEmptyInboxesSql, readInboxesSql } from './read-inboxes.ts';
 
 /*
  * The tables and routines of the schema. They are stored data: a change needs a new version or a new revision.
@@ -14,7 +15,8 @@ import { OLD_RELEASE_CAUSE, OLD_RELEASE_REMEDY } from '../errors.ts';
  * role may not own the schema. Revision 1 adds the time of each inbox row, makes `write` check its deletions, and makes
  * `renew` check the version. Revision 2 adds the version of Synod to the view of processes. Revision 3 makes `exchange`
  * return its time even if the inboxes are empty. Revision 4 makes `renew` check the version for clients too, and drops
- * the branches for releases that can no longer join.
+ * the branches for releases that can no longer join. Revision 5 lets `exchange` read the machines of an inbox in turn, and
+ * gives each row a place that never decreases.
  *
  * A version above 4 has the tables of version 4, and is the feature level that the data needs. A future incompatible schema
  * must therefore also take its version from the feature levels.
@@ -25,7 +27,7 @@ import { OLD_RELEASE_CAUSE, OLD_RELEASE_REMEDY } from '../errors.ts';
  */
 
 export const SCHEMA_VERSION: number = STORED_LEVEL;
-export const SCHEMA_REVISION = 4;
+export const SCHEMA_REVISION = 5;
 /** The last version that has added tables. */
 export const TABLES_VERSION = 4;
 
@@ -37,9 +39,8 @@ const REVISION_LOCK_TIMEOUT = '500ms';
 
 /** The size limit of the JSON that `send` and `start` accept. Its packed form then fits into a record. */
 const JSON_BYTES_MAX = 4 * 1024 * 1024;
-/** The most that one exchange returns: parcels, and rows of each inbox. The first may exceed the size. */
+/** The most parcels that one exchange returns. The first may exceed the size. */
 const PARCELS = { countMax: 64, bytesMax: 16 * 1024 * 1024 };
-export const INBOX = { countMax: 256, bytesMax: 1024 * 1024 };
 
 /**
  * A request that waits for a lock gives up, because its sender would repeat it on a new connection, and the waiting
@@ -77,14 +78,6 @@ export function oldMembersSql(s: string, hasDetails: boolean): string {
   return `SELECT id, expires_at, CASE WHEN release IS NULL THEN 'the client ' ELSE 'the worker ' END
     || coalesce(${hasDetails ? described : 'NULL'}, 'with the id ' || id) AS name
   FROM ${s}.members m WHERE expires_at > clock_timestamp() AND ${levelSql('release', 'id')} < ${OLDEST_PEER.level}`;
-}
-
-/** Returns the inbox as a subquery. Before revision 1, the name `written_at` refers to the outer column. */
-export function inboxRows(s: string): string {
-  return `(SELECT i.* FROM (SELECT NULL::timestamptz AS written_at) missing, LATERAL (
-            SELECT shard, id, operation, kind, machine, actor, json_text,
-              CASE WHEN isfinite(written_at) THEN extract(epoch FROM written_at)::float8 * 1000 END AS written_ms
-            FROM ${s}.inbox) i) inbox`;
 }
 
 /** Returns the SQL that creates the schema. Run it in one transaction. */
@@ -176,6 +169,7 @@ ALTER TABLE ${s}.inbox ADD COLUMN IF NOT EXISTS written_at timestamptz;
 ALTER TABLE ${s}.inbox ALTER COLUMN written_at SET DEFAULT clock_timestamp();
 ALTER TABLE ${s}.member_details ADD COLUMN IF NOT EXISTS version text;
 ${processesView(s)}
+${inboxAdditions(s)}
 COMMENT ON TABLE ${s}.settings IS 'revision ${SCHEMA_REVISION}';
 `;
 }
@@ -544,13 +538,16 @@ BEGIN
   COMMIT;
 END $$;
 
--- Each received parcel is preceded by its length. The notification only wakes a receiver.
+-- Each received parcel is preceded by its length. The notification only wakes a receiver. The argument inbox_rows may hold
+-- the requests for the inboxes as JSON.
 CREATE OR REPLACE PROCEDURE ${s}.exchange(
   member_id text, receivers text[], payloads bytea[], inbox_shards integer[],
   INOUT received bytea, INOUT has_more boolean, INOUT inbox_rows text
 ) LANGUAGE plpgsql AS $$
 DECLARE
   read_at timestamptz := clock_timestamp();
+  requests jsonb := CASE WHEN left(inbox_rows, 1) = '{' THEN inbox_rows END;
+  read_place bigint;
 BEGIN
   inbox_rows := NULL;
   ${begin(s, false)}
@@ -576,28 +573,18 @@ BEGIN
   INTO received, has_more FROM taken;
 
   IF cardinality(inbox_shards) > 0 THEN
-    SELECT coalesce(json_agg(i ORDER BY id), '[]') INTO inbox_rows FROM (
-      SELECT id, shard, size, encode(operation, 'base64') AS operation, machine, actor, json_text AS "json",
-        written_ms AS "writtenMs", extract(epoch FROM read_at) * 1000 AS "readMs", CASE
-        WHEN operation IS NOT NULL THEN 'packed'
-        WHEN kind = 'start' AND NOT EXISTS (
-          SELECT FROM ${s}.members m JOIN ${s}.releases r ON r.id = m.release WHERE machine = ANY (r.machines)
-        ) THEN 'unknown'
-        ELSE kind
-      END AS kind
-      FROM (
-        SELECT *, sum(size) OVER earlier - size AS size_before
-        FROM unnest(inbox_shards) wanted, LATERAL (
-          SELECT *, coalesce(length(operation), octet_length(json_text), 0) AS size
-          FROM ${inboxRows(s)} WHERE shard = wanted ORDER BY id LIMIT ${INBOX.countMax}
-        ) i
-        WINDOW earlier AS (PARTITION BY shard ORDER BY id)
-      ) i
-      WHERE size_before < ${INBOX.bytesMax}
-    ) i
-    -- Once the member's lease has been removed, even its own machines would look unknown.
-    HAVING EXISTS (SELECT FROM ${s}.members WHERE id = member_id);
-    inbox_rows := '{"readMs":' || extract(epoch FROM read_at) * 1000 || ',"rows":' || inbox_rows || '}';
+    IF (requests -> 'needsPlace')::boolean THEN read_place := ${s}.next_place(true); END IF;
+    -- The inboxes are usually empty, and the first query is slow to start even then.
+    IF EXISTS (
+      SELECT FROM unnest(inbox_shards) wanted, LATERAL (SELECT FROM ${s}.inbox WHERE shard = wanted ORDER BY id LIMIT 1) i
+    ) THEN
+      ${readInboxesSql(s)}
+      -- Once the member's lease has been removed, even its own machines would look unknown.
+      INTO inbox_rows WHERE EXISTS (SELECT FROM ${s}.members WHERE id = member_id);
+    ELSE
+      ${readEmptyInboxesSql()}
+      INTO inbox_rows WHERE EXISTS (SELECT FROM ${s}.members WHERE id = member_id);
+    END IF;
   END IF;
   COMMIT;
 END $$;

@@ -9,7 +9,7 @@ import {
   type Exchanged,
   type ExchangeRequest,
   type InboxPage,
-  type InboxRow,
+  type InboxRequest,
   type Loaded,
   type LoadedRecord,
   type Renewal,
@@ -27,9 +27,11 @@ import type { PostgresSettings } from '../options.ts';
 import { byteaArray } from './bytea-array.ts';
 import type { Connection } from './connection.ts';
 import { connectionFor } from './connections.ts';
+import { encodeRequests, pageOf, parseRead } from './inbox-pages.ts';
 import { namesOf, readOldMembers } from './old-members.ts';
+import { INBOX, millisecondsOf } from './read-inboxes.ts';
 import { reviseSchema } from './revise-schema.ts';
-import { INBOX, quoted } from './schema.ts';
+import { quoted } from './schema.ts';
 import { decodable, ENCODING_ERRORS, findUndecodable, IS_UNDECODABLE } from './undecodable-rows.ts';
 
 const LIMIT_MAX = 2 ** 31 - 1;
@@ -38,13 +40,7 @@ const READS_PER_SWEEP = 25;
 /** The pause between attempts to add a missing revision. It grows, because each attempt may delay the inbox's users. */
 const REVISION_PAUSE = { msMin: 2000, msMax: 600_000 };
 const SAFE_IDS = `${Number.MIN_SAFE_INTEGER} AND ${Number.MAX_SAFE_INTEGER}`;
-const READ_CLOCK = 'SELECT (extract(epoch FROM clock_timestamp()) * 1000)::float8 AS ms';
-
-type SizedRow = InboxRow & { readonly size: number };
-
-interface RowsOfInboxes extends Pick<InboxPage, 'readMs'> {
-  readonly rows: readonly SizedRow[];
-}
+const READ_CLOCK = `SELECT ${millisecondsOf('clock_timestamp()')} AS ms`;
 
 /** Calls the routines of `schema.ts` on three connections, so that neither commits nor parcels delay a renewal. */
 export class SqlDatabase implements Database {
@@ -195,32 +191,33 @@ export class SqlDatabase implements Database {
     settle(probed, () => null, respond);
   }
 
-  exchange({ member, parcels, inboxes }: ExchangeRequest, respond: Respond<Exchanged>): void {
+  exchange({ member, parcels, inboxes: requests }: ExchangeRequest, respond: Respond<Exchanged>): void {
     type Row = {
       readonly received: Buffer | null;
       readonly has_more: boolean;
       readonly inbox_rows: string | null;
     };
-    const values = [
-      member,
-      [...parcels.keys()],
-      byteaArray([...parcels.values()]),
-      inboxes,
-      null,
-      null,
-      // Before revision 4, the procedure needs this flag. Version 1 of the schema returns it if no inbox is read.
-      inboxes.length === 0 ? null : 'knows times',
-    ];
+    const inboxes = requests.map(({ shard }) => shard);
     const exchange = async (): Promise<Exchanged> => {
       if (inboxes.length > 0 && realClock.now() >= this.#revision.dueMs) await this.#checkRevision();
       if (inboxes.includes(0) && ++this.#reads % READS_PER_SWEEP === 0)
         await this.#repairInbox('shard = 0, id = DEFAULT', `shard < 0`, `shard >= ${this.#shards}`);
       if (this.#hasUndecodableRows && inboxes.length > 0) await this.#escapeUndecodable(inboxes);
+      const receivers = [...parcels.keys()];
+      const values = [
+        member,
+        receivers,
+        byteaArray([...parcels.values()]),
+        inboxes,
+        null,
+        null,
+        this.#encode(requests),
+      ];
       const [row] = await this.#run<Row>(this.#exchanges, 'CALL', 'exchange', values).catch((error) => {
         this.#hasUndecodableRows ||= ENCODING_ERRORS.includes(error.sqlState);
         throw error;
       });
-      const read = inboxReadOf(row!.inbox_rows);
+      const read = parseRead(row!.inbox_rows);
       // A commit could not name a row whose id JavaScript has rounded.
       const rounded = read?.rows.filter(({ id }) => !Number.isSafeInteger(id)) ?? [];
       const shards = new Set(rounded.map(({ shard }) => shard));
@@ -229,7 +226,7 @@ export class SqlDatabase implements Database {
       return {
         parcels: parcelsIn(row!.received ?? Buffer.of()),
         hasMore: row!.has_more,
-        inboxes: read === null ? [] : await this.#withLastIds(pagesOf(inboxes, read)),
+        inboxes: read === null ? [] : await this.#withLastIds(inboxes.map((shard) => pageOf(shard, read))),
       };
     };
     settle(exchange(), (exchanged) => exchanged, respond);
@@ -252,8 +249,19 @@ export class SqlDatabase implements Database {
     this.#revision = { dueMs: warning ? realClock.now() + pauseMs : Number.POSITIVE_INFINITY, pauseMs };
   }
 
+  #encode(requests: readonly InboxRequest[]): string | null {
+    // Version 1 of the schema returns this argument if no inbox is read, and before revision 4 the procedure needs the flag.
+    if (requests.length === 0) return null;
+    if (this.#revision.dueMs !== Number.POSITIVE_INFINITY) return 'knows times';
+    // Only the oldest rows are escaped.
+    return encodeRequests(requests, this.#hasUndecodableRows);
+  }
+
+  /** Adds what the procedure omits before revision 5. */
   async #withLastIds(pages: readonly InboxPage[]): Promise<readonly InboxPage[]> {
-    const shards = pages.flatMap(({ rows, hasMore }) => (hasMore ? (rows[0]?.shard ?? []) : []));
+    const shards = pages.flatMap(({ rows, unread, lastId }) =>
+      unread.length > 0 && lastId === undefined ? (rows[0]?.shard ?? []) : [],
+    );
     if (shards.length === 0) return pages;
     const found = await this.#exchanges.query<{ shard: number; id: number }>(
       `SELECT ${this.#schema}.configure(false);
@@ -262,7 +270,7 @@ export class SqlDatabase implements Database {
     );
     return pages.map((page) => ({
       ...page,
-      lastId: found.find(({ shard }) => shard === page.rows[0]?.shard)?.id,
+      lastId: page.lastId ?? found.find(({ shard }) => shard === page.rows[0]?.shard)?.id,
     }));
   }
 
@@ -348,24 +356,4 @@ function parcelsIn(received: Buffer): Uint8Array[] {
     parcels.push(new Uint8Array(received.buffer, received.byteOffset + start, offset - start));
   }
   return parcels;
-}
-
-function inboxReadOf(json: string | null): RowsOfInboxes | null {
-  const read = JSON.parse(json ?? 'null');
-  // Before revision 3, only the rows have the time.
-  return Array.isArray(read) ? { rows: read, readMs: read[0]?.readMs } : read;
-}
-
-function pagesOf(shards: readonly number[], { rows: all, readMs }: RowsOfInboxes): InboxPage[] {
-  return shards.map((shard) => {
-    const rows = all.filter((row) => row.shard === shard);
-    const bytes = rows.reduce((sum, { size }) => sum + size, 0);
-    const named = rows.filter(({ id }) => Number.isSafeInteger(id));
-    const hasMore = rows.length === INBOX.countMax || bytes >= INBOX.bytesMax;
-    return { rows: named.map(inboxRowOf), hasMore, readMs };
-  });
-}
-
-function inboxRowOf(row: InboxRow): InboxRow {
-  return row.kind === 'packed' ? { ...row, operation: Buffer.from(String(row.operation), 'base64') } : row;
 }

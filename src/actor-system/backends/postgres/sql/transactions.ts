@@ -13,6 +13,7 @@ import type { PostgresSettings } from '../options.ts';
 import type { Connection } from './connection.ts';
 import { LONG_STATEMENT_MS } from './connections.ts';
 import { explain, hasRemedy, sqlStateOf } from './explain.ts';
+import { encodeLabel, labelSql } from './read-inboxes.ts';
 import { quoted } from './schema.ts';
 
 const INVALID_TEXT_REPRESENTATION = '22P02';
@@ -46,9 +47,11 @@ function statementOf(
   // The key may have been retired while this process was stalled. A retirement waits for the inserts that have passed.
   const guard = keyName === undefined ? '' : `${s}.assert_active('${cipher.keyring.current ?? ''}'),`;
   // A restore may have changed the number of shards since this process has started.
-  const textOf = (offset: string): string => `INSERT INTO ${s}.inbox (shard, operation)
-    SELECT ${offset} + hash::bigint % (SELECT shards FROM ${s}.settings), decode(packed, 'base64')
-    FROM ${guard} unnest(string_to_array($1, ','), string_to_array($2, ',')) WITH ORDINALITY given (hash, packed, number)
+  const textOf = (offset: string): string => `INSERT INTO ${s}.inbox (shard, operation, machine, actor)
+    SELECT ${offset} + hash::bigint % (SELECT shards FROM ${s}.settings), decode(packed, 'base64'),
+      ${labelSql('machine')}, ${labelSql('actor')}
+    FROM ${guard} unnest(${[1, 2, 3, 4].map((number) => `string_to_array($${number}, ',')`)})
+      WITH ORDINALITY given (hash, packed, machine, actor, number)
     ORDER BY number`;
   const packed = operations.map((operation) => {
     const written =
@@ -57,11 +60,11 @@ function statementOf(
         : operation;
     return Buffer.from(cipher.encryptOperation(pack(OPERATION.encode(written)))).toString('base64');
   });
+  const hashes = operations.map((operation) => placeAmong(keyOf(operation), 2 ** 32));
+  const machines = operations.map(({ machine }) => encodeLabel(machine));
+  const ids = operations.map(({ id }) => encodeLabel(id));
   // Every client can pass a string.
-  return {
-    textOf,
-    values: [operations.map((operation) => placeAmong(keyOf(operation), 2 ** 32)).join(), packed.join()],
-  };
+  return { textOf, values: [hashes, packed, machines, ids].map((column) => column.join()) };
 }
 
 /** Returns the function that writes operations through a connection of Synod, as durably as a shard commits. */

@@ -92,10 +92,12 @@ async function* journalOf(
 }
 
 /** Returns the end of a row's key, if it has a time. A direct `INSERT` can give it any. */
-function timeOf({ writtenMs }: InboxRow): number[] {
+function timeOf({ writtenMs, placeMs }: InboxRow): number[] {
   if (!writtenMs) return [];
-  const ms = Math.min(Math.max(writtenMs, 0), Number.MAX_SAFE_INTEGER);
-  return [Math.floor(ms), Math.round((ms % 1) * 1000)];
+  const clamped = (time: number): number => Math.min(Math.max(time, 0), Number.MAX_SAFE_INTEGER);
+  const ms = clamped(writtenMs);
+  const place = placeMs ? [clamped(Math.round(placeMs * 1000))] : [];
+  return [Math.floor(ms), Math.round((ms % 1) * 1000), ...place];
 }
 
 /** A thread's run is 0. With any other, the restored system would compare its whole index with its actors. */

@@ -7,7 +7,7 @@ import { SchemaCipher } from '../encryption/schema-cipher.ts';
 import type { PostgresSettings } from '../options.ts';
 import { pagesOf } from '../sql/maintenance.ts';
 import { findSchema, noSchemaError } from '../sql/open-schema.ts';
-import { inboxRows } from '../sql/schema.ts';
+import { inboxRows } from '../sql/read-inboxes.ts';
 import { decodable, findUndecodable, IS_UNDECODABLE } from '../sql/undecodable-rows.ts';
 import { Transaction, type TransactionLimits } from './transaction.ts';
 
@@ -80,7 +80,7 @@ export class Snapshot implements AsyncDisposable {
   async *inbox(shard: number): AsyncGenerator<InboxRow[]> {
     const { schema } = this.#transaction;
     await this.#transaction.query(findUndecodable(`SELECT * FROM ${schema}.inbox WHERE shard = ${shard}`));
-    const select = `SELECT id AS position, id::float8, shard, operation, written_ms AS "writtenMs",
+    const select = `SELECT id AS position, id::float8, shard, operation, written_ms AS "writtenMs", place_ms AS "placeMs",
         ${decodable('machine')} AS machine, ${decodable('actor')} AS actor, ${decodable('json_text')} AS "json",
         coalesce(length(operation), octet_length(json_text), 0) AS size,
         CASE

@@ -206,11 +206,30 @@ export const POSTGRES_BUGS: readonly PostgresBug[] = [
       return patch(Tables.prototype, {
         readInbox(this: Tables, wanted) {
           const last = cursors.get(this) ?? [];
-          const all = readInbox.call(this, wanted, Number.POSITIVE_INFINITY);
-          const rows = all.filter(({ shard, id }) => id > (last[shard] ?? 0));
+          const page = readInbox.call(this, { ...wanted, countMax: Number.POSITIVE_INFINITY, skipped: [] });
+          const rows = page.rows.filter(({ shard, id }) => id > (last[shard] ?? 0));
           for (const { shard, id } of rows) last[shard] = id;
           cursors.set(this, last);
-          return rows;
+          return { ...page, rows };
+        },
+      });
+    },
+  },
+  {
+    what: 'a shard reads its inbox in order, as release 0.4.0 does',
+    faults: {},
+    invariants: ['A backlog delays only itself'],
+    plant() {
+      const { readInbox } = Tables.prototype;
+      return patch(Tables.prototype, {
+        readInbox(this: Tables, request) {
+          const unlabelled = this.copy();
+          unlabelled.insert([
+            { id: Number.MAX_SAFE_INTEGER, shard: request.shard, kind: 'packed', operation: Uint8Array.of() },
+          ]);
+          const isInOrder =
+            this.inbox.filter(({ shard }) => shard === request.shard).length > request.countMax;
+          return readInbox.call(isInOrder ? unlabelled : this, request);
         },
       });
     },

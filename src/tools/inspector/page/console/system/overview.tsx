@@ -1,5 +1,6 @@
 import type { ComponentChildren } from 'preact';
 import type { LatestActors } from '../../../api/latest.ts';
+import { waitingText } from '../../../api/limits-text.ts';
 import type { ActorGroup, GroupedCounts, JsonQueue, JsonSchedule } from '../../../api/operator.ts';
 import { scheduleProblemOf } from '../../../api/schedule-text.ts';
 import { linkTo } from '../../route.ts';
@@ -69,13 +70,13 @@ export function Overview({
         <MachineLinks class="tiles" names={names} groups={groups} />
       </section>
       <Tiles title="Queues" items={queues.data}>
-        {({ name, waiting, running, isPaused }) => (
+        {({ name, waiting, running, isPaused, isIncomplete }) => (
           <a key={name} href={linkTo({ view: 'queues', queue: name })}>
             <b class="clipped" title={name}>
               {name}
             </b>{' '}
             <span>
-              {waiting.toLocaleString()} waiting, {running.toLocaleString()} running
+              {waitingText({ waiting, isIncomplete })} waiting, {running.toLocaleString()} running
             </span>{' '}
             {isPaused && <Status status="active" isPaused />}
           </a>

@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks';
 import type { JobPhase } from '../../../../../../machines/actor-system/messages/queues.ts';
 import type { QueuedJob } from '../../../../../actor-system/queues/types.ts';
-import { blockedText, INCOMPLETE_TEXT, limitsOfQueue } from '../../../api/limits-text.ts';
+import { blockedText, INCOMPLETE_TEXT, limitsOfQueue, waitingText } from '../../../api/limits-text.ts';
 import type { JsonQueue, QueueAction } from '../../../api/operator.ts';
 import { features } from '../../features.ts';
 import { linkTo, route } from '../../route.ts';
@@ -35,7 +35,7 @@ export function QueueList() {
           empty="There are no queues. Declare them in the export “queues” of the machines module."
         >
           {queues?.map((queue) => {
-            const { name, waiting, running, oldestWaitingSince, isPaused, isInline } = queue;
+            const { name, running, oldestWaitingSince, isPaused, isInline } = queue;
             return (
               <tr key={name} aria-current={queue === chosen}>
                 <td>
@@ -43,7 +43,7 @@ export function QueueList() {
                   {isPaused ? <Status status="active" isPaused /> : null}
                   {queue.blocked ? <span class="status status-error">blocked</span> : null}
                 </td>
-                <td>{waiting.toLocaleString()}</td>
+                <td>{waitingText(queue)}</td>
                 <td>{running.toLocaleString()}</td>
                 <td>
                   <Age at={oldestWaitingSince} />
@@ -151,7 +151,11 @@ function Jobs({ queue, phase, nameOf }: QueueProps & { readonly phase: JobPhase 
         {queue[phase] > JOBS_MAX ? <span class="hint">(the first {JOBS_MAX})</span> : null}
       </h2>
       <Failure failure={failure} />
-      <Table class="jobs" columns={['Job', 'Step', 'Key', 'Priority', 'For']} empty={`No job is ${phase}.`}>
+      <Table
+        class="jobs"
+        columns={['Job', 'Step', 'Key', 'Priority', 'For']}
+        empty={queue.isIncomplete ? 'No job is known yet.' : `No job is ${phase}.`}
+      >
         {(query ? data : [])?.map(({ machine, id, step, key, priority, since, process }, index) => (
           <tr key={index}>
             <td class="clipped" title={id}>

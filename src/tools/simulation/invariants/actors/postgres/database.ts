@@ -23,7 +23,17 @@ export interface OfferEvent {
   readonly committedMs: number;
 }
 
+/** The rows of one machine that were committed just before a row of another. */
+export interface OvertakenBacklog {
+  readonly size: number;
+  /** The number of them that one read returns. */
+  readonly pageSize: number;
+  /** The number of them that were left when the shard accepted the other row. */
+  readonly left: number;
+}
+
 export interface InboxEvidence {
+  readonly backlogs: readonly OvertakenBacklog[];
   readonly offers: readonly (OfferContext & { readonly events: readonly OfferEvent[] })[];
   readonly transactions: readonly AppTransaction[];
   /** The ids of the events that each actor has processed. */
@@ -93,11 +103,21 @@ const deadlinesCountFromTheCommit: ActorInvariant<InboxEvidence> = {
   },
 };
 
+const backlogsDelayOnlyThemselves: ActorInvariant<InboxEvidence> = {
+  name: 'A backlog delays only itself',
+  *violations({ backlogs }) {
+    for (const { size, pageSize, left } of backlogs)
+      if (size - left > pageSize)
+        yield `a row has waited for ${size - left} of ${size} rows of another machine`;
+  },
+};
+
 export const INBOX_INVARIANTS: readonly ActorInvariant<InboxEvidence>[] = [
   transactionsTakeEffectOnce,
   transactionsKeepTheirOrder,
   committedStartsAreVisible,
   deadlinesCountFromTheCommit,
+  backlogsDelayOnlyThemselves,
 ];
 
 /** A member cannot know of a release that has joined since its last view, and stands in for newcomers that it distrusts. */

@@ -1,10 +1,13 @@
 import { pause } from '../../../../../../actors/core/world.ts';
+import type { ActorKey } from '../../../../../../machines/actor-system/messages/addresses.ts';
+import { placeAmong } from '../../../../../../machines/actor-system/messages/placement.ts';
 import type { Actors } from '../../../../../actor-system/references/actors.ts';
 import { assertInvariants } from '../../../invariants/actors/invariant.ts';
 import {
   type AppTransaction,
   INBOX_INVARIANTS,
   type OfferEvent,
+  type OvertakenBacklog,
 } from '../../../invariants/actors/postgres/database.ts';
 import { pick } from '../../../pick.ts';
 import { ignoring, NO_TIMEOUT, OptionalWorkload } from '../optional-workload.ts';
@@ -21,18 +24,25 @@ const PAUSE_MS_MAX = 250;
 /** Long enough for a shard to read the rows of a later transaction first. */
 const OPEN_MS_MAX = 700;
 const ROLLBACK_PROBABILITY = 0.2;
+/** The share of the transactions that a client of release 0.4.0 writes. */
+const UNLABELLED_PROBABILITY = 0.1;
+/** With a larger page, a backlog of several pages would slow down the simulation. */
+const BACKLOG = { pages: 3, pageRowsMax: 3 };
 /** The events of an offer are written at up to twice its delay. */
 const OFFERS = { count: 2, events: 6, delayMsMax: 1500, openMsMax: 100 };
 
 /** Starts actors and sends events to them in overlapping transactions of the application. */
 export class InboxWorkload extends OptionalWorkload<ActorClient> {
   readonly #transactions: AppTransaction[] = [];
+  readonly #backlogs: OvertakenBacklog[] = [];
   readonly #offers = new Map<string, OfferEvent[]>();
+  #hasUnlabelled = false;
 
   get counts(): Readonly<Record<string, number>> {
     const commits = this.#transactions.flatMap(({ committed }) => committed ?? []);
     return {
       committedTransactions: commits.length,
+      overtakenBacklogs: this.#backlogs.length,
       abortedTransactions: this.#transactions.length - commits.length,
       overtakingTransactions: commits.filter((order, index) => order < (commits[index - 1] ?? 0)).length,
     };
@@ -41,6 +51,7 @@ export class InboxWorkload extends OptionalWorkload<ActorClient> {
   /** Runs transactions until {@link stop} is called. Resolves when all have ended. */
   async run(): Promise<void> {
     const running: Promise<void>[] = [];
+    this.#commitBacklog();
     // The clocks of a sick fleet are wrong, so its deadlines cannot be compared with the database's time.
     for (let number = 0; number < OFFERS.count && !this.world.settings.fleet; number++)
       running.push(this.world.violations.watch(this.#offer(`offer-${number}`)));
@@ -66,12 +77,51 @@ export class InboxWorkload extends OptionalWorkload<ActorClient> {
           events,
         });
       const { deadLetters } = this.world.history.reports.get(OWNER)!;
-      assertInvariants(INBOX_INVARIANTS, { transactions: this.#transactions, logs, offers, deadLetters });
+      assertInvariants(INBOX_INVARIANTS, {
+        transactions: this.#transactions,
+        backlogs: this.#backlogs,
+        logs,
+        offers,
+        deadLetters,
+      });
     });
   }
 
   get #offerClient(): Pick<Actors<{ readonly offer: Offer }>, 'get'> {
     return this.client as never;
+  }
+
+  /** Commits a backlog for one machine and then a row for another in the same shard, and notes how long that row waits. */
+  #commitBacklog(): void {
+    const { server } = this.world as PostgresWorld;
+    const { rowsMax } = server;
+    if (rowsMax > BACKLOG.pageRowsMax) return;
+    const run = this.runName;
+    const ledger: ActorKey = ['recorder', LEDGERS[0]!];
+    const shardOf = (key: ActorKey): number => placeAmong(key, server.tables.shards.length);
+    let offer: ActorKey = ['offer', 'urgent'];
+    for (let number = 0; shardOf(offer) !== shardOf(ledger); number++) offer = ['offer', `urgent-${number}`];
+    const transaction = new SimulatedTransaction(server);
+    const size = BACKLOG.pages * rowsMax;
+    // Repeated starts have no effect that other invariants would see.
+    for (let count = 0; count < size; count++)
+      transaction.call('start', ledger, { run, incarnation: ledger[1] });
+    transaction.call('start', offer, { run, delayMs: 1 });
+    if (!transaction.commit()) return;
+    const ids = transaction.ids;
+    const noteDelivery = (): void => {
+      const { inbox } = server.tables;
+      if (inbox.some(({ id }) => id === ids.at(-1))) return;
+      server.deliveryListeners.delete(noteDelivery);
+      // An unlabelled row may belong to any actor, so its inbox is read in order.
+      if (this.#hasUnlabelled || server.rowsMax !== rowsMax) return;
+      this.#backlogs.push({
+        size,
+        pageSize: rowsMax,
+        left: inbox.filter(({ id }) => ids.includes(id)).length,
+      });
+    };
+    server.deliveryListeners.add(noteDelivery);
   }
 
   /** Starts an actor with a deadline, and sends it events around that time. Direct ones must not disturb their order. */
@@ -107,7 +157,9 @@ export class InboxWorkload extends OptionalWorkload<ActorClient> {
   async #transact(name: string): Promise<void> {
     const { client, clock, random, runName } = this;
     const { server, history } = this.world as PostgresWorld;
-    const transaction = new SimulatedTransaction(server);
+    const isLabelled = random.next() >= UNLABELLED_PROBABILITY;
+    this.#hasUnlabelled ||= !isLabelled;
+    const transaction = new SimulatedTransaction(server, isLabelled);
     const record: AppTransaction = { began: history.now().order, events: [] };
     this.#transactions.push(record);
     for (let left = random.integer(1, EVENTS_MAX); left > 0; left--) {

@@ -50,6 +50,10 @@ export class SimulatedServer {
   readonly counts = { repeatedCommits: 0, fencedCommits: 0, lostCommits: 0, outages: 0 };
   readonly listeners = new Map<string, Listener>();
   tables: Tables;
+  /** The number of parcels, and of each machine's rows, that an exchange returns at most. */
+  rowsMax: number;
+  /** Each is called after a commit has deleted rows of the inbox. */
+  readonly deliveryListeners: Set<() => void> = new Set();
   flushMsMax = 1;
   /** How far the database's clock has jumped ahead. */
   clockAheadMs = 0;
@@ -58,7 +62,6 @@ export class SimulatedServer {
   /** The number of restores. No request outlives one. */
   timeline = 0;
   readonly #options: ServerOptions;
-  #rowsMax: number;
   readonly #parcels = new Map<string, Uint8Array[]>();
   #durable: Tables;
   #unflushed: Unflushed[] = [];
@@ -66,7 +69,7 @@ export class SimulatedServer {
 
   constructor(options: ServerOptions) {
     this.#options = options;
-    this.#rowsMax = pick(options.random, ROWS_MAX);
+    this.rowsMax = pick(options.random, ROWS_MAX);
     this.tables = new Tables(options.shards);
     this.#durable = this.tables.copy();
   }
@@ -108,6 +111,7 @@ export class SimulatedServer {
       else if (sequenceAfter(commit) > commit.sequence) {
         hasWritten = true;
         this.#options.committed?.(commit.shard);
+        if (commit.delivered.length > 0) for (const listener of this.deliveryListeners) listener();
         if (!isFirst) this.counts.repeatedCommits += 1;
       }
     }
@@ -123,18 +127,18 @@ export class SimulatedServer {
         this.#parcels.set(receiver, [...(this.#parcels.get(receiver) ?? []), parcel]);
       this.listeners.get(receiver)?.notified();
     }
-    const taken = this.#parcels.get(member)?.splice(0, this.#rowsMax) ?? [];
-    const pages = (this.tables.members.has(member) ? inboxes : []).map((shard) => {
-      const rows = this.tables.readInbox(shard, this.#rowsMax);
-      const lastId = this.tables.inbox.findLast((row) => row.shard === shard)?.id;
-      return { rows, hasMore: rows.length === this.#rowsMax, lastId, readMs: this.clockTimestamps.nextMs() };
+    const taken = this.#parcels.get(member)?.splice(0, this.rowsMax) ?? [];
+    const pages = (this.tables.members.has(member) ? inboxes : []).map((request) => {
+      const page = this.tables.readInbox({ ...request, countMax: Math.min(request.countMax, this.rowsMax) });
+      const readMs = this.clockTimestamps.nextMs();
+      return { ...page, readMs, placeMs: request.needsPlace ? readMs : undefined };
     });
-    return { parcels: taken, hasMore: taken.length === this.#rowsMax, inboxes: pages };
+    return { parcels: taken, hasMore: taken.length === this.rowsMax, inboxes: pages };
   }
 
   /** Ends a smaller limit, with which a busy member would read its parcels more slowly than they arrive. */
   useRealLimits(): void {
-    this.#rowsMax = REAL_ROWS_MAX;
+    this.rowsMax = REAL_ROWS_MAX;
   }
 
   nextInboxId(): number {

@@ -9,16 +9,25 @@ import type { SimulatedServer } from './simulated-server.ts';
 /** An open transaction of the application. Its rows get their ids when they are written, not when it commits. */
 export class SimulatedTransaction implements SqlTransaction {
   readonly #server: SimulatedServer;
+  readonly #isLabelled: boolean;
   readonly #rows: InboxRow[] = [];
 
-  constructor(server: SimulatedServer) {
+  /** @param isLabelled False for a client of release 0.4.0, whose packed rows do not name their actors. */
+  constructor(server: SimulatedServer, isLabelled = true) {
     this.#server = server;
+    this.#isLabelled = isLabelled;
+  }
+
+  get ids(): number[] {
+    return this.#rows.map(({ id }) => id);
   }
 
   /** Adds a packed operation to the inbox of an actor's shard. */
   async query(_text: string, [key, operation]: unknown[]): Promise<void> {
+    const [machine, actor] = key as ActorKey;
     this.#rows.push({
-      ...this.#placeOf(key as ActorKey),
+      ...this.#placeOf([machine, actor]),
+      ...(this.#isLabelled && { machine, actor }),
       kind: 'packed',
       operation: operation as Uint8Array,
     });

@@ -6,6 +6,8 @@ import {
 } from '../../../../../../machines/actor-system/data/actor-row.ts';
 import {
   type Fence,
+  type InboxPage,
+  type InboxRequest,
   type InboxRow,
   type Loaded,
   type LoadedRecord,
@@ -17,6 +19,7 @@ import {
   sequenceAfter,
   type View,
 } from '../../../../../actor-system/backends/fleet/database.ts';
+import { placeMsOf } from '../../../../../actor-system/backends/fleet/exchange/inbox.ts';
 
 interface Lease {
   readonly release: string | null;
@@ -123,16 +126,35 @@ export class Tables {
     this.inbox = [...this.inbox, ...rows].sort((a, b) => a.id - b.id);
   }
 
-  /** Returns the oldest rows of a shard's inbox. */
-  readInbox(shard: number, countMax: number): InboxRow[] {
-    const isKnown = (machine: string): boolean =>
-      [...this.members.values()].some(({ release }) =>
-        this.releases.get(release!)?.machines.includes(machine),
-      );
-    return this.inbox
-      .filter((row) => row.shard === shard)
-      .slice(0, countMax)
-      .map((row) => (row.kind === 'start' && !isKnown(row.machine) ? { ...row, kind: 'unknown' } : row));
+  readInbox({ shard, countMax, skipped, actors: awaited }: InboxRequest): InboxPage {
+    const all = this.inbox.filter((row) => row.shard === shard);
+    const takesTurns = all.every(({ machine }) => machine);
+    const read = new Set<InboxRow>();
+    /** Reads the oldest rows of a group, and returns the first that is left. */
+    const take = (rows: readonly InboxRow[], count: number): InboxRow | undefined => {
+      for (const row of rows.slice(0, count)) read.add(row);
+      return rows[count];
+    };
+    const machines = takesTurns ? [...new Set(all.map(({ machine }) => machine!))].sort() : [null];
+    const unread = machines.flatMap((machine) => {
+      const rows = all.filter((row) => machine === null || row.machine === machine);
+      const first = take(rows, skipped.includes(machine!) ? 0 : countMax);
+      return first === undefined ? [] : { machine, id: first.id, placeMs: placeMsOf(first) ?? 0 };
+    });
+    const actors = (takesTurns && all.length > 0 ? awaited : []).map(([machine, actor], index) => {
+      const rows = all.filter((row) => row.machine === machine && row.actor === actor);
+      return { index, id: take(rows, countMax)?.id ?? null };
+    });
+    const rows = all.filter((row) => read.has(row)).map((row) => this.#withKind(row));
+    return { rows, unread, actors, lastId: all.at(-1)?.id };
+  }
+
+  #withKind(row: InboxRow): InboxRow {
+    if (row.kind !== 'start') return row;
+    const releases = Array.from(this.members.values(), ({ release }) => this.releases.get(release!));
+    return releases.some((release) => release?.machines.includes(row.machine))
+      ? row
+      : { ...row, kind: 'unknown' };
   }
 
   #putActors(shard: number, { epoch, rows, isFilled }: TableChanges): void {
