@@ -18,12 +18,11 @@ import { isInstalled, needs } from './requirements.ts';
 
 /** Debian keeps the server's programs off the PATH, in a folder for each major version. */
 const DEBIAN = '/usr/lib/postgresql';
-const BIN = [
-  ...(existsSync(DEBIAN) ? readdirSync(DEBIAN) : [])
-    .sort((a, b) => Number(b) - Number(a))
-    .map((version) => join(DEBIAN, version, 'bin')),
-  '',
-].find((folder) => isInstalled(join(folder, 'initdb')));
+const INSTALLED = (existsSync(DEBIAN) ? readdirSync(DEBIAN) : [])
+  .sort((a, b) => Number(b) - Number(a))
+  .map((version) => join(DEBIAN, version, 'bin'));
+const { SYNOD_POSTGRES_BIN: CHOSEN } = process.env;
+const BIN = (CHOSEN ? [CHOSEN] : [...INSTALLED, '']).find((folder) => isInstalled(join(folder, 'initdb')));
 const PGBOUNCER = ['pgbouncer', '/usr/sbin/pgbouncer'].find((program) => isInstalled(program));
 
 const idOfNobody = (flag: string) => Number(execFileSync('id', [flag, 'nobody'], { encoding: 'utf8' }));

@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { sep } from 'node:path';
 import { expect } from 'chai';
 import { ROOT } from '../files.ts';
-import { filesOf, LANES, programsOf } from './lanes.ts';
+import { filesOf, LANES, NEWEST_POSTGRES_FILES, programsOf } from './lanes.ts';
 
 const read = (path: string): string => readFileSync(new URL(path, ROOT), 'utf8');
 
@@ -18,7 +18,13 @@ describe('the lanes of CI', () => {
     const installed = [...read('.ci/run').matchAll(/^ {2}\[(\w+)\]='(.*)' # lane$/gm)];
     const needed = LANES.map((lane) => [
       lane,
-      [...new Set(filesOf(lane).flatMap(programsOf))].sort().join(' '),
+      [
+        ...new Set(
+          [...filesOf(lane), ...(lane === 'release' ? NEWEST_POSTGRES_FILES : [])].flatMap(programsOf),
+        ),
+      ]
+        .sort()
+        .join(' '),
     ]);
     expect(installed.map(([, lane, programs]) => [lane, programs])).to.deep.equal(needed);
   });

@@ -27,6 +27,22 @@ const RELEASE_FILES: readonly string[] = [
   'test/test-runners.slow.test.ts',
 ];
 
+/** These depend on the version of PostgreSQL, so the lane `release` repeats them on the newest one. */
+export const NEWEST_POSTGRES_FILES: readonly string[] = [
+  'backup/postgres',
+  ...[
+    'actor-table',
+    'encryption',
+    'enqueue-outages',
+    'fleet',
+    'opening',
+    'outages',
+    'policies',
+    'revisions',
+    'transactions',
+  ].map((name) => `postgres/${name}`),
+].map((name) => `test/src/actor-system/${name}.slow.test.ts`);
+
 /** For each program that `.ci/run` installs, the text by which a test or one of its helpers needs it. */
 const PROGRAMS: Readonly<Record<string, RegExp>> = {
   chromium: /\bstartBrowser\(this/,

@@ -16,6 +16,7 @@ import {
   fixturesOf,
   LANES,
   type Lane,
+  NEWEST_POSTGRES_FILES,
   needsPackage,
   programsOf,
 } from './lanes.ts';
@@ -26,13 +27,18 @@ const firstFlag = given.findIndex((argument) => argument.startsWith('-'));
 const flags = firstFlag < 0 ? [] : given.splice(firstFlag);
 const selectors = given.filter((argument) => argument !== 'quick');
 
-const all = LANES.filter((lane) => lane !== 'quick').flatMap((lane) =>
+const all: (Job & { readonly lane: Lane })[] = LANES.filter((lane) => lane !== 'quick').flatMap((lane) =>
   filesOf(lane).map((file) => {
     const isBackground = lane === 'simulations';
     const program = isBackground && !dependsOnRuntime(file) ? process.env.SYNOD_SIMULATION_NODE : undefined;
     return { file, lane, flags, isBackground, program };
   }),
 );
+// `.ci/install-runtimes` installs this server. It cannot use the files of an older one.
+const { SYNOD_RUNTIMES: runtimes } = process.env;
+const env = { SYNOD_POSTGRES_BIN: `${runtimes}/postgres/bin`, SYNOD_POSTGRES_TEMPLATE: '' };
+if (runtimes) for (const file of NEWEST_POSTGRES_FILES) all.push({ file, lane: 'release', flags, env });
+
 function select(selector: string): Job[] {
   const isLane = LANES.includes(selector as Lane);
   const selected = all.filter(({ file, lane }) => (isLane ? lane === selector : file.includes(selector)));

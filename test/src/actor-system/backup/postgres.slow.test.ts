@@ -193,6 +193,26 @@ describe('backups of an actor system on PostgreSQL', () => {
       expect(await codeOf(all(snapshot.records(0)))).to.equal('SYNOD_POSTGRES_UNAVAILABLE');
   });
 
+  it("outlasts the server's limits on statements and on transactions", async () => {
+    const schema = server().newSchema();
+    await createPatientSchema(schema);
+    await server().query(`CREATE ROLE ${schema} LOGIN SUPERUSER`);
+    // The second limit exists from PostgreSQL 17 on.
+    const known = `SELECT name FROM pg_settings WHERE name IN ('statement_timeout', 'transaction_timeout')`;
+    for (const { name } of (await server().query(known)).rows)
+      await server().query(`ALTER ROLE ${schema} SET ${name} = '1s'`);
+    const connectionString = server().url.replace('//postgres', `//${schema}`);
+    await using system = await connectActorSystem({ ...CLIENT, postgres: { connectionString, schema } });
+    await using holder = await server().connect();
+    await holder.query(`BEGIN; LOCK ${schema}.records`);
+    const backup = system.backUp(newPath(), PATIENT);
+    const waiting = `SELECT FROM pg_stat_activity WHERE usename = '${schema}' AND wait_event_type = 'Lock'
+      AND clock_timestamp() - query_start > interval '2s'`;
+    await Promise.race([backup, until(async () => (await server().query(waiting)).rowCount! > 0)]);
+    await holder.query('COMMIT');
+    await backup;
+  });
+
   it('leaves no file if a waiting backup is aborted, times out, or its system closes', async () => {
     const [folder, postgres] = [newPath(), newTarget()];
     const file = join(folder, 'backup');

@@ -54,7 +54,7 @@ function stallBulkJobs(): Disposable {
 describe('the backlog of a queue', () => {
   useMachines({ bulkJob, tally, urgentJob });
 
-  for (const mode of ['durable', 'postgres'] as const)
+  for (const mode of ['postgres', 'durable'] as const)
     for (const isBesideOld of [false, true])
       it(`${isBesideOld ? 'holds up other queues after a restart only beside 0.4.0' : 'holds up no other queue after a restart'}: ${mode}`, () =>
         simulate(mode, async (world, system) => {

@@ -4,7 +4,7 @@ import { postgresSettings } from '../../../../src/actor-system/backends/postgres
 import { InboxConnection } from '../../../../src/actor-system/backends/postgres/sql/inbox-connection.ts';
 import { schemaSql } from '../../../../src/actor-system/backends/postgres/sql/schema.ts';
 import { codeOf, rejectionOf } from '../../../errors.ts';
-import { usePostgres } from '../../../postgres-server.ts';
+import { PostgresServer, startPgBouncer, usePostgres } from '../../../postgres-server.ts';
 import { PATIENT } from '../../../timeouts.ts';
 import { until } from '../../../until.ts';
 import { TcpProxy } from './proxy.ts';
@@ -79,6 +79,35 @@ describe('the connection of enqueue', () => {
     await world.write('job-2');
     expect(await world.stored()).to.equal('02');
   });
+
+  for (const isPooled of [false, true])
+    it(`is not replaced while its commit waits for a standby${isPooled ? ', behind a pooler' : ''}`, async function () {
+      await using own = await PostgresServer.start();
+      await using bouncer = isPooled ? await startPgBouncer(this, own) : undefined;
+      await own.query(schemaSql('synod', 1));
+      const inbox = new InboxConnection(postgresSettings({ connectionString: (bouncer ?? own).url }));
+      await using _closing = { [Symbol.asyncDispose]: () => inbox.close() };
+      const write = (limits: typeof PATIENT) =>
+        inbox.write([{ kind: 'start', machine: 'job', id: 'j', data: undefined }], undefined, limits);
+      async function requireStandby(names: string): Promise<void> {
+        await own.query(`ALTER SYSTEM SET synchronous_standby_names = '${names}'`);
+        await own.query('SELECT pg_reload_conf()');
+      }
+      const countWaiting = async () =>
+        (await own.query(`SELECT FROM pg_stat_activity WHERE wait_event = 'SyncRep'`)).rowCount;
+
+      await requireStandby('gone');
+      await until(async () => {
+        await write({ timeoutMs: 100 }).catch(() => {});
+        return (await countWaiting())! > 0;
+      });
+      let message = '';
+      for (let call = 0; call < 10; call++) ({ message } = await rejectionOf(write({ timeoutMs: 150 })));
+      expect(await countWaiting()).to.equal(1);
+      expect(message).to.include('no job was stored').and.include('synchronous standby');
+      await requireStandby('');
+      await write(PATIENT);
+    });
 
   it('rejects a lasting error immediately, and the waiting calls when it closes', async () => {
     await using world = await open();

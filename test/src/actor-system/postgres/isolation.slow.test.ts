@@ -52,5 +52,5 @@ describe('a backlog on PostgreSQL', () => {
     await useOthers(web);
     expect(await queue.describe(PATIENT)).to.include({ isIncomplete: true });
     await untilCounted(queue);
-  }).timeout(600_000);
+  });
 });

@@ -41,6 +41,18 @@ describe('a revision of the PostgreSQL schema', () => {
     expect(rows.map(({ written_at }) => written_at !== null)).to.deep.equal([false, false, true]);
   });
 
+  it('keeps the options of the views', async () => {
+    const views = `SELECT oid::regclass::text AS name, reloptions FROM pg_class
+      WHERE relkind = 'v' AND relnamespace = 'synod'::regnamespace ORDER BY 1`;
+    await server().query(`${migrationSql('synod')} COMMENT ON TABLE synod.settings IS 'revision 1'`);
+    for (const { name } of await rowsOf(views))
+      await server().query(`ALTER VIEW ${name} SET (security_invoker, security_barrier)`);
+    const before = await rowsOf(views);
+    await server().query(migrationSql('synod'));
+    expect(before.map(({ name }) => name)).to.include('synod.processes');
+    expect([await isRevised(), await rowsOf(views)]).to.deep.equal([true, before]);
+  });
+
   it('is not applied to a schema with a later one', async () => {
     await server().query(`COMMENT ON TABLE synod.settings IS 'revision 1000'; ${migrationSql('synod')}`);
     expect((await rowsOf('SELECT * FROM synod.inbox'))[0]).not.to.have.property('written_at');

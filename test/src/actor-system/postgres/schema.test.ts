@@ -13,7 +13,7 @@ describe('the PostgreSQL schema', () => {
     expect({ version: SCHEMA_VERSION, revision: SCHEMA_REVISION, hash }).to.deep.equal({
       version: 15,
       revision: 5,
-      hash: '6646602b4bbcf9c6',
+      hash: '0c2df7e75eb5ba0f',
     });
   });
 });

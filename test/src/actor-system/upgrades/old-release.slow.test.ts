@@ -62,7 +62,7 @@ describe('a live process of release 0.3.0', () => {
     expect(await dumpOf(schema)).to.deep.equal(before);
 
     for (const stalled of [old, oldClient]) stalled.signal('SIGSTOP');
-    const renewing = `SELECT FROM pg_stat_activity WHERE state = 'active' AND query LIKE 'CALL%renew%'`;
+    const renewing = `SELECT FROM pg_stat_activity WHERE state = 'active' AND query ~ '^(/[*].*[*]/ )?CALL.*renew'`;
     await until(async () => (await server().query(renewing)).rowCount === 0);
     await current.call('open', options);
     for (const stalled of [old, oldClient]) stalled.signal('SIGCONT');

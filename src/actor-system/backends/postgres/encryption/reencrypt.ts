@@ -3,6 +3,7 @@ import { realClock } from '../../../../../actors/platform/real-time.ts';
 import { transitMs } from '../../../../../machines/actor-system/messages/client-messages.ts';
 import { prefixOf } from '../../../../support/keyring.ts';
 import type { PostgresSettings } from '../options.ts';
+import { SELECT_TIMEOUT_LIFT } from '../sql/connection.ts';
 import { connectionFor } from '../sql/connections.ts';
 import { awaitSnapshots, awaitWriters, pagesOf } from '../sql/maintenance.ts';
 import { openSchema } from '../sql/open-schema.ts';
@@ -59,11 +60,12 @@ export async function reencryptSchema(
   // At REPEATABLE READ, an earlier transaction would still see its key as active.
   await awaitSnapshots(connection, waiting);
   for (const table of ['inbox', 'records']) await awaitWriters(connection, `${s}.${table}`, waiting);
+  const [lift] = await connection.query<{ commands: string }>(SELECT_TIMEOUT_LIFT);
   // A page of large records may exceed the server's timeout at every attempt. Each write is a single message, so the
   // server never waits for this process while it locks a shard.
   const write = (text: string): Promise<unknown> =>
     connection.query(
-      `SET TRANSACTION ISOLATION LEVEL READ COMMITTED; SET LOCAL statement_timeout = 0; ${text}`,
+      `SET TRANSACTION ISOLATION LEVEL READ COMMITTED; ${lift!.commands}; ${text}`,
       undefined,
       transitMs(text.length),
     );

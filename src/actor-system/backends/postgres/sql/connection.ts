@@ -6,6 +6,7 @@ import { realClock } from '../../../../../actors/platform/real-time.ts';
 import { BadOptionError } from '../../../../../actors/support/errors.ts';
 import { PostgresError, STATEMENT_TIMEOUT } from '../errors.ts';
 import type { PostgresSettings } from '../options.ts';
+import { AbandonedStatements } from './abandoned-statements.ts';
 import { explain, isOrdinary, isRejection } from './explain.ts';
 import { TYPES } from './parsers.ts';
 
@@ -17,7 +18,7 @@ const CLOSE_MS = 1000;
 const IDLE_MS = 100;
 /** A statement that has timed out may just be slow, so each further attempt gets twice the time, up to this factor. */
 const PATIENCE_MAX = 64;
-/** A statement that the server has cancelled this often cannot be made smaller, and runs without `statement_timeout`. */
+/** A statement that the server has cancelled this often cannot be made smaller, and runs without the server's timeouts. */
 const CANCELLATIONS_MAX = 2;
 /**
  * Keeps an idle session, and ends the statement of a connection that was given up, so that it releases its locks. The
@@ -30,6 +31,13 @@ const SESSION_SETTINGS = [
 /** A password follows the user, or is a parameter. */
 const URL_WITH_PASSWORD = /^\w+:\/\/[^/?#:]*:[^/?#]+@|[?&]password=[^&#]/;
 const SET_IF_KNOWN = 'SELECT set_config(name, $2, false) FROM pg_settings WHERE name = $1';
+/** The settings that limit the time of a statement. The second exists from PostgreSQL 17 on. */
+const TIMEOUTS = "FROM pg_settings WHERE name IN ('statement_timeout', 'transaction_timeout')";
+/**
+ * Selects, as `commands`, the SQL that lifts those limits for a transaction. Running that takes no snapshot, unlike a
+ * call of `set_config`.
+ */
+export const SELECT_TIMEOUT_LIFT = `SELECT string_agg('SET LOCAL ' || name || ' = 0', '; ') AS commands ${TIMEOUTS}`;
 
 /** A message of the server that is not an error. */
 export type Notice = Partial<Record<'code' | 'message' | 'detail', string | undefined>>;
@@ -87,6 +95,8 @@ function endIfSilent(client: Client, periodMs: number, ending: () => void): Canc
 export class Connection implements AsyncDisposable {
   readonly #config: PostgresSettings['client'];
   readonly #options: ConnectionOptions;
+  /** Only for a lasting connection, because no other is opened again and again. */
+  readonly #abandoned: AbandonedStatements | undefined;
   #client: Client | undefined;
   /** The factor for each statement whose last attempt has timed out. */
   readonly #patience = new Map<string, number>();
@@ -103,6 +113,7 @@ export class Connection implements AsyncDisposable {
   constructor(config: PostgresSettings['client'], options: ConnectionOptions) {
     this.#config = config;
     this.#options = options;
+    this.#abandoned = options.isLasting ? new AbandonedStatements() : undefined;
   }
 
   /**
@@ -119,6 +130,7 @@ export class Connection implements AsyncDisposable {
     const isAsLarge = extraMs >= cancelledMs / 2;
     try {
       if (this.#isClosed) throw new Error('the connection is closed');
+      this.#abandoned?.checkRecent();
       if (isNew) await client.connect();
       const patience = this.#patience.get(text) ?? 1;
       cancel = endIfSilent(client, patience * (this.#options.timeoutMs + extraMs), () =>
@@ -128,12 +140,13 @@ export class Connection implements AsyncDisposable {
       await this.#applyStatementTimeout(client, count < CANCELLATIONS_MAX || !isAsLarge);
       this.#isRunning = true;
       this.#unreplicated = undefined;
-      const { rows } = [await client.query(text, values)].flat().at(-1)!;
+      const { rows } = [await client.query(this.#abandoned?.marked(text) ?? text, values)].flat().at(-1)!;
       if (this.#unreplicated !== undefined) throw this.#unreplicated;
       this.#patience.delete(text);
       if (isAsLarge) this.#cancellations.delete(text);
       return rows;
     } catch (error) {
+      if (this.#isRunning && !isRejection(error)) this.#abandoned?.noteAbandoned();
       if (!(this.#isRunning && this.#options.isLasting && isOrdinary(error))) this.#drop(client);
       const explained = explain(error, `PostgreSQL at ${client.host}:${client.port}`, client.password);
       if (explained.code === STATEMENT_TIMEOUT) this.#cancellations.set(text, { count: count + 1, extraMs });
@@ -179,6 +192,7 @@ export class Connection implements AsyncDisposable {
 
   async #prepare(client: Client): Promise<void> {
     const { isLasting = false, opened } = this.#options;
+    await this.#abandoned?.check(client);
     // A pooler reports a process id of its own.
     const { processID } = client as Client & { readonly processID: number };
     const isDirect =
@@ -194,7 +208,7 @@ export class Connection implements AsyncDisposable {
   async #applyStatementTimeout(client: Client, applies: boolean): Promise<void> {
     const session = this.#session;
     if (session === undefined || session.hasStatementTimeout === applies) return;
-    await client.query(applies ? 'RESET statement_timeout' : 'SET statement_timeout = 0');
+    await client.query(`SELECT set_config(name, ${applies ? 'reset_val' : "'0'"}, false) ${TIMEOUTS}`);
     session.hasStatementTimeout = applies;
   }
 

@@ -5,6 +5,7 @@ import { OLD_RELEASE_ERROR } from './schema.ts';
 type Code = `SYNOD_${string}`;
 
 const UNAVAILABLE = 'SYNOD_POSTGRES_UNAVAILABLE';
+export const STILL_RUNNING = 'an earlier statement of this process has not ended';
 const UNREACHABLE = 'Check that the server is running, and that this host can reach it';
 const SCHEMA_MISSING = [
   'SYNOD_POSTGRES_SCHEMA',
@@ -56,6 +57,10 @@ const EXPLANATIONS: Readonly<Record<string, readonly [code: Code, remedy: string
 const BY_TEXT: readonly (readonly [RegExp, readonly [code: Code, remedy: string]])[] = [
   [/SASL|authentication failed/, AUTHENTICATION],
   [/Query read timeout/, TIMEOUT],
+  [
+    new RegExp(STILL_RUNNING),
+    [UNAVAILABLE, 'Look for a synchronous standby that is down, a lock, or a disk that hangs'],
+  ],
   [
     /SSL|certificate/,
     [UNAVAILABLE, "Check `sslmode` in the URL, or `postgres.ssl` and the server's CA in `ssl.ca`"],

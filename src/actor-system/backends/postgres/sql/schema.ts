@@ -168,9 +168,17 @@ function revisions(s: string): string {
 ALTER TABLE ${s}.inbox ADD COLUMN IF NOT EXISTS written_at timestamptz;
 ALTER TABLE ${s}.inbox ALTER COLUMN written_at SET DEFAULT clock_timestamp();
 ALTER TABLE ${s}.member_details ADD COLUMN IF NOT EXISTS version text;
-${processesView(s)}
+${keepingOptions(`${s}.processes`, processesView(s))}
 ${inboxAdditions(s)}
 COMMENT ON TABLE ${s}.settings IS 'revision ${SCHEMA_REVISION}';
+`;
+}
+
+/** `CREATE OR REPLACE VIEW` keeps the privileges of a view, but resets options such as `security_invoker`. */
+function keepingOptions(view: string, replacement: string): string {
+  return `DO $view$ DECLARE options text[] := (SELECT reloptions FROM pg_class WHERE oid = to_regclass('${view}')); BEGIN
+${replacement}IF options IS NOT NULL THEN EXECUTE 'ALTER VIEW ${view} SET (' || array_to_string(options, ', ') || ')'; END IF;
+END $view$;
 `;
 }
 

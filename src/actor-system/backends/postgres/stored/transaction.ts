@@ -1,6 +1,6 @@
 import { PostgresError } from '../errors.ts';
 import type { PostgresSettings } from '../options.ts';
-import type { Connection } from '../sql/connection.ts';
+import { type Connection, SELECT_TIMEOUT_LIFT } from '../sql/connection.ts';
 import { connectionFor } from '../sql/connections.ts';
 import { quoted } from '../sql/schema.ts';
 
@@ -25,8 +25,11 @@ export class Transaction implements AsyncDisposable, Pick<Connection, 'query'> {
     this.#signal = limits.signal;
     this.#connection = connectionFor(settings, 'maintenance', {
       ...(limits.timeoutMs !== undefined && { timeoutMs: limits.timeoutMs }),
-      // `timeoutMs` takes the place of the server's limit, which a page of large records may exceed at every attempt.
-      opened: async (opened) => void (await opened.query(`BEGIN ${mode}; SET LOCAL statement_timeout = 0`)),
+      // `timeoutMs` takes the place of the server's limits, which a page of large records may exceed at every attempt.
+      opened: async (opened) => {
+        const { rows } = await opened.query(SELECT_TIMEOUT_LIFT);
+        await opened.query(`BEGIN ${mode}; ${rows[0].commands}`);
+      },
       ended: () => {
         this.#hasEnded = true;
       },
