@@ -168,6 +168,14 @@ groups:
         annotations:
           summary: Jobs have been waiting in a paused queue for 30 minutes. Resume it.
 
+      - alert: SynodScheduleSkipping
+        expr: max by (job, schedule) (synod_schedule_skips) >= 3
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: A schedule keeps skipping its occurrences, because its last run is still active. Resume or cancel that run.
+
       - alert: SynodInboxNotDraining
         expr: min_over_time(synod_actor_inbox_depth[5m]) > 1000 or (synod_actor_inbox_depth > 0 and synod_actor_system_up == 0)
         for: 5m

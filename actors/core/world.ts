@@ -103,8 +103,10 @@ export interface Clock {
 /**
  * Calls `run` once, when the wall clock reaches `timeMs` (milliseconds since 1970), even if the machine is suspended or its clock
  * is set meanwhile. Never calls it synchronously, and never for `Infinity`.
+ *
+ * @param earliestMs Makes the alarm also go off if the wall clock is set to a time before this one. A simulation ignores it.
  */
-export type Alarm = (timeMs: number, run: () => void) => Cancel;
+export type Alarm = (timeMs: number, run: () => void, earliestMs?: number) => Cancel;
 
 /** Resolves after `ms` milliseconds. For `ref`, see {@link Clock.after}. */
 export function pause(clock: Clock, ms: number, ref = true): Promise<void> {

@@ -26,8 +26,11 @@ export function escaped(character: string): string {
 
 /** Emits a process warning, which Node.js prints by default. The error itself stays unchanged, because a caller may also receive it. */
 export function emitWarning(warning: Error): void {
-  const message = inertLines(String(warning.message));
-  if (message === warning.message) {
+  const message = loggedText(String(warning.message));
+  // Node.js prints this below the message.
+  const { detail } = warning as { readonly detail?: unknown };
+  const changes = { message, ...(typeof detail === 'string' && { detail: loggedText(detail) }) };
+  if (message === warning.message && (changes.detail ?? detail) === detail) {
     process.emitWarning(warning);
     return;
   }
@@ -35,5 +38,10 @@ export function emitWarning(warning: Error): void {
     new Error(message, { cause: warning.cause }),
     Object.getPrototypeOf(warning),
   );
-  process.emitWarning(Object.assign(copy, warning, { message, stack: inertLines(warning.stack ?? message) }));
+  process.emitWarning(Object.assign(copy, warning, changes, { stack: loggedText(warning.stack ?? message) }));
+}
+
+/** Indents all lines but the first, so that a line break in an id or a message cannot begin a new entry of a log. */
+function loggedText(text: string): string {
+  return inertLines(text).replace(/\n(?=\S)/g, '\n  ');
 }

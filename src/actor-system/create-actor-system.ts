@@ -70,7 +70,8 @@ export interface CreateActorSystemOptions<Config = never, Services = object>
   readonly inspect?: Inspect | undefined;
   /**
    * The number of threads across which the actors are partitioned. An existing data folder keeps the number
-   * that it was created with. Otherwise the default is the number of processors minus one.
+   * that it was created with. Otherwise the default is the number of processors minus one, but at most 8,
+   * and at most one for each 256 MiB of memory.
    *
    * With `replicate`, this is the number of executor threads on each node, and with `postgres`, in this process. It
    * then defaults to 1.

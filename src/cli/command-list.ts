@@ -152,7 +152,7 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, ListedCommand>>>> 
       load: async () => (await import('./commands/queues-command.ts')).queuesCommand,
     },
     schedules: {
-      summary: 'Show, set, pause and run schedules',
+      summary: 'Show, change, pause and run schedules',
       example: [
         '# for an actor system in this database',
         'npx synod schedules list --postgres postgres://localhost/shop',

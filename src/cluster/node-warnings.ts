@@ -1,6 +1,7 @@
 import type { Warning } from '../../actors/support/errors.ts';
 import { emitWarning } from '../../actors/support/inert.ts';
 import { warningCallback } from '../../actors/support/isolated-callback.ts';
+import { EqualWarnings } from '../support/equal-warnings.ts';
 
 /**
  * The warnings that only `onWarning` receives. They report a problem that corrects itself, or that every connection
@@ -28,13 +29,36 @@ const REPEATED: ReadonlySet<string> = new Set([
   'SYNOD_STEPS_CHANGED',
 ]);
 
+/** The warnings that any number of actors or schedules can cause. */
+const PER_ACTOR: ReadonlySet<string> = new Set([
+  'SYNOD_ACTOR_UNREADABLE',
+  'SYNOD_CRON_MISREAD',
+  'SYNOD_DELAY_LOST',
+  'SYNOD_EXECUTOR_ENDED',
+  'SYNOD_LISTENER_LOST',
+  'SYNOD_REPEATED_INTERRUPTIONS',
+  'SYNOD_SCHEDULE_REWOUND',
+  'SYNOD_SCHEDULE_SKIPPING',
+  'SYNOD_UNCAUGHT',
+]);
+/** What differs between those: the id in `machine/id`, the id of a schedule or of its run, and times. */
+const PARTICULARS = /(?<=^\w+\/|[ ']\w+\/)\S+|(?<=schedule |run \S+ )'[^']*'|\d{4}-\d\d-\d\dT[\d:.]+Z/g;
+
+function defaultEmitter(): (warning: Warning) => void {
+  const equal = new EqualWarnings();
+  return (warning) => {
+    if (PER_ACTOR.has(warning.code)) equal.emit(warning.message.replace(PARTICULARS, '*'), warning);
+    else emitUnlessQuiet(warning);
+  };
+}
+
 function emitUnlessQuiet(warning: Warning): void {
   if (!QUIET.has(warning.code) && !/^SYNOD_CERTIFICATE_/.test(warning.code)) emitWarning(warning);
 }
 
 /** Returns the function that passes the warnings of nodes to `onWarning`, or else emits them as process warnings. */
 export function nodeWarningCallback(
-  onWarning: (warning: Warning) => unknown = emitUnlessQuiet,
+  onWarning: (warning: Warning) => unknown = defaultEmitter(),
 ): (warning: Error) => void {
   const reported = new Set<string>();
   return warningCallback((warning) => {

@@ -1,4 +1,4 @@
-import { availableParallelism } from 'node:os';
+import { availableParallelism, totalmem } from 'node:os';
 import type { DamagePolicy, Host } from '../../actors/core/host.ts';
 import { assertNotOnNodeThread } from '../../actors/hosts/threads/nodes/nested-host.ts';
 import { ThreadHost } from '../../actors/hosts/threads/thread-host.ts';
@@ -55,9 +55,21 @@ export interface ThreadOptions {
   readonly ref?: boolean;
 }
 
-/** Returns the number of threads of a new actor system, which leaves one processor to its callers. */
-export function defaultThreadCount(): number {
-  return Math.max(1, availableParallelism() - 1);
+/** A thread takes about 40 MiB when idle and 70 MiB under load, before any data. The rest is for actors and the application. */
+const BYTES_PER_THREAD = 256 * 2 ** 20;
+/** Each thread has a journal of its own to flush, and a folder keeps its number of threads for good. */
+const DEFAULT_THREADS_MAX = 8;
+
+/** Returns the number of threads of a new actor system. It leaves one processor to the callers, and fits into the memory. */
+export function defaultThreadCount(
+  processors: number = availableParallelism(),
+  // Without a limit, Node.js reports undefined, 0 or a huge number.
+  memoryBytes: number = Math.min(process.constrainedMemory?.() || totalmem(), totalmem()),
+): number {
+  return Math.max(
+    1,
+    Math.min(processors - 1, Math.floor(memoryBytes / BYTES_PER_THREAD), DEFAULT_THREADS_MAX),
+  );
 }
 
 export const THREAD_RULES: Rules<ThreadOptions> = {

@@ -2,9 +2,9 @@ import { mkdtempSync, renameSync, rmSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { microtask } from '../../actors/platform/real-timers.ts';
+import type { Cancel } from '../../actors/core/world.ts';
 import { diskErrorOf } from '../../actors/storage/disk/disk-errors.ts';
-import { raiseSignal } from './raise-signal.ts';
+import { handleSignals } from './signals.ts';
 
 /** A temporary folder that is removed on disposal, or on process exit if that comes first. */
 export interface TemporaryFolder extends AsyncDisposable {
@@ -18,12 +18,7 @@ const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 const RETRIES = 5;
 
 const paths = new Set<string>();
-let exitDelay: Promise<unknown> | undefined;
-
-/** Makes a signal that nothing else handles wait for a promise before it removes the folders and ends the process. */
-export function delayExitUntil(promise: Promise<unknown>): void {
-  exitDelay = promise;
-}
+let stopHandling: Cancel | undefined;
 
 /**
  * Creates a uniquely named folder inside `parent`, which defaults to the system's temporary folder.
@@ -50,34 +45,12 @@ export async function temporaryFolder(parent = tmpdir()): Promise<TemporaryFolde
 
 function listen(): void {
   process.on('exit', removeAll);
-  // Run before other listeners, which may count the listeners to decide whether to handle the signal
-  // themselves.
-  for (const signal of SIGNALS) process.prependListener(signal, onSignal);
+  stopHandling = handleSignals({ signals: SIGNALS, ending: removeAll });
 }
 
 function stopListening(): void {
   process.off('exit', removeAll);
-  for (const signal of SIGNALS) process.off(signal, onSignal);
-}
-
-/**
- * Removes the folders and re-raises the signal. If the signal has other listeners, leaves its handling to
- * them.
- */
-function onSignal(signal: NodeJS.Signals): void {
-  process.off(signal, onSignal);
-  if (process.listenerCount(signal) > 0) {
-    microtask(() => {
-      if (paths.size > 0) process.prependListener(signal, onSignal);
-    });
-    return;
-  }
-  const exit = (): void => {
-    removeAll();
-    raiseSignal(signal);
-  };
-  if (exitDelay === undefined) exit();
-  else void exitDelay.then(exit);
+  stopHandling?.();
 }
 
 function removeAll(): void {

@@ -108,7 +108,7 @@ export class HostedNode implements World {
       random,
       clock: this.clock,
       timeMs,
-      alarm: (atMs, callback) => trackTimer((due) => alarm(atMs, due), callback),
+      alarm: (atMs, callback, earliestMs) => trackTimer((due) => alarm(atMs, due, earliestMs), callback),
       run,
       workers: workers.map((worker) => this.#inbox.attach(worker)),
       workerPool,

@@ -51,7 +51,7 @@ export class SharedTime {
 
   readonly timeMs = (): number => this.#clocks.timeMs() - this.#correctionMs;
 
-  readonly alarm: Alarm = (atMs, run) => {
+  readonly alarm: Alarm = (atMs, run, earliestMs) => {
     const { alarm, timeMs } = this.#clocks;
     let cancelAlarm: Cancel | undefined;
     const cancel = (): void => {
@@ -61,11 +61,21 @@ export class SharedTime {
     };
     const set = (): void => {
       cancelAlarm?.();
-      cancelAlarm = alarm(atMs + this.#correctionMs, () => {
-        if (timeMs() < atMs + this.#correctionMs) return set();
+      const correctionMs = this.#correctionMs;
+      const due = (): void => {
+        const isSetBack = earliestMs !== undefined && this.timeMs() < earliestMs;
+        if (timeMs() < atMs + this.#correctionMs && !isSetBack) {
+          set();
+          return;
+        }
         cancel();
         run();
-      });
+      };
+      cancelAlarm = alarm(
+        atMs + correctionMs,
+        due,
+        earliestMs === undefined ? undefined : earliestMs + correctionMs,
+      );
     };
     set();
     if (this.#pending.add(set).size === 1) this.#check(this.#correctionMs);

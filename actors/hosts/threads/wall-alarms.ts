@@ -21,6 +21,8 @@ export class WallAlarms {
   /** Keeps the shared timer out of the async context of whichever caller happens to set it. */
   readonly #scope = new AsyncResource('SynodAlarms');
   readonly #timeMs: () => number;
+  /** The alarms that also go off before a time, each with the function that makes it do so. */
+  readonly #watches = new Set<{ readonly earliestMs: number; readonly goOff: () => void }>();
   #pending = 0;
   #cancelTimer: Cancel | undefined;
   /** The monotonic time at which the timer fires. */
@@ -31,8 +33,9 @@ export class WallAlarms {
   }
 
   /** Implements `Alarm`. Calls `run` in its own macrotask, in the async context of the caller. */
-  set(dueMs: number, run: () => void): Cancel {
+  set(dueMs: number, run: () => void, earliestMs?: number): Cancel {
     if (Number.isNaN(dueMs)) throw new RangeError('the time of an alarm must not be NaN');
+    if (earliestMs !== undefined) return this.#setWithWatch(dueMs, run, earliestMs);
     if (dueMs === Number.POSITIVE_INFINITY) return () => {};
     const scope = new AsyncResource('SynodAlarm');
     let isCancelled = false;
@@ -49,6 +52,26 @@ export class WallAlarms {
       this.#pending -= 1;
       if (this.#queue.size > 2 * this.#pending + CANCELLED_MAX) this.#queue.compact();
       if (this.#pending === 0) this.#disarm();
+    };
+  }
+
+  #setWithWatch(dueMs: number, run: () => void, earliestMs: number): Cancel {
+    const finish = (): void => {
+      this.#watches.delete(watch);
+      run();
+    };
+    // A pending alarm keeps the polling going.
+    let cancel = this.set(Math.min(dueMs, Number.MAX_VALUE), finish);
+    const goOff = AsyncResource.bind(() => {
+      this.#watches.delete(watch);
+      cancel();
+      cancel = this.set(Number.NEGATIVE_INFINITY, run);
+    });
+    const watch = { earliestMs, goOff };
+    this.#watches.add(watch);
+    return () => {
+      this.#watches.delete(watch);
+      cancel();
     };
   }
 
@@ -72,6 +95,7 @@ export class WallAlarms {
   #check(): void {
     this.#disarm();
     const nowMs = this.#timeMs();
+    for (const { earliestMs, goOff } of this.#watches) if (nowMs < earliestMs) goOff();
     for (let next = this.#queue.peek(); next !== undefined; next = this.#queue.peek()) {
       if (next.time > nowMs) {
         this.#arm(next.time);

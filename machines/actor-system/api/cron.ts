@@ -1,12 +1,14 @@
-import { createRequire } from 'node:module';
-import type * as Croner from 'croner';
 import type { AnyActorRef } from 'xstate';
 import { currentDateMs } from '../../../actors/platform/real-time.ts';
 import { BadOptionError } from '../../../actors/support/errors.ts';
+import { emitWarning } from '../../../actors/support/inert.ts';
 import { checkOption, checkOptions, optionsOf, required, text } from '../../../actors/support/options.ts';
+import { TopicWarnings } from '../../shared/topic-warnings.ts';
 import { gates } from './gated-machine.ts';
-import { OCCURS_AFTER, SCHEDULE } from './schedule.ts';
-import { describeThrown } from './thrown.ts';
+import { OCCURS_AFTER, SCHEDULE, type Schedule } from './schedule.ts';
+import { adviceFor, misreadingOf } from './schedules/cron-dialects.ts';
+import { CronMisreadError } from './schedules/errors.ts';
+import { occurrencesOf, syntaxErrorOf } from './schedules/occurrences.ts';
 
 /** Options for {@link cron}. */
 export interface CronOptions {
@@ -21,19 +23,20 @@ const CRON_OPTIONS = optionsOf<CronOptions>({
   timeZone: { expected: "an IANA time zone, such as 'Europe/Berlin'", accepts: isTimeZone },
 });
 
-/**
- * A seventh field would be the year, with which a schedule runs out. By default, croner would treat the times in
- * `30 2,14 * * *` as an interval, which daylight saving time skips and repeats.
- */
-const RULES = { mode: '5-or-6-parts', fixedTimeRule: 'no-wildcard' } as const;
+/** An expression that lists every value of every field has about 550 characters. */
+const LENGTH_MAX = 1000;
 
 /** Outside an actor system, XState uses `setTimeout`, which may fire this long before the wall clock says so. */
 const EARLY_MS_MAX = 5;
 
+/** For delays outside an actor system. */
+const PLAIN_WARNINGS = new TopicWarnings(emitWarning);
+
 /**
  * Creates a delay that ends at the first occurrence of a cron expression after its state was entered.
  *
- * @param expression Minute, hour, day, month and weekday, optionally preceded by the second.
+ * @param expression Minute, hour, day, month and weekday, optionally preceded by the second. A form that means something
+ * else in another scheduler causes the warning `SYNOD_CRON_MISREAD` when the delay is used.
  * @throws BadOptionError if the expression or the time zone is invalid, or the expression has no occurrence.
  *
  * @example
@@ -50,11 +53,14 @@ export function cron(expression: string, options?: CronOptions): CronDelay {
   checkOption(required(text), expression, 'expression');
   checkOptions(CRON_OPTIONS, options);
   const timeZone = options?.timeZone ?? 'UTC';
-  const schedule = parse(expression, timeZone);
-  const nextMs = (afterMs: number): number => schedule.nextRun(new Date(afterMs))!.getTime();
+  checkLength(expression);
+  const nextMs = parseCron(expression, timeZone);
+  const { explanation } = misreadingOf(expression, timeZone) ?? {};
   const delay: CronDelay = (args) => {
     const self = args?.self as (AnyActorRef & { readonly [OCCURS_AFTER]?: number }) | undefined;
     const gate = gates.get(self?.system as object);
+    if (explanation !== undefined)
+      (gate ?? PLAIN_WARNINGS).warnOnce(explanation, () => new CronMisreadError('a cron delay', explanation));
     if (gate !== undefined) return gate.untilOccurrence(nextMs);
     const nowMs = currentDateMs();
     return nextMs(self?.[OCCURS_AFTER] ?? nowMs + EARLY_MS_MAX) - nowMs;
@@ -63,23 +69,27 @@ export function cron(expression: string, options?: CronOptions): CronDelay {
   return Object.assign(delay, { [SCHEDULE]: { name, nextMs } });
 }
 
-/** Loaded on demand, because most threads never parse an expression. */
-let croner: typeof Croner | undefined;
+/**
+ * Returns the function that computes the occurrences of an expression. It has no limit on the length, which a stored
+ * schedule may exceed.
+ *
+ * @throws BadOptionError if the expression or the time zone is invalid, or the expression has no occurrence.
+ */
+export function parseCron(expression: string, timeZone: string): Schedule['nextMs'] {
+  checkOptions(CRON_OPTIONS, { timeZone });
+  const cause = syntaxErrorOf(expression);
+  const nextMs = cause === undefined ? occurrencesOf(expression, timeZone) : undefined;
+  if (nextMs !== undefined) return nextMs;
+  const expected = `a cron expression such as '0 2 * * *' (${cause ?? 'no date matches this one'})`;
+  const { message } = new BadOptionError('expression', expression, expected);
+  const advice = cause && adviceFor(expression, (other) => syntaxErrorOf(other) === undefined);
+  throw new BadOptionError('expression', expression, expected, advice ? `${message}. ${advice}` : message);
+}
 
-function parse(expression: string, timezone: string): Croner.Cron {
-  croner ??= createRequire(import.meta.url)('croner') as typeof Croner;
-  const { Cron, CronPattern } = croner;
-  const invalid = (cause: string): Error =>
-    new BadOptionError('expression', expression, `a cron expression such as '0 2 * * *' (${cause})`);
-  try {
-    // `Cron` would also accept a date.
-    new CronPattern(expression, timezone, RULES);
-  } catch (error) {
-    throw invalid(describeThrown(error).replace(/^.*CronPattern: /, ''));
-  }
-  const schedule = new Cron(expression, { ...RULES, timezone });
-  if (schedule.nextRun(new Date(0)) === null) throw invalid('no date matches this one');
-  return schedule;
+function checkLength({ length }: string): void {
+  if (length <= LENGTH_MAX) return;
+  const message = `expression: expected at most ${LENGTH_MAX} characters; received ${length}. Use ranges and steps`;
+  throw new BadOptionError('expression', undefined, '', message);
 }
 
 function isTimeZone(timeZone: unknown): boolean {

@@ -61,6 +61,8 @@ export interface Measurement {
   /** Undefined until the shard has found its stored waiters. */
   readonly queues?: readonly QueueReport[] | undefined;
   readonly stranded?: readonly (readonly [machine: string, count: number])[];
+  /** The schedules that are skipping their occurrences, if any. */
+  readonly skips?: readonly (readonly [schedule: string, count: number])[];
   /** Set while the shard looks for code that kills its process. */
   readonly isOnProbation?: boolean | undefined;
   /** Set if the members share the actors. */

@@ -3,6 +3,12 @@
 /** No module can export this name without quotes. */
 export const SCHEDULE_MACHINE = 'synod.schedule';
 
+/** A schedule waits for a clock that has gone back by up to this much. Beyond it, the schedule is planned again. */
+export const CLOCK_LAG_MS_MAX = 60_000;
+
+/** Two due times, and all between them. */
+export type Span = readonly [firstAt: number, lastAt: number];
+
 export interface RunTemplate {
   readonly machine: string;
   /** Stays packed, so that a schedule needs none of the user's codecs. */
@@ -27,7 +33,13 @@ export interface ScheduleContext {
   readonly nextAt: number | undefined;
   /** Why this host cannot compute the next occurrence. It may not know the time zone. */
   readonly clockError: string | undefined;
-  /** The last occurrence. None before it counts again, even if the clock goes back. */
+  /** What the clock showed when `nextAt` was computed. Release 0.4.0 does not set it, nor the next two fields. */
+  readonly plannedAt?: number;
+  /** Covers all occurrences that have been due, in order. None of them counts again, even if the clock goes back. */
+  readonly taken?: readonly Span[];
+  /** What the clock showed before it went back, until it shows that time again. */
+  readonly rewoundFrom?: number | undefined;
+  /** The occurrence that was due last. */
   readonly lastDueAt: number;
   /** The occurrence that has been neither started nor skipped. */
   readonly due: (RunTemplate & { readonly at: number }) | undefined;
@@ -49,7 +61,14 @@ export interface ProbedEvent {
 }
 
 export type ScheduleEvent =
-  | { readonly type: 'set'; readonly definition: StoredDefinition }
+  /** With `only`, the other fields keep their current values. */
+  | {
+      readonly type: 'set';
+      readonly definition: StoredDefinition;
+      readonly only?: readonly (keyof StoredDefinition)[];
+    }
+  /** The shard has found that the clock may have gone back. */
+  | { readonly type: 'replan' }
   | { readonly type: 'pause' }
   | { readonly type: 'resume' }
   /** The caller of `runNow` has started a run. */
@@ -60,7 +79,6 @@ export function runIdOf(schedule: string, dueAt: number): string {
   return `${schedule}@${new Date(dueAt).toISOString().replace('.000', '')}`;
 }
 
-/** Returns the machine that a stored schedule starts. */
-export function scheduledMachineIn({ snapshot }: { readonly snapshot: unknown }): string {
-  return (snapshot as { readonly context: ScheduleContext }).context.definition.machine;
+export function scheduleContextIn({ snapshot }: { readonly snapshot: unknown }): ScheduleContext {
+  return (snapshot as { readonly context: ScheduleContext }).context;
 }

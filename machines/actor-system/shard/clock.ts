@@ -28,9 +28,9 @@ export class ShardClock {
     return this.#inTurn((due) => this.#options.clock.after(ms, due), run);
   }
 
-  /** Calls `run` once {@link timeMs} has reached a time. */
-  alarm(atMs: number, run: () => void): Cancel {
-    return this.#inTurn((due) => this.#options.alarm(atMs, due), run);
+  /** Calls `run` once {@link timeMs} has reached a time, or has gone back beyond `earliestMs`. */
+  alarm(atMs: number, run: () => void, earliestMs?: number): Cancel {
+    return this.#inTurn((due) => this.#options.alarm(atMs, due, earliestMs), run);
   }
 
   /** Causes another turn, in which background work can continue. */

@@ -25,6 +25,7 @@ import type { Directory } from './state/directory.ts';
 import type { Entry } from './state/mailbox-entries.ts';
 import type { ManagedActor } from './state/managed-actor.ts';
 import type { Transaction } from './storage/transaction.ts';
+import type { ScheduleWatch } from './supervision/schedule-watch.ts';
 import type { StrandedActors } from './supervision/stranded-actors.ts';
 import type { Supervisor } from './supervision/supervisor.ts';
 
@@ -38,6 +39,7 @@ export interface ReportsOptions {
   readonly reindex: Reindex;
   readonly supervisor: Supervisor;
   readonly stranded: StrandedActors;
+  readonly schedules: ScheduleWatch;
   readonly watchers: Watchers;
   readonly limiter: Limiter;
   readonly remote: RemoteAttempts | undefined;
@@ -250,6 +252,7 @@ export class Reports {
       this.#noteMacrostep(actor, state, status, operation);
       monitor.noteState(actor, type, before);
     }
+    this.#options.schedules.noteChanged(actor.key, record);
     if (state.terms !== undefined) this.#options.reindex.noteTerms(actor, state.terms, state.json);
     const isStep = kind !== 'loaded' || isChangedByLoad || notifications.length > 0;
     if (isStep) record.steps += 1;

@@ -167,6 +167,7 @@ export class Shard {
       balancer?.advance();
       wakeUps.wake();
       deploys.advance();
+      this.#parts.schedules.advance();
       this.#parts.erasures.advance();
       repair.advance(this.#isInMemory);
     }

@@ -1,7 +1,6 @@
 import type { AnyMachineSnapshot, AnyStateMachine, EventObject } from 'xstate';
 import type { Cancel } from '../../../actors/core/world.ts';
 import { BadOptionError, isSynodError, SynodError, type Warning } from '../../../actors/support/errors.ts';
-import { emitWarning } from '../../../actors/support/inert.ts';
 import { isolatedCallback, warningCallback } from '../../../actors/support/isolated-callback.ts';
 import { DataLossError } from '../../../machines/actor-system/api/errors.ts';
 import type { Outgoing } from '../../../machines/actor-system/api/remote-actor.ts';
@@ -37,8 +36,9 @@ import type { Gateway, GatewayUser } from '../../client/gateway.ts';
 import { RECOVERY_MS } from '../../client/outages.ts';
 import { GivenUpError, TimeoutError } from '../../errors.ts';
 import { type CallLimits, RELAYED, type RelayedOptions } from './call-limits.ts';
-import { ActorFailedError, DeadLetterError, EventDroppedError } from './errors.ts';
+import { DeadLetterError, EventDroppedError } from './errors.ts';
 import { EventReads, type PendingPage } from './event-reads.ts';
+import { FailureWarnings } from './failure-warnings.ts';
 import { describeActor, describeOperation, rejectionError } from './outcomes.ts';
 import { ShardConnection, type ShardConnectionOptions } from './shard-connection.ts';
 import { reviveSnapshot, UNKNOWN_SNAPSHOT } from './snapshots.ts';
@@ -105,6 +105,7 @@ export class ActorClient implements Outgoing {
   readonly warn: (warning: Error) => void;
   readonly schemas: SchemaTable;
   readonly #warned = new Set<string>();
+  readonly #failureWarnings = new FailureWarnings();
   readonly #machines: Machines;
   readonly #codecs: CodecSource | undefined;
   readonly #eventReads: EventReads;
@@ -127,7 +128,7 @@ export class ActorClient implements Outgoing {
     this.#writeInTransaction = options.writeInTransaction;
     this.warn = warn;
     this.data = new UserData({ codecs, settings: this.settings, outgoing: this, warn });
-    this.#onActorFailed = isolatedCallback('onActorFailed', onActorFailed ?? emitFailureWarning);
+    this.#onActorFailed = isolatedCallback('onActorFailed', onActorFailed ?? this.#failureWarnings.emit);
     this.#onDeadLetter = onDeadLetter && isolatedCallback('onDeadLetter', onDeadLetter);
     this.connections = nodes.map(
       (node) =>
@@ -356,6 +357,7 @@ export class ActorClient implements Outgoing {
   }
 
   close(): void {
+    this.#failureWarnings.flush();
     this.#eventReads.close();
     for (const connection of this.connections) connection.close();
   }
@@ -417,9 +419,4 @@ function traced(operation: Operation): Operation {
   return isForMachine(operation) || operation.kind === 'retry' || operation.kind === 'keyed'
     ? withTrace(operation, activeTrace())
     : operation;
-}
-
-/** Emits a process warning for an actor failure. This is the default for `onActorFailed`. */
-export function emitFailureWarning({ machine, id }: ActorName, error: unknown): void {
-  emitWarning(new ActorFailedError(describeActor([machine, id]), error));
 }

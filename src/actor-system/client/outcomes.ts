@@ -1,4 +1,5 @@
 import { BadOptionError, isSynodError, SynodError } from '../../../actors/support/errors.ts';
+import { inert } from '../../../actors/support/inert.ts';
 import { UnhandledRequestError } from '../../../machines/actor-system/api/actor-errors.ts';
 import { type ActorKey, keyOf } from '../../../machines/actor-system/messages/addresses.ts';
 import type { Rejection } from '../../../machines/actor-system/messages/client-messages.ts';
@@ -27,7 +28,7 @@ const NAMES: Partial<Record<Operation['kind'], string>> = {
 };
 
 export function describeActor([machine, id]: ActorKey): string {
-  return `${machine === SCHEDULE_MACHINE ? 'the schedule' : machine} '${id}'`;
+  return `${machine === SCHEDULE_MACHINE ? 'the schedule' : machine} '${inert(id)}'`;
 }
 
 export function describeOperation(operation: Operation): string {

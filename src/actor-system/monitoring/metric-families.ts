@@ -89,6 +89,16 @@ export const FAMILIES: readonly MetricFamily[] = [
     'queue',
   ),
   histogram('synod_queue_run_seconds', 'Time for which a job has held its permit', 'queueRun', 'queue'),
+  {
+    name: 'synod_schedule_skips',
+    help: 'Number of occurrences that a schedule has skipped in a row, because its last run is still active',
+    type: 'gauge',
+    valuesOf: ({ shards = [] }) =>
+      byLabel(
+        'schedule',
+        shards.flatMap(({ skips = [] }) => skips),
+      ),
+  },
   gauge(
     'synod_actor_shards_on_probation',
     'Number of shards that look for code that kills their process',

@@ -6,9 +6,9 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { Cancel } from '../../../actors/core/world.ts';
 import { realClock } from '../../../actors/platform/real-time.ts';
-import { microtask } from '../../../actors/platform/real-timers.ts';
-import { delayExitUntil } from '../../support/temporary-folder.ts';
+import { handleSignals } from '../../support/signals.ts';
 import type { CloseOptions } from '../system/closing.ts';
 import { type AnySystem, afterClose } from './after-close.ts';
 
@@ -22,21 +22,20 @@ const REPEAT_MS = 1000;
 
 const systems = new Set<AnySystem>();
 const requests = new Set<Promise<void>>();
+let stopHandling: Cancel | undefined;
 
 /** Closes a system after SIGINT or SIGTERM, once the HTTP requests in flight have finished. */
 export function closeAtShutdown(system: AnySystem): void {
   if (systems.size === 0) {
     subscribe(REQUEST_STARTED, track);
-    // The listener runs first and removes itself, so that the others decide whether the signal ends the process.
-    // That of the bundle's temporary folder ends it if no server handles the signal.
-    for (const signal of SIGNALS) process.prependOnceListener(signal, onSignal);
+    stopHandling = handleSignals({ signals: SIGNALS, received: newShutdown() });
   }
   systems.add(system);
   afterClose(system, () => {
     systems.delete(system);
     if (systems.size > 0) return;
     unsubscribe(REQUEST_STARTED, track);
-    for (const signal of SIGNALS) process.off(signal, onSignal);
+    stopHandling?.();
   });
 }
 
@@ -49,24 +48,19 @@ function track(message: unknown): void {
   void finished.then(() => requests.delete(finished));
 }
 
-function onSignal(first: NodeJS.Signals): void {
+/** Returns a handler that begins the shutdown at its first signal. npm passes on a signal that its child has received too. */
+function newShutdown(): (signal: NodeJS.Signals) => Promise<void> {
   const cut = new AbortController();
-  let interruptedMs = first === 'SIGINT' ? realClock.now() : undefined;
-  // Without a listener, a further signal would end the process. npm passes on a signal that its child has received too.
-  const onRepeat = (signal: NodeJS.Signals): void => {
-    if (signal !== 'SIGINT') return;
-    interruptedMs ??= realClock.now();
-    if (realClock.now() - interruptedMs >= REPEAT_MS) cut.abort();
+  let closed: Promise<void> | undefined;
+  let interruptedMs: number | undefined;
+  return (signal) => {
+    closed ??= closeAll(once(cut.signal, 'abort'));
+    if (signal === 'SIGINT') {
+      interruptedMs ??= realClock.now();
+      if (realClock.now() - interruptedMs >= REPEAT_MS) cut.abort();
+    }
+    return closed;
   };
-  for (const signal of SIGNALS) {
-    process.off(signal, onSignal);
-    // The other listeners of this signal must not count it.
-    microtask(() => process.on(signal, onRepeat));
-  }
-  const stopListening = (): void => {
-    for (const signal of SIGNALS) process.off(signal, onRepeat);
-  };
-  delayExitUntil(closeAll(once(cut.signal, 'abort')).finally(stopListening));
 }
 
 /** @param cut Ends the wait for the requests and for the running steps. */

@@ -4,7 +4,7 @@ import { ACTOR_ID } from '../../../machines/actor-system/api/addressing.ts';
 import type { ActorKey } from '../../../machines/actor-system/messages/addresses.ts';
 import type { MachineName, WaitOptions } from '../client/types.ts';
 import type { ScheduleClient } from '../schedules/schedule-client.ts';
-import type { ScheduleDefinition, ScheduleDescription } from '../schedules/types.ts';
+import type { ScheduleChanges, ScheduleDefinition, ScheduleDescription } from '../schedules/types.ts';
 import type { ActorReference } from './actor-reference.ts';
 
 /** Leaves room for the due time in the id of a run. */
@@ -37,7 +37,8 @@ export class ScheduleReference<Module = Record<string, AnyStateMachine>> {
    * Creates or changes the schedule. Every process may call it at each start: the same definition changes nothing, and a pause
    * stays. An overdue occurrence still starts with the earlier definition.
    *
-   * @throws BadOptionError or InvalidDataError if the expression, the machine or the input is invalid.
+   * @throws BadOptionError or InvalidDataError if the expression, the machine or the input is invalid, or if the
+   * expression or the time zone would be misread, such as `0 12 * * ? *` or `BST`.
    *
    * @example
    * await system.schedule('weekly').set({ machine: 'order', input: { item: 'milk' }, cron: '0 8 * * MON' });
@@ -47,6 +48,18 @@ export class ScheduleReference<Module = Record<string, AnyStateMachine>> {
     options?: WaitOptions,
   ): Promise<void> {
     return this.#client.set(this.id, definition as ScheduleDefinition, options);
+  }
+
+  /**
+   * Changes the given fields of the definition, and keeps the others. A later {@link set} replaces all of them.
+   *
+   * @throws BadOptionError or InvalidDataError as {@link set} does.
+   *
+   * @example
+   * await system.schedule('weekly').update({ cron: '0 9 * * MON' });
+   */
+  update(changes: ScheduleChanges, options?: WaitOptions): Promise<void> {
+    return this.#client.update(this.id, changes, options);
   }
 
   /**

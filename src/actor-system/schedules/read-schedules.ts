@@ -2,6 +2,7 @@
 
 import type { SynodError } from '../../../actors/support/errors.ts';
 import { NoSuchActorError } from '../../../machines/actor-system/api/actor-errors.ts';
+import { misreadingOf } from '../../../machines/actor-system/api/schedules/cron-dialects.ts';
 import { ScheduleBlockedError } from '../../../machines/actor-system/api/schedules/errors.ts';
 import type { ActorKey } from '../../../machines/actor-system/messages/addresses.ts';
 import type { ScheduleContext, StoredRun } from '../../../machines/actor-system/messages/schedules.ts';
@@ -63,6 +64,7 @@ export async function findSchedule(
   const obstacle = packed.removedMachines?.includes(machine)
     ? ScheduleBlockedError.ofMachine(id, machine)
     : obstacleOf(actor, context);
+  const misreading = misreadingOf(cron, timeZone)?.explanation;
   const description: ScheduleDescription = {
     id,
     machine,
@@ -74,6 +76,7 @@ export async function findSchedule(
     nextAt,
     lastRun: lastRun && runOf(lastRun),
     ...(skipped && { skipped: { ...skipped, activeRun: runOf(skipped.activeRun) } }),
+    ...(misreading && { misreading }),
     ...(obstacle && { blocked: { code: obstacle.code, message: obstacle.message } }),
   };
   return { context, description };

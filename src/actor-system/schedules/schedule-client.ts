@@ -1,7 +1,10 @@
+import { isDeepStrictEqual } from 'node:util';
 import { freshId } from '../../../actors/platform/real-time.ts';
 import { BadOptionError, SynodError } from '../../../actors/support/errors.ts';
 import { anything, checkOptions, flag, optionsOf, required, text } from '../../../actors/support/options.ts';
 import { cron } from '../../../machines/actor-system/api/cron.ts';
+import { type Misreading, misreadingOf } from '../../../machines/actor-system/api/schedules/cron-dialects.ts';
+import { CronMisreadError } from '../../../machines/actor-system/api/schedules/errors.ts';
 import { fitsJournal } from '../../../machines/actor-system/data/records.ts';
 import type { ActorKey } from '../../../machines/actor-system/messages/addresses.ts';
 import type { Operation } from '../../../machines/actor-system/messages/operations.ts';
@@ -11,8 +14,8 @@ import type { ActorClient } from '../client/actor-client.ts';
 import { type CallLimits, limitsOf } from '../client/call-limits.ts';
 import type { WaitOptions } from '../client/types.ts';
 import type { ActorReader } from '../operating/actor-reader.ts';
-import { noSuchSchedule, readSchedule } from './read-schedules.ts';
-import type { ScheduleDefinition, ScheduleDescription } from './types.ts';
+import { findSchedule, noSuchSchedule, readSchedule } from './read-schedules.ts';
+import type { ScheduleChanges, ScheduleDefinition, ScheduleDescription } from './types.ts';
 
 /** Each description transfers the input. */
 const INPUT_BYTES_MAX = 1024 * 1024;
@@ -24,6 +27,9 @@ const DEFINITION = required(
     timeZone: text,
     overlaps: flag,
   }),
+);
+const CHANGES = required(
+  optionsOf<ScheduleChanges>({ machine: text, input: anything, cron: text, timeZone: text, overlaps: flag }),
 );
 
 interface ScheduleClientOptions {
@@ -48,10 +54,36 @@ export class ScheduleClient {
     const { client } = this.#options;
     const definition = this.#toStored(id, given);
     const data = client.pack([SCHEDULE_MACHINE, id], 'input', definition);
+    const misreading = misreadingOf(definition.cron, definition.timeZone);
     await this.#inOrder(id, options, async (limits) => {
+      // A service that sets the same schedule at each start must still start after an upgrade.
+      if (misreading?.isCertain && !(await this.#isStored(id, definition, options)))
+        throw errorOf(misreading, definition);
+      this.#warnOf(id, misreading);
       await this.#submit({ kind: 'start', machine: SCHEDULE_MACHINE, id, data }, limits);
       // If the schedule has been deleted since, that call counts as the later one.
       await this.#ask(id, { type: 'set', definition }, limits);
+    });
+  }
+
+  async update(id: string, changes: ScheduleChanges, options?: WaitOptions): Promise<void> {
+    checkOptions(CHANGES, changes);
+    const entries = Object.entries(changes).filter(
+      ([name, value]) => value !== undefined || name === 'input',
+    );
+    const only = entries.map(([name]) => name as keyof StoredDefinition);
+    await this.#inOrder(id, options, async (limits) => {
+      const { context, description } = await readSchedule(this.#options.reader, id, options);
+      const stored = context.definition;
+      const given = { ...stored, input: description.input, ...Object.fromEntries(entries) };
+      // The stored input has passed through the schemas of its machine, which may have transformed it.
+      const isInputChecked = only.includes('input') || given.machine !== stored.machine;
+      const checked = this.#toStored(id, given, isInputChecked ? undefined : stored.input);
+      const definition = only.includes('input') ? checked : { ...checked, input: stored.input };
+      const misreading = misreadingOf(definition.cron, definition.timeZone);
+      if (misreading?.isCertain && only.includes(misreading.option)) throw errorOf(misreading, definition);
+      this.#warnOf(id, misreading);
+      if (!(await this.#ask(id, { type: 'set', definition, only }, limits))) throw noSuchSchedule(id);
     });
   }
 
@@ -92,7 +124,28 @@ export class ScheduleClient {
     });
   }
 
-  #toStored(id: string, given: ScheduleDefinition): StoredDefinition {
+  async #isStored(
+    id: string,
+    definition: StoredDefinition,
+    options: WaitOptions | undefined,
+  ): Promise<boolean> {
+    const { reader } = this.#options;
+    const unpacked = (one: StoredDefinition): object => ({
+      ...one,
+      input: reader.data.unpack(one.input, true),
+    });
+    const found = await findSchedule(reader, id, options);
+    return found !== undefined && isDeepStrictEqual(unpacked(found.context.definition), unpacked(definition));
+  }
+
+  #warnOf(id: string, misreading: Misreading | undefined): void {
+    if (misreading === undefined) return;
+    const warning = new CronMisreadError(`the schedule '${id}'`, misreading.explanation);
+    this.#options.client.warnOnce(warning.message, () => warning);
+  }
+
+  /** @param packedInput Replaces the given input. */
+  #toStored(id: string, given: ScheduleDefinition, packedInput?: Uint8Array): StoredDefinition {
     const { client, checkMachine } = this.#options;
     checkOptions(DEFINITION, given);
     const { machine, timeZone = 'UTC', overlaps = false } = given;
@@ -104,7 +157,7 @@ export class ScheduleClient {
         id,
         'a shorter id, which fits into a journal key with the name of the machine',
       );
-    const input = new Uint8Array(client.pack([machine, id], 'input', given.input));
+    const input = packedInput ?? new Uint8Array(client.pack([machine, id], 'input', given.input));
     if (input.byteLength > INPUT_BYTES_MAX)
       throw new BadOptionError(
         'input',
@@ -166,4 +219,8 @@ function checkTimes(expression: string, timeZone: string): void {
     if (!message.startsWith('expression:')) throw error;
     throw new BadOptionError('cron', expression, '', message.replace('expression', 'cron'));
   }
+}
+
+function errorOf({ option, explanation }: Misreading, definition: StoredDefinition): BadOptionError {
+  return new BadOptionError(option, definition[option], '', `${option}: ${explanation}`);
 }

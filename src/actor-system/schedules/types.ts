@@ -18,6 +18,9 @@ export type ScheduleDefinition<
   Name extends MachineName<Module> = MachineName<Module>,
 > = ScheduleTimes & { readonly machine: Name } & Omit<Job<MachineOf<Module, Name>>, 'id'>;
 
+/** The argument of `schedule.update`: the fields of a definition that change. */
+export type ScheduleChanges = Partial<ScheduleDefinition>;
+
 /** A run that a schedule has started. */
 export interface ScheduledRun {
   readonly id: string;
@@ -41,6 +44,8 @@ export interface ScheduleDescription {
   readonly lastRun: ScheduledRun | undefined;
   /** Set if the latest `count` occurrences were skipped, the last of them because `activeRun` had not ended. */
   readonly skipped?: { readonly count: number; readonly lastAt: number; readonly activeRun: ScheduledRun };
+  /** Set if `cron` or `timeZone` means something else in another scheduler. Says what to write instead. */
+  readonly misreading?: string;
   /** Set while the schedule cannot start its runs. */
   readonly blocked?: { readonly code: string; readonly message: string };
 }

@@ -11,7 +11,7 @@ import { machineIn } from '../../../machines/actor-system/executor/module/machin
 import type { ActorKey } from '../../../machines/actor-system/messages/addresses.ts';
 import { idOf } from '../../../machines/actor-system/messages/addresses.ts';
 import type { MachineHistory, Refusal } from '../../../machines/actor-system/messages/executor-messages.ts';
-import { SCHEDULE_MACHINE, scheduledMachineIn } from '../../../machines/actor-system/messages/schedules.ts';
+import { SCHEDULE_MACHINE, scheduleContextIn } from '../../../machines/actor-system/messages/schedules.ts';
 
 /** A stored actor, as plain data. */
 export interface CheckedActor {
@@ -92,7 +92,7 @@ export class ActorChecker {
 
   /** This is only a warning, because the new code may set the schedule when it starts. */
   #checkSchedule(id: string, stored: StoredSnapshot): void {
-    const machine = scheduledMachineIn(stored);
+    const { machine } = scheduleContextIn(stored).definition;
     if (this.#code.machines.has(machine) || this.#missing.has(machine)) return;
     this.#missing.add(machine);
     this.#warn(ScheduleBlockedError.ofMachine(id, machine));

@@ -9,10 +9,11 @@ import {
   withoutInternals,
 } from '../../tools/inspector/api/step-text.ts';
 import { aligned } from './table.ts';
-import { actorText, errorLines, eventText, nameText, stateText, statusText, timeText } from './wording.ts';
+import type { Times } from './times.ts';
+import { actorText, errorLines, eventText, nameText, stateText, statusText } from './wording.ts';
 
 /** Formats the result of `synod actors show`. */
-export function descriptionLines(described: JsonDescription, lastError?: Json): string[] {
+export function descriptionLines(described: JsonDescription, times: Times, lastError?: Json): string[] {
   const actor = withoutInternals(described);
   const { failedEvent, restartAt, error } = actor;
   const status = statusText(actor);
@@ -22,13 +23,13 @@ export function descriptionLines(described: JsonDescription, lastError?: Json): 
     ['State', stateText(actor.value)],
     ...(actor.version === undefined ? [] : [['Version', nameText(actor.version)]]),
     ...(actor.caller === undefined ? [] : [['Caller', actorText(actor.caller)]]),
-    ['Entered', timeText(actor.enteredAt)],
+    ['Entered', times.withAge(actor.enteredAt)],
     ['Mailbox', String(actor.mailboxDepth)],
     ...(failedEvent === undefined ? [] : [['Failed event', eventText(failedEvent)]]),
-    ...(restartAt === undefined ? [] : [['Restart', timeText(restartAt)]]),
+    ...(restartAt === undefined ? [] : [['Restart', times.withAge(restartAt)]]),
   ];
   const timers = actor.timers.map(({ dueAt, event, child, ...delay }) => [
-    timeText(dueAt),
+    times.withAge(dueAt),
     eventText(event, child, delay),
   ]);
   const invocations = actor.invocations.map(
@@ -59,9 +60,9 @@ export function descriptionLines(described: JsonDescription, lastError?: Json): 
         lastError?.stack ? errorLines({ $error: { name: 'Error', ...lastError } }) : [],
       ),
     ),
-    ...section('Steps', stepLines(actor.steps)),
+    ...section('Steps', stepLines(times, actor.steps)),
     ...actor.invocations.flatMap(({ path, steps }) =>
-      section(`Steps of ${path.map(nameText).join('/')}`, stepLines(steps)),
+      section(`Steps of ${path.map(nameText).join('/')}`, stepLines(times, steps)),
     ),
     ...section('Context', jsonLines(actor.context)),
     ...section('Output', jsonLines(actor.output)),
@@ -76,14 +77,14 @@ function retriedSteps(actor: JsonDescription): Pick<InvocationDescription, 'path
   );
 }
 
-function stepLines(steps: readonly JsonStep[] = []): string[] {
+function stepLines(times: Times, steps: readonly JsonStep[] = []): string[] {
   return aligned(
     steps.map((step) => {
       const { name, status, problem } = stepText(step);
       const { startedAt, endedAt, dueAt, waitsFor, callee } = step;
-      const due = dueAt === undefined ? '' : `due ${timeText(dueAt)}`;
+      const due = dueAt === undefined ? '' : `due ${times.withAge(dueAt)}`;
       return [
-        timeText(startedAt),
+        times.withAge(startedAt),
         name,
         status,
         endedAt === undefined ? (awaitedText(waitsFor) ?? due) : `${endedAt - startedAt} ms`,

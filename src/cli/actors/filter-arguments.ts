@@ -18,7 +18,7 @@ const UNIT_MS: Readonly<Record<string, number>> = {
   w: 604_800_000,
 };
 const DURATION_PART = /(\d+(?:\.\d+)?)(ms|[smhdw])/g;
-const DATE = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:\d\d)?))?$/;
+const DATE = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?) ?(Z|UTC|[+-]\d\d:\d\d)?)?$/;
 
 export interface FilterArguments {
   readonly machine?: string;
@@ -85,8 +85,9 @@ export function timeIn(text: string, nowMs: number): number {
       (time, [, count, unit]) => time - Math.round(Number(count) * UNIT_MS[unit!]!),
       nowMs,
     );
-  const [, day, clock = '00:00'] = DATE.exec(text) ?? [];
-  if (isIsoDate(`${day}T${clock}`)) return Date.parse(`${day}T${clock}`);
+  const [, day, clock = '00:00', zone = ''] = DATE.exec(text) ?? [];
+  const iso = `${day}T${clock}${zone.replace('UTC', 'Z')}`;
+  if (isIsoDate(iso)) return Date.parse(iso);
   const expected = 'a duration such as 90s, 2h or 1d12h, or a date such as 2026-01-31 or 2026-01-31T12:00Z';
   throw new BadOptionError('enteredBefore', text, expected);
 }

@@ -14,7 +14,6 @@ import { checkingMachine, noteNoMatch, warnOfUnknownNames } from './unknown-name
 import {
   actorsText,
   ageText,
-  clockText,
   errorText,
   eventText,
   nameText,
@@ -65,7 +64,7 @@ function list(filter: ActorFilter): Work {
       nameText(actor.id),
       statusText(actor),
       stateText(actor.value),
-      clockText(actor.enteredAt),
+      run.times.clock(actor.enteredAt),
       ageText(actor.enteredAt),
     ]);
     if (printed === 0) await noteNoMatch(run, filter);
@@ -114,7 +113,7 @@ async function noteStranded({ operator, terminal, signal }: Run, filter: ActorFi
 }
 
 function show(name: ActorName): Work {
-  return async ({ operator, terminal, signal, isJson }) => {
+  return async ({ operator, terminal, times, signal, isJson }) => {
     const actor = await operator.show(name, signal);
     if (isJson) {
       await printJson(terminal, actor);
@@ -125,7 +124,7 @@ function show(name: ActorName): Work {
     if (actor.restartAt !== undefined)
       for await (const { error } of operator.history(name, signal))
         if (error !== undefined) lastError = error;
-    await print(terminal, descriptionLines(actor, lastError));
+    await print(terminal, descriptionLines(actor, times, lastError));
     return EXIT_OK;
   };
 }
@@ -134,7 +133,7 @@ function history(name: ActorName): Work {
   return async (run) => {
     const heading = ['TIME', 'AGE', 'EVENT', 'STATE', 'DETAILS'];
     const printed = await printItems(run, heading, run.operator.history(name, run.signal), (entry) => [
-      clockText(entry.at),
+      run.times.clock(entry.at),
       ageText(entry.at),
       eventText({ type: entry.event.type }, entry.child),
       stateText(entry.value),
@@ -154,7 +153,7 @@ function deadLetters(filter: DeadLetterFilter): Work {
   return async (run) => {
     const heading = ['TIME', 'AGE', 'MACHINE', 'ID', 'REASON', 'EVENT'];
     const printed = await printItems(run, heading, run.operator.deadLetters(filter, run.signal), (letter) => [
-      clockText(letter.at),
+      run.times.clock(letter.at),
       ageText(letter.at),
       nameText(letter.machine),
       nameText(letter.id),

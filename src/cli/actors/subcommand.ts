@@ -10,6 +10,7 @@ import { withoutCredentials } from '../output/usage-errors.ts';
 import { withCommands } from './remedies.ts';
 import { type SourceArguments, withOperator, withSourceOptions } from './sources.ts';
 import { note, type Terminal } from './terminal.ts';
+import { Times } from './times.ts';
 
 const BAD_INPUT_CODES: readonly string[] = ['SYNOD_BAD_OPTION', 'SYNOD_READ_ONLY'];
 
@@ -27,6 +28,7 @@ export interface CommonArguments extends SourceArguments {
 export interface Run {
   readonly operator: Operator;
   readonly terminal: Terminal;
+  readonly times: Times;
   readonly signal: AbortSignal;
   readonly isJson: boolean;
   /** Whether the source has the machines, and so rejects the names of unknown machines and states. */
@@ -60,16 +62,18 @@ export function addSubcommand<Options>(
     if (repeated.size > 0) throw new UsageError(`${[...repeated].join(' and ')} can only be given once`);
     const options = command.opts() as Options & CommonArguments;
     const work = prepare(options, command.args);
+    const times = new Times(terminal);
     return interruptible((interruption) =>
       untilOutputCloses([terminal.stdout, terminal.stderr], interruption, (signal) =>
         withOperator(options, terminal, signal, (operator) =>
           work({
             operator,
             terminal,
+            times,
             signal,
             isJson: options.json,
             hasMachines: operator instanceof HttpOperator,
-          }),
+          }).finally(() => times.noteZone()),
         ),
       ),
     );

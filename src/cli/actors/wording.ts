@@ -35,13 +35,6 @@ export function actorsText(count: number): string {
   return `${count} ${count === 1 ? 'actor' : 'actors'}`;
 }
 
-/** Formats a time in the local time zone. */
-export function clockText(timeMs: number | undefined): string {
-  if (timeMs === undefined) return '-';
-  const local = new Date(timeMs - new Date(timeMs).getTimezoneOffset() * 60_000);
-  return Number.isNaN(local.getTime()) ? String(timeMs) : local.toISOString().slice(0, -5).replace('T', ' ');
-}
-
 /** Formats the distance of a time from now with its two largest units, such as `2h5m`. */
 export function ageText(timeMs: number | undefined, nowMs: number = Date.now()): string {
   if (timeMs === undefined) return '-';
@@ -52,10 +45,6 @@ export function ageText(timeMs: number | undefined, nowMs: number = Date.now()):
   const [smaller, smallerSize] = AGE_UNITS[index + 1] ?? ['', 1];
   const rest = Math.floor((seconds % size) / smallerSize);
   return `${Math.floor(seconds / size)}${unit}${rest === 0 ? '' : `${rest}${smaller}`}`;
-}
-
-export function timeText(timeMs: number): string {
-  return `${clockText(timeMs)} (${timeMs > Date.now() ? `in ${ageText(timeMs)}` : `${ageText(timeMs)} ago`})`;
 }
 
 /** Formats an event as its type, followed by the start of its payload. The event of a timer is put in words. */

@@ -10,7 +10,7 @@ import type { Json } from '../../web/json.ts';
 import { printItems } from '../actors/read-commands.ts';
 import { addSubcommand, type Work } from '../actors/subcommand.ts';
 import { note, print, printJson, type Terminal } from '../actors/terminal.ts';
-import { ageText, clockText, nameText } from '../actors/wording.ts';
+import { ageText, nameText } from '../actors/wording.ts';
 import { integer } from '../option-values.ts';
 import { USAGE_OUTPUT } from '../output/usage-errors.ts';
 
@@ -104,7 +104,7 @@ function jobs(request: QueueName & JobFilter): Work {
     const printed = await printItems(run, heading, run.operator.jobs(request, run.signal), (job) => [
       ...[job.machine, job.id, job.step, job.phase ?? request.phase!, job.key ?? '-'].map(nameText),
       String(job.priority),
-      clockText(job.since),
+      run.times.clock(job.since),
       ageText(job.since),
     ]);
     if (printed === 0) note(run.terminal, 'No job matches.');

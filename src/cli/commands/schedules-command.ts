@@ -1,22 +1,33 @@
 import { Command } from 'commander';
 import { EXIT_OK, UsageError } from '../../support/exit-status.ts';
 import { roundingProblemIn } from '../../support/json-text.ts';
-import type { ScheduleAction, ScheduleName } from '../../tools/inspector/api/operator.ts';
+import { shortened } from '../../support/text.ts';
+import type { JsonSchedule, ScheduleName, ScheduleRequest } from '../../tools/inspector/api/operator.ts';
 import { scheduleProblemOf } from '../../tools/inspector/api/schedule-text.ts';
 import type { Json } from '../../web/json.ts';
 import { printItems } from '../actors/read-commands.ts';
-import { addSubcommand, type Work } from '../actors/subcommand.ts';
+import { addSubcommand, type Run, type Work } from '../actors/subcommand.ts';
 import { note, print, printJson, type Terminal } from '../actors/terminal.ts';
-import { clockText, nameText } from '../actors/wording.ts';
+import { nameText } from '../actors/wording.ts';
 import { USAGE_OUTPUT } from '../output/usage-errors.ts';
 
 const CHANGES = {
   pause: ['Start no further run. Active runs continue.', 'is paused'],
   resume: ['End a pause, without making up for its occurrences.', 'is resumed'],
   run: ['Start a run now, even during a pause or beside an active one.', 'has started'],
-  set: ['Create or change a schedule, as in \'{"machine":"backUp","cron":"0 2 * * *"}\'.', 'is set'],
+  set: ['Create or replace a schedule, as in \'{"machine":"backUp","cron":"0 2 * * *"}\'.', 'is set'],
+  update: ['Change only the given fields, as in \'{"cron":"0 3 * * *"}\'.', 'is updated'],
   delete: ['Delete a schedule, but not its runs.', 'is deleted'],
 } as const;
+type Change = keyof typeof CHANGES;
+
+/** The commands that take JSON, each with the name of that argument. */
+const JSON_ARGUMENTS: Partial<Record<Change, 'definition' | 'changes'>> = {
+  set: 'definition',
+  update: 'changes',
+};
+const FIELDS = ['machine', 'input', 'cron', 'timeZone', 'overlaps'] as const;
+const VALUE_LENGTH_MAX = 1000;
 
 /** `synod schedules`: commands for the schedules of a system. */
 export function schedulesCommand(
@@ -24,7 +35,7 @@ export function schedulesCommand(
   terminal: Terminal = process,
 ): Command {
   const parent = new Command('schedules')
-    .description('Show, set, pause, resume, run and delete schedules.')
+    .description('Show, set, update, pause, resume, run and delete schedules.')
     .configureOutput(USAGE_OUTPUT)
     .exitOverride();
   const group = { parent, terminal, setExitStatus };
@@ -35,15 +46,17 @@ export function schedulesCommand(
       .arguments('[schedule]'),
     (_, [schedule]) => list(schedule === undefined ? {} : { schedule }),
   );
-  for (const action of Object.keys(CHANGES) as ScheduleAction[])
+  for (const action of Object.keys(CHANGES) as Change[]) {
+    const name = JSON_ARGUMENTS[action];
     addSubcommand(
       group,
       new Command(action)
         .description(CHANGES[action][0])
-        .arguments(action === 'set' ? '<schedule> <definition>' : '<schedule>'),
-      (_, [schedule = '', text]) =>
-        change(action, { schedule, ...(text !== undefined && { definition: definitionIn(text) }) }),
+        .arguments(name ? `<schedule> <${name}>` : '<schedule>'),
+      (_, [schedule = '', text = '']) =>
+        change(action, { schedule, ...(name && { [name]: jsonIn(text, name) }) }),
     );
+  }
   return parent;
 }
 
@@ -54,8 +67,8 @@ function list(request: Partial<ScheduleName>): Work {
       nameText(one.id),
       nameText(one.machine),
       `${one.cron} ${one.timeZone}`,
-      one.isPaused ? 'paused' : clockText(one.nextAt),
-      clockText(one.lastRun?.at),
+      one.isPaused ? 'paused' : run.times.clock(one.nextAt),
+      run.times.clock(one.lastRun?.at),
       one.lastRun?.status ?? '-',
       scheduleProblemOf(one) ?? '',
     ]);
@@ -64,27 +77,53 @@ function list(request: Partial<ScheduleName>): Work {
   };
 }
 
-function change(action: ScheduleAction, request: ScheduleName): Work {
-  return async ({ operator, terminal, isJson, hasMachines }) => {
+function change(action: Change, request: ScheduleRequest): Work {
+  return async (run) => {
+    const { operator, terminal, isJson, hasMachines } = run;
     const { schedule } = request;
-    if (action === 'set' && !hasMachines)
+    const isRedefining = action === 'set' || action === 'update';
+    if (isRedefining && !hasMachines)
       throw new UsageError(
-        'set needs --url, because only your application can check the machine and the input',
+        `${action} needs --url, because only your application can check the machine and the input`,
       );
-    const started = await operator.changeSchedule(action, request);
+    const before = isRedefining ? await find(run, schedule) : undefined;
+    const started = await operator.changeSchedule(isRedefining ? 'set' : action, request);
     const words = [nameText(schedule), CHANGES[action][1], ...Object.values(started).map(nameText)];
     if (isJson) await printJson(terminal, { schedule, action, ...started });
     else await print(terminal, [`The schedule ${words.join(' ')}.`]);
+    const after = isRedefining ? await find(run, schedule) : undefined;
+    for (const line of before && after ? replacementsOf(before, after) : []) note(terminal, line);
+    if (after?.misreading) note(terminal, `Warning: ${after.misreading}.`);
     return EXIT_OK;
   };
 }
 
-function definitionIn(text: string): Json {
+/** Resolves with undefined after any error, because a user may be allowed to change a schedule, but not to read it. */
+async function find({ operator, signal }: Run, schedule: string): Promise<JsonSchedule | undefined> {
+  try {
+    for await (const one of operator.schedules({ schedule }, signal)) return one;
+  } catch {
+    signal.throwIfAborted();
+  }
+  return undefined;
+}
+
+function replacementsOf(before: JsonSchedule, after: JsonSchedule): string[] {
+  return FIELDS.flatMap((field) => {
+    const [old, current] = [before, after].map((one) => JSON.stringify(one[field]) ?? 'none');
+    if (old === current) return [];
+    return [
+      `Replaced ${field}: ${shortened(old!, VALUE_LENGTH_MAX)} -> ${shortened(current!, VALUE_LENGTH_MAX)}`,
+    ];
+  });
+}
+
+function jsonIn(text: string, name: string): Json {
   const problem = roundingProblemIn(text, true);
   if (problem !== undefined) throw new UsageError(problem);
   try {
     return JSON.parse(text);
   } catch {
-    throw new UsageError('the definition must be JSON, such as \'{"machine":"backUp","cron":"0 2 * * *"}\'');
+    throw new UsageError(`the ${name} must be JSON, such as '{"machine":"backUp","cron":"0 2 * * *"}'`);
   }
 }

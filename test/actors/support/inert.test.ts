@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import { SynodError } from '../../../actors/support/errors.ts';
 import { inert } from '../../../actors/support/inert.ts';
 import { warningCallback } from '../../../actors/support/isolated-callback.ts';
+import { catchWarnings } from '../../printed-warnings.ts';
 
 describe('the text of users on a terminal', () => {
   it('has escapes for controls, line breaks and changes of direction', () => {
@@ -17,19 +18,21 @@ describe('the text of users on a terminal', () => {
 
   it('is escaped in a default warning, which keeps its class and its code', () => {
     const error = new SynodError('SYNOD_WARNING', 'actor \x1b[2J');
-    const { emitWarning } = process;
-    let emitted: unknown;
-    process.emitWarning = (warning) => {
-      emitted = warning;
-    };
-    try {
-      warningCallback()(error);
-    } finally {
-      process.emitWarning = emitWarning;
-    }
-    expect(emitted)
+    using warnings = catchWarnings();
+    warningCallback()(error);
+    expect(warnings[0])
       .to.be.instanceOf(SynodError)
       .and.to.include({ code: 'SYNOD_WARNING', message: 'actor \\u001b[2J' });
     expect(error.message).to.equal('actor \x1b[2J');
+  });
+
+  it('cannot begin a line of a default warning or of its detail', () => {
+    using warnings = catchWarnings();
+    warningCallback()(new SynodError('SYNOD_WARNING', 'a\nINFO b'));
+    warningCallback()(
+      Object.assign(new SynodError('SYNOD_WARNING', 'a'), { detail: '\x1b[2J\nINFO b\n at c' }),
+    );
+    expect(warnings[0]!.message).to.equal('a\n  INFO b');
+    expect(warnings[1]).to.have.property('detail', '\\u001b[2J\n  INFO b\n at c');
   });
 });

@@ -32,8 +32,8 @@ export class NodeClock implements Clock {
   }
 
   /** Implements `Alarm`. A pending alarm resumes paused time only when it is due. */
-  alarm(timeMs: number, run: () => void): Cancel {
-    return this.#whileTimeRuns((due) => this.#alarms.set(timeMs, due), run);
+  alarm(timeMs: number, run: () => void, earliestMs?: number): Cancel {
+    return this.#whileTimeRuns((due) => this.#alarms.set(timeMs, due, earliestMs), run);
   }
 
   #whileTimeRuns(schedule: (due: () => void) => Cancel, run: () => void): Cancel {

@@ -42,7 +42,7 @@ async function start(
     name,
     clock: realClock,
     timeMs,
-    alarm: (dueMs, run) => alarms.set(dueMs, run),
+    alarm: (dueMs, run, earliestMs) => alarms.set(dueMs, run, earliestMs),
     post: (frame) => port.postMessage(frame, [frame.buffer]),
     runAs: (owner, step, run) => owners.runAs(owner, step, run),
     whenIdle: (done) => work.whenIdle(done),

@@ -10,17 +10,26 @@ import type { ScheduleContext, ScheduleEvent, StoredDefinition } from '../../mes
 import { runIdOf } from '../../messages/schedules.ts';
 import { startActor } from '../addressing.ts';
 import { PackedInput, sendCommand } from '../commands.ts';
-import { cron } from '../cron.ts';
+import { parseCron } from '../cron.ts';
 import type { EventGate } from '../gated-machine.ts';
 import { gates } from '../gated-machine.ts';
-import { scheduleOf } from '../schedule.ts';
 import { describeThrown } from '../thrown.ts';
-import { ScheduleBlockedError } from './errors.ts';
+import { misreadingOf } from './cron-dialects.ts';
+import {
+  CronMisreadError,
+  ScheduleBlockedError,
+  ScheduleRewoundError,
+  ScheduleSkippingError,
+} from './errors.ts';
+import { hasGoneBack, returnedAt, withNext, withOccurrence } from './planning.ts';
 
 /** An earlier release drops a probe, and another host may know a time zone. */
 const RETRY_MS = 60_000;
 /** Only `runNow` adds a run while another is open. */
 const OPEN_RUNS_MAX = 100;
+/** The numbers of skips in a row that cause a warning: 3, 30, 300 and so on. */
+const WARNED_SKIPS = /^30*$/;
+const DAY_MS = 86_400_000;
 
 type Event =
   | ScheduleEvent
@@ -32,28 +41,45 @@ function gateOf(self: AnyActorRef): EventGate {
   return gates.get(self.system)!;
 }
 
-/** An occurrence that has not started yet stands for all later ones. */
-function withOccurrence(context: ScheduleContext): ScheduleContext {
-  const { definition, nextAt } = context;
-  if (nextAt === undefined) return context;
-  const { due = { machine: definition.machine, input: definition.input, at: nextAt } } = context;
-  return { ...context, due, lastDueAt: nextAt };
-}
-
-function withNext(
-  context: ScheduleContext,
-  self: AnyActorRef,
-  nowMs: number = gateOf(self).timeMs(),
-): ScheduleContext {
-  const { definition, lastDueAt } = context;
+function planned(context: ScheduleContext, self: AnyActorRef, nowMs: number): ScheduleContext {
+  const gate = gateOf(self);
+  const { cron, timeZone } = context.definition;
+  let result: ScheduleContext;
   try {
-    const { nextMs } = scheduleOf(cron(definition.cron, { timeZone: definition.timeZone }))!;
-    return { ...context, nextAt: nextMs(Math.max(nowMs, lastDueAt)), clockError: undefined };
+    result = withNext(context, parseCron(cron, timeZone), nowMs);
   } catch (error) {
     const clockError = describeThrown(error);
-    gateOf(self).warnOnce(clockError, () => ScheduleBlockedError.ofClock(self.id, clockError));
+    gate.warnOnce(clockError, () => ScheduleBlockedError.ofClock(self.id, clockError));
     return { ...context, nextAt: undefined, clockError };
   }
+  if (hasGoneBack(context, nowMs)) warnOfRewind(self, nowMs, result.nextAt!);
+  return result;
+}
+
+function warnOfRewind(self: AnyActorRef, nowMs: number, nextAt: number): void {
+  gateOf(self).warnOnce(
+    `rewound ${self.id} ${nextAt}`,
+    () => new ScheduleRewoundError(self.id, nowMs, nextAt),
+  );
+}
+
+/** Makes the planned occurrence due, and plans the next one. */
+function advanced(
+  context: ScheduleContext,
+  self: AnyActorRef,
+  nowMs: number,
+  definition: StoredDefinition,
+): ScheduleContext {
+  const fromMs = returnedAt(context, nowMs);
+  if (fromMs !== undefined) return planned({ ...context, definition }, self, fromMs);
+  return planned({ ...withOccurrence(context, nowMs), definition }, self, nowMs);
+}
+
+function definitionAfter(context: ScheduleContext, event: Event): StoredDefinition {
+  assertEvent(event, 'set');
+  const { definition, only } = event;
+  if (only === undefined) return definition;
+  return { ...context.definition, ...Object.fromEntries(only.map((name) => [name, definition[name]])) };
 }
 
 /**
@@ -88,16 +114,42 @@ function createScheduleMachine(): AnyStateMachine {
       },
     },
     actions: {
-      planNext: assign(({ context, self }) => withNext(context, self)),
-      takeOccurrence: assign(({ context, self }) => withNext(withOccurrence(context), self)),
+      planNext: assign(({ context, self }) => planned(context, self, gateOf(self).timeMs())),
+      takeOccurrence: assign(({ context, self }) =>
+        advanced(context, self, gateOf(self).timeMs(), context.definition),
+      ),
       // One reading of the clock decides both what is overdue and what is next, so that no occurrence falls between.
       redefine: assign(({ context, event, self }) => {
-        assertEvent(event, 'set');
+        const definition = definitionAfter(context, event);
         const nowMs = gateOf(self).timeMs();
         const isOverdue = context.nextAt !== undefined && context.nextAt <= nowMs;
-        const taken = isOverdue ? withOccurrence(context) : context;
-        return withNext({ ...taken, definition: event.definition }, self, nowMs);
+        return isOverdue
+          ? advanced(context, self, nowMs, definition)
+          : planned({ ...context, definition }, self, nowMs);
       }),
+      replan: assign(({ context, self }) => {
+        const { nextAt, plannedAt } = context;
+        const nowMs = gateOf(self).timeMs();
+        if (nextAt === undefined || nextAt <= nowMs) return {};
+        const result = planned(context, self, nowMs);
+        // Release 0.4.0 has not stored when it planned, so only the result shows that its clock was ahead.
+        if (plannedAt === undefined && (result.nextAt ?? nextAt) < nextAt)
+          warnOfRewind(self, nowMs, result.nextAt!);
+        return result;
+      }),
+      warnOfMisreading: ({ context: { definition }, self }) => {
+        const { explanation } = misreadingOf(definition.cron, definition.timeZone) ?? {};
+        if (explanation === undefined) return;
+        const subject = `the schedule '${self.id}'`;
+        gateOf(self).warnOnce(`${subject} ${explanation}`, () => new CronMisreadError(subject, explanation));
+      },
+      warnOfSkips: ({ context: { skipped }, self }) => {
+        const { count, lastAt, activeRun } = skipped!;
+        if (!WARNED_SKIPS.test(String(count))) return;
+        // A frequent schedule may reach the same count with each of its runs.
+        const topic = `skips ${self.id} ${count} ${Math.floor(lastAt / DAY_MS)}`;
+        gateOf(self).warnOnce(topic, () => new ScheduleSkippingError(self.id, count, activeRun));
+      },
       probe: ({ context: { definition, openRuns, due }, self }) => {
         const gate = gateOf(self);
         for (const { machine, id } of definition.overlaps ? [] : openRuns)
@@ -154,13 +206,21 @@ function createScheduleMachine(): AnyStateMachine {
         on: { ran: { actions: 'noteDriver' } },
         states: {
           waiting: {
-            after: { next: { target: 'waiting', reenter: true, actions: 'takeOccurrence' } },
-            on: { set: { target: 'waiting', reenter: true, actions: 'redefine' }, pause: 'paused' },
+            after: {
+              next: { target: 'waiting', reenter: true, actions: ['takeOccurrence', 'warnOfMisreading'] },
+            },
+            on: {
+              set: { target: 'waiting', reenter: true, actions: 'redefine' },
+              replan: { target: 'waiting', reenter: true, actions: 'replan' },
+              pause: 'paused',
+            },
           },
           paused: {
             entry: assign({ nextAt: undefined, clockError: undefined, due: undefined }),
             on: {
-              set: { actions: assign({ definition: ({ event }) => event.definition }) },
+              set: {
+                actions: assign({ definition: ({ context, event }) => definitionAfter(context, event) }),
+              },
               resume: { target: 'waiting', actions: 'planNext' },
             },
           },
@@ -177,7 +237,11 @@ function createScheduleMachine(): AnyStateMachine {
             after: { [RETRY_MS]: 'idle' },
             on: {
               probed: [
-                { guard: { type: 'isProbed', params: { isActive: true } }, target: 'idle', actions: 'skip' },
+                {
+                  guard: { type: 'isProbed', params: { isActive: true } },
+                  target: 'idle',
+                  actions: ['skip', 'warnOfSkips'],
+                },
                 { guard: { type: 'isProbed', params: { isActive: false } }, actions: 'noteEnded' },
               ],
               ran: 'idle',

@@ -49,7 +49,7 @@ export function loanHolderOf(run: number, loan: number): string {
 }
 
 /** Why a loan has no result. */
-export type LossCause = Pick<AttemptOutput, 'isStopped' | 'declined' | 'failure'>;
+export type LossCause = Pick<AttemptOutput, 'isStopped' | 'declined' | 'failure' | 'crash'>;
 
 /** Returns the last status of a loan that has no result. */
 export function statusOfLoss(cause: LossCause): HolderStatus {

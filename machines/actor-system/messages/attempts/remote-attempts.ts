@@ -4,6 +4,7 @@
  * pass between releases, so only ever append fields.
  */
 
+import type { WorkerEnd } from '../../../../actors/core/worker.ts';
 import type { ActorKey } from '../addresses.ts';
 import { type EmitBatch, PACKED_EMIT } from '../emitted-events.ts';
 import { type Encoded, type Format, listOf, mapOf, PLAIN, tupleOf } from '../format.ts';
@@ -37,6 +38,8 @@ export interface AttemptOutput {
   readonly declined?: Decline | undefined;
   /** The packed error of a loan that has thrown outside of its promise, or has blocked its thread. It fails the job, as on its owner. */
   readonly failure?: Uint8Array | undefined;
+  /** Set if the code of a loan has ended its thread. Release 0.4.0 neither sends nor reads it. */
+  readonly crash?: WorkerEnd['reason'] | undefined;
 }
 
 export interface HolderStatus {
@@ -74,6 +77,7 @@ export const ATTEMPT_OUTPUTS: Format<readonly AttemptOutput[]> = listOf(
     isStopped: PLAIN,
     declined: PLAIN,
     failure: PLAIN,
+    crash: PLAIN,
   }),
 );
 

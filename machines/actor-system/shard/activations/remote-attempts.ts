@@ -1,6 +1,7 @@
 import { type Address, nodeOf, type Received, roleOf } from '../../../../actors/core/address.ts';
 import type { Cancel } from '../../../../actors/core/world.ts';
 import type { JournalWrite } from '../../../../actors/storage/journal.ts';
+import { PoisonousEventError } from '../../api/errors.ts';
 import { isLastResult } from '../../api/retry/attempt.ts';
 import { ATTEMPT_LOST } from '../../api/retry/attempt-host.ts';
 import { DataCodec } from '../../data/codec/data-codec.ts';
@@ -35,6 +36,7 @@ import type { ShardClock } from '../clock.ts';
 import type { Executors } from '../executors/executors.ts';
 import type { HeldPermit, Limiter, RemotePermit } from '../limiter/limiter.ts';
 import type { Mailboxes } from '../mailboxes/mailboxes.ts';
+import { countCrash } from '../state/crash-counts.ts';
 import type { Directory } from '../state/directory.ts';
 import type { EventLogs } from '../state/event-logs.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
@@ -403,7 +405,7 @@ export class RemoteAttempts {
   #lose(attempt: RemoteAttempt, actor: ManagedActor, cause: LossCause = {}): void {
     const { id, key, path, child: receiver } = attempt;
     const { starts } = this.#options;
-    const { isStopped, failure } = cause;
+    const { isStopped, failure = this.#failureAfterCrash(actor, cause) } = cause;
     const declined = cause.declined ?? (attempt.isOffered ? 'unavailable' : undefined);
     const data = new DataCodec().pack({
       type: ATTEMPT_LOST,
@@ -427,6 +429,11 @@ export class RemoteAttempts {
     this.#deleteRecord(attempt);
     attempt.state = 'lost';
     if (actor.isBlocked) this.#drop(attempt);
+  }
+
+  #failureAfterCrash(actor: ManagedActor, { crash }: LossCause): Uint8Array | undefined {
+    if (crash === undefined || !countCrash(actor, crash, this.#options.clock.timeMs())) return undefined;
+    return new DataCodec().pack(new PoisonousEventError(actor.key.join('/'), undefined, crash));
   }
 
   /** Gives up an attempt whose result is not wanted. The next verdict omits it, which tells the holder to abort it. */

@@ -8,6 +8,7 @@ import { HANDLERS } from '../operations/handlers.ts';
 import { Reports } from '../reports.ts';
 import { Background } from '../state/background.ts';
 import { ExecutorCrashes } from '../supervision/executor-crashes.ts';
+import { ScheduleWatch } from '../supervision/schedule-watch.ts';
 import { StrandedActors } from '../supervision/stranded-actors.ts';
 import { Supervisor } from '../supervision/supervisor.ts';
 import type { WithActivations } from './activations.ts';
@@ -56,7 +57,9 @@ export function assembleLifecycle({ options, listener, later }: Setup, parts: Wi
     mailboxMax,
   });
   const stranded = new StrandedActors({ transaction, clock, nonce, place });
+  const schedules = new ScheduleWatch({ directory, background, watchers, clock });
   index.onRemoved = (key) => {
+    schedules.noteChanged(key, undefined);
     stranded.noteRemoved(key);
     settings.transit?.noteRemoved(key);
     suspects?.set(key, undefined);
@@ -83,6 +86,7 @@ export function assembleLifecycle({ options, listener, later }: Setup, parts: Wi
     timeMs,
   });
   const reports = new Reports({
+    schedules,
     stranded,
     remote,
     directory,
@@ -116,6 +120,7 @@ export function assembleLifecycle({ options, listener, later }: Setup, parts: Wi
     machines,
     stranded,
     reindex,
+    schedules,
     background,
     transaction,
     place,
@@ -141,5 +146,17 @@ export function assembleLifecycle({ options, listener, later }: Setup, parts: Wi
       left: listener.left,
       isServing: listener.isServing,
     });
-  return { ...parts, erasures, runner, stranded, reindex, supervisor, reports, crashes, deploys, balancer };
+  return {
+    ...parts,
+    erasures,
+    runner,
+    stranded,
+    reindex,
+    supervisor,
+    reports,
+    crashes,
+    deploys,
+    schedules,
+    balancer,
+  };
 }

@@ -50,6 +50,7 @@ export function assembleQueries({ options }: Setup, parts: WithDelivery) {
     fitsKey,
   });
   const meter = new Meter({
+    schedules: parts.schedules,
     stranded,
     deploys,
     directory,

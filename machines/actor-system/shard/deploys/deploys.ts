@@ -1,12 +1,10 @@
 import { MachineMissingError } from '../../api/errors.ts';
 import { ScheduleBlockedError } from '../../api/schedules/errors.ts';
-import { DataCodec } from '../../data/codec/data-codec.ts';
 import { TABLES } from '../../data/records.ts';
-import { fromStored } from '../../data/stored-snapshot.ts';
 import { type ActorKey, idOf } from '../../messages/addresses.ts';
 import type { MachineSummary } from '../../messages/executor-messages.ts';
 import type { QueueList } from '../../messages/queues.ts';
-import { SCHEDULE_MACHINE, scheduledMachineIn } from '../../messages/schedules.ts';
+import { SCHEDULE_MACHINE } from '../../messages/schedules.ts';
 import type { Loads } from '../activations/loads.ts';
 import type { Durability } from '../durability.ts';
 import type { ExecutorLink, Executors } from '../executors/executors.ts';
@@ -17,6 +15,7 @@ import type { ManagedActor } from '../state/managed-actor.ts';
 import type { ActorRecords } from '../storage/actor-records.ts';
 import type { MachineRecords } from '../storage/machine-records.ts';
 import type { Transaction } from '../storage/transaction.ts';
+import type { ScheduleWatch } from '../supervision/schedule-watch.ts';
 import type { StrandedActors } from '../supervision/stranded-actors.ts';
 import type { Reindex } from './reindex.ts';
 
@@ -33,6 +32,7 @@ interface DeploysOptions {
   readonly machines: MachineRecords;
   readonly stranded: StrandedActors;
   readonly reindex: Reindex;
+  readonly schedules: ScheduleWatch;
   readonly background: Background;
   readonly transaction: Transaction;
   readonly durability: Durability;
@@ -130,21 +130,13 @@ export class Deploys {
 
   /** Warns of one schedule for each removed machine, because its next occurrence may be weeks away. */
   *#checkSchedules(): Work {
-    const { directory, transaction } = this.#options;
+    const { schedules, transaction } = this.#options;
     // An earlier release may have stranded them.
     yield* this.#retryStranded(SCHEDULE_MACHINE);
     const removed = new Set(this.removed);
-    for (let after: string | undefined; removed.size > 0; yield* this.#background.nextTurn()) {
-      const ids = yield* this.#background.ids(TABLES.actor, SCHEDULE_MACHINE, after, RELOADS_PER_PAGE);
-      if (ids.length === 0) return;
-      for (const [position, id] of ids.entries()) {
-        while (!this.#background.canFind(SCHEDULE_MACHINE, ids, position)) yield;
-        const bytes = directory.recordOf([SCHEDULE_MACHINE, id])?.snapshot?.bytes;
-        const machine = bytes && scheduledMachineIn(fromStored(new DataCodec().unpack(bytes)));
-        if (machine && removed.delete(machine)) transaction.warn(ScheduleBlockedError.ofMachine(id, machine));
-      }
-      after = ids.at(-1);
-    }
+    yield* schedules.readStored((id, { definition: { machine } }) => {
+      if (removed.delete(machine)) transaction.warn(ScheduleBlockedError.ofMachine(id, machine));
+    });
   }
 
   *#warnOfMissing(machine: string): Work {

@@ -8,6 +8,7 @@ import type { Probation } from '../probation/probation.ts';
 import type { Notices } from '../responses/notices.ts';
 import type { Directory } from '../state/directory.ts';
 import type { MailboxEntries } from '../state/mailbox-entries.ts';
+import type { ScheduleWatch } from '../supervision/schedule-watch.ts';
 import type { StrandedActors } from '../supervision/stranded-actors.ts';
 
 interface MeterOptions {
@@ -18,6 +19,7 @@ interface MeterOptions {
   readonly limiter: Limiter;
   readonly stranded: StrandedActors;
   readonly deploys: Deploys;
+  readonly schedules: ScheduleWatch;
   readonly balancer: Balancer | undefined;
   readonly probation: Probation | undefined;
   readonly run: number;
@@ -36,6 +38,7 @@ export class Meter {
   measure(groups: Measurement['groups']): Measurement {
     const { directory, entries, monitor, notices, limiter, balancer, probation, run, timeMs } = this.#options;
     this.#epoch ??= `${run} ${timeMs()}`;
+    const { skips } = this.#options.schedules;
     let mailboxDepthMax = 0;
     for (const { mailbox, parked } of directory.all)
       mailboxDepthMax = Math.max(mailboxDepthMax, mailbox.length + (parked?.length ?? 0));
@@ -51,6 +54,7 @@ export class Meter {
       attemptsWaiting: limiter.census.waitingCount,
       queues: limiter.isCounted() ? limiter.census.reports() : undefined,
       stranded: this.#stranded(groups ?? []),
+      ...(skips.length > 0 && { skips }),
       ...(probation?.isActive && { isOnProbation: true }),
       groups,
       partitions: balancer?.status.map(({ node, partitions }) => ({ node, count: partitions })),

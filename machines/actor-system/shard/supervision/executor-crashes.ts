@@ -5,21 +5,11 @@ import type { Activations } from '../activations/activations.ts';
 import type { ShardClock } from '../clock.ts';
 import type { ExecutorLink, Executors, Partition } from '../executors/executors.ts';
 import type { Runner } from '../lifecycle/runner.ts';
+import { countCrash, crashesMaxOf } from '../state/crash-counts.ts';
 import type { Directory } from '../state/directory.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
 import type { Transaction } from '../storage/transaction.ts';
 import type { Supervisor } from './supervisor.ts';
-
-/**
- * Code that crashes its thread this many times is not run again. For hangs the limit is one, because each
- * hang delays the other actors.
- */
-const CRASHES_MAX = 3;
-/**
- * Crashes in asynchronous code are not tied to a mailbox entry that could complete, so their count expires
- * after this long instead.
- */
-const CRASHES_EXPIRE_MS = 600_000;
 
 interface ExecutorCrashesOptions {
   readonly directory: Directory;
@@ -79,20 +69,16 @@ export class ExecutorCrashes {
   }
 
   #blame(actor: ManagedActor, reason: WorkerEnd['reason'], step: number): void {
-    const crashesMax = reason === 'hung' ? 1 : CRASHES_MAX;
     if (step > 0) {
       const entry = actor.mailbox.slice(0).find(({ sequence }) => sequence === step);
       if (entry === undefined) return;
       entry.crashes = (entry.crashes ?? 0) + 1;
       // Fail the actor only when the entry reaches the head, because the results of earlier entries may have
       // been lost with the thread.
-      if (entry.crashes >= crashesMax) entry.poison = reason;
+      if (entry.crashes >= crashesMaxOf(reason)) entry.poison = reason;
       return;
     }
-    const nowMs = this.#options.clock.timeMs();
-    const { count = 0, lastMs = nowMs } = actor.crashes ?? {};
-    actor.crashes = { count: nowMs - lastMs > CRASHES_EXPIRE_MS ? 1 : count + 1, lastMs: nowMs };
-    const isRepeated = actor.crashes.count >= crashesMax;
+    const isRepeated = countCrash(actor, reason, this.#options.clock.timeMs());
     if (step !== ADAPTING) {
       if (isRepeated) this.#options.supervisor.poison(actor, undefined, reason);
     } else if (isRepeated || reason !== 'outOfMemory') {

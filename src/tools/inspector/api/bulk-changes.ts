@@ -24,6 +24,7 @@ import type {
 } from '../../../actor-system/operating/types.ts';
 import type { Actors } from '../../../actor-system/references/actors.ts';
 import { type ApiError, apiErrorOf } from './errors.ts';
+import { rejectSchedules } from './local-operator.ts';
 import type { ActorName } from './operator.ts';
 
 const FAILURES_MAX = 100;
@@ -58,6 +59,7 @@ export function changeInBulk(
   signal: AbortSignal,
 ): Promise<BulkProgress> | AsyncIterable<BulkProgress> {
   checkOptions(kind === 'retry' ? RETRY_ALL : CHANGE_ALL, request);
+  rejectSchedules(request.filter);
   // Each call in flight listens to the signal.
   setMaxListeners(0, signal);
   const { filter, skip = false } = request;

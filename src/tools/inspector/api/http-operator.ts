@@ -19,6 +19,7 @@ import type {
   RetryCandidate,
   ScheduleAction,
   ScheduleName,
+  ScheduleRequest,
   SendRequest,
   SendResult,
   ValueLimit,
@@ -115,7 +116,7 @@ export class HttpOperator implements Operator, Disposable {
     return this.#lines(`schedules?${queryOf(request)}`, signal);
   }
 
-  changeSchedule(action: ScheduleAction, request: ScheduleName): Promise<Partial<ActorName>> {
+  changeSchedule(action: ScheduleAction, request: ScheduleRequest): Promise<Partial<ActorName>> {
     return this.#json(`${action}-schedule`, request);
   }
 

@@ -46,6 +46,7 @@ import type { JobFilter, QueuedJob } from '../../../actor-system/queues/types.ts
 import type { ScheduleReference } from '../../../actor-system/references/schedule-reference.ts';
 import { readSchedule, readSchedules } from '../../../actor-system/schedules/read-schedules.ts';
 import type {
+  ScheduleChanges,
   ScheduleDefinition,
   ScheduleDescription,
   ScheduledRun,
@@ -71,6 +72,7 @@ import type {
   RetryCandidate,
   ScheduleAction,
   ScheduleName,
+  ScheduleRequest,
   SendRequest,
   SendResult,
   ValueLimit,
@@ -87,6 +89,7 @@ const SET_QUEUE = required(optionsOf({ queue: text, limits: required(anything) }
 const SCHEDULES = required(optionsOf({ schedule: text, valueBytesMax: VALUE_BYTES }));
 const SCHEDULE = required(optionsOf({ schedule: required(text) }));
 const SET_SCHEDULE = required(optionsOf({ schedule: required(text), definition: required(anything) }));
+const UPDATE_SCHEDULE = required(optionsOf({ schedule: required(text), changes: required(anything) }));
 const ACTOR_CODES: readonly string[] = ['SYNOD_ACTOR_FAILED', 'SYNOD_ACTOR_UNREADABLE'];
 const checkEvent = eventCheck('xstate.');
 
@@ -110,6 +113,7 @@ export class LocalOperator implements Operator {
   }
 
   listForChange(filter: ActorFilter, signal?: AbortSignal): AsyncIterable<ActorSummary> {
+    rejectSchedules(filter);
     return this.#actors.reader.select(filter, waitOf(signal));
   }
 
@@ -203,10 +207,8 @@ export class LocalOperator implements Operator {
 
   async send(request: SendRequest): Promise<SendResult> {
     const client = this.#client;
-    const key = keyOf(SEND, request);
+    const key = changedKeyOf(SEND, request);
     const { machine, id, event, idempotencyKey } = request;
-    if (machine === SCHEDULE_MACHINE)
-      throw new BadOptionError('machine', machine, 'one of your machines. Schedules have their own commands');
     const value = eventFromJson(event);
     const data = client.pack(key, 'event', value);
     const isPaused = await this.#isPaused(key);
@@ -220,7 +222,7 @@ export class LocalOperator implements Operator {
 
   async retry(request: ActorName & { readonly skip?: boolean }): Promise<void> {
     const client = this.#client;
-    const key = keyOf(RETRY, request);
+    const key = changedKeyOf(RETRY, request);
     const operation: Operation = { kind: 'retry', ...namesOf(key), isSkipping: request.skip ?? false };
     await submitRetry(client, this.#actors.reader, operation, {})
       .then((reply) => checkReply(client, operation, reply))
@@ -229,7 +231,7 @@ export class LocalOperator implements Operator {
 
   async cancel(request: ActorName): Promise<void> {
     const client = this.#client;
-    const key = keyOf(ACTOR, request);
+    const key = changedKeyOf(ACTOR, request);
     await cancelActor(client, { kind: 'cancel', machine: request.machine, id: request.id }).catch(
       this.#explain(key),
     );
@@ -245,7 +247,7 @@ export class LocalOperator implements Operator {
 
   async stop(request: ActorName): Promise<void> {
     const client = this.#client;
-    const key = keyOf(ACTOR, request);
+    const key = changedKeyOf(ACTOR, request);
     await this.#actors.reader.describe(key).catch(this.#explain(key));
     await call(client, { kind: 'stop', machine: request.machine, id: request.id });
   }
@@ -303,17 +305,16 @@ export class LocalOperator implements Operator {
         yield* await Promise.all(batch.map(jsonOf));
   }
 
-  async changeSchedule(
-    action: ScheduleAction,
-    request: ScheduleName & { readonly definition?: Json },
-  ): Promise<Partial<ActorName>> {
-    checkOptions(action === 'set' ? SET_SCHEDULE : SCHEDULE, request);
+  async changeSchedule(action: ScheduleAction, request: ScheduleRequest): Promise<Partial<ActorName>> {
+    const isUpdate = action === 'set' && request?.changes !== undefined;
+    checkOptions(isUpdate ? UPDATE_SCHEDULE : action === 'set' ? SET_SCHEDULE : SCHEDULE, request);
     const schedule = this.#actors.schedule?.(request.schedule);
     if (schedule === undefined) throw readOnlyFolder();
     if (action === 'run') return schedule.runNow().then(({ machine, id }) => ({ machine, id }));
     // A mistyped id must not look like a success.
     if (action === 'delete') await schedule.describe();
-    if (action === 'set')
+    if (isUpdate) await schedule.update(fromJson(request.changes!, 'changes') as ScheduleChanges);
+    else if (action === 'set')
       await schedule.set(fromJson(request.definition!, 'definition') as ScheduleDefinition);
     else await schedule[action]();
     return {};
@@ -327,7 +328,7 @@ export class LocalOperator implements Operator {
 
   async #change(kind: 'pause' | 'resume' | 'erase', request: ActorName): Promise<void> {
     const client = this.#client;
-    const key = keyOf(ACTOR, request);
+    const key = changedKeyOf(ACTOR, request);
     await call(client, { kind, machine: request.machine, id: request.id }).catch(this.#explain(key));
   }
 
@@ -387,6 +388,22 @@ function checkReply(client: ActorClient, operation: Operation, reply: Reply): vo
 function keyOf(rule: Rule, request: ActorName): ActorKey {
   checkOptions(rule, request);
   return [request.machine, request.id];
+}
+
+function changedKeyOf(rule: Rule, request: ActorName): ActorKey {
+  const key = keyOf(rule, request);
+  rejectSchedules(request);
+  return key;
+}
+
+/** An application may allow the actions on actors to a user whom it refuses those on schedules. */
+export function rejectSchedules(target: Pick<ActorFilter, 'machine'> | undefined): void {
+  if (target?.machine !== SCHEDULE_MACHINE) return;
+  throw new BadOptionError(
+    'machine',
+    target.machine,
+    'one of your machines. Schedules have their own commands',
+  );
 }
 
 function waitOf(signal: AbortSignal | undefined): WaitOptions | undefined {

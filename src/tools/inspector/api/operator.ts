@@ -74,6 +74,12 @@ export interface ScheduleName {
   readonly schedule: string;
 }
 
+/** `set` has either a whole `definition`, or the `changes` to the current one. */
+export interface ScheduleRequest extends ScheduleName {
+  readonly definition?: Json;
+  readonly changes?: Json;
+}
+
 export type ScheduleAction = 'set' | 'pause' | 'resume' | 'run' | 'delete';
 
 /** `status` is missing if the run has been deleted. `message` is that of its error. */
@@ -131,11 +137,8 @@ export interface Operator {
   queues(request: Partial<QueueName>, signal?: AbortSignal): AsyncIterable<JsonQueue>;
   jobs(request: QueueName & JobFilter, signal?: AbortSignal): AsyncIterable<QueuedJob>;
   schedules(request: Partial<ScheduleName> & ValueLimit, signal?: AbortSignal): AsyncIterable<JsonSchedule>;
-  /** Only `set` has a `definition`, and only `run` names an actor. */
-  changeSchedule(
-    action: ScheduleAction,
-    request: ScheduleName & { readonly definition?: Json },
-  ): Promise<Partial<ActorName>>;
+  /** Only `run` names an actor. */
+  changeSchedule(action: ScheduleAction, request: ScheduleRequest): Promise<Partial<ActorName>>;
   /** Only `set` has `limits`. */
   steer(action: QueueAction, request: QueueName & { readonly limits?: Json }): Promise<void>;
 }

@@ -29,6 +29,21 @@ describe('WallAlarms', () => {
     await fired;
   });
 
+  it('fires an alarm once when the wall clock is set back beyond its earliest time, unless it is cancelled', async () => {
+    let wallMs = 1000;
+    const alarms = new WallAlarms(() => wallMs);
+    const fired: string[] = [];
+    alarms.set(Number.POSITIVE_INFINITY, () => fired.push('cancelled'), 500)();
+    alarms.set(2000, () => fired.push('due'), 0);
+    alarms.set(2000, () => fired.push('set back'), 500);
+    const setBack = new Promise<void>((resolve) => alarms.set(Number.POSITIVE_INFINITY, resolve, 500));
+    wallMs = 100;
+    await setBack;
+    wallMs = 2000;
+    await new Promise<void>((resolve) => alarms.set(2000, resolve));
+    expect(fired).to.deep.equal(['set back', 'due']);
+  });
+
   it('postpones an alarm when the wall clock is set back', async () => {
     let offsetMs = 0;
     const now = (): number => Date.now() + offsetMs;

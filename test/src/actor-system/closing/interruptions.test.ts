@@ -9,8 +9,8 @@ import {
   withRetry,
 } from '../../../../machines/actor-system/index.ts';
 import { StartRecords } from '../../../../machines/actor-system/shard/activations/start-records.ts';
-import { descriptionLines } from '../../../../src/cli/actors/description.ts';
 import { createTestSystem } from '../../../../src/tools/testing/index.ts';
+import { shownLines } from '../../cli/actors/description-text.ts';
 import { type Any, never } from '../functions/harness.ts';
 
 const EXCEEDED = 'SYNOD_TOO_MANY_INTERRUPTIONS';
@@ -116,7 +116,7 @@ for (const machine of ['step', 'withRetry'])
         expect(world.warnings).to.deep.equal([]);
         await world.interrupt('crash', 2);
         expect(await world.state()).to.deep.equal(['active', 8, 7]);
-        expect(descriptionLines(await world.actor.describe()).join()).to.include('interrupted 7 times');
+        expect(shownLines(await world.actor.describe()).join()).to.include('interrupted 7 times');
         expect(world.warnings).to.have.length(1);
         expect(world.warnings[0].message)
           .to.include(`'work' of ${machine}/a`)

@@ -22,8 +22,9 @@ async function work({ input: { log, ms, gate }, self }: Job<Input>): Promise<num
 export const video = fromJob(work, { queue: 'video' });
 export const mail = fromJob(work, { queue: 'mail' });
 export const rogue = fromJob(
-  async ({ input: { does, log, gate } }: Job<Input & { does: 'blocks' | 'rejects' }>) => {
+  async ({ input: { does, log, gate } }: Job<Input & { does: 'blocks' | 'rejects' | 'exits' }>) => {
     appendFileSync(log, `${does}\n`);
+    if (does === 'exits') process.exit(1);
     if (does === 'rejects') await new Promise(() => void Promise.reject(new Error('stray')));
     while (!existsSync(gate!)) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 20);
   },

@@ -118,7 +118,7 @@ describe('workers in real processes', () => {
     await Promise.all([blocking, others]);
   });
 
-  it('fail a borrowed job that throws outside of its promise or hangs, but not its neighbour', async () => {
+  it('fail a borrowed job that throws outside of its promise, hangs or ends its thread three times, but not its neighbour', async () => {
     await using deployment = new Deployment(server(), { shards: 1 });
     const system = (await deployment.open({ machines, threads: 1, ...limits(0) })) as unknown as ActorSystem;
     await deployment.open({ machines, threads: 1, hungMs: 3000, ...limits(2) });
@@ -128,12 +128,13 @@ describe('workers in real processes', () => {
     for (const [does, cause] of [
       ['rejects', /stray/],
       ['blocks', /POISONOUS/],
+      ['exits', /POISONOUS/],
     ] as const) {
       const rogue = await system.start('rogue', { id: does, input: { does, log, gate }, ...PATIENT });
       const { code, message } = Object((await rejectionOf(rogue.output(PATIENT))).cause);
       expect(`${code} ${message}`).to.match(cause);
     }
-    expect(linesOf(log)).to.deep.equal(['rejects', 'blocks']);
+    expect(linesOf(log)).to.deep.equal(['rejects', 'blocks', 'exits', 'exits', 'exits']);
     writeFileSync(gate, '');
     await system.get('rogue', 'blocks').retry(PATIENT);
     await Promise.all([neighbour, system.get('rogue', 'blocks').output(PATIENT)]);

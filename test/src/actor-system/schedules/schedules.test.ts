@@ -3,7 +3,7 @@ import { fromJob, fromSteps, type Job, type Steps } from 'synod/actor';
 import { createTestSystem, testCrashes, testRaces } from 'synod/testing';
 import { z } from 'zod';
 import { collect } from '../../../../src/tools/simulation/protocols/actors/worlds/collect.ts';
-import { codeOf } from '../../../errors.ts';
+import { codeOf, rejectionOf } from '../../../errors.ts';
 import { TestSdk } from '../monitoring/sdk.ts';
 
 const HOUR_MS = 3_600_000;
@@ -206,6 +206,70 @@ describe('system.schedule', () => {
       expect(await codeOf(schedule.set({ ...HOURLY, ...bad }))).to.equal('SYNOD_BAD_OPTION');
     expect(await codeOf(schedule.set({ ...HOURLY, input: 5 }))).to.equal('SYNOD_INVALID_DATA');
     expect(await schedule.describe()).to.include(HOURLY);
+  });
+
+  it('rejects an expression or a zone that would be misread, and says what to write', async () => {
+    await using system = await open();
+    const schedule = system.schedule('s');
+    for (const method of ['set', 'set', 'update'] as const) {
+      for (const [bad, advice] of [
+        [{ cron: '0 12 * * ? *' }, "Write '0 12 * * *'"],
+        [{ timeZone: 'BST' }, "'Europe/London'"],
+      ] as const) {
+        const { code, message } = await rejectionOf(schedule[method]({ ...HOURLY, ...bad }));
+        expect(`${code} ${message}`).to.include('SYNOD_BAD_OPTION').and.include(advice);
+      }
+      await schedule.set(HOURLY);
+    }
+    expect(await schedule.describe()).to.include({ ...HOURLY, timeZone: 'UTC' });
+    expect(reports).to.deep.equal([]);
+  });
+
+  it('accepts a form that another scheduler reads in the same way, with a warning', async () => {
+    await using system = await open();
+    await system.schedule('s').set({ ...HOURLY, cron: '0 0 8 ? * 2' });
+    expect((await system.schedule('s').describe()).misreading).to.include('1 is Monday');
+    expect(reports).to.deep.equal(['SYNOD_CRON_MISREAD']);
+  });
+
+  it('changes only the given fields in update, also during a pause and beside another update', async () => {
+    const input = z.string().transform((text) => `${text}!`);
+    await using system = await open({ machines: { ...machines, schemas: { job: { input } } } });
+    const schedule = system.schedule('s');
+    expect(await codeOf(schedule.update({ cron: '@daily' }))).to.equal('SYNOD_NO_SUCH_ACTOR');
+    await schedule.set({ ...HOURLY, timeZone: 'Europe/Berlin' });
+    await schedule.pause();
+    await Promise.all([
+      system.client().schedule('s').update({ cron: '30 * * * *' }),
+      system.client().schedule('s').update({ overlaps: true }),
+    ]);
+    for (const bad of [{ cron: 'never' }, { machine: 'jobs' }, { zone: 'UTC' }])
+      expect(await codeOf(schedule.update(bad))).to.equal('SYNOD_BAD_OPTION');
+    expect(await codeOf(schedule.update({ input: 5 }))).to.equal('SYNOD_INVALID_DATA');
+    expect(await schedule.describe()).to.include({
+      input: 'a!',
+      cron: '30 * * * *',
+      timeZone: 'Europe/Berlin',
+      overlaps: true,
+      isPaused: true,
+    });
+    await schedule.resume();
+    await system.crash();
+    await system.advance(HOUR_MS);
+    await schedule.update({ input: 'b' });
+    await system.advance(HOUR_MS);
+    expect(runs).to.deep.equal(['s@2030-01-01T00:30:00Z a!', 's@2030-01-01T01:30:00Z b!']);
+  });
+
+  it('warns at the third and the thirtieth skip in a row', async () => {
+    await using system = await open();
+    await system.schedule('s').set({ ...HOURLY, machine: 'waiter' });
+    const counts: number[] = [];
+    for (const hours of [3.5, 1, 26, 1]) {
+      await system.advance(hours * HOUR_MS);
+      counts.push(reports.length);
+    }
+    expect([counts, reports[0]]).to.deep.equal([[0, 1, 1, 2], 'SYNOD_SCHEDULE_SKIPPING']);
   });
 
   it('starts each occurrence once under testCrashes and testRaces', async () => {

@@ -1,11 +1,12 @@
-import { spawnSync } from 'node:child_process';
+import { execFile, spawnSync } from 'node:child_process';
+import { promisify } from 'node:util';
 import { expect } from 'chai';
 import { createActorSystem, restoreBackup } from 'synod';
-import { openInspector } from 'synod/inspector';
+import { createConsoleHandler, openInspector } from 'synod/inspector';
 import { schedulesCommand } from '../../../../src/cli/commands/schedules-command.ts';
 import { moduleBeside, nodeArguments } from '../../../files.ts';
 import { usePostgres } from '../../../postgres-server.ts';
-import { PATIENT } from '../../../timeouts.ts';
+import { PATIENT, PROGRAM_MS_MAX } from '../../../timeouts.ts';
 import { until } from '../../../until.ts';
 import { runActors } from '../../cli/actors/shop.ts';
 import { temporaryPaths } from '../harness.ts';
@@ -66,7 +67,18 @@ describe('a schedule with real threads', () => {
     await until(async () => (await system.count({ status: 'done' }, PATIENT)).total >= 2);
     await command('pause', 's');
     await until(async () => /^s +echo .* paused .* done$/m.test((await command('list', 's')).stdout));
+    expect(await command('update', 's', '{"timeZone":"Asia/Tokyo"}')).to.deep.equal({
+      status: 0,
+      stdout: 'The schedule s is updated.\n',
+      stderr: 'Replaced timeZone: "UTC" -> "Asia/Tokyo"\n',
+    });
+    expect((await command('list')).stderr).to.match(/^Times are in \S+\.\n$/);
+    expect((await command('set', 's', '{"machine":"echo","cron":"* * * * * *"}')).stderr).to.equal(
+      'Replaced input: "a" -> none\nReplaced timeZone: "Asia/Tokyo" -> "UTC"\n',
+    );
     for (const [status, ...args] of [
+      [2, 'update', 's', '{"cron":"0 12 * * ? *"}'],
+      [1, 'update', 't', '{"cron":"@daily"}'],
       [0, 'resume', 's'],
       [2, 'set', 's', '{"machine":"eco","cron":"@daily"}'],
       [0, 'delete', 's'],
@@ -75,4 +87,35 @@ describe('a schedule with real threads', () => {
       expect((await command(...args)).status).to.equal(status);
     expect([(await command('list')).stderr, warnings]).to.deep.equal(['There are no schedules.\n', []]);
   });
+
+  it('cannot be changed through the routes for actors', async () => {
+    await using system = await createActorSystem({ machines, threads: 1 });
+    const handler = createConsoleHandler(system, {
+      authorize: ({ action }) => !action.endsWith('-schedule'),
+    });
+    const schedule = system.schedule('s');
+    await schedule.set({ ...DEFINITION, cron: '@yearly' }, PATIENT);
+    const before = await schedule.describe(PATIENT);
+    const post = (route: string, body: object) =>
+      handler(new Request(`http://localhost/api/${route}`, { method: 'POST', body: JSON.stringify(body) }));
+    const actor = { machine: 'synod.schedule', id: 's' };
+    for (const [routes, body] of [
+      [['send'], { ...actor, event: { type: 'pause' } }],
+      [['stop', 'erase', 'pause', 'resume', 'cancel', 'retry'], actor],
+      [['pause-all', 'resume-all', 'cancel-all', 'retry-all'], { filter: { machine: actor.machine } }],
+    ] as const)
+      for (const route of routes)
+        expect(await (await post(route, body)).text(), route).to.include('Schedules have their own commands');
+    expect((await post('set-schedule', { schedule: 's', changes: { cron: '@daily' } })).status).to.equal(403);
+    expect(await schedule.describe(PATIENT)).to.deep.equal(before);
+  });
+
+  for (const correction of ['running', 'stopped'])
+    it(`recovers from a clock that was a year ahead, and is corrected while the system is ${correction}`, async () => {
+      const host = nodeArguments(moduleBeside('./wrong-clock-host', import.meta.url));
+      const preload = ['--import', `${moduleBeside('./wrong-clock', import.meta.url)}`];
+      const args = [...host.slice(0, -1), ...preload, host.at(-1)!, newPath(), correction];
+      const { stdout } = await promisify(execFile)(process.execPath, args, { timeout: PROGRAM_MS_MAX });
+      expect(stdout).to.equal('SYNOD_SCHEDULE_REWOUND\n');
+    });
 });

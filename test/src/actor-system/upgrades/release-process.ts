@@ -35,7 +35,9 @@ const commands = {
   describe: (machine: string, id: string) => system.get(machine, id).describe(PATIENT),
   state: async (machine: string, id: string) => (await system.get(machine, id).getSnapshot(PATIENT)).value,
   output: (machine: string, id: string) => system.get(machine, id).output(PATIENT),
-  setSchedule: (id: string) => system.schedule(id).set({ machine: 'ledger', cron: '0 0 1 1 *' }, PATIENT),
+  setSchedule: (id: string, changes?: object) =>
+    system.schedule(id).set({ machine: 'ledger', cron: '0 0 1 1 *', ...changes }, PATIENT),
+  updateSchedule: (changes: object) => system.schedule('s').update(changes, PATIENT),
   describeSchedule: () => system.schedule('s').describe(PATIENT),
   tryStart: async (machine: string, id: string) => void (await system.start(machine, { id, timeoutMs: 500 })),
   sendOnce: (id: string, event: object, idempotencyKey: string) =>

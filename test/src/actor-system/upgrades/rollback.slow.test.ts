@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'chai';
 import { freeAddress } from '../../../../actors/hosts/processes/free-address.ts';
-import type { CodedError } from '../../../errors.ts';
+import { type CodedError, codeOf } from '../../../errors.ts';
 import { isLong } from '../../../long.ts';
 import { usePostgres } from '../../../postgres-server.ts';
 import { until } from '../../../until.ts';
@@ -208,6 +208,32 @@ describe(`this release beside ${PREVIOUS}`, () => {
     it('loses and repeats no event in an upgrade, a restart of an old node, a rollback and another upgrade', async () => {
       await rollBackAndForth(await newCluster());
     });
+  });
+
+  it('keeps a schedule that the previous release has accepted although it is misread, also through a rollback', async () => {
+    const options = { dataDir: newPath() };
+    const misread = { timeZone: 'BST' };
+    const old = await open(previous(), options);
+    await old.call('setSchedule', 's', misread);
+    const { nextAt } = await old.call('describeSchedule');
+    await old.close();
+
+    const current = await open(CURRENT, options);
+    await current.call('setSchedule', 's', misread);
+    expect(await codeOf(current.call('setSchedule', 's', { ...misread, input: 1 }))).to.equal(
+      'SYNOD_BAD_OPTION',
+    );
+    await current.call('updateSchedule', { overlaps: true });
+    expect(await current.call('describeSchedule'))
+      .to.include({ nextAt })
+      .and.have.property('misreading');
+    expect(current.warnings.splice(0)).to.deep.equal(['SYNOD_CRON_MISREAD']);
+    await current.close();
+
+    const again = await open(previous(), options);
+    expect(await again.call('describeSchedule')).to.include({ ...misread, nextAt, overlaps: true });
+    await again.call('setSchedule', 's');
+    expect((await again.call('describeSchedule')).nextAt).not.to.equal(nextAt);
   });
 
   it('lets the previous release finish the work in a data folder, and in the restore of its backup', async () => {

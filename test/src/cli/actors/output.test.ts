@@ -5,12 +5,12 @@ import {
   CannotRetryError,
   NoSuchActorError,
 } from '../../../../src/actor-system/client/errors.ts';
-import { descriptionLines } from '../../../../src/cli/actors/description.ts';
 import { withCommands } from '../../../../src/cli/actors/remedies.ts';
 import { aligned } from '../../../../src/cli/actors/table.ts';
 import { LoggedProgress } from '../../../../src/cli/output/progress-bar.ts';
 import { TimeoutError } from '../../../../src/errors.ts';
 import type { JsonDescription } from '../../../../src/tools/inspector/api/operator.ts';
+import { shownLines } from './description-text.ts';
 
 describe('the output of synod actors', () => {
   it('recommends commands instead of methods and options', () => {
@@ -50,7 +50,7 @@ describe('the output of synod actors', () => {
       timers: [],
       invocations: [],
     };
-    const lines = descriptionLines(actor as unknown as JsonDescription, {
+    const lines = shownLines(actor as unknown as JsonDescription, {
       $error: { name: 'Error', message: 'bug' },
     });
     expect(lines.slice(-2)).to.deep.equal(['Last error', '  Error: bug']);

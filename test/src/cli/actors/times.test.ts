@@ -1,6 +1,26 @@
 import { expect } from 'chai';
 import { timeIn } from '../../../../src/cli/actors/filter-arguments.ts';
-import { ageText, clockText } from '../../../../src/cli/actors/wording.ts';
+import { Times } from '../../../../src/cli/actors/times.ts';
+import { ageText } from '../../../../src/cli/actors/wording.ts';
+
+/** Returns how a command in a time zone prints some times, followed by what it writes to standard error. */
+function printed(timeZone: string, isTTY: boolean, ...timesMs: number[]): string[] {
+  const { TZ } = process.env;
+  process.env.TZ = timeZone;
+  try {
+    const notes: string[] = [];
+    const times = new Times({
+      stdout: { isTTY },
+      stderr: { write: (text: string) => notes.push(text) },
+    } as never);
+    const lines = timesMs.map((timeMs) => times.clock(timeMs));
+    times.noteZone();
+    return [...lines, ...notes];
+  } finally {
+    if (TZ === undefined) delete process.env.TZ;
+    else process.env.TZ = TZ;
+  }
+}
 
 describe('times in synod actors', () => {
   it('accepts durations, dates with a zone, and the local times that tables show', () => {
@@ -10,7 +30,23 @@ describe('times in synod actors', () => {
     ]);
     expect(timeIn('2026-01-31T12:00Z', now)).to.equal(Date.UTC(2026, 0, 31, 12));
     expect(timeIn('2026-01-31', now)).to.equal(new Date(2026, 0, 31).getTime());
-    expect(timeIn(clockText(now), 0)).to.equal(now);
+    expect(timeIn(new Times(process).clock(now), 0)).to.equal(now);
+    for (const timeZone of ['UTC', 'America/St_Johns'])
+      expect(timeIn(printed(timeZone, true, now)[0]!, 0)).to.equal(now);
+  });
+
+  it('shows the offset of each time at a terminal, and names the zone once beside a pipe', () => {
+    const times = [Date.UTC(2030, 0, 1, 12), Date.UTC(2030, 6, 1, 12)];
+    expect(printed('America/St_Johns', true, ...times)).to.deep.equal([
+      '2030-01-01 08:30:00 -03:30',
+      '2030-07-01 09:30:00 -02:30',
+    ]);
+    expect(printed('America/St_Johns', false, ...times)).to.deep.equal([
+      '2030-01-01 08:30:00',
+      '2030-07-01 09:30:00',
+      'Times are in America/St_Johns.\n',
+    ]);
+    expect(printed('UTC', false)).to.deep.equal([]);
   });
 
   it('rejects text that is neither a duration nor a date', () => {

@@ -6,3 +6,5 @@ export const queues = { mail: {} };
 export const job = fromSteps(({ input, step }: Steps<{ queue: string }>) =>
   step('send', () => {}, { queue: input.queue }),
 );
+
+export const nap = fromSteps(({ sleep }: Steps) => sleep('nap', 86_400_000));

@@ -82,9 +82,15 @@ async function casesOfActors(system: ActorSystem, downAlert: string): Promise<Ca
     faults.push([[alert], await scrape(system, awaited)]);
     await job!.delete(PATIENT);
   }
+  const schedule = system.schedule('stuck');
+  await schedule.set({ machine: 'nap', cron: '* * * * * *' }, PATIENT);
+  const skipping = await scrape(system, /^synod_schedule_skips\{.*stuck.* ([3-9]|\d\d+)$/m);
+  await schedule.delete(PATIENT);
   return [
     ...deathsOf(healthy, downAlert),
     ...faults,
+    [['SynodScheduleSkipping'], skipping],
+    [[], changed(skipping, { synod_schedule_skips: '2x40' })],
     [[], changed(healthy, { synod_actor_mailbox_depth: '2000x40' })],
     [['SynodMailboxesGrowing'], changed(healthy, { synod_actor_mailbox_depth: '0+100x40' })],
     [['SynodQueueBehind'], changed(healthy, { synod_queue_oldest_wait_seconds: '0+60x40' })],

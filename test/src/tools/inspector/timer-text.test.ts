@@ -1,8 +1,8 @@
 import { expect } from 'chai';
-import { descriptionLines } from '../../../../src/cli/actors/description.ts';
 import type { JsonDescription } from '../../../../src/tools/inspector/api/operator.ts';
 import { timerText } from '../../../../src/tools/inspector/drawing/timer-text.ts';
 import { createTestSystem } from '../../../../src/tools/testing/index.ts';
+import { shownLines } from '../../cli/actors/description-text.ts';
 import * as machines from './timer-machines.ts';
 
 describe('the wording of timers', () => {
@@ -24,7 +24,7 @@ describe('the wording of timers', () => {
     });
     const actor = await system.start('review', { id: 'r' });
     await actor.getSnapshot();
-    const lines = descriptionLines((await actor.describe()) as JsonDescription);
+    const lines = shownLines((await actor.describe()) as JsonDescription);
     expect(lines.flatMap((line) => /\) +((?:after|on) .*)/.exec(line)?.[1] ?? [])).to.have.members([
       'after 1 h in any state',
       'after 2 h in approval (child reminder)',

@@ -137,12 +137,12 @@ export class LoanExecutors {
 
 /** Keeps the end of a thread from counting against the neighbours of the code that has caused it. */
 function causeOf(loan: number, key: ActorKey, { owner, reason }: WorkerEnd): LossCause {
+  if (owner <= 0) return {};
   // Any code may have used the memory.
-  if (owner <= 0 || reason === 'outOfMemory') return {};
-  if (owner !== loan) return { isStopped: true };
+  if (owner !== loan) return reason === 'outOfMemory' ? {} : { isStopped: true };
   return reason === 'hung'
     ? { failure: new DataCodec().pack(new PoisonousEventError(key.join('/'), undefined, reason)) }
-    : {};
+    : { crash: reason };
 }
 
 /** No other run ever uses the channel, so its epoch stays the same. */

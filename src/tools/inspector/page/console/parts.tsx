@@ -16,6 +16,7 @@ const DAY_AND_TIME = {
   minute: '2-digit',
   second: '2-digit',
   hourCycle: 'h23',
+  timeZoneName: 'short',
 } as const;
 const SECONDS = new Intl.DateTimeFormat(undefined, DAY_AND_TIME);
 const MILLISECONDS = new Intl.DateTimeFormat(undefined, { ...DAY_AND_TIME, fractionalSecondDigits: 3 });

@@ -2,12 +2,12 @@ import { expect } from 'chai';
 import { type ActorSystem, createActorSystem } from 'synod';
 import { type ConsoleHandlerOptions, createConsoleHandler } from 'synod/inspector';
 import { latestFirst } from '../../../../../src/actor-system/operating/latest-actors.ts';
-import { descriptionLines } from '../../../../../src/cli/actors/description.ts';
 import { moduleBeside } from '../../../../files.ts';
 import { PATIENT } from '../../../../timeouts.ts';
 import { until } from '../../../../until.ts';
 import { temporaryPaths } from '../../../actor-system/harness.ts';
 import { all } from '../../../actor-system/operating/systems.ts';
+import { shownLines } from '../../../cli/actors/description-text.ts';
 
 const open = (options: object = {}) =>
   createActorSystem({
@@ -108,8 +108,7 @@ describe('createConsoleHandler', () => {
     expect(await json('retry-all', { filter: { machine: 'campaign' }, ids, skip: true })).to.include({
       retried: 1,
     });
-    const show = async (id: string) =>
-      descriptionLines(await json(`show?machine=campaign&id=${id}`)).join('\n');
+    const show = async (id: string) => shownLines(await json(`show?machine=campaign&id=${id}`)).join('\n');
     expect(await show('a'))
       .to.match(/call send +skipped/)
       .and.match(/sleep rest +sleeping/);
@@ -122,7 +121,7 @@ describe('createConsoleHandler', () => {
     const [job] = await own.enqueue('mail', [{ id: 'm', input: {} }], PATIENT);
     await until(async () => (await own.queue('mail').describe(PATIENT)).waiting === 1);
     const show = async (changes = {}) =>
-      descriptionLines({ ...(await clientOf(own).json('show?machine=mail&id=m')), ...changes }).join('\n');
+      shownLines({ ...(await clientOf(own).json('show?machine=mail&id=m')), ...changes }).join('\n');
     // Without `steps`, the description is that of a statechart with an invocation.
     const asStatechart = { steps: undefined };
     expect(await show()).to.match(/smtp.send +waiting for a permit/);

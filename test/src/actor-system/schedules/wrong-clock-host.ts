@@ -1,0 +1,40 @@
+// Runs a schedule on a clock that is a year ahead for a while. Exits once the schedule has recovered, and prints its warnings.
+import { createActorSystem } from 'synod';
+import { moduleBeside } from '../../../files.ts';
+import { PATIENT } from '../../../timeouts.ts';
+import { until } from '../../../until.ts';
+import { clockErrorMs } from './wrong-clock.ts';
+
+const [dataDir, correction] = process.argv.slice(2);
+const codes = new Set<string>();
+const open = () =>
+  createActorSystem({
+    machines: moduleBeside('./machines', import.meta.url),
+    dataDir,
+    threads: 1,
+    onWarning: ({ code }) => codes.add(code),
+  });
+
+let system = await open();
+await system.schedule('s').set({ machine: 'echo', cron: '* * * * * *' }, PATIENT);
+async function untilRunStarts(): Promise<void> {
+  const fromMs = Date.now();
+  // Unlike a call of `describe`, a list does not load the schedule.
+  await until(async () => {
+    for await (const { id } of system.list({}, PATIENT)) {
+      const dueMs = Date.parse(id.slice('s@'.length));
+      if (dueMs > fromMs && dueMs <= Date.now()) return true;
+    }
+    return false;
+  });
+}
+
+await untilRunStarts();
+clockErrorMs[0] = 365 * 86_400_000;
+await untilRunStarts();
+if (correction === 'stopped') await system.close();
+clockErrorMs[0] = 0;
+if (correction === 'stopped') system = await open();
+await untilRunStarts();
+await system.close();
+console.log([...codes].join());
