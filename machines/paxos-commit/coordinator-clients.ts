@@ -12,6 +12,7 @@ import { actions as plain } from '../two-phase-commit/coordinator/clients.ts';
 import type { Session } from '../two-phase-commit/coordinator/sessions.ts';
 import { incarnationOf } from '../two-phase-commit/transaction-id.ts';
 import type { Arguments, CoordinatorContext } from './coordinator-context.ts';
+import { isLaterIncarnation } from './ids.ts';
 import type { Redirect } from './messages.ts';
 
 /** The status of one replicated coordinator. */
@@ -63,7 +64,7 @@ function sendOutcomes(
 }
 
 /**
- * Returns whether this leader knows every group that another leader could have started for the request. That
+ * Returns whether this leader knows every group that an earlier leader could have started for the request. That
  * holds if the acceptors still retained the slots of those groups when this leader was elected.
  */
 function isRecalled(
@@ -112,6 +113,8 @@ export const actions = {
     const { context, event } = args;
     assertEvent(event, 'commit');
     const { session: id, below, from } = event;
+    // This leader has been replaced without noticing, and cannot know what its successor has committed.
+    if (isLaterIncarnation(incarnationOf(id), context.incarnation)) return [];
     const session = context.sessions.use(id, from, below);
     if (session !== undefined && !session.isInherited) return plain.admitTransactions({ context, event });
     const previous = context.previousSessions?.use(id, from, below);

@@ -28,6 +28,12 @@ export function incarnationOfBallot(ballot: Ballot, nodes: readonly string[]): n
   return ordinalOf(ballot, nodes) % INCARNATIONS_MAX;
 }
 
+/** Returns whether an incarnation comes after another. Incarnations wrap around, so this goes by the shorter distance. */
+export function isLaterIncarnation(incarnation: number, other: number): boolean {
+  const distance = (incarnation - other + INCARNATIONS_MAX) % INCARNATIONS_MAX;
+  return distance > 0 && distance < INCARNATIONS_MAX / 2;
+}
+
 /**
  * Returns the range of transaction ids for a new leader. The ids are higher than all earlier ones, so each
  * key's version keeps increasing across leaders. Acceptors record which ids are reserved. Older versions of

@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import { INCARNATIONS_MAX, incarnationOfBallot } from '../../../machines/paxos-commit/ids.ts';
 import { encodeTransaction } from '../../../machines/two-phase-commit/transaction-bytes.ts';
 import { transactionId } from '../../../machines/two-phase-commit/transaction-id.ts';
 import { CLIENT, CoordinatorDriver, outcomesIn } from './coordinator-driver.ts';
@@ -17,6 +18,17 @@ describe('a Paxos Commit leader with sessions from an earlier leadership', () =>
       );
     });
     expect(reported).to.deep.equal([[[1, 'aborted', 'timeout']], [[2, 'unknown']], [[3, 'unknown']]]);
+  });
+
+  it('reports no outcome for a session of its successor, also if the incarnations have wrapped around', () => {
+    for (const round of [1, Math.floor(INCARNATIONS_MAX / 3)]) {
+      const coordinator = new CoordinatorDriver();
+      coordinator.lead(round, { ids: { idsBelow: 1000, areAllReserved: true } });
+      const later = incarnationOfBallot({ round: round + 1, leader: '2' }, ['0', '1', '2']);
+      const message = { type: 'commit', session: transactionId(later, 1), first: 1, below: 1, transactions };
+      for (const slot of [{ fromSlot: 100 }, {}])
+        expect(outcomesIn(coordinator.receive({ ...message, ...slot }, CLIENT))).to.deep.equal([]);
+    }
   });
 
   it('aborts its waiting transactions on re-election if another node has led in the meantime', () => {
