@@ -16,7 +16,8 @@ interface Kind {
 /** The printers that have unreported repetitions. */
 const counting = new Set<EqualWarnings>();
 
-function flushAll(): void {
+/** Reports the repetitions of all printers now, because the process may be about to exit. */
+export function flushEqualWarnings(): void {
   for (const printer of counting) printer.flush();
 }
 
@@ -34,7 +35,7 @@ export class EqualWarnings {
     }
     kind.count += 1;
     kind.last = warning;
-    if (counting.size === 0) process.on('beforeExit', flushAll);
+    if (counting.size === 0) process.on('beforeExit', flushEqualWarnings);
     counting.add(this);
   }
 
@@ -60,7 +61,7 @@ export class EqualWarnings {
   }
 
   #stopCounting(): void {
-    if (counting.delete(this) && counting.size === 0) process.off('beforeExit', flushAll);
+    if (counting.delete(this) && counting.size === 0) process.off('beforeExit', flushEqualWarnings);
   }
 }
 

@@ -35,10 +35,11 @@ import { type CallerSettings, callerSettings } from '../../../machines/actor-sys
 import type { Gateway, GatewayUser } from '../../client/gateway.ts';
 import { RECOVERY_MS } from '../../client/outages.ts';
 import { GivenUpError, TimeoutError } from '../../errors.ts';
+import { flushEqualWarnings } from '../../support/equal-warnings.ts';
 import { type CallLimits, RELAYED, type RelayedOptions } from './call-limits.ts';
 import { DeadLetterError, EventDroppedError } from './errors.ts';
 import { EventReads, type PendingPage } from './event-reads.ts';
-import { FailureWarnings } from './failure-warnings.ts';
+import { failureWarner } from './failure-warnings.ts';
 import { describeActor, describeOperation, rejectionError } from './outcomes.ts';
 import { ShardConnection, type ShardConnectionOptions } from './shard-connection.ts';
 import { reviveSnapshot, UNKNOWN_SNAPSHOT } from './snapshots.ts';
@@ -105,7 +106,6 @@ export class ActorClient implements Outgoing {
   readonly warn: (warning: Error) => void;
   readonly schemas: SchemaTable;
   readonly #warned = new Set<string>();
-  readonly #failureWarnings = new FailureWarnings();
   readonly #machines: Machines;
   readonly #codecs: CodecSource | undefined;
   readonly #eventReads: EventReads;
@@ -128,7 +128,7 @@ export class ActorClient implements Outgoing {
     this.#writeInTransaction = options.writeInTransaction;
     this.warn = warn;
     this.data = new UserData({ codecs, settings: this.settings, outgoing: this, warn });
-    this.#onActorFailed = isolatedCallback('onActorFailed', onActorFailed ?? this.#failureWarnings.emit);
+    this.#onActorFailed = isolatedCallback('onActorFailed', onActorFailed ?? failureWarner());
     this.#onDeadLetter = onDeadLetter && isolatedCallback('onDeadLetter', onDeadLetter);
     this.connections = nodes.map(
       (node) =>
@@ -357,7 +357,7 @@ export class ActorClient implements Outgoing {
   }
 
   close(): void {
-    this.#failureWarnings.flush();
+    flushEqualWarnings();
     this.#eventReads.close();
     for (const connection of this.connections) connection.close();
   }

@@ -11,9 +11,10 @@ import type { Operation } from '../../../machines/actor-system/messages/operatio
 import type { ScheduleEvent, StoredDefinition } from '../../../machines/actor-system/messages/schedules.ts';
 import { runIdOf, SCHEDULE_MACHINE } from '../../../machines/actor-system/messages/schedules.ts';
 import type { ActorClient } from '../client/actor-client.ts';
-import { type CallLimits, limitsOf } from '../client/call-limits.ts';
+import type { CallLimits } from '../client/call-limits.ts';
 import type { WaitOptions } from '../client/types.ts';
 import type { ActorReader } from '../operating/actor-reader.ts';
+import { OrderedCalls } from './ordered-calls.ts';
 import { findSchedule, noSuchSchedule, readSchedule } from './read-schedules.ts';
 import type { ScheduleChanges, ScheduleDefinition, ScheduleDescription } from './types.ts';
 
@@ -43,11 +44,11 @@ interface ScheduleClientOptions {
 /** Implements the methods of `ScheduleReference`. */
 export class ScheduleClient {
   readonly #options: ScheduleClientOptions;
-  /** The last call for each schedule that has one in progress. It never rejects. */
-  readonly #calls = new Map<string, Promise<unknown>>();
+  readonly #calls: OrderedCalls;
 
   constructor(options: ScheduleClientOptions) {
     this.#options = options;
+    this.#calls = new OrderedCalls(options.client.gateway.clock);
   }
 
   async set(id: string, given: ScheduleDefinition, options?: WaitOptions): Promise<void> {
@@ -55,9 +56,9 @@ export class ScheduleClient {
     const definition = this.#toStored(id, given);
     const data = client.pack([SCHEDULE_MACHINE, id], 'input', definition);
     const misreading = misreadingOf(definition.cron, definition.timeZone);
-    await this.#inOrder(id, options, async (limits) => {
+    await this.#calls.inOrder(id, options, async (limits) => {
       // A service that sets the same schedule at each start must still start after an upgrade.
-      if (misreading?.isCertain && !(await this.#isStored(id, definition, options)))
+      if (misreading?.isCertain && !(await this.#isStored(id, definition, limits)))
         throw errorOf(misreading, definition);
       this.#warnOf(id, misreading);
       await this.#submit({ kind: 'start', machine: SCHEDULE_MACHINE, id, data }, limits);
@@ -72,8 +73,8 @@ export class ScheduleClient {
       ([name, value]) => value !== undefined || name === 'input',
     );
     const only = entries.map(([name]) => name as keyof StoredDefinition);
-    await this.#inOrder(id, options, async (limits) => {
-      const { context, description } = await readSchedule(this.#options.reader, id, options);
+    await this.#calls.inOrder(id, options, async (limits) => {
+      const { context, description } = await readSchedule(this.#options.reader, id, waitOptionsOf(limits));
       const stored = context.definition;
       const given = { ...stored, input: description.input, ...Object.fromEntries(entries) };
       // The stored input has passed through the schemas of its machine, which may have transformed it.
@@ -88,15 +89,15 @@ export class ScheduleClient {
   }
 
   describe(id: string, options?: WaitOptions): Promise<ScheduleDescription> {
-    return this.#inOrder(
+    return this.#calls.inOrder(
       id,
       options,
-      async () => (await readSchedule(this.#options.reader, id, options)).description,
+      async (limits) => (await readSchedule(this.#options.reader, id, waitOptionsOf(limits))).description,
     );
   }
 
   steer(id: string, type: 'pause' | 'resume', options?: WaitOptions): Promise<void> {
-    return this.#afterEarlier(id, options, async (limits) => {
+    return this.#calls.afterEarlier(id, options, async (limits) => {
       if (!(await this.#ask(id, { type }, limits))) throw noSuchSchedule(id);
     });
   }
@@ -104,11 +105,11 @@ export class ScheduleClient {
   /** The caller starts the run itself, so that the run exists when the call resolves. */
   runNow(id: string, options?: WaitOptions): Promise<ActorKey> {
     const { reader, makeId = freshId } = this.#options;
-    return this.#inOrder(id, options, async (limits) => {
+    return this.#calls.inOrder(id, options, async (limits) => {
       const {
         context,
         description: { blocked },
-      } = await readSchedule(reader, id, options);
+      } = await readSchedule(reader, id, waitOptionsOf(limits));
       const { machine, input } = context.definition;
       if (blocked !== undefined) throw new SynodError('SYNOD_SCHEDULE_BLOCKED', blocked.message);
       const run = { machine, id: `${id}@manual-${makeId().slice(-12)}` };
@@ -119,22 +120,18 @@ export class ScheduleClient {
   }
 
   delete(id: string, options?: WaitOptions): Promise<void> {
-    return this.#afterEarlier(id, options, async (limits) => {
+    return this.#calls.afterEarlier(id, options, async (limits) => {
       await this.#submit({ kind: 'stop', machine: SCHEDULE_MACHINE, id }, limits);
     });
   }
 
-  async #isStored(
-    id: string,
-    definition: StoredDefinition,
-    options: WaitOptions | undefined,
-  ): Promise<boolean> {
+  async #isStored(id: string, definition: StoredDefinition, limits: CallLimits): Promise<boolean> {
     const { reader } = this.#options;
     const unpacked = (one: StoredDefinition): object => ({
       ...one,
       input: reader.data.unpack(one.input, true),
     });
-    const found = await findSchedule(reader, id, options);
+    const found = await findSchedule(reader, id, waitOptionsOf(limits));
     return found !== undefined && isDeepStrictEqual(unpacked(found.context.definition), unpacked(definition));
   }
 
@@ -186,29 +183,6 @@ export class ScheduleClient {
     client.accepted(operation, reply);
     return true;
   }
-
-  async #afterEarlier<Result>(
-    id: string,
-    options: WaitOptions | undefined,
-    call: (limits: CallLimits) => Promise<Result>,
-  ): Promise<Result> {
-    const limits = limitsOf(options);
-    return this.#calls.get(id)?.then(() => call(limits)) ?? call(limits);
-  }
-
-  /** For a call of several operations, between which no later call for the same schedule must come. */
-  async #inOrder<Result>(
-    id: string,
-    options: WaitOptions | undefined,
-    call: (limits: CallLimits) => Promise<Result>,
-  ): Promise<Result> {
-    const result = this.#afterEarlier(id, options, call);
-    const ended: Promise<unknown> = result
-      .catch(() => {})
-      .then(() => this.#calls.get(id) === ended && this.#calls.delete(id));
-    this.#calls.set(id, ended);
-    return result;
-  }
 }
 
 function checkTimes(expression: string, timeZone: string): void {
@@ -223,4 +197,8 @@ function checkTimes(expression: string, timeZone: string): void {
 
 function errorOf({ option, explanation }: Misreading, definition: StoredDefinition): BadOptionError {
   return new BadOptionError(option, definition[option], '', `${option}: ${explanation}`);
+}
+
+function waitOptionsOf({ timeoutMs, signal }: CallLimits): WaitOptions {
+  return { timeoutMs, ...(signal && { signal }) };
 }

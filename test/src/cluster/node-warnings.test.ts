@@ -1,8 +1,9 @@
 import { expect } from 'chai';
 import { SynodError } from '../../../actors/support/errors.ts';
 import { ScheduleSkippingError } from '../../../machines/actor-system/api/schedules/errors.ts';
-import { FailureWarnings } from '../../../src/actor-system/client/failure-warnings.ts';
+import { failureWarner } from '../../../src/actor-system/client/failure-warnings.ts';
 import { nodeWarningCallback } from '../../../src/cluster/node-warnings.ts';
+import { flushEqualWarnings } from '../../../src/support/equal-warnings.ts';
 import { catchWarnings } from '../../printed-warnings.ts';
 
 /** Returns the names of the warnings that become process warnings. */
@@ -37,6 +38,8 @@ describe('the warnings of nodes without onWarning', () => {
 });
 
 describe('equal warnings about many actors', () => {
+  beforeEach(flushEqualWarnings);
+
   it('are printed once, and counted before the process exits', () => {
     using warnings = catchWarnings();
     const listeners = process.listeners('beforeExit');
@@ -58,12 +61,11 @@ describe('equal warnings about many actors', () => {
 
   it('include the failures of a machine whose errors differ only in the id', () => {
     using warnings = catchWarnings();
-    const failures = new FailureWarnings();
-    for (const id of ['1', 'a.b', '(', 'x\ny'])
-      failures.emit({ machine: 'mail', id }, new Error(`no user ${id}`));
-    failures.emit({ machine: 'mail', id: '2' }, new Error('the disk is full'));
-    failures.emit({ machine: 'sms', id: '1' }, new Error('no user 1'));
-    failures.flush();
+    const warn = failureWarner();
+    for (const id of ['1', 'a.b', '(', 'x\ny']) warn({ machine: 'mail', id }, new Error(`no user ${id}`));
+    warn({ machine: 'mail', id: '2' }, new Error('the disk is full'));
+    warn({ machine: 'sms', id: '1' }, new Error('no user 1'));
+    flushEqualWarnings();
     expect(warnings.map(({ message }) => message.replace(/ has failed.*/s, ''))).to.deep.equal([
       "mail '1'",
       "mail '2'",

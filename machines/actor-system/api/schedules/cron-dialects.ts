@@ -46,6 +46,7 @@ export function misreadingOf(expression: string, timeZone: string): Misreading |
     stepMisreading(fields),
     zoneMisreading(timeZone),
     numberMisreading(fields),
+    weekStepMisreading(fields),
     unionMisreading(fields),
   ].filter((one) => one !== undefined);
   return found.find(({ isCertain }) => isCertain) ?? found[0];
@@ -73,8 +74,12 @@ function translationsOf(fields: readonly string[], expression: string): string[]
   if (interval !== undefined) return [interval];
   if (isEventBridge(fields)) return [fromQuartz(fields.slice(0, 5))];
   if (fields.length === 7 && fields.includes('?')) return [fromQuartz(fields.slice(0, 6))];
+  // Spring has no range that wraps around.
+  const [, from, to] = /^(\d)-(\d)$/.exec(fields[5] ?? '') ?? [];
+  if (fields[3] === '?' && (Number(from) > Number(to) || fields[5] === 'L')) return [fromQuartz(fields)];
   // A line of a crontab continues with a user or a command.
-  const hasCommand = fields.length > 5 && /^(?!(SUN|MON|TUE|WED|THU|FRI|SAT|L\b))[a-z/.~$]/i.test(fields[5]!);
+  const hasCommand =
+    fields.length > 5 && /^(?!(SUN|MON|TUE|WED|THU|FRI|SAT|L\b))[a-z/.~$#]/i.test(fields[5]!);
   return [withPlainRanges(fields.slice(0, hasCommand ? 5 : 6)).join(' ')];
 }
 
@@ -103,8 +108,16 @@ function withPlainRanges(fields: readonly string[]): string[] {
   const ranges = RANGES.slice(-fields.length);
   return fields.map((field, index) => {
     const [first, last] = ranges[index] ?? RANGES[0];
+    if (field === `${first}/1`) return '*';
+    const isWeekday = index === fields.length - 1;
+    // In Spring, the week ends with Sunday as 7.
+    const end = isWeekday && fields.length === 6 ? 7 : last;
+    // A `*` would change how the day and the weekday combine.
+    const mayUseStar = !isWeekday && index !== fields.length - 3;
     return field
-      .replace(/(?<=^|,)(\d+)\//g, (_, from) => (Number(from) === first ? '*/' : `${from}-${last}/`))
+      .replace(/(?<=^|,)(\d+)\//g, (_, from) =>
+        mayUseStar && Number(from) === first ? '*/' : `${from}-${end}/`,
+      )
       .replace(/(?<=^|,)(\d+)-(\d+)(?=$|,)/g, (range, from, to) =>
         Number(from) > Number(to) ? `${from}-${last},${first}-${to}` : range,
       )
@@ -183,6 +196,20 @@ function numberMisreading(fields: readonly string[]): Misreading | undefined {
     explanation:
       `in '${fields.join(' ')}', 1 is Monday, whereas in Quartz it is Sunday. Write ${named(1)} for the days of ` +
       `Quartz, or ${named(0)} to keep the days`,
+  };
+}
+
+/** In Spring, a step over all weekdays begins on Monday. Other schedulers begin on Sunday. */
+function weekStepMisreading(fields: readonly string[]): Misreading | undefined {
+  const [, step] = /^\*\/([2-7])$/.exec(fields[5] ?? '') ?? [];
+  if (fields.length !== 6 || step === undefined) return undefined;
+  const withWeek = (week: string): string => replaceDays(fields, fields[3]!, `${week}/${step}`);
+  return {
+    option: 'cron',
+    isCertain: false,
+    explanation:
+      `in '${fields.join(' ')}', the weekdays count from Sunday, whereas in Spring they count from Monday. Write ` +
+      `${withWeek('MON-SUN')} for the days of Spring, or ${withWeek('SUN-SAT')} to keep the days`,
   };
 }
 

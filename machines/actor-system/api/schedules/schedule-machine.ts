@@ -58,7 +58,7 @@ function planned(context: ScheduleContext, self: AnyActorRef, nowMs: number): Sc
 
 function warnOfRewind(self: AnyActorRef, nowMs: number, nextAt: number): void {
   gateOf(self).warnOnce(
-    `rewound ${self.id} ${nextAt}`,
+    `rewound ${self.id} ${nowMs}`,
     () => new ScheduleRewoundError(self.id, nowMs, nextAt),
   );
 }

@@ -304,7 +304,8 @@ export class Intake {
     if (!durability.evicts || record?.snapshot === undefined) return undefined;
     if (state === 'evicted' || state === 'unreadable' || record.isPaused) return clock.timeMs();
     const mayBeOverdue = state === 'loading' || (state === 'running' && (record.dueMs ?? loadMs) < loadMs);
-    return mayBeOverdue ? loadMs : undefined;
+    // The clock may have been set back since the load.
+    return mayBeOverdue ? Math.min(loadMs, clock.timeMs()) : undefined;
   }
 
   reply(caller: Caller, actor: ManagedActor, reply: Reply, isRepeatable = false): Result {

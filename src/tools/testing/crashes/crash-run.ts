@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { TraceRecord } from '../../../../actors/core/inspection/trace.ts';
-import { FailureWarnings } from '../../../actor-system/client/failure-warnings.ts';
+import { failureWarner } from '../../../actor-system/client/failure-warnings.ts';
 import { type Deed, isEffect } from '../activity.ts';
 import { type AnyTest, within } from '../repeated-test.ts';
 import { replayFunctions } from '../replay-functions.ts';
@@ -45,7 +45,7 @@ export class CrashRun {
 
   /** @param crashPoint The number of the point, from 1. If it is undefined, the run has no crash. */
   constructor(options: AnyTestOptions, crashPoint: number | undefined) {
-    const onActorFailed = options.onActorFailed ?? new FailureWarnings().emit;
+    const onActorFailed = options.onActorFailed ?? failureWarner();
     this.#world = new TestWorld({
       ...options,
       onActorFailed: (actor, error, willRestart) => {

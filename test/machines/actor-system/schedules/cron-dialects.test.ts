@@ -43,6 +43,8 @@ describe('the expressions of other schedulers', () => {
     ['0 0 15 * */1', true, '0 0 15 * *', '01-15T00:00 02-15T00:00'],
     ['0 0 */2 * MON', true, '0 0 */2 * +MON', '01-07T00:00 01-21T00:00'],
     ['0 0 8 ? * 2-3', false, '0 0 8 ? * MON-TUE', '01-01T08:00 01-07T08:00'],
+    ['0 0 8 * * */2', false, '0 0 8 * * MON-SUN/2', '01-02T08:00 01-04T08:00'],
+    ['0 0 8 ? * 1-7/2', false, '0 0 8 ? * SUN-SAT/2', '01-01T08:00 01-03T08:00'],
     ['0 0 8 1-7 * MON', false, '0 0 8 1-7 * +MON', '01-07T08:00 02-04T08:00'],
   ] as const)
     it(`include '${expression}', which ${isCertain ? 'would' : 'may'} be misread`, () => {
@@ -60,6 +62,12 @@ describe('the expressions of other schedulers', () => {
     ['CRON_TZ=Asia/Tokyo 0 9 * * *', "Write '0 9 * * *', with the timeZone 'Asia/Tokyo'"],
     ['0 2 * * * /usr/bin/backup --all', "Write '0 2 * * *'"],
     ['0 22-2 * * *', "Write '0 22-23,0-2 * * *'"],
+    ['0 2 * * * # nightly', "Write '0 2 * * *'"],
+    ['0 0 12 ? * 6-2', "Write '0 0 12 * * FRI-SAT,SUN-MON'"],
+    ['0 0 12 ? * L', "Write '0 0 12 * * SAT'"],
+    ['0 0 12 * * 1/2', "Write '0 0 12 * * 1-7/2'"],
+    ['0 0/5 12 1/1 * ?', "Write '0 */5 12 * * ?'"],
+    ['0 0 1/2 * 1', "Write '0 0 1-31/2 * 1'"],
     ['@every 5m', "Write '*/5 * * * *'"],
     ['rate(2 hours)', "Write '0 */2 * * *'"],
     ['* * * *', 'this one has 4'],

@@ -6,6 +6,7 @@ import { createConsoleHandler, openInspector } from 'synod/inspector';
 import { schedulesCommand } from '../../../../src/cli/commands/schedules-command.ts';
 import { moduleBeside, nodeArguments } from '../../../files.ts';
 import { usePostgres } from '../../../postgres-server.ts';
+import { catchWarnings } from '../../../printed-warnings.ts';
 import { PATIENT, PROGRAM_MS_MAX } from '../../../timeouts.ts';
 import { until } from '../../../until.ts';
 import { runActors } from '../../cli/actors/shop.ts';
@@ -88,6 +89,19 @@ describe('a schedule with real threads', () => {
     expect([(await command('list')).stderr, warnings]).to.deep.equal(['There are no schedules.\n', []]);
   });
 
+  it('shares its warning with others that skip, whose number is printed when the system closes', async () => {
+    using warnings = catchWarnings();
+    const system = await createActorSystem({ machines, threads: 1 });
+    const schedules = ['a', 'b', 'c'].map((id) => system.schedule(id));
+    await Promise.all(schedules.map((one) => one.set({ ...DEFINITION, machine: 'nap' }, PATIENT)));
+    for (const one of schedules)
+      await until(async () => ((await one.describe(PATIENT)).skipped?.count ?? 0) > 3);
+    await system.close();
+    // On a slow machine, the period of counting may have ended between the two repetitions.
+    const counts = warnings.map(({ message }) => Number(/^\d+/.exec(message)?.[0] ?? 1));
+    expect(counts.reduce((sum, count) => sum + count)).to.equal(3);
+  });
+
   it('cannot be changed through the routes for actors', async () => {
     await using system = await createActorSystem({ machines, threads: 1 });
     const handler = createConsoleHandler(system, {
@@ -110,11 +124,15 @@ describe('a schedule with real threads', () => {
     expect(await schedule.describe(PATIENT)).to.deep.equal(before);
   });
 
-  for (const correction of ['running', 'stopped'])
-    it(`recovers from a clock that was a year ahead, and is corrected while the system is ${correction}`, async () => {
+  for (const [jump, correction] of [
+    ['running', 'running'],
+    ['running', 'stopped'],
+    ['stopped', 'running'],
+  ] as const)
+    it(`recovers from a clock that jumps a year ahead while the system is ${jump}, and back while it is ${correction}`, async () => {
       const host = nodeArguments(moduleBeside('./wrong-clock-host', import.meta.url));
       const preload = ['--import', `${moduleBeside('./wrong-clock', import.meta.url)}`];
-      const args = [...host.slice(0, -1), ...preload, host.at(-1)!, newPath(), correction];
+      const args = [...host.slice(0, -1), ...preload, host.at(-1)!, newPath(), jump, correction];
       const { stdout } = await promisify(execFile)(process.execPath, args, { timeout: PROGRAM_MS_MAX });
       expect(stdout).to.equal('SYNOD_SCHEDULE_REWOUND\n');
     });
