@@ -8,7 +8,7 @@ type Call<Result> = (limits: CallLimits) => Promise<Result>;
 /** Keeps a client's calls for each schedule in order. The wait for earlier calls counts against a call's timeout. */
 export class OrderedCalls {
   readonly #clock: Clock;
-  /** For each schedule, a promise that resolves when the calls that have begun in {@link inOrder} have ended. */
+  /** For each schedule, a promise that resolves when the next call may begin. */
   readonly #ends = new Map<string, Promise<unknown>>();
 
   constructor(clock: Clock) {
@@ -23,18 +23,25 @@ export class OrderedCalls {
   ): Promise<Result> {
     const limits = limitsOf(options);
     const earlier = this.#ends.get(id);
-    return call(earlier === undefined ? limits : await this.#waitFor(earlier, id, limits));
+    if (earlier === undefined) return call(limits);
+    const begun = this.#waitFor(earlier, id, limits).then((remaining) => ({ result: call(remaining) }));
+    this.#holdUntil(id, begun);
+    return (await begun).result;
   }
 
   /** For a call of several operations, between which no later call for the same schedule must come. */
   inOrder<Result>(id: string, options: WaitOptions | undefined, call: Call<Result>): Promise<Result> {
     const result = this.afterEarlier(id, options, call);
-    // This call may give up before an earlier one has ended.
-    const ended: Promise<unknown> = Promise.allSettled([this.#ends.get(id), result]).then(
+    this.#holdUntil(id, result);
+    return result;
+  }
+
+  /** Makes later calls wait for a promise too. It may settle before an earlier one, because a call can give up. */
+  #holdUntil(id: string, promise: Promise<unknown>): void {
+    const ended: Promise<unknown> = Promise.allSettled([this.#ends.get(id), promise]).then(
       () => this.#ends.get(id) === ended && this.#ends.delete(id),
     );
     this.#ends.set(id, ended);
-    return result;
   }
 
   /** Resolves with the limits that remain. */

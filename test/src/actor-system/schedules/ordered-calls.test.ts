@@ -45,4 +45,17 @@ describe('the calls for one schedule', () => {
       'last begins at 300 with 700',
     ]);
   });
+
+  it('do not overtake a waiting call, however soon after the end of the first one they are made', async () => {
+    for (let microtasks = 0; microtasks < 20; microtasks++) {
+      const calls = new OrderedCalls({ now: () => 0, after: () => () => {} } as never);
+      const log: string[] = [];
+      const first = calls.inOrder('s', undefined, async () => log.push('set'));
+      const second = calls.afterEarlier('s', undefined, async () => log.push('pause'));
+      await first;
+      for (let count = 0; count < microtasks; count++) await undefined;
+      await Promise.all([second, calls.afterEarlier('s', undefined, async () => log.push('resume'))]);
+      expect(log).to.deep.equal(['set', 'pause', 'resume']);
+    }
+  });
 });
