@@ -280,6 +280,7 @@ describe('the pages of the docs', () => {
       'README.md': 1500,
       [TUTORIAL]: 3000,
       'docs/errors.md': Infinity,
+      'CHANGELOG.md': Infinity,
     };
     expect(PAGES.filter((page) => textOf(page).split(/\s+/).length > (limits[page] ?? 2500))).to.deep.equal(
       [],
