@@ -18,7 +18,13 @@ export const letter = createMachine({
   initial: 'printing',
   states: {
     printing: {
-      invoke: { src: fromPromise(async ({ input }) => noteWork(input)), input: ({ self }) => self.id },
+      invoke: {
+        src: fromPromise(async ({ input, signal }) => {
+          noteWork(input);
+          await once(signal, 'abort');
+        }),
+        input: ({ self }) => self.id,
+      },
       on: { 'synod.cancel': 'cancelled' },
     },
     cancelled: { type: 'final' },

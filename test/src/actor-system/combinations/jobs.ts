@@ -18,7 +18,10 @@ export function idsFor(machine: string, count: number): string[] {
 
 /** More than a full shard starts together. */
 const MAIL_IDS = idsFor('mail', 40);
-const LATER_IDS = [...idsFor('mail', 80).slice(MAIL_IDS.length), ...idsFor('letter', 1)];
+const LATER_MAIL_IDS = idsFor('mail', 80).slice(MAIL_IDS.length);
+/** Machines take turns, so a letter waits only behind other letters. */
+const LETTER_IDS = idsFor('letter', MAIL_IDS.length);
+const LATER_IDS = [...LATER_MAIL_IDS, ...LETTER_IDS];
 /** Repeated starts, which only fill the inbox. */
 const UNREAD_MAILS = MAIL_IDS.map((id) => ({ id }));
 const BOOKING_ID = idsFor('booking', 1)[0]!;
@@ -127,7 +130,7 @@ export class Jobs {
     const { haltedJobs, tally, clock } = this.#ledger;
     await this.#system.start('campaign', { ...WAIT, id: 'later', input: LATER_IDS });
     await pause(clock, POLL_MS);
-    const ids = LATER_IDS.slice(-3);
+    const ids = [...LATER_MAIL_IDS.slice(-2), LETTER_IDS.at(-1)!];
     for await (const { id, value } of this.#system.list({ status: 'active' }, WAIT))
       if (ids.includes(id) && value === undefined) haltedJobs.add(id);
     if (haltedJobs.size === ids.length) tally.add('jobs that are halted before their start');

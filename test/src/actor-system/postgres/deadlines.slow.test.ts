@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import pg from 'pg';
 import { connectActorSystem, createActorSystem, restoreBackup } from 'synod';
-import { INBOX } from '../../../../src/actor-system/backends/postgres/sql/schema.ts';
+import { INBOX } from '../../../../src/actor-system/backends/postgres/sql/read-inboxes.ts';
 import { codeOf } from '../../../errors.ts';
 import { moduleBeside } from '../../../files.ts';
 import { usePostgres } from '../../../postgres-server.ts';

@@ -74,6 +74,7 @@ describe('an incident, handled with synod actors', () => {
     listing.stdout!.once('data', () => listing.stdout!.destroy());
     const { stdout, stderr } = await ended(listing);
     expect(stdout).to.match(/^MACHINE +ID +STATUS +STATE +ENTERED +AGE\norder +o-\d+ +done +paid /);
-    expect([stderr, workplace.leftBehind]).to.deep.equal(['', []]);
+    expect(stderr).to.match(/^Times are in \S+\.\n$/);
+    expect(workplace.leftBehind).to.deep.equal([]);
   });
 });

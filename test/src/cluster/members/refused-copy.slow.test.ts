@@ -1,8 +1,9 @@
 import { cpSync, rmSync } from 'node:fs';
 import { expect } from 'chai';
-import { joinCluster, kv } from 'synod';
+import { joinCluster, kv, type TransactionCluster } from 'synod';
 import { freeAddress } from '../../../../actors/hosts/processes/free-address.ts';
 import { rejectionOf } from '../../../errors.ts';
+import { PATIENT } from '../../../timeouts.ts';
 import { until } from '../../../until.ts';
 import { temporaryPaths } from '../../actor-system/harness.ts';
 
@@ -28,6 +29,9 @@ describe('a node whose old copy was refused, and that no peer can repair', () =>
       for (const member of await Promise.all([start(0), start(1)])) await member.close();
       for (const node of [0, 1]) cpSync(folders[node]!, copies[node]!, { recursive: true });
       const [witness, replaced] = await Promise.all([start(0), start(1)]);
+      // A member is ready once its client reaches all nodes, but the witness must have heard from the other node itself.
+      if (protocol === '2pc')
+        await (await (witness as unknown as TransactionCluster).client()).put('key', 'value', PATIENT);
       await replaced.close();
       restore(1);
       const { message } = await rejectionOf(start(1));
