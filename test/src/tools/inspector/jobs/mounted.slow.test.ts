@@ -310,7 +310,7 @@ describe('the console in an Express application, with two workers on PostgreSQL'
     );
     expect((await web.queue('mail').describe(PATIENT)).isPaused).to.equal(false);
     await other.getByRole('link').click();
-    await other.getByRole('link', { name: /^mail [\d,]+/ }).waitFor();
+    await other.getByRole('link', { name: /^mail [\d,]+$/ }).waitFor();
   });
 
   it('says when the login has expired', async () => {

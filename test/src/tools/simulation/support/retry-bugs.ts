@@ -6,7 +6,7 @@ import type { InstanceTimers } from '../../../../../machines/actor-system/execut
 import { attemptOf } from '../../../../../machines/actor-system/index.ts';
 import type { CountingCoordinator } from '../../../../../machines/actor-system/shard/limiter/counting-coordinator.ts';
 import type { Limiter } from '../../../../../machines/actor-system/shard/limiter/limiter.ts';
-import type { PermitClient } from '../../../../../machines/actor-system/shard/limiter/protocol.ts';
+import type { PermitClient } from '../../../../../machines/actor-system/shard/limiter/permit-request.ts';
 import type { RateRecords } from '../../../../../machines/actor-system/shard/limiter/rate-records.ts';
 import { moduleBeside } from '../../../../files.ts';
 import { type ActorBug, patch } from './actor-bugs.ts';
