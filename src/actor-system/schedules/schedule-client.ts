@@ -81,9 +81,10 @@ export class ScheduleClient {
       const isInputChecked = only.includes('input') || given.machine !== stored.machine;
       const checked = this.#toStored(id, given, isInputChecked ? undefined : stored.input);
       const definition = only.includes('input') ? checked : { ...checked, input: stored.input };
-      const misreading = misreadingOf(definition.cron, definition.timeZone);
-      if (misreading?.isCertain && only.includes(misreading.option)) throw errorOf(misreading, definition);
-      this.#warnOf(id, misreading);
+      // A stored field may be misread too, and must not hide a new one.
+      const added = misreadingOf(changes.cron ?? '* * * * *', changes.timeZone ?? 'UTC');
+      if (added?.isCertain) throw errorOf(added, definition);
+      this.#warnOf(id, misreadingOf(definition.cron, definition.timeZone));
       if (!(await this.#ask(id, { type: 'set', definition, only }, limits))) throw noSuchSchedule(id);
     });
   }

@@ -212,7 +212,7 @@ describe(`this release beside ${PREVIOUS}`, () => {
 
   it('keeps a schedule that the previous release has accepted although it is misread, also through a rollback', async () => {
     const options = { dataDir: newPath() };
-    const misread = { timeZone: 'BST' };
+    const misread = { cron: '0 0 */31 1 MON', timeZone: 'BST' };
     const old = await open(previous(), options);
     await old.call('setSchedule', 's', misread);
     const { nextAt } = await old.call('describeSchedule');
@@ -223,6 +223,7 @@ describe(`this release beside ${PREVIOUS}`, () => {
     expect(await codeOf(current.call('setSchedule', 's', { ...misread, input: 1 }))).to.equal(
       'SYNOD_BAD_OPTION',
     );
+    expect(await codeOf(current.call('updateSchedule', { timeZone: 'AST' }))).to.equal('SYNOD_BAD_OPTION');
     await current.call('updateSchedule', { overlaps: true });
     expect(await current.call('describeSchedule'))
       .to.include({ nextAt })
