@@ -21,7 +21,7 @@ export function flushEqualWarnings(): void {
   for (const printer of counting) printer.flush();
 }
 
-/** Emits the first of several equal warnings at once, and the number of the others later. */
+/** Emits the first of several equal warnings immediately, and the number of the others later. */
 export class EqualWarnings {
   readonly #kinds = new Map<string, Kind>();
 

@@ -6,7 +6,7 @@ import { checkOption, checkOptions, optionsOf, required, text } from '../../../a
 import { TopicWarnings } from '../../shared/topic-warnings.ts';
 import { gates } from './gated-machine.ts';
 import { OCCURS_AFTER, SCHEDULE, type Schedule } from './schedule.ts';
-import { adviceFor, misreadingOf } from './schedules/cron-dialects.ts';
+import { adviceFor, fieldsOf, misreadingOf } from './schedules/cron-dialects.ts';
 import { CronMisreadError } from './schedules/errors.ts';
 import { occurrencesOf, syntaxErrorOf } from './schedules/occurrences.ts';
 
@@ -65,7 +65,7 @@ export function cron(expression: string, options?: CronOptions): CronDelay {
     const nowMs = currentDateMs();
     return nextMs(self?.[OCCURS_AFTER] ?? nowMs + EARLY_MS_MAX) - nowMs;
   };
-  const name = `${expression.trim().split(/\s+/).join(' ')} ${timeZone}`;
+  const name = `${fieldsOf(expression).join(' ')} ${timeZone}`;
   return Object.assign(delay, { [SCHEDULE]: { name, nextMs } });
 }
 

@@ -15,7 +15,7 @@ export class OrderedCalls {
     this.#clock = clock;
   }
 
-  /** For a call that submits all its operations at once. */
+  /** For a call that submits all its operations together. */
   async afterEarlier<Result>(
     id: string,
     options: WaitOptions | undefined,

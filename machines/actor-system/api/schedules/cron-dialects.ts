@@ -64,7 +64,7 @@ export function adviceFor(expression: string, isValid: (expression: string) => b
   return `Write '${rewritten}'${timeZone === undefined ? '' : `, with the timeZone '${timeZone}'`}`;
 }
 
-function fieldsOf(expression: string): string[] {
+export function fieldsOf(expression: string): string[] {
   return expression.trim().split(/\s+/);
 }
 

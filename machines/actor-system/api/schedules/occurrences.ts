@@ -4,6 +4,7 @@ import { createRequire } from 'node:module';
 import type * as Croner from 'croner';
 import type { Schedule } from '../schedule.ts';
 import { describeThrown } from '../thrown.ts';
+import { fieldsOf } from './cron-dialects.ts';
 
 /**
  * A seventh field would be the year, with which a schedule runs out. By default, croner would treat the times in
@@ -23,7 +24,7 @@ function croner(): typeof Croner {
 
 /** Returns why an expression is invalid, or undefined if it is valid. */
 export function syntaxErrorOf(expression: string): string | undefined {
-  const { length } = expression.trim().split(/\s+/);
+  const { length } = fieldsOf(expression);
   if (!expression.includes('@') && length !== 5 && length !== 6)
     return `five fields, or six that begin with the second, but this one has ${length}`;
   try {

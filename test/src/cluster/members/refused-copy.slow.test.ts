@@ -29,7 +29,7 @@ describe('a node whose old copy was refused, and that no peer can repair', () =>
       for (const member of await Promise.all([start(0), start(1)])) await member.close();
       for (const node of [0, 1]) cpSync(folders[node]!, copies[node]!, { recursive: true });
       const [witness, replaced] = await Promise.all([start(0), start(1)]);
-      // A member is ready once its client reaches all nodes, but the witness must have heard from the other node itself.
+      // A member is ready once its client reaches all nodes, but the witness must have received a message from the other node.
       if (protocol === '2pc')
         await (await (witness as unknown as TransactionCluster).client()).put('key', 'value', PATIENT);
       await replaced.close();
