@@ -58,8 +58,22 @@ export class Schedules {
         schedules.set('free', { ...FREE, input: ms }, WAIT),
         schedules.set('serial', SERIAL, WAIT),
       ]);
+      if (ms === 0) await this.#update(schedules);
     };
     await Promise.all([0, 4, 9].map(setAfter));
+  }
+
+  /** Runs beside the calls of `set` of the other clients. */
+  async #update(schedules: ScheduleClient): Promise<void> {
+    const { ledger } = this.#deployment;
+    await schedules.update('free', { input: 1 }, WAIT);
+    const { cron, overlaps } = await schedules.describe('free', WAIT);
+    ledger.check(
+      cron === FREE.cron && overlaps === true,
+      'an update keeps the other fields',
+      `${cron} ${overlaps}`,
+    );
+    ledger.tally.add('an update of a schedule');
   }
 
   #check(untilMs: number, isRestored: boolean): void {

@@ -34,6 +34,7 @@ const SITUATIONS = [
   'a change through the console',
   'a run that the console shows',
   'a disrupted schedule',
+  'an update of a schedule',
   'an attempt',
   'a repetition after a fault',
 ] as const;
