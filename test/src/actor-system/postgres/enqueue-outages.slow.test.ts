@@ -1,6 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'chai';
 import { postgresSettings } from '../../../../src/actor-system/backends/postgres/options.ts';
+import type { Connection } from '../../../../src/actor-system/backends/postgres/sql/connection.ts';
+import { connectionFor } from '../../../../src/actor-system/backends/postgres/sql/connections.ts';
 import { InboxConnection } from '../../../../src/actor-system/backends/postgres/sql/inbox-connection.ts';
 import { schemaSql } from '../../../../src/actor-system/backends/postgres/sql/schema.ts';
 import { codeOf, rejectionOf } from '../../../errors.ts';
@@ -108,6 +110,33 @@ describe('the connection of enqueue', () => {
       await requireStandby('');
       await write(PATIENT);
     });
+
+  it('shares one spare connection with the others of its process to check commits that hang', async () => {
+    await using own = await PostgresServer.start();
+    await own.query('CREATE ROLE guest LOGIN CONNECTION LIMIT 5; CREATE TABLE t (); GRANT ALL ON t TO guest');
+    const settings = postgresSettings({ connectionString: own.url.replace('postgres@', 'guest@') });
+    const connections = [1, 2, 3, 4].map(() => connectionFor(settings, 'calls'));
+    await using _closing = {
+      [Symbol.asyncDispose]: async () => void (await Promise.all(connections.map((one) => one.close()))),
+    };
+    await own.query(`ALTER SYSTEM SET synchronous_standby_names = 'gone'`);
+    await own.query('SELECT pg_reload_conf()');
+    const insertUntilItFails = async (connection: Connection) => {
+      for (;;) await connection.query('INSERT INTO t DEFAULT VALUES');
+    };
+    const inserts = Promise.allSettled(connections.map(insertUntilItFails));
+    await until(
+      async () =>
+        (await own.query(`SELECT FROM pg_stat_activity WHERE wait_event = 'SyncRep'`)).rowCount === 4,
+    );
+    for (const connection of connections) connection.abort();
+    await inserts;
+
+    const errors = await Promise.all(
+      connections.map((connection) => rejectionOf(connection.query('SELECT'))),
+    );
+    for (const { message } of errors) expect(message).to.include('waiting for SyncRep');
+  });
 
   it('rejects a lasting error immediately, and the waiting calls when it closes', async () => {
     await using world = await open();

@@ -124,19 +124,21 @@ export class Connection implements AsyncDisposable {
   async query<Row>(text: string, values?: unknown[], extraMs = 0): Promise<Row[]> {
     const isNew = this.#client === undefined;
     const client = this.#client ?? this.#createClient();
-    this.#client = client;
     let cancel = (): void => {};
+    let endTurn: Cancel | undefined;
     const { count = 0, extraMs: cancelledMs = 0 } = this.#cancellations.get(text) ?? {};
     const isAsLarge = extraMs >= cancelledMs / 2;
     try {
-      if (this.#isClosed) throw new Error('the connection is closed');
       this.#abandoned?.checkRecent();
+      if (isNew && this.#abandoned?.mayRun) endTurn = await this.#abandoned.awaitTurn(client, CONNECT_MS);
+      this.#client = client;
+      if (this.#isClosed) throw new Error('the connection is closed');
       if (isNew) await client.connect();
       const patience = this.#patience.get(text) ?? 1;
       cancel = endIfSilent(client, patience * (this.#options.timeoutMs + extraMs), () =>
         this.#patience.set(text, Math.min(2 * patience, PATIENCE_MAX)),
       );
-      if (isNew) await this.#prepare(client);
+      if (isNew) await this.#prepare(client, endTurn);
       await this.#applyStatementTimeout(client, count < CANCELLATIONS_MAX || !isAsLarge);
       this.#isRunning = true;
       this.#unreplicated = undefined;
@@ -156,6 +158,7 @@ export class Connection implements AsyncDisposable {
       this.#isRunning = false;
       this.#usedMs = realClock.now();
       cancel();
+      endTurn?.();
     }
   }
 
@@ -190,9 +193,10 @@ export class Connection implements AsyncDisposable {
     return this.close();
   }
 
-  async #prepare(client: Client): Promise<void> {
+  async #prepare(client: Client, endTurn: Cancel | undefined): Promise<void> {
     const { isLasting = false, opened } = this.#options;
     await this.#abandoned?.check(client);
+    endTurn?.();
     // A pooler reports a process id of its own.
     const { processID } = client as Client & { readonly processID: number };
     const isDirect =
