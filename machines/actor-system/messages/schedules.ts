@@ -61,12 +61,9 @@ export interface ProbedEvent {
 }
 
 export type ScheduleEvent =
-  /** With `only`, the other fields keep their current values. */
-  | {
-      readonly type: 'set';
-      readonly definition: StoredDefinition;
-      readonly only?: readonly (keyof StoredDefinition)[];
-    }
+  | { readonly type: 'set'; readonly definition: StoredDefinition }
+  /** Release 0.4.0 ignores this event. */
+  | { readonly type: 'update'; readonly changes: Partial<StoredDefinition> }
   /** The shard has found that the clock may have gone back. */
   | { readonly type: 'replan' }
   | { readonly type: 'pause' }

@@ -54,6 +54,7 @@ export class ScheduleReference<Module = Record<string, AnyStateMachine>> {
    * Changes the given fields of the definition, and keeps the others. A later {@link set} replaces all of them.
    *
    * @throws BadOptionError or InvalidDataError as {@link set} does.
+   * @throws SynodError with the code `SYNOD_UNSUPPORTED` if a worker of release 0.4.0 runs the schedule. Nothing changes.
    *
    * @example
    * await system.schedule('weekly').update({ cron: '0 9 * * MON' });

@@ -6,10 +6,16 @@ import { cron } from '../../../machines/actor-system/api/cron.ts';
 import { type Misreading, misreadingOf } from '../../../machines/actor-system/api/schedules/cron-dialects.ts';
 import { CronMisreadError } from '../../../machines/actor-system/api/schedules/errors.ts';
 import { fitsJournal } from '../../../machines/actor-system/data/records.ts';
+import { fromStored } from '../../../machines/actor-system/data/stored-snapshot.ts';
 import type { ActorKey } from '../../../machines/actor-system/messages/addresses.ts';
+import type { Reply } from '../../../machines/actor-system/messages/client-messages.ts';
 import type { Operation } from '../../../machines/actor-system/messages/operations.ts';
 import type { ScheduleEvent, StoredDefinition } from '../../../machines/actor-system/messages/schedules.ts';
-import { runIdOf, SCHEDULE_MACHINE } from '../../../machines/actor-system/messages/schedules.ts';
+import {
+  runIdOf,
+  SCHEDULE_MACHINE,
+  scheduleContextIn,
+} from '../../../machines/actor-system/messages/schedules.ts';
 import type { ActorClient } from '../client/actor-client.ts';
 import type { CallLimits } from '../client/call-limits.ts';
 import type { WaitOptions } from '../client/types.ts';
@@ -85,7 +91,11 @@ export class ScheduleClient {
       const added = misreadingOf(changes.cron ?? '* * * * *', changes.timeZone ?? 'UTC');
       if (added?.isCertain) throw errorOf(added, definition);
       this.#warnOf(id, misreadingOf(definition.cron, definition.timeZone));
-      if (!(await this.#ask(id, { type: 'set', definition, only }, limits))) throw noSuchSchedule(id);
+      const packed = Object.fromEntries(only.map((name) => [name, definition[name]]));
+      const reply = await this.#ask(id, { type: 'update', changes: packed }, limits);
+      if (reply?.kind === 'noActor') throw noSuchSchedule(id);
+      // Sending the whole definition to an older worker instead could undo a concurrent update.
+      if (!isSame(definition, stored) && isSame(this.#definitionIn(reply), stored)) throw tooEarly(id);
     });
   }
 
@@ -99,7 +109,7 @@ export class ScheduleClient {
 
   steer(id: string, type: 'pause' | 'resume', options?: WaitOptions): Promise<void> {
     return this.#calls.afterEarlier(id, options, async (limits) => {
-      if (!(await this.#ask(id, { type }, limits))) throw noSuchSchedule(id);
+      if ((await this.#ask(id, { type }, limits))?.kind === 'noActor') throw noSuchSchedule(id);
     });
   }
 
@@ -166,24 +176,43 @@ export class ScheduleClient {
     return { machine, input, cron: given.cron, timeZone, overlaps };
   }
 
-  async #ask(id: string, event: ScheduleEvent, limits: CallLimits): Promise<boolean> {
+  async #ask(id: string, event: ScheduleEvent, limits: CallLimits): Promise<Reply> {
     const data = this.#options.client.pack([SCHEDULE_MACHINE, id], 'event', event);
-    const [, exists] = await Promise.all([
+    const [, reply] = await Promise.all([
       // Release 0.3.0 may have stored this actor as paused, and a bulk resume leaves it out.
       this.#submit({ kind: 'resume', machine: SCHEDULE_MACHINE, id }, limits),
       this.#submit({ kind: 'ask', machine: SCHEDULE_MACHINE, id, data, path: [] }, limits),
     ]);
-    return exists;
+    return reply;
   }
 
-  /** Resolves with false if the actor does not exist. */
-  async #submit(operation: Operation, limits: CallLimits): Promise<boolean> {
+  /** Throws for every rejection but `noActor`. */
+  async #submit(operation: Operation, limits: CallLimits): Promise<Reply> {
     const { client } = this.#options;
     const reply = await client.submit(operation, limits);
-    if (reply?.kind === 'noActor') return false;
-    client.accepted(operation, reply);
-    return true;
+    return reply?.kind === 'noActor' ? reply : client.accepted(operation, reply);
   }
+
+  #definitionIn(reply: Reply): StoredDefinition | undefined {
+    if (reply?.kind !== 'snapshot' || reply.snapshot === undefined) return undefined;
+    return scheduleContextIn(fromStored(this.#options.client.unpack(reply.snapshot) as object)).definition;
+  }
+}
+
+function isSame(one: StoredDefinition | undefined, other: StoredDefinition): boolean {
+  // A decoded input may be a Buffer, which is not strictly equal to any Uint8Array.
+  const comparable = (definition: StoredDefinition): object => ({
+    ...definition,
+    input: Buffer.from(definition.input),
+  });
+  return one !== undefined && isDeepStrictEqual(comparable(one), comparable(other));
+}
+
+function tooEarly(id: string): SynodError {
+  return new SynodError(
+    'SYNOD_UNSUPPORTED',
+    `the schedule '${id}' is unchanged, because it runs on a worker of release 0.4.0, which lacks \`update\`. Upgrade all workers, or use \`set\``,
+  );
 }
 
 function checkTimes(expression: string, timeZone: string): void {

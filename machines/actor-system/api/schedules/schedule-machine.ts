@@ -76,10 +76,8 @@ function advanced(
 }
 
 function definitionAfter(context: ScheduleContext, event: Event): StoredDefinition {
-  assertEvent(event, 'set');
-  const { definition, only } = event;
-  if (only === undefined) return definition;
-  return { ...context.definition, ...Object.fromEntries(only.map((name) => [name, definition[name]])) };
+  assertEvent(event, ['set', 'update']);
+  return event.type === 'set' ? event.definition : { ...context.definition, ...event.changes };
 }
 
 /**
@@ -127,6 +125,7 @@ function createScheduleMachine(): AnyStateMachine {
           ? advanced(context, self, nowMs, definition)
           : planned({ ...context, definition }, self, nowMs);
       }),
+      storeDefinition: assign({ definition: ({ context, event }) => definitionAfter(context, event) }),
       replan: assign(({ context, self }) => {
         const { nextAt, plannedAt } = context;
         const nowMs = gateOf(self).timeMs();
@@ -211,6 +210,7 @@ function createScheduleMachine(): AnyStateMachine {
             },
             on: {
               set: { target: 'waiting', reenter: true, actions: 'redefine' },
+              update: { target: 'waiting', reenter: true, actions: 'redefine' },
               replan: { target: 'waiting', reenter: true, actions: 'replan' },
               pause: 'paused',
             },
@@ -218,9 +218,8 @@ function createScheduleMachine(): AnyStateMachine {
           paused: {
             entry: assign({ nextAt: undefined, clockError: undefined, due: undefined }),
             on: {
-              set: {
-                actions: assign({ definition: ({ context, event }) => definitionAfter(context, event) }),
-              },
+              set: { actions: 'storeDefinition' },
+              update: { actions: 'storeDefinition' },
               resume: { target: 'waiting', actions: 'planNext' },
             },
           },
@@ -254,7 +253,7 @@ function createScheduleMachine(): AnyStateMachine {
               src: 'awaitMachine',
               input: ({ context, self }) => ({ schedule: self.id, machine: context.definition.machine }),
             },
-            on: { deployed: 'idle', set: 'idle' },
+            on: { deployed: 'idle', set: 'idle', update: 'idle' },
           },
         },
       },

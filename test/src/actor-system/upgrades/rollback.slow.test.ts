@@ -170,6 +170,24 @@ describe(`this release beside ${PREVIOUS}`, () => {
       return rollBackAndForth([options, options], (killed) => expireLease(options.postgres.schema, killed));
     });
 
+    it('rejects the update of a schedule that a worker of the previous release runs, and changes nothing', async () => {
+      const options = newSchema();
+      const old = await open(previous(), options);
+      const client = spawn(CURRENT);
+      await client.call('connect', {
+        postgres: { ...options.postgres, shards: undefined, leaseMs: undefined },
+      });
+      await client.call('setSchedule', 's');
+      expect(await codeOf(client.call('updateSchedule', { overlaps: true }))).to.equal('SYNOD_UNSUPPORTED');
+      await client.call('updateSchedule', { overlaps: false });
+      expect(await client.call('describeSchedule')).not.to.have.property('overlaps');
+
+      await old.close();
+      await open(CURRENT, options);
+      await client.call('updateSchedule', { overlaps: true });
+      expect(await client.call('describeSchedule')).to.include({ overlaps: true });
+    });
+
     for (const side of ['worker', 'client'])
       it(`serves every kind of call if the ${side} has the previous release`, async () => {
         const options = newSchema();
