@@ -31,6 +31,20 @@ describe('npm run bench:peers', () => {
     expect(dataFolders()).to.deep.equal([]);
   });
 
+  it('lets the systems take turns in several rounds, and prints the median and the range', async () => {
+    const [[status], table, progress] = await start(
+      'synod-folder synod-postgres --workloads jobs --jobs 50 --rounds 2',
+    ).ended;
+    expect(status, progress).to.equal(0);
+    expect(progress.match(/(?<=Measuring synod-)\w+/g)).to.deep.equal([
+      'folder',
+      'postgres',
+      'folder',
+      'postgres',
+    ]);
+    expect(table).to.match(/^\| synod-postgres \| +[\d,.]+ \([\d,.]+ to [\d,.]+\) \|$/m);
+  });
+
   it('stops on Ctrl-C, and removes its data', async () => {
     const { child, ended } = start('synod-folder xstate-postgres --seconds 3600');
     await until(() => dataFolders().some((name) => readdirSync(`${folder()}/${name}`).includes('synod')));
