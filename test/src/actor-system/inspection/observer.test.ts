@@ -13,6 +13,7 @@ import * as roles from '../../../../machines/index.ts';
 import { server } from '../../../../machines/raft/server.ts';
 import { ObserverAdapter } from '../../../../src/actor-system/inspection/observer.ts';
 import { InspectionReceiver } from '../../../../src/actor-system/inspection/receiver.ts';
+import { catchWarnings } from '../../../printed-warnings.ts';
 
 function snapshotEvent(id: string, value: unknown, context?: unknown): InspectionEvent {
   const actorRef = inspectedActorOf(['machine', id], '');
@@ -131,21 +132,15 @@ describe('the path from actors to an observer', () => {
   });
 
   it('turns an error of the observer into a warning, and continues', () => {
-    const warnings: unknown[] = [];
     const types: string[] = [];
     const observer = ({ type }: { readonly type: string }) => {
       types.push(type);
       throw new Error('the observer failed');
     };
-    const { emitWarning } = process;
-    process.emitWarning = (warning) => void warnings.push((warning as { code?: string }).code);
-    try {
-      new ObserverAdapter(observer, () => undefined).listener(snapshotEvent('a', 'idle'));
-    } finally {
-      process.emitWarning = emitWarning;
-    }
+    using warnings = catchWarnings();
+    new ObserverAdapter(observer, () => undefined).listener(snapshotEvent('a', 'idle'));
     expect(types).to.deep.equal(['@xstate.actor', '@xstate.snapshot']);
-    expect(warnings).to.deep.equal(['SYNOD_CALLBACK_FAILED']);
+    expect(warnings).to.have.length(1).and.nested.property('0.code', 'SYNOD_CALLBACK_FAILED');
   });
 
   it('announces a role with its first state', () => {

@@ -5,6 +5,7 @@ import { type ClusterState, checkProtocol, experiment } from 'synod/simulation';
 import { createMachine, raise } from 'xstate';
 import { rejectionOf } from '../../../../errors.ts';
 import { moduleBeside } from '../../../../files.ts';
+import { catchWarnings } from '../../../../printed-warnings.ts';
 import type { Any } from '../../../actor-system/functions/harness.ts';
 import { does, store } from './classics.ts';
 import { protocolOf } from './given-program.ts';
@@ -52,12 +53,9 @@ describe('a property', () => {
   });
 
   it('has its note emitted once by checkProtocol', async () => {
-    const [{ emitWarning }, warnings] = [process, [] as Any[]];
-    process.emitWarning = (warning) => void warnings.push(warning);
-    await checkProtocol(moduleBeside('./unkept-commit', import.meta.url), { seeds: 2 }).finally(() =>
-      Object.assign(process, { emitWarning }),
-    );
-    expect(warnings.map(({ code }) => code)).to.deep.equal(['SYNOD_PROTOCOL_NOTE']);
+    using warnings = catchWarnings();
+    await checkProtocol(moduleBeside('./unkept-commit', import.meta.url), { seeds: 2 });
+    expect(warnings.map(({ code }: Any) => code)).to.deep.equal(['SYNOD_PROTOCOL_NOTE']);
   });
 
   it('sees only running nodes on request, and otherwise gets a note from the model checker', async () => {
