@@ -1,59 +1,84 @@
 /*
- * Prints how many runs a random search and a guided search need to find each planted bug. Each figure is the
- * median of SEARCHES searches (an environment variable, 1 by default). Build with `npx tsc`, then run:
+ * Prints how many processor seconds the search needs to find each planted bug: the median and the slowest of ten
+ * searches, which begin without kept runs. Build with `npm run pretest`, then run:
  *
- *   node dist/test/src/tools/simulation/planted-bugs/print-table.js [PROTOCOL ...]
+ *   node dist/test/src/tools/simulation/planted-bugs/print-table.js [TEXT ...]
+ *
+ * The arguments select the bugs whose protocol or description contains one of them. The environment variable
+ * SECONDS_MAX limits each search, and is 10 by default.
  */
-import { availableParallelism } from 'node:os';
-import { Piscina } from 'piscina';
-import { threadFile } from '../../../../../actors/platform/worker-threads.ts';
-import {
-  SIMULATED_PROTOCOL_NAMES,
-  type SimulatedProtocolName,
-} from '../../../../../src/tools/simulation/index.ts';
-import { PLANTED_BUGS, RARE_BUGS } from '../support/planted-bugs.ts';
-import type { BugSearch, Found } from '../support/runs-until-found.ts';
+import { defineProtocol } from 'synod/simulation';
+import { protocol as chord } from '../../../../../fixtures/protocols/chord.ts';
+import { protocol as orSet } from '../../../../../fixtures/protocols/or-set.ts';
+import { protocol as ring } from '../../../../../fixtures/protocols/ring-termination.ts';
+import { protocol as commit } from '../../../../../fixtures/protocols/three-phase-commit.ts';
+import { SIMULATED_PROTOCOL_NAMES } from '../../../../../src/tools/simulation/index.ts';
+import { type Common, examineSchedule } from '../../../../../src/tools/simulation/search/schedule.ts';
+import { runSearch, Search } from '../../../../../src/tools/simulation/search/search.ts';
+import { PLANTED_BUGS, type PlantedBug, RARE_BUGS } from '../support/planted-bugs.ts';
+import { STORM_MS } from '../support/runs-until-found.ts';
 
-const SEARCHES = Number(process.env.SEARCHES ?? 1);
-const RUNS_MAX = 150;
-const STRATEGIES = ['random', 'guided'] as const;
+const SEARCHES = 10;
+const SECONDS_MAX = Number(process.env.SECONDS_MAX ?? 10);
 
-const requested = process.argv.slice(2);
-const protocols = SIMULATED_PROTOCOL_NAMES.filter(
-  (name) => requested.length === 0 || requested.includes(name),
-);
-const pool = new Piscina({
-  filename: threadFile('../support/runs-until-found', import.meta.url),
-  maxThreads: availableParallelism(),
-});
-const medians: Record<(typeof STRATEGIES)[number], number[]> = { random: [], guided: [] };
+const FIXTURE_BUGS = [
+  [commit, 'backup decides alone', 'no timeout after precommit'],
+  [orSet, 'removes unobserved adds', 'gossips each change once'],
+  [chord, 'adopts any successor', 'keeps its first predecessor'],
+  [ring, 'ignores the count', 'stays black'],
+] as const;
 
-/** Returns the median. A search that found nothing counts as infinitely many runs. */
-function medianOf(values: readonly number[]): number {
-  return [...values].sort((a, b) => a - b)[Math.floor(values.length / 2)]!;
+const bugs: readonly PlantedBug[] = [
+  ...SIMULATED_PROTOCOL_NAMES.flatMap((name) => [...PLANTED_BUGS[name], ...RARE_BUGS[name]]),
+  ...FIXTURE_BUGS.flatMap(([{ definition }, ...names]) =>
+    names.map((what) => ({
+      what,
+      experiment: { protocol: defineProtocol({ ...definition, options: what }) },
+    })),
+  ),
+];
+
+function processorSeconds(): number {
+  const { user, system } = process.cpuUsage();
+  return (user + system) / 1e6;
 }
 
-async function rowOf(protocol: SimulatedProtocolName, what: string): Promise<string> {
-  let invariant = '';
-  const cells: string[] = [];
-  for (const way of STRATEGIES) {
-    const searches = Array.from({ length: SEARCHES }, (_, index): Promise<Found> => {
-      const search: BugSearch = { protocol, what, way, seed: index + 1, runsMax: RUNS_MAX };
-      return pool.run(search);
-    });
-    const found = await Promise.all(searches);
-    const median = medianOf(found.map((one) => one?.runs ?? Number.POSITIVE_INFINITY));
-    medians[way].push(median);
-    cells.push(median === Number.POSITIVE_INFINITY ? 'not found' : String(median));
-    invariant = found.find((one) => one !== undefined)?.failure.invariant ?? invariant;
-  }
-  return `| ${protocol} | ${what} | ${cells.join(' | ')} | ${invariant} |`;
+/** Returns infinity if the search has not found the bug within the limit. */
+async function secondsUntilFound({ experiment }: PlantedBug, seed: number): Promise<number> {
+  const common: Common = { stormMs: STORM_MS, ...experiment };
+  const startedAt = processorSeconds();
+  let seconds = Number.POSITIVE_INFINITY;
+  await runSearch({
+    search: new Search({ seed, stormMs: common.stormMs!, hasShortRuns: common.protocol.hasShortRuns }),
+    examine: (schedule) => examineSchedule(common, schedule),
+    onExamined({ failure }) {
+      const elapsed = processorSeconds() - startedAt;
+      if (failure !== undefined) seconds = elapsed;
+      return failure === undefined && elapsed < SECONDS_MAX;
+    },
+  });
+  return seconds;
 }
 
-for (const protocol of protocols) {
-  const bugs = [...PLANTED_BUGS[protocol], ...RARE_BUGS[protocol]];
-  const rows = bugs.map(({ what }) => rowOf(protocol, what));
-  for (const row of rows) console.log(await row);
+async function rowOf(bug: PlantedBug): Promise<string> {
+  const times: number[] = [];
+  const missed = (): number => times.filter((seconds) => !Number.isFinite(seconds)).length;
+  // Once half of the searches have missed the bug, the others change neither figure.
+  while (times.length < SEARCHES && missed() < SEARCHES / 2)
+    times.push(await secondsUntilFound(bug, times.length + 1));
+  times.sort((a, b) => a - b);
+  const slowest = times.at(-1)!;
+  const median = missed() < SEARCHES / 2 ? (times[SEARCHES / 2 - 1]! + times[SEARCHES / 2]!) / 2 : slowest;
+  const figures = [median, slowest].map((seconds) =>
+    Number.isFinite(seconds) ? seconds.toFixed(1) : `>${SECONDS_MAX}`,
+  );
+  const found = `${times.length - missed()} of ${times.length}`;
+  return `| ${[bug.experiment.protocol.name, bug.what, ...figures, found].join(' | ')} |`;
 }
-console.log(`median of all: ${STRATEGIES.map((way) => `${way} ${medianOf(medians[way])}`).join(', ')}`);
-await pool.destroy();
+
+const selectors = process.argv.slice(2);
+console.log('| protocol | bug | median | slowest | found |\n| --- | --- | --- | --- | --- |');
+for (const bug of bugs) {
+  const title = `${bug.experiment.protocol.name} ${bug.what}`;
+  if (selectors.length === 0 || selectors.some((text) => title.includes(text))) console.log(await rowOf(bug));
+}
