@@ -1,4 +1,4 @@
-# Prometheus alerting rules for Synod. docs/protocols/cluster-monitoring.md explains the metrics.
+# Prometheus alerting rules for Synod. docs/protocols/operating.md#monitor-a-cluster explains the metrics.
 # The rules assume one scrape job per cluster, with one target per node.
 groups:
   - name: synod
@@ -97,7 +97,7 @@ groups:
         annotations:
           summary: "{{ $labels.file }}.pem has expired, so new connections fail. Renew it; no restart is needed."
 
-  # docs/reference/monitoring.md explains these metrics.
+  # docs/reference/metrics.md explains these metrics.
   - name: synod-actors
     rules:
       - alert: SynodProcessDown

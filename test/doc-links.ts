@@ -40,7 +40,7 @@ export function brokenLinks(pages: readonly string[], files: ReadonlySet<string>
 /** Returns the contents of llms.txt (https://llmstxt.org): the summary of the README, and the index of each manual. */
 export function llmsText(): string {
   const summary = textOf('README.md').split('\n\n')[1]!.replaceAll('\n', ' ');
-  const sections = ['docs/actors', 'docs/protocols', 'docs/reference', 'examples'].map((folder) => {
+  const sections = ['docs/protocols', 'docs/actors', 'docs/reference', 'examples'].map((folder) => {
     const index = `${folder}/README.md`;
     const text = textOf(index);
     const title = /^# (.*)/.exec(text)![1];
@@ -51,7 +51,7 @@ export function llmsText(): string {
   });
   const optional = [
     '## Optional\n',
-    '- [README](README.md): A first example, the limits, and a comparison with other systems',
+    '- [README](README.md): The first examples, the protocols and the limits',
     '- [Changelog](CHANGELOG.md): What each release has changed',
   ];
   return [`# Synod\n\n> ${summary}\n`, ...sections, `${optional.join('\n')}\n`].join('\n');

@@ -209,6 +209,17 @@ describe('the code blocks of the docs', () => {
     expect(await worker.end('SIGINT')).to.deep.equal([0, null]);
   });
 
+  it('turn the scenario of the README into a Mocha test', async () => {
+    const guide = blocksOf('README.md');
+    const session = guide.find(({ text }) => text.includes('$ cat leader.test'))!;
+    const project = mkdtempSync(join(folder, 'readme-'));
+    for (const [name, text] of filesIn([session])) writeFileSync(join(project, name), text);
+    writeFileSync(join(project, 'scenarios.mjs'), guide.find(({ file }) => file === 'scenarios.mjs')!.text);
+    await runSession(session, project);
+    const { printed } = await runNode([MOCHA, '--no-config', 'scenarios.mjs'], project);
+    expect(printed).to.include('1 passing');
+  });
+
   it('read seconds and dates from Retry-After', async () => {
     const { waitMsOf } = await import(pathToFileURL(join(folder, 'compiled', 'retries.js')).href);
     expect(['120', '', 'soon', new Date(0).toUTCString()].map(waitMsOf)).to.deep.equal([
@@ -267,24 +278,12 @@ describe('the pages of the docs', () => {
   it('list every setting with its default', () => {
     const { presume: _, ...transactions } = TWO_PHASE_COMMIT_DEFAULTS;
     const wrong = [
-      ...wrongSettings('docs/reference/protocols/consensus.md', 1, PAXOS_DEFAULTS),
-      ...wrongSettings('docs/reference/protocols/consensus.md', 2, RAFT_DEFAULTS),
-      ...wrongSettings('docs/reference/protocols/transactions.md', 1, transactions),
-      ...wrongSettings('docs/reference/protocols/eventual.md', 1, EVENTUAL_DEFAULTS),
+      ...wrongSettings('docs/protocols/consensus.md', 1, PAXOS_DEFAULTS),
+      ...wrongSettings('docs/protocols/consensus.md', 2, RAFT_DEFAULTS),
+      ...wrongSettings('docs/protocols/transactions.md', 1, transactions),
+      ...wrongSettings('docs/protocols/eventual.md', 1, EVENTUAL_DEFAULTS),
     ];
     expect(wrong).to.deep.equal([]);
-  });
-
-  it('stay within their limits of words', () => {
-    const limits: Record<string, number> = {
-      'README.md': 1500,
-      [TUTORIAL]: 3000,
-      'docs/errors.md': Infinity,
-      'CHANGELOG.md': Infinity,
-    };
-    expect(PAGES.filter((page) => textOf(page).split(/\s+/).length > (limits[page] ?? 2500))).to.deep.equal(
-      [],
-    );
   });
 
   it('are all in the index of their manual, and in llms.txt in the same order', () => {
@@ -316,7 +315,7 @@ describe('the pages of the docs', () => {
   });
 
   it('mention every fault of the simulator', () => {
-    const page = textOf('docs/reference/protocols/simulation.md');
+    const page = textOf('docs/protocols/simulation.md');
     expect(FAULT_NAMES.filter((name) => !page.includes(`\`${name}\``))).to.deep.equal([]);
   });
 

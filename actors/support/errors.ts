@@ -219,7 +219,7 @@ export class BundledPackageError extends ModuleFailedError {
       cause,
       "a bundler has included Synod's code, but Synod's threads need its own files. Keep the package `synod` " +
         'external: use `withSynod` from synod/next, the plugin from synod/vite, or `--external:synod` for esbuild, and ' +
-        'list it under `dependencies` in package.json (docs/actors/frameworks.md)',
+        'list it under `dependencies` in package.json (docs/actors/toolchains.md#frameworks)',
     );
   }
 }

@@ -21,7 +21,7 @@ declare const __turbopack_context__: unknown;
 
 const USE_PLUGIN =
   'In Next.js or Vite, add `withSynod` from synod/next or the plugin from synod/vite, and write the option exactly ' +
-  "as `machines: new URL('./machines.ts', import.meta.url)` (docs/actors/frameworks.md)";
+  "as `machines: new URL('./machines.ts', import.meta.url)` (docs/actors/toolchains.md#frameworks)";
 
 const COMPILE_OR_LOADER =
   'compile it with tsc and name the compiled file, or start Node.js with a loader, as in `node --import tsx` or ' +

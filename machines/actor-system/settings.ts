@@ -72,19 +72,39 @@ export interface ActorSettings extends CallerSettings {
   readonly supervision?: Partial<Supervision>;
   /** Evicts a durable actor from memory after it has been idle for this long. Defaults to 10,000 ms. */
   readonly idleMs?: number;
-  /** Evicts idle durable actors early when a thread has more than this many in memory. Defaults to 20,000. */
+  /**
+   * Evicts idle durable actors early when a thread has more than this many in memory. On PostgreSQL, the number
+   * applies to the whole process. Defaults to 20,000. See docs/actors/storage.md#memory.
+   */
   readonly inMemoryMax?: number;
-  /** Rejects events from callers while an actor has this many unprocessed events. Defaults to 10,000. */
+  /**
+   * Rejects events from callers with `SYNOD_MAILBOX_FULL` while an actor has this many unprocessed events. Defaults
+   * to 10,000.
+   *
+   * Events from other actors may exceed the limit, unless they go to a durable function. A function keeps at most
+   * this many events that it has not yet received.
+   */
   readonly mailboxMax?: number;
   /**
    * Fails an actor whose code blocks its thread for this long, and replaces the thread. Defaults to 30,000 ms.
    */
   readonly hungMs?: number;
-  /** How long closing waits for queued events, running promises and cleanups. Defaults to 2,000 ms. */
+  /**
+   * How long closing waits for queued events, running promises and cleanups, after the drain of `drainMs`. Promises
+   * are aborted after half of this time. Defaults to 2,000 ms.
+   *
+   * On PostgreSQL, ending the process's lease may take longer: up to a sixth of `leaseMs` or 1 s, whichever is more.
+   */
   readonly closeGraceMs?: number;
-  /** What `actor.history()` keeps, or false to keep nothing. Defaults to the types of the last 50 events. */
+  /**
+   * What `actor.history()` keeps, or false to keep nothing. Each actor keeps its last `eventsMax` events, by default
+   * 50 and at most 10,000. Without `payloads`, it keeps only their types and errors.
+   */
   readonly history?: Partial<HistorySettings> | boolean;
-  /** Keeps emitted events for `actor.events()`. By default, none are kept. */
+  /**
+   * Keeps each actor's last `eventsMax` emitted events, at most 100,000, for `actor.events()`. By default, none are
+   * kept.
+   */
   readonly emitted?: EmittedSettings | false;
   /** Removes finished and failed actors, and idempotency keys, after some time. By default, all actors are kept. */
   readonly retention?: Partial<RetentionSettings>;

@@ -69,9 +69,10 @@ export interface CreateActorSystemOptions<Config = never, Services = object>
    */
   readonly inspect?: Inspect | undefined;
   /**
-   * The number of threads across which the actors are partitioned. An existing data folder keeps the number
-   * that it was created with. Otherwise the default is the number of processors minus one, but at most 8,
-   * and at most one for each 256 MiB of memory.
+   * The number of threads across which the actors are partitioned. The default is the number of processors minus one,
+   * but at most 8, and at most one for each 256 MiB of the container's or the host's memory.
+   *
+   * An existing data folder keeps the number that it was created with. To change that number, restore a backup.
    *
    * With `replicate`, this is the number of executor threads on each node, and with `postgres`, in this process. It
    * then defaults to 1.

@@ -44,7 +44,13 @@ export interface ClusterEvents {
   readonly onNodeEnded?: (node: number, error: Error | undefined) => void;
   /** Called when a failed node has been restarted automatically. */
   readonly onNodeRestarted?: (node: number) => void;
-  /** Called for a problem that does not fail any call, usually one that has already been corrected. */
+  /**
+   * Called for a problem that does not fail any call, usually one that has already been corrected. The warning is an
+   * `Error` with a `code`, which docs/errors.md explains.
+   *
+   * By default, warnings are emitted as process warnings. The default omits failed connections between hosts, and
+   * problems that correct themselves. It prints equal warnings about many actors only once, and then their number.
+   */
   readonly onWarning?: (warning: Warning) => void;
 }
 
@@ -381,7 +387,7 @@ export abstract class NodeGroup implements AsyncDisposable {
 
   /**
    * Calls the listener with the current state (running nodes, cut or degraded links, actors and their
-   * states), and then with each trace event (docs/reference/protocols/traces.md). Returns a function that stops
+   * states), and then with each trace event (docs/reference/formats.md#trace-format). Returns a function that stops
    * the trace.
    */
   trace(listener: (record: TraceRecord) => void, options: TraceOptions = {}): () => void {

@@ -1,4 +1,4 @@
-/* The messages between `synod/http` and `synod/browser`. See docs/reference/web-routes.md. */
+/* The messages between `synod/http` and `synod/browser`. See docs/reference/routes.md. */
 import type { StateValue } from 'xstate';
 
 /** An idle stream carries a comment this often, so that proxies keep it open and clients notice a dead link. */

@@ -191,7 +191,7 @@ export class DataFolder implements AsyncDisposable {
 
 const OPENED_TWICE =
   'That is this process, so open the system once and share it, or close it first. If a hot reload has evaluated ' +
-  'the module again, use the plugin for Next.js or Vite, or restart the process at each change (docs/actors/frameworks.md)';
+  'the module again, use the plugin for Next.js or Vite, or restart the process at each change (docs/actors/toolchains.md#frameworks)';
 
 function claim(directory: string): { path: string; claimed: FolderClaim } {
   ensureSupportedRuntime();

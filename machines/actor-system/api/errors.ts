@@ -201,7 +201,7 @@ export class DataLossError extends SynodError {
   constructor(owner: string, path: string, problem: string) {
     super(
       'SYNOD_DATA_LOSS',
-      `${owner}: ${path} ${problem}. Use plain data, or export a codec for the class (docs/actors/data.md#codecs)`,
+      `${owner}: ${path} ${problem}. Use plain data, or export a codec for the class (docs/actors/machines.md#codecs)`,
     );
   }
 }

@@ -10,7 +10,7 @@ export interface OnOpenOption<System> {
    * function, that function is called when the system has closed.
    *
    * A framework evaluates a module several times, and also while it builds the application. Use this option
-   * there instead of top-level statements. See docs/actors/frameworks.md.
+   * there instead of top-level statements. See docs/actors/toolchains.md#frameworks.
    */
   readonly onOpen?: (system: System) => unknown;
 }

@@ -107,7 +107,7 @@ export class SearchCheck {
     if (search?.kind !== 'ready') {
       const message =
         `attributes: the deployed code has no attributes function for the machine '${machine}'. Export one as ` +
-        `attributes.${machine} from the machines module (docs/actors/search.md#search-by-attribute)`;
+        `attributes.${machine} from the machines module (docs/actors/operating.md#search-by-attribute)`;
       throw new BadOptionError('attributes', undefined, '', message);
     }
     this.#known = withNames(this.#known, search.names ?? []);

@@ -42,7 +42,10 @@ const PROCESSES_MS = 2000;
 
 /** Callbacks through which an actor system notifies the application. */
 export interface ActorSystemEvents extends NodeGroupOptions {
-  /** Called when an actor's machine throws. By default, the failure is emitted as a process warning. */
+  /**
+   * Called with whatever an actor's machine throws. By default, the failure is emitted as a process warning. The
+   * default prints equal failures of one machine only once, and prints their number a few seconds later.
+   */
   readonly onActorFailed?: ActorFailedHandler;
   /**
    * Called with each event that was not processed, and the reason. The same event may be reported again after

@@ -8,7 +8,7 @@ const BANNER =
 
 export const KEEP_EXTERNAL: string =
   'If a package has native code or reads its own files, list it in `serverExternalPackages` or `ssr.external` ' +
-  '(docs/actors/frameworks.md#reloads-and-builds)';
+  '(docs/actors/toolchains.md#the-bundle-of-the-machines)';
 
 const UNRESOLVED = `\nThe machines cannot import the virtual modules of a framework. ${KEEP_EXTERNAL}`;
 

@@ -110,7 +110,7 @@ export interface ExploredPass extends Pick<Explored, 'states' | 'bySurprises' | 
 export interface Explored extends SearchProgress {
   /** Whether all states within the bounds were explored. */
   readonly isWhole: boolean;
-  /** Whether at least the basic runs within the bounds were explored. See docs/reference/protocols/model-checking.md. */
+  /** Whether at least the basic runs within the bounds were explored. See docs/protocols/model-checking.md. */
   readonly areBasicRunsWhole: boolean;
   /** Whether the protocol's `constraint` has cut runs short. */
   readonly isConstrained: boolean;

@@ -57,7 +57,7 @@ interface AttributeCode {
 /** Warns of an `attributes` export that is ignored, or of attributes that cannot be indexed. */
 class BadAttributesError extends SynodError {
   constructor(problem: string) {
-    super('SYNOD_BAD_ATTRIBUTES', `${problem} (docs/actors/search.md#search-by-attribute)`);
+    super('SYNOD_BAD_ATTRIBUTES', `${problem} (docs/actors/operating.md#search-by-attribute)`);
   }
 }
 

@@ -59,7 +59,7 @@ interface SchemaCode {
 /** A schema cannot be used, or the `schemas` export is ignored. */
 export class BadSchemasError extends SynodError {
   constructor(problem: string, options?: ErrorOptions) {
-    super('SYNOD_BAD_SCHEMAS', `${problem} (docs/actors/validation.md)`, options);
+    super('SYNOD_BAD_SCHEMAS', `${problem} (docs/actors/calls.md#validation)`, options);
   }
 }
 

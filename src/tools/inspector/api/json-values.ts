@@ -1,4 +1,4 @@
-/* The JSON form that operators see, which shows any value and truncates large ones. See docs/reference/http-api.md. */
+/* The JSON form that operators see, which shows any value and truncates large ones. See docs/reference/routes.md. */
 import { types } from 'node:util';
 import { classNameOf, isError, isObjectLiteral } from '../../../../actors/support/realms.ts';
 import { RemoteActor } from '../../../../machines/actor-system/api/remote-actor.ts';

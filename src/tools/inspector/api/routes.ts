@@ -1,4 +1,4 @@
-/* The server side of the HTTP API. See docs/reference/http-api.md. */
+/* The server side of the HTTP API. See docs/reference/routes.md. */
 
 import { types } from 'node:util';
 import { BadOptionError } from '../../../../actors/support/errors.ts';

@@ -20,7 +20,7 @@ import { STEADY_LEASE } from '../../actor-system/harness.ts';
 
 const RULES = fileURLToPath(new URL('docs/alerts.yml', ROOT));
 const rules = readFileSync(RULES, 'utf8');
-const manual = readFileSync(new URL('docs/protocols/cluster-monitoring.md', ROOT), 'utf8');
+const manual = readFileSync(new URL('docs/protocols/operating.md', ROOT), 'utf8');
 
 /** The values of series in promtool's notation, with one sample per minute. */
 type Series = Readonly<Record<string, string>>;

@@ -29,7 +29,7 @@ describe('the names of commands', () => {
   });
 
   it('are all in the manual, with their aliases', () => {
-    const page = readFileSync(new URL('docs/reference/protocols/commands.md', ROOT), 'utf8');
+    const page = readFileSync(new URL('docs/reference/scripts.md', ROOT), 'utf8');
     for (const { name, aliases = [] } of ACTIONS)
       expect(page).to.include(`| \`${name}\` |${aliases.map((alias) => ` \`${alias}\``).join()} |`);
   });

@@ -24,7 +24,7 @@ export function warnOfRejectedRows(warn: (warning: PostgresError) => void): (not
     warn(
       new PostgresError(
         'SYNOD_POSTGRES_ROW_REJECTED',
-        `the row of ${actor} in the table of actors is incomplete, outdated or missing, because PostgreSQL has rejected it: ${message}. The actor is not affected. Correct the value, or the index that rejects it (docs/actors/postgres-tables.md#rejected-rows)`,
+        `the row of ${actor} in the table of actors is incomplete, outdated or missing, because PostgreSQL has rejected it: ${message}. The actor is not affected. Correct the value, or the index that rejects it (docs/actors/postgres.md#rejected-rows)`,
       ),
     );
   };

@@ -6,7 +6,7 @@ import type { Connection } from '../sql/connection.ts';
 
 const SAMPLE = { countMax: 32, intervalMs: 1000, afterWarningMs: 60_000 };
 const REMEDY =
-  "Let Synod's role read and delete all rows of that table (docs/actors/postgres-tables.md#row-level-security)";
+  "Let Synod's role read and delete all rows of that table (docs/actors/postgres.md#row-level-security)";
 
 /**
  * Returns an error for each actor that may still have a row in the table of actors, and undefined for the others. A

@@ -56,7 +56,7 @@ async function clear(connection: Queries, s: string, deleted?: (count: number) =
     if (first.ctid === previous)
       throw new PostgresError(
         'SYNOD_POSTGRES_PRIVILEGE',
-        `${s}.actors cannot be emptied, because a row-level security policy, a trigger or a rule keeps its rows. Let Synod's role delete them (docs/actors/postgres-tables.md#row-level-security)`,
+        `${s}.actors cannot be emptied, because a row-level security policy, a trigger or a rule keeps its rows. Let Synod's role delete them (docs/actors/postgres.md#row-level-security)`,
       );
     previous = first.ctid;
     deleted?.(count);

@@ -50,7 +50,7 @@ const EXPLANATIONS: Readonly<Record<string, readonly [code: Code, remedy: string
   ],
   '57014': TIMEOUT,
   [OLD_RELEASE_ERROR]: ['SYNOD_OLD_RELEASE', OLD_RELEASE_REMEDY],
-  [KEY_ERROR]: ['SYNOD_ENCRYPTION_KEY', 'See docs/actors/postgres-encryption.md'],
+  [KEY_ERROR]: ['SYNOD_ENCRYPTION_KEY', 'See docs/actors/postgres.md#encryption'],
 };
 
 /** Neither `pg` nor PgBouncer uses an SQLSTATE for these. */

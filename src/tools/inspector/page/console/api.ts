@@ -1,4 +1,4 @@
-/* The console's client of the HTTP API. See docs/reference/http-api.md. */
+/* The console's client of the HTTP API. See docs/reference/routes.md. */
 
 import { signal } from '@preact/signals';
 import { useEffect, useState } from 'preact/hooks';
