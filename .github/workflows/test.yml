@@ -63,4 +63,4 @@ jobs:
       # With CI set, the tests that need Linux, POSIX or nats-server would fail instead of being skipped.
       - run: npm test
         env:
-          CI: ''
+          CI: ""

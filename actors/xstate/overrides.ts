@@ -59,12 +59,7 @@ export function overrideSnapshot(
 }
 
 type MachineMethod =
-  | 'provide'
-  | 'getInitialSnapshot'
-  | 'restoreSnapshot'
-  | 'resolveState'
-  | 'start'
-  | 'transition';
+  'provide' | 'getInitialSnapshot' | 'restoreSnapshot' | 'resolveState' | 'start' | 'transition';
 
 /** Replaces the methods through which XState and its users run a machine. */
 export function overrideMachine(

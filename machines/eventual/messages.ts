@@ -86,16 +86,7 @@ export type SyncPiece = FromServer & {
 export type SyncGone = FromServer & { readonly type: 'syncGone'; readonly sync: number };
 
 export type PeerMessage =
-  | Entries
-  | Receipt
-  | Probe
-  | Digest
-  | AskSeen
-  | Seen
-  | SyncRequest
-  | SyncNext
-  | SyncPiece
-  | SyncGone;
+  Entries | Receipt | Probe | Digest | AskSeen | Seen | SyncRequest | SyncNext | SyncPiece | SyncGone;
 
 // Messages between the routers of two nodes.
 

@@ -190,11 +190,4 @@ export type OpenSlots = { readonly type: 'openSlots' };
 
 /** The Paxos-specific messages that a replica receives. */
 export type PaxosReplicaMessage =
-  | Accepted
-  | Unloading
-  | Decision
-  | Progress
-  | AskProgress
-  | CatchUp
-  | Decisions
-  | WriteStore;
+  Accepted | Unloading | Decision | Progress | AskProgress | CatchUp | Decisions | WriteStore;

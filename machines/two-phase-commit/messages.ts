@@ -186,12 +186,4 @@ export type GroupParticipantMessage = VoteReq | CommitGroup | AbortGroup | Uncer
 export type CoordinatorMessage = DecisionReq | EndReq | Decided | BeginGroups | AskToJoin | Learning | Joined;
 export type JoiningMessage = Challenge | Teach | Learn | Fetched | Invite | Welcome | Stored;
 export type ParticipantMessage =
-  | VoteReq
-  | CommitGroup
-  | AbortGroup
-  | DecisionReq
-  | End
-  | Fetch
-  | Granted
-  | Taught
-  | WriteStore;
+  VoteReq | CommitGroup | AbortGroup | DecisionReq | End | Fetch | Granted | Taught | WriteStore;

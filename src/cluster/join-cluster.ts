@@ -52,10 +52,7 @@ export interface JoinEventualClusterOptions
     MemberOptions {}
 
 type AnyJoinOptions =
-  | JoinClusterOptions
-  | JoinInMemoryOptions
-  | JoinTransactionClusterOptions
-  | JoinEventualClusterOptions;
+  JoinClusterOptions | JoinInMemoryOptions | JoinTransactionClusterOptions | JoinEventualClusterOptions;
 
 /**
  * Runs one node of a two-phase commit cluster in this process, and connects it to the other nodes. Resolves when

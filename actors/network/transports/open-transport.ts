@@ -9,8 +9,7 @@ import type { Transport } from './transport.ts';
  * thread.
  */
 export type TransportSettings =
-  | ({ readonly kind: 'tcp' } & TcpSettings)
-  | ({ readonly kind: 'nats' } & NatsSettings);
+  ({ readonly kind: 'tcp' } & TcpSettings) | ({ readonly kind: 'nats' } & NatsSettings);
 
 export function openTransport(
   settings: TransportSettings,

@@ -12,16 +12,7 @@ import { TABLES } from './records.ts';
  * - `dropped`: the records are derived from others, or concern clients, which do not survive a restore.
  */
 export type Treatment =
-  | 'actor'
-  | 'due'
-  | 'summary'
-  | 'key'
-  | 'mailbox'
-  | 'start'
-  | 'rate'
-  | 'rebuilt'
-  | 'shard'
-  | 'dropped';
+  'actor' | 'due' | 'summary' | 'key' | 'mailbox' | 'start' | 'rate' | 'rebuilt' | 'shard' | 'dropped';
 
 const BY_NAME: Readonly<Record<keyof typeof TABLES, Treatment>> = {
   actor: 'actor',

@@ -22,8 +22,7 @@ export interface CommanderInput {
 
 /** The outcome of phase 2 for one slot. */
 export type CommanderOutcome =
-  | { readonly kind: 'decided'; readonly slot: Slot }
-  | { readonly kind: 'preempted'; readonly ballot: Ballot };
+  { readonly kind: 'decided'; readonly slot: Slot } | { readonly kind: 'preempted'; readonly ballot: Ballot };
 
 export interface CommanderContext extends CommanderInput {
   readonly accepted: AckSet;

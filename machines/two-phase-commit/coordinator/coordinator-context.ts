@@ -56,8 +56,7 @@ export interface CoordinatorContext {
 }
 
 export type CoordinatorEvent =
-  | Received<CoordinatorRequest | CoordinatorMessage>
-  | DoneEvent<TransactionId | Validation>;
+  Received<CoordinatorRequest | CoordinatorMessage> | DoneEvent<TransactionId | Validation>;
 
 export interface Arguments {
   readonly context: CoordinatorContext;

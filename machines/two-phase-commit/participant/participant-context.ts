@@ -51,8 +51,7 @@ export interface ParticipantContext {
 }
 
 export type ParticipantEvent =
-  | Received<ParticipantRequest | ParticipantMessage | PersistedEvent>
-  | DoneEvent<GroupParticipantOutcome>;
+  Received<ParticipantRequest | ParticipantMessage | PersistedEvent> | DoneEvent<GroupParticipantOutcome>;
 
 export interface Arguments {
   readonly context: ParticipantContext;

@@ -30,11 +30,7 @@ interface PostgresJsTransaction {
 
 /** A transaction of Drizzle, Kysely, Knex, Prisma or postgres.js. */
 export type OrmTransaction =
-  | DrizzleTransaction
-  | KyselyTransaction
-  | KnexTransaction
-  | PrismaTransaction
-  | PostgresJsTransaction;
+  DrizzleTransaction | KyselyTransaction | KnexTransaction | PrismaTransaction | PostgresJsTransaction;
 
 export interface Orm<Client = OrmTransaction> {
   readonly name: string;

@@ -31,8 +31,7 @@ const LOG = 0;
 
 /** An operation of the chat room. Create one with {@link chatOperation}. */
 export type ChatOperation =
-  | readonly [type: typeof SEND, sender: string, text: string]
-  | readonly [type: typeof SKIP, count: number];
+  readonly [type: typeof SEND, sender: string, text: string] | readonly [type: typeof SKIP, count: number];
 
 /** A query to the chat room. Create one with {@link chatQuery}. */
 export type ChatQuery = readonly [type: typeof LOG, from: number, limit: number];

@@ -5,8 +5,7 @@ import type { Call } from '../call.ts';
 
 /** The outcome of a commit. */
 export type Committed =
-  | { readonly outcome: 'committed' }
-  | { readonly outcome: 'aborted'; readonly reason: AbortReason };
+  { readonly outcome: 'committed' } | { readonly outcome: 'aborted'; readonly reason: AbortReason };
 
 /** A transaction submitted for commit. */
 export interface PendingCommit {

@@ -21,8 +21,7 @@ const KEPT = { lines: 40, characters: 300 };
 const ERROR_LINE = /^(?:\w*Error\b|error:|synod:)/;
 
 type State =
-  | { readonly name: 'loggingIn' | 'starting' | 'running' }
-  | { readonly name: 'ended'; readonly error: Error };
+  { readonly name: 'loggingIn' | 'starting' | 'running' } | { readonly name: 'ended'; readonly error: Error };
 
 /** The master's connection to the watchdog of one machine. */
 export class WatchdogLink implements AsyncDisposable {

@@ -20,9 +20,7 @@ export interface WorkerTask {
 
 /** A frame, or a request to finish or close the worker's program. `close` also flushes stdout and stderr. */
 export type ToWorker =
-  | Uint8Array
-  | { readonly type: 'finish' }
-  | { readonly type: 'close'; readonly withinMs: number };
+  Uint8Array | { readonly type: 'finish' } | { readonly type: 'close'; readonly withinMs: number };
 
 export type FromWorker =
   | Uint8Array

@@ -32,10 +32,7 @@ const WARNED_SKIPS = /^30*$/;
 const DAY_MS = 86_400_000;
 
 type Event =
-  | ScheduleEvent
-  | { readonly type: 'deployed' }
-  | { readonly type: 'missing' }
-  | { readonly type: 'started' };
+  ScheduleEvent | { readonly type: 'deployed' } | { readonly type: 'missing' } | { readonly type: 'started' };
 
 function gateOf(self: AnyActorRef): EventGate {
   return gates.get(self.system)!;

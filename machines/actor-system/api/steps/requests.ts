@@ -76,12 +76,7 @@ export interface CalleeRequest extends AnyRequest {
 
 /** What a function asks for. */
 export type Request =
-  | CodeRequest
-  | SleepRequest
-  | ReceiveRequest
-  | MessageRequest
-  | ActorRequest
-  | CalleeRequest;
+  CodeRequest | SleepRequest | ReceiveRequest | MessageRequest | ActorRequest | CalleeRequest;
 
 export type Methods = Omit<Steps, 'input' | 'services' | 'setState' | 'self' | 'signal' | 'actorOf'>;
 

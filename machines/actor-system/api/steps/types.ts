@@ -296,15 +296,7 @@ export interface Steps<
 
 /** The method of {@link Steps} that has created a step. `replyWithError` counts as `reply`. */
 export type StepKind =
-  | 'step'
-  | 'sleep'
-  | 'receive'
-  | 'send'
-  | 'start'
-  | 'call'
-  | 'request'
-  | 'output'
-  | 'reply';
+  'step' | 'sleep' | 'receive' | 'send' | 'start' | 'call' | 'request' | 'output' | 'reply';
 
 /** What identifies a step. */
 export interface StepName {

@@ -27,8 +27,7 @@ const SKIPPED_CHILD_NUMBERS = 1000;
 
 /** The state from which an actor resumes, or the error that prevents it. */
 export type Loaded =
-  | { readonly stored: StoredSnapshot; readonly reconciled: Reconciled }
-  | { readonly error: SynodError };
+  { readonly stored: StoredSnapshot; readonly reconciled: Reconciled } | { readonly error: SynodError };
 
 /** Unpacks the snapshot of a load, fits it to the current machine, and prepares it for a retry. Starts nothing. */
 export function prepareLoad(

@@ -76,7 +76,7 @@ export function canRefer({ source }: StoredReply): boolean {
 
 export function replyWrite(stored: StoredReply): JournalWrite {
   const { caller, reply, actor, atMs, source, responder } = stored;
-  const record = canRefer(stored)
+  const record: ReplyRecord = canRefer(stored)
     ? { reply: FORGOTTEN, atMs, key: source!.key, version: source!.version }
     : { reply, atMs, ...(responder && { key: responder }), ...(actor && { actor }) };
   return putBriefly(replyKey(caller), record, REPLY_RECORD);

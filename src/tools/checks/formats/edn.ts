@@ -45,16 +45,7 @@ export class EdnMap {
 
 /** An EDN value. Lists are parsed as vectors, and tags are dropped from tagged values. */
 export type Edn =
-  | null
-  | boolean
-  | number
-  | bigint
-  | string
-  | Keyword
-  | EdnLiteral
-  | readonly Edn[]
-  | EdnSet
-  | EdnMap;
+  null | boolean | number | bigint | string | Keyword | EdnLiteral | readonly Edn[] | EdnSet | EdnMap;
 
 /** Serializes a value as a single line of EDN. */
 export function writeEdn(value: Edn): string {

@@ -41,15 +41,7 @@ export type WeightedStrikes = readonly (readonly [weight: number, strike: Strike
 
 /** The ways in which a round of a short run can change the world. Several faults may provide the same move. */
 export type MoveName =
-  | 'isolate'
-  | 'cut'
-  | 'heal'
-  | 'drop'
-  | 'pass'
-  | 'repeat'
-  | 'crash'
-  | 'reboot'
-  | 'restart';
+  'isolate' | 'cut' | 'heal' | 'drop' | 'pass' | 'repeat' | 'crash' | 'reboot' | 'restart';
 
 /** The options of a simulated host that faults can change. */
 export type WorldChanges = Partial<Pick<SimulatedHostOptions, 'network' | 'disk' | 'journal' | 'clockRates'>>;

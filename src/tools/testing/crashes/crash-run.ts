@@ -10,8 +10,7 @@ import type { AnyTestOptions } from '../types.ts';
 
 /** A moment at which a run can crash. */
 export type CrashPoint =
-  | { readonly kind: 'beforeFlush' | 'afterFlush' }
-  | { readonly kind: 'afterEffect'; readonly effect: Deed };
+  { readonly kind: 'beforeFlush' | 'afterFlush' } | { readonly kind: 'afterEffect'; readonly effect: Deed };
 
 /** Something that happened in a run, `atMs` after its start in virtual time. */
 export type Entry = { readonly atMs: number } & (Deed | { readonly kind: 'crash' });

@@ -200,7 +200,7 @@ describe('TransactionClient commits with a replicated coordinator', () => {
     const opening = stage.sent('open').find((sent) => sent.node === node);
     stage.receive(node, {
       type: 'opened',
-      nonce: (opening?.message as Open).nonce,
+      nonce: (opening!.message as Open).nonce,
       session,
       life: 1,
     } as Opened);

@@ -22,7 +22,7 @@ const BALANCE_MS_MAX = 8000;
 export class ProbeWorkload extends OptionalWorkload<ProbeClient> {
   /** The number of actors. */
   readonly size: number = PROBES.length + 1;
-  protected declare readonly world: ReplicatedWorld;
+  declare protected readonly world: ReplicatedWorld;
   readonly #visits = new Map(PROBES.map((id) => [id, 0]));
   /** The probes whose last visit has not returned. They get no further one, so their mailboxes never fill. */
   readonly #pending = new Map<string, Promise<void>>();
