@@ -38,8 +38,8 @@ export interface ThreadOptions {
    */
   readonly loadingMsMax?: number;
   /**
-   * A file to write a trace of the nodes and their messages to (see docs/protocols/simulation.md). An existing file is
-   * overwritten. The file is closed with the cluster.
+   * A file to write a trace of the nodes and their messages to (see docs/protocols/simulation.md#traces). An existing
+   * file is overwritten. The file is closed with the cluster.
    */
   readonly trace?: string;
   /**

@@ -1,4 +1,4 @@
-/* The JSON form of user data, as documented in docs/reference/routes.md. Browsers load this module too. */
+/* The JSON form of user data, as documented in docs/reference/routes.md#values. Browsers load this module too. */
 
 export type Json = null | boolean | number | string | readonly Json[] | JsonObject;
 export type JsonObject = { readonly [key: string]: Json };

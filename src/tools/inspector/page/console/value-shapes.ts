@@ -1,4 +1,4 @@
-/* Interprets the JSON form of user data, one level at a time. See docs/reference/routes.md. */
+/* Interprets the JSON form of user data, one level at a time. See docs/reference/routes.md#values. */
 import type { Json, JsonObject } from '../../api/json-values.ts';
 
 export interface Shape {
