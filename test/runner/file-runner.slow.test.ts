@@ -85,6 +85,15 @@ describe('a test file in a parallel run', () => {
   });
 });
 
+describe('a run that has nothing left to do before its result', () => {
+  it('fails instead of exiting with status 0', async () => {
+    const flags = ['--no-parallel', '--fgrep', 'never settles', 'dist/test/runner/specimen.js'];
+    const { printed, status } = await run('npm', ['run', '--silent', 'mocha', '--', ...flags], root, PLAIN);
+    expect(printed).to.include('ended without a result');
+    expect(status).to.equal(1);
+  });
+});
+
 describe('test:fresh', () => {
   const SCRIPT = 'dist/test/runner/fresh-seeds.js';
   const fresh = (...args: string[]) => run(process.execPath, [SCRIPT, ...args], root, PLAIN);

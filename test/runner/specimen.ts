@@ -34,6 +34,13 @@ describe('specimen', () => {
     setInterval(() => {}, 1000);
   });
 
+  it('never settles', async function () {
+    // Mocha starts the timeout after the first `await`, and that timer would keep the process alive.
+    await new Promise(setImmediate);
+    this.test!.clearTimeout();
+    await new Promise(() => {});
+  });
+
   it('exits', () => process.exit(0));
 
   it('is killed', () => process.kill(process.pid, 'SIGKILL'));
