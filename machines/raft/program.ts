@@ -2,12 +2,13 @@ import type { LoadProgram, Program, ProgramReference } from '../../actors/core/p
 import { Timeouts } from '../../actors/core/timeouts.ts';
 import { withDefaults } from '../../actors/support/options.ts';
 import { type ApplicationReference, loadApplications } from '../replication/application/load-applications.ts';
+import { checkNoneIsMissing } from '../replication/application/missing-applications.ts';
 import { PROGRAM_KEEP_ALIVES, programsOf } from '../replication/primary/replicated-program.ts';
 import { ReplicatedState } from '../replication/replicated-state.ts';
 import { snapshotSender } from '../replication/snapshots/snapshot-sender.ts';
 import { defaultsFor, SMALL_LOG_BYTES } from '../shared/small-journal.ts';
 import { initialConfiguration, membersOf, nodeOfMember } from './configuration.ts';
-import { configurationOf, lastIndex } from './log.ts';
+import { configurationOf, type Entry, lastIndex } from './log.ts';
 import { loadServerRecords, readEntry, toAnchor } from './records.ts';
 import { type ReplicaInput, replica } from './replica.ts';
 import { server } from './server.ts';
@@ -39,6 +40,8 @@ export const program: LoadProgram = async (world, options) => {
   const applications = await loadApplications(references);
   const state = new ReplicatedState(store, applications, world.raiseFormat);
   const records = loadServerRecords(journal, state, nodes);
+  const unstored = records.log.entries.slice(Math.max(0, state.applied - records.log.base.index)) as Entry[];
+  checkNoneIsMissing(applications, world.lastApplications ?? state.usedApplications, unstored);
   // An empty journal does not prove that the node is new: an earlier incarnation may have supported a
   // leader's lease (section 6.4.1).
   const isNew = memory === 'new';
@@ -64,6 +67,7 @@ export const program: LoadProgram = async (world, options) => {
   return {
     roles: { server, replica, snapshotSender, ...programs.roles },
     keepAlives: ['heartbeat', 'heartbeatReply', ...PROGRAM_KEEP_ALIVES],
+    applications: applications.map(({ name }) => name),
     peerWatcher: 'server',
     timeouts: new Timeouts({
       clock,

@@ -22,6 +22,17 @@ export class UnknownApplicationError extends SynodError {
   }
 }
 
+/** A node was started without an application that has operations which are only in the node's log. */
+export class MissingApplicationError extends SynodError {
+  constructor(application: string) {
+    super(
+      'SYNOD_UNKNOWN_APPLICATION',
+      `the data has operations of the application "${application}", which a start without that application would lose. ` +
+        'Nothing was changed. Pass it as `application`, or see docs/protocols/applications.md#remove-an-application',
+    );
+  }
+}
+
 /** Two replicas applied the same operations but ended up with different data. */
 export class ReplicasDifferError extends SynodError {
   constructor(

@@ -147,6 +147,11 @@ export class ReplicatedState {
     return this.#applications.query(application, query);
   }
 
+  /** The names of the applications that have applied an operation, even if this replica does not have them. */
+  get usedApplications(): string[] {
+    return this.#applications.versions.map(([name]) => name);
+  }
+
   /** The digests for detecting divergence from other replicas. */
   get digests(): ReplicaDigests {
     return this.#applications.digests;

@@ -2,10 +2,11 @@ import { cpSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { createCluster, kv, openKeyValueStore, type SynodError } from 'synod';
-import { errorCode } from '../../errors.ts';
+import { chatroom, createCluster, kv, openChatroom, openKeyValueStore, type SynodError } from 'synod';
+import { codeOf, errorCode, rejectionOf } from '../../errors.ts';
 import { inLongRuns } from '../../long.ts';
 import { useFolderOnce } from '../../temporary-folder.ts';
+import { until } from '../../until.ts';
 
 describe('createCluster with real threads and disks', () => {
   let folder = '';
@@ -31,6 +32,40 @@ describe('createCluster with real threads and disks', () => {
     expect(found).to.have.length(500);
     expect(await store.get('key-499')).to.equal('value-499');
   });
+
+  for (const protocol of ['paxos', 'raft'] as const)
+    it(`starts without an application only once its store has that application's writes: ${protocol}`, async () => {
+      const open = (application: typeof kv | typeof chatroom, writeBehindMs = 1e9) =>
+        createCluster({ protocol, nodes: 3, application, dataDir: folder, settings: { writeBehindMs } });
+      {
+        await using cluster = await open(kv);
+        const client = await cluster.client();
+        await openKeyValueStore(client).put('colour', 'blue');
+        // This operation is in the log too, but must not keep the cluster from starting.
+        expect(await codeOf(openChatroom(cluster, client, 'ann').send('hello'))).to.equal(
+          'SYNOD_UNKNOWN_APPLICATION',
+        );
+      }
+      for (let attempt = 0; attempt < 2; attempt++) {
+        const error = await rejectionOf(open(chatroom, 1));
+        expect(error).to.include({ code: 'SYNOD_UNKNOWN_APPLICATION' });
+        expect(error.message).to.include(`the application "${kv.name}"`);
+      }
+      {
+        await using cluster = await open(kv, 1);
+        expect(await openKeyValueStore(await cluster.client()).get('colour')).to.equal('blue');
+        await until(async () => {
+          const positions = (await cluster.status()).nodes.flatMap(({ applied, durable }) => [
+            applied,
+            durable,
+          ]);
+          return new Set(positions).size === 1;
+        });
+      }
+      await (await open(chatroom, 1)).close();
+      await using cluster = await open(kv);
+      expect(await openKeyValueStore(await cluster.client()).get('colour')).to.equal('blue');
+    });
 
   it('keeps acknowledged writes when nodes crash one at a time and all together', async () => {
     await using cluster = await createCluster({ ...options, dataDir: folder });
