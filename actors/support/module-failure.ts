@@ -90,6 +90,11 @@ function problemInFile(url: string, error: LoadError): Diagnosis | undefined {
 }
 
 function problemInCode({ message, stack = '' }: LoadError): Diagnosis | undefined {
+  if (message.includes('Top-level await is currently not supported'))
+    return [
+      'it or one of its imports uses top-level await, but tsx loads TypeScript as CommonJS on worker threads',
+      'Move the code that awaits to a file that this module does not import, or compile the module with tsc',
+    ];
   // Only the innermost frame is reliable, because a stack trace is cut off after ten frames by default.
   if (/[\\/]xstate[\\/]dist[\\/]/.test(innermostFrameOf(stack) ?? ''))
     return [message, 'Correct the definition of the machine'];

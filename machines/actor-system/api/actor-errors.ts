@@ -73,7 +73,8 @@ export class UnhandledRequestError extends SynodError {
 }
 
 const WHY_NO_RETRY: Readonly<Record<RetryRejection, string>> = {
-  notFailed: 'has not failed, so there is nothing to retry. Use describe() to see what it is waiting for',
+  notFailed:
+    'has not failed, so there is nothing to retry. If it has finished or was cancelled, delete it and start it again. Use describe() to see its status',
   restarting: 'is waiting for a supervised restart, which resumes it without a retry',
   noSnapshot:
     'failed while it initialized, so it has no state from which to continue. Retry it without skip, or stop it',

@@ -88,6 +88,13 @@ describe('importModule', () => {
     ['an import of a source file', { 'm.mjs': 'import "./a.mts";', 'a.mjs': '' }, /Only a\.mjs exists/],
     ['a syntax error', { 'm.mjs': 'const a = ;' }, /has a syntax error: .*node --check/],
     ['a syntax error in CommonJS', { 'm.cjs': '\nconst a = ;' }, /has a syntax error: .*m\.cjs:2\)/],
+    [
+      'top-level await under tsx',
+      {
+        'm.mjs': `throw new Error('Top-level await is currently not supported with the "cjs" output format');`,
+      },
+      /uses top-level await.*Move the code that awaits/,
+    ],
     ['ES module syntax in CommonJS', { 'm.cjs': ESM }, /as CommonJS: set "type": "module"/],
     [
       'a SyntaxError that the module throws',

@@ -194,7 +194,7 @@ function numberMisreading(fields: readonly string[]): Misreading | undefined {
     option: 'cron',
     isCertain: false,
     explanation:
-      `in '${fields.join(' ')}', 1 is Monday, whereas in Quartz it is Sunday. Write ${named(1)} for the days of ` +
+      `in '${fields.join(' ')}', the weekday is a number. Here 1 is Monday, whereas in Quartz 1 is Sunday. Write ${named(1)} for the days of ` +
       `Quartz, or ${named(0)} to keep the days`,
   };
 }

@@ -175,8 +175,11 @@ export class HttpOperator implements Operator, Disposable {
     if (response.headers['content-type'] === 'application/json') throw errorIn(JSON.parse(content));
     const cause = new Error(`the response has the status ${response.statusCode}`);
     if (!LOGIN_STATUSES.includes(response.statusCode!)) throw cause;
-    const remedy =
-      'it seems to require a login. For Basic authentication, put USER:PASSWORD@ in the URL. Otherwise, use --postgres or --connect';
+    const advice =
+      this.#url.username === ''
+        ? 'For Basic authentication, put USER:PASSWORD@ in the URL'
+        : 'It has not accepted the user and the password in the URL, so check those';
+    const remedy = `it seems to require a login. ${advice}. For other kinds of login, use --postgres or --connect`;
     throw new NotReachedError(`the console at ${this.#url.origin}`, remedy, cause);
   }
 

@@ -274,7 +274,7 @@ describe('backups of an actor system on PostgreSQL', () => {
       await server().query(`${schemaSql(queued.schema, 2)}; SELECT ${queued.schema}.start('bank', 'x')`);
       await server().query(`CREATE SCHEMA ${foreign.schema} CREATE TABLE records ()`);
       for (const [postgres, message] of [
-        [source, 'a new or empty schema'],
+        [source, 'a new or empty schema that no process uses. Name another one with --schema'],
         [queued, 'a new or empty schema'],
         [foreign, 'a new or empty schema'],
         [{ ...queued, shards: 3 }, 'postgres.shards: expected 2'],

@@ -20,7 +20,10 @@ describe('the command line with a console behind a login', () => {
       using admin = new HttpOperator(urlWith('secret'));
       expect((await rejectionOf(stranger.count({}))).message)
         .to.include('require a login')
+        .and.include('not accepted the user and the password')
         .and.not.include('guess');
+      using anonymous = new HttpOperator(new URL('/admin/jobs', urlWith('').origin));
+      expect((await rejectionOf(anonymous.count({}))).message).to.include('put USER:PASSWORD@ in the URL');
       expect(await admin.count({})).to.deep.equal({ total: 3 });
     });
 });

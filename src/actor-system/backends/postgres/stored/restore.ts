@@ -138,7 +138,13 @@ function explainCommit(error: unknown): never {
 }
 
 function notEmptyError({ schema }: PostgresSettings): BadOptionError {
-  return new BadOptionError('postgres.schema', schema, 'a new or empty schema that no process uses');
+  const expected = 'a new or empty schema that no process uses';
+  return new BadOptionError(
+    'postgres.schema',
+    schema,
+    expected,
+    `the schema ${schema} has data or is in use, but a restore needs ${expected}. Name another one with --schema or postgres.schema, or stop all processes and drop this one`,
+  );
 }
 
 function notActorsError(application: unknown): BadOptionError {
