@@ -2,7 +2,10 @@ import type { ApiError } from '../../tools/inspector/api/errors.ts';
 
 /** By error code, the advice for programs at the end of a message, and its equivalent on the command line. */
 const REMEDIES: Readonly<Record<string, readonly (readonly [RegExp, string])[]>> = {
-  SYNOD_NO_SUCH_ACTOR: [[/start it with `system\.start`$/, '`synod actors list` shows the actors that do']],
+  SYNOD_NO_SUCH_ACTOR: [
+    [/start it with `system\.start`$/, '`synod actors list` shows the actors that do'],
+    [/check its id, or create it with `set`$/, '`synod schedules list` shows the schedules that do'],
+  ],
   SYNOD_ACTOR_FAILED: [[/call retry\(\)(?= unless [^.]*$)/, 'run `synod actors retry`']],
   SYNOD_ACTOR_ENDED: [
     [/; `system\.start` [^.]*$/, ''],

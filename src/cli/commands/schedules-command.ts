@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { Command } from 'commander';
 import { EXIT_OK, UsageError } from '../../support/exit-status.ts';
 import { roundingProblemIn } from '../../support/json-text.ts';
@@ -15,8 +16,11 @@ const CHANGES = {
   pause: ['Start no further run. Active runs continue.', 'is paused'],
   resume: ['End a pause, without making up for its occurrences.', 'is resumed'],
   run: ['Start a run now, even during a pause or beside an active one.', 'has started'],
-  set: ['Create or replace a schedule, as in \'{"machine":"backUp","cron":"0 2 * * *"}\'.', 'is set'],
-  update: ['Change only the given fields, as in \'{"cron":"0 3 * * *"}\'.', 'is updated'],
+  set: [
+    'Create or replace a schedule, as in \'{"machine":"backUp","cron":"0 2 * * *"}\'. Needs --url.',
+    'is set',
+  ],
+  update: ['Change only the given fields, as in \'{"cron":"0 3 * * *"}\'. Needs --url.', 'is updated'],
   delete: ['Delete a schedule, but not its runs.', 'is deleted'],
 } as const;
 type Change = keyof typeof CHANGES;
@@ -86,13 +90,15 @@ function change(action: Change, request: ScheduleRequest): Work {
       throw new UsageError(
         `${action} needs --url, because only your application can check the machine and the input`,
       );
+    if (isDeepStrictEqual(request.changes, {}))
+      throw new UsageError(`the changes must name at least one field: ${FIELDS.join(', ')}`);
     const before = isRedefining ? await find(run, schedule) : undefined;
     const started = await operator.changeSchedule(isRedefining ? 'set' : action, request);
     const words = [nameText(schedule), CHANGES[action][1], ...Object.values(started).map(nameText)];
     if (isJson) await printJson(terminal, { schedule, action, ...started });
     else await print(terminal, [`The schedule ${words.join(' ')}.`]);
     const after = isRedefining ? await find(run, schedule) : undefined;
-    for (const line of before && after ? replacementsOf(before, after) : []) note(terminal, line);
+    for (const line of before && after ? replacementsOf(request, before, after) : []) note(terminal, line);
     if (after?.misreading) note(terminal, `Warning: ${after.misreading}.`);
     return EXIT_OK;
   };
@@ -108,8 +114,10 @@ async function find({ operator, signal }: Run, schedule: string): Promise<JsonSc
   return undefined;
 }
 
-function replacementsOf(before: JsonSchedule, after: JsonSchedule): string[] {
-  return FIELDS.flatMap((field) => {
+function replacementsOf({ changes }: ScheduleRequest, before: JsonSchedule, after: JsonSchedule): string[] {
+  // Any other field that differs was changed by a concurrent update.
+  const written = FIELDS.filter((field) => changes === undefined || field in (changes as object));
+  return written.flatMap((field) => {
     const [old, current] = [before, after].map((one) => JSON.stringify(one[field]) ?? 'none');
     if (old === current) return [];
     return [

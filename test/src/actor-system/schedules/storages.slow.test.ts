@@ -5,13 +5,18 @@ import { createActorSystem, restoreBackup } from 'synod';
 import { createConsoleHandler, openInspector } from 'synod/inspector';
 import { schedulesCommand } from '../../../../src/cli/commands/schedules-command.ts';
 import { moduleBeside, nodeArguments } from '../../../files.ts';
+import { installFixture } from '../../../fixture-packages.ts';
 import { usePostgres } from '../../../postgres-server.ts';
 import { catchWarnings } from '../../../printed-warnings.ts';
 import { PATIENT, PROGRAM_MS_MAX } from '../../../timeouts.ts';
 import { until } from '../../../until.ts';
 import { runActors } from '../../cli/actors/shop.ts';
+import { listening } from '../../web/listening.ts';
 import { temporaryPaths } from '../harness.ts';
 import { Deployment, MACHINES } from '../postgres/deployment.ts';
+
+installFixture('servers');
+const { getRequestListener } = await import('../../../../fixtures/servers/index.ts');
 
 const machines = moduleBeside('./machines', import.meta.url);
 const MAIN = nodeArguments(moduleBeside('../../../../src/cli/main', import.meta.url));
@@ -79,6 +84,7 @@ describe('a schedule with real threads', () => {
     );
     for (const [status, ...args] of [
       [2, 'update', 's', '{"cron":"0 12 * * ? *"}'],
+      [2, 'update', 's', '{}'],
       [1, 'update', 't', '{"cron":"@daily"}'],
       [0, 'resume', 's'],
       [2, 'set', 's', '{"machine":"eco","cron":"@daily"}'],
@@ -86,7 +92,27 @@ describe('a schedule with real threads', () => {
       [1, 'delete', 's'],
     ] as const)
       expect((await command(...args)).status).to.equal(status);
+    expect((await command('delete', 's')).stderr).to.include('`synod schedules list` shows');
     expect([(await command('list')).stderr, warnings]).to.deep.equal(['There are no schedules.\n', []]);
+  });
+
+  it('does not print a concurrent update of another field as its own replacement', async () => {
+    await using system = await createActorSystem({ machines, threads: 1 });
+    await system.schedule('s').set({ machine: 'echo', cron: '@daily' }, PATIENT);
+    const handler = createConsoleHandler(system, {
+      async authorize({ action }) {
+        // The command has read the schedule by now, and is about to change it.
+        if (action === 'set-schedule') await system.schedule('s').update({ cron: '@weekly' }, PATIENT);
+        return true;
+      },
+    });
+    using server = await listening(getRequestListener(handler, { overrideGlobalObjects: false }));
+    const { stderr } = await run('update', 's', '{"timeZone":"Asia/Tokyo"}', '--url', server.url);
+    expect(stderr).to.equal('Replaced timeZone: "UTC" -> "Asia/Tokyo"\n');
+    expect(await system.schedule('s').describe(PATIENT)).to.include({
+      cron: '@weekly',
+      timeZone: 'Asia/Tokyo',
+    });
   });
 
   it('shares its warning with others that skip, whose number is printed when the system closes', async () => {
