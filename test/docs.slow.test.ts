@@ -218,6 +218,7 @@ describe('the code blocks of the docs', () => {
     await runSession(session, project);
     const { printed } = await runNode([MOCHA, '--no-config', 'scenarios.mjs'], project);
     expect(printed).to.include('1 passing');
+    expect((await runNode(['scenarios.mjs'], project)).printed).to.include('Run it with `npx mocha FILE`');
   });
 
   it('read seconds and dates from Retry-After', async () => {

@@ -1,3 +1,4 @@
+import { types } from 'node:util';
 import { isError } from './realms.ts';
 import { describeValue, nearestName } from './wording.ts';
 
@@ -53,10 +54,14 @@ export class BadOptionError extends SynodError {
     option: string,
     value: unknown,
     expected: string,
-    message = `${option}: expected ${expected}; received ${describeValue(value)}`,
+    message = `${option}: expected ${expected}; received ${describeOption(value)}`,
   ) {
     super('SYNOD_BAD_OPTION', message);
   }
+}
+
+function describeOption(value: unknown): string {
+  return types.isPromise(value) ? 'a promise. Is an `await` missing?' : describeValue(value);
 }
 
 /** An option is unknown: it is misspelled, or belongs to another protocol. The operation was not started. */

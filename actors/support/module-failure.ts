@@ -67,7 +67,7 @@ function problemInFile(url: string, error: LoadError): Diagnosis | undefined {
       const orStrip = file.endsWith('x') ? '' : ', or use the type stripping of Node.js 22.18 or later';
       return [
         `${file} is TypeScript, and Node.js ${process.versions.node} has no loader for it here`,
-        `Either ${COMPILE_OR_LOADER}${orStrip}. The transforms of a test runner do not apply to this module. ${USE_PLUGIN}`,
+        `Either ${COMPILE_OR_LOADER}${orStrip} (docs/actors/toolchains.md#typescript). The transforms of a test runner do not apply to this module. ${USE_PLUGIN}`,
       ];
     }
     case 'ERR_UNSUPPORTED_TYPESCRIPT_SYNTAX':

@@ -8,6 +8,7 @@ import { basename } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, it, type Suite } from 'mocha';
 import picocolors from 'picocolors';
+import { SynodError } from '../../../actors/support/errors.ts';
 import { emitWarning } from '../../../actors/support/inert.ts';
 import { checkOptions, optionsOf } from '../../../actors/support/options.ts';
 import { TESTBED_RULES, type TestbedOptions, testbedOf } from '../../cluster/testbed/testbed.ts';
@@ -44,6 +45,7 @@ export interface ScenarioTestOptions extends TestbedOptions {
  * must print exactly the lines of NAME.sol. Call this function wherever you would call `describe`.
  * @returns The suite, as `describe` does.
  * @throws Error if the folder contains no NAME.test file.
+ * @throws SynodError with the code `SYNOD_UNSUPPORTED` if Mocha is not running the file.
  * @throws BadOptionError if an option for other machines is invalid.
  * @example
  * ```ts
@@ -62,7 +64,7 @@ export function scenarios(folder: string | URL, options: ScenarioTestOptions = {
   const hosts = on === undefined ? options.hosts : testbedOf(options);
   const place = on === undefined ? 'as processes' : `on ${on}`;
   const title = `scenarios of ${basename(path)}${protocol === undefined ? '' : ` on ${protocol}`}`;
-  return describe(hosts ? `${title}, ${place}` : title, () => {
+  return defineSuite(hosts ? `${title}, ${place}` : title, () => {
     for (const pair of pairs) {
       it(pair.name, async () => {
         // Abort before Mocha's own timeout, so that the cluster is stopped before the test ends.
@@ -77,4 +79,22 @@ export function scenarios(folder: string | URL, options: ScenarioTestOptions = {
       }).timeout(timeoutMs * 2);
     }
   });
+}
+
+/** Like `describe`, which throws an obscure TypeError unless Mocha has loaded the calling file. */
+function defineSuite(title: string, defineTests: () => void): Suite {
+  let isInSuite = false;
+  try {
+    return describe(title, () => {
+      isInSuite = true;
+      defineTests();
+    });
+  } catch (cause) {
+    if (isInSuite) throw cause;
+    throw new SynodError(
+      'SYNOD_UNSUPPORTED',
+      '`scenarios` defines tests for Mocha, which is not running this file. Run it with `npx mocha FILE`',
+      { cause },
+    );
+  }
 }

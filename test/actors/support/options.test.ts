@@ -79,6 +79,12 @@ describe('option validation', () => {
     expect(errorMessageOf({ ...VALID, constructor: 1 })).to.match(/^constructor: unknown option/);
   });
 
+  it('suggests a missing await if a value is a promise', () => {
+    expect(errorMessageOf({ ...VALID, folder: Promise.resolve('a') })).to.equal(
+      'folder: expected a non-empty string; received a promise. Is an `await` missing?',
+    );
+  });
+
   it('rejects an invalid value with a message that shows the value and what is expected', () => {
     expect(errorMessageOf({ ...VALID, copies: '3' })).to.equal(
       'copies: expected an integer from 1 to 9; received "3"',
