@@ -70,7 +70,10 @@ export interface ActorSettings extends CallerSettings {
    * restart.
    */
   readonly supervision?: Partial<Supervision>;
-  /** Evicts a durable actor from memory after it has been idle for this long. Defaults to 10,000 ms. */
+  /**
+   * Evicts a durable actor from memory after it has been idle for this long. Synod looks for idle actors at this
+   * interval, so an eviction can take up to twice as long. Defaults to 10,000 ms.
+   */
   readonly idleMs?: number;
   /**
    * Evicts idle durable actors early when a thread has more than this many in memory. On PostgreSQL, the number

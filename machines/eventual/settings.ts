@@ -55,7 +55,10 @@ export interface EventualSettings extends PaceSettings {
   readonly syncIdleMs: number;
   /** Interval at which tombstones are collected, in ms. */
   readonly collectMs: number;
-  /** Maximum number of clients attached to one server. */
+  /**
+   * Maximum number of clients for which one server can detect duplicate writes. Beyond it, the server forgets the client
+   * that has not written for the longest time.
+   */
   readonly attachmentsMax: number;
 }
 
