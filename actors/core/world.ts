@@ -113,11 +113,24 @@ export function pause(clock: Clock, ms: number, ref = true): Promise<void> {
   return new Promise((resolve) => clock.after(ms, resolve, ref));
 }
 
-/** An injectable random number generator, so that a seed can determine a whole run. */
+/**
+ * An injectable random number generator, so that a seed can determine a whole run.
+ *
+ * In the model checker, a draw that is neither an id nor from a small range returns a constant. After 32 such
+ * draws in one turn, the results vary in a fixed sequence, so that a loop that draws until it gets a suitable
+ * number can end.
+ */
 export interface Random {
   /** Returns a number in [0, 1). */
   next(): number;
-  /** Returns an integer from `min` to `max`, inclusive. */
+  /**
+   * Returns an integer from `min` to `max`, inclusive.
+   *
+   * For a protocol from `defineProtocol`, the model checker treats a draw with at least 2^20 possible results
+   * as an id. Ids from one range are distinct within the limits in
+   * docs/protocols/model-checking.md#random-numbers. Two states of the cluster differ if a node has drawn
+   * more ids in one than in the other.
+   */
   integer(min: number, max: number): number;
 }
 

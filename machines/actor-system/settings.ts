@@ -22,6 +22,14 @@ export interface Supervision {
   /**
    * The maximum number of consecutive restarts from the last snapshot before the actor fails permanently.
    * Defaults to 0.
+   *
+   * The count of restarts returns to zero at a time that depends on the cause of the failure:
+   *
+   * - The actor's initialization, a delay or an invocation: when the failed work has succeeded or was
+   *   cancelled.
+   * - An event from a caller or another actor: 10 s after the last restart.
+   * - An event from a callback, or an uncaught error: 10 s after the last restart, if a macrostep has
+   *   succeeded since that restart.
    */
   readonly restartsMax: number;
   /** The delay before the first restart. It doubles with each consecutive restart. Defaults to 100 ms. */
@@ -42,13 +50,24 @@ interface EmittedSettings {
   readonly eventsMax: number;
 }
 
-/** How long actors are kept after they have ended, by default forever, and how long idempotency keys are kept. */
+/**
+ * How long actors are kept after they have ended, by default forever, and how long idempotency keys are kept.
+ *
+ * However short `doneMs` or `failedMs` is, Synod keeps an ended actor for at least 250 ms, so that `output()`
+ * still finds a short job. In a test system, this minimum is 1 ms. The minimum does not block the actor's id:
+ * once `doneMs` or `failedMs` has passed, a start with that id replaces the old actor.
+ */
 export interface RetentionSettings {
   /** Removes an actor this long after it has reached a final state. */
   readonly doneMs: number;
   /** Removes an actor this long after it has failed permanently. */
   readonly failedMs: number;
-  /** Forgets the `idempotencyKey` of a call this long after its event was accepted. Defaults to 24 hours. */
+  /**
+   * Forgets the `idempotencyKey` of a call this long after its event was accepted. Defaults to 24 hours.
+   *
+   * The clock of the host that stores the actor measures this period. If a caller is still waiting for the
+   * reply when the period ends, the period starts again.
+   */
   readonly keysMs: number;
   /** Replaces `doneMs` or `failedMs` for the machines with these export names. */
   readonly machines?: Readonly<Record<string, Partial<Pick<RetentionSettings, 'doneMs' | 'failedMs'>>>>;
@@ -56,7 +75,13 @@ export interface RetentionSettings {
 
 /** The settings that also apply to a process that only calls actors. */
 export interface CallerSettings {
-  /** Whether a value that cannot be stored unchanged is an error instead of a warning. Defaults to false. */
+  /**
+   * Whether a value that cannot be stored unchanged is an error instead of a warning. Defaults to false.
+   *
+   * Synod emits the warning `SYNOD_DATA_LOSS` once for each path. If a context or an event has the same
+   * problem at many paths, Synod reports up to ten new paths each time it stores that value, and stops after
+   * 100 paths.
+   */
   readonly strictData?: boolean;
 }
 
@@ -78,6 +103,15 @@ export interface ActorSettings extends CallerSettings {
   /**
    * Evicts idle durable actors early when a thread has more than this many in memory. On PostgreSQL, the number
    * applies to the whole process. Defaults to 20,000. See docs/actors/storage.md#memory.
+   *
+   * When a thread has more than 1% of this number in memory, Synod evicts the following actors within about a
+   * second, without waiting for `idleMs`:
+   *
+   * - Actors that have ended or failed.
+   * - Actors that were loaded only to fire a timer, or to deliver an event that was waiting in storage. Such an
+   *   actor stays in memory if its next timer is due within `idleMs`.
+   * - Actors that wait in a queue, beyond the first 5% of this number. Each evicted actor keeps a small entry
+   *   in its queue.
    */
   readonly inMemoryMax?: number;
   /**
@@ -114,6 +148,9 @@ export interface ActorSettings extends CallerSettings {
   /**
    * This process's own limits, by the name of their queue. Each replaces the `perProcess` of the queue's declaration. If
    * `queue.set` also gives a number, the lower one applies. On PostgreSQL, 0 leaves the queue's jobs to other workers.
+   *
+   * Naming an unknown queue causes `SYNOD_BAD_OPTION`. So does a limit of 0, except on PostgreSQL. Workers that differ
+   * only in this option count as running the same version of the code.
    */
   readonly perProcess?: ProcessLimits;
 }

@@ -7,7 +7,10 @@ export interface PaxosSettings extends ReplicaSettings, PendingSettings {
   readonly heartbeatMs: number;
   /** Election timeout: a node suspects a leader that has sent nothing for this long. */
   readonly electionTimeoutMs: number;
-  /** Maximum random delay added to the election timeout. It is multiplied by the back-off factor. */
+  /**
+   * Maximum random delay added to the election timeout. While the node keeps failing to become or remain the
+   * leader, a back-off factor raises the maximum to up to eight times this value.
+   */
   readonly electionSpreadMs: number;
   /** Maximum number of slots that are proposed but not yet decided (WINDOW in PMMC). */
   readonly windowSlots: number;
@@ -16,13 +19,22 @@ export interface PaxosSettings extends ReplicaSettings, PendingSettings {
   /**
    * Maximum bytes that an acceptor keeps for slots that are accepted but not yet durably applied by a
    * majority.
+   *
+   * A node writes its changes to the store at the latest when the log is a quarter full. When the log is half
+   * full, the leader adds no more commands until those writes have freed space.
    */
   readonly acceptedBytesMax: number;
   /** Interval at which replicas exchange their progress. */
   readonly progressMs: number;
   /** How long a replica waits for missing decisions before it requests them. */
   readonly lagMs: number;
-  /** Maximum bytes of decisions that a replica keeps in memory for lagging replicas. */
+  /**
+   * Maximum bytes of decisions that a replica keeps in memory for lagging replicas.
+   *
+   * While a lagging node still needs older decisions, the other nodes also keep those decisions in their
+   * journals. That part of the log can grow to three eighths of `acceptedBytesMax`, or 96 MiB with the
+   * default settings.
+   */
   readonly decisionBytesMax: number;
 }
 

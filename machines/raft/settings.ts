@@ -23,7 +23,12 @@ export interface RaftSettings extends ReplicaSettings, PendingSettings {
   readonly inFlightBytesMax: number;
   /** Maximum number of uncommitted entries. */
   readonly uncommittedMax: number;
-  /** Maximum total size of the entries in a log, in bytes. */
+  /**
+   * Maximum total size of the entries in a log, in bytes.
+   *
+   * A node writes its changes to the store at the latest when the log is a quarter full. When the log is half
+   * full, the leader adds no more commands until those writes have freed space.
+   */
   readonly logBytesMax: number;
   /**
    * Bytes of durably applied entries to retain for slow followers. A follower that is further behind gets a

@@ -8,7 +8,8 @@ export interface ReplicaSettings {
   readonly pendingBytesMax: number;
   /**
    * Maximum delay before applied operations are written to the store. They are written sooner if the replica
-   * becomes idle.
+   * has been idle for a fortieth of this delay, or for 20 ms if that is longer. With the default delay, that
+   * idle time is 100 ms.
    */
   readonly writeBehindMs: number;
   /** The store is written as soon as this many bytes are unwritten. */

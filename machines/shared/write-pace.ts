@@ -4,9 +4,16 @@ import { PRIVATE_STATE } from '../../actors/support/private-state.ts';
 export interface PaceSettings {
   /** The normal delay before changes are written to the store. */
   readonly writeBehindMs: number;
-  /** The maximum delay under heavy load. */
+  /**
+   * The maximum delay under heavy load. A load counts as heavy while more than 0.5 MB of data changes per
+   * second.
+   */
   readonly writeBehindMsMax: number;
-  /** Changes are written as soon as they reach this size. */
+  /**
+   * Changes are written as soon as they reach this size. The journal keeps every change to a record, whereas
+   * the store receives only the last one. So the store is also written when the changes in the journal reach
+   * four times this size.
+   */
   readonly writeBehindBytes: number;
 }
 

@@ -60,12 +60,24 @@ export interface CreateActorSystemOptions<Config = never, Services = object>
   readonly machines: URL | string;
   /**
    * Plain data for the `provide` function of the machines module, such as addresses and credentials. Each
-   * executor thread of this process gets a copy. It is never stored, traced or sent to another host.
+   * executor thread of this process gets a copy. It is never stored, traced or sent to another host. Defaults
+   * to `undefined`.
+   *
+   * It can hold primitives, plain objects, arrays, `Map`, `Set`, `Date`, `RegExp`, `Buffer`, `Uint8Array` and
+   * `process.env`. Any other value is rejected with `SYNOD_BAD_OPTION`, and so is a `config` for a module
+   * that exports no `provide`.
    */
   readonly config?: Config;
   /**
    * An observer for the actors that run in this process and their children, as for XState's `createActor`. It
    * receives copies of their events and snapshots asynchronously. See docs/actors/stately-inspector.md.
+   *
+   * When the observer converts a value to JSON, a BigInt becomes a string, and a `Set` becomes an array. A
+   * `Map` becomes an object, or an array of pairs if any key is an object.
+   *
+   * Synod announces each actor with an `@xstate.actor` event, and uses up to 64 MiB to remember which actors
+   * it has announced. Beyond that, it forgets the least recently active actors, and announces each of them
+   * again when that actor is next active.
    */
   readonly inspect?: Inspect | undefined;
   /**

@@ -408,6 +408,10 @@ export abstract class NodeGroup implements AsyncDisposable {
   /**
    * Returns the current actors of each running node, with their state values and size-limited copies of their
    * contexts.
+   *
+   * For a cluster on threads, each node's watchdog appears as an actor, with an address such as `0/watchdog`.
+   * If one of your own roles is named `watchdog`, Synod's watchdog has the address `0/synod.watchdog`
+   * instead. {@link inspect} and the inspector use the same address.
    */
   actors(selection: ActorSelection = {}): Promise<Readonly<Record<string, readonly ActorView[]>>> {
     return this.calls.run('listing the actors', async () => {
@@ -432,6 +436,9 @@ export abstract class NodeGroup implements AsyncDisposable {
   /**
    * Stops the nodes and closes their files. In-flight operations and later calls fail with `SYNOD_CLOSED`.
    * Closing again is safe.
+   *
+   * A few calls do not fail. `whenUp` and a client's `idle` resolve, because they only wait. A client's
+   * `follow` or `moveTo` that is in progress also resolves. `transaction.abort()` still works.
    */
   async close(): Promise<void> {
     // Later calls wait for the close to finish. Only the first call throws if it fails.

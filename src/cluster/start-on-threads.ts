@@ -27,7 +27,15 @@ export interface ThreadOptions {
    * `journal: 'memory'`.
    */
   readonly dataDir?: string;
-  /** Maximum size of each node's journal on disk, in bytes. Defaults to 64 GiB. */
+  /**
+   * Maximum size of each node's journal on disk, in bytes. The same limit applies to each node's store.
+   * Defaults to 64 GiB.
+   *
+   * A node keeps recent changes in its journal until it writes them to its store, and these changes could
+   * fill a small journal. So below 1 GiB, the default `settings` change. `paxos` and `raft` limit their log
+   * to 128 MiB. Two-phase commit, Paxos Commit and `eventual` write their stores as soon as 1 MiB is
+   * unwritten, and do not postpone the write under heavy load.
+   */
   readonly journalBytesMax?: number;
   /** Maximum heap size of each node, in megabytes. Defaults to the limit of Node.js. */
   readonly memoryMbMax?: number;

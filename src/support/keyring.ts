@@ -33,7 +33,13 @@ const NAME = /^[\w.-]{1,32}$/;
 export interface EncryptionOptions {
   /** By name: 32 random bytes in base64, as from `openssl rand -base64 32`. */
   readonly keys: Readonly<Record<string, string | undefined>>;
-  /** The name of the key that encrypts new data. Without it, the keys only decrypt. */
+  /**
+   * The name of the key that encrypts new data. Without it, the keys only decrypt.
+   *
+   * Only a process that runs actors, a restore or `synod postgres reencrypt` can switch a schema to a new
+   * key. Until that switch, a client from `connectActorSystem` writes with the old key, even if it names the
+   * new key here. If the schema is not encrypted yet, Synod rejects a client that names a current key.
+   */
   readonly current?: string | undefined;
 }
 

@@ -522,7 +522,9 @@ export class SimulatedHost implements Host {
   }
 
   /**
-   * Runs events until `condition` returns true. The condition is checked after each event.
+   * Runs events until `condition` returns true. The condition is checked after each event, and after each
+   * skip of idle time.
+   *
    * @throws SimulationLimitError if the condition is not met within `limitMs` of virtual time from now.
    * @throws SimulationStuckError if no events remain.
    */

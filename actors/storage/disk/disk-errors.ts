@@ -100,8 +100,10 @@ export function freeBytesOf(path: string): number {
 }
 
 /**
- * Free blocks are counted in units of `frsize`, which not every version of Node.js reports. `bsize` is the preferred size of a
- * transfer. The two are equal on local file systems, but a folder shared with a virtual machine may report a `bsize` of 1 MiB.
+ * Free blocks are counted in units of `frsize`, which not every version of Node.js reports. `bsize` is the preferred
+ * size of a transfer. The two are equal on local file systems, but a folder shared with a virtual machine may report a
+ * `bsize` of 1 MiB. If `frsize` is missing on FUSE or virtiofs, a block is therefore assumed to have at most 4 KiB, so
+ * that the free space is not overestimated.
  */
 function blockBytesOf({ type, bsize, frsize }: StatsFs & { readonly frsize?: number }): number {
   return frsize || (type === FUSE_TYPE ? Math.min(bsize, FUSE_BLOCK_BYTES) : bsize);

@@ -26,7 +26,10 @@ export class ActorEndedError extends SynodError {
 /** How far a step had come when its function was cancelled. It is `unknown` after a crash or a timeout. */
 export type StepOutcome = 'notStarted' | 'failed' | 'succeeded' | 'unknown';
 
-/** A durable function was cancelled. For a step that has failed, `cause` is its error. */
+/**
+ * A durable function was cancelled. For a step that has failed, `cause` is its error. If the step was already
+ * waiting for its next attempt, `cause` is only a description of the error of its last attempt.
+ */
 export class CancelledError extends SynodError {
   /** Set if the error rejects a call that a cancelled function was waiting for. */
   declare readonly outcome?: StepOutcome;

@@ -35,6 +35,10 @@ const PLAIN_WARNINGS = new TopicWarnings(emitWarning);
 /**
  * Creates a delay that ends at the first occurrence of a cron expression after its state was entered.
  *
+ * If a deploy changes the expression of a function's `sleep` that has already started, the sleep keeps its due time,
+ * and Synod warns with `SYNOD_CRON_CHANGED`. Synod warns at the deploy if the function's text or `version` has changed,
+ * and otherwise when the run wakes.
+ *
  * @param expression Minute, hour, day, month and weekday, optionally preceded by the second. A form that means something
  * else in another scheduler causes the warning `SYNOD_CRON_MISREAD` when the delay is used.
  * @throws BadOptionError if the expression or the time zone is invalid, or the expression has no occurrence.

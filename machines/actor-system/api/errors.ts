@@ -379,7 +379,10 @@ export class LimitsDifferError extends SynodError {
   }
 }
 
-/** A warning that a deploy has moved waiting attempts from an inline limit to another limit. */
+/**
+ * A warning that a deploy has moved waiting attempts from an inline limit to another limit. Each shard warns
+ * of up to 20 limits.
+ */
 export class LimitReplacedError extends SynodError {
   constructor(name: string) {
     super(

@@ -17,6 +17,11 @@ interface Closing {
    * Registers a function that releases what `provide` has opened. The functions run in reverse order when the
    * system closes, after the cleanups of the actors, or immediately if `provide` fails.
    *
+   * Synod starts these functions at the latest when three quarters of the system's `closeGraceMs` have
+   * passed, and waits for them until 95% of it has passed. It waits for each function for up to half of the
+   * time that is left, and then starts the next. For example, with 500 ms left, a function that hangs delays
+   * the next one by 250 ms.
+   *
    * @example
    * export function provide(config: { databaseUrl: string }, { onClose }: ProvideContext) {
    *   const pool = new Pool({ connectionString: config.databaseUrl });
@@ -81,6 +86,10 @@ export type Provided<Machines> = {
  * Opens the dependencies of the machines, and returns the implementations that use them. Export it as
  * `provide` from the machines module. It runs once on each executor thread, before any actor does, and never
  * on the calling thread.
+ *
+ * A child that is a copy from XState's `machine.provide` does not get these implementations, and causes the
+ * warning `SYNOD_NOT_PROVIDED`. If a machine invokes the copy or names it in `setup`, Synod warns when the system
+ * starts. Otherwise, Synod warns when the child is created.
  *
  * @param config A copy of the `config` option of `createActorSystem`.
  *

@@ -63,6 +63,15 @@ type Async<Value> = Value extends (...values: never) => infer Result
 
 /**
  * The `services` of a system as its machines see them: every method is async, and properties that hold data are absent.
+ * A generic method keeps its type parameters only if it is already async.
+ *
+ * Reading a data property of a service throws if the service had that property when the system started. Synod treats a
+ * getter, or a property that was added later, as a method, so reading one returns a function instead of the value.
+ *
+ * Reading a member of a call's promise, other than `then`, `catch` or `finally`, withdraws the call if it has not been
+ * sent yet. Synod makes an exception for the members that loggers and promise helpers read to classify a value. These
+ * members are `undefined`. They include most symbols, names that start with `_`, and names such as `toJSON`, `inspect`,
+ * `status`, `cancel`, `pipe` and `schedule`.
  *
  * @example
  * type Services = AsyncServices<{ prices: { of(item: string): number } }>;

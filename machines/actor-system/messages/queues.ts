@@ -1,6 +1,14 @@
 import { compareKeys } from '../../../actors/storage/cache/key-order.ts';
 
-/** No period of `perMs` milliseconds has more than `count` starts. */
+/**
+ * No period of `perMs` milliseconds has more than `count` starts.
+ *
+ * A start counts for a few milliseconds longer than `perMs`, because its permit must first be stored and
+ * delivered. The added time is longer if `count` is above 64.
+ *
+ * After a crash, Synod may not know whether an attempt has started. It then counts the attempt as if it had
+ * started at the time of the recovery.
+ */
 export interface Rate {
   /** The maximum number of attempts that start in one period, including retries. */
   readonly count: number;
@@ -16,7 +24,10 @@ export interface QueueLimits {
   readonly rate?: Rate | undefined;
   /** Limits all keys together. Among equal priorities, the keys take turns. */
   readonly total?: Pick<QueueLimits, 'concurrencyMax' | 'rate'> | undefined;
-  /** Limits all keys together in each process, so that another worker adds capacity. */
+  /**
+   * Limits all keys together in each process, so that another worker adds capacity. A running attempt counts
+   * in the process that runs its code, even after its shard has moved to another process.
+   */
   readonly perProcess?: Pick<QueueLimits, 'concurrencyMax'> | undefined;
 }
 

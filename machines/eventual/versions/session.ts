@@ -7,6 +7,9 @@ import { isClock, mergeClocks, NO_CLOCK, type VectorClock } from './vector-clock
  * A session has two clocks because a write is ordered after everything that its server held, which is more
  * than the session has read. With a single clock, reads would wait for writes that only other sessions have
  * seen.
+ *
+ * With only the `past` clock, the order of versions would not be transitive: C could supersede B, and B
+ * supersede A, without C superseding A.
  */
 export interface Session {
   /** The session's next writes are ordered after every write that this clock covers. */

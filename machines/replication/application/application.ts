@@ -13,6 +13,11 @@ export interface ReadableState {
   /**
    * Iterates in key order over the entries whose keys start with `prefix`. If `from` is given, starts at that
    * key (inclusive).
+   *
+   * The first scan after many deletes has to step over the deleted keys. The replica then remembers that this
+   * range of keys is empty, and later scans skip it. Each replica remembers up to 256 such ranges per
+   * application. The first scan after many writes sorts some of the written keys, which can take a few
+   * milliseconds.
    */
   scan(prefix: string, from?: string): IterableIterator<readonly [key: string, value: unknown]>;
 }
@@ -37,6 +42,10 @@ export interface ApplicationState extends ReadableState {
  * `RefusedError` with the error's message, and with its code if that starts with `SYNOD_`. Returning exactly
  * `{ refused: 'SYNOD_...' }` from `apply` or `query` also gives the caller a `RefusedError`, but the writes
  * of `apply` are kept.
+ *
+ * An operation, a query, a result or a stored value is too large if a copy of it would use more than 256 MiB
+ * of memory. To estimate the memory, Synod counts 8 bytes per number and 32 bytes per array or object. Holes
+ * in an array count as items. An object that occurs several times in the data is counted each time.
  *
  * @example
  * export const counters: Application<string, number, string, number> = {

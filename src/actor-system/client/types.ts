@@ -74,6 +74,9 @@ export interface ActorRequestOptions extends WaitOptions {
   /**
    * Makes the call safe to repeat from any process: the actor accepts one event for each key, for `retention.keysMs`. The
    * key has 1 to 512 bytes in UTF-8. A different event with the same key is rejected with `SYNOD_IDEMPOTENCY_CONFLICT`.
+   *
+   * Events are compared by value, before a schema has parsed them. The comparison ignores `undefined` properties, the
+   * stacks of errors, and the order within an object, a `Map` or a `Set`.
    */
   readonly idempotencyKey?: string | undefined;
 }

@@ -48,7 +48,8 @@ interface FittedState {
 /**
  * Fits a chart into the serializer's depth. Each level of states takes two levels of objects, so shorthand
  * notation is not always enough. The children of a compound state that is still too deep become its siblings,
- * with keys such as `outer/inner`. All states keep their ids and their transitions.
+ * with keys such as `outer/inner`. If a parallel state does not fit, the compound states above it or inside
+ * it are flattened in the same way. All states keep their ids and their transitions.
  */
 export function fitChart(chart: Chart): FittedChart {
   const root = { key: chart.key, depth: 1, depthMin: 1, allowsSiblings: false };

@@ -50,7 +50,10 @@ export interface ActorFilter<
 > {
   /** Selects the actors of the machine that has this export name. */
   readonly machine?: Name;
-  /** A state or a parent state, as for `snapshot.matches`. */
+  /**
+   * A state or a parent state, as for `snapshot.matches`. If the filter covers a durable function, `matches`
+   * may name any state, because Synod learns a function's states only while the function runs.
+   */
   readonly matches?: StateValue;
   /** Selects the actors that are running (`active`), have finished (`done`) or have failed permanently (`error`). */
   readonly status?: ActorStatus;
@@ -183,6 +186,10 @@ export interface StepDescription
   /**
    * Set for the kind `step` while its `status` is `running`: whether it waits for a permit, runs its code, or waits before its
    * next attempt.
+   *
+   * While the actor is paused, a step that has a queue or another limit shows `waiting` whenever it holds no permit.
+   * Such a step can therefore show `waiting` although its code has finished during the pause. The console and
+   * `synod actors show` call this step `suspended`.
    */
   readonly phase?: 'waiting' | 'running' | 'backingOff';
   /** Where the attempt runs, if it holds a permit of a declared queue, and the system has several processes. */
@@ -224,7 +231,10 @@ export interface ActorDescription extends ActorSummary {
   readonly version?: string;
   /** The actor whose `call` has created this one. */
   readonly caller?: Pick<AwaitedActor, 'machine' | 'id'>;
-  /** The actors that this function, or those that this statechart is running, have called. Absent if there are none. */
+  /**
+   * The actors that this function, or those that this statechart is running, have called. The list includes the actors
+   * that already existed when the function called them. Absent if there are none.
+   */
   readonly callees?: readonly Pick<AwaitedActor, 'machine' | 'id'>[];
   /** The number of events and calls that the actor has not finished processing. */
   readonly mailboxDepth: number;
@@ -255,7 +265,10 @@ export interface DeadLetter<Name extends string = string> {
 
 /** Options for `actor.retry`. */
 export interface RetryActorOptions extends WaitOptions {
-  /** Drops the event that has failed instead of processing it again. */
+  /**
+   * Drops the event that has failed instead of processing it again. The actor's history records the skip as
+   * `synod.skip`.
+   */
   readonly skip?: boolean;
 }
 
@@ -284,7 +297,7 @@ export interface PauseAllOptions<Counts> extends WaitOptions {
   readonly onProgress?: (counts: Counts, actor: ActorSummary) => void;
 }
 
-/** The result of `system.cancel`. */
+/** The result of `system.cancel`. Neither count includes the actors that were already cancelled. */
 export interface CancelCounts {
   /** The number of actors that have accepted the cancellation. They may still be cleaning up. */
   readonly cancelled: number;
@@ -309,8 +322,9 @@ export interface ResumeCounts {
  */
 export interface ActorOperations<Name extends string = string, Filter = ActorFilter<Name>> {
   /**
-   * Yields the actors that match a filter, in no particular order, without loading them. An actor that matches for
-   * as long as the iteration lasts is yielded exactly once.
+   * Yields the actors that match a filter, in no particular order, without loading them. An actor that matches for as
+   * long as the iteration lasts is yielded exactly once. To avoid duplicates, Synod may keep the yielded ids in the
+   * memory of the process that calls `list`.
    *
    * @throws BadOptionError if the filter is invalid, or names a machine or state that neither the code nor any actor has.
    * @throws IndexNotReadyError if the filter has `attributes` or `isStranded`, and the work that follows a deploy takes

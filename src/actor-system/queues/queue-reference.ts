@@ -33,6 +33,10 @@ export class QueueReference {
   /**
    * Resolves with the numbers of waiting and running jobs, and with the limits in force. It loads no actor.
    *
+   * The call first waits for up to 250 ms, so that jobs that were accepted earlier can reach their steps. If
+   * some take longer, the description of every queue has `isIncomplete: true`, because Synod does not know a
+   * job's queue until the job reaches its step.
+   *
    * @example
    * const { waiting, running } = await system.queue('video').describe();
    */
@@ -43,6 +47,9 @@ export class QueueReference {
   /**
    * Yields the jobs that wait or run, by priority and then in order of arrival. It loads no actor. A job that matches for as
    * long as the iteration lasts is yielded exactly once.
+   *
+   * Like {@link describe}, the call first waits for up to 250 ms, so that jobs that were accepted earlier can reach
+   * their steps.
    *
    * @example
    * for await (const { id, since } of system.queue('video').list({ phase: 'running' })) console.log(id, Date.now() - since);

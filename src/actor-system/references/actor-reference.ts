@@ -521,6 +521,9 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
    * processes none, fires no delay and starts no attempt, also across restarts. Running promises finish, and their
    * results are stored. Reads return the last snapshot, and `ask` and `request` wait. Pausing a paused actor has no effect.
    *
+   * `pause` does not wait for earlier events if the actor is stranded, or if supervision has yet to restart the actor
+   * after a failure.
+   *
    * @throws NoSuchActorError if the actor does not exist.
    * @throws ActorEndedError if the actor has reached a final state.
    * @throws ActorFailedError if the actor has failed permanently.

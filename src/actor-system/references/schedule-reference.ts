@@ -37,6 +37,8 @@ export class ScheduleReference<Module = Record<string, AnyStateMachine>> {
    * Creates or changes the schedule. Every process may call it at each start: the same definition changes nothing, and a pause
    * stays. An overdue occurrence still starts with the earlier definition.
    *
+   * `testRaces` does not reorder concurrent calls of `set`.
+   *
    * @throws BadOptionError or InvalidDataError if the expression, the machine or the input is invalid, or if the
    * expression or the time zone would be misread, such as `0 12 * * ? *` or `BST`.
    *
@@ -52,6 +54,12 @@ export class ScheduleReference<Module = Record<string, AnyStateMachine>> {
 
   /**
    * Changes the given fields of the definition, and keeps the others. A later {@link set} replaces all of them.
+   *
+   * `input: undefined` removes the input. Any other field that is `undefined` keeps its value. Concurrent updates of
+   * different fields all take effect.
+   *
+   * If an earlier release has stored an expression or a time zone that `set` now rejects, `update` can still change the
+   * other fields.
    *
    * @throws BadOptionError or InvalidDataError as {@link set} does.
    * @throws SynodError with the code `SYNOD_UNSUPPORTED` if a worker of release 0.4.0 runs the schedule. Nothing changes.
@@ -95,6 +103,9 @@ export class ScheduleReference<Module = Record<string, AnyStateMachine>> {
 
   /**
    * Starts a run, even during a pause or beside an active one, and resolves with a reference to it.
+   *
+   * The run continues the OpenTelemetry trace of the caller. A run that an occurrence starts continues no
+   * caller's trace.
    *
    * @example
    * const run = await system.schedule('weekly').runNow();

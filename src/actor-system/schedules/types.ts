@@ -8,7 +8,13 @@ export interface ScheduleTimes {
   readonly cron: string;
   /** An IANA time zone, such as `Europe/Berlin`. Defaults to `UTC`. */
   readonly timeZone?: string | undefined;
-  /** Whether to start a run while the previous one is active. By default, such an occurrence is skipped. */
+  /**
+   * Whether to start a run while the previous one is active. By default, such an occurrence is skipped.
+   *
+   * At each occurrence, Synod checks the last scheduled run, and up to 100 runs that `runNow` has started
+   * since. It skips the occurrence if one of them is active. Synod warns with `SYNOD_SCHEDULE_SKIPPING` after
+   * 3 skips in a row, then after 30, after 300, and so on.
+   */
   readonly overlaps?: boolean | undefined;
 }
 
@@ -42,7 +48,10 @@ export interface ScheduleDescription {
   /** The next occurrence, in milliseconds since the Unix epoch. Undefined during a pause. */
   readonly nextAt: number | undefined;
   readonly lastRun: ScheduledRun | undefined;
-  /** Set if the latest `count` occurrences were skipped, the last of them because `activeRun` had not ended. */
+  /**
+   * Set if the latest `count` occurrences were skipped, the last of them because `activeRun` had not ended. The
+   * field disappears when an occurrence starts a run again.
+   */
   readonly skipped?: { readonly count: number; readonly lastAt: number; readonly activeRun: ScheduledRun };
   /** Set if `cron` or `timeZone` means something else in another scheduler. Says what to write instead. */
   readonly misreading?: string;

@@ -7,7 +7,11 @@ import type { ActorName } from '../client/actor-client.ts';
 export interface ServiceOptions<Services = object> {
   /**
    * Objects and functions of this thread that steps can call, by name. A function receives them as `services`, and
-   * `provide` in its second argument. Their methods become async, and arguments and results are copied.
+   * `provide` in its second argument. Their methods become async, and arguments and results are copied. If a
+   * method is called as a tagged template, the strings keep their `raw` property.
+   *
+   * Synod rejects a result that is a stream. However, if the method belongs to a stream and returns `this` for
+   * chaining, as the methods of winston's loggers do, the call resolves with `undefined`.
    */
   readonly services?: Services | undefined;
   /**

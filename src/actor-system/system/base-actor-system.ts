@@ -156,6 +156,10 @@ export abstract class BaseActorSystem<Module, Status>
    * skips the ids that exist. On PostgreSQL, it stores all jobs or none, and needs no running worker. Elsewhere, a call that
    * fails may have started some. Give the jobs ids if you may repeat the call.
    *
+   * On PostgreSQL, one statement stores the jobs. The call retries by itself if that statement was never sent, or if
+   * the server has rolled it back for a transient reason. The call rejects immediately if the password is wrong or a
+   * privilege is missing. On any other storage, `timeoutMs` applies to each start.
+   *
    * @param jobs Up to 100,000, with up to 64 MiB together.
    * @throws BadOptionError or InvalidDataError if any job is invalid. None is started then.
    *

@@ -114,6 +114,10 @@ async function find({ operator, signal }: Run, schedule: string): Promise<JsonSc
   return undefined;
 }
 
+/**
+ * Describes the fields that a request has replaced. The values come from separate reads before and after the
+ * change. If someone else changes the same field at the same moment, the output can show that person's value.
+ */
 function replacementsOf({ changes }: ScheduleRequest, before: JsonSchedule, after: JsonSchedule): string[] {
   // Any other field that differs was changed by a concurrent update.
   const written = FIELDS.filter((field) => changes === undefined || field in (changes as object));

@@ -19,6 +19,10 @@ export interface NetworkOptions {
    * PEM certificates, which the same CA must have signed for all processes, or a folder with `ca.pem`,
    * `cert.pem` and `key.pem`. A folder is read again for each new connection. Without `tls`, only loopback
    * addresses are allowed.
+   *
+   * `ca.pem` can hold several certificate authorities. The one that issued `cert.pem` must be within its
+   * validity period, but the others may have expired. If `ca.pem` does not contain the issuer of `cert.pem`,
+   * at least one of its authorities must be valid.
    */
   readonly tls?: Credentials | string;
   /**

@@ -29,6 +29,12 @@ const NEVER_JOINS: Rule = {
  * are running. A new cluster first waits for all members. If the call fails, the node is stopped before the
  * promise rejects.
  *
+ * Before the node starts its actors, it waits up to 3 s to finish connecting to the members that have
+ * responded.
+ *
+ * The node stores the program's `name` in its data folder, and sends the name when it connects. The node
+ * rejects a folder or a peer with another name. In those errors, `name: 'chain'` appears as `program chain`.
+ *
  * @throws NoQuorumError if the node has not started within `timeoutMs`. By default, there is no limit.
  * @throws BadOptionError if an option is invalid.
  */

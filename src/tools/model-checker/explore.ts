@@ -64,6 +64,10 @@ export interface ExploreOptions extends SmallWorldSettings {
   /**
    * Whether to alternate with searches in any order, whose bounds rise up to the given ones, as `synod explore` does
    * by default. Defaults to false.
+   *
+   * There is one such search without faults, one for each kind of fault, and one with all kinds together. At first,
+   * each of them lets no timer fire. When a search finishes and has left out a timer, it runs again and allows one
+   * more timer, up to `timers`.
    */
   readonly alternates?: boolean;
   /** The maximum number of states to keep in memory. Defaults to 2,000,000. */
@@ -114,7 +118,13 @@ export interface Explored extends SearchProgress {
   readonly areBasicRunsWhole: boolean;
   /** Whether the protocol's `constraint` has cut runs short. */
   readonly isConstrained: boolean;
-  /** The searches that have run, without those that a larger complete one includes. */
+  /**
+   * The searches that have run, without those that a larger complete one includes.
+   *
+   * For a protocol from `defineProtocol`, the first search visits up to 100,000 states in which no timer
+   * fires. Unless `timers` is set, the checker adds a search with 32 timers if some runs have used up the
+   * bound on timers, and some delay has started but never fired.
+   */
   readonly passes: readonly ExploredPass[];
   /** The names in `sometimes` that no state has satisfied. */
   readonly unreached: readonly string[];
@@ -172,6 +182,12 @@ const ALL_FAULTS: PossibleFaults = {
 /**
  * Model-checks a small cluster that runs the production roles. Explores every sequence of events within the
  * bounds, until an invariant is violated or all states have been explored.
+ *
+ * A violation does not reject the promise, but is returned in `found`. If a fair run has failed,
+ * `found.story.fairRun` has the events of that run, in `path` and `loop`.
+ *
+ * To run the default search of `synod explore`, pass `surprises: Infinity` and `alternates: true`. The search
+ * then continues until `isOver` returns true.
  *
  * @example
  * ```ts

@@ -31,6 +31,18 @@ export interface SimulatedWorldOptions extends NodeGroupOptions {
   readonly clockRates?: Readonly<Record<string, number>>;
   /**
    * Whether virtual time jumps to the next timer while the nodes only exchange heartbeats. Defaults to true.
+   *
+   * The simulator skips time only if all of these conditions hold:
+   *
+   * - The skip would last at least 3 s: nothing is due sooner, and the call of `world.run` does not end
+   *   sooner.
+   * - Every node has been quiet for a while: it has written nothing, and has sent only heartbeats. The
+   *   required time is twice the longest protocol timer, or about 0.5 s with the default timers. After a
+   *   fault, it is four times that timer, and at least 3 s. Messages to a stopped or disconnected node do not
+   *   count.
+   * - No subscriber still has to poll after a fault. A client that subscribes to an actor polls the nodes
+   *   regularly, and the simulator normally postpones these polls. After a fault that could affect the
+   *   client, the simulator skips no time until the client has polled.
    */
   readonly skipIdle?: boolean;
   /** Called with each event. */

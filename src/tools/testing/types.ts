@@ -42,6 +42,10 @@ export interface TestSystemOptions<Module>
   /**
    * How long virtual time stands still for the real timers and I/O of machine code, in real milliseconds.
    * Defaults to 3,000. The first wait that expires causes the warning `SYNOD_REAL_WAIT_EXPIRED`.
+   *
+   * An open connection, such as a database pool, makes the system wait while a fake is pending. Once such a
+   * wait has expired, open connections do not make the system wait again for that invocation of the fake. Nor
+   * do they for later invocations of the same fake, as long as the connections carry no data.
    */
   readonly realWaitMs?: number;
 }

@@ -92,6 +92,10 @@ export interface HandlerOptions<Module = Record<string, AnyStateMachine>, View =
   /**
    * Lets a client follow many actors on one connection. Its path names no actor, so only `authorize`, and no middleware,
    * can then decide who may follow which actor. Defaults to `false`.
+   *
+   * When a page connects or stops an actor, its client reopens the shared stream after 30 ms. The client postpones
+   * reopening while a subscription on the stream is waiting for its first message. If that message has not arrived one
+   * second after the stream was opened, the client opens a second connection for the newly connected actors.
    */
   readonly multiplex?: boolean;
   /** The machines whose actors a client may cancel, if `authorize` allows the action `cancel`. Defaults to none. */

@@ -26,7 +26,9 @@ export interface AttemptError {
   readonly message: string;
   readonly name?: string;
   readonly code?: string | number;
-  /** The innermost frames of the stack trace, without those of Node.js and Synod. */
+  /**
+   * The innermost frames of the stack trace, without those of Node.js and Synod. It has at most six frames.
+   */
   readonly stack?: string;
 }
 

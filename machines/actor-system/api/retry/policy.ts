@@ -26,7 +26,8 @@ export interface RetryOptions<Input = unknown> {
    *
    * A function returns the exact wait before the next attempt, such as that of a `Retry-After` header, or `undefined`
    * for the default back-off. Only an explicit `backOffMsMax` limits its result. If it throws, the invocation fails
-   * with that error.
+   * with that error. The invocation also fails if the function returns `NaN`, or any other value that is neither a
+   * finite number nor `undefined`.
    */
   readonly backOffMs?: number | BackOffFunction | undefined;
   /** The limit for the back-off. Defaults to 60,000 ms, or to `backOffMs` if that is larger. */
@@ -38,14 +39,20 @@ export interface RetryOptions<Input = unknown> {
   readonly timeoutMs?: number | undefined;
   /**
    * How many crashes and other unplanned interruptions the attempts may have. After one more, the actor fails with
-   * `SYNOD_TOO_MANY_INTERRUPTIONS`, which no `catch`, `onError` or supervision handles. With 0, a close or a move counts too,
-   * so an attempt starts at most once, except after a `retry` or a restore. With a bound, each attempt waits until its start
-   * is stored. Defaults to `Infinity`. Under plain XState, it has no effect.
+   * `SYNOD_TOO_MANY_INTERRUPTIONS`, which no `catch`, `onError` or supervision handles. Before the actor fails, it
+   * processes the stored results of its other steps.
+   *
+   * With 0, a close or a move counts too, so an attempt starts at most once, except after a `retry` or a restore. With
+   * a bound, each attempt waits until its start is stored. Defaults to `Infinity`. Under plain XState, it has no
+   * effect.
    */
   readonly interruptionsMax?: number | undefined;
   /**
    * Returns whether to try again after an attempt has failed or timed out. It can be asynchronous. If it throws
    * or rejects, the invocation fails with that error. By default, every error is retried.
+   *
+   * `timeoutMs` does not limit how long this function takes. Until the function has finished, the failed
+   * attempt keeps its permit, and so still counts against the concurrency limit.
    */
   readonly retryIf?: ((error: unknown, attempt: number) => boolean | PromiseLike<boolean>) | undefined;
   /**
@@ -64,8 +71,10 @@ export interface RetryOptions<Input = unknown> {
    */
   readonly rate?: Rate | undefined;
   /**
-   * Returns the key to which `concurrencyMax` and `rate` apply, such as a tenant. If it throws, or returns neither a
-   * string nor a number, the invocation fails without an attempt.
+   * Returns the key to which `concurrencyMax` and `rate` apply, such as a tenant. `7` and `'7'` are the same key.
+   *
+   * If the function throws, the invocation fails with that error. If it returns neither a string nor a number, the
+   * invocation fails with `SYNOD_BAD_OPTION`. In both cases, no attempt starts.
    */
   readonly key?: ((args: { readonly input: Input }) => string | number) | undefined;
   /** Limits the attempts of all keys together. Among equal priorities, the keys take turns. */
@@ -76,8 +85,13 @@ export interface RetryOptions<Input = unknown> {
    */
   readonly priority?: number | ((args: { readonly input: Input }) => number) | undefined;
   /**
-   * Identifies the limits across deploys. By default, the first location of the logic in the machines module does, which
-   * a deploy can change. In an actor system, all logic with one name shares its limits.
+   * Identifies the limits across deploys. A deploy can change the default name. For a step, that name has the form
+   * `function.step`. For `withRetry`, it is the location of the logic in its machine. If several exported machines
+   * contain that logic, Synod uses the machine whose export name is alphabetically first.
+   *
+   * In an actor system, attempts with the same name share their permits, provided that all or none of them have a
+   * `total`. Synod warns with `SYNOD_LIMITS_DIFFER` if two attempts with the same name on one thread have different
+   * limits for the same key, or different `total` options.
    */
   readonly limitName?: string | undefined;
 }

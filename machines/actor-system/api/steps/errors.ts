@@ -128,7 +128,12 @@ function migrationsFor(
     : `${removal}. If it was renamed, give each stored step its new name, id and number instead`;
 }
 
-/** Warns that a function continues after a deploy that `strictDeploys` would refuse, or that it has to wait. */
+/**
+ * Warns that a function continues after a deploy that `strictDeploys` would refuse, or that it has to wait.
+ *
+ * After a deploy, a new step without `added` has to wait while an `added` step is running. The new step starts
+ * only after the `added` step has finished and the function has reached its stored steps.
+ */
 export class UncheckedDeployError extends SynodError {
   constructor(name: string, kind: Change['kind'], change: string) {
     const advice =

@@ -140,6 +140,16 @@ export interface Steps<
    * with exponential back-off. Resolves with its result, or rejects with the error of its last attempt, once that
    * is on disk. A completed step never runs again. An attempt that a crash interrupts does, with the same key.
    *
+   * The code runs in the `AsyncLocalStorage` context in which the function has called `step`.
+   *
+   * If a part of the step's error cannot be stored, Synod drops that part and warns, so that the error always
+   * reaches the function. Synod does so even with the system option `strictData`.
+   *
+   * A result that does not fit into the actor rejects the step with `SYNOD_RECORD_TOO_LARGE`. Synod keeps 256 KiB
+   * free for the steps that compensate for this error, and the result of each may use about half of the space
+   * that is left. If there is no room to store even a short error for a step, the step does not start, and the
+   * actor fails.
+   *
    * @example
    * export const checkout = fromSteps(async ({ input, step }: Steps<{ cents: number }>) => {
    *   const receipt = await step(
@@ -230,6 +240,10 @@ export interface Steps<
   /**
    * Starts an actor unless its id exists, and resolves with its output. Rejects like `output`. An actor that the call has
    * created is cancelled when the function is cancelled, returns or is deleted, or when `signal` aborts.
+   *
+   * A statechart that has failed cannot process a cancellation. If such a statechart has invoked this function, Synod
+   * cancels the callee immediately only if the statechart had a transition for `synod.cancel` when the function made
+   * the call.
    *
    * @example
    * export const billAll = fromSteps(async ({ input, call }: Steps<number[]>) => {
@@ -392,7 +406,16 @@ export interface StepsContext<Input = unknown, State = unknown> {
 export interface StepsImplementations<Input = unknown, Services = unknown> {
   /** The value that the function receives as `services`, such as clients of other systems. */
   readonly services?: Services;
-  /** Code that replaces that of the steps with these names. Their options still apply. */
+  /**
+   * Code that replaces that of the steps with these names. Their options still apply.
+   *
+   * Synod rejects an unknown name only if it can read all step names from the function's source text. For
+   * that, the function must destructure `step` from its argument, and use the word `step` only in calls with
+   * a quoted name, such as `step('charge', ...)`.
+   *
+   * A test system also looks for mistyped names when it closes. It warns if a replacement was never used,
+   * while a step with a similar name ran its real code.
+   */
   readonly steps?: Readonly<Record<string, (context: StepContext<Input>) => unknown>>;
 }
 

@@ -25,7 +25,13 @@ export interface StandardIssue {
 export interface MachineSchemas<Input = unknown, Event extends EventObject = EventObject> {
   /** If omitted, the input is not checked. */
   readonly input?: StandardSchema<Input>;
-  /** The events that callers may send, by type. If omitted, no event is checked. */
+  /**
+   * The events that callers may send, by type. If omitted, no event is checked.
+   *
+   * A schema may omit the property `type`, or require it. Synod first passes the whole event to the schema.
+   * If the schema rejects the event, Synod tries again without `type`. A schema with a fallback value never
+   * rejects an event, so it always receives `type`.
+   */
   readonly events?: { readonly [Each in Event as Each['type']]?: StandardSchema<Omit<Each, 'type'>> };
 }
 
@@ -36,6 +42,9 @@ export type SchemasOf<Machine extends AnyStateMachine> = MachineSchemas<
 
 /**
  * The type of the `schemas` export of a machines module. The output of each schema must fit the machine.
+ *
+ * On PostgreSQL, a deploy moves actors to the processes with the latest code. Adding or removing a schema counts as
+ * a change of the code. Editing only the rules of a schema does not, so such an edit alone moves no actors.
  *
  * @example
  * export const schemas = {

@@ -11,8 +11,9 @@ export interface PostgresOptions {
   /** The schema that holds the tables of this system. Defaults to `synod`. */
   readonly schema?: string | undefined;
   /**
-   * The number of shards, which limits how many processes can share the actors. It is fixed when the schema is created.
-   * Defaults to the schema's number, or to 32 for a new schema.
+   * The number of shards, which limits how many processes can share the actors. The maximum is 1,024. The number is
+   * fixed when the schema is created, so the value must match the number of an existing schema. Defaults to the
+   * schema's number, or to 32 for a new schema.
    */
   readonly shards?: number | undefined;
   /** How long the actors of a process that has died wait for their takeover. Defaults to 6,000 ms. */

@@ -21,7 +21,9 @@ import { connectActors } from './connect-actors.ts';
 export interface ReplicatedActorSystemStatus
   extends ClusterStatus,
     Omit<ActorSystemStatus['threads'][number], 'thread' | 'up'> {
-  /** The executors that share the partitions. Set only if the leader has `partitions` and responds in time. */
+  /**
+   * The executors that share the partitions. Set only if the leader has `partitions` and responds within 1 s.
+   */
   readonly executors?: readonly ExecutorStatus[];
 }
 

@@ -52,7 +52,10 @@ export class FairRun {
     return this.moves.at(-1) ?? this.#start;
   }
 
-  /** Yields events until the run repeats, or is taken to be endless. */
+  /**
+   * Yields events until the run repeats, or is taken to be endless. If roles read the clock and no timer is
+   * set, the run lets an hour and then a century pass before it ends.
+   */
   *events(): Generator<WorldEvent> {
     const roundStarts = new Map<string, number>();
     let leapsMs = [HOUR_MS, CENTURY_MS];

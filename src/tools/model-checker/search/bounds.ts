@@ -12,7 +12,12 @@ export interface Bounds {
   readonly reorders: number | undefined;
   /** The maximum number of times that a turn waits, so that one more frame or timer shares it. Defaults to 1. */
   readonly batches: number;
-  /** The maximum number of times that a flush is still in progress when other events occur. Defaults to 1. */
+  /**
+   * The maximum number of times that a flush is still in progress when other events occur. Defaults to 1.
+   *
+   * If the protocol has a `model`, the checker also lets one node's response overtake another node's
+   * response. Each overtaken response counts towards this bound.
+   */
   readonly overlaps: number;
   /** The maximum number of times that a client repeats a request, also after a lost response. Defaults to 1. */
   readonly retries: number;

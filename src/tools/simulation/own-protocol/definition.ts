@@ -33,7 +33,12 @@ export interface ProtocolDefinition extends ProgramOptions {
    * invariants, but nothing that follows it is explored. The simulator and the search ignore it.
    */
   readonly constraint?: (cluster: ClusterState) => boolean;
-  /** Makes the model checker report a deadlock as a violation instead of in a note. Defaults to false. */
+  /**
+   * Makes the model checker report a deadlock as a violation instead of in a note. Defaults to false.
+   *
+   * To find deadlocks, the checker follows a fair run from each state in which every operation has started
+   * and no fault has occurred.
+   */
   readonly deadlockFree?: boolean;
   /** The operations that the workload records with `invoke` must be linearizable under this model. */
   readonly model?: SequentialModel;
@@ -46,7 +51,12 @@ export interface ProtocolDefinition extends ProgramOptions {
    * that differ only in the current time as equal. Omit this option if messages or journals hold times.
    */
   readonly times?: readonly string[];
-  /** The cluster sizes from which each seed draws one. Defaults to `[3]`. */
+  /**
+   * The cluster sizes from which each seed draws one. Defaults to `[3]`.
+   *
+   * The short runs of `synod search` usually use the smallest listed size that is at least 3. If all sizes
+   * are below 3, they use the largest one.
+   */
   readonly sizes?: readonly number[];
   /** The number of concurrent clients. Defaults to 3. */
   readonly clients?: number;
@@ -60,7 +70,16 @@ export interface ProtocolDefinition extends ProgramOptions {
 export interface Assumptions {
   /** Whether every message that is not lost is processed before any timeout that waits for it. Defaults to false. */
   readonly timelyMessages?: boolean;
-  /** At most this many nodes crash, and none restarts. By default, any node may crash, and restarts later. */
+  /**
+   * At most this many nodes crash, and none restarts. By default, any node may crash, and restarts later.
+   *
+   * With this option, the simulator abandons a client's operation in two cases:
+   *
+   * - For 100 ms, all of the operation's unanswered requests have been requests to crashed nodes, and none of
+   *   them has a `timeoutMs`. The client then starts its next operation.
+   * - A node has crashed, and the operation is still unfinished when `recoveryMsMax` runs out. The simulator
+   *   then prints a note.
+   */
   readonly crashStop?: number;
   /** At most this many nodes are down at a time. By default, all nodes may be down together. */
   readonly downMax?: number;
@@ -111,9 +130,19 @@ export interface ClusterState {
     // A signature of its own keeps `roles.flatMap(actors)` valid.
     <Context = unknown>(role: string): RoleActor<Context>[];
   };
-  /** Returns the messages that roles have sent, and that are neither processed nor lost yet, in no particular order. */
+  /**
+   * Returns the messages that roles have sent, and that are neither processed nor lost yet, in no particular order.
+   *
+   * The model checker restarts its search when a property first calls this function, because until then the checker may
+   * have treated states that differ in this data as equal.
+   */
   readonly messages: () => PendingMessage[];
-  /** Returns the requests of all clients so far with their responses, in the order in which they started. */
+  /**
+   * Returns the requests of all clients so far with their responses, in the order in which they started.
+   *
+   * The model checker restarts its search when a property first calls this function, because until then the
+   * checker may have treated states that differ in this data as equal.
+   */
   readonly responses: () => ClientExchange[];
 }
 
