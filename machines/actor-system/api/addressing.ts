@@ -92,7 +92,7 @@ export function actorOf<Target = unknown>(
  * caller sends afterwards arrive after the start.
  *
  * In an action or in `assign`, the start is stored together with the transition. It therefore happens exactly once,
- * and not at all if the transition throws. A promise or a callback may run again after a crash, and then finds that
+ * and not at all if the transition fails the actor. A promise or a callback may run again after a crash, and finds that
  * the id exists. Under plain `createActor`, nothing is started, and the result is that of {@link actorOf}.
  *
  * @typeParam Target The actor's machine, to type-check the input and the events.
