@@ -584,15 +584,9 @@ export class Node {
   #post(destination: string, envelopes: readonly Envelope[]): void {
     // Retries to an unreachable node change nothing until the host restarts or reconnects that node.
     if (this.#world.reaches?.(destination) !== false) this.#idleWatch?.noteSent(envelopes);
-    let frames: readonly Uint8Array<ArrayBuffer>[] = [];
-    try {
-      frames = packFrames(envelopes);
-    } catch (error) {
-      // An oversized message to a client is an application error. An oversized message to a role is a bug
-      // that stops the node.
-      if (!isClients(destination)) throw error;
-      this.#world.warn(error as Error);
-    }
+    // An oversized message to a client is an application error. An oversized message to a role is a bug
+    // that stops the node.
+    const frames = isClients(destination) ? this.#packResponses(envelopes) : packFrames(envelopes);
     if (isClients(destination)) {
       this.#responses += envelopes.length;
     } else {
@@ -601,6 +595,17 @@ export class Node {
       for (const frame of frames) this.#announceIfLarge(frame.byteLength);
     }
     for (const frame of frames) this.#world.send(destination, frame);
+  }
+
+  /** Packs the responses that can be sent, and warns of each other one. */
+  #packResponses(envelopes: readonly Envelope[]): Uint8Array<ArrayBuffer>[] {
+    try {
+      return packFrames(envelopes);
+    } catch (error) {
+      if (envelopes.length > 1) return envelopes.flatMap((envelope) => this.#packResponses([envelope]));
+      this.#world.warn(error as Error);
+      return [];
+    }
   }
 
   #reject(frame: Uint8Array, from: string): void {

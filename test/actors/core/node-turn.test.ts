@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import type { Message } from '../../../actors/core/address.ts';
 import { persistBehind, send, sendEarly, sendLazily, warn } from '../../../actors/core/effects.ts';
 import { CLIENTS } from '../../../actors/core/host.ts';
 import { packFrame } from '../../../actors/encoding/codec.ts';
@@ -183,6 +184,18 @@ describe('Node turns', () => {
       expect(() => flush(0)).not.to.throw();
       expect(failures).to.have.length(1);
       expect(failures[0]).to.be.instanceOf(BadFrameError);
+    });
+
+    it('drops only the response that is too large, and sends the others of its turn', () => {
+      const { enqueue, receive, runTurns, sent, warnings, failures } = puppetNode();
+      enqueue(to(CLIENTS, 'before'));
+      receive({ type: 'boast', to: `${CLIENTS}/1` } as Message);
+      enqueue(to(CLIENTS, 'after'));
+      runTurns();
+      expect(sent()).to.deep.equal(['clients: before', 'clients: after']);
+      expect(warnings).to.have.length(1);
+      expect(warnings[0]).to.be.instanceOf(BadFrameError);
+      expect(failures).to.deep.equal([]);
     });
   });
 

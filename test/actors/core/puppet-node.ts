@@ -14,7 +14,7 @@ import { MemoryJournal } from '../../../actors/storage/memory-journal.ts';
 type PuppetEvent =
   | { readonly type: 'do'; readonly effects: readonly Effect[] }
   | { readonly type: 'do and record'; readonly effects: readonly Effect[] }
-  | { readonly type: 'boast' }
+  | { readonly type: 'boast'; readonly to?: string }
   | { readonly type: 'fail' }
   | { readonly type: 'finish'; readonly output: unknown }
   | { readonly type: 'wait' }
@@ -44,7 +44,11 @@ const puppetWith = (received: Message[], watched: object) =>
       obey: ({ event }) => ('effects' in event ? event.effects : undefined),
       record: ({ event }) => void received.push(event),
       rest: () => void received.push({ type: 'rested' }),
-      boast: () => send('b/puppet', { type: 'large', blob: new Uint8Array(FRAME_BYTES_MAX) } as Message),
+      boast: ({ event }) =>
+        send(('to' in event && event.to) || 'b/puppet', {
+          type: 'large',
+          blob: new Uint8Array(FRAME_BYTES_MAX),
+        } as Message),
       fail: () => {
         throw new Error('the invariant is broken');
       },
