@@ -1,5 +1,5 @@
-import { readFileSync } from 'node:fs';
-import { resolve } from 'node:path';
+import { existsSync, readFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
 import type { Credentials } from '../../../actors/network/tls/credentials.ts';
 import type { TransportSettings } from '../../../actors/network/transports/open-transport.ts';
 import { checkOptions, optionsOf, type Rule, required, text } from '../../../actors/support/options.ts';
@@ -89,7 +89,9 @@ export function nats(options: NatsOptions): NatsTransport {
 }
 
 function tlsSettingsOf(tls: string | Partial<Credentials>): Pick<NatsTransport, 'tls' | 'tlsFolder'> {
-  const { credentials, ...folder } = loadCertificates(tls, ['ca']);
+  // A folder with neither file is probably the wrong one.
+  const hasCertificate = typeof tls === 'string' && existsSync(join(tls, 'cert.pem'));
+  const { credentials, ...folder } = loadCertificates(tls, hasCertificate ? [] : ['ca']);
   return { tls: credentials, ...folder };
 }
 

@@ -2,9 +2,11 @@ import { generateKeyPairSync } from 'node:crypto';
 import { expect } from 'chai';
 import { connectCluster, nats } from 'synod';
 import type { Credentials } from '../../../../actors/network/tls/credentials.ts';
-import { certificatePath, credentialsOf } from '../../../certificate-files.ts';
+import { certificatePath, credentialsOf, writeCredentials } from '../../../certificate-files.ts';
+import { useTemporaryFolder } from '../../../temporary-folder.ts';
 
 describe('the tls option', () => {
+  const folder = useTemporaryFolder();
   const client = credentialsOf('client');
   const { privateKey } = generateKeyPairSync('ed25519');
   const pem = { type: 'pkcs8', format: 'pem' } as const;
@@ -27,6 +29,14 @@ describe('the tls option', () => {
 
   it('is rejected if it has a certificate but no key', () => {
     expect(() => nats({ servers: '127.0.0.1', tls: { cert: client.cert } })).to.throw('but no key');
+  });
+
+  it('needs no authority in the folder for NATS if that has a client certificate', () => {
+    const open = () => nats({ servers: '127.0.0.1', tls: folder() });
+    expect(open).to.throw('ca.pem in');
+    const { cert, key } = client;
+    writeCredentials(folder(), { cert, key });
+    expect(open()).to.have.deep.property('tls', { cert, key });
   });
 
   it('is rejected if its folder is missing a file, and the error names the file', async () => {
