@@ -87,7 +87,7 @@ export class Rounds {
       waitMs = 0;
     }
     const end = this.#turns + TURNS.max / 2;
-    await this.#options.runner.run(this.#options.roundMsMax, () => this.#turns >= end);
+    await this.#runRound(() => this.#turns >= end);
   }
 
   async #move(move: Move, waitMs: number): Promise<void> {
@@ -124,20 +124,26 @@ export class Rounds {
 
   /** Lets a round pass, and returns its duration. */
   async #wait(): Promise<number> {
-    const { runner, random, roundMsMax } = this.#options;
+    const { runner, random } = this.#options;
     const { clock } = runner.host;
     const startMs = clock.now();
     const isBrief = this.#isHasty && random.next() < 0.25;
     let end =
       this.#turns + (isBrief ? drawMagnitude(random, 1, TURNS.min) : random.integer(TURNS.min, TURNS.max));
     this.#changes = [];
-    await runner.run(roundMsMax, () => {
+    await this.#runRound(() => {
       for (const [change, turn] of this.#changes.splice(0))
         if (this.#isHasty) end = Math.min(end, turn + this.#lagOf(change));
       return this.#turns >= end;
     });
-    await runner.run(MARGIN_MS);
     return clock.now() - startMs + MARGIN_MS;
+  }
+
+  async #runRound(isOver: () => boolean): Promise<void> {
+    const { runner, roundMsMax } = this.#options;
+    await runner.run(roundMsMax, isOver);
+    // A replay knows only the time at which a round has ended, and so runs every event of that instant.
+    await runner.run(MARGIN_MS);
   }
 
   #lagOf(change: string): number {

@@ -25,20 +25,23 @@ async function eventsOf(protocol: SimulatedProtocol, schedule: Schedule): Promis
   return events.filter(({ event }) => event !== 'begin');
 }
 
-describe('a short run', () => {
-  for (const name of ['raft', 'paxos', '2pc', 'paxos-commit', 'eventual'] as const) {
-    const protocol = SIMULATED_PROTOCOLS[name];
+async function expectSameReplay(name: keyof typeof SIMULATED_PROTOCOLS, seed: number): Promise<void> {
+  const protocol = SIMULATED_PROTOCOLS[name];
+  const { schedule, failure } = await examineSchedule({ protocol }, { seed, rounds: seed });
+  expect(failure).to.equal(undefined);
+  const trace = await traceExperiment('short', { protocol: name, ...schedule });
+  expect(trace.records.slice(1)).to.deep.equal(await eventsOf(protocol, { seed, rounds: seed }));
+  expect((await replay(trace)).kind).to.equal('same');
+}
 
+describe('a short run', () => {
+  for (const name of ['raft', 'paxos', '2pc', 'paxos-commit', 'eventual'] as const)
     it(`of ${name} has the same events when it is recorded and replayed`, async () => {
-      for (const seed of seeds(2, 100)) {
-        const { schedule, failure } = await examineSchedule({ protocol }, { seed, rounds: seed });
-        expect(failure).to.equal(undefined);
-        const trace = await traceExperiment('short', { protocol: name, ...schedule });
-        expect(trace.records.slice(1)).to.deep.equal(await eventsOf(protocol, { seed, rounds: seed }));
-        expect((await replay(trace)).kind).to.equal('same');
-      }
+      for (const seed of seeds(2, 100)) await expectSameReplay(name, seed);
     });
-  }
+
+  it('includes the events that follow its last turn at the same instant', () =>
+    expectSameReplay('2pc', 650_779_647));
 
   it('that continues another begins with the same events, and can be repeated too', async () => {
     const protocol = SIMULATED_PROTOCOLS.raft;
