@@ -122,6 +122,6 @@ export type AnyProvide = (config: never, context: ProvideContext) => unknown;
 /** The type of the `config` that the `provide` function of a machines module accepts. */
 export type ConfigOf<Module> = [keyof Module] extends [never]
   ? unknown
-  : Module extends { readonly provide: (config: infer Config, context: never) => unknown }
+  : Module extends { readonly provide: (config: infer Config, context: never) => void }
     ? Config
     : undefined;

@@ -86,11 +86,12 @@ export type AsyncServices<Services> = Methods<Services> & {
 
 type Receiver<Services> = typeof SOURCE extends keyof Services ? NonNullable<Services[typeof SOURCE]> : never;
 
+/** `void` keeps TypeScript from inferring the result of an inline `provide`, which would be circular in version 7.1. */
 type ReceiverOf<Export> = Export extends {
   provide(implementations: { readonly services?: infer Services }): unknown;
 }
   ? Receiver<Services>
-  : Export extends (config: never, context: infer Context) => unknown
+  : Export extends (config: never, context: infer Context) => void
     ? Context extends { readonly services: infer Services }
       ? Receiver<Services>
       : never

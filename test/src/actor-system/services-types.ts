@@ -45,6 +45,16 @@ await createActorSystem<Machines>({ machines: '', services: { billing } });
 // @ts-expect-error A method is missing.
 await createTestSystem({ machines: { checkout }, services: { billing: {} } });
 await createTestSystem({ machines: { page }, services: { anything: billing } });
+// A callback makes TypeScript check the options before it has inferred the result of `provide`.
+await createTestSystem({
+  machines: { page, provide: () => ({ page: { services: { billing } } }) },
+  onAttemptFailed: (_, error) => console.log(error),
+});
+await createTestSystem({
+  machines: { page, provide: (url: string) => ({ page: { services: { billing, url } } }) },
+  config: 'url',
+  onAttemptFailed: (_, error) => console.log(error),
+});
 
 interface Cache {
   (key: string): boolean;
