@@ -9,6 +9,9 @@ import { temporaryPaths } from '../harness.ts';
 import { CURRENT, ReleaseProcess } from './releases.ts';
 import { optionsFor, RELEASES } from './unfinished-work.ts';
 
+/** By default, the idempotency keys in the stored data would expire a day after it was generated. */
+const RETENTION = { keysMs: 100 * 365 * 86_400_000 };
+
 describe('the data of a release whose processes were all killed', () => {
   const server = usePostgres();
   const newPath = temporaryPaths();
@@ -37,7 +40,7 @@ describe('the data of a release whose processes were all killed', () => {
         unpackFolder(new URL(`test/src/actor-system/upgrades/killed-data/${commit}.br`, ROOT), folder);
         if (storage === 'postgres') await loadSchema(join(folder, 'postgres.sql'));
         await worker.call('setVariable', 'KEYS', keys);
-        await worker.call('open', optionsFor(storage, dataDir, server().url));
+        await worker.call('open', { ...optionsFor(storage, dataDir, server().url), retention: RETENTION });
         for (const { finish } of work) await finish(worker, keys);
         expect(worker.warnings).to.not.include('SYNOD_ACTOR_UNREADABLE');
         expect(storage === 'postgres' ? await schemaVersion() : readFolderFormat(dataDir)).to.equal(15);
