@@ -8,16 +8,18 @@ import type { Application } from './application.ts';
  * already acknowledged, and would then discard them with the log. An operation for an application that the node has not
  * run was rejected the first time too, so that one does not count.
  *
- * @param former The names of the applications that the node ran last.
+ * @param previousNames The names of the applications that the node ran last.
  * @param unstored The batches of the log whose effects the store lacks.
  * @throws MissingApplicationError
  */
 export function checkNoneIsMissing(
   applications: readonly Application[],
-  former: readonly string[],
+  previousNames: readonly string[],
   unstored: readonly { readonly batch: Batch }[],
 ): void {
-  const missing = former.filter((name) => !applications.some((application) => application.name === name));
+  const missing = previousNames.filter(
+    (name) => !applications.some((application) => application.name === name),
+  );
   if (missing.length === 0) return;
   for (const { batch } of unstored) {
     const needed = batch.flatMap(applicationsIn).find((name) => missing.includes(name));
