@@ -54,8 +54,6 @@ export interface ProgramContext {
    * any later commit does. Undefined if the data is in no folder.
    */
   readonly raiseFormat?: ((format: number) => void) | undefined;
-  /** The `applications` of the program that last ran on this data folder. Undefined if they are not recorded. */
-  readonly lastApplications?: readonly string[] | undefined;
   /** Starts a worker. Call it only while the program loads. Provided by every host. */
   readonly startWorker?: StartWorker;
   /**
@@ -124,8 +122,6 @@ export interface Program {
   readonly backlog?: () => number;
   /** Stops the program's background work. Called if the node stops before its thread exits. */
   readonly stop?: () => void;
-  /** The names of the replicated applications. A data folder records them, and passes them to the next program. */
-  readonly applications?: readonly string[];
   /** Lets the program finish its work when the host closes. */
   readonly drain?: {
     /** The time in which the workers must finish and close. */

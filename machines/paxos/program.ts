@@ -2,7 +2,6 @@ import type { LoadProgram, ProgramReference } from '../../actors/core/program.ts
 import { Timeouts } from '../../actors/core/timeouts.ts';
 import { withDefaults } from '../../actors/support/options.ts';
 import { type ApplicationReference, loadApplications } from '../replication/application/load-applications.ts';
-import { checkNoneIsMissing } from '../replication/application/missing-applications.ts';
 import { PROGRAM_KEEP_ALIVES, programsOf } from '../replication/primary/replicated-program.ts';
 import { ReplicatedState } from '../replication/replicated-state.ts';
 import { snapshotSender } from '../replication/snapshots/snapshot-sender.ts';
@@ -48,8 +47,8 @@ export const program: LoadProgram = async (world, options) => {
   const readBatch = batchReader(journal.settled ?? journal);
   const applications = await loadApplications(references);
   const state = new ReplicatedState(store, applications, world.raiseFormat);
-  const unstored = records.accepted.filter(({ slot }) => slot > state.applied);
-  checkNoneIsMissing(applications, world.lastApplications ?? state.usedApplications, unstored);
+  const lastWithheld = state.known.checkLog(records.accepted, state.applied);
+  const recallable = records.accepted.filter(({ slot }) => slot > lastWithheld);
   const programs = await programsOf(
     applications,
     () => nodes,
@@ -75,7 +74,6 @@ export const program: LoadProgram = async (world, options) => {
   return {
     roles: { acceptor, replica, leader, scout, commander, snapshotSender, ...programs.roles },
     keepAlives: ['heartbeat', 'progress', ...PROGRAM_KEEP_ALIVES],
-    applications: applications.map(({ name }) => name),
     peerWatcher: 'leader',
     timeouts,
     start: [
@@ -91,7 +89,7 @@ export const program: LoadProgram = async (world, options) => {
           settings,
           state,
           readBatch,
-          recalled: recall(store, state.applied, records.accepted),
+          recalled: recall(store, state.applied, recallable),
           programs: Object.keys(programs.roles),
         } satisfies ReplicaInput,
       },

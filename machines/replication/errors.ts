@@ -1,4 +1,4 @@
-import { SynodError } from '../../actors/support/errors.ts';
+import { NodeSetupError, SynodError } from '../../actors/support/errors.ts';
 
 /** The bytes of a chunk are invalid. */
 export class BadChunkError extends SynodError {
@@ -22,13 +22,13 @@ export class UnknownApplicationError extends SynodError {
   }
 }
 
-/** A node was started without an application that has operations which are only in the node's log. */
-export class MissingApplicationError extends SynodError {
+/** A node has to apply an operation of an application that it was started without. */
+export class MissingApplicationError extends NodeSetupError {
   constructor(application: string) {
     super(
       'SYNOD_UNKNOWN_APPLICATION',
-      `the data has operations of the application "${application}", which a start without that application would lose. ` +
-        'Nothing was changed. Pass it as `application`, or see docs/protocols/applications.md#remove-an-application',
+      `the log has operations of the application "${application}", which this node does not have. Nothing is lost. ` +
+        'Start the node with that application (docs/protocols/applications.md#add-or-remove-an-application)',
     );
   }
 }

@@ -209,7 +209,7 @@ function forward(context: ReplicaContext, request: Request): Effect {
   if (clients.size > CLIENTS_MAX) for (const key of clients.keys()) if (clients.delete(key)) break;
   return send<Propose>(addressOf(node, context.leaderRole), {
     type: 'propose',
-    chunk: request.chunk,
+    chunk: context.state.known.rejectOthers(request.chunk),
     client,
   });
 }

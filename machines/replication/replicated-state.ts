@@ -7,6 +7,7 @@ import { listResults } from '../shared/refusal.ts';
 import type { Application, ReadableState } from './application/application.ts';
 import { Applications } from './application/applications.ts';
 import type { DirectAccess } from './application/direct-access.ts';
+import { KnownApplications } from './application/known-applications.ts';
 import { BadChunkError } from './errors.ts';
 import { FORMAT, formatOf } from './primary/journal-operations.ts';
 import type { ReplicaDigests } from './replica-digests.ts';
@@ -43,6 +44,7 @@ const SLOT_RESULT_BYTES_MAX = 256 * 1024 * 1024;
 export class ReplicatedState {
   readonly #journal: Journal;
   readonly #applications: Applications;
+  readonly #known: KnownApplications;
   /** The applications that have a program, and may therefore raise the format of this node's data. */
   readonly #programs: readonly string[];
   readonly #raiseFormat: ProgramContext['raiseFormat'];
@@ -77,6 +79,7 @@ export class ReplicatedState {
     this.#raiseFormat = raiseFormat;
     this.#journal = journal;
     this.#applications = new Applications(journal, applications);
+    this.#known = new KnownApplications(applications.map(({ name }) => name));
     this.#load();
   }
 
@@ -126,7 +129,7 @@ export class ReplicatedState {
    * Applies the next slot, and returns one outcome per chunk, in order.
    * @param anchor The protocol's metadata for this index. It must be plain data, and is stored and sent with
    * the state.
-   * @throws if the journal cannot be read. The node must then stop.
+   * @throws if the journal cannot be read, or an application is missing. The node must then stop.
    */
   apply(index: number, chunks: readonly Uint8Array[], anchor: unknown = null): Outcome[] {
     if (index !== this.#applied + 1)
@@ -147,9 +150,9 @@ export class ReplicatedState {
     return this.#applications.query(application, query);
   }
 
-  /** The names of the applications that have applied an operation, even if this replica does not have them. */
-  get usedApplications(): string[] {
-    return this.#applications.versions.map(([name]) => name);
+  /** The applications that this replica has. */
+  get known(): KnownApplications {
+    return this.#known;
   }
 
   /** The digests for detecting divergence from other replicas. */

@@ -439,7 +439,7 @@ export class ThreadHost implements Host {
     try {
       await Promise.all(incarnations.map(({ loaded }) => loaded));
       await this.#options.mayRun?.();
-      storage.begin(names, incarnations[0]?.applications);
+      storage.begin(names);
       for (const { name } of incarnations) this.#traceStart(name);
       for (const incarnation of incarnations) incarnation.post({ type: 'go' });
       await Promise.all(incarnations.map(({ running }) => running));
@@ -510,7 +510,6 @@ export class ThreadHost implements Host {
         seed,
         time: this.#idlePause.time.memory,
         memory,
-        lastApplications: this.#storage!.applications,
         workerLimits: { memoryMbMax, loadingMsMax },
         clients: this.clients,
         network: this.#membershipOf(name, damage),

@@ -108,10 +108,6 @@ export class DiskStorage implements NodeStorage {
     return this.#folder.former;
   }
 
-  get applications(): readonly string[] | undefined {
-    return this.#folder.applications;
-  }
-
   add(name: string): Promise<void> {
     return this.#folder.addMember(name);
   }
@@ -176,8 +172,8 @@ export class DiskStorage implements NodeStorage {
     }
   }
 
-  begin(names: readonly string[], applications?: readonly string[]): void {
-    this.#folder.noteRan(names, applications);
+  begin(names: readonly string[]): void {
+    this.#folder.noteRan(names);
   }
 
   raiseFormat(format: number): void {

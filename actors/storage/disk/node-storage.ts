@@ -30,8 +30,6 @@ export interface NodeStorage extends AsyncDisposable {
   readonly members: readonly string[];
   /** The names of removed members. */
   readonly former: readonly string[];
-  /** The applications that the nodes ran last, if those are recorded. */
-  readonly applications?: readonly string[] | undefined;
   /** Journal flush times. Undefined if the journals are in memory. */
   readonly flushTimes?: FlushTimes;
   /** Adds a member with empty storage. */
@@ -48,8 +46,8 @@ export interface NodeStorage extends AsyncDisposable {
     running: (name: string) => Memory | undefined,
     repair?: Repair,
   ): Promise<PreparedNode[]>;
-  /** Records that the given nodes have run, and with which applications. Must be called before any of them starts. */
-  begin(names: readonly string[], applications?: readonly string[]): void;
+  /** Records that the given nodes have run. Must be called before any of them starts. */
+  begin(names: readonly string[]): void;
   /** Durably raises the format of the data folder, if there is one. */
   raiseFormat?(format: number): void;
 }

@@ -46,8 +46,6 @@ export interface ClusterFile {
    * this field.
    */
   readonly incarnations: Readonly<Record<string, Incarnations>>;
-  /** The replicated applications of the last run. Release 0.4.0 ignores this field, and drops it when it writes. */
-  readonly applications?: readonly string[];
 }
 
 /** Returns the format of a data folder, even one that this release cannot open, or undefined if it is none. */
@@ -82,10 +80,9 @@ export function readClusterFile(path: string): ClusterFile | undefined {
   if (!isClusterFile(completed)) throw new CorruptFolderError(path, `its ${FILE} is incomplete`);
   if (checksum === 'invalid' || (checksum === 'missing' && formatVersion >= 6))
     throw checksumError(join(path, FILE));
-  const { protocol, nodes, cluster, members, former, ran, lost, incarnations, applications } = completed;
+  const { protocol, nodes, cluster, members, former, ran, lost, incarnations } = completed;
   const raised = formatVersion > FORMAT_VERSION && { formatVersion };
-  const recorded = areNames(applications) && { applications };
-  return { ...raised, protocol, nodes, cluster, members, former, ran, lost, incarnations, ...recorded };
+  return { ...raised, protocol, nodes, cluster, members, former, ran, lost, incarnations };
 }
 
 /**

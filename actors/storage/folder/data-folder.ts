@@ -83,11 +83,6 @@ export class DataFolder implements AsyncDisposable {
     return this.#known.former;
   }
 
-  /** The applications that the members ran last, if those are recorded. */
-  get applications(): readonly string[] | undefined {
-    return this.#known.applications;
-  }
-
   /** Returns the folder that holds a node's journal and store. */
   nodeFolder(name: string): string {
     return join(this.path, folderNameOf(name));
@@ -129,12 +124,11 @@ export class DataFolder implements AsyncDisposable {
     this.#noteIncarnations(names, (known) => ({ ...known, next: nextIncarnation(known) }));
   }
 
-  /** Durably records that the given members are about to run, and with which applications. */
-  noteRan(names: readonly string[], applications?: readonly string[]): void {
+  /** Durably records that the given members are about to run. */
+  noteRan(names: readonly string[]): void {
     const ran = [...new Set([...this.#known.ran, ...names])];
     this.#noteIncarnations(names, ({ last, next = last }) => (next === undefined ? {} : { last: next }), {
       ran,
-      ...(applications && { applications }),
     });
   }
 

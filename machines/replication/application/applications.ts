@@ -4,7 +4,7 @@ import type { JournalView, JournalWrite } from '../../../actors/storage/journal.
 import { packedBytesOver, RESULT_BYTES_MAX } from '../../shared/limits.ts';
 import { FailedOperation, failureOf, type Refusal, tooLargeResult } from '../../shared/refusal.ts';
 import type { ChangeDigest } from '../change-digest.ts';
-import { UnknownApplicationError } from '../errors.ts';
+import { MissingApplicationError, UnknownApplicationError } from '../errors.ts';
 import { ReplicaDigests } from '../replica-digests.ts';
 import type { ScannedChunk } from '../sessions/command.ts';
 import type { StateHeader } from '../state-records.ts';
@@ -105,10 +105,15 @@ export class Applications {
    * Applies an operation and returns its result. An operation that throws has no effect, and returns a
    * failure on every replica. It must not crash the replica: the operation is in every log, so it would crash
    * all replicas again after each restart.
+   * @throws MissingApplicationError if this replica lacks the application. Other replicas may have applied the
+   * operation, so skipping it would lose a write. An operation that the leader has rejected has an invalid name.
    */
   apply(name: string, operation: unknown): unknown {
     const running = this.#running.get(name);
-    if (running === undefined) return { refused: 'SYNOD_UNKNOWN_APPLICATION' } satisfies Refusal;
+    if (running === undefined) {
+      if (APPLICATION_NAME.test(name)) throw new MissingApplicationError(name);
+      return { refused: 'SYNOD_UNKNOWN_APPLICATION' } satisfies Refusal;
+    }
     const { application, store, digest } = running;
     let result: unknown;
     try {

@@ -52,6 +52,8 @@ export const NONCE_LENGTH_MAX = 128;
 const OPEN = 0;
 const OPERATIONS = 1;
 const CLOSE = 2;
+/** The first byte of the second form: msgpack's tag for an array of six items. */
+const SIX_ITEMS = 0x96;
 
 /** @throws BadChunkError if {@link decodeChunk} would reject the chunk. */
 export function encodeChunk(chunk: Chunk): Uint8Array<ArrayBuffer> {
@@ -95,6 +97,15 @@ export function decodeChunk(bytes: Uint8Array): Chunk {
   if (parts[0] === CLOSE && parts.length === 2) return { kind: 'close', session: checkedSession(parts[1]) };
   if (parts[0] === OPERATIONS && (parts.length === 6 || parts.length === 7)) return decodeOperations(parts);
   throw new BadChunkError('a chunk has an unknown kind');
+}
+
+/**
+ * Returns true only if no operation of the chunk is for another valid application name. Takes constant time, because
+ * the name is the last item of the chunk. A packed name begins with a byte that no valid name contains, so it cannot be
+ * the end of a longer name.
+ */
+export function isOnlyFor(bytes: Uint8Array, packedName: Uint8Array): boolean {
+  return bytes[0] === SIX_ITEMS && Buffer.compare(bytes.subarray(-packedName.length), packedName) === 0;
 }
 
 /** A chunk for one application whose operations have been validated but not decoded. */

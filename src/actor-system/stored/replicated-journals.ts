@@ -49,7 +49,11 @@ export function replicatedJournals(
     state: new ReplicatedState(store as Journal, applications),
   }));
   const [state, batches] = RECOVERIES[protocol](replicas);
-  for (const batch of batches) state.apply(state.applied + 1, batch);
+  for (const batch of batches) {
+    // The cluster may have more applications. Nothing is stored here, so their operations can be skipped.
+    const chunks = batch.map((chunk) => state.known.rejectOthers(chunk));
+    state.apply(state.applied + 1, chunks);
+  }
   return new Map(
     names
       .filter((name) => runIn(state.reader(name)) > 0)

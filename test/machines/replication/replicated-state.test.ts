@@ -146,7 +146,7 @@ describe('ReplicatedState', () => {
       expect(opened!.kind).to.equal('opened');
     });
 
-    it('rejects an operation for an unknown application, with the same result on retry', () => {
+    it('rejects an operation that the leader has rejected, with the same result on retry', () => {
       const state = withSession();
       const chunk = encodeChunk({
         kind: 'operations',
@@ -164,7 +164,8 @@ describe('ReplicatedState', () => {
         first: 1,
         results: [{ refused: 'SYNOD_UNKNOWN_APPLICATION' }, 1],
       };
-      expect(applyNext(state, chunk)).to.deep.equal([outcome]);
+      expect(applyNext(state, state.known.rejectOthers(chunk))).to.deep.equal([outcome]);
+      // The retry may reach a leader that has the application.
       expect(applyNext(state, chunk)).to.deep.equal([outcome]);
       expect(state.version('none')).to.equal(0);
     });

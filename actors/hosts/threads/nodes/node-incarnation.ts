@@ -43,8 +43,6 @@ export class NodeIncarnation {
   readonly name: string;
   /** The data status that the incarnation started with. */
   readonly memory: Memory;
-  /** The `applications` of the program, once it has loaded. */
-  applications: readonly string[] | undefined;
   /** Resolves when the program has loaded, or rejects if the node stops first. */
   readonly loaded: Promise<void>;
   /** Resolves when the actors have run their first turn, or rejects if the node stops first. */
@@ -292,7 +290,6 @@ export class NodeIncarnation {
         return;
       case 'loaded':
         this.#graceMs = message.graceMs;
-        this.applications = message.applications;
         this.#hasLoaded = true;
         this.#stopLimit();
         this.#loaded.resolve();

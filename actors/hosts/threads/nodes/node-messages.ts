@@ -48,7 +48,6 @@ export interface NodeThreadTask {
   readonly flushesItself: boolean | undefined;
   readonly journalBytesMax: number | undefined;
   readonly memory: Memory;
-  readonly lastApplications: readonly string[] | undefined;
   readonly workerLimits: WorkerLimits;
   /** The name of this process's clients. */
   readonly clients: string;
@@ -97,11 +96,7 @@ export type NodeMessage =
   /** The number of workers that the node is waiting for. */
   | { readonly type: 'startingWorkers'; readonly count: number }
   /** `graceMs` is how long the host waits for a drain, or undefined if the program does not drain. */
-  | {
-      readonly type: 'loaded';
-      readonly graceMs: number | undefined;
-      readonly applications: readonly string[] | undefined;
-    }
+  | { readonly type: 'loaded'; readonly graceMs: number | undefined }
   /** Asks whether a debugger has paused the thread of a worker that seems to hang. */
   | { readonly type: 'probeDebugger'; readonly threadId: number }
   /** The node blocks until the host has raised the format of the data folder, and has set and notified `flag`. */

@@ -178,7 +178,6 @@ export class ThreadWorld implements World {
       alarm,
       startWorker,
       processId: PROCESS_ID,
-      lastApplications: this.#task.lastApplications,
       raiseFormat: disks && ((format) => this.#raiseFormat(format)),
     });
     this.#program = loaded;
@@ -186,11 +185,7 @@ export class ThreadWorld implements World {
     // Node.js reports an unhandled rejection after the microtasks. One that the module left must still fail the start.
     await nextTurn();
     warnOfUnhandledRejections((warning) => this.warn(warning));
-    this.sendToHost({
-      type: 'loaded',
-      graceMs: loaded.drain?.timeoutMs ?? loaded.drain?.graceMs,
-      applications: loaded.applications,
-    });
+    this.sendToHost({ type: 'loaded', graceMs: loaded.drain?.timeoutMs ?? loaded.drain?.graceMs });
   }
 
   /** Resolves when the peers have admitted the node. A permanent rejection fails the node. */

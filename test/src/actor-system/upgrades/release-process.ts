@@ -1,6 +1,15 @@
 // Runs a system of the release that `synod` resolves to, and executes the commands of its parent process.
 import { extname } from 'node:path';
-import { type ActorSystem, connectActorSystem, createActorSystem, restoreBackup } from 'synod';
+import {
+  type ActorSystem,
+  chatroom,
+  connectActorSystem,
+  createActorSystem,
+  createCluster,
+  kv,
+  openKeyValueStore,
+  restoreBackup,
+} from 'synod';
 
 const machines = new URL(`./rollback-machines${extname(import.meta.url)}`, import.meta.url);
 const PATIENT = { timeoutMs: 120_000 };
@@ -46,6 +55,22 @@ const commands = {
     system.get(machine, id)[method](PATIENT),
   backUp: (file: string) => system.backUp(file, PATIENT),
   restore: (options: object) => restoreBackup(options as never),
+  /** Puts a value into a cluster, and closes it while the operation is only in the log. */
+  async putUnsaved(protocol: 'raft' | 'paxos', dataDir: string, hasKv: boolean) {
+    const application = hasKv ? [chatroom, kv] : [chatroom];
+    const cluster = await createCluster({
+      protocol,
+      nodes: 1,
+      dataDir,
+      application,
+      settings: { writeBehindMs: 1e9 },
+    });
+    try {
+      await openKeyValueStore(await cluster.client()).put('colour', 'blue');
+    } finally {
+      await cluster.close();
+    }
+  },
 };
 
 export type Commands = typeof commands;

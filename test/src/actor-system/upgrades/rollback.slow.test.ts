@@ -1,6 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'chai';
+import { type Application, chatroom, createCluster, kv, openKeyValueStore } from 'synod';
 import { freeAddress } from '../../../../actors/hosts/processes/free-address.ts';
 import { type CodedError, codeOf } from '../../../errors.ts';
 import { isLong } from '../../../long.ts';
@@ -15,6 +16,7 @@ import {
   useProcesses,
   useRelease,
 } from './releases.ts';
+import { removedKv } from './removed-kv.ts';
 import { ALL_WORK } from './unfinished-work.ts';
 
 const END = { type: 'end' };
@@ -275,4 +277,33 @@ describe(`this release beside ${PREVIOUS}`, () => {
     }
     expect(old.warnings).to.not.include('SYNOD_ACTOR_UNREADABLE');
   });
+
+  for (const protocol of ['raft', 'paxos'] as const) {
+    const openCluster = (dataDir: string, ...others: Application<never>[]) =>
+      createCluster({ protocol, nodes: 1, dataDir, application: [chatroom, ...others] });
+
+    it(`does not lose a write of the previous release in a start without its application: ${protocol}`, async () => {
+      const dataDir = newPath();
+      await spawn(previous()).call('putUnsaved', protocol, dataDir, true);
+      expect(await codeOf(openCluster(dataDir))).to.equal('SYNOD_UNKNOWN_APPLICATION');
+      await using cluster = await openCluster(dataDir, kv);
+      expect(await openKeyValueStore(await cluster.client()).get('colour')).to.equal('blue');
+    });
+
+    it(`gets past an operation that the previous release has rejected, with a placeholder: ${protocol}`, async () => {
+      const dataDir = newPath();
+      const rejected = spawn(previous()).call('putUnsaved', protocol, dataDir, false);
+      expect(await codeOf(rejected)).to.equal('SYNOD_UNKNOWN_APPLICATION');
+      {
+        await using cluster = await openCluster(dataDir, removedKv);
+        await cluster.settled();
+        await until(async () =>
+          (await cluster.status()).nodes.every(({ applied, durable }) => applied === durable),
+        );
+      }
+      await (await openCluster(dataDir)).close();
+      await using cluster = await openCluster(dataDir, kv);
+      expect(await openKeyValueStore(await cluster.client()).get('colour')).to.equal(undefined);
+    });
+  }
 });

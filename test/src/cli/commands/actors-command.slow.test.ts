@@ -3,11 +3,12 @@ import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
-import { createActorSystem } from 'synod';
+import { createActorSystem, createCluster, kv, openActors, openKeyValueStore } from 'synod';
 import { openStoredActors } from '../../../../src/actor-system/stored/stored-actors.ts';
 import { moduleBeside, ROOT } from '../../../files.ts';
 import { unpackFolder } from '../../../packed-folder.ts';
 import { PATIENT } from '../../../timeouts.ts';
+import { counters } from '../../actor-system/counters.ts';
 import { Workplace } from '../synod-process.ts';
 
 type Previous = typeof import('../../actor-system/upgrades/previous-machines.ts');
@@ -178,4 +179,18 @@ describe('the stored actors of a replicated folder', () => {
       await using stored = await openStoredActors(dataDir);
       expect(stored.shards.flatMap((shard) => [...shard.keys()])).to.deep.equal([['coat', 'a']]);
     });
+
+  it('are found among the unsaved operations of other applications', async () => {
+    using workplace = new Workplace();
+    const dataDir = join(workplace.path, 'data');
+    {
+      const options = { application: [kv, counters], dataDir, settings: { writeBehindMs: 1e9 } };
+      await using cluster = await createCluster({ protocol: 'raft', nodes: 1, ...options });
+      const client = await cluster.client();
+      await openKeyValueStore(client).put('colour', 'blue');
+      await openActors(client, counters).start({ id: 'a', input: { from: 5 } });
+    }
+    await using stored = await openStoredActors(dataDir, { applications: [counters.name] });
+    expect(stored.shards.flatMap((shard) => [...shard.keys()].map(([, id]) => id))).to.deep.equal(['a']);
+  });
 });

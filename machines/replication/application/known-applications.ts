@@ -1,0 +1,85 @@
+import { pack } from '../../../actors/encoding/codec.ts';
+import { BadChunkError, MissingApplicationError } from '../errors.ts';
+import type { Batch } from '../sessions/batch.ts';
+import {
+  decodeChunk,
+  encodeChunk,
+  isOnlyFor,
+  type NamedOperation,
+  type OperationsChunk,
+} from '../sessions/command.ts';
+import { APPLICATION_NAME } from './applications.ts';
+
+/*
+ * Nodes may be started with different applications, but an operation must have the same outcome on all of them. So only
+ * the leader rejects an operation for an unknown application, before the operation enters the log. A node that lacks
+ * the application of an operation in the log cannot apply the log, and stops.
+ */
+
+/**
+ * Takes the place of a rejected operation, whose number in its session must still be used up. No application can have
+ * this name, so the replicas of every release reject it.
+ */
+const REJECTED: NamedOperation = ['', null];
+
+/** The names of the applications that a node has. Finds the operations for other applications in encoded chunks. */
+export class KnownApplications {
+  readonly #names: readonly string[];
+  readonly #packedNames: readonly Uint8Array[];
+
+  constructor(names: readonly string[]) {
+    this.#names = names;
+    this.#packedNames = names.map((name) => pack(name));
+  }
+
+  /** Returns the chunk with each operation for another application replaced by one that all replicas reject. */
+  rejectOthers(bytes: Uint8Array): Uint8Array {
+    const chunk = this.#decodeIfNeeded(bytes);
+    if (chunk === undefined || !chunk.operations.some(([name]) => this.#isMissing(name))) return bytes;
+    const operations = chunk.operations.map((named) => (this.#isMissing(named[0]) ? REJECTED : named));
+    return encodeChunk({ ...chunk, operations });
+  }
+
+  /**
+   * Checks the log of a starting node. Returns the last slot that has an operation for another application, or 0 if
+   * there is none. The node must not pass on the log up to that slot, because its peers are likely to lack the
+   * application too. They can install a snapshot, which holds the data of all applications.
+   *
+   * @param stored The last slot whose effects are in the node's store.
+   * @throws MissingApplicationError if the node would have to apply such an operation.
+   */
+  checkLog(log: Iterable<{ readonly slot: number; readonly batch: Batch }>, stored: number): number {
+    let last = 0;
+    for (const { slot, batch } of log) {
+      const missing = this.#firstMissingIn(batch);
+      if (missing === undefined) continue;
+      if (slot > stored) throw new MissingApplicationError(missing);
+      last = Math.max(last, slot);
+    }
+    return last;
+  }
+
+  #firstMissingIn(batch: Batch): string | undefined {
+    for (const bytes of batch) {
+      const missing = this.#decodeIfNeeded(bytes)?.operations.find(([name]) => this.#isMissing(name));
+      if (missing !== undefined) return missing[0];
+    }
+    return undefined;
+  }
+
+  #isMissing(name: string): boolean {
+    return !this.#names.includes(name) && APPLICATION_NAME.test(name);
+  }
+
+  /** Decodes a chunk, unless it cannot have an operation for another application. */
+  #decodeIfNeeded(bytes: Uint8Array): OperationsChunk | undefined {
+    if (this.#packedNames.some((name) => isOnlyFor(bytes, name))) return undefined;
+    try {
+      const chunk = decodeChunk(bytes);
+      return chunk.kind === 'operations' ? chunk : undefined;
+    } catch (error) {
+      if (error instanceof BadChunkError) return undefined;
+      throw error;
+    }
+  }
+}

@@ -1,0 +1,131 @@
+import { expect } from 'chai';
+import { openKeyValueStore } from 'synod';
+import { seededRandom } from '../../../../actors/core/world.ts';
+import { codeOf, errorCode, rejectionIfAny, rejectionOf } from '../../../errors.ts';
+import { hasTypicalSeeds, seeds } from '../../../seeds.ts';
+import { counter } from '../counter.ts';
+import { Deployments } from './deployments.ts';
+
+const UNKNOWN = 'SYNOD_UNKNOWN_APPLICATION';
+const STEPS = 25;
+const ALL = [0, 1, 2];
+/** Long enough for an idle node to write its store. */
+const SAVE_MS = 1000;
+
+for (const protocol of ['raft', 'paxos'] as const)
+  describe(`nodes with different applications: ${protocol}`, () => {
+    async function started(seed = 1): Promise<Deployments> {
+      const deployments = new Deployments(protocol, seed);
+      await deployments.drive(deployments.cluster.start());
+      return deployments;
+    }
+
+    async function add({ cluster, drive }: Deployments, name: string): Promise<unknown> {
+      const client = await drive(cluster.client());
+      return drive(client.execute(counter, [name, 1]));
+    }
+
+    it('does not start a node without an application whose operations it has not saved', async () => {
+      await using deployments = await started();
+      await add(deployments, 'a');
+      const error = await rejectionOf(deployments.deploy(ALL, false));
+      expect(error).to.include({ code: UNKNOWN });
+      expect(error.message).to.include('the application "counter"');
+      await deployments.deploy(ALL, true);
+      expect(await deployments.counters()).to.deep.equal([{ a: 1 }, { a: 1 }, { a: 1 }]);
+    });
+
+    it('stops a node that receives an operation of an application that only the other nodes have', async () => {
+      await using deployments = await started();
+      await deployments.deploy([2], false);
+      expect(await add(deployments, 'a')).to.equal(1);
+      await deployments.wait(SAVE_MS);
+      expect(deployments.cluster.isUp(2)).to.equal(false);
+      expect(deployments.stops.map(errorCode)).to.deep.equal([UNKNOWN]);
+      await deployments.deploy([2], true);
+      expect(await deployments.counters()).to.deep.equal([{ a: 1 }, { a: 1 }, { a: 1 }]);
+    });
+
+    it('restarts after rejecting an operation, and does not apply it once the application is added', async () => {
+      await using deployments = await started();
+      await deployments.deploy(ALL, false);
+      expect(await codeOf(add(deployments, 'a'))).to.equal(UNKNOWN);
+      await deployments.deploy(ALL, false);
+      await deployments.deploy(ALL, true);
+      expect(await deployments.counters()).to.deep.equal([{}, {}, {}]);
+    });
+
+    for (const absence of ['was down', 'has lost its data'] as const)
+      it(`passes the data of a removed application to a node that ${absence}`, async () => {
+        for (const seed of seeds(5, 50)) {
+          await using deployments = await started(seed);
+          if (absence === 'was down') await deployments.crash([2]);
+          await add(deployments, 'a');
+          await deployments.wait(SAVE_MS);
+          await deployments.crash(ALL);
+          if (absence === 'has lost its data') deployments.world.forget('2');
+          await deployments.deploy(
+            ALL.map((node) => (node + seed) % 3),
+            false,
+          );
+          const client = await deployments.drive(deployments.cluster.client());
+          await deployments.drive(openKeyValueStore(client).put('key', 'value'));
+          await deployments.wait(SAVE_MS);
+          expect(deployments.stops).to.deep.equal([]);
+          await deployments.deploy(ALL, true);
+          expect(await deployments.counters()).to.deep.equal([{ a: 1 }, { a: 1 }, { a: 1 }]);
+        }
+      });
+
+    it('gives each operation one outcome on all nodes, whatever applications they are started with', async () => {
+      const seen = new Set<string>();
+      for (const seed of seeds(20, 500)) {
+        const random = seededRandom(seed);
+        await using deployments = new Deployments(protocol, seed, { lossProbability: 0.02 });
+        const { cluster, drive } = deployments;
+        await drive(cluster.start());
+        const client = await drive(cluster.client({ timeoutMs: 2000 }));
+        const errors = new Map<string, ReturnType<typeof rejectionIfAny>>();
+        for (let step = 0; step < STEPS; step++) {
+          // Both operations travel in one chunk.
+          void rejectionIfAny(openKeyValueStore(client).put('step', `${step}`));
+          errors.set(`${step}`, rejectionIfAny(client.execute(counter, [`${step}`, 1])));
+          await deployments.wait(random.next() < 0.3 ? 300 : random.integer(0, 20));
+          const nodes = random.next() < 0.3 ? ALL : [random.integer(0, 2)];
+          const refusal = await rejectionIfAny(deployments.deploy(nodes, random.next() < 0.6));
+          if (refusal === undefined) continue;
+          expect(refusal).to.include({ code: UNKNOWN });
+          seen.add('failed start');
+        }
+        await deployments.deploy(ALL, true);
+        await drive(Promise.all(errors.values()));
+        for (const error of deployments.stops.splice(0)) {
+          expect(errorCode(error)).to.equal(UNKNOWN);
+          seen.add('stopped node');
+        }
+
+        // Whatever has happened, the manual's steps remove the application.
+        const store = openKeyValueStore(await drive(cluster.client()));
+        // A Paxos acceptor keeps an undecided operation until a later write takes its slot.
+        if (protocol === 'paxos')
+          for (let step = 0; step < STEPS; step++) await drive(store.put('step', 'later'));
+        await deployments.untilSaved();
+        await deployments.deploy(ALL, false);
+        await drive(store.put('step', 'last'));
+        await deployments.deploy(ALL, true);
+        expect(deployments.stops).to.deep.equal([]);
+
+        const [counters, ...others] = await deployments.counters();
+        expect(others).to.deep.equal([counters, counters]);
+        for (const [name, settled] of errors) {
+          const error = await settled;
+          const allowed = error === undefined ? [1] : error.code === UNKNOWN ? [undefined] : [undefined, 1];
+          expect(counters![name], `the operation ${name}, with the error ${error}`).to.be.oneOf(allowed);
+          seen.add(error?.code ?? 'applied');
+        }
+        expect((await drive(cluster.status())).differences).to.deep.equal([]);
+      }
+      if (hasTypicalSeeds)
+        expect([...seen]).to.include.members(['applied', UNKNOWN, 'failed start', 'stopped node']);
+    });
+  });

@@ -1,0 +1,11 @@
+import { type Application, kv } from 'synod';
+
+/** The manual's placeholder, which rejects the operations that remain in a log. */
+export const removedKv: Application = {
+  name: kv.name,
+  module: import.meta.url,
+  apply() {
+    throw new Error('removed');
+  },
+  query: () => undefined,
+};
