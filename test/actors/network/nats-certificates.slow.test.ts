@@ -122,6 +122,16 @@ describe('connections to NATS servers', function () {
     await until(() => working.isConnected);
   });
 
+  it('trust only the default authorities if the folder has no ca.pem', async () => {
+    const { cert, key } = credentialsOf('client');
+    const client = clientOf({
+      servers: await serverWith('node'),
+      tls: writeCredentials(folder, { cert, key }),
+    });
+    await until(() => client.warnings.some(({ code }) => code === 'SYNOD_CERTIFICATE_UNKNOWN_AUTHORITY'));
+    expect(client.isConnected).to.equal(false);
+  });
+
   it('use a renewed certificate', async () => {
     const tls = writeCredentials(folder, credentialsOf('expired'));
     const client = clientOf({ servers: await serverWith('node'), tls });
