@@ -36,7 +36,7 @@ export class ReplicaDigests {
   readonly #applications: readonly Application[];
   readonly #digests = new Map<string, ChangeDigest>();
   readonly #differences: Difference[] = [];
-  /** The stored totals of applications that this replica does not have. */
+  /** The stored totals of the applications that have no digest on this replica. */
   #otherTotals: DigestTotals['totals'] = [];
   /** The baseline difference to each replica whose totals start at a slot other than {@link #since}. */
   readonly #offsets = new Map<string, number>();
@@ -56,15 +56,19 @@ export class ReplicaDigests {
     this.#loaded = applied;
     this.#applied = applied;
     this.#offsets.clear();
-    const stored = new Map(totals);
-    for (const { name } of this.#applications)
-      this.#digests.set(name, new ChangeDigest(applied, stored.get(name) ?? 0));
-    this.#otherTotals = totals.filter(([name]) => !this.#digests.has(name));
+    this.#digests.clear();
+    this.#otherTotals = totals;
+    for (const { name } of this.#applications) this.of(name);
   }
 
-  /** Returns the digest that records an application's writes and results. */
+  /** Returns the digest that records an application's writes and results. The first call continues the stored total. */
   of(application: string): ChangeDigest {
-    return this.#digests.get(application)!;
+    const known = this.#digests.get(application);
+    if (known !== undefined) return known;
+    const digest = new ChangeDigest(this.#applied, new Map(this.#otherTotals).get(application) ?? 0);
+    this.#digests.set(application, digest);
+    this.#otherTotals = this.#otherTotals.filter(([name]) => name !== application);
+    return digest;
   }
 
   endSlot(index: number): void {
@@ -100,15 +104,14 @@ export class ReplicaDigests {
   compare(node: string, other: string, { index, digests }: ChangeReport): ReplicasDifferError[] {
     if (digests === undefined || !this.#isKept(index)) return [];
     return digests.totals.flatMap(([application, otherVersion, total]) => {
-      const digest = this.#digests.get(application);
-      if (digest === undefined) return [];
-      const offset = (digest.totalAt(index) - total) >>> 0;
+      const own = this.#applications.find(({ name }) => name === application);
+      if (own === undefined) return [];
+      const offset = (this.of(application).totalAt(index) - total) >>> 0;
       if (offset === this.#expectedOffset(other, application, digests.since, offset)) return [];
       if (this.#differences.some((known) => known.application === application && known.nodes[1] === other))
         return [];
       this.#differences.push({ application, nodes: [node, other], index });
-      const version = this.#applications.find(({ name }) => name === application)?.version;
-      return [new ReplicasDifferError(application, [node, version], [other, otherVersion], index)];
+      return [new ReplicasDifferError(application, [node, own.version], [other, otherVersion], index)];
     });
   }
 

@@ -73,7 +73,11 @@ export function refusalIn(
   message?: string,
 ): RefusedError | undefined {
   if (!isRefusal(output)) return undefined;
-  return refusedError(output.refused, message ?? `${application} rejected ${kind}: ${output.refused}`);
+  const fallback =
+    output.refused === 'SYNOD_UNKNOWN_APPLICATION'
+      ? `unknown application "${application}"; the cluster's leader does not have it. Pass it to every node of the cluster`
+      : `${application} rejected ${kind}: ${output.refused}`;
+  return refusedError(output.refused, message ?? fallback);
 }
 
 /**

@@ -5,8 +5,9 @@ import { packedBytesOver, RESULT_BYTES_MAX } from '../../shared/limits.ts';
 import { FailedOperation, failureOf, type Refusal, tooLargeResult } from '../../shared/refusal.ts';
 import type { ChangeDigest } from '../change-digest.ts';
 import { MissingApplicationError, UnknownApplicationError } from '../errors.ts';
+import { applyToJournal, isMarked } from '../primary/journal-operations.ts';
 import { ReplicaDigests } from '../replica-digests.ts';
-import type { ScannedChunk } from '../sessions/command.ts';
+import type { NamedOperation, ScannedChunk } from '../sessions/command.ts';
 import type { StateHeader } from '../state-records.ts';
 import type { Application, ReadableState } from './application.ts';
 import { ApplicationStore } from './application-store.ts';
@@ -14,6 +15,17 @@ import { DirectAccess } from './direct-access.ts';
 
 /** A valid application name: 1 to 64 letters, digits, dots, hyphens and underscores. */
 export const APPLICATION_NAME = /^[\w.-]{1,64}$/;
+
+const UNKNOWN = 'SYNOD_UNKNOWN_APPLICATION';
+
+/**
+ * Returns whether a replica needs the application's own code to apply an operation. It does not for an operation that
+ * the leader has rejected, which has an invalid name. Nor does it for a write to the journal of a program: a program
+ * writes whenever the leader changes, so its application could otherwise never be added or removed one node at a time.
+ */
+export function needsApplication([name, operation]: NamedOperation): boolean {
+  return APPLICATION_NAME.test(name) && !isMarked(operation);
+}
 
 /** An application with its data. */
 interface LoadedApplication {
@@ -29,9 +41,11 @@ interface LoadedApplication {
 export class Applications {
   readonly #journal: JournalView;
   readonly #applications: readonly Application[];
+  /** The applications of this replica, and those of other replicas whose journals it has written to. */
   readonly #running = new Map<string, LoadedApplication>();
+  #generation = 0;
   readonly digests: ReplicaDigests;
-  /** The stored versions of applications that this replica does not have. */
+  /** The stored versions of the applications that are not running. */
   #otherVersions: StateHeader['versions'] = [];
   /** The stores whose records are being encoded for the current transaction. */
   #taking: ApplicationStore[] = [];
@@ -71,16 +85,10 @@ export class Applications {
   /** Switches to the generation of records that the header refers to. */
   load({ generation, versions, applied, digests }: StateHeader): void {
     this.digests.start(applied, digests);
-    const known = new Map(versions);
-    for (const application of this.#applications) {
-      const { name } = application;
-      const store = new ApplicationStore(this.#journal, generation, name);
-      const version = known.get(name) ?? 0;
-      const digest = this.digests.of(name);
-      const direct = DirectAccess.of(application, store.records, digest);
-      this.#running.set(name, { application, store, digest, direct, version });
-    }
-    this.#otherVersions = versions.filter(([name]) => !this.#running.has(name));
+    this.#generation = generation;
+    this.#otherVersions = versions;
+    this.#running.clear();
+    for (const application of this.#applications) this.#open(application);
     this.#taking = [];
   }
 
@@ -105,15 +113,15 @@ export class Applications {
    * Applies an operation and returns its result. An operation that throws has no effect, and returns a
    * failure on every replica. It must not crash the replica: the operation is in every log, so it would crash
    * all replicas again after each restart.
-   * @throws MissingApplicationError if this replica lacks the application. Other replicas may have applied the
-   * operation, so skipping it would lose a write. An operation that the leader has rejected has an invalid name.
+   * @throws MissingApplicationError if the operation needs an application that this replica lacks. Other replicas may
+   * have applied the operation, so skipping it would lose a write.
    */
   apply(name: string, operation: unknown): unknown {
-    const running = this.#running.get(name);
-    if (running === undefined) {
-      if (APPLICATION_NAME.test(name)) throw new MissingApplicationError(name);
-      return { refused: 'SYNOD_UNKNOWN_APPLICATION' } satisfies Refusal;
+    if (!this.#has(name)) {
+      if (needsApplication([name, operation])) throw new MissingApplicationError(name);
+      if (!APPLICATION_NAME.test(name)) return { refused: UNKNOWN } satisfies Refusal;
     }
+    const running = this.#running.get(name) ?? this.#open(journalKeeperFor(name));
     const { application, store, digest } = running;
     let result: unknown;
     try {
@@ -126,6 +134,8 @@ export class Applications {
     if (store.failure !== undefined) throw store.failure.error;
     const bytes = packedBytesOver(RESULT_BYTES_MAX, result);
     if (bytes !== undefined) result = tooLargeResult(bytes);
+    // A placeholder for an application must agree with the replicas that rejected the operation without one.
+    if (result instanceof FailedOperation && result.code === UNKNOWN) return result;
     // Digest only the code of a failure. Its message may contain a path or depend on the Node.js version.
     digest.noteResult(result instanceof FailedOperation ? { refused: result.code } : result);
     return result;
@@ -176,9 +186,30 @@ export class Applications {
     for (const { store } of this.#running.values()) store.records.persisted(transaction);
   }
 
-  #require(application: string): LoadedApplication {
-    const running = this.#running.get(application);
-    if (running === undefined) throw new UnknownApplicationError(application, [...this.#running.keys()]);
+  #has(application: string): boolean {
+    return this.#applications.some(({ name }) => name === application);
+  }
+
+  #open(application: Application): LoadedApplication {
+    const { name } = application;
+    const store = new ApplicationStore(this.#journal, this.#generation, name);
+    const version = new Map(this.#otherVersions).get(name) ?? 0;
+    const digest = this.digests.of(name);
+    const direct = DirectAccess.of(application, store.records, digest);
+    const running = { application, store, digest, direct, version };
+    this.#running.set(name, running);
+    this.#otherVersions = this.#otherVersions.filter(([other]) => other !== name);
     return running;
   }
+
+  #require(application: string): LoadedApplication {
+    if (this.#has(application)) return this.#running.get(application)!;
+    const names = this.#applications.map(({ name }) => name);
+    throw new UnknownApplicationError(application, names);
+  }
+}
+
+/** Returns an application that keeps the journal of a program, but can neither run the program nor answer queries. */
+export function journalKeeperFor(name: string): Application {
+  return { name, module: import.meta.url, apply: applyToJournal, query: () => undefined } as Application;
 }

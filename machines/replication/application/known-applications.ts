@@ -8,7 +8,7 @@ import {
   type NamedOperation,
   type OperationsChunk,
 } from '../sessions/command.ts';
-import { APPLICATION_NAME } from './applications.ts';
+import { needsApplication } from './applications.ts';
 
 /*
  * Nodes may be started with different applications, but an operation must have the same outcome on all of them. So only
@@ -32,11 +32,15 @@ export class KnownApplications {
     this.#packedNames = names.map((name) => pack(name));
   }
 
+  has(application: string): boolean {
+    return this.#names.includes(application);
+  }
+
   /** Returns the chunk with each operation for another application replaced by one that all replicas reject. */
   rejectOthers(bytes: Uint8Array): Uint8Array {
     const chunk = this.#decodeIfNeeded(bytes);
-    if (chunk === undefined || !chunk.operations.some(([name]) => this.#isMissing(name))) return bytes;
-    const operations = chunk.operations.map((named) => (this.#isMissing(named[0]) ? REJECTED : named));
+    if (chunk === undefined || !chunk.operations.some((named) => this.#isMissing(named))) return bytes;
+    const operations = chunk.operations.map((named) => (this.#isMissing(named) ? REJECTED : named));
     return encodeChunk({ ...chunk, operations });
   }
 
@@ -61,14 +65,14 @@ export class KnownApplications {
 
   #firstMissingIn(batch: Batch): string | undefined {
     for (const bytes of batch) {
-      const missing = this.#decodeIfNeeded(bytes)?.operations.find(([name]) => this.#isMissing(name));
+      const missing = this.#decodeIfNeeded(bytes)?.operations.find((named) => this.#isMissing(named));
       if (missing !== undefined) return missing[0];
     }
     return undefined;
   }
 
-  #isMissing(name: string): boolean {
-    return !this.#names.includes(name) && APPLICATION_NAME.test(name);
+  #isMissing(named: NamedOperation): boolean {
+    return !this.has(named[0]) && needsApplication(named);
   }
 
   /** Decodes a chunk, unless it cannot have an operation for another application. */

@@ -19,6 +19,7 @@ import {
   formatOf,
   formatOperation,
   type JournalOperation,
+  marked,
   operationsOf,
   ReplicatedJournal,
   runIn,
@@ -95,7 +96,7 @@ export class ProgramRun {
     this.#leased = leases && new LeasedWorkers(node, leases);
     const nonce = `${node}/${role}.${timeMs()}.${random.integer(0, 2 ** 31 - 1)}`;
     this.#proposals = new Proposals(addressOf(node, 'replica'), nonce);
-    this.#proposals.add([application, ['begin'] satisfies JournalOperation], (run) =>
+    this.#proposals.add([application, marked(['begin'])], (run) =>
       this.#afterFlush(() => {
         this.#run = run as number;
         this.#upgrade = new UpgradeCheck(options);
@@ -289,7 +290,7 @@ export class ProgramRun {
   #raiseFormat(format: number): void {
     const { application, state } = this.#options;
     if (format <= formatOf(state().get(FORMAT))) return;
-    this.#proposals.addBarrier([application, formatOperation(this.#run!, format)], (result) => {
+    this.#proposals.addBarrier([application, marked(formatOperation(this.#run!, format))], (result) => {
       if (result !== true) this.#isSuperseded = true;
     });
   }
@@ -297,7 +298,7 @@ export class ProgramRun {
   #commit(operations: readonly JournalOperation[], durable: () => void): void {
     const last = operations.length - 1;
     for (const [index, operation] of operations.entries())
-      this.#proposals.add([this.#options.application, operation], (result) => {
+      this.#proposals.add([this.#options.application, marked(operation)], (result) => {
         if (result !== true) this.#isSuperseded = true;
         else if (index === last)
           this.#afterFlush(() => {

@@ -83,7 +83,8 @@ function answerEach(id: number, questions: readonly Question[], state: Replicate
 /** Returns the response for a watcher, or undefined if the state is not new enough yet. */
 export function answerIfNewer(watcher: Watcher, state: ReplicatedState): Followed | undefined {
   const version = state.version(watcher.application);
-  if (version <= watcher.newerThan) return undefined;
+  // The version of an unknown application would never change, so its error is not held back.
+  if (version <= watcher.newerThan && state.known.has(watcher.application)) return undefined;
   const answer = answerTo(watcher.application, watcher.query, state);
   return { type: 'followed', id: watcher.id, answer, version };
 }

@@ -3,12 +3,8 @@ import { loadAcceptorRecords } from '../../../machines/paxos/acceptor/acceptor-r
 import { compareBallots, type Pvalue } from '../../../machines/paxos/ballot.ts';
 import { lastPosition } from '../../../machines/raft/log.ts';
 import { loadServerRecords } from '../../../machines/raft/records.ts';
-import type { Application } from '../../../machines/replication/application/application.ts';
-import {
-  applyToJournal,
-  ReplicatedRecords,
-  runIn,
-} from '../../../machines/replication/primary/journal-operations.ts';
+import { journalKeeperFor } from '../../../machines/replication/application/applications.ts';
+import { ReplicatedRecords, runIn } from '../../../machines/replication/primary/journal-operations.ts';
 import { ReplicatedState } from '../../../machines/replication/replicated-state.ts';
 import type { Batch } from '../../../machines/replication/sessions/batch.ts';
 import type { ProtocolName } from '../../cluster/protocols.ts';
@@ -39,10 +35,7 @@ export function replicatedJournals(
   nodes: readonly NodeRecords[],
   names: readonly string[],
 ): Map<string, ReplicatedJournal> {
-  const applications = names.map(
-    (name) =>
-      ({ name, module: import.meta.url, apply: applyToJournal, query: () => undefined }) as Application,
-  );
+  const applications = names.map(journalKeeperFor);
   // A replicated state only reads its store. It returns its writes to the caller.
   const replicas = nodes.map(({ journal, store }) => ({
     journal,

@@ -90,7 +90,7 @@ export async function openStoredActors(
               ...new Set([ACTORS, ...(options.applications ?? [])]),
             ]),
           ];
-    if (journals.length === 0) throw notAnActorFolder(folder);
+    if (journals.length === 0) throw notAnActorFolder(folder, options.applications);
     return {
       shards: journals.map(([application, journal]) => new StoredShard(application, journal)),
       reader(wanted = ACTORS, onMissingTime = () => {}, warn = () => {}) {
@@ -121,10 +121,13 @@ function clusterFileOf(folder: string): ClusterFile | undefined {
   return pathExists(folder) && statSync(folder).isDirectory() ? readClusterFile(folder) : undefined;
 }
 
-function notAnActorFolder(folder: string): BadOptionError {
+function notAnActorFolder(folder: string, applications: readonly string[] = []): BadOptionError {
+  const names = applications.filter((name) => name !== ACTORS).map((name) => `"${name}"`);
   return new BadOptionError(
     'data',
     folder,
-    'the data folder of an actor system, or of a cluster that has run the given fromMachine applications',
+    names.length === 0
+      ? 'the data folder of an actor system, or of a cluster that has run the given fromMachine applications'
+      : `the data folder of a cluster that has run a fromMachine application named ${names.join(' or ')}`,
   );
 }

@@ -1,8 +1,9 @@
 import { expect } from 'chai';
-import { openKeyValueStore } from 'synod';
+import { openActors, openKeyValueStore } from 'synod';
 import { seededRandom } from '../../../../actors/core/world.ts';
 import { codeOf, errorCode, rejectionIfAny, rejectionOf } from '../../../errors.ts';
 import { hasTypicalSeeds, seeds } from '../../../seeds.ts';
+import { counters } from '../../../src/actor-system/counters.ts';
 import { counter } from '../counter.ts';
 import { Deployments } from './deployments.ts';
 
@@ -53,6 +54,45 @@ for (const protocol of ['raft', 'paxos'] as const)
       await deployments.deploy(ALL, false);
       await deployments.deploy(ALL, true);
       expect(await deployments.counters()).to.deep.equal([{}, {}, {}]);
+    });
+
+    it('names an unknown application in the error of every call', async () => {
+      await using deployments = await started();
+      const { cluster, drive } = deployments;
+      await deployments.deploy(ALL, false);
+      const client = await drive(cluster.client());
+      const calls = [
+        client.execute(counter, ['a', 1]),
+        client.query(counter, ''),
+        client.follow(counter, '', 0, 1),
+      ];
+      for (const error of await drive(Promise.all(calls.map((call) => rejectionOf(call))))) {
+        expect(error).to.include({ code: UNKNOWN });
+        expect(error.message).to.include('unknown application "counter"');
+      }
+    });
+
+    it('keeps all nodes running and the actors intact, whichever nodes have a fromMachine application', async () => {
+      for (const seed of seeds(8, 200)) {
+        const random = seededRandom(seed);
+        await using deployments = new Deployments(protocol, seed, { lossProbability: 0.02 }, true);
+        const { cluster, drive } = deployments;
+        await drive(cluster.start());
+        const actors = openActors(await drive(cluster.client()), counters);
+        const actor = await drive(actors.start({ id: 'a', input: { from: 0 } }));
+        const sends: Promise<unknown>[] = [];
+        for (let step = 0; step < STEPS; step++) {
+          sends.push(actor.send({ type: 'add' }, { timeoutMs: 60_000 }));
+          await deployments.wait(random.next() < 0.3 ? 300 : random.integer(0, 20));
+          await deployments.deploy(random.next() < 0.2 ? ALL : [random.integer(0, 2)], random.next() < 0.5);
+        }
+        await deployments.deploy(ALL, true);
+        await drive(Promise.all(sends));
+        await deployments.wait(SAVE_MS);
+        expect((await drive(actor.getSnapshot())).context.count).to.equal(STEPS);
+        expect(deployments.stops).to.deep.equal([]);
+        expect((await drive(cluster.status())).differences).to.deep.equal([]);
+      }
     });
 
     for (const absence of ['was down', 'has lost its data'] as const)
@@ -115,12 +155,12 @@ for (const protocol of ['raft', 'paxos'] as const)
         await deployments.deploy(ALL, true);
         expect(deployments.stops).to.deep.equal([]);
 
-        const [counters, ...others] = await deployments.counters();
-        expect(others).to.deep.equal([counters, counters]);
+        const [first, ...others] = await deployments.counters();
+        expect(others).to.deep.equal([first, first]);
         for (const [name, settled] of errors) {
           const error = await settled;
           const allowed = error === undefined ? [1] : error.code === UNKNOWN ? [undefined] : [undefined, 1];
-          expect(counters![name], `the operation ${name}, with the error ${error}`).to.be.oneOf(allowed);
+          expect(first![name], `the operation ${name}, with the error ${error}`).to.be.oneOf(allowed);
           seen.add(error?.code ?? 'applied');
         }
         expect((await drive(cluster.status())).differences).to.deep.equal([]);

@@ -7,25 +7,30 @@ import type { NetworkSettings } from '../../../../actors/hosts/simulated/setting
 import { Cluster } from '../../../../src/cluster/cluster.ts';
 import { PROTOCOLS, type ProtocolName } from '../../../../src/cluster/protocols.ts';
 import { type Drive, driverOf } from '../../../drive.ts';
+import { counters } from '../../../src/actor-system/counters.ts';
 import { counter } from '../counter.ts';
 
 interface Options {
   readonly protocol: ProtocolName;
   readonly withCounter: ReadonlySet<number>;
+  readonly isMachine: boolean;
 }
 
 const NODES = ['0', '1', '2'];
 
 export const program: LoadProgram = (world, options) => {
-  const { protocol, withCounter } = options as Options;
-  const chosen = withCounter.has(Number(world.node)) ? [kv, counter] : [kv];
+  const { protocol, withCounter, isMachine } = options as Options;
+  const chosen = withCounter.has(Number(world.node)) ? [kv, isMachine ? counters : counter] : [kv];
   const applications = chosen.map(({ name, module }) => ({ name, module }));
   // As with a long log, Paxos then keeps the decisions for a lagging node in its journal.
   const settings = { logCacheBytes: 0 };
   return loadProgram(PROTOCOLS[protocol].program({ nodes: NODES, applications, settings }), world);
 };
 
-/** A simulated cluster whose nodes all have `kv`, and can each be started with or without `counter`. */
+/**
+ * A simulated cluster whose nodes all have `kv`, and can each be started with or without a counter: the application
+ * `counter`, or with `isMachine` the actors of `counters`.
+ */
 export class Deployments implements AsyncDisposable {
   readonly world: SimulatedHost;
   readonly cluster: Cluster;
@@ -34,10 +39,15 @@ export class Deployments implements AsyncDisposable {
   readonly stops: unknown[] = [];
   readonly #withCounter = new Set([0, 1, 2]);
 
-  constructor(protocol: ProtocolName, seed: number, network: Partial<NetworkSettings> = {}) {
+  constructor(
+    protocol: ProtocolName,
+    seed: number,
+    network: Partial<NetworkSettings> = {},
+    isMachine = false,
+  ) {
     this.world = new SimulatedHost({
       nodes: NODES,
-      program: { module: import.meta.url, options: { protocol } },
+      program: { module: import.meta.url, options: { protocol, isMachine } },
       sharedOptions: { withCounter: this.#withCounter },
       seed,
       network,

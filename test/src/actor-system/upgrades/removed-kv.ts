@@ -5,7 +5,7 @@ export const removedKv: Application = {
   name: kv.name,
   module: import.meta.url,
   apply() {
-    throw new Error('removed');
+    throw Object.assign(new Error('there is no such application'), { code: 'SYNOD_UNKNOWN_APPLICATION' });
   },
   query: () => undefined,
 };
