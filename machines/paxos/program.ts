@@ -47,8 +47,8 @@ export const program: LoadProgram = async (world, options) => {
   const readBatch = batchReader(journal.settled ?? journal);
   const applications = await loadApplications(references);
   const state = new ReplicatedState(store, applications, world.raiseFormat);
-  const lastWithheld = state.known.checkLog(records.accepted, state.applied);
-  const recallable = records.accepted.filter(({ slot }) => slot > lastWithheld);
+  const unstored = records.accepted.filter(({ slot }) => slot > state.applied);
+  state.known.checkUnstored(unstored);
   const programs = await programsOf(
     applications,
     () => nodes,
@@ -89,7 +89,7 @@ export const program: LoadProgram = async (world, options) => {
           settings,
           state,
           readBatch,
-          recalled: recall(store, state.applied, recallable),
+          recalled: recall(store, state.applied, records.accepted),
           programs: Object.keys(programs.roles),
         } satisfies ReplicaInput,
       },

@@ -4,12 +4,11 @@ import { withDefaults } from '../../actors/support/options.ts';
 import { type ApplicationReference, loadApplications } from '../replication/application/load-applications.ts';
 import { PROGRAM_KEEP_ALIVES, programsOf } from '../replication/primary/replicated-program.ts';
 import { ReplicatedState } from '../replication/replicated-state.ts';
-import type { Batch } from '../replication/sessions/batch.ts';
 import { snapshotSender } from '../replication/snapshots/snapshot-sender.ts';
 import { defaultsFor, SMALL_LOG_BYTES } from '../shared/small-journal.ts';
 import { initialConfiguration, membersOf, nodeOfMember } from './configuration.ts';
-import { compact, configurationAt, configurationOf, lastIndex } from './log.ts';
-import { baseRecords, loadServerRecords, readEntry, type ServerRecords, toAnchor } from './records.ts';
+import { configurationOf, type Entry, lastIndex } from './log.ts';
+import { loadServerRecords, readEntry, toAnchor } from './records.ts';
 import { type ReplicaInput, replica } from './replica.ts';
 import { server } from './server.ts';
 import type { ServerInput } from './server-context.ts';
@@ -39,7 +38,9 @@ export const program: LoadProgram = async (world, options) => {
   );
   const applications = await loadApplications(references);
   const state = new ReplicatedState(store, applications, world.raiseFormat);
-  const records = withoutMissingApplications(loadServerRecords(journal, state, nodes), state);
+  const records = loadServerRecords(journal, state, nodes);
+  const unstored = records.log.entries.slice(Math.max(0, state.applied - records.log.base.index)) as Entry[];
+  state.known.checkUnstored(unstored);
   // An empty journal does not prove that the node is new: an earlier incarnation may have supported a
   // leader's lease (section 6.4.1).
   const isNew = memory === 'new';
@@ -106,22 +107,3 @@ export const program: LoadProgram = async (world, options) => {
     ...(programs.drain && { drain: programs.drain }),
   };
 };
-
-/**
- * Compacts a loaded log up to the last entry of an application that the node lacks.
- * @throws MissingApplicationError if the store lacks the effects of that entry.
- */
-function withoutMissingApplications(records: ServerRecords, state: ReplicatedState): ServerRecords {
-  const { log, repairs } = records;
-  const slots = log.entries.map(({ batch }, offset) => ({
-    slot: log.base.index + 1 + offset,
-    batch: batch as Batch,
-  }));
-  const index = state.known.checkLog(slots, state.applied);
-  if (index === 0) return records;
-  const dropped = compact(log, index);
-  return {
-    ...records,
-    repairs: [...repairs, ...baseRecords(log.base, configurationAt(log, index), dropped)],
-  };
-}

@@ -1,6 +1,7 @@
 import { addressOf, type Received } from '../../actors/core/address.ts';
 import { type Effect, send } from '../../actors/core/effects.ts';
 import { assertEvent, setup } from '../../actors/xstate/library.ts';
+import * as applications from '../replication/replica-applications.ts';
 import * as clients from '../replication/replica-clients.ts';
 import {
   newReplicaContext,
@@ -56,6 +57,7 @@ export const replica: Statechart<
   types: {} as { context: RaftReplicaContext; events: Arguments['event']; input: ReplicaInput },
   guards: { ...snapshots.guards, ...writing.guards },
   actions: {
+    ...applications.actions,
     ...clients.actions,
     ...snapshots.actions,
     ...writing.actions,
@@ -138,7 +140,7 @@ export const replica: Statechart<
             ageingMs: {
               target: 'waiting',
               reenter: true,
-              actions: ['admitHeld', 'expireForwarded', 'expireUnconfirmed'],
+              actions: ['admitHeld', 'expireForwarded', 'expireUnconfirmed', 'checkApplications'],
             },
           },
         },
@@ -177,6 +179,7 @@ function applyCommitted({ context, event }: Arguments): Effect[] {
   event.entries.forEach(({ term, batch, configuration }, offset) => {
     // Skip duplicates, which can arrive after `handOver`.
     if (event.first + offset !== context.state.applied + 1) return;
+    if (!applications.mayApplyNext(context, batch)) return;
     if (term !== context.anchor.term || configuration !== undefined) {
       context.anchor = anchorAfter(context.anchor, term, configuration);
     }

@@ -16,7 +16,7 @@ export class UnknownApplicationError extends SynodError {
   constructor(application: string, known: readonly string[]) {
     super(
       'SYNOD_UNKNOWN_APPLICATION',
-      `unknown application "${application}"; the cluster has ${known.join(', ') || 'none'}. ` +
+      `unknown application "${application}"; the node that responded has ${known.join(', ') || 'none'}. ` +
         'Pass it to every node of the cluster, or use one of these',
     );
   }
@@ -28,7 +28,19 @@ export class MissingApplicationError extends NodeSetupError {
     super(
       'SYNOD_UNKNOWN_APPLICATION',
       `the log has operations of the application "${application}", which this node does not have. Nothing is lost. ` +
-        'Start the node with that application (docs/protocols/applications.md#add-or-remove-an-application)',
+        'Start the node with that application (docs/protocols/applications.md#add-or-remove-an-application). ' +
+        'If the cluster never had it, see docs/upgrading.md#operations-that-040-has-rejected',
+    );
+  }
+}
+
+/** A running node has received operations of an application that it was started without. */
+export class AbsentApplicationError extends SynodError {
+  constructor(node: string, application: string) {
+    super(
+      'SYNOD_UNKNOWN_APPLICATION',
+      `node ${node} does not have the application "${application}", which has operations in the log. The node keeps ` +
+        'its data, but cannot serve it as the leader. If you use the application, restart the node with it',
     );
   }
 }

@@ -80,6 +80,10 @@ export interface ReplicaContext {
    * so far.
    */
   unwritten: { readonly applied: number; readonly checks: number } | undefined;
+  /** The last slot that the replica could not apply, and the application that it lacked for that slot. */
+  blocked: { readonly slot: number; readonly application: string } | undefined;
+  /** The applications that the node lacks, and that the replica has warned about. */
+  readonly reportedAbsent: string[];
 }
 
 export function newReplicaContext(
@@ -103,6 +107,8 @@ export function newReplicaContext(
     snapshotFrom: undefined,
     piecesInFlight: 0,
     unwritten: undefined,
+    blocked: undefined,
+    reportedAbsent: [],
   };
 }
 

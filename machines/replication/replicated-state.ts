@@ -155,6 +155,11 @@ export class ReplicatedState {
     return this.#known;
   }
 
+  /** The applications that this replica lacks, but whose journals it has written to. */
+  get keptApplications(): string[] {
+    return this.#applications.kept;
+  }
+
   /** The digests for detecting divergence from other replicas. */
   get digests(): ReplicaDigests {
     return this.#applications.digests;

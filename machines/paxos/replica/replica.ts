@@ -1,5 +1,6 @@
 import { addressOf } from '../../../actors/core/address.ts';
 import { setup } from '../../../actors/xstate/library.ts';
+import * as applications from '../../replication/replica-applications.ts';
 import * as clients from '../../replication/replica-clients.ts';
 import { type LogSize, newReplicaContext, UNWRITTEN_SHARE } from '../../replication/replica-context.ts';
 import { majorityOf } from '../../replication/sessions/batch.ts';
@@ -39,6 +40,7 @@ export const replica: Statechart<PaxosReplicaContext, PaxosReplicaEvent, Replica
     ...writing.guards,
   },
   actions: {
+    ...applications.actions,
     ...clients.actions,
     ...writing.actions,
     // Must follow `writing.actions`, because it overrides two of them.
@@ -133,7 +135,14 @@ export const replica: Statechart<PaxosReplicaContext, PaxosReplicaEvent, Replica
             progressMs: {
               target: 'waiting',
               reenter: true,
-              actions: ['reportProgress', 'collect', 'admitHeld', 'expireForwarded', 'expireUnconfirmed'],
+              actions: [
+                'reportProgress',
+                'collect',
+                'admitHeld',
+                'expireForwarded',
+                'expireUnconfirmed',
+                'checkApplications',
+              ],
             },
           },
         },

@@ -16,8 +16,6 @@ import { DirectAccess } from './direct-access.ts';
 /** A valid application name: 1 to 64 letters, digits, dots, hyphens and underscores. */
 export const APPLICATION_NAME = /^[\w.-]{1,64}$/;
 
-const UNKNOWN = 'SYNOD_UNKNOWN_APPLICATION';
-
 /**
  * Returns whether a replica needs the application's own code to apply an operation. It does not for an operation that
  * the leader has rejected, which has an invalid name. Nor does it for a write to the journal of a program: a program
@@ -75,6 +73,11 @@ export class Applications {
     return [...this.#otherVersions, ...versions.filter(([, version]) => version > 0)];
   }
 
+  /** The applications that this replica lacks, but whose journals it has written to. */
+  get kept(): string[] {
+    return [...this.#running.keys()].filter((name) => !this.#has(name));
+  }
+
   /** The approximate size of the changes that are not part of a transaction yet. */
   get dirtyBytes(): number {
     let bytes = 0;
@@ -119,7 +122,7 @@ export class Applications {
   apply(name: string, operation: unknown): unknown {
     if (!this.#has(name)) {
       if (needsApplication([name, operation])) throw new MissingApplicationError(name);
-      if (!APPLICATION_NAME.test(name)) return { refused: UNKNOWN } satisfies Refusal;
+      if (!APPLICATION_NAME.test(name)) return { refused: 'SYNOD_UNKNOWN_APPLICATION' } satisfies Refusal;
     }
     const running = this.#running.get(name) ?? this.#open(journalKeeperFor(name));
     const { application, store, digest } = running;
@@ -134,8 +137,6 @@ export class Applications {
     if (store.failure !== undefined) throw store.failure.error;
     const bytes = packedBytesOver(RESULT_BYTES_MAX, result);
     if (bytes !== undefined) result = tooLargeResult(bytes);
-    // A placeholder for an application must agree with the replicas that rejected the operation without one.
-    if (result instanceof FailedOperation && result.code === UNKNOWN) return result;
     // Digest only the code of a failure. Its message may contain a path or depend on the Node.js version.
     digest.noteResult(result instanceof FailedOperation ? { refused: result.code } : result);
     return result;

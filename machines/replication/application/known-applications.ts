@@ -12,8 +12,8 @@ import { needsApplication } from './applications.ts';
 
 /*
  * Nodes may be started with different applications, but an operation must have the same outcome on all of them. So only
- * the leader rejects an operation for an unknown application, before the operation enters the log. A node that lacks
- * the application of an operation in the log cannot apply the log, and stops.
+ * the leader rejects an operation for an unknown application, before the operation enters the log. No replica
+ * skips an operation that is in the log; see `replica-applications.ts`.
  */
 
 /**
@@ -45,25 +45,19 @@ export class KnownApplications {
   }
 
   /**
-   * Checks the log of a starting node. Returns the last slot that has an operation for another application, or 0 if
-   * there is none. The node must not pass on the log up to that slot, because its peers are likely to lack the
-   * application too. They can install a snapshot, which holds the data of all applications.
-   *
-   * @param stored The last slot whose effects are in the node's store.
-   * @throws MissingApplicationError if the node would have to apply such an operation.
+   * Checks the end of a starting node's log, whose effects the store lacks. Its peers may not have stored these effects
+   * either, and then no snapshot could replace them.
+   * @throws MissingApplicationError if that part has an operation for another application.
    */
-  checkLog(log: Iterable<{ readonly slot: number; readonly batch: Batch }>, stored: number): number {
-    let last = 0;
-    for (const { slot, batch } of log) {
-      const missing = this.#firstMissingIn(batch);
-      if (missing === undefined) continue;
-      if (slot > stored) throw new MissingApplicationError(missing);
-      last = Math.max(last, slot);
+  checkUnstored(log: readonly { readonly batch: Batch }[]): void {
+    for (const { batch } of log) {
+      const missing = this.firstMissingIn(batch);
+      if (missing !== undefined) throw new MissingApplicationError(missing);
     }
-    return last;
   }
 
-  #firstMissingIn(batch: Batch): string | undefined {
+  /** Returns the first other application that a replica needs to apply the batch. */
+  firstMissingIn(batch: Batch): string | undefined {
     for (const bytes of batch) {
       const missing = this.#decodeIfNeeded(bytes)?.operations.find((named) => this.#isMissing(named));
       if (missing !== undefined) return missing[0];

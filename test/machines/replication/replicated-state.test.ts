@@ -170,15 +170,6 @@ describe('ReplicatedState', () => {
       expect(state.version('none')).to.equal(0);
     });
 
-    it('leaves no trace of an operation that a placeholder rejects as unknown', () => {
-      const apply = () => {
-        throw Object.assign(new Error('unknown'), { code: 'SYNOD_UNKNOWN_APPLICATION' });
-      };
-      const state = new ReplicatedState(new MemoryJournal(), [{ ...counter, apply }]);
-      applyNext(state, openChunk(), addChunk(1, 1, [['x', 1]]));
-      expect(state.digests.totals.totals).to.deep.equal([]);
-    });
-
     it('rejects a query for an unknown application', () => {
       expect(() => onJournal().query('none', 1))
         .to.throw(UnknownApplicationError, 'counter')

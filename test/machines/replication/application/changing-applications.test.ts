@@ -36,15 +36,46 @@ for (const protocol of ['raft', 'paxos'] as const)
       expect(await deployments.counters()).to.deep.equal([{ a: 1 }, { a: 1 }, { a: 1 }]);
     });
 
-    it('stops a node that receives an operation of an application that only the other nodes have', async () => {
+    it('keeps the followers running that lack an application in use, and passes its data to them', async () => {
       await using deployments = await started();
+      await deployments.deploy([1], false);
       await deployments.deploy([2], false);
-      expect(await add(deployments, 'a')).to.equal(1);
+      for (let count = 1; count <= 3; count++) {
+        expect(await add(deployments, 'a')).to.equal(count);
+        await deployments.wait(SAVE_MS);
+      }
+      expect(deployments.stops).to.deep.equal([]);
+      const warned = deployments.warnings.map((message) => message.split(',')[0]);
+      expect(warned).to.have.members(
+        [1, 2].map((node) => `node ${node} does not have the application "counter"`),
+      );
+      await deployments.crash(ALL);
+      deployments.world.forget('0');
+      await deployments.deploy([1, 2, 0], true);
+      expect(await deployments.counters()).to.deep.equal([{ a: 3 }, { a: 3 }, { a: 3 }]);
+    });
+
+    it('stops a new leader that would have to apply an operation of an application that it lacks', async () => {
+      await using deployments = await started();
+      await deployments.deploy([1], false);
+      await deployments.deploy([2], false);
+      await add(deployments, 'a');
+      await deployments.crash([0]);
       await deployments.wait(SAVE_MS);
-      expect(deployments.cluster.isUp(2)).to.equal(false);
       expect(deployments.stops.map(errorCode)).to.deep.equal([UNKNOWN]);
-      await deployments.deploy([2], true);
+      await deployments.deploy(ALL, true);
       expect(await deployments.counters()).to.deep.equal([{ a: 1 }, { a: 1 }, { a: 1 }]);
+    });
+
+    it('warns once that a node lacks a fromMachine application in use', async () => {
+      await using deployments = new Deployments(protocol, 1, {}, true);
+      const { cluster, drive } = deployments;
+      await drive(cluster.start());
+      await deployments.deploy([2], false);
+      await drive(openActors(await drive(cluster.client()), counters).start({ id: 'a', input: { from: 0 } }));
+      await deployments.wait(SAVE_MS);
+      const warned = deployments.warnings.map((message) => message.split(',')[0]);
+      expect(warned).to.deep.equal(['node 2 does not have the application "counters"']);
     });
 
     it('restarts after rejecting an operation, and does not apply it once the application is added', async () => {
@@ -104,11 +135,9 @@ for (const protocol of ['raft', 'paxos'] as const)
           await deployments.wait(SAVE_MS);
           await deployments.crash(ALL);
           if (absence === 'has lost its data') deployments.world.forget('2');
-          await deployments.deploy(
-            ALL.map((node) => (node + seed) % 3),
-            false,
-          );
+          await deployments.deploy([0, 1], false);
           const client = await deployments.drive(deployments.cluster.client());
+          await deployments.deploy([2], false);
           await deployments.drive(openKeyValueStore(client).put('key', 'value'));
           await deployments.wait(SAVE_MS);
           expect(deployments.stops).to.deep.equal([]);

@@ -22,9 +22,7 @@ export const program: LoadProgram = (world, options) => {
   const { protocol, withCounter, isMachine } = options as Options;
   const chosen = withCounter.has(Number(world.node)) ? [kv, isMachine ? counters : counter] : [kv];
   const applications = chosen.map(({ name, module }) => ({ name, module }));
-  // As with a long log, Paxos then keeps the decisions for a lagging node in its journal.
-  const settings = { logCacheBytes: 0 };
-  return loadProgram(PROTOCOLS[protocol].program({ nodes: NODES, applications, settings }), world);
+  return loadProgram(PROTOCOLS[protocol].program({ nodes: NODES, applications }), world);
 };
 
 /**
@@ -37,6 +35,7 @@ export class Deployments implements AsyncDisposable {
   readonly drive: Drive;
   /** The errors of the nodes that have stopped by themselves. */
   readonly stops: unknown[] = [];
+  readonly warnings: string[] = [];
   readonly #withCounter = new Set([0, 1, 2]);
 
   constructor(
@@ -54,7 +53,7 @@ export class Deployments implements AsyncDisposable {
     });
     this.cluster = new Cluster(protocol, this.world, {
       onNodeEnded: (_, error) => void this.stops.push(error),
-      onWarning: () => {},
+      onWarning: ({ message }) => void this.warnings.push(message),
     });
     this.drive = driverOf(this.world);
   }

@@ -40,15 +40,12 @@ describe('KnownApplications', () => {
       expect(known.rejectOthers(chunk)).to.equal(chunk);
   });
 
-  it('finds the last saved slot of another application, and rejects a log with an unsaved one', () => {
+  it('finds an operation of another application in a log, unless the leader has rejected it', () => {
     const known = new KnownApplications(['kv']);
-    const log = [
-      { slot: 7, batch: [chunkOf(['kv', 1]), chunkOf(['kv', 1], ['other', 1])] },
-      { slot: 5, batch: [chunkOf(['other', 1])] },
-      { slot: 8, batch: [chunkOf(['kv', 1]), known.rejectOthers(chunkOf(['other', 1]))] },
-    ];
-    expect(known.checkLog(log, 7)).to.equal(7);
-    expect(() => known.checkLog(log, 6)).to.throw('the application "other"');
-    expect(new KnownApplications(['kv', 'other']).checkLog(log, 0)).to.equal(0);
+    const mixed = chunkOf(['kv', 1], ['other', 1]);
+    expect(() => known.checkUnstored([{ batch: [chunkOf(['kv', 1]), mixed] }])).to.throw(
+      'the application "other"',
+    );
+    expect(known.firstMissingIn([known.rejectOthers(mixed)])).to.equal(undefined);
   });
 });

@@ -1,5 +1,6 @@
 // Runs a system of the release that `synod` resolves to, and executes the commands of its parent process.
 import { extname } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import {
   type ActorSystem,
   chatroom,
@@ -70,6 +71,14 @@ const commands = {
     } finally {
       await cluster.close();
     }
+  },
+  /** Runs a cluster without `kv` until it has saved the results of its log. */
+  async saveLog(protocol: 'raft' | 'paxos', dataDir: string) {
+    const cluster = await createCluster({ protocol, nodes: 1, dataDir, application: chatroom });
+    await cluster.settled();
+    while ((await cluster.status()).nodes.some(({ applied, durable }) => applied !== durable))
+      await sleep(20);
+    await cluster.close();
   },
 };
 

@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'chai';
-import { type Application, chatroom, createCluster, kv, openKeyValueStore } from 'synod';
+import { type Application, chatroom, connectCluster, createCluster, kv, openKeyValueStore } from 'synod';
 import { freeAddress } from '../../../../actors/hosts/processes/free-address.ts';
 import { type CodedError, codeOf } from '../../../errors.ts';
 import { isLong } from '../../../long.ts';
@@ -16,7 +16,6 @@ import {
   useProcesses,
   useRelease,
 } from './releases.ts';
-import { removedKv } from './removed-kv.ts';
 import { ALL_WORK } from './unfinished-work.ts';
 
 const END = { type: 'end' };
@@ -217,16 +216,36 @@ describe(`this release beside ${PREVIOUS}`, () => {
   });
 
   describe('on Raft', () => {
-    async function newCluster() {
+    async function newCluster(settings = {}) {
       const members = { 0: await freeAddress(), 1: await freeAddress(), 2: await freeAddress() };
       return [0, 1, 2].map((node) => ({
         dataDir: newPath(),
-        replicate: { protocol: 'raft', node, members },
+        replicate: { protocol: 'raft', node, members, settings },
       }));
     }
 
     it('loses and repeats no event in an upgrade, a restart of an old node, a rollback and another upgrade', async () => {
       await rollBackAndForth(await newCluster());
+    });
+
+    it('keeps upgraded followers running when a leader of the previous release rejects an unknown application', async () => {
+      // A slow machine must not cause an election, because the old node has to be the one that rejects.
+      const places = await newCluster({ electionTimeoutMs: 4000, quorumTimeoutMs: 8000 });
+      const [leader, ...followers] = await Promise.all(
+        places.map((options, node) => open(node === 0 ? previous() : CURRENT, options)),
+      );
+      await using cluster = await connectCluster({
+        members: places[0]!.replicate.members,
+        onWarning: () => {},
+      });
+      await cluster.transferLeadership(0);
+      const store = openKeyValueStore(await cluster.client());
+      expect(await codeOf(store.put('a', 'b'))).to.equal('SYNOD_UNKNOWN_APPLICATION');
+      await leader!.call('start', 'ledger', 'a');
+      await until(() => followers.every(({ warnings }) => warnings.includes('SYNOD_UNKNOWN_APPLICATION')));
+      await cluster.settled();
+      await leader!.kill();
+      expect(await followers[0]!.call('describe', 'ledger', 'a')).to.include({ status: 'active' });
     });
   });
 
@@ -290,17 +309,14 @@ describe(`this release beside ${PREVIOUS}`, () => {
       expect(await openKeyValueStore(await cluster.client()).get('colour')).to.equal('blue');
     });
 
-    it(`gets past an operation that the previous release has rejected, with a placeholder: ${protocol}`, async () => {
+    it(`starts once the previous release has saved an operation that it rejected: ${protocol}`, async () => {
       const dataDir = newPath();
-      const rejected = spawn(previous()).call('putUnsaved', protocol, dataDir, false);
-      expect(await codeOf(rejected)).to.equal('SYNOD_UNKNOWN_APPLICATION');
-      {
-        await using cluster = await openCluster(dataDir, removedKv);
-        await cluster.settled();
-        await until(async () =>
-          (await cluster.status()).nodes.every(({ applied, durable }) => applied === durable),
-        );
-      }
+      const old = spawn(previous());
+      expect(await codeOf(old.call('putUnsaved', protocol, dataDir, false))).to.equal(
+        'SYNOD_UNKNOWN_APPLICATION',
+      );
+      expect(await codeOf(openCluster(dataDir))).to.equal('SYNOD_UNKNOWN_APPLICATION');
+      await old.call('saveLog', protocol, dataDir);
       await (await openCluster(dataDir)).close();
       await using cluster = await openCluster(dataDir, kv);
       expect(await openKeyValueStore(await cluster.client()).get('colour')).to.equal(undefined);

@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { expect } from 'chai';
+import { createCluster, kv } from 'synod';
 import { ended, Workplace } from '../synod-process.ts';
 
 describe('synod start with piped input', () => {
@@ -76,6 +77,14 @@ describe('synod start with piped input', () => {
     const { status, stdout } = await workplace.run(args, 'get key\nlog\nlist *\n');
     expect(status).to.equal(0);
     expect(stdout).to.equal('key = value\n0 shell: a message\n0\nanna\n');
+  });
+
+  it('leaves a --data folder that opens without the applications that it has written to', async () => {
+    const dataDir = join(workplace.path, 'data');
+    const { status } = await workplace.run(['start', '--data', dataDir], 'send a message\n');
+    expect(status).to.equal(0);
+    await using cluster = await createCluster({ protocol: 'paxos', nodes: 3, dataDir, application: kv });
+    expect(cluster.hasQuorum()).to.equal(true);
   });
 
   it('creates no folder with --journal memory, and rejects --data', async () => {
