@@ -236,7 +236,7 @@ describe(`this release beside ${PREVIOUS}`, () => {
       );
       await using cluster = await connectCluster({
         members: places[0]!.replicate.members,
-        onWarning: () => {},
+        onNodeEnded: () => {},
       });
       await cluster.transferLeadership(0);
       const store = openKeyValueStore(await cluster.client());
