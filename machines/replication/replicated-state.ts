@@ -7,7 +7,7 @@ import { listResults } from '../shared/refusal.ts';
 import type { Application, ReadableState } from './application/application.ts';
 import { Applications } from './application/applications.ts';
 import type { DirectAccess } from './application/direct-access.ts';
-import { KnownApplications } from './application/known-applications.ts';
+import type { KnownApplications } from './application/known-applications.ts';
 import { BadChunkError } from './errors.ts';
 import { FORMAT, formatOf } from './primary/journal-operations.ts';
 import type { ReplicaDigests } from './replica-digests.ts';
@@ -44,7 +44,6 @@ const SLOT_RESULT_BYTES_MAX = 256 * 1024 * 1024;
 export class ReplicatedState {
   readonly #journal: Journal;
   readonly #applications: Applications;
-  readonly #known: KnownApplications;
   /** The applications that have a program, and may therefore raise the format of this node's data. */
   readonly #programs: readonly string[];
   readonly #raiseFormat: ProgramContext['raiseFormat'];
@@ -79,7 +78,6 @@ export class ReplicatedState {
     this.#raiseFormat = raiseFormat;
     this.#journal = journal;
     this.#applications = new Applications(journal, applications);
-    this.#known = new KnownApplications(applications.map(({ name }) => name));
     this.#load();
   }
 
@@ -152,7 +150,7 @@ export class ReplicatedState {
 
   /** The applications that this replica has. */
   get known(): KnownApplications {
-    return this.#known;
+    return this.#applications.known;
   }
 
   /** The applications that this replica lacks, but whose journals it has written to. */

@@ -17,7 +17,7 @@ import { PAXOS_RULE } from '../../machines/paxos/settings.ts';
 import { PAXOS_COMMIT_RULE } from '../../machines/paxos-commit/settings.ts';
 import { HANDED_OUT_MAX } from '../../machines/paxos-commit/slotted-groups.ts';
 import { RAFT_RULE } from '../../machines/raft/settings.ts';
-import { APPLICATION_NAME } from '../../machines/replication/application/applications.ts';
+import { APPLICATION_NAME } from '../../machines/replication/application/known-applications.ts';
 import { TWO_PHASE_COMMIT_RULE } from '../../machines/two-phase-commit/settings.ts';
 import { BadOptionError } from '../errors.ts';
 import { GROUP_RULES } from './node-group.ts';

@@ -14,7 +14,7 @@ import {
   whole,
 } from '../../../actors/support/options.ts';
 import { checkXStateOf } from '../../../actors/xstate/library.ts';
-import { APPLICATION_NAME } from '../../replication/application/applications.ts';
+import { APPLICATION_NAME } from '../../replication/application/known-applications.ts';
 import type { AnyProvide, ProvideOne } from '../api/provide.ts';
 import { QUEUE_LIMITS } from '../api/retry/limits.ts';
 import { CODECS_RULE, type Codecs } from '../data/codec/data-codec.ts';

@@ -5,25 +5,14 @@ import { packedBytesOver, RESULT_BYTES_MAX } from '../../shared/limits.ts';
 import { FailedOperation, failureOf, type Refusal, tooLargeResult } from '../../shared/refusal.ts';
 import type { ChangeDigest } from '../change-digest.ts';
 import { MissingApplicationError, UnknownApplicationError } from '../errors.ts';
-import { applyToJournal, isMarked } from '../primary/journal-operations.ts';
+import { applyToJournal } from '../primary/journal-operations.ts';
 import { ReplicaDigests } from '../replica-digests.ts';
-import type { NamedOperation, ScannedChunk } from '../sessions/command.ts';
+import type { ScannedChunk } from '../sessions/command.ts';
 import type { StateHeader } from '../state-records.ts';
 import type { Application, ReadableState } from './application.ts';
 import { ApplicationStore } from './application-store.ts';
 import { DirectAccess } from './direct-access.ts';
-
-/** A valid application name: 1 to 64 letters, digits, dots, hyphens and underscores. */
-export const APPLICATION_NAME = /^[\w.-]{1,64}$/;
-
-/**
- * Returns whether a replica needs the application's own code to apply an operation. It does not for an operation that
- * the leader has rejected, which has an invalid name. Nor does it for a write to the journal of a program: a program
- * writes whenever the leader changes, so its application could otherwise never be added or removed one node at a time.
- */
-export function needsApplication([name, operation]: NamedOperation): boolean {
-  return APPLICATION_NAME.test(name) && !isMarked(operation);
-}
+import { APPLICATION_NAME, KnownApplications } from './known-applications.ts';
 
 /** An application with its data. */
 interface LoadedApplication {
@@ -43,6 +32,7 @@ export class Applications {
   readonly #running = new Map<string, LoadedApplication>();
   #generation = 0;
   readonly digests: ReplicaDigests;
+  readonly known: KnownApplications;
   /** The stored versions of the applications that are not running. */
   #otherVersions: StateHeader['versions'] = [];
   /** The stores whose records are being encoded for the current transaction. */
@@ -61,6 +51,7 @@ export class Applications {
     for (const { name } of applications) {
       if (!APPLICATION_NAME.test(name)) throw new TypeError(`"${name}" is not a valid application name`);
     }
+    this.known = new KnownApplications(applications.map(({ name }) => name));
   }
 
   get [SHOWN](): unknown {
@@ -75,7 +66,7 @@ export class Applications {
 
   /** The applications that this replica lacks, but whose journals it has written to. */
   get kept(): string[] {
-    return [...this.#running.keys()].filter((name) => !this.#has(name));
+    return [...this.#running.keys()].filter((name) => !this.known.has(name));
   }
 
   /** The approximate size of the changes that are not part of a transaction yet. */
@@ -120,8 +111,8 @@ export class Applications {
    * have applied the operation, so skipping it would lose a write.
    */
   apply(name: string, operation: unknown): unknown {
-    if (!this.#has(name)) {
-      if (needsApplication([name, operation])) throw new MissingApplicationError(name);
+    if (!this.known.has(name)) {
+      if (this.known.isMissing([name, operation])) throw new MissingApplicationError(name);
       if (!APPLICATION_NAME.test(name)) return { refused: 'SYNOD_UNKNOWN_APPLICATION' } satisfies Refusal;
     }
     const running = this.#running.get(name) ?? this.#open(journalKeeperFor(name));
@@ -187,10 +178,6 @@ export class Applications {
     for (const { store } of this.#running.values()) store.records.persisted(transaction);
   }
 
-  #has(application: string): boolean {
-    return this.#applications.some(({ name }) => name === application);
-  }
-
   #open(application: Application): LoadedApplication {
     const { name } = application;
     const store = new ApplicationStore(this.#journal, this.#generation, name);
@@ -204,7 +191,7 @@ export class Applications {
   }
 
   #require(application: string): LoadedApplication {
-    if (this.#has(application)) return this.#running.get(application)!;
+    if (this.known.has(application)) return this.#running.get(application)!;
     const names = this.#applications.map(({ name }) => name);
     throw new UnknownApplicationError(application, names);
   }

@@ -1,5 +1,6 @@
 import { pack } from '../../../actors/encoding/codec.ts';
 import { BadChunkError, MissingApplicationError } from '../errors.ts';
+import { isMarked } from '../primary/journal-operations.ts';
 import type { Batch } from '../sessions/batch.ts';
 import {
   decodeChunk,
@@ -8,13 +9,15 @@ import {
   type NamedOperation,
   type OperationsChunk,
 } from '../sessions/command.ts';
-import { needsApplication } from './applications.ts';
 
 /*
  * Nodes may be started with different applications, but an operation must have the same outcome on all of them. So only
  * the leader rejects an operation for an unknown application, before the operation enters the log. No replica
  * skips an operation that is in the log; see `replica-applications.ts`.
  */
+
+/** A valid application name: 1 to 64 letters, digits, dots, hyphens and underscores. */
+export const APPLICATION_NAME = /^[\w.-]{1,64}$/;
 
 /**
  * Takes the place of a rejected operation, whose number in its session must still be used up. No application can have
@@ -36,11 +39,21 @@ export class KnownApplications {
     return this.#names.includes(application);
   }
 
+  /**
+   * Returns whether a replica needs the code of another application to apply an operation. It does not for an operation
+   * that the leader has rejected, which has an invalid name. Nor does it for a write to the journal of a program: a
+   * program writes whenever the leader changes, so its application could otherwise never be added or removed one node at
+   * a time.
+   */
+  isMissing([name, operation]: NamedOperation): boolean {
+    return !this.has(name) && APPLICATION_NAME.test(name) && !isMarked(operation);
+  }
+
   /** Returns the chunk with each operation for another application replaced by one that all replicas reject. */
   rejectOthers(bytes: Uint8Array): Uint8Array {
     const chunk = this.#decodeIfNeeded(bytes);
-    if (chunk === undefined || !chunk.operations.some((named) => this.#isMissing(named))) return bytes;
-    const operations = chunk.operations.map((named) => (this.#isMissing(named) ? REJECTED : named));
+    if (chunk === undefined || !chunk.operations.some((named) => this.isMissing(named))) return bytes;
+    const operations = chunk.operations.map((named) => (this.isMissing(named) ? REJECTED : named));
     return encodeChunk({ ...chunk, operations });
   }
 
@@ -59,14 +72,10 @@ export class KnownApplications {
   /** Returns the first other application that a replica needs to apply the batch. */
   firstMissingIn(batch: Batch): string | undefined {
     for (const bytes of batch) {
-      const missing = this.#decodeIfNeeded(bytes)?.operations.find((named) => this.#isMissing(named));
+      const missing = this.#decodeIfNeeded(bytes)?.operations.find((named) => this.isMissing(named));
       if (missing !== undefined) return missing[0];
     }
     return undefined;
-  }
-
-  #isMissing(named: NamedOperation): boolean {
-    return !this.has(named[0]) && needsApplication(named);
   }
 
   /** Decodes a chunk, unless it cannot have an operation for another application. */
