@@ -13,6 +13,8 @@ const ALL = [0, 1, 2];
 /** Long enough for an idle node to write its store. */
 const SAVE_MS = 1000;
 
+const isAboutAbsence = (warning: string): boolean => warning.includes('does not have the application');
+
 for (const protocol of ['raft', 'paxos'] as const)
   describe(`nodes with different applications: ${protocol}`, () => {
     async function started(seed = 1): Promise<Deployments> {
@@ -104,6 +106,7 @@ for (const protocol of ['raft', 'paxos'] as const)
     });
 
     it('keeps all nodes running and the actors intact, whichever nodes have a fromMachine application', async () => {
+      let runsWithAbsence = 0;
       for (const seed of seeds(8, 200)) {
         const random = seededRandom(seed);
         await using deployments = new Deployments(protocol, seed, { lossProbability: 0.02 }, true);
@@ -123,7 +126,9 @@ for (const protocol of ['raft', 'paxos'] as const)
         expect((await drive(actor.getSnapshot())).context.count).to.equal(STEPS);
         expect(deployments.stops).to.deep.equal([]);
         expect((await drive(cluster.status())).differences).to.deep.equal([]);
+        if (deployments.warnings.some(isAboutAbsence)) runsWithAbsence += 1;
       }
+      if (hasTypicalSeeds) expect(runsWithAbsence).to.be.at.least(8);
     });
 
     for (const absence of ['was down', 'has lost its data'] as const)
@@ -193,8 +198,15 @@ for (const protocol of ['raft', 'paxos'] as const)
           seen.add(error?.code ?? 'applied');
         }
         expect((await drive(cluster.status())).differences).to.deep.equal([]);
+        if (deployments.warnings.some(isAboutAbsence)) seen.add('blocked node');
       }
       if (hasTypicalSeeds)
-        expect([...seen]).to.include.members(['applied', UNKNOWN, 'failed start', 'stopped node']);
+        expect([...seen]).to.include.members([
+          'applied',
+          UNKNOWN,
+          'failed start',
+          'blocked node',
+          'stopped node',
+        ]);
     });
   });
