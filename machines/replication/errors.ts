@@ -27,9 +27,10 @@ export class MissingApplicationError extends NodeSetupError {
   constructor(application: string) {
     super(
       'SYNOD_UNKNOWN_APPLICATION',
-      `the log has operations of the application "${application}", which this node does not have. Nothing is lost. ` +
-        'Start the node with that application (docs/protocols/applications.md#add-or-remove-an-application). ' +
-        'If the cluster never had it, see docs/upgrading.md#operations-that-040-has-rejected',
+      `the log has operations of the application "${application}", which this node does not have, so the node cannot run. ` +
+        'Nothing is lost. If the cluster has had that application, start the node with it ' +
+        '(docs/protocols/applications.md#add-or-remove-an-application). ' +
+        'Otherwise, do not add it, and see docs/upgrading.md#operations-that-040-has-rejected',
     );
   }
 }
@@ -39,8 +40,9 @@ export class AbsentApplicationError extends SynodError {
   constructor(node: string, application: string) {
     super(
       'SYNOD_UNKNOWN_APPLICATION',
-      `node ${node} does not have the application "${application}", which has operations in the log. The node keeps ` +
-        'its data, but cannot serve it as the leader. If you use the application, restart the node with it',
+      `node ${node} does not have the application "${application}", which has operations in the log. Nothing is lost, but ` +
+        "the node may have to copy all of the leader's data repeatedly, and may stop if it becomes the leader. " +
+        'If the cluster has that application, restart the node with it',
     );
   }
 }
