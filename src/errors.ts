@@ -70,7 +70,8 @@ export class ResultForgottenError extends SynodError {
     super(
       'SYNOD_RESULT_FORGOTTEN',
       `${what} was applied, but its result was lost in transit and is no longer cached: results in flight exceeded ` +
-        '4 MiB for this client or 32 MiB for all clients. Read the current state, and keep fewer results in flight',
+        '4 MiB for this client or 32 MiB for all clients, or a new leader lacked the application. ' +
+        'Read the current state, and keep fewer results in flight',
     );
   }
 }
@@ -220,6 +221,29 @@ export class BadBackupError extends SynodError {
     super(
       'SYNOD_BAD_BACKUP',
       `${path} is not a valid backup: ${reason}. Nothing was restored. Use another copy, or another backup`,
+    );
+  }
+}
+
+/** A backup has operations that its node could not apply, so only a cluster can restore it. */
+export class DeferredBackupError extends SynodError {
+  constructor(application: string) {
+    super(
+      'SYNOD_UNKNOWN_APPLICATION',
+      `the backup has deferred operations of the application "${application}", because its node lacked that application. ` +
+        'Nothing was restored. Restore it to a cluster, or make another backup when no operations are deferred ' +
+        '(docs/protocols/applications.md#deferred-operations)',
+    );
+  }
+}
+
+/** The cause of a timeout: a running node has never responded for an application with actors. */
+export class SilentApplicationError extends SynodError {
+  constructor(node: string, application: string) {
+    super(
+      'SYNOD_UNKNOWN_APPLICATION',
+      `node ${node} is up, but has not responded for the application "${application}". ` +
+        'Check that every node has that application, because its actors run only on a leader that has it',
     );
   }
 }

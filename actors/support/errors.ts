@@ -186,14 +186,8 @@ export class RoleFailedError extends SynodError {
   }
 }
 
-/**
- * A node cannot run the way that it is set up. If a role throws this error, the node stops with the error itself and not
- * with a {@link RoleFailedError}, because the error has its own remedy.
- */
-export class NodeSetupError extends SynodError {}
-
 /** A role uses a feature of XState that a node cannot run. */
-export class RoleUnsupportedError extends NodeSetupError {
+export class RoleUnsupportedError extends SynodError {
   /** @param problem The reason and the remedy. */
   constructor(role: string, problem: string) {
     super('SYNOD_ROLE_UNSUPPORTED', `role "${role}": ${problem}`);

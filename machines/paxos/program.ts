@@ -46,9 +46,7 @@ export const program: LoadProgram = async (world, options) => {
   const records = loadAcceptorRecords(journal);
   const readBatch = batchReader(journal.settled ?? journal);
   const applications = await loadApplications(references);
-  const state = new ReplicatedState(store, applications, world.raiseFormat);
-  const unstored = records.accepted.filter(({ slot }) => slot > state.applied);
-  state.known.checkUnstored(unstored);
+  const state = new ReplicatedState(store, applications, world.raiseFormat, settings.discardDeferredUntil);
   const programs = await programsOf(
     applications,
     () => nodes,

@@ -7,7 +7,7 @@ import { ReplicatedState } from '../replication/replicated-state.ts';
 import { snapshotSender } from '../replication/snapshots/snapshot-sender.ts';
 import { defaultsFor, SMALL_LOG_BYTES } from '../shared/small-journal.ts';
 import { initialConfiguration, membersOf, nodeOfMember } from './configuration.ts';
-import { configurationOf, type Entry, lastIndex } from './log.ts';
+import { configurationOf, lastIndex } from './log.ts';
 import { loadServerRecords, readEntry, toAnchor } from './records.ts';
 import { type ReplicaInput, replica } from './replica.ts';
 import { server } from './server.ts';
@@ -37,10 +37,8 @@ export const program: LoadProgram = async (world, options) => {
     overrides,
   );
   const applications = await loadApplications(references);
-  const state = new ReplicatedState(store, applications, world.raiseFormat);
+  const state = new ReplicatedState(store, applications, world.raiseFormat, settings.discardDeferredUntil);
   const records = loadServerRecords(journal, state, nodes);
-  const unstored = records.log.entries.slice(Math.max(0, state.applied - records.log.base.index)) as Entry[];
-  state.known.checkUnstored(unstored);
   // An empty journal does not prove that the node is new: an earlier incarnation may have supported a
   // leader's lease (section 6.4.1).
   const isNew = memory === 'new';

@@ -1,7 +1,6 @@
 import { addressOf, type Received } from '../../actors/core/address.ts';
 import { type Effect, send } from '../../actors/core/effects.ts';
 import { assertEvent, setup } from '../../actors/xstate/library.ts';
-import * as applications from '../replication/replica-applications.ts';
 import * as clients from '../replication/replica-clients.ts';
 import {
   newReplicaContext,
@@ -9,6 +8,8 @@ import {
   type ReplicaEvent,
   UNWRITTEN_SHARE,
 } from '../replication/replica-context.ts';
+import * as replay from '../replication/replica-replay.ts';
+import { replaying } from '../replication/replica-replay.ts';
 import type { ReplicatedState } from '../replication/replicated-state.ts';
 import * as snapshots from '../replication/snapshots/replica-snapshots.ts';
 import { installing } from '../replication/snapshots/replica-snapshots.ts';
@@ -55,9 +56,9 @@ export const replica: Statechart<
   ReplicaInput
 > = setup({
   types: {} as { context: RaftReplicaContext; events: Arguments['event']; input: ReplicaInput },
-  guards: { ...snapshots.guards, ...writing.guards },
+  guards: { ...replay.guards, ...snapshots.guards, ...writing.guards },
   actions: {
-    ...applications.actions,
+    ...replay.actions,
     ...clients.actions,
     ...snapshots.actions,
     ...writing.actions,
@@ -100,8 +101,10 @@ export const replica: Statechart<
     /** Applies committed entries. */
     log: {
       entry: 'reportRestored',
-      initial: 'catchingUp',
+      initial: 'replaying',
       states: {
+        /** Replays deferred operations, if there are any. Entries that arrive meanwhile are requested again afterwards. */
+        replaying,
         /**
          * After startup, holds queries until the replica has applied every entry that was committed at that
          * time.
@@ -140,7 +143,7 @@ export const replica: Statechart<
             ageingMs: {
               target: 'waiting',
               reenter: true,
-              actions: ['admitHeld', 'expireForwarded', 'expireUnconfirmed', 'checkApplications'],
+              actions: ['admitHeld', 'expireForwarded', 'expireUnconfirmed', 'warnOfDeferred'],
             },
           },
         },
@@ -179,7 +182,6 @@ function applyCommitted({ context, event }: Arguments): Effect[] {
   event.entries.forEach(({ term, batch, configuration }, offset) => {
     // Skip duplicates, which can arrive after `handOver`.
     if (event.first + offset !== context.state.applied + 1) return;
-    if (!applications.mayApplyNext(context, batch)) return;
     if (term !== context.anchor.term || configuration !== undefined) {
       context.anchor = anchorAfter(context.anchor, term, configuration);
     }

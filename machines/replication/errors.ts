@@ -1,4 +1,4 @@
-import { NodeSetupError, SynodError } from '../../actors/support/errors.ts';
+import { SynodError } from '../../actors/support/errors.ts';
 
 /** The bytes of a chunk are invalid. */
 export class BadChunkError extends SynodError {
@@ -22,27 +22,14 @@ export class UnknownApplicationError extends SynodError {
   }
 }
 
-/** A node has to apply an operation of an application that it was started without. */
-export class MissingApplicationError extends NodeSetupError {
-  constructor(application: string) {
-    super(
-      'SYNOD_UNKNOWN_APPLICATION',
-      `the log has operations of the application "${application}", which this node does not have, so the node cannot run. ` +
-        'Nothing is lost. If the cluster has had that application, start the node with it ' +
-        '(docs/protocols/applications.md#add-or-remove-an-application). ' +
-        'Otherwise, do not add it, and see docs/upgrading.md#operations-that-040-has-rejected',
-    );
-  }
-}
-
 /** A running node has received operations of an application that it was started without. */
 export class AbsentApplicationError extends SynodError {
   constructor(node: string, application: string) {
     super(
       'SYNOD_UNKNOWN_APPLICATION',
-      `node ${node} does not have the application "${application}", which has operations in the log. Nothing is lost, but ` +
-        "the node may have to copy all of the leader's data repeatedly, and may stop if it becomes the leader. " +
-        'If the cluster has that application, restart the node with it',
+      `node ${node} does not have the application "${application}", so it stores that application's operations ` +
+        'without applying them. Nothing is lost. If the cluster still uses the application, restart the node with it ' +
+        '(docs/protocols/applications.md#add-or-remove-an-application)',
     );
   }
 }

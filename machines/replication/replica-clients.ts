@@ -159,14 +159,17 @@ export function report(
 ): Effect {
   const { leader, state } = context;
   const { differences } = state.digests;
+  const { deferred, isReplaying } = state;
   return send<ReplicaStatus>(event.from, {
     type: 'replicaStatus',
     id: event.id,
     leader,
     applied: state.applied,
     durable: state.durable,
-    current,
+    current: current && !isReplaying,
     ...(isCatchingUp && { isCatchingUp }),
+    ...(isReplaying && { isReplaying }),
+    ...(deferred.length > 0 && { deferred }),
     ...(differences.length > 0 && { differences }),
   });
 }
@@ -264,7 +267,7 @@ function askLeader({ leader, leaderRole }: ReplicaContext, ticket: string): Effe
 /** Answers the confirmed queries whose read index has been applied. */
 function answerApplied(context: ReplicaContext): Effect[] {
   const { confirmed, state } = context;
-  if (confirmed.length === 0) return [];
+  if (confirmed.length === 0 || state.isReplaying) return [];
   context.confirmed = confirmed.filter(({ index }) => index > state.applied);
   return confirmed.filter(({ index }) => index <= state.applied).flatMap(({ query }) => answer(query, state));
 }

@@ -80,8 +80,6 @@ export interface ReplicaContext {
    * so far.
    */
   unwritten: { readonly applied: number; readonly checks: number } | undefined;
-  /** The last slot that the replica could not apply, and the application that it lacked for that slot. */
-  blocked: { readonly slot: number; readonly application: string } | undefined;
   /** The applications that the node lacks, and that the replica has warned about. */
   readonly reportedAbsent: string[];
 }
@@ -107,7 +105,6 @@ export function newReplicaContext(
     snapshotFrom: undefined,
     piecesInFlight: 0,
     unwritten: undefined,
-    blocked: undefined,
     reportedAbsent: [],
   };
 }

@@ -34,9 +34,10 @@ export interface Difference {
  */
 export class ReplicaDigests {
   readonly #applications: readonly Application[];
+  readonly #isReplaying: () => boolean;
   readonly #digests = new Map<string, ChangeDigest>();
   readonly #differences: Difference[] = [];
-  /** The stored totals of the applications that have no digest on this replica. */
+  /** The stored totals of applications that this replica does not have. */
   #otherTotals: DigestTotals['totals'] = [];
   /** The baseline difference to each replica whose totals start at a slot other than {@link #since}. */
   readonly #offsets = new Map<string, number>();
@@ -46,8 +47,10 @@ export class ReplicaDigests {
   #loaded = 0;
   #applied = 0;
 
-  constructor(applications: readonly Application[]) {
+  /** @param isReplaying Returns whether the totals still lack deferred operations, and so cannot be compared. */
+  constructor(applications: readonly Application[], isReplaying: () => boolean = () => false) {
     this.#applications = applications;
+    this.#isReplaying = isReplaying;
   }
 
   /** Continues from a stored state. A state from the previous release has no totals, so they begin at `applied`. */
@@ -56,19 +59,15 @@ export class ReplicaDigests {
     this.#loaded = applied;
     this.#applied = applied;
     this.#offsets.clear();
-    this.#digests.clear();
-    this.#otherTotals = totals;
-    for (const { name } of this.#applications) this.of(name);
+    const stored = new Map(totals);
+    for (const { name } of this.#applications)
+      this.#digests.set(name, new ChangeDigest(applied, stored.get(name) ?? 0));
+    this.#otherTotals = totals.filter(([name]) => !this.#digests.has(name));
   }
 
-  /** Returns the digest that records an application's writes and results. The first call continues the stored total. */
+  /** Returns the digest that records an application's writes and results. */
   of(application: string): ChangeDigest {
-    const known = this.#digests.get(application);
-    if (known !== undefined) return known;
-    const digest = new ChangeDigest(this.#applied, new Map(this.#otherTotals).get(application) ?? 0);
-    this.#digests.set(application, digest);
-    this.#otherTotals = this.#otherTotals.filter(([name]) => name !== application);
-    return digest;
+    return this.#digests.get(application)!;
   }
 
   endSlot(index: number): void {
@@ -82,10 +81,10 @@ export class ReplicaDigests {
     return { since: this.#since, totals: [...this.#otherTotals, ...own.filter(([, total]) => total !== 0)] };
   }
 
-  /** The report for another replica; undefined before the first slot. */
+  /** The report for another replica; undefined before the first slot, and during a replay. */
   get report(): ChangeReport | undefined {
     const index = this.#applied;
-    if (index === 0) return undefined;
+    if (index === 0 || this.#isReplaying()) return undefined;
     const totals = this.#applications.map(
       ({ name, version }) => [name, version, this.of(name).totalAt(index)] as const,
     );
@@ -102,16 +101,17 @@ export class ReplicaDigests {
    * once per application and node.
    */
   compare(node: string, other: string, { index, digests }: ChangeReport): ReplicasDifferError[] {
-    if (digests === undefined || !this.#isKept(index)) return [];
+    if (digests === undefined || !this.#isKept(index) || this.#isReplaying()) return [];
     return digests.totals.flatMap(([application, otherVersion, total]) => {
-      const own = this.#applications.find(({ name }) => name === application);
-      if (own === undefined) return [];
-      const offset = (this.of(application).totalAt(index) - total) >>> 0;
+      const digest = this.#digests.get(application);
+      if (digest === undefined) return [];
+      const offset = (digest.totalAt(index) - total) >>> 0;
       if (offset === this.#expectedOffset(other, application, digests.since, offset)) return [];
       if (this.#differences.some((known) => known.application === application && known.nodes[1] === other))
         return [];
       this.#differences.push({ application, nodes: [node, other], index });
-      return [new ReplicasDifferError(application, [node, own.version], [other, otherVersion], index)];
+      const version = this.#applications.find(({ name }) => name === application)?.version;
+      return [new ReplicasDifferError(application, [node, version], [other, otherVersion], index)];
     });
   }
 

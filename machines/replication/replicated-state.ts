@@ -15,6 +15,7 @@ import { bytesOf } from './sessions/batch.ts';
 import type { Outcome } from './sessions/client-messages.ts';
 import { type Chunk, type ChunkNumbers, decodeChunk, scanChunk } from './sessions/command.ts';
 import { DISCARDED, resultOf, SessionTable } from './sessions/session-table.ts';
+import type { ReplicaSettings } from './settings.ts';
 import { type SnapshotChunk, type SnapshotCursor, SnapshotSource } from './snapshots/snapshot.ts';
 import { clearGeneration, SnapshotInstall } from './snapshots/snapshot-install.ts';
 import {
@@ -64,6 +65,8 @@ export class ReplicatedState {
   readonly #outdated = new Set<number>();
   #install: SnapshotInstall | undefined;
   #switching = false;
+  /** Whether a replay has made changes that are not part of a transaction yet. */
+  #hasReplayed = false;
 
   /**
    * Loads the durable state.
@@ -73,11 +76,12 @@ export class ReplicatedState {
     journal: Journal,
     applications: readonly Application[],
     raiseFormat?: ProgramContext['raiseFormat'],
+    discardDeferredUntil?: ReplicaSettings['discardDeferredUntil'],
   ) {
     this.#programs = applications.flatMap(({ name, program }) => (program === undefined ? [] : name));
     this.#raiseFormat = raiseFormat;
     this.#journal = journal;
-    this.#applications = new Applications(journal, applications);
+    this.#applications = new Applications(journal, applications, discardDeferredUntil);
     this.#load();
   }
 
@@ -127,20 +131,37 @@ export class ReplicatedState {
    * Applies the next slot, and returns one outcome per chunk, in order.
    * @param anchor The protocol's metadata for this index. It must be plain data, and is stored and sent with
    * the state.
-   * @throws if the journal cannot be read, or an application is missing. The node must then stop.
+   * @throws if the journal cannot be read. The node must then stop.
    */
   apply(index: number, chunks: readonly Uint8Array[], anchor: unknown = null): Outcome[] {
     if (index !== this.#applied + 1)
       throw new Error(`cannot apply slot ${index} after slot ${this.#applied}`);
     if (this.#switching) throw new Error(`cannot apply slot ${index} while switching to a snapshot`);
+    if (this.isReplaying) throw new Error(`cannot apply slot ${index} before the deferred operations`);
     this.#applied = index;
     this.#anchor = anchor;
     this.#untakenBytes += bytesOf(chunks);
     this.#resultBytes = 0;
     const outcomes = chunks.map((chunk) => this.#applyChunk(chunk));
-    this.digests.endSlot(index);
-    for (const name of this.#programs) this.#raiseFormat?.(formatOf(this.reader(name).get(FORMAT)));
+    this.#endSlot();
     return outcomes;
+  }
+
+  /** Whether deferred operations must be replayed before the next slot is applied, or a query is answered. */
+  get isReplaying(): boolean {
+    return this.#applications.isReplaying;
+  }
+
+  /** Replays about `bytesMax` of the deferred operations. The applied index does not change. */
+  replay(bytesMax: number): void {
+    this.#applications.replay(bytesMax);
+    this.#hasReplayed = true;
+    this.#endSlot();
+  }
+
+  /** The number of deferred operations of each application that has any. */
+  get deferred(): [application: string, count: number][] {
+    return this.#applications.deferred.map(([application, first, end]) => [application, end - first]);
   }
 
   /** @throws UnknownApplicationError, or any error that the application throws. */
@@ -153,9 +174,9 @@ export class ReplicatedState {
     return this.#applications.known;
   }
 
-  /** The applications that this replica lacks, but whose journals it has written to. */
-  get keptApplications(): string[] {
-    return this.#applications.kept;
+  /** The applications for which an operation was deferred since this replica started. */
+  get absent(): string[] {
+    return this.#applications.absent;
   }
 
   /** The digests for detecting divergence from other replicas. */
@@ -195,6 +216,7 @@ export class ReplicatedState {
     const transaction = ++this.#lastTransaction;
     this.#flushing.push({ transaction, applied: this.#applied, logBytes: this.#untakenBytes });
     this.#untakenBytes = 0;
+    this.#hasReplayed = false;
     const generation = this.#generation;
     const writes: JournalWrite[] = [...this.#outdated].flatMap(clearGeneration);
     this.#outdated.clear();
@@ -230,7 +252,7 @@ export class ReplicatedState {
 
   /** Whether there are changes that are not part of a transaction yet. */
   get isDirty(): boolean {
-    return this.#applied > this.#taken() || this.#outdated.size > 0;
+    return this.#applied > this.#taken() || this.#outdated.size > 0 || this.#hasReplayed;
   }
 
   /** Whether another transaction may begin. */
@@ -322,6 +344,11 @@ export class ReplicatedState {
     return this.#flushing.at(-1)?.applied ?? this.#durable;
   }
 
+  #endSlot(): void {
+    this.digests.endSlot(this.#applied);
+    for (const name of this.#programs) this.#raiseFormat?.(formatOf(this.reader(name).get(FORMAT)));
+  }
+
   #currentInstall(): SnapshotInstall {
     if (this.#install === undefined || this.#switching) throw new Error('no snapshot is being installed');
     return this.#install;
@@ -333,7 +360,7 @@ export class ReplicatedState {
       const { application, reader, starts } = scanned;
       const apply = (position: number) => {
         reader.position = starts[position]!;
-        return this.#applications.apply(application, reader.value());
+        return this.#applications.apply(this.#applied, application, reader.value());
       };
       return this.#applyOperations(scanned, starts.length, apply, (position) =>
         this.#applications.putFrom(scanned, position),
@@ -350,7 +377,7 @@ export class ReplicatedState {
     if (chunk.kind === 'operations') {
       const { operations } = chunk;
       return this.#applyOperations(chunk, operations.length, (position) =>
-        this.#applications.apply(...operations[position]!),
+        this.#applications.apply(this.#applied, ...operations[position]!),
       );
     }
     if (chunk.kind === 'close') {
@@ -398,6 +425,7 @@ export class ReplicatedState {
     this.#durable = header.applied;
     this.#flushing = [];
     this.#untakenBytes = 0;
+    this.#hasReplayed = false;
     this.#applications.load(header);
     this.#sessions = SessionTable.restore(
       { nextSession: header.nextSession, uses: header.sessionUses },
@@ -427,6 +455,7 @@ export class ReplicatedState {
 
   #encodeHeader(): Uint8Array<ArrayBuffer> {
     const { nextSession, uses: sessionUses } = this.#sessions.counters;
+    const { deferred } = this.#applications;
     return encodeHeader({
       generation: this.#generation,
       applied: this.#applied,
@@ -435,6 +464,7 @@ export class ReplicatedState {
       versions: this.#applications.versions,
       anchor: this.#anchor,
       digests: this.digests.totals,
+      deferred: deferred.length === 0 ? undefined : deferred,
     });
   }
 }

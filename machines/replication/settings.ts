@@ -1,4 +1,4 @@
-import { countMax, milliseconds, number, type Rules } from '../../actors/support/options.ts';
+import { countMax, milliseconds, number, type Rules, recordOf, whole } from '../../actors/support/options.ts';
 
 /** The limits and timeouts of a replica, for every protocol. */
 export interface ReplicaSettings {
@@ -25,6 +25,12 @@ export interface ReplicaSettings {
   readonly snapshotIdleMs: number;
   /** Maximum number of queries waiting at a replica. */
   readonly queriesMax: number;
+  /**
+   * Makes the node discard the deferred operations of each named application, up to and including a log position.
+   * Use it only for operations that a leader with release 0.4.0 has rejected, because others are acknowledged writes.
+   * @example { kv: 120 }
+   */
+  readonly discardDeferredUntil?: Readonly<Record<string, number>> | undefined;
 }
 
 /** Limits on the commands queued at a leader. */
@@ -46,4 +52,5 @@ export const LOG_RULES: Rules<ReplicaSettings & PendingSettings> = {
   catchUpBytesMax: number(1),
   snapshotIdleMs: milliseconds(1),
   queriesMax: countMax(1),
+  discardDeferredUntil: recordOf(whole(1)),
 };

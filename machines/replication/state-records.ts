@@ -8,11 +8,14 @@ import { isNonNegativeInteger } from '../shared/integers.ts';
  *   state                                   the header (StateHeader)
  *   session | generation | session          a client session
  *   data | generation | application | key   an application record
+ *   data | generation | :deferred | key     a deferred operation (`deferred-operations.ts`)
  *
  * Installing a snapshot fills the next generation, and writing the header switches to it.
  */
 export const SESSION = 'session';
 export const DATA = 'data';
+/** No application can have this name. */
+export const DEFERRED = ':deferred';
 export const HEADER_KEY: JournalKey = ['state'];
 
 /** The digests of all writes and results, per application. */
@@ -26,6 +29,9 @@ export interface DigestTotals {
   readonly totals: readonly (readonly [application: string, total: number])[];
 }
 
+/** The numbers of an application's deferred operations, from `first` up to but not including `end`. */
+export type DeferredRange = readonly [application: string, first: number, end: number];
+
 /** The state's counters and the current generation of its records. */
 export interface StateHeader {
   readonly generation: number;
@@ -38,6 +44,11 @@ export interface StateHeader {
   readonly anchor: unknown;
   /** The previous release ignores this field, and drops it when it writes the header. */
   readonly digests?: DigestTotals | undefined;
+  /**
+   * Set while there are deferred operations. Release 0.4.0 would skip them. So they are encoded before all other fields,
+   * which makes that release reject the header in a store, a snapshot or a backup.
+   */
+  readonly deferred?: readonly DeferredRange[] | undefined;
 }
 
 /** The header of a new state. */
@@ -63,8 +74,9 @@ export function dataPrefix(generation: number, application: string): JournalKey 
 }
 
 export function encodeHeader(header: StateHeader): Uint8Array<ArrayBuffer> {
-  const { generation, applied, nextSession, sessionUses, versions, anchor, digests } = header;
+  const { generation, applied, nextSession, sessionUses, versions, anchor, digests, deferred } = header;
   const fields = [generation, applied, nextSession, sessionUses, versions, anchor];
+  if (deferred !== undefined) fields.unshift(deferred);
   return pack(digests === undefined ? fields : [...fields, digests.since, digests.totals]);
 }
 
@@ -72,21 +84,40 @@ export function encodeHeader(header: StateHeader): Uint8Array<ArrayBuffer> {
 export function decodeHeader(record: Uint8Array): StateHeader {
   const decoded = unpack(record);
   if (Array.isArray(decoded)) {
-    const [generation, applied, nextSession, sessionUses, versions, anchor = null, since, totals] =
-      decoded as unknown[];
+    const deferred = areRanges(decoded[0]) ? decoded[0] : undefined;
+    const [generation, applied, nextSession, sessionUses, versions, anchor = null, since, totals]: unknown[] =
+      deferred === undefined ? decoded : decoded.slice(1);
     const hasCounts =
       isNonNegativeInteger(generation) &&
       isNonNegativeInteger(applied) &&
       isNonNegativeInteger(nextSession) &&
       isNonNegativeInteger(sessionUses);
     if (hasCounts && areNamedCounts(versions)) {
-      const header = { generation, applied, nextSession, sessionUses, versions, anchor };
+      const header = {
+        generation,
+        applied,
+        nextSession,
+        sessionUses,
+        versions,
+        anchor,
+        ...(deferred && { deferred }),
+      };
       if (since === undefined) return header;
       if (isNonNegativeInteger(since) && areNamedCounts(totals))
         return { ...header, digests: { since, totals } };
     }
   }
   throw new TypeError('the header of the replicated state is corrupt');
+}
+
+function areRanges(value: unknown): value is DeferredRange[] {
+  return Array.isArray(value) && value.every(isRange);
+}
+
+function isRange(value: unknown): value is DeferredRange {
+  if (!Array.isArray(value) || value.length !== 3) return false;
+  const [application, first, end] = value as unknown[];
+  return typeof application === 'string' && isNonNegativeInteger(first) && isNonNegativeInteger(end);
 }
 
 function areNamedCounts(value: unknown): value is [string, number][] {

@@ -46,7 +46,7 @@ export class Outages {
   /** Set if calls need a majority. */
   voters: Voters | undefined;
   /** Each returns why the program of an application does not respond, if a call needs that program. */
-  readonly programCauses: Set<(needed: readonly string[]) => SynodError | undefined> = new Set();
+  readonly programCauses: Set<(needed: readonly string[], ms: number) => SynodError | undefined> = new Set();
   readonly #host: WatchedHost;
   readonly #isUp: (node: string) => boolean;
   readonly #failures = new Map<string, Failure>();
@@ -91,7 +91,7 @@ export class Outages {
     const cause =
       this.#host.replacement ??
       this.#host.causeOf?.(nodes, ms) ??
-      Array.from(this.programCauses, (causeOf) => causeOf(needed)).find(Boolean) ??
+      Array.from(this.programCauses, (causeOf) => causeOf(needed, ms)).find(Boolean) ??
       this.#failureOf(nodes, ms) ??
       (down === undefined ? this.#failureOfMajority(error, ms) : new NodeDownError(down));
     return cause === undefined ? error : addCause(error, cause);

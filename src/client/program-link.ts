@@ -11,6 +11,7 @@ import type {
 import { HOSTED } from '../../machines/replication/primary/messages.ts';
 import { programRoleOf } from '../../machines/replication/primary/replicated-program.ts';
 import { sizeMark } from '../../machines/shared/limits.ts';
+import { SilentApplicationError } from '../errors.ts';
 import { Backoff } from './call.ts';
 import { Gateway, type GatewayUser } from './gateway.ts';
 
@@ -125,10 +126,15 @@ export class ProgramLink implements GatewayUser {
     this.#cluster.leave(this.#options.name);
   }
 
-  readonly #causeOf = (needed: readonly string[]): SynodError | undefined => {
+  readonly #causeOf = (needed: readonly string[], ms: number): SynodError | undefined => {
     if (this.#isConnected || !needed.includes(HOSTED)) return undefined;
-    const old = this.#cluster.nodes.find((node) => this.#releases.get(node) === 'old');
-    return old === undefined ? undefined : new OldNodeError(old, this.#options.oldestPeer);
+    const { nodes, outages } = this.#cluster;
+    const old = nodes.find((node) => this.#releases.get(node) === 'old');
+    if (old !== undefined) return new OldNodeError(old, this.#options.oldestPeer);
+    // These are likelier causes, which the caller reports.
+    if (outages.voters?.isConnected() === false || outages.withStorageErrors(ms).length > 0) return undefined;
+    const silent = nodes.find((node) => this.#cluster.isUp(node) && !this.#releases.has(node));
+    return silent === undefined ? undefined : new SilentApplicationError(silent, this.#options.application);
   };
 
   #noteVersion(node: string, { version }: VersionReport): void {

@@ -28,6 +28,11 @@ export interface NodeStatus {
    * has lost its journal is a learner until it votes again. Undefined while there is no leader.
    */
   readonly member: 'voter' | 'learner' | 'none' | undefined;
+  /**
+   * The number of operations, by application, that the node has stored but not applied. A node defers the operations of
+   * an application that it lacks. Absent if there are none.
+   */
+  readonly deferred?: Readonly<Record<string, number>>;
 }
 
 /** A membership change or leadership transfer that is in progress. */
@@ -125,8 +130,20 @@ export function nodeStatusesOf(reports: readonly NodeReport[], topology: Topolog
       durable: report?.replica.durable,
       // The leader lists the node under its name, although that voter no longer exists.
       member: member === 'voter' && report?.leader.isRejoining ? 'learner' : member,
+      ...(report?.replica.deferred && { deferred: Object.fromEntries(report.replica.deferred) }),
     };
   });
+}
+
+/**
+ * Returns the nodes in the order in which a backup tries them. Nodes with deferred operations come last, because only a
+ * cluster could restore their backup. Otherwise the leader comes last, because it is the busiest node.
+ */
+export function backupSourcesOf(reports: readonly NodeReport[]): string[] {
+  const leader = leaderOf(reports);
+  const rankOf = (report: NodeReport): number =>
+    (report.replica.deferred ? 2 : 0) + (report === leader ? 1 : 0);
+  return [...reports].sort((a, b) => rankOf(a) - rankOf(b)).map(({ node }) => node);
 }
 
 /** Collects the divergences that the replicas have reported. */

@@ -30,6 +30,7 @@ import { type BackupLimits, backUp } from './backup/back-up.ts';
 import type { BackupDescription } from './backup/backup-file.ts';
 import { checkTarget } from './backup/backup-target.ts';
 import {
+  backupSourcesOf,
   type ClusterStatus,
   differencesIn,
   isMember,
@@ -141,6 +142,7 @@ export class Cluster extends NodeGroup {
         return (
           leader !== undefined &&
           reports.length === up.length &&
+          reports.every(({ replica }) => !replica.isReplaying) &&
           reports.every(({ node, replica }) => replica.leader === leader.node || !isMember(leader, node))
         );
       });
@@ -327,10 +329,7 @@ export class Cluster extends NodeGroup {
       const time = new Date(timeMs()).toISOString();
       // Opening a session requires a majority, and ensures that the log has a position to back up.
       await using _ = await this.client(timeoutMs === undefined ? {} : { timeoutMs });
-      const reports = await this.#observe(this.host.nodes);
-      const leader = leaderOf(reports)?.node;
-      const others = reports.map(({ node }) => node).filter((node) => node !== leader);
-      const nodes = leader === undefined ? others : [...others, leader];
+      const nodes = backupSourcesOf(await this.#observe(this.host.nodes));
       const backup = await backUp(file, this.gateway, nodes, {
         protocol: this.protocol,
         time,
@@ -421,6 +420,7 @@ export class Cluster extends NodeGroup {
     if (this.#waitingLog.isDue(lost, this.host.clock.now()))
       this.events.onWarning?.(new WaitingError(own[0]!, lost));
     if (leader === undefined || !this.hasQuorum()) return false;
+    if (reports.some(({ node, replica }) => replica.isReplaying && own.includes(node))) return false;
     const followers = reports.filter(({ replica }) => replica.leader === leader.node).map(({ node }) => node);
     const voters = leader.leader.members?.voters ?? this.host.nodes;
     return (

@@ -22,15 +22,12 @@ const PERMANENT: ReadonlySet<string> = new Set([
   'SYNOD_MEMBERS_DIFFER',
   'SYNOD_NODE_FORGOT',
   'SYNOD_OLD_COPY',
+  'SYNOD_UNKNOWN_APPLICATION',
   'SYNOD_WRONG_FOLDER',
 ]);
 
 /** After these errors, not even one restart is worth trying. */
-const FINAL: ReadonlySet<string> = new Set([
-  'SYNOD_HOST_LOST',
-  'SYNOD_NODE_REMOVED',
-  'SYNOD_UNKNOWN_APPLICATION',
-]);
+const FINAL: ReadonlySet<string> = new Set(['SYNOD_HOST_LOST', 'SYNOD_NODE_REMOVED']);
 
 /** A full disk clears up whenever space is freed, so it does not count towards the restart limit. */
 const TEMPORARY = 'SYNOD_DISK_FULL';

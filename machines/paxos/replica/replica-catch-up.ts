@@ -1,7 +1,6 @@
 import { addressOf, nodeOf } from '../../../actors/core/address.ts';
 import { type Effect, send } from '../../../actors/core/effects.ts';
 import { assertEvent } from '../../../actors/xstate/library.ts';
-import { blockingApplication } from '../../replication/replica-applications.ts';
 import { warnOfDifferences } from '../../replication/replica-digests.ts';
 import type { WriteStore } from '../../replication/replica-messages.ts';
 import { majorityOf } from '../../replication/sessions/batch.ts';
@@ -76,8 +75,6 @@ export const actions = {
    * rotates through the replicas, because one may be down.
    */
   askDecisions({ context, event }: Arguments): Effect[] {
-    // A blocked replica has the next decision already, and waits for a snapshot.
-    if (blockingApplication(context) !== undefined) return [];
     const { nodes, peers, state, askedLast } = context;
     const start = askedLast === undefined ? 0 : nodes.indexOf(askedLast) + 1;
     const responder = event.type === 'decisions' ? [nodeOf(event.from)] : [];

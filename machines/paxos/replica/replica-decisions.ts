@@ -1,6 +1,5 @@
 import type { Effect } from '../../../actors/core/effects.ts';
 import { assertEvent } from '../../../actors/xstate/library.ts';
-import { mayApplyNext } from '../../replication/replica-applications.ts';
 import { answerWaiting, applyNext, report } from '../../replication/replica-clients.ts';
 import * as writing from '../../replication/write-behind.ts';
 import type { Pvalue } from '../ballot.ts';
@@ -43,9 +42,8 @@ export const actions = {
     unload(context.log, event);
   },
 
-  noteInstalled({ context }: OnlyContext): Effect[] {
+  noteInstalled({ context }: OnlyContext): void {
     skipTo(context.log, context.state.applied);
-    return applyDecided({ context });
   },
 
   report({ context, event }: Arguments): Effect {
@@ -62,10 +60,7 @@ export const actions = {
 function applyDecided({ context }: OnlyContext): Effect[] {
   const { log, state } = context;
   const effects: Effect[] = [];
-  for (
-    let batch = log.decided.get(state.applied + 1);
-    batch !== undefined && mayApplyNext(context, batch);
-  ) {
+  for (let batch = log.decided.get(state.applied + 1); batch !== undefined; ) {
     effects.push(...applyNext(context, batch));
     batch = log.decided.get(state.applied + 1);
   }

@@ -1,8 +1,9 @@
 import { addressOf } from '../../../actors/core/address.ts';
 import { setup } from '../../../actors/xstate/library.ts';
-import * as applications from '../../replication/replica-applications.ts';
 import * as clients from '../../replication/replica-clients.ts';
 import { type LogSize, newReplicaContext, UNWRITTEN_SHARE } from '../../replication/replica-context.ts';
+import * as replay from '../../replication/replica-replay.ts';
+import { replaying } from '../../replication/replica-replay.ts';
 import { majorityOf } from '../../replication/sessions/batch.ts';
 import * as snapshots from '../../replication/snapshots/replica-snapshots.ts';
 import { installing } from '../../replication/snapshots/replica-snapshots.ts';
@@ -36,11 +37,12 @@ export const replica: Statechart<PaxosReplicaContext, PaxosReplicaEvent, Replica
     // Ignore duplicate replies. Requesting more after a duplicate would duplicate every later reply too.
     hasNewDecisions: ({ context, event }: Arguments) =>
       event.type === 'decisions' && event.firstSlot + event.batches.length > context.state.applied + 1,
+    ...replay.guards,
     ...snapshots.guards,
     ...writing.guards,
   },
   actions: {
-    ...applications.actions,
+    ...replay.actions,
     ...clients.actions,
     ...writing.actions,
     // Must follow `writing.actions`, because it overrides two of them.
@@ -82,8 +84,14 @@ export const replica: Statechart<PaxosReplicaContext, PaxosReplicaEvent, Replica
   states: {
     /** Learns decisions and applies them. */
     log: {
-      initial: 'catchingUp',
+      initial: 'replaying',
       states: {
+        /** Replays deferred operations, if there are any. */
+        replaying: {
+          ...replaying,
+          always: { ...replaying.always, actions: 'applyDecided' },
+          on: { ...replaying.on, decision: { actions: 'learn' } },
+        },
         /** After startup, holds queries until the replica has caught up with a majority. */
         catchingUp: {
           entry: 'askProgress',
@@ -141,7 +149,7 @@ export const replica: Statechart<PaxosReplicaContext, PaxosReplicaEvent, Replica
                 'admitHeld',
                 'expireForwarded',
                 'expireUnconfirmed',
-                'checkApplications',
+                'warnOfDeferred',
               ],
             },
           },

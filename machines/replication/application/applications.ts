@@ -1,18 +1,21 @@
 import { SHOWN } from '../../../actors/core/inspection/inspection.ts';
-import { detachBinaries } from '../../../actors/encoding/plain-data.ts';
+import { detachBinaries, estimateBytes } from '../../../actors/encoding/plain-data.ts';
 import type { JournalView, JournalWrite } from '../../../actors/storage/journal.ts';
 import { packedBytesOver, RESULT_BYTES_MAX } from '../../shared/limits.ts';
 import { FailedOperation, failureOf, type Refusal, tooLargeResult } from '../../shared/refusal.ts';
 import type { ChangeDigest } from '../change-digest.ts';
-import { MissingApplicationError, UnknownApplicationError } from '../errors.ts';
-import { applyToJournal } from '../primary/journal-operations.ts';
+import { UnknownApplicationError } from '../errors.ts';
 import { ReplicaDigests } from '../replica-digests.ts';
 import type { ScannedChunk } from '../sessions/command.ts';
-import type { StateHeader } from '../state-records.ts';
+import { DISCARDED } from '../sessions/session-table.ts';
+import type { DeferredRange, StateHeader } from '../state-records.ts';
 import type { Application, ReadableState } from './application.ts';
 import { ApplicationStore } from './application-store.ts';
+import { DeferredOperations } from './deferred-operations.ts';
 import { DirectAccess } from './direct-access.ts';
 import { APPLICATION_NAME, KnownApplications } from './known-applications.ts';
+
+const UNKNOWN: Refusal = { refused: 'SYNOD_UNKNOWN_APPLICATION' };
 
 /** An application with its data. */
 interface LoadedApplication {
@@ -28,12 +31,16 @@ interface LoadedApplication {
 export class Applications {
   readonly #journal: JournalView;
   readonly #applications: readonly Application[];
-  /** The applications of this replica, and those of other replicas whose journals it has written to. */
   readonly #running = new Map<string, LoadedApplication>();
-  #generation = 0;
   readonly digests: ReplicaDigests;
   readonly known: KnownApplications;
-  /** The stored versions of the applications that are not running. */
+  #deferred: DeferredOperations;
+  /** The slot up to which the deferred operations of an application are discarded. */
+  readonly #discardedUntil: ReadonlyMap<string, number>;
+  /** The application whose deferred operations are replayed next. */
+  #replaying: string | undefined;
+  readonly #absent = new Set<string>();
+  /** The stored versions of applications that this replica does not have. */
   #otherVersions: StateHeader['versions'] = [];
   /** The stores whose records are being encoded for the current transaction. */
   #taking: ApplicationStore[] = [];
@@ -42,16 +49,22 @@ export class Applications {
    * Call {@link load} before use.
    * @throws TypeError if a name is invalid or duplicated.
    */
-  constructor(journal: JournalView, applications: readonly Application[]) {
+  constructor(
+    journal: JournalView,
+    applications: readonly Application[],
+    discardedUntil: Readonly<Record<string, number>> = {},
+  ) {
     this.#journal = journal;
-    this.digests = new ReplicaDigests(applications);
+    this.digests = new ReplicaDigests(applications, () => this.isReplaying);
+    this.known = new KnownApplications(applications.map(({ name }) => name));
+    this.#deferred = new DeferredOperations(journal, 0);
+    this.#discardedUntil = new Map(Object.entries(discardedUntil));
     this.#applications = applications;
     if (new Set(applications.map(({ name }) => name)).size < applications.length)
       throw new TypeError('two applications have the same name');
     for (const { name } of applications) {
       if (!APPLICATION_NAME.test(name)) throw new TypeError(`"${name}" is not a valid application name`);
     }
-    this.known = new KnownApplications(applications.map(({ name }) => name));
   }
 
   get [SHOWN](): unknown {
@@ -64,26 +77,43 @@ export class Applications {
     return [...this.#otherVersions, ...versions.filter(([, version]) => version > 0)];
   }
 
-  /** The applications that this replica lacks, but whose journals it has written to. */
-  get kept(): string[] {
-    return [...this.#running.keys()].filter((name) => !this.known.has(name));
+  get deferred(): DeferredRange[] {
+    return this.#deferred.ranges;
+  }
+
+  /** The applications for which an operation was deferred since this replica started. */
+  get absent(): string[] {
+    return [...this.#absent];
+  }
+
+  /** Whether {@link replay} has work left. Until then, the data of an application may be outdated. */
+  get isReplaying(): boolean {
+    return this.#replaying !== undefined;
   }
 
   /** The approximate size of the changes that are not part of a transaction yet. */
   get dirtyBytes(): number {
-    let bytes = 0;
+    let bytes = this.#deferred.store?.dirtyBytes ?? 0;
     for (const { store } of this.#running.values()) bytes += store.dirtyBytes;
     return bytes;
   }
 
   /** Switches to the generation of records that the header refers to. */
-  load({ generation, versions, applied, digests }: StateHeader): void {
+  load({ generation, versions, applied, digests, deferred }: StateHeader): void {
     this.digests.start(applied, digests);
-    this.#generation = generation;
-    this.#otherVersions = versions;
-    this.#running.clear();
-    for (const application of this.#applications) this.#open(application);
+    const known = new Map(versions);
+    for (const application of this.#applications) {
+      const { name } = application;
+      const store = new ApplicationStore(this.#journal, generation, name);
+      const version = known.get(name) ?? 0;
+      const digest = this.digests.of(name);
+      const direct = DirectAccess.of(application, store.records, digest);
+      this.#running.set(name, { application, store, digest, direct, version });
+    }
+    this.#otherVersions = versions.filter(([name]) => !this.#running.has(name));
     this.#taking = [];
+    this.#deferred = new DeferredOperations(this.#journal, generation, deferred);
+    this.#replaying = this.#nextToReplay();
   }
 
   /**
@@ -107,15 +137,12 @@ export class Applications {
    * Applies an operation and returns its result. An operation that throws has no effect, and returns a
    * failure on every replica. It must not crash the replica: the operation is in every log, so it would crash
    * all replicas again after each restart.
-   * @throws MissingApplicationError if the operation needs an application that this replica lacks. Other replicas may
-   * have applied the operation, so skipping it would lose a write.
+   *
+   * An operation of an application that this replica lacks is deferred, so its result is unknown.
    */
-  apply(name: string, operation: unknown): unknown {
-    if (!this.known.has(name)) {
-      if (this.known.isMissing([name, operation])) throw new MissingApplicationError(name);
-      if (!APPLICATION_NAME.test(name)) return { refused: 'SYNOD_UNKNOWN_APPLICATION' } satisfies Refusal;
-    }
-    const running = this.#running.get(name) ?? this.#open(journalKeeperFor(name));
+  apply(slot: number, name: string, operation: unknown): unknown {
+    const running = this.#running.get(name);
+    if (running === undefined) return this.#defer(slot, name, operation);
     const { application, store, digest } = running;
     let result: unknown;
     try {
@@ -131,6 +158,21 @@ export class Applications {
     // Digest only the code of a failure. Its message may contain a path or depend on the Node.js version.
     digest.noteResult(result instanceof FailedOperation ? { refused: result.code } : result);
     return result;
+  }
+
+  /** Applies or discards about `bytesMax` of the deferred operations. The digests need whole slots. */
+  replay(bytesMax: number): void {
+    for (let bytes = 0; bytes < bytesMax && this.#replaying !== undefined; ) {
+      const name = this.#replaying;
+      const slot = this.#deferred.firstSlot(name)!;
+      const operations = this.#deferred.take(name, slot);
+      if (!this.#isDiscarded(name, slot)) {
+        for (const operation of operations) this.apply(slot, name, operation);
+        this.digests.of(name).endSlot(slot);
+      }
+      bytes += estimateBytes(operations);
+      this.#replaying = this.#nextToReplay();
+    }
   }
 
   /**
@@ -154,7 +196,7 @@ export class Applications {
 
   /** Begins a transaction with the unwritten records of all applications. */
   beginTaking(transaction: number): void {
-    this.#taking = Array.from(this.#running.values(), ({ store }) => store);
+    this.#taking = this.#stores();
     for (const store of this.#taking) store.records.beginTaking(transaction);
   }
 
@@ -175,29 +217,35 @@ export class Applications {
 
   /** Records that all transactions up to this one are on disk. */
   persisted(transaction: number): void {
-    for (const { store } of this.#running.values()) store.records.persisted(transaction);
+    for (const store of this.#stores()) store.records.persisted(transaction);
   }
 
-  #open(application: Application): LoadedApplication {
-    const { name } = application;
-    const store = new ApplicationStore(this.#journal, this.#generation, name);
-    const version = new Map(this.#otherVersions).get(name) ?? 0;
-    const digest = this.digests.of(name);
-    const direct = DirectAccess.of(application, store.records, digest);
-    const running = { application, store, digest, direct, version };
-    this.#running.set(name, running);
-    this.#otherVersions = this.#otherVersions.filter(([other]) => other !== name);
-    return running;
+  #stores(): ApplicationStore[] {
+    const stores = Array.from(this.#running.values(), ({ store }) => store);
+    return this.#deferred.store === undefined ? stores : [...stores, this.#deferred.store];
+  }
+
+  #defer(slot: number, name: string, operation: unknown): Refusal {
+    // The leader gives an operation an invalid name to reject it.
+    if (!APPLICATION_NAME.test(name) || this.#isDiscarded(name, slot)) return UNKNOWN;
+    this.#deferred.add(name, slot, operation);
+    this.#absent.add(name);
+    return DISCARDED;
+  }
+
+  #isDiscarded(name: string, slot: number): boolean {
+    return slot <= (this.#discardedUntil.get(name) ?? 0);
+  }
+
+  #nextToReplay(): string | undefined {
+    return this.deferred
+      .map(([name]) => name)
+      .find((name) => this.#running.has(name) || this.#isDiscarded(name, this.#deferred.firstSlot(name)!));
   }
 
   #require(application: string): LoadedApplication {
-    if (this.known.has(application)) return this.#running.get(application)!;
-    const names = this.#applications.map(({ name }) => name);
-    throw new UnknownApplicationError(application, names);
+    const running = this.#running.get(application);
+    if (running === undefined) throw new UnknownApplicationError(application, [...this.#running.keys()]);
+    return running;
   }
-}
-
-/** Returns an application that keeps the journal of a program, but can neither run the program nor answer queries. */
-export function journalKeeperFor(name: string): Application {
-  return { name, module: import.meta.url, apply: applyToJournal, query: () => undefined } as Application;
 }

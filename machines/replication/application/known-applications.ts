@@ -1,7 +1,5 @@
 import { pack } from '../../../actors/encoding/codec.ts';
-import { BadChunkError, MissingApplicationError } from '../errors.ts';
-import { isMarked } from '../primary/journal-operations.ts';
-import type { Batch } from '../sessions/batch.ts';
+import { BadChunkError } from '../errors.ts';
 import {
   decodeChunk,
   encodeChunk,
@@ -13,7 +11,7 @@ import {
 /*
  * Nodes may be started with different applications, but an operation must have the same outcome on all of them. So only
  * the leader rejects an operation for an unknown application, before the operation enters the log. No replica
- * skips an operation that is in the log; see `replica-applications.ts`.
+ * skips an operation that is in the log; see `deferred-operations.ts`.
  */
 
 /** A valid application name: 1 to 64 letters, digits, dots, hyphens and underscores. */
@@ -39,43 +37,12 @@ export class KnownApplications {
     return this.#names.includes(application);
   }
 
-  /**
-   * Returns whether a replica needs the code of another application to apply an operation. It does not for an operation
-   * that the leader has rejected, which has an invalid name. Nor does it for a write to the journal of a program: a
-   * program writes whenever the leader changes, so its application could otherwise never be added or removed one node at
-   * a time.
-   */
-  isMissing([name, operation]: NamedOperation): boolean {
-    return !this.has(name) && APPLICATION_NAME.test(name) && !isMarked(operation);
-  }
-
   /** Returns the chunk with each operation for another application replaced by one that all replicas reject. */
   rejectOthers(bytes: Uint8Array): Uint8Array {
     const chunk = this.#decodeIfNeeded(bytes);
-    if (chunk === undefined || !chunk.operations.some((named) => this.isMissing(named))) return bytes;
-    const operations = chunk.operations.map((named) => (this.isMissing(named) ? REJECTED : named));
+    if (chunk === undefined || chunk.operations.every(([name]) => this.has(name))) return bytes;
+    const operations = chunk.operations.map((named) => (this.has(named[0]) ? named : REJECTED));
     return encodeChunk({ ...chunk, operations });
-  }
-
-  /**
-   * Checks the end of a starting node's log, whose effects the store lacks. Its peers may not have stored these effects
-   * either, and then no snapshot could replace them.
-   * @throws MissingApplicationError if that part has an operation for another application.
-   */
-  checkUnstored(log: readonly { readonly batch: Batch }[]): void {
-    for (const { batch } of log) {
-      const missing = this.firstMissingIn(batch);
-      if (missing !== undefined) throw new MissingApplicationError(missing);
-    }
-  }
-
-  /** Returns the first other application that a replica needs to apply the batch. */
-  firstMissingIn(batch: Batch): string | undefined {
-    for (const bytes of batch) {
-      const missing = this.#decodeIfNeeded(bytes)?.operations.find((named) => this.isMissing(named));
-      if (missing !== undefined) return missing[0];
-    }
-    return undefined;
   }
 
   /** Decodes a chunk, unless it cannot have an operation for another application. */

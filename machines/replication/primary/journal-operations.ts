@@ -34,18 +34,6 @@ export type JournalOperation =
   | readonly [kind: 'begin']
   | readonly [kind: 'write', run: number, isWhole: boolean, writes: readonly RecordWrite[]];
 
-/** The last item of a journal operation in the log. Release 0.4.0 ignores it, and does not write it. */
-const MARK = 'synod.journal';
-
-/** Marks an operation, so that a node without the program's application can recognize it and apply it. */
-export function marked(operation: JournalOperation): readonly unknown[] {
-  return [...operation, MARK];
-}
-
-export function isMarked(operation: unknown): boolean {
-  return Array.isArray(operation) && operation.at(-1) === MARK;
-}
-
 /** The approximate size limit of one part of a transaction. */
 const PART_BYTES_MAX = 4 * 1024 * 1024;
 

@@ -19,7 +19,6 @@ import {
   formatOf,
   formatOperation,
   type JournalOperation,
-  marked,
   operationsOf,
   ReplicatedJournal,
   runIn,
@@ -43,6 +42,8 @@ export interface ProgramRunOptions extends UpgradeCheckOptions {
   readonly leases?: LeaseSettings | undefined;
   /** Returns a number that changes whenever the application's state does. */
   readonly version: () => number;
+  /** Returns whether the state lacks deferred operations, and so may be older than it was. */
+  readonly isReplaying: () => boolean;
   readonly services: Required<Pick<ProgramContext, 'clock' | 'random' | 'timeMs' | 'alarm' | 'inject'>> &
     Pick<ProgramContext, 'tracer' | 'processId'>;
   /** Called with the hosted node when the program starts, and with undefined when it stops. */
@@ -96,7 +97,7 @@ export class ProgramRun {
     this.#leased = leases && new LeasedWorkers(node, leases);
     const nonce = `${node}/${role}.${timeMs()}.${random.integer(0, 2 ** 31 - 1)}`;
     this.#proposals = new Proposals(addressOf(node, 'replica'), nonce);
-    this.#proposals.add([application, marked(['begin'])], (run) =>
+    this.#proposals.add([application, ['begin'] satisfies JournalOperation], (run) =>
       this.#afterFlush(() => {
         this.#run = run as number;
         this.#upgrade = new UpgradeCheck(options);
@@ -114,9 +115,10 @@ export class ProgramRun {
     return this.#upgrade?.allowsStart === true;
   }
 
-  /** Whether a later run has begun or the cluster has dropped the session. */
+  /** Whether a later run has begun, the cluster has dropped the session, or a snapshot has set the state back. */
   get isOver(): boolean {
-    return this.#isSuperseded || (this.#run !== undefined && this.#latestRun !== this.#run);
+    if (this.#isSuperseded) return true;
+    return this.#run !== undefined && (this.#latestRun !== this.#run || this.#options.isReplaying());
   }
 
   get isAnswered(): boolean {
@@ -290,7 +292,7 @@ export class ProgramRun {
   #raiseFormat(format: number): void {
     const { application, state } = this.#options;
     if (format <= formatOf(state().get(FORMAT))) return;
-    this.#proposals.addBarrier([application, marked(formatOperation(this.#run!, format))], (result) => {
+    this.#proposals.addBarrier([application, formatOperation(this.#run!, format)], (result) => {
       if (result !== true) this.#isSuperseded = true;
     });
   }
@@ -298,7 +300,7 @@ export class ProgramRun {
   #commit(operations: readonly JournalOperation[], durable: () => void): void {
     const last = operations.length - 1;
     for (const [index, operation] of operations.entries())
-      this.#proposals.add([this.#options.application, marked(operation)], (result) => {
+      this.#proposals.add([this.#options.application, operation], (result) => {
         if (result !== true) this.#isSuperseded = true;
         else if (index === last)
           this.#afterFlush(() => {

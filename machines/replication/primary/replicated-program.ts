@@ -96,6 +96,7 @@ export async function programsOf(
           oldestPeer,
           state: () => state.reader(name),
           version: () => state.version(name),
+          isReplaying: () => state.isReplaying,
         };
         const leases = sharedWorkers && { version: sharedWorkers.version, leaseMs };
         return {

@@ -91,6 +91,10 @@ export type ReplicaStatus = {
   readonly current: boolean;
   /** Set until the replica has caught up after its start, or after it needed a snapshot. Earlier releases omit it. */
   readonly isCatchingUp?: true;
+  /** Set while the replica replays deferred operations. */
+  readonly isReplaying?: true;
+  /** The number of deferred operations of each application that has any. */
+  readonly deferred?: readonly (readonly [application: string, count: number])[];
   /** The divergences from other nodes that this node detected while it was the leader. */
   readonly differences?: readonly Difference[];
 };

@@ -41,7 +41,7 @@ export const installing = {
       on: {
         persisted: {
           guard: 'isSwitchToken',
-          target: '#replica.log.catchingUp',
+          target: '#replica.log.replaying',
           actions: ['continueFromSnapshot', 'noteInstalled'],
         },
       },

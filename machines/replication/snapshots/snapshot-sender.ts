@@ -34,7 +34,7 @@ export const snapshotSender: Statechart<SnapshotSenderInput, SnapshotSenderEvent
         event.type === 'offerAgain' && event.applied >= context.source.index,
       /** Filters out late requests for another snapshot, whose cursors would not match. */
       isOfThis: ({ context, event }: Arguments) =>
-        event.type === 'snapshotRequest' && event.index === context.source.index,
+        event.type === 'snapshotRequest' && context.source.isContinuedBy(event.index, event.cursor),
     },
     actions: {
       offer: ({ context: { to, source, request } }: Pick<Arguments, 'context'>): Effect =>

@@ -3,8 +3,12 @@ import { loadAcceptorRecords } from '../../../machines/paxos/acceptor/acceptor-r
 import { compareBallots, type Pvalue } from '../../../machines/paxos/ballot.ts';
 import { lastPosition } from '../../../machines/raft/log.ts';
 import { loadServerRecords } from '../../../machines/raft/records.ts';
-import { journalKeeperFor } from '../../../machines/replication/application/applications.ts';
-import { ReplicatedRecords, runIn } from '../../../machines/replication/primary/journal-operations.ts';
+import type { Application } from '../../../machines/replication/application/application.ts';
+import {
+  applyToJournal,
+  ReplicatedRecords,
+  runIn,
+} from '../../../machines/replication/primary/journal-operations.ts';
 import { ReplicatedState } from '../../../machines/replication/replicated-state.ts';
 import type { Batch } from '../../../machines/replication/sessions/batch.ts';
 import type { ProtocolName } from '../../cluster/protocols.ts';
@@ -28,25 +32,25 @@ const RECOVERIES: Readonly<Record<ProtocolName, (replicas: readonly Replica[]) =
 
 /**
  * Returns the journals of the given applications' programs, as the next leader would find them. Stores are
- * written behind, so the end of the log is applied in memory. Omits applications whose program has never run.
+ * written behind, so the end of the log is applied in memory, after any deferred operations. Omits applications whose program has never run.
  */
 export function replicatedJournals(
   protocol: ProtocolName,
   nodes: readonly NodeRecords[],
   names: readonly string[],
 ): Map<string, ReplicatedJournal> {
-  const applications = names.map(journalKeeperFor);
+  const applications = names.map(
+    (name) =>
+      ({ name, module: import.meta.url, apply: applyToJournal, query: () => undefined }) as Application,
+  );
   // A replicated state only reads its store. It returns its writes to the caller.
   const replicas = nodes.map(({ journal, store }) => ({
     journal,
     state: new ReplicatedState(store as Journal, applications),
   }));
   const [state, batches] = RECOVERIES[protocol](replicas);
-  for (const batch of batches) {
-    // The cluster may have more applications. Nothing is stored here, so their operations can be skipped.
-    const chunks = batch.map((chunk) => state.known.rejectOthers(chunk));
-    state.apply(state.applied + 1, chunks);
-  }
+  state.replay(Number.POSITIVE_INFINITY);
+  for (const batch of batches) state.apply(state.applied + 1, batch);
   return new Map(
     names
       .filter((name) => runIn(state.reader(name)) > 0)

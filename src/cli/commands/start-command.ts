@@ -1,5 +1,4 @@
 import { join, resolve } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { Command, Option } from 'commander';
 import { makeFolder } from '../../../actors/storage/folder/files.ts';
 import type { JournalKind } from '../../../actors/storage/memory.ts';
@@ -11,7 +10,6 @@ import { chatService } from '../../applications/chat-service/application.ts';
 import { chatroom } from '../../applications/chatroom/application.ts';
 import { kv } from '../../applications/key-value-store/application.ts';
 import type { AnyCluster } from '../../cluster/any-cluster.ts';
-import { Cluster } from '../../cluster/cluster.ts';
 import { creatorOn, startProgramOn } from '../../cluster/create-on-hosts.ts';
 import type { ClusterEvents } from '../../cluster/node-group.ts';
 import { programWarningEmitter } from '../../cluster/node-warnings.ts';
@@ -37,8 +35,6 @@ import { protocolOption } from '../protocol-option.ts';
 import { nodesOn, testbedIn, withTestbedOptions } from '../testbed-arguments.ts';
 
 const NODES = 3;
-const SAVE_MS_MAX = 5000;
-const SAVE_POLL_MS = 20;
 const HISTORY_FILE = 'shell-history';
 
 interface StartArguments extends InspectArguments, TestbedOptions {
@@ -116,20 +112,8 @@ async function start(options: StartArguments, signal: AbortSignal): Promise<numb
     historyFile: data === undefined ? undefined : join(resolve(data), HISTORY_FILE),
     signal,
   };
-  const status = await runInspectedShell(cluster, shell, options);
-  if (folder !== undefined && cluster instanceof Cluster)
-    await Promise.race([untilSaved(cluster), sleep(SAVE_MS_MAX, undefined, { ref: false })]);
-  return status;
-}
-
-/**
- * Waits until the running nodes have saved the results of all operations. The folder may belong to a program without
- * the built-in applications, which could not start while the log has unsaved operations of theirs.
- */
-async function untilSaved(cluster: Cluster): Promise<void> {
-  await cluster.settled();
-  while ((await cluster.status()).nodes.some(({ applied, durable }) => applied !== durable))
-    await sleep(SAVE_POLL_MS);
+  // The `await` is needed because the cluster is closed when this function returns.
+  return await runInspectedShell(cluster, shell, options);
 }
 
 async function clusterOf(

@@ -10,11 +10,12 @@ import { openChunk, type SnapshotChunk } from '../../../machines/replication/sna
 import {
   DATA,
   dataPrefix,
+  decodeHeader,
   EMPTY_HEADER,
   encodeHeader,
   HEADER_KEY,
 } from '../../../machines/replication/state-records.ts';
-import { BadOptionError } from '../../errors.ts';
+import { BadOptionError, DeferredBackupError } from '../../errors.ts';
 import { type BackupHeader, type BackupSource, piecesOf, type ThreadPage } from './backup-file.ts';
 
 type Pieces<Piece> = AsyncIterable<Piece> | Iterable<Piece>;
@@ -75,6 +76,7 @@ export async function* threadsToReplica(
 /**
  * Yields the writes that restore the backup of a replicated system to the journals of `threads` threads.
  * @throws BadOptionError if the backup has data that does not belong to an actor system.
+ * @throws DeferredBackupError if the backup has deferred operations.
  */
 export async function* replicaToThreads(
   chunks: Pieces<SnapshotChunk>,
@@ -92,6 +94,7 @@ export async function* replicaToThreads(
   for await (const chunk of chunks) {
     const records: StoredRecord[] = [];
     for (const [[table, application, key], payload] of openChunk(chunk)) {
+      if (table === HEADER_KEY[0]) checkNoneDeferred(payload);
       if (table !== DATA) continue;
       if (application !== ACTORS) throw otherApplication(application);
       isEmpty = false;
@@ -105,6 +108,11 @@ export async function* replicaToThreads(
   // An ordinary application can have the same name as the one that hosts an actor system.
   if (!isEmpty && run === 0) throw otherApplication(ACTORS);
   yield reshard.finish(run);
+}
+
+function checkNoneDeferred(header: Uint8Array): void {
+  const [application] = decodeHeader(header).deferred?.[0] ?? [];
+  if (application !== undefined) throw new DeferredBackupError(application);
 }
 
 async function* resharded(

@@ -74,10 +74,12 @@ async function replicationStatus(cluster: Cluster): Promise<Status> {
   const reporting = Promise.all(cluster.nodes.map((node) => cluster.report(node)));
   const [{ nodes, cut, leader }, reports] = await Promise.all([cluster.status(), reporting]);
   const remarks: string[] = [];
-  const rows = nodes.map(({ node, up, leads, member, applied, durable }): StatusRow => {
+  const rows = nodes.map(({ node, up, leads, member, applied, durable, deferred = {} }): StatusRow => {
     const own = reports.find((report) => report?.node === String(node))?.leader;
     if (own?.isRejoining)
       remarks.push(`node ${node} has lost its journal, and has no vote until a majority has repaired it`);
+    for (const [application, count] of Object.entries(deferred))
+      remarks.push(`node ${node} has deferred operations of the application "${application}": ${count}`);
     const state = stateOf(up, leads, member === 'learner');
     const details = isRaft
       ? { roles: own && raftRoleOf(own.leads, own.hasVote), term: own?.term }

@@ -78,10 +78,10 @@ export function currentReplica(overrides: Partial<RaftSettings> = {}, store = ne
   return driver;
 }
 
-/** Returns a store with `count` applied entries and an anchor in term 2. */
-export function storeWith(count: number): MemoryJournal {
+/** Returns a store with `count` applied entries and an anchor in term 2. Without `counter`, they are deferred. */
+export function storeWith(count: number, applications = [counter]): MemoryJournal {
   const store = new MemoryJournal();
-  const state = new ReplicatedState(store, [counter]);
+  const state = new ReplicatedState(store, applications);
   for (let index = 1; index <= count; index++) {
     state.apply(index, commandAt(index).batch, { term: 2, configuration: INITIAL_CONFIGURATION });
   }

@@ -34,8 +34,8 @@ function answer(id: number, sum: number | undefined) {
  * Returns a function that serves the snapshot of a replica with `count` applied entries, in the smallest
  * possible pieces.
  */
-function snapshotOf(count: number) {
-  const source = new ReplicatedState(storeWith(count), [counter]).openSnapshot();
+function snapshotOf(count: number, applications = [counter]) {
+  const source = new ReplicatedState(storeWith(count, applications), applications).openSnapshot();
   return (asked: readonly Effect[]): SnapshotChunk => {
     const [[, request]] = sent(asked, 'snapshotRequest') as unknown as [
       [string, { cursor: SnapshotCursor | null }],
@@ -236,6 +236,30 @@ describe('the replica of a Raft node', () => {
       driver.receive({ type: 'readConfirmed', ticket: message.ticket, index: 5 }, '1/server');
       installAll(driver);
       expect(answers(driver.flush())).to.deep.equal([answer(7, 4)]);
+    });
+
+    it('responds to waiting queries only after it has replayed the deferred operations of a snapshot', () => {
+      const driver = { ...installing(currentReplica()), pieceFor: snapshotOf(5, []) };
+      driver.leads('1');
+      const [[, message]] = sent(driver.query(7, true), 'confirmRead') as unknown as [
+        [string, { ticket: string }],
+      ];
+      driver.receive({ type: 'readConfirmed', ticket: message.ticket, index: 5 }, '1/server');
+      installAll(driver);
+      expect(answers(driver.flush())).to.deep.equal([]);
+      expect(answers(driver.pass(1))).to.deep.equal([answer(7, 4)]);
+    });
+
+    it('replays deferred operations no faster than its store writes them', () => {
+      const { state, pass, flush } = replicaOn(storeWith(20_000, []), { writeBehindBytes: 0 });
+      for (let round = 0; round < 50; round++) pass(1);
+      expect(state.isReplaying).to.equal(true);
+      expect(state.flushing).to.have.length(2);
+      for (let round = 0; round < 50; round++) {
+        flush();
+        pass(1);
+      }
+      expect(state.query('counter', 'x')).to.deep.equal([['x', 19_999]]);
     });
 
     it('ignores an offer of a snapshot that is not ahead of its state', () => {

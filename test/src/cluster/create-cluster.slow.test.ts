@@ -2,11 +2,18 @@ import { cpSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { chatroom, createCluster, kv, openChatroom, openKeyValueStore, type SynodError } from 'synod';
+import {
+  chatroom,
+  createCluster,
+  kv,
+  openChatroom,
+  openKeyValueStore,
+  restoreBackup,
+  type SynodError,
+} from 'synod';
 import { codeOf, errorCode, rejectionOf } from '../../errors.ts';
 import { inLongRuns } from '../../long.ts';
 import { useFolderOnce } from '../../temporary-folder.ts';
-import { until } from '../../until.ts';
 
 describe('createCluster with real threads and disks', () => {
   let folder = '';
@@ -34,37 +41,45 @@ describe('createCluster with real threads and disks', () => {
   });
 
   for (const protocol of ['paxos', 'raft'] as const)
-    it(`starts without an application only once its store has that application's writes: ${protocol}`, async () => {
-      const open = (application: typeof kv | typeof chatroom, writeBehindMs = 1e9) =>
-        createCluster({ protocol, nodes: 3, application, dataDir: folder, settings: { writeBehindMs } });
+    it(`keeps an application's unsaved writes through a start, a backup and a restore without it: ${protocol}`, async () => {
+      const open = (name: string, application: typeof kv | typeof chatroom, writeBehindMs: number) =>
+        createCluster({
+          protocol,
+          nodes: 3,
+          application,
+          dataDir: join(folder, name),
+          settings: { writeBehindMs },
+          onWarning: () => {},
+        });
+      const file = join(folder, 'backup');
+      const keys = Array.from({ length: 5000 }, (_, index) => `key-${index}`);
       {
-        await using cluster = await open(kv);
+        await using cluster = await open('data', kv, 1e9);
         const client = await cluster.client();
-        await openKeyValueStore(client).put('colour', 'blue');
-        // This operation is in the log too, but must not keep the cluster from starting.
+        const store = openKeyValueStore(client);
+        await Promise.all(keys.map((key) => store.put(key, key)));
+        // This operation is in the log too, but must not take effect later.
         expect(await codeOf(openChatroom(cluster, client, 'ann').send('hello'))).to.equal(
           'SYNOD_UNKNOWN_APPLICATION',
         );
       }
-      for (let attempt = 0; attempt < 2; attempt++) {
-        const error = await rejectionOf(open(chatroom, 1));
-        expect(error).to.include({ code: 'SYNOD_UNKNOWN_APPLICATION' });
-        expect(error.message).to.include(`the application "${kv.name}"`);
-      }
       {
-        await using cluster = await open(kv, 1);
-        expect(await openKeyValueStore(await cluster.client()).get('colour')).to.equal('blue');
-        await until(async () => {
-          const positions = (await cluster.status()).nodes.flatMap(({ applied, durable }) => [
-            applied,
-            durable,
-          ]);
-          return new Set(positions).size === 1;
-        });
+        await using cluster = await open('data', chatroom, 1);
+        await cluster.backUp(file);
+        await cluster.settled();
+        for (const { deferred } of (await cluster.status()).nodes)
+          expect(deferred).to.deep.equal({ [kv.name]: keys.length });
       }
-      await (await open(chatroom, 1)).close();
-      await using cluster = await open(kv);
-      expect(await openKeyValueStore(await cluster.client()).get('colour')).to.equal('blue');
+      const error = await rejectionOf(restoreBackup({ file, dataDir: join(folder, 'threads'), threads: 1 }));
+      expect(error.message).to.include(`deferred operations of the application "${kv.name}"`);
+      await restoreBackup({ file, dataDir: join(folder, 'restored') });
+      for (const name of ['data', 'restored']) {
+        await using cluster = await open(name, kv, 1e9);
+        // The start has waited for the replay.
+        for (const node of (await cluster.status()).nodes) expect(node).to.not.have.property('deferred');
+        const store = openKeyValueStore(await cluster.client());
+        expect(await Promise.all(keys.map((key) => store.get(key)))).to.deep.equal(keys);
+      }
     });
 
   it('keeps acknowledged writes when nodes crash one at a time and all together', async () => {

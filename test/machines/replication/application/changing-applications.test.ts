@@ -1,24 +1,36 @@
 import { expect } from 'chai';
 import { openActors, openKeyValueStore } from 'synod';
 import { seededRandom } from '../../../../actors/core/world.ts';
-import { codeOf, errorCode, rejectionIfAny, rejectionOf } from '../../../errors.ts';
+import { backupSourcesOf } from '../../../../src/cluster/cluster-status.ts';
+import { codeOf, rejectionIfAny, rejectionOf } from '../../../errors.ts';
 import { hasTypicalSeeds, seeds } from '../../../seeds.ts';
 import { counters } from '../../../src/actor-system/counters.ts';
 import { counter } from '../counter.ts';
 import { Deployments } from './deployments.ts';
 
 const UNKNOWN = 'SYNOD_UNKNOWN_APPLICATION';
+const FORGOTTEN = 'SYNOD_RESULT_FORGOTTEN';
+/** The counts that an addition can leave behind, if its outcome is known. */
+const COUNTS_AFTER: Record<string, unknown[]> = { applied: [1], [FORGOTTEN]: [1], [UNKNOWN]: [undefined] };
 const STEPS = 25;
 const ALL = [0, 1, 2];
 /** Long enough for an idle node to write its store. */
 const SAVE_MS = 1000;
 
+/** A lagging node needs a snapshot, in many pieces. */
+const SHORT_LOG = {
+  raft: { logKeptBytes: 0, catchUpBytesMax: 200 },
+  paxos: { decisionBytesMax: 1, catchUpBytesMax: 200 },
+};
+
 const isAboutAbsence = (warning: string): boolean => warning.includes('does not have the application');
 
 for (const protocol of ['raft', 'paxos'] as const)
   describe(`nodes with different applications: ${protocol}`, () => {
-    async function started(seed = 1): Promise<Deployments> {
-      const deployments = new Deployments(protocol, seed);
+    const UNRELIABLE = { network: { lossProbability: 0.02 }, settings: SHORT_LOG[protocol] };
+
+    async function started(seed = 1, options = {}): Promise<Deployments> {
+      const deployments = new Deployments(protocol, seed, options);
       await deployments.drive(deployments.cluster.start());
       return deployments;
     }
@@ -28,17 +40,20 @@ for (const protocol of ['raft', 'paxos'] as const)
       return drive(client.execute(counter, [name, 1]));
     }
 
-    it('does not start a node without an application whose operations it has not saved', async () => {
+    it('keeps the unsaved operations of an application through starts without it', async () => {
       await using deployments = await started();
       await add(deployments, 'a');
-      const error = await rejectionOf(deployments.deploy(ALL, false));
-      expect(error).to.include({ code: UNKNOWN });
-      expect(error.message).to.include('the application "counter"');
+      for (let start = 0; start < 2; start++) {
+        await deployments.deploy(ALL, false);
+        await deployments.wait(SAVE_MS);
+        expect(await deployments.deferred()).to.deep.equal(ALL.map(() => ({ counter: 1 })));
+      }
       await deployments.deploy(ALL, true);
       expect(await deployments.counters()).to.deep.equal([{ a: 1 }, { a: 1 }, { a: 1 }]);
+      expect(await deployments.deferred()).to.deep.equal([undefined, undefined, undefined]);
     });
 
-    it('keeps the followers running that lack an application in use, and passes its data to them', async () => {
+    it('warns once on each follower that lacks an application in use, and keeps its operations there', async () => {
       await using deployments = await started();
       await deployments.deploy([1], false);
       await deployments.deploy([2], false);
@@ -46,38 +61,69 @@ for (const protocol of ['raft', 'paxos'] as const)
         expect(await add(deployments, 'a')).to.equal(count);
         await deployments.wait(SAVE_MS);
       }
-      expect(deployments.stops).to.deep.equal([]);
+      await deployments.deploy([2], false);
+      await deployments.wait(SAVE_MS);
       const warned = deployments.warnings.map((message) => message.split(',')[0]);
       expect(warned).to.have.members(
         [1, 2].map((node) => `node ${node} does not have the application "counter"`),
       );
+      expect(await deployments.deferred()).to.deep.equal([undefined, { counter: 3 }, { counter: 3 }]);
       await deployments.crash(ALL);
       deployments.world.forget('0');
       await deployments.deploy([1, 2, 0], true);
       expect(await deployments.counters()).to.deep.equal([{ a: 3 }, { a: 3 }, { a: 3 }]);
     });
 
-    it('stops a new leader that would have to apply an operation of an application that it lacks', async () => {
+    it('serves the other applications under a new leader that lacks an application in use', async () => {
       await using deployments = await started();
+      const { cluster, drive } = deployments;
       await deployments.deploy([1], false);
       await deployments.deploy([2], false);
       await add(deployments, 'a');
       await deployments.crash([0]);
-      await deployments.wait(SAVE_MS);
-      expect(deployments.stops.map(errorCode)).to.deep.equal([UNKNOWN]);
+      await drive(openKeyValueStore(await drive(cluster.client())).put('key', 'value'));
+      expect(await codeOf(add(deployments, 'a'))).to.equal(UNKNOWN);
+      expect(deployments.stops).to.deep.equal([]);
       await deployments.deploy(ALL, true);
       expect(await deployments.counters()).to.deep.equal([{ a: 1 }, { a: 1 }, { a: 1 }]);
     });
 
-    it('warns once that a node lacks a fromMachine application in use', async () => {
-      await using deployments = new Deployments(protocol, 1, {}, true);
+    it('replays the deferred operations of a snapshot before it answers a query', async () => {
+      await using deployments = await started(1, { settings: SHORT_LOG[protocol] });
       const { cluster, drive } = deployments;
-      await drive(cluster.start());
-      await deployments.deploy([2], false);
-      await drive(openActors(await drive(cluster.client()), counters).start({ id: 'a', input: { from: 0 } }));
+      await deployments.crash([2]);
+      await deployments.deploy([1], false);
+      await add(deployments, 'a');
       await deployments.wait(SAVE_MS);
-      const warned = deployments.warnings.map((message) => message.split(',')[0]);
-      expect(warned).to.deep.equal(['node 2 does not have the application "counters"']);
+      await deployments.crash([0]);
+      await deployments.deploy([2], true);
+      const client = await drive(cluster.client());
+      expect(await drive(client.query(counter, '', { node: 2, consistency: 'stale' }))).to.deep.equal([
+        ['a', 1],
+      ]);
+    });
+
+    it('makes a backup from a node without deferred operations', async () => {
+      await using deployments = await started();
+      const { cluster, drive } = deployments;
+      await deployments.deploy([1], false);
+      await deployments.deploy([2], false);
+      await add(deployments, 'a');
+      await drive(cluster.settled());
+      expect(
+        backupSourcesOf((await drive(Promise.all(ALL.map((node) => cluster.report(node))))) as never),
+      ).to.deep.equal(['0', '1', '2']);
+    });
+
+    it('names the node without a fromMachine application when a call times out under it', async () => {
+      await using deployments = await started(1, { isMachine: true });
+      const { cluster, drive } = deployments;
+      await deployments.deploy(ALL, false);
+      const actors = openActors(await drive(cluster.client()), counters);
+      const error = await drive(rejectionOf(actors.start({ id: 'a', input: { from: 0 } })));
+      expect(error).to.include({ code: 'SYNOD_TIMEOUT' });
+      expect(error.cause).to.include({ code: UNKNOWN });
+      expect(error.message).to.include('node 0 is up, but has not responded for the application "counters"');
     });
 
     it('restarts after rejecting an operation, and does not apply it once the application is added', async () => {
@@ -107,9 +153,9 @@ for (const protocol of ['raft', 'paxos'] as const)
 
     it('keeps all nodes running and the actors intact, whichever nodes have a fromMachine application', async () => {
       let runsWithAbsence = 0;
-      for (const seed of seeds(8, 200)) {
+      for (const seed of seeds(10, 200)) {
         const random = seededRandom(seed);
-        await using deployments = new Deployments(protocol, seed, { lossProbability: 0.02 }, true);
+        await using deployments = new Deployments(protocol, seed, { ...UNRELIABLE, isMachine: true });
         const { cluster, drive } = deployments;
         await drive(cluster.start());
         const actors = openActors(await drive(cluster.client()), counters);
@@ -140,9 +186,11 @@ for (const protocol of ['raft', 'paxos'] as const)
           await deployments.wait(SAVE_MS);
           await deployments.crash(ALL);
           if (absence === 'has lost its data') deployments.world.forget('2');
-          await deployments.deploy([0, 1], false);
+          await deployments.deploy(
+            ALL.map((node) => (node + seed) % 3),
+            false,
+          );
           const client = await deployments.drive(deployments.cluster.client());
-          await deployments.deploy([2], false);
           await deployments.drive(openKeyValueStore(client).put('key', 'value'));
           await deployments.wait(SAVE_MS);
           expect(deployments.stops).to.deep.equal([]);
@@ -151,62 +199,55 @@ for (const protocol of ['raft', 'paxos'] as const)
         }
       });
 
-    it('gives each operation one outcome on all nodes, whatever applications they are started with', async () => {
+    it('keeps all nodes running, and gives each operation one outcome, whatever applications they have', async () => {
       const seen = new Set<string>();
       for (const seed of seeds(20, 500)) {
         const random = seededRandom(seed);
-        await using deployments = new Deployments(protocol, seed, { lossProbability: 0.02 });
+        await using deployments = await started(seed, UNRELIABLE);
         const { cluster, drive } = deployments;
-        await drive(cluster.start());
         const client = await drive(cluster.client({ timeoutMs: 2000 }));
+        const store = openKeyValueStore(client);
         const errors = new Map<string, ReturnType<typeof rejectionIfAny>>();
+        const acknowledged: string[] = [];
+        const reads: Promise<readonly [expected: string[], found: unknown]>[] = [];
         for (let step = 0; step < STEPS; step++) {
           // Both operations travel in one chunk.
-          void rejectionIfAny(openKeyValueStore(client).put('step', `${step}`));
-          errors.set(`${step}`, rejectionIfAny(client.execute(counter, [`${step}`, 1])));
+          void rejectionIfAny(store.put('step', `${step}`));
+          const adding = client.execute(counter, [`${step}`, 1]).then(() => acknowledged.push(`${step}`));
+          errors.set(`${step}`, rejectionIfAny(adding));
           await deployments.wait(random.next() < 0.3 ? 300 : random.integer(0, 20));
           const nodes = random.next() < 0.3 ? ALL : [random.integer(0, 2)];
-          const refusal = await rejectionIfAny(deployments.deploy(nodes, random.next() < 0.6));
-          if (refusal === undefined) continue;
-          expect(refusal).to.include({ code: UNKNOWN });
-          seen.add('failed start');
+          if (random.next() < 0.15) await deployments.crash([random.integer(0, 2)]);
+          else await deployments.deploy(nodes, random.next() < 0.6);
+          const expected = [...acknowledged];
+          const reading = client.query(counter, '').catch(() => undefined);
+          reads.push(reading.then((found) => [expected, found]));
         }
+        await deployments.deploy(ALL, false);
+        await drive(openKeyValueStore(await drive(cluster.client())).put('step', 'last'));
         await deployments.deploy(ALL, true);
         await drive(Promise.all(errors.values()));
-        for (const error of deployments.stops.splice(0)) {
-          expect(errorCode(error)).to.equal(UNKNOWN);
-          seen.add('stopped node');
-        }
-
-        // Whatever has happened, the manual's steps remove the application.
-        const store = openKeyValueStore(await drive(cluster.client()));
-        // A Paxos acceptor keeps an undecided operation until a later write takes its slot.
-        if (protocol === 'paxos')
-          for (let step = 0; step < STEPS; step++) await drive(store.put('step', 'later'));
-        await deployments.untilSaved();
-        await deployments.deploy(ALL, false);
-        await drive(store.put('step', 'last'));
-        await deployments.deploy(ALL, true);
         expect(deployments.stops).to.deep.equal([]);
 
         const [first, ...others] = await deployments.counters();
         expect(others).to.deep.equal([first, first]);
         for (const [name, settled] of errors) {
           const error = await settled;
-          const allowed = error === undefined ? [1] : error.code === UNKNOWN ? [undefined] : [undefined, 1];
+          const allowed = COUNTS_AFTER[error?.code ?? 'applied'] ?? [undefined, 1];
           expect(first![name], `the operation ${name}, with the error ${error}`).to.be.oneOf(allowed);
           seen.add(error?.code ?? 'applied');
         }
-        expect((await drive(cluster.status())).differences).to.deep.equal([]);
-        if (deployments.warnings.some(isAboutAbsence)) seen.add('blocked node');
+        for (const [expected, found] of await drive(Promise.all(reads))) {
+          if (found === undefined) continue;
+          expect((found as [string][]).map(([name]) => name)).to.include.members(expected);
+          if (expected.length > 0) seen.add('read');
+        }
+        await deployments.wait(SAVE_MS);
+        expect(await deployments.deferred()).to.deep.equal([undefined, undefined, undefined]);
+        expect(deployments.warnings.filter((warning) => !isAboutAbsence(warning))).to.deep.equal([]);
+        if (deployments.warnings.length > 0) seen.add('deferred');
       }
       if (hasTypicalSeeds)
-        expect([...seen]).to.include.members([
-          'applied',
-          UNKNOWN,
-          'failed start',
-          'blocked node',
-          'stopped node',
-        ]);
+        expect([...seen]).to.include.members(['applied', UNKNOWN, FORGOTTEN, 'deferred', 'read']);
     });
   });

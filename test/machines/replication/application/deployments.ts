@@ -14,15 +14,22 @@ interface Options {
   readonly protocol: ProtocolName;
   readonly withCounter: ReadonlySet<number>;
   readonly isMachine: boolean;
+  readonly settings: object;
+}
+
+interface DeploymentOptions {
+  readonly network?: Partial<NetworkSettings>;
+  readonly settings?: object;
+  readonly isMachine?: boolean;
 }
 
 const NODES = ['0', '1', '2'];
 
 export const program: LoadProgram = (world, options) => {
-  const { protocol, withCounter, isMachine } = options as Options;
+  const { protocol, withCounter, isMachine, settings } = options as Options;
   const chosen = withCounter.has(Number(world.node)) ? [kv, isMachine ? counters : counter] : [kv];
   const applications = chosen.map(({ name, module }) => ({ name, module }));
-  return loadProgram(PROTOCOLS[protocol].program({ nodes: NODES, applications }), world);
+  return loadProgram(PROTOCOLS[protocol].program({ nodes: NODES, applications, settings }), world);
 };
 
 /**
@@ -41,12 +48,11 @@ export class Deployments implements AsyncDisposable {
   constructor(
     protocol: ProtocolName,
     seed: number,
-    network: Partial<NetworkSettings> = {},
-    isMachine = false,
+    { network = {}, settings = {}, isMachine = false }: DeploymentOptions = {},
   ) {
     this.world = new SimulatedHost({
       nodes: NODES,
-      program: { module: import.meta.url, options: { protocol, isMachine } },
+      program: { module: import.meta.url, options: { protocol, isMachine, settings } },
       sharedOptions: { withCounter: this.#withCounter },
       seed,
       network,
@@ -76,19 +82,10 @@ export class Deployments implements AsyncDisposable {
     return this.drive(pause(this.world.clock, ms));
   }
 
-  /** Waits as the manual says, until all running nodes have saved the same log position. */
-  async untilSaved(): Promise<void> {
-    await this.drive(this.cluster.settled());
-    for (;;) {
-      const reports = await this.drive(
-        Promise.all(this.cluster.nodes.map((node) => this.cluster.report(node))),
-      );
-      const positions = reports.flatMap((report) =>
-        report ? [report.replica.applied, report.replica.durable] : [],
-      );
-      if (new Set(positions).size === 1) return;
-      await this.wait(1);
-    }
+  /** Resolves with the deferred operations in each node's status. */
+  async deferred(): Promise<unknown[]> {
+    const { nodes } = await this.drive(this.cluster.status());
+    return nodes.map(({ deferred }) => deferred);
   }
 
   /** Resolves with the counters of each node, once all nodes have caught up. */

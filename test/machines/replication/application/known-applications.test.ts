@@ -39,13 +39,4 @@ describe('KnownApplications', () => {
     ])
       expect(known.rejectOthers(chunk)).to.equal(chunk);
   });
-
-  it('finds an operation of another application in a log, unless the leader has rejected it', () => {
-    const known = new KnownApplications(['kv']);
-    const mixed = chunkOf(['kv', 1], ['other', 1]);
-    expect(() => known.checkUnstored([{ batch: [chunkOf(['kv', 1]), mixed] }])).to.throw(
-      'the application "other"',
-    );
-    expect(known.firstMissingIn([known.rejectOthers(mixed)])).to.equal(undefined);
-  });
 });

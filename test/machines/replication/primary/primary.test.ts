@@ -35,6 +35,7 @@ class PrimaryDriver {
   readonly #driver: RoleDriver;
   readonly #injected: Message[] = [];
   stops = 0;
+  isReplaying = false;
   #effects: Effect[] = [];
 
   constructor() {
@@ -60,6 +61,7 @@ class PrimaryDriver {
       workers: [],
       state: () => this.store.reader,
       version: () => this.store.records.changedBytes,
+      isReplaying: () => this.isReplaying,
       services,
     });
   }
@@ -160,6 +162,17 @@ describe('the primary role', () => {
     expect(sent(driver.lead('1'), 'runsElsewhere')).to.deep.equal([[CLIENT, { type: 'runsElsewhere' }]]);
     expect(driver.stops).to.equal(1);
     expect(echoes(driver.say('b'))).to.deep.equal([]);
+  });
+
+  it('stops the program before it can read a state whose deferred operations are not replayed yet', () => {
+    const driver = running();
+    driver.isReplaying = true;
+    expect(echoes(driver.say('a'))).to.deep.equal([]);
+    expect(driver.stops).to.equal(1);
+    driver.isReplaying = false;
+    driver.apply();
+    driver.apply();
+    expect(echoes(driver.say('b', { run: 2 }))).to.deep.equal(['b']);
   });
 
   it('restarts the program when another run has begun while this node is still the leader', () => {

@@ -26,6 +26,7 @@ function sending() {
   const opened = state.openSnapshot();
   const source = {
     index: opened.index,
+    isContinuedBy: opened.isContinuedBy.bind(opened),
     read: (cursor: SnapshotCursor | null, bytesMax: number) => opened.read(cursor, bytesMax),
     [Symbol.dispose]: () => {
       disposed += 1;
@@ -76,6 +77,12 @@ describe('snapshotSender', () => {
     const { next } = pieceIn(request(null));
     expect(sent(request(next, 1))).to.deep.equal([]);
     expect(role.state).to.equal('sending');
+  });
+
+  it('ignores a request that continues a snapshot of the same index with other deferred operations', () => {
+    const { request } = sending();
+    const { next } = pieceIn(request(null));
+    expect(sent(request({ ...next!, deferred: 'counter,0,1' }))).to.deep.equal([]);
   });
 
   it('repeats the offer to a receiver that lost its progress in a crash', () => {

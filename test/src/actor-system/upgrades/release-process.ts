@@ -1,6 +1,5 @@
 // Runs a system of the release that `synod` resolves to, and executes the commands of its parent process.
 import { extname } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import {
   type ActorSystem,
   chatroom,
@@ -72,13 +71,14 @@ const commands = {
       await cluster.close();
     }
   },
-  /** Runs a cluster without `kv` until it has saved the results of its log. */
-  async saveLog(protocol: 'raft' | 'paxos', dataDir: string) {
-    const cluster = await createCluster({ protocol, nodes: 1, dataDir, application: chatroom });
-    await cluster.settled();
-    while ((await cluster.status()).nodes.some(({ applied, durable }) => applied !== durable))
-      await sleep(20);
-    await cluster.close();
+  /** Opens the cluster of {@link putUnsaved} with `kv`, and returns the value. */
+  async readValue(protocol: 'raft' | 'paxos', dataDir: string) {
+    const cluster = await createCluster({ protocol, nodes: 1, dataDir, application: [chatroom, kv] });
+    try {
+      return (await openKeyValueStore(await cluster.client()).get('colour')) ?? 'none';
+    } finally {
+      await cluster.close();
+    }
   },
 };
 

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'chai';
 import { type Application, chatroom, connectCluster, createCluster, kv, openKeyValueStore } from 'synod';
 import { freeAddress } from '../../../../actors/hosts/processes/free-address.ts';
-import { type CodedError, codeOf } from '../../../errors.ts';
+import { type CodedError, codeOf, rejectionOf } from '../../../errors.ts';
 import { isLong } from '../../../long.ts';
 import { usePostgres } from '../../../postgres-server.ts';
 import { until } from '../../../until.ts';
@@ -298,28 +298,36 @@ describe(`this release beside ${PREVIOUS}`, () => {
   });
 
   for (const protocol of ['raft', 'paxos'] as const) {
-    const openCluster = (dataDir: string, ...others: Application<never>[]) =>
-      createCluster({ protocol, nodes: 1, dataDir, application: [chatroom, ...others] });
+    /** Runs the cluster until it has saved its state, and returns its deferred operations. */
+    async function run(dataDir: string, others: Application<never>[], settings = {}): Promise<unknown> {
+      const application = [chatroom, ...others];
+      const options = { dataDir, application, settings, onWarning: () => {} };
+      await using cluster = await createCluster({ protocol, nodes: 1, ...options });
+      // A backup waits until the state is on disk.
+      await cluster.backUp(newPath());
+      return (await cluster.status()).nodes[0]!.deferred;
+    }
 
-    it(`does not lose a write of the previous release in a start without its application: ${protocol}`, async () => {
+    it(`keeps the previous release from skipping deferred operations, until they are replayed: ${protocol}`, async () => {
       const dataDir = newPath();
-      await spawn(previous()).call('putUnsaved', protocol, dataDir, true);
-      expect(await codeOf(openCluster(dataDir))).to.equal('SYNOD_UNKNOWN_APPLICATION');
-      await using cluster = await openCluster(dataDir, kv);
-      expect(await openKeyValueStore(await cluster.client()).get('colour')).to.equal('blue');
+      const old = spawn(previous());
+      await old.call('putUnsaved', protocol, dataDir, true);
+      expect(await run(dataDir, [])).to.deep.equal({ kv: 1 });
+      const error = await rejectionOf(old.call('readValue', protocol, dataDir));
+      expect(error.message).to.include('the header of the replicated state is corrupt');
+      expect(await run(dataDir, [kv])).to.equal(undefined);
+      expect(await old.call('readValue', protocol, dataDir)).to.equal('blue');
     });
 
-    it(`starts once the previous release has saved an operation that it rejected: ${protocol}`, async () => {
+    it(`opens a folder with an operation that the previous release has rejected, and can discard it: ${protocol}`, async () => {
       const dataDir = newPath();
       const old = spawn(previous());
       expect(await codeOf(old.call('putUnsaved', protocol, dataDir, false))).to.equal(
         'SYNOD_UNKNOWN_APPLICATION',
       );
-      expect(await codeOf(openCluster(dataDir))).to.equal('SYNOD_UNKNOWN_APPLICATION');
-      await old.call('saveLog', protocol, dataDir);
-      await (await openCluster(dataDir)).close();
-      await using cluster = await openCluster(dataDir, kv);
-      expect(await openKeyValueStore(await cluster.client()).get('colour')).to.equal(undefined);
+      expect(await run(dataDir, [])).to.deep.equal({ kv: 1 });
+      expect(await run(dataDir, [], { discardDeferredUntil: { kv: 100 } })).to.equal(undefined);
+      expect(await old.call('readValue', protocol, dataDir)).to.equal('none');
     });
   }
 });

@@ -193,4 +193,22 @@ describe('the stored actors of a replicated folder', () => {
     await using stored = await openStoredActors(dataDir, { applications: [counters.name] });
     expect(stored.shards.flatMap((shard) => [...shard.keys()].map(([, id]) => id))).to.deep.equal(['a']);
   });
+
+  it('are found among deferred operations', async () => {
+    using workplace = new Workplace();
+    const dataDir = join(workplace.path, 'data');
+    const options = { protocol: 'raft', nodes: 1, dataDir, onWarning: () => {} } as const;
+    {
+      const settings = { writeBehindMs: 1e9 };
+      await using cluster = await createCluster({ ...options, application: counters, settings });
+      await openActors(await cluster.client(), counters).start({ id: 'a', input: { from: 5 } });
+    }
+    {
+      await using cluster = await createCluster({ ...options, application: kv });
+      // A backup waits until the state is on disk.
+      await cluster.backUp(join(workplace.path, 'backup'));
+    }
+    await using stored = await openStoredActors(dataDir, { applications: [counters.name] });
+    expect(stored.shards.flatMap((shard) => [...shard.keys()].map(([, id]) => id))).to.deep.equal(['a']);
+  });
 });

@@ -1,0 +1,90 @@
+import { pack } from '../../../actors/encoding/codec.ts';
+import type { JournalView } from '../../../actors/storage/journal.ts';
+import { DEFERRED, type DeferredRange } from '../state-records.ts';
+import { ApplicationStore } from './application-store.ts';
+
+/*
+ * A replica can meet an operation of an application that its node was started without. Skipping the operation would
+ * lose a write, and waiting would stall the other applications. So the replica stores the operation, and replays it when
+ * the node has the application. Applications share no data, so the delay does not change the outcome.
+ */
+
+/** Each record is read only once, so a large cache would not help. */
+const CACHE_BYTES_MAX = 1024 * 1024;
+/** Equal lengths make the order of the keys that of the numbers. */
+const NUMBER_DIGITS = 16;
+
+type DeferredRecord = readonly [slot: number, operation: unknown];
+
+/** The numbers of an application's records. `first` is always less than `end`. */
+interface Queue {
+  first: number;
+  end: number;
+}
+
+/** The deferred operations of a replica, in one queue for each application. */
+export class DeferredOperations {
+  readonly #journal: JournalView;
+  readonly #generation: number;
+  readonly #queues: Map<string, Queue>;
+  #store: ApplicationStore | undefined;
+
+  constructor(journal: JournalView, generation: number, ranges: readonly DeferredRange[] = []) {
+    this.#journal = journal;
+    this.#generation = generation;
+    this.#queues = new Map(ranges.map(([application, first, end]) => [application, { first, end }]));
+  }
+
+  /** The store of the records. Undefined until it is needed, which most replicas never do. */
+  get store(): ApplicationStore | undefined {
+    return this.#store;
+  }
+
+  /** The queues, for the header of the state. */
+  get ranges(): DeferredRange[] {
+    return Array.from(this.#queues, ([application, { first, end }]) => [application, first, end]);
+  }
+
+  add(application: string, slot: number, operation: unknown): void {
+    const queue = this.#queues.get(application) ?? { first: 0, end: 0 };
+    this.#queues.set(application, queue);
+    const record = pack([slot, operation] satisfies DeferredRecord);
+    this.#records.write(keyOf(application, queue.end++), record, record.byteLength);
+  }
+
+  /** Returns the slot of the application's oldest operation, if it has one. */
+  firstSlot(application: string): number | undefined {
+    return this.#first(application)?.[0];
+  }
+
+  /** Removes and returns the application's operations of the slot that {@link firstSlot} returns. */
+  take(application: string, slot: number): unknown[] {
+    const queue = this.#queues.get(application)!;
+    const operations: unknown[] = [];
+    for (let record = this.#first(application); record?.[0] === slot; record = this.#first(application)) {
+      operations.push(record[1]);
+      this.#records.delete(keyOf(application, queue.first++));
+      if (queue.first === queue.end) this.#queues.delete(application);
+    }
+    return operations;
+  }
+
+  /** @throws TypeError if the record is missing. */
+  #first(application: string): DeferredRecord | undefined {
+    const queue = this.#queues.get(application);
+    if (queue === undefined) return undefined;
+    const record = this.#records.get(keyOf(application, queue.first));
+    if (record === undefined)
+      throw new TypeError(`the record of deferred operation ${queue.first} of "${application}" is missing`);
+    return record as DeferredRecord;
+  }
+
+  get #records(): ApplicationStore {
+    this.#store ??= new ApplicationStore(this.#journal, this.#generation, DEFERRED, CACHE_BYTES_MAX);
+    return this.#store;
+  }
+}
+
+function keyOf(application: string, number: number): string {
+  return `${application} ${String(number).padStart(NUMBER_DIGITS, '0')}`;
+}
