@@ -99,6 +99,7 @@ export const program: LoadProgram = async (world, options) => {
           settings,
           random,
           extraRounds: () => (slackMs + timeouts.extensionMs) / settings.progressMs,
+          isReplaying: () => state.isReplaying,
           promised: records.ballot,
           applied: state.applied,
           floor: records.floor,

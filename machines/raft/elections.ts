@@ -217,12 +217,13 @@ function announceLeader(context: ServerContext): Effect[] {
  * configuration is committed. It may be the only server that has the entry, and then no other server can be
  * elected (section 4.2.2).
  */
-function mayBeCandidate({ log, member, deliveredIndex, commitIndex, hasResigned }: ServerContext): boolean {
+function mayBeCandidate(context: ServerContext): boolean {
+  const { log, member, deliveredIndex, commitIndex, hasResigned, isReplaying } = context;
   const previous = configurationIndex(log) > commitIndex ? log.configurations.at(-2) : undefined;
   const isEligible =
     isVoter(configurationOf(log), member) ||
     (previous !== undefined && isVoter(previous.configuration, member));
-  return isEligible && !hasResigned && deliveredIndex >= log.base.index;
+  return isEligible && !hasResigned && deliveredIndex >= log.base.index && !isReplaying?.();
 }
 
 function missingVoters({ log, member, votes }: ServerContext): Member[] {

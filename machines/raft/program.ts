@@ -7,6 +7,7 @@ import { ReplicatedState } from '../replication/replicated-state.ts';
 import { snapshotSender } from '../replication/snapshots/snapshot-sender.ts';
 import { defaultsFor, SMALL_LOG_BYTES } from '../shared/small-journal.ts';
 import { initialConfiguration, membersOf, nodeOfMember } from './configuration.ts';
+import { unretainedIndexOf } from './delivery-and-compaction.ts';
 import { configurationOf, lastIndex } from './log.ts';
 import { loadServerRecords, readEntry, toAnchor } from './records.ts';
 import { type ReplicaInput, replica } from './replica.ts';
@@ -83,7 +84,9 @@ export const program: LoadProgram = async (world, options) => {
           readEntry: (position) => readEntry(journal.settled ?? journal, position),
           digests: state.digests,
           removedNodes: () => members()?.removed ?? [],
+          isReplaying: () => state.isReplaying,
           applied: state.applied,
+          unretainedIndex: unretainedIndexOf(records.log, state),
           isFirstLeader: isNew && node === nodes[0],
           isNew,
           hasLostJournal: memory === 'lost' || records.hasLostJournal,

@@ -26,8 +26,12 @@ export interface ServerInput {
   readonly digests?: ReplicaDigests;
   /** Returns the removed nodes, according to the entries that the local replica has applied. */
   readonly removedNodes?: () => readonly string[];
+  /** Returns whether the local replica is replaying deferred operations, during which it could serve no client. */
+  readonly isReplaying?: () => boolean;
   /** The last index that the local replica has applied durably. */
   readonly applied: number;
+  /** The entries up to this index are not retained for slow followers; see `unretainedIndexOf`. */
+  readonly unretainedIndex?: number;
   /** True for the one server of a new cluster that starts an election immediately. */
   readonly isFirstLeader: boolean;
   /** True if the node has run before and its journal is missing or cannot be trusted. */
@@ -46,7 +50,9 @@ export interface ServerContext {
   readonly isFirstLeader: boolean;
   readonly isNew: boolean;
   readonly repairs: ServerRecords['repairs'];
+  readonly unretainedIndex: number;
   readonly removedNodes: ServerInput['removedNodes'];
+  readonly isReplaying: ServerInput['isReplaying'];
   readonly readEntry: ReadEntry | undefined;
   readonly digests: ReplicaDigests | undefined;
   /** This server's id in configurations. */
@@ -163,9 +169,11 @@ export function newServerContext(input: ServerInput): ServerContext {
     isFirstLeader,
     isNew,
     repairs,
+    unretainedIndex: input.unretainedIndex ?? 0,
     readEntry: input.readEntry,
     digests: input.digests,
     removedNodes: input.removedNodes,
+    isReplaying: input.isReplaying,
     member: member ?? node,
     hasLostJournal,
     incarnationNonce: random.integer(1, NONCE_MAX),

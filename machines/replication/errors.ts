@@ -29,7 +29,19 @@ export class AbsentApplicationError extends SynodError {
       'SYNOD_UNKNOWN_APPLICATION',
       `node ${node} does not have the application "${application}", so it stores that application's operations ` +
         'without applying them. Nothing is lost. If the cluster still uses the application, restart the node with it ' +
-        '(docs/protocols/applications.md#add-or-remove-an-application)',
+        '(docs/protocols/applications.md#deferred-operations). ' +
+        'If the cluster never had it, see docs/upgrading.md#operations-that-040-has-rejected',
+    );
+  }
+}
+
+/** A release before 0.5.0 has requested a snapshot with deferred operations, which it would skip. */
+export class DeferredSnapshotError extends SynodError {
+  constructor(receiver: string) {
+    super(
+      'SYNOD_OLD_RELEASE',
+      `${receiver} needs a snapshot, but uses a release before 0.5.0, which cannot read this node's deferred operations. ` +
+        'Upgrade Synod there (docs/upgrading.md#while-both-releases-run)',
     );
   }
 }

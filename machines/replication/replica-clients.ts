@@ -159,7 +159,7 @@ export function report(
 ): Effect {
   const { leader, state } = context;
   const { differences } = state.digests;
-  const { deferred, isReplaying } = state;
+  const { deferred, hasUnsavedReplay: isReplaying } = state;
   return send<ReplicaStatus>(event.from, {
     type: 'replicaStatus',
     id: event.id,

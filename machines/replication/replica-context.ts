@@ -73,6 +73,8 @@ export interface ReplicaContext {
   readonly sendingTo: Set<string>;
   /** The sender of the snapshot that is being installed. */
   snapshotFrom: Address | undefined;
+  /** The variant of that snapshot; see `SnapshotVariant`. */
+  snapshotVariant: string | undefined;
   /** The number of snapshot pieces that are not on disk yet. */
   piecesInFlight: number;
   /**
@@ -103,6 +105,7 @@ export function newReplicaContext(
     watchers: [],
     sendingTo: new Set(),
     snapshotFrom: undefined,
+    snapshotVariant: undefined,
     piecesInFlight: 0,
     unwritten: undefined,
     reportedAbsent: [],

@@ -29,16 +29,25 @@ export type WriteStore = { readonly type: 'writeStore' };
 // Messages between a snapshot sender and its receiver, which is either a replica too far behind to use the
 // log or a client making a backup. A client's requests have an id, which the responses repeat.
 
+/**
+ * Set in all messages about a snapshot with deferred operations. Snapshots of one index have different records before,
+ * during and after a replay, and their pieces must not be mixed. Releases before 0.5.0 never set it.
+ */
+export type SnapshotVariant = { readonly variant?: string };
 /** Offers the state as of `index`. */
-export type SnapshotOffer = { readonly type: 'snapshotOffer'; readonly index: number; readonly id?: number };
+export type SnapshotOffer = SnapshotVariant & {
+  readonly type: 'snapshotOffer';
+  readonly index: number;
+  readonly id?: number;
+};
 /** Requests the piece at the cursor, or the first piece if the cursor is null. */
-export type SnapshotRequest = {
+export type SnapshotRequest = SnapshotVariant & {
   readonly type: 'snapshotRequest';
   readonly index: number;
   readonly cursor: SnapshotCursor | null;
   readonly id?: number;
 };
-export type SnapshotPiece = {
+export type SnapshotPiece = SnapshotVariant & {
   readonly type: 'snapshotPiece';
   readonly piece: SnapshotChunk;
   readonly id?: number;

@@ -2,10 +2,10 @@ import { type Effect, warn } from '../../actors/core/effects.ts';
 import { not } from '../../actors/xstate/library.ts';
 import { AbsentApplicationError } from './errors.ts';
 import { answerWaiting } from './replica-clients.ts';
-import type { ReplicaArguments } from './replica-context.ts';
+import type { ReplicaArguments, ReplicaContext } from './replica-context.ts';
 
-/** The replica handles other events after about this much replay. */
-const PART_BYTES = 128 * 1024;
+/** How often a replay that waits for the store checks again. */
+const STORE_CHECK_MS = 1;
 
 type OnlyContext = Pick<ReplicaArguments, 'context'>;
 
@@ -13,10 +13,12 @@ type OnlyContext = Pick<ReplicaArguments, 'context'>;
  * The state in a replica's `log` region that replays the operations that were deferred because a node lacked their
  * application. They come from the replica's own store, or from the snapshot of such a node. They precede all slots
  * that the replica has not applied yet.
+ *
+ * Each step replays one slot, so it takes no more time and memory than it took the other replicas.
  */
 export const replaying = {
   always: { guard: not('isReplaying'), target: 'catchingUp' },
-  after: { 1: { target: 'replaying', reenter: true, actions: 'replayPart' } },
+  after: { replayMs: { target: 'replaying', reenter: true, actions: 'replayNext' } },
   on: { query: { actions: 'holdQuery' } },
 } as const;
 
@@ -24,12 +26,14 @@ export const guards = {
   isReplaying: ({ context }: OnlyContext) => context.state.isReplaying,
 };
 
+export const delays = {
+  replayMs: ({ context }: OnlyContext) => (waitsForStore(context) ? STORE_CHECK_MS : 0),
+};
+
 export const actions = {
-  replayPart({ context }: OnlyContext): Effect[] {
-    const { state, settings } = context;
-    // Wait for the store, so that memory use does not depend on the number of operations.
-    if (state.dirtyBytes > settings.writeBehindBytes || state.flushing.length > 1) return [];
-    state.replay(PART_BYTES);
+  replayNext({ context }: OnlyContext): Effect[] {
+    if (waitsForStore(context)) return [];
+    context.state.replayNext();
     return answerWaiting(context);
   },
 
@@ -40,3 +44,8 @@ export const actions = {
     return unreported.map((name) => warn(new AbsentApplicationError(context.node, name)));
   },
 };
+
+/** Returns whether the replay must pause, so that the unwritten changes do not fill the memory. */
+function waitsForStore({ state, settings }: ReplicaContext): boolean {
+  return state.dirtyBytes > settings.writeBehindBytes || state.flushing.length > 1;
+}

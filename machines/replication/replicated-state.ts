@@ -67,6 +67,8 @@ export class ReplicatedState {
   #switching = false;
   /** Whether a replay has made changes that are not part of a transaction yet. */
   #hasReplayed = false;
+  /** The last transaction with changes of a replay. */
+  #replayTransaction = 0;
 
   /**
    * Loads the durable state.
@@ -152,9 +154,20 @@ export class ReplicatedState {
     return this.#applications.isReplaying;
   }
 
-  /** Replays about `bytesMax` of the deferred operations. The applied index does not change. */
-  replay(bytesMax: number): void {
-    this.#applications.replay(bytesMax);
+  /** Whether a replay has ended, and its last changes are not part of a transaction yet. */
+  get hasUntakenReplay(): boolean {
+    return this.#hasReplayed && !this.isReplaying;
+  }
+
+  /** Whether a replay is running, or its changes are not on disk yet. */
+  get hasUnsavedReplay(): boolean {
+    const isFlushing = this.#flushing.some(({ transaction }) => transaction === this.#replayTransaction);
+    return this.isReplaying || this.#hasReplayed || isFlushing;
+  }
+
+  /** Replays the deferred operations of one slot. The applied index does not change. */
+  replayNext(): void {
+    this.#applications.replayNext();
     this.#hasReplayed = true;
     this.#endSlot();
   }
@@ -216,6 +229,7 @@ export class ReplicatedState {
     const transaction = ++this.#lastTransaction;
     this.#flushing.push({ transaction, applied: this.#applied, logBytes: this.#untakenBytes });
     this.#untakenBytes = 0;
+    if (this.#hasReplayed) this.#replayTransaction = transaction;
     this.#hasReplayed = false;
     const generation = this.#generation;
     const writes: JournalWrite[] = [...this.#outdated].flatMap(clearGeneration);

@@ -112,7 +112,10 @@ export const guards = {
     ((unwritten?.checks ?? 0) + 1) * quietMs(settings) >= settings.writeBehindMs,
   isWriting: ({ context }: OnlyContext) => context.state.isTaking,
   isVeryDirty: ({ context }: OnlyContext) =>
-    context.state.dirtyBytes > context.settings.writeBehindBytes || isLogFilling(context),
+    context.state.dirtyBytes > context.settings.writeBehindBytes ||
+    isLogFilling(context) ||
+    // The start of the node waits for this write.
+    context.state.hasUntakenReplay,
 };
 
 /**

@@ -110,6 +110,7 @@ export function isSettled(reports: readonly NodeReport[], side: readonly string[
 export function whyNotReady({ replica, leader }: NodeReport): string | undefined {
   if (leader.isRejoining)
     return 'the node has lost its data, and cannot vote until the other nodes have repaired it';
+  if (replica.isReplaying) return 'the node is applying its deferred operations';
   if (replica.leader === undefined) return NO_LEADER;
   if (!leader.hasVote) return 'the node is not a voter';
   return replica.isCatchingUp ? 'the node is catching up with the log' : undefined;

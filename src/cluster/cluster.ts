@@ -138,11 +138,11 @@ export class Cluster extends NodeGroup {
         if (!this.hasQuorum())
           throw this.lastFailure ?? new NoQuorumError('starting the cluster', 0, this.#quorum.nonVoting);
         const reports = await this.#observe(up);
+        if (this.#isReplaying(reports)) return false;
         const leader = leaderOf(reports);
         return (
           leader !== undefined &&
           reports.length === up.length &&
-          reports.every(({ replica }) => !replica.isReplaying) &&
           reports.every(({ node, replica }) => replica.leader === leader.node || !isMember(leader, node))
         );
       });
@@ -411,6 +411,7 @@ export class Cluster extends NodeGroup {
     const reason = own.map((name) => this.finalErrorOf(Number(name))).find((error) => error !== undefined);
     if (reason !== undefined) throw reason;
     const reports = await this.#observe(this.topology.up);
+    if (this.#isReplaying(reports.filter(({ node }) => own.includes(node)))) return false;
     const leader = leaderOf(reports);
     const { nonVoting } = this.#quorum;
     const isStuck = own.length > 0 && nonVoting.length > 0 && !this.hasQuorum();
@@ -420,13 +421,23 @@ export class Cluster extends NodeGroup {
     if (this.#waitingLog.isDue(lost, this.host.clock.now()))
       this.events.onWarning?.(new WaitingError(own[0]!, lost));
     if (leader === undefined || !this.hasQuorum()) return false;
-    if (reports.some(({ node, replica }) => replica.isReplaying && own.includes(node))) return false;
     const followers = reports.filter(({ replica }) => replica.leader === leader.node).map(({ node }) => node);
     const voters = leader.leader.members?.voters ?? this.host.nodes;
     return (
       voters.filter((voter) => followers.includes(voter)).length > voters.length / 2 &&
       own.every((name) => followers.includes(name) || (this.topology.isUp(name) && !isMember(leader, name)))
     );
+  }
+
+  /** Returns whether one of the nodes is applying deferred operations, and reports the progress if that takes long. */
+  #isReplaying(reports: readonly NodeReport[]): boolean {
+    const report = reports.find(({ replica }) => replica.isReplaying);
+    if (report === undefined) return false;
+    const count = (report.replica.deferred ?? []).reduce((sum, [, operations]) => sum + operations, 0);
+    const reason = `it is applying its deferred operations, of which ${count} are left`;
+    if (this.#waitingLog.isDue(reason, this.host.clock.now()))
+      this.events.onWarning?.(new WaitingError(report.node, reason));
+    return true;
   }
 
   async #observe(names: readonly string[]): Promise<NodeReport[]> {

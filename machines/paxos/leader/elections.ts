@@ -54,6 +54,8 @@ export interface ElectionContext {
   hasLostJournal: boolean;
   /** True once the host is closing. The node still grants pre-votes, but does not lead. */
   hasResigned: boolean;
+  /** Returns whether the local replica is replaying deferred operations, during which it could serve no client. */
+  readonly isReplaying?: (() => boolean) | undefined;
   readonly self: Address;
   /** The last ballot that this leader used. */
   ballot: Ballot;
@@ -102,7 +104,8 @@ type OnlyContext = Pick<Arguments, 'context'>;
 
 export const guards = {
   isFirstLeader: ({ context }: OnlyContext) => context.isFirstLeader,
-  mayBeCandidate: ({ context }: OnlyContext) => !context.hasLostJournal && !context.hasResigned,
+  mayBeCandidate: ({ context }: OnlyContext) =>
+    !context.hasLostJournal && !context.hasResigned && !context.isReplaying?.(),
   hasResigned: ({ context }: OnlyContext) => context.hasResigned,
   isNew: ({ context }: OnlyContext) =>
     !context.hasLostJournal && compareBallots(context.highestSeen, LOWEST_BALLOT) === 0,

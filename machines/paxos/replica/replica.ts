@@ -54,6 +54,7 @@ export const replica: Statechart<PaxosReplicaContext, PaxosReplicaEvent, Replica
     lagMs: ({ context }: OnlyContext) => context.settings.lagMs,
     retryMs: ({ context }: OnlyContext) => context.settings.retryMs,
     progressMs: ({ context }: OnlyContext) => context.settings.progressMs,
+    ...replay.delays,
     ...writing.delays,
     snapshotIdleMs: ({ context }: OnlyContext) => context.settings.snapshotIdleMs,
   },

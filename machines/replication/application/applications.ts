@@ -1,5 +1,6 @@
 import { SHOWN } from '../../../actors/core/inspection/inspection.ts';
-import { detachBinaries, estimateBytes } from '../../../actors/encoding/plain-data.ts';
+import { unpack } from '../../../actors/encoding/codec.ts';
+import { detachBinaries } from '../../../actors/encoding/plain-data.ts';
 import type { JournalView, JournalWrite } from '../../../actors/storage/journal.ts';
 import { packedBytesOver, RESULT_BYTES_MAX } from '../../shared/limits.ts';
 import { FailedOperation, failureOf, type Refusal, tooLargeResult } from '../../shared/refusal.ts';
@@ -86,7 +87,7 @@ export class Applications {
     return [...this.#absent];
   }
 
-  /** Whether {@link replay} has work left. Until then, the data of an application may be outdated. */
+  /** Whether {@link replayNext} has work left. Until then, the data of an application may be outdated. */
   get isReplaying(): boolean {
     return this.#replaying !== undefined;
   }
@@ -160,19 +161,17 @@ export class Applications {
     return result;
   }
 
-  /** Applies or discards about `bytesMax` of the deferred operations. The digests need whole slots. */
-  replay(bytesMax: number): void {
-    for (let bytes = 0; bytes < bytesMax && this.#replaying !== undefined; ) {
-      const name = this.#replaying;
-      const slot = this.#deferred.firstSlot(name)!;
-      const operations = this.#deferred.take(name, slot);
-      if (!this.#isDiscarded(name, slot)) {
-        for (const operation of operations) this.apply(slot, name, operation);
-        this.digests.of(name).endSlot(slot);
-      }
-      bytes += estimateBytes(operations);
-      this.#replaying = this.#nextToReplay();
+  /** Applies or discards the deferred operations that one application has in one slot. */
+  replayNext(): void {
+    const name = this.#replaying;
+    if (name === undefined) throw new Error('no deferred operation is left to replay');
+    const slot = this.#deferred.firstSlot(name)!;
+    const operations = this.#deferred.take(name, slot);
+    if (!this.#isDiscarded(name, slot)) {
+      for (const operation of operations) this.apply(slot, name, unpack(operation));
+      this.digests.of(name).endSlot(slot);
     }
+    this.#replaying = this.#nextToReplay();
   }
 
   /**

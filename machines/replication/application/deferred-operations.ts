@@ -14,7 +14,8 @@ const CACHE_BYTES_MAX = 1024 * 1024;
 /** Equal lengths make the order of the keys that of the numbers. */
 const NUMBER_DIGITS = 16;
 
-type DeferredRecord = readonly [slot: number, operation: unknown];
+/** The operation is encoded on its own, because it may be nested as deeply as a whole record. */
+type DeferredRecord = readonly [slot: number, operation: Uint8Array];
 
 /** The numbers of an application's records. `first` is always less than `end`. */
 interface Queue {
@@ -48,7 +49,7 @@ export class DeferredOperations {
   add(application: string, slot: number, operation: unknown): void {
     const queue = this.#queues.get(application) ?? { first: 0, end: 0 };
     this.#queues.set(application, queue);
-    const record = pack([slot, operation] satisfies DeferredRecord);
+    const record = pack([slot, pack(operation)] satisfies DeferredRecord);
     this.#records.write(keyOf(application, queue.end++), record, record.byteLength);
   }
 
@@ -57,10 +58,10 @@ export class DeferredOperations {
     return this.#first(application)?.[0];
   }
 
-  /** Removes and returns the application's operations of the slot that {@link firstSlot} returns. */
-  take(application: string, slot: number): unknown[] {
+  /** Removes and returns the application's encoded operations of the slot that {@link firstSlot} returns. */
+  take(application: string, slot: number): Uint8Array[] {
     const queue = this.#queues.get(application)!;
-    const operations: unknown[] = [];
+    const operations: Uint8Array[] = [];
     for (let record = this.#first(application); record?.[0] === slot; record = this.#first(application)) {
       operations.push(record[1]);
       this.#records.delete(keyOf(application, queue.first++));

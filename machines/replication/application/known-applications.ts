@@ -45,6 +45,12 @@ export class KnownApplications {
     return encodeChunk({ ...chunk, operations });
   }
 
+  /** Returns whether the chunk has an operation for another application, which {@link rejectOthers} has not replaced. */
+  hasOthers(bytes: Uint8Array): boolean {
+    const operations = this.#decodeIfNeeded(bytes)?.operations ?? [];
+    return operations.some(([name]) => name !== REJECTED[0] && !this.has(name));
+  }
+
   /** Decodes a chunk, unless it cannot have an operation for another application. */
   #decodeIfNeeded(bytes: Uint8Array): OperationsChunk | undefined {
     if (this.#packedNames.some((name) => isOnlyFor(bytes, name))) return undefined;

@@ -99,7 +99,12 @@ export class ProgramRun {
     this.#proposals = new Proposals(addressOf(node, 'replica'), nonce);
     this.#proposals.add([application, ['begin'] satisfies JournalOperation], (run) =>
       this.#afterFlush(() => {
-        this.#run = run as number;
+        // The result is lost if it comes from the snapshot of a node that has deferred the operation.
+        if (typeof run !== 'number') {
+          this.#isSuperseded = true;
+          return;
+        }
+        this.#run = run;
         this.#upgrade = new UpgradeCheck(options);
       }),
     );

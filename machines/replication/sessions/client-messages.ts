@@ -91,7 +91,7 @@ export type ReplicaStatus = {
   readonly current: boolean;
   /** Set until the replica has caught up after its start, or after it needed a snapshot. Earlier releases omit it. */
   readonly isCatchingUp?: true;
-  /** Set while the replica replays deferred operations. */
+  /** Set while the replica replays deferred operations, and until the outcome is on disk. */
   readonly isReplaying?: true;
   /** The number of deferred operations of each application that has any. */
   readonly deferred?: readonly (readonly [application: string, count: number])[];

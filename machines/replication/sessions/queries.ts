@@ -82,6 +82,7 @@ function answerEach(id: number, questions: readonly Question[], state: Replicate
 
 /** Returns the response for a watcher, or undefined if the state is not new enough yet. */
 export function answerIfNewer(watcher: Watcher, state: ReplicatedState): Followed | undefined {
+  if (state.isReplaying) return undefined;
   const version = state.version(watcher.application);
   // The version of an unknown application would never change, so its error is not held back.
   if (version <= watcher.newerThan && state.known.has(watcher.application)) return undefined;

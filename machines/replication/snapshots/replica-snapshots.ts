@@ -5,6 +5,7 @@ import { CorruptSnapshotError } from '../errors.ts';
 import { answerWaiting } from '../replica-clients.ts';
 import { assertReplicaEvent, type ReplicaArguments, type ReplicaContext } from '../replica-context.ts';
 import type { OfferAgain, SnapshotPiece, SnapshotRequest } from '../replica-messages.ts';
+import { variantField } from './snapshot.ts';
 import type { SnapshotSenderInput } from './snapshot-sender.ts';
 
 /** Tokens that identify background writes when they complete. */
@@ -71,12 +72,16 @@ export const actions = {
     assertReplicaEvent(event, 'snapshotOffer');
     context.state.beginInstall(event.index);
     context.snapshotFrom = event.from;
+    context.snapshotVariant = event.variant;
   },
 
   askPiece({ context }: OnlyContext): Effect[] {
     const { installing: index, installCursor: cursor } = context.state;
     if (context.snapshotFrom === undefined || index === undefined || cursor === undefined) return [];
-    return [send<SnapshotRequest>(context.snapshotFrom, { type: 'snapshotRequest', index, cursor })];
+    const variant = variantField(context.snapshotVariant);
+    return [
+      send<SnapshotRequest>(context.snapshotFrom, { type: 'snapshotRequest', index, cursor, ...variant }),
+    ];
   },
 
   storePiece({ context, event }: ReplicaArguments): Effect {
@@ -137,13 +142,13 @@ export function isSwitching({ state }: ReplicaContext): boolean {
 
 /** Returns whether a piece is the requested one, rather than a duplicate or part of an older snapshot. */
 function isNextPiece(
-  { state, snapshotFrom }: ReplicaContext,
+  { state, snapshotFrom, snapshotVariant }: ReplicaContext,
   event: SnapshotPiece & { from: Address },
 ): boolean {
   const cursor = state.installCursor;
   if (cursor === undefined || event.from !== snapshotFrom || event.piece.index !== state.installing)
     return false;
-  return event.piece.sequence === (cursor?.sequence ?? 0);
+  return event.variant === snapshotVariant && event.piece.sequence === (cursor?.sequence ?? 0);
 }
 
 /**

@@ -5,14 +5,12 @@ import type { Journal, JournalKey, JournalView } from '../../../actors/storage/j
 import { CorruptSnapshotError } from '../errors.ts';
 import { DATA, decodeHeader, EMPTY_HEADER, HEADER_KEY, SESSION, type StateHeader } from '../state-records.ts';
 
-/** A position in a snapshot. Valid only for snapshots of the same index and the same deferred operations. */
+/** A position in a snapshot. Valid only for snapshots of the same index and variant. */
 export interface SnapshotCursor {
   /** The zero-based number of the piece. */
   readonly sequence: number;
   /** The key of the piece's first record, without the generation. */
   readonly from: JournalKey;
-  /** Tells apart snapshots of one index, whose records differ while operations are deferred or being replayed. */
-  readonly deferred?: string;
 }
 
 /** A piece of a snapshot, as plain data. */
@@ -46,8 +44,9 @@ const PIECE_RECORDS_MAX = 2048;
 export class SnapshotSource implements Disposable {
   /** The applied index, or 0 if nothing was durable. */
   readonly index: number;
+  /** Identifies the deferred operations, if there are any. */
+  readonly variant: string | undefined;
   readonly #header: StateHeader;
-  readonly #deferred: SnapshotCursor['deferred'];
   /**
    * Caches the last piece. Receivers retry when the sender is busy, and reading the piece again would keep it
    * busy.
@@ -60,12 +59,7 @@ export class SnapshotSource implements Disposable {
     const header = this.#view.get(HEADER_KEY);
     this.#header = header === undefined ? EMPTY_HEADER : decodeHeader(header);
     this.index = this.#header.applied;
-    this.#deferred = this.#header.deferred?.join();
-  }
-
-  /** Returns whether a request continues this snapshot, rather than one that has other records. */
-  isContinuedBy(index: number, cursor: SnapshotCursor | null): boolean {
-    return index === this.index && (cursor === null || cursor.deferred === this.#deferred);
+    this.variant = this.#header.deferred?.join();
   }
 
   /**
@@ -86,7 +80,7 @@ export class SnapshotSource implements Disposable {
     for (const [key, record] of this.#records(cursor?.from ?? HEADER_KEY)) {
       bytes += ENTRY_OVERHEAD_BYTES + record.byteLength;
       if ((bytes > bytesMax && entries.length > 0) || entries.length === PIECE_RECORDS_MAX) {
-        next = { sequence: sequence + 1, from: key, ...(this.#deferred && { deferred: this.#deferred }) };
+        next = { sequence: sequence + 1, from: key };
         break;
       }
       entries.push([key, record]);
@@ -119,6 +113,11 @@ export class SnapshotSource implements Disposable {
       for (const [[, , ...rest], record] of this.#view.range(prefix, start)) yield [[table, ...rest], record];
     }
   }
+}
+
+/** Returns the field that the messages about a snapshot have in common, which most snapshots do without. */
+export function variantField(variant: string | undefined): { readonly variant?: string } {
+  return variant === undefined ? {} : { variant };
 }
 
 /**

@@ -49,7 +49,7 @@ export function replicatedJournals(
     state: new ReplicatedState(store as Journal, applications),
   }));
   const [state, batches] = RECOVERIES[protocol](replicas);
-  state.replay(Number.POSITIVE_INFINITY);
+  while (state.isReplaying) state.replayNext();
   for (const batch of batches) state.apply(state.applied + 1, batch);
   return new Map(
     names

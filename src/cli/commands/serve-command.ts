@@ -43,6 +43,7 @@ interface ServeArguments extends NetworkArguments {
   readonly listen?: string;
   readonly listenMetrics?: string;
   readonly application?: string;
+  readonly discardDeferredUntil?: Readonly<Record<string, number>>;
   readonly log: 'plain' | 'json';
 }
 
@@ -73,6 +74,11 @@ export function serveCommand(setExitStatus: (status: number) => void): Command {
       '--application <module>',
       'module that exports the applications to replicate (default: key-value store, chat room and chat service)',
     )
+    .option(
+      '--discard-deferred-until <positions>',
+      'discard the operations that release 0.4.0 has rejected, up to a log position, such as kv=120',
+      positionList,
+    )
     .addOption(new Option('--log <form>', 'log format').choices(['plain', 'json']).default('plain'));
   withConfigFile(withNetworkOptions(command), ['data', 'tls', 'natsCredentials', 'application']);
   return command.action(async (options: ServeArguments) => {
@@ -85,6 +91,11 @@ export function serveCommand(setExitStatus: (status: number) => void): Command {
 async function serve(options: ServeArguments, signal: AbortSignal): Promise<number> {
   const { node, members, data, listen, listenMetrics } = options;
   if (isFileUrl(options.protocol)) checkModuleOptions(options);
+  if (
+    options.discardDeferredUntil !== undefined &&
+    !PROTOCOL_NAMES.includes(options.protocol as ProtocolName)
+  )
+    throw new UsageError('--discard-deferred-until requires --protocol raft or paxos');
   const obstacle = options.journal === 'memory' ? obstacleToMemory({ ...options, dataDir: data }) : undefined;
   if (obstacle !== undefined) throw new UsageError(`--journal memory ${obstacle}`);
   const log = openLog(options.log, process.stdout);
@@ -157,14 +168,18 @@ function join(
   application: readonly Application[],
   log: Log,
 ): Promise<AnyCluster> {
-  const { protocol, coordinator, data, join: joins } = options;
+  const { protocol, coordinator, data, join: joins, discardDeferredUntil } = options;
+  const replicated = {
+    joins,
+    application,
+    ...(discardDeferredUntil && { settings: { discardDeferredUntil } }),
+  };
   if (data === undefined)
     return joinCluster({
       protocol: protocol as ProtocolName,
       ...place,
       journal: 'memory',
-      joins,
-      application,
+      ...replicated,
     });
   const nodeOptions = { ...place, dataDir: resolve(data) };
   if (isFileUrl(protocol)) return joinModule(protocol, nodeOptions, log);
@@ -174,7 +189,7 @@ function join(
     case 'eventual':
       return joinCluster({ protocol, ...nodeOptions });
     default:
-      return joinCluster({ protocol, ...nodeOptions, joins, application });
+      return joinCluster({ protocol, ...nodeOptions, ...replicated });
   }
 }
 
@@ -205,6 +220,18 @@ function isApplication(value: unknown): value is Application {
   return (
     typeof value === 'object' && value !== null && 'apply' in value && 'query' in value && 'name' in value
   );
+}
+
+function positionList(text: string): Record<string, number> {
+  const positions = text.split(',').map((part) => {
+    const [, application, position] = /^([^=]+)=([1-9]\d{0,14})$/.exec(part.trim()) ?? [];
+    if (application === undefined)
+      throw new UsageError(
+        `--discard-deferred-until must be a list such as kv=120,chatroom=120, not "${text}"`,
+      );
+    return [application, Number(position)];
+  });
+  return Object.fromEntries(positions);
 }
 
 export function nodeNumber(text: string): number {

@@ -1,6 +1,10 @@
 import type { SnapshotOffer, SnapshotPiece } from '../../../machines/replication/replica-messages.ts';
 import type { Answers, ReplicaStatus } from '../../../machines/replication/sessions/client-messages.ts';
-import type { SnapshotChunk, SnapshotCursor } from '../../../machines/replication/snapshots/snapshot.ts';
+import {
+  type SnapshotChunk,
+  type SnapshotCursor,
+  variantField,
+} from '../../../machines/replication/snapshots/snapshot.ts';
 import type { Gateway } from '../../client/gateway.ts';
 import { Requests } from '../../client/requests.ts';
 
@@ -39,9 +43,9 @@ export async function* readSnapshot(
     const backup = (id: number) => ({ type: 'backup', id, ticket, atLeast }) as const;
     // A healthy node responds only after its next write to disk, which a short timeout must not interrupt.
     const offerMs = Math.max(timeoutMs, RESPONSE_MS_MAX);
-    const { index } = requireResponse(await requests.ask(node, backup, 'snapshotOffer', offerMs));
+    const offer: SnapshotOffer = requireResponse(await requests.ask(node, backup, 'snapshotOffer', offerMs));
     for (let cursor: SnapshotCursor | null = null; ; ) {
-      const request = requestAt(index, cursor);
+      const request = requestAt(offer, cursor);
       const sender = `snapshotSender/${ticket}`;
       const { piece }: SnapshotPiece = requireResponse(
         await requests.ask(node, request, 'snapshotPiece', timeoutMs, sender),
@@ -57,8 +61,8 @@ export async function* readSnapshot(
   }
 }
 
-function requestAt(index: number, cursor: SnapshotCursor | null) {
-  return (id: number) => ({ type: 'snapshotRequest', id, index, cursor }) as const;
+function requestAt({ index, variant }: SnapshotOffer, cursor: SnapshotCursor | null) {
+  return (id: number) => ({ type: 'snapshotRequest', id, index, cursor, ...variantField(variant) }) as const;
 }
 
 function requireResponse<Answer>(answer: Answer | undefined): Answer {

@@ -29,6 +29,8 @@ export interface Status {
   readonly cut: readonly (readonly [number, number])[];
   /** What a person should know beyond the table. */
   readonly remarks?: readonly string[];
+  /** One line for each node and application with deferred operations. A script needs them before a rollback. */
+  readonly deferred?: readonly string[];
   /** The server of the shell's client. */
   readonly own?: number | undefined;
 }
@@ -51,7 +53,7 @@ function protocolStatus(cluster: AnyCluster): Promise<Status> {
 
 /** Prints a table with one row per node, followed by the links that are cut. */
 export function printStatus(
-  { noun, rows, cut, remarks = [], own }: Status,
+  { noun, rows, cut, remarks = [], deferred = [], own }: Status,
   print: (line: string) => void,
   isInteractive: boolean,
 ): void {
@@ -66,6 +68,7 @@ export function printStatus(
   for (const line of table.toString().split('\n')) print(line);
   const links = cut.map(([a, b]) => `${a}-${b}`).join(' ');
   if (cut.length > 0) print(isInteractive ? `cut links: ${links}` : `cut: ${links}`);
+  for (const line of deferred) print(line);
   if (isInteractive) for (const remark of remarks) print(remark);
 }
 
@@ -74,12 +77,10 @@ async function replicationStatus(cluster: Cluster): Promise<Status> {
   const reporting = Promise.all(cluster.nodes.map((node) => cluster.report(node)));
   const [{ nodes, cut, leader }, reports] = await Promise.all([cluster.status(), reporting]);
   const remarks: string[] = [];
-  const rows = nodes.map(({ node, up, leads, member, applied, durable, deferred = {} }): StatusRow => {
+  const rows = nodes.map(({ node, up, leads, member, applied, durable }): StatusRow => {
     const own = reports.find((report) => report?.node === String(node))?.leader;
     if (own?.isRejoining)
       remarks.push(`node ${node} has lost its journal, and has no vote until a majority has repaired it`);
-    for (const [application, count] of Object.entries(deferred))
-      remarks.push(`node ${node} has deferred operations of the application "${application}": ${count}`);
     const state = stateOf(up, leads, member === 'learner');
     const details = isRaft
       ? { roles: own && raftRoleOf(own.leads, own.hasVote), term: own?.term }
@@ -93,7 +94,12 @@ async function replicationStatus(cluster: Cluster): Promise<Status> {
   if (!cluster.hasQuorum())
     remarks.push('nothing can be committed, because no majority of the voters is up and connected');
   else if (leader === undefined) remarks.push('the nodes are electing a leader');
-  return { noun: 'node', rows, cut, remarks };
+  const deferred = nodes.flatMap(({ node, deferred: counts = {} }) =>
+    Object.entries(counts).map(
+      ([name, count]) => `deferred operations of "${name}" on node ${node}: ${count}`,
+    ),
+  );
+  return { noun: 'node', rows, cut, remarks, deferred };
 }
 
 function raftRoleOf(leads: boolean, hasVote: boolean): string {

@@ -247,11 +247,15 @@ describe('the replica of a Raft node', () => {
       driver.receive({ type: 'readConfirmed', ticket: message.ticket, index: 5 }, '1/server');
       installAll(driver);
       expect(answers(driver.flush())).to.deep.equal([]);
-      expect(answers(driver.pass(1))).to.deep.equal([answer(7, 4)]);
+      const follow = { type: 'follow', id: 8, application: 'counter', query: 'x', newerThan: -1 };
+      expect(driver.receive(follow, CLIENT)).to.deep.equal([]);
+      const effects = driver.pass(1);
+      expect(answers(effects)).to.deep.equal([answer(7, 4)]);
+      expect(sent(effects, 'followed')[0]![1]).to.include({ version: 4 });
     });
 
     it('replays deferred operations no faster than its store writes them', () => {
-      const { state, pass, flush } = replicaOn(storeWith(20_000, []), { writeBehindBytes: 0 });
+      const { state, pass, flush } = replicaOn(storeWith(20, []), { writeBehindBytes: 0 });
       for (let round = 0; round < 50; round++) pass(1);
       expect(state.isReplaying).to.equal(true);
       expect(state.flushing).to.have.length(2);
@@ -259,7 +263,16 @@ describe('the replica of a Raft node', () => {
         flush();
         pass(1);
       }
-      expect(state.query('counter', 'x')).to.deep.equal([['x', 19_999]]);
+      expect(state.query('counter', 'x')).to.deep.equal([['x', 19]]);
+    });
+
+    it('writes the end of a replay immediately, and reports the replay until that is on disk', () => {
+      const { pass, flush, receive } = replicaOn(storeWith(3, []), { writeBehindMs: 1e9 });
+      const status = () => sent(receive({ type: 'status', id: 1 }, CLIENT), 'replicaStatus')[0]![1];
+      pass(1);
+      expect(status()).to.include({ isReplaying: true }).and.not.have.property('deferred');
+      flush();
+      expect(status()).to.not.have.property('isReplaying');
     });
 
     it('ignores an offer of a snapshot that is not ahead of its state', () => {
@@ -291,6 +304,13 @@ describe('the replica of a Raft node', () => {
       deliver({ ...piece, index: 6 });
       deliver(piece, '2/snapshotSender/0');
       expect(behind).to.have.length(0);
+    });
+
+    it('ignores pieces from another variant of the snapshot', () => {
+      const { asked, pieceFor, receive } = installing();
+      expect(receive({ type: 'snapshotPiece', piece: pieceFor(asked), variant: 'a' }, SENDER)).to.deep.equal(
+        [],
+      );
     });
 
     it('abandons a stalled snapshot and requests entries from the server again', () => {

@@ -103,6 +103,27 @@ for (const protocol of ['raft', 'paxos'] as const)
       ]);
     });
 
+    it('elects another node than the one that is replaying deferred operations', async () => {
+      for (const seed of seeds(6, 50)) {
+        // Each slot of the replay waits for the disk.
+        await using deployments = await started(seed, {
+          settings: { writeBehindBytes: 0 },
+          disk: { flushMsMin: 20, flushMsMax: 20 },
+        });
+        const { cluster, drive } = deployments;
+        await deployments.deploy([1], false);
+        const client = await drive(cluster.client());
+        for (let count = 0; count < 200; count++) await drive(client.execute(counter, ['a', 1]));
+        await drive(cluster.settled());
+        await deployments.deploy([1], true);
+        await deployments.crash([0]);
+        await drive(openKeyValueStore(client).put('key', 'value'));
+        const { leader, nodes } = await drive(cluster.status());
+        expect(leader).to.equal(2);
+        expect(nodes[1]).to.include({ ready: false }).and.have.property('deferred');
+      }
+    });
+
     it('makes a backup from a node without deferred operations', async () => {
       await using deployments = await started();
       const { cluster, drive } = deployments;

@@ -30,6 +30,10 @@ function save(state: ReplicatedState, journal: MemoryJournal): void {
   if (writes !== undefined) journal.commit(writes, () => state.persisted());
 }
 
+function replayAll(state: ReplicatedState): void {
+  while (state.isReplaying) state.replayNext();
+}
+
 function contentOf(state: ReplicatedState): unknown {
   const data = ALL.map(({ name }) => [state.version(name), [...state.reader(name).scan('')]]);
   return { data, report: state.digests.report };
@@ -69,7 +73,7 @@ describe('deferred operations', () => {
       const journal = new MemoryJournal();
       const run = (state: ReplicatedState, steps: number): ReplicatedState => {
         for (let step = 0; step < steps; step++) {
-          if (state.isReplaying) state.replay(1);
+          if (state.isReplaying) state.replayNext();
           else if (state.applied < log.length) applyNext(state, ...log[state.applied]!);
           else break;
           if (random.next() < 0.4) save(state, journal);
@@ -91,8 +95,8 @@ describe('deferred operations', () => {
   it('keep a replica from applying slots and comparing digests until they are replayed', () => {
     const state = new ReplicatedState(withDeferred(), [counter]);
     const other = new ReplicatedState(withDeferred(), [counter]);
-    other.replay(Number.POSITIVE_INFINITY);
-    state.replay(1);
+    replayAll(other);
+    state.replayNext();
     expect(state.deferred).to.deep.equal([['counter', 2]]);
     expect(() => applyNext(state)).to.throw('before the deferred operations');
     expect(state.digests.report).to.equal(undefined);
@@ -103,11 +107,11 @@ describe('deferred operations', () => {
     for (const applications of [[], [counter]]) {
       const journal = withDeferred();
       const state = new ReplicatedState(journal, applications, undefined, { counter: 3 });
-      state.replay(Number.POSITIVE_INFINITY);
+      replayAll(state);
       applyNext(state, addChunk(1, 4, [['a', 1000]]));
       save(state, journal);
       const later = new ReplicatedState(journal, [counter]);
-      later.replay(Number.POSITIVE_INFINITY);
+      replayAll(later);
       expect(later.query('counter', '')).to.deep.equal([['a', 1100]]);
     }
   });
@@ -126,21 +130,41 @@ describe('deferred operations', () => {
     const firstField = () => (unpack(journal.get(HEADER_KEY)!) as unknown[])[0];
     expect(firstField()).to.deep.equal([['counter', 0, 3]]);
     const state = new ReplicatedState(journal, [counter]);
-    state.replay(Number.POSITIVE_INFINITY);
+    replayAll(state);
     save(state, journal);
     expect(firstField()).to.equal(0);
   });
 
-  it('keep the pieces of snapshots from before and after a replay apart', () => {
+  it('can be nested as deeply as any operation', () => {
+    const depthOf = (value: unknown): number => (Array.isArray(value) ? 1 + depthOf(value[0]) : 0);
+    const measure = { ...list, apply: (value, state) => state.put('items', depthOf(value)) } as Application;
+    let operation: unknown = null;
+    for (let depth = 0; depth < 1000; depth++) operation = [operation];
+    const operations: NamedOperation[] = [['list', operation]];
+    const journal = new MemoryJournal();
+    const state = new ReplicatedState(journal, []);
+    applyNext(
+      state,
+      openChunk(),
+      encodeChunk({ kind: 'operations', session: 1, first: 1, acknowledged: 0, operations }),
+    );
+    save(state, journal);
+    const later = new ReplicatedState(journal, [measure]);
+    later.replayNext();
+    expect(later.query('list', null)).to.equal(1000);
+  });
+
+  it('give snapshots from before, during and after a replay different variants', () => {
     const journal = withDeferred();
     const state = new ReplicatedState(journal, [counter]);
-    using before = state.openSnapshot();
-    state.replay(Number.POSITIVE_INFINITY);
-    save(state, journal);
-    using after = state.openSnapshot();
-    expect(after.index).to.equal(before.index);
-    for (const sender of [before, after])
-      for (const source of [before, after])
-        expect(source.isContinuedBy(sender.index, sender.read(null, 1).next)).to.equal(source === sender);
+    const variants = new Set<string | undefined>();
+    for (let part = 0; part < 4; part++) {
+      using snapshot = state.openSnapshot();
+      expect(snapshot.index).to.equal(4);
+      variants.add(snapshot.variant);
+      if (state.isReplaying) state.replayNext();
+      save(state, journal);
+    }
+    expect(variants).to.have.length(4).and.include(undefined);
   });
 });

@@ -3,7 +3,7 @@ import type { LoadProgram } from '../../../../actors/core/program.ts';
 import { loadProgram } from '../../../../actors/core/program.ts';
 import { pause } from '../../../../actors/core/world.ts';
 import { SimulatedHost } from '../../../../actors/hosts/simulated/index.ts';
-import type { NetworkSettings } from '../../../../actors/hosts/simulated/settings.ts';
+import type { DiskSettings, NetworkSettings } from '../../../../actors/hosts/simulated/settings.ts';
 import { Cluster } from '../../../../src/cluster/cluster.ts';
 import { PROTOCOLS, type ProtocolName } from '../../../../src/cluster/protocols.ts';
 import { type Drive, driverOf } from '../../../drive.ts';
@@ -19,6 +19,7 @@ interface Options {
 
 interface DeploymentOptions {
   readonly network?: Partial<NetworkSettings>;
+  readonly disk?: Partial<DiskSettings>;
   readonly settings?: object;
   readonly isMachine?: boolean;
 }
@@ -48,7 +49,7 @@ export class Deployments implements AsyncDisposable {
   constructor(
     protocol: ProtocolName,
     seed: number,
-    { network = {}, settings = {}, isMachine = false }: DeploymentOptions = {},
+    { network = {}, disk = {}, settings = {}, isMachine = false }: DeploymentOptions = {},
   ) {
     this.world = new SimulatedHost({
       nodes: NODES,
@@ -56,6 +57,7 @@ export class Deployments implements AsyncDisposable {
       sharedOptions: { withCounter: this.#withCounter },
       seed,
       network,
+      disk,
     });
     this.cluster = new Cluster(protocol, this.world, {
       onNodeEnded: (_, error) => void this.stops.push(error),

@@ -11,6 +11,7 @@ import type { FromProgram } from '../../../../machines/replication/primary/messa
 import { HOSTED } from '../../../../machines/replication/primary/messages.ts';
 import { primary } from '../../../../machines/replication/primary/primary.ts';
 import { decodeChunk } from '../../../../machines/replication/sessions/command.ts';
+import { DISCARDED } from '../../../../machines/replication/sessions/session-table.ts';
 import { RoleDriver, sent } from '../../role-driver.ts';
 
 const CLIENT = 'clients/one';
@@ -173,6 +174,20 @@ describe('the primary role', () => {
     driver.apply();
     driver.apply();
     expect(echoes(driver.say('b', { run: 2 }))).to.deep.equal(['b']);
+  });
+
+  it('begins another run if the number of its run is lost', () => {
+    const driver = new PrimaryDriver();
+    driver.say('a', { run: 0 });
+    driver.lead('0');
+    driver.apply();
+    const outcome = { kind: 'results', session: 7, first: 1, results: [DISCARDED] };
+    const effects = driver.receive({ type: 'reply', outcome } as never);
+    expect(sent(effects, 'fromProgram')).to.deep.equal([]);
+    const chunks = sent(effects, 'request').map(
+      ([, request]) => (request as unknown as { chunk: Uint8Array }).chunk,
+    );
+    expect(chunks.map((chunk) => decodeChunk(chunk).kind)).to.deep.equal(['close', 'open']);
   });
 
   it('restarts the program when another run has begun while this node is still the leader', () => {

@@ -16,7 +16,7 @@ const RECEIVER = 'c/replica';
 const OFFER = [[RECEIVER, { type: 'snapshotOffer', index: 2 }]];
 
 /** Starts a sender for a snapshot at slot 2, with one record per piece. */
-function sending() {
+function sending(variant?: string) {
   const journal = new MemoryJournal();
   const state = new ReplicatedState(journal, [counter]);
   applyNext(state, openChunk());
@@ -26,7 +26,7 @@ function sending() {
   const opened = state.openSnapshot();
   const source = {
     index: opened.index,
-    isContinuedBy: opened.isContinuedBy.bind(opened),
+    variant,
     read: (cursor: SnapshotCursor | null, bytesMax: number) => opened.read(cursor, bytesMax),
     [Symbol.dispose]: () => {
       disposed += 1;
@@ -79,10 +79,14 @@ describe('snapshotSender', () => {
     expect(role.state).to.equal('sending');
   });
 
-  it('ignores a request that continues a snapshot of the same index with other deferred operations', () => {
-    const { request } = sending();
-    const { next } = pieceIn(request(null));
-    expect(sent(request({ ...next!, deferred: 'counter,0,1' }))).to.deep.equal([]);
+  it('serves only the requests that name its variant, and warns once about a receiver that names none', () => {
+    const { request, role } = sending('a');
+    const requestOf = (variant: string) =>
+      role.receive({ type: 'snapshotRequest', index: 2, cursor: null, variant } as never, RECEIVER);
+    expect(sent(role.started)[0]![1]).to.include({ variant: 'a' });
+    expect(requestOf('b')).to.deep.equal([]);
+    expect([...request(null), ...request(null)].map(({ effect }) => effect)).to.deep.equal(['warn']);
+    expect(sent(requestOf('a'), 'snapshotPiece')[0]![1]).to.include({ variant: 'a' });
   });
 
   it('repeats the offer to a receiver that lost its progress in a crash', () => {

@@ -1,5 +1,6 @@
 // Runs a system of the release that `synod` resolves to, and executes the commands of its parent process.
 import { extname } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import {
   type ActorSystem,
   chatroom,
@@ -68,6 +69,18 @@ const commands = {
     try {
       await openKeyValueStore(await cluster.client()).put('colour', 'blue');
     } finally {
+      await cluster.close();
+    }
+  },
+  /** Calls `kv` in a Raft cluster that lacks it, and closes the cluster once all nodes have saved the rejection. */
+  async putRejected(dataDir: string) {
+    const cluster = await createCluster({ protocol: 'raft', nodes: 3, dataDir, application: chatroom });
+    try {
+      await openKeyValueStore(await cluster.client()).put('colour', 'blue');
+    } finally {
+      await cluster.settled();
+      while ((await cluster.status()).nodes.some(({ applied, durable }) => applied !== durable))
+        await sleep(20);
       await cluster.close();
     }
   },

@@ -297,15 +297,28 @@ describe(`this release beside ${PREVIOUS}`, () => {
     expect(old.warnings).to.not.include('SYNOD_ACTOR_UNREADABLE');
   });
 
+  it('does not pass an operation that the previous release has rejected to a new Raft node', async () => {
+    const dataDir = newPath();
+    expect(await codeOf(spawn(previous()).call('putRejected', dataDir))).to.equal(
+      'SYNOD_UNKNOWN_APPLICATION',
+    );
+    await using cluster = await createCluster({ protocol: 'raft', nodes: 3, dataDir, application: chatroom });
+    await cluster.addNode();
+    await cluster.settled();
+    for (const node of (await cluster.status()).nodes) expect(node).to.not.have.property('deferred');
+  });
+
   for (const protocol of ['raft', 'paxos'] as const) {
-    /** Runs the cluster until it has saved its state, and returns its deferred operations. */
+    /** Starts the cluster, and returns its deferred operations once they are on disk. */
     async function run(dataDir: string, others: Application<never>[], settings = {}): Promise<unknown> {
       const application = [chatroom, ...others];
       const options = { dataDir, application, settings, onWarning: () => {} };
       await using cluster = await createCluster({ protocol, nodes: 1, ...options });
-      // A backup waits until the state is on disk.
-      await cluster.backUp(newPath());
-      return (await cluster.status()).nodes[0]!.deferred;
+      await cluster.settled();
+      const { deferred } = (await cluster.status()).nodes[0]!;
+      // A backup waits until the state is on disk. The start has already waited for the end of a replay.
+      if (deferred !== undefined) await cluster.backUp(newPath());
+      return deferred;
     }
 
     it(`keeps the previous release from skipping deferred operations, until they are replayed: ${protocol}`, async () => {

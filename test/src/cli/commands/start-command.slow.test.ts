@@ -83,7 +83,13 @@ describe('synod start with piped input', () => {
     const dataDir = join(workplace.path, 'data');
     const { status } = await workplace.run(['start', '--data', dataDir], 'send a message\n');
     expect(status).to.equal(0);
-    await using cluster = await createCluster({ protocol: 'paxos', nodes: 3, dataDir, application: kv });
+    await using cluster = await createCluster({
+      protocol: 'paxos',
+      nodes: 3,
+      dataDir,
+      application: kv,
+      onWarning: () => {},
+    });
     expect(cluster.hasQuorum()).to.equal(true);
   });
 
