@@ -4,6 +4,7 @@ import { withDefaults } from '../../actors/support/options.ts';
 import { type ApplicationReference, loadApplications } from '../replication/application/load-applications.ts';
 import { PROGRAM_KEEP_ALIVES, programsOf } from '../replication/primary/replicated-program.ts';
 import { ReplicatedState } from '../replication/replicated-state.ts';
+import { lastUnretainedSlot } from '../replication/retention.ts';
 import { snapshotSender } from '../replication/snapshots/snapshot-sender.ts';
 import { defaultsFor, SMALL_LOG_BYTES } from '../shared/small-journal.ts';
 import { acceptor } from './acceptor/acceptor.ts';
@@ -87,6 +88,7 @@ export const program: LoadProgram = async (world, options) => {
           settings,
           state,
           readBatch,
+          unretainedSlot: lastUnretainedSlot(records.accepted, state, settings),
           recalled: recall(store, state.applied, records.accepted),
           programs: Object.keys(programs.roles),
         } satisfies ReplicaInput,

@@ -1,20 +1,9 @@
 import type { Message } from '../../actors/core/address.ts';
 import { awaitDurable, type Effect, persist, send, sendLazily } from '../../actors/core/effects.ts';
 import { assertEvent } from '../../actors/xstate/library.ts';
-import type { ReplicatedState } from '../replication/replicated-state.ts';
 import { bytesOf } from '../replication/sessions/batch.ts';
 import { sizeMark } from '../shared/limits.ts';
-import {
-  compact,
-  configurationAt,
-  type Entry,
-  entriesFrom,
-  type Log,
-  lastIndex,
-  logAfter,
-  termAt,
-  unload,
-} from './log.ts';
+import { compact, configurationAt, entriesFrom, lastIndex, logAfter, termAt, unload } from './log.ts';
 import type { CaughtUp, Committed } from './messages.ts';
 import { baseRecords, LOG_ENTRIES_MAX, resetRecords, toAnchor } from './records.ts';
 import { adoptTerm } from './rules/term.ts';
@@ -148,18 +137,6 @@ export function notifyCaughtUp(context: ServerContext): Effect[] {
   return caughtUp && deliveredIndex >= commitIndex
     ? [toReplica<CaughtUp>(context, { type: 'caughtUp' })]
     : [];
-}
-
-/**
- * Returns the index up to which a starting server retains no entry for slow followers, or 0. Release 0.4.0 left the
- * operations that it rejected in the log. A new node would defer or apply such an operation, so it must get a snapshot.
- */
-export function unretainedIndexOf(log: Log, state: ReplicatedState): number {
-  // A follower with release 0.4.0 cannot install a snapshot with deferred operations.
-  if (state.deferred.length > 0 && !state.isReplaying) return 0;
-  const applied = log.entries.slice(0, Math.max(0, state.applied - log.base.index)) as Entry[];
-  const offset = applied.findLastIndex(({ batch }) => batch.some((chunk) => state.known.hasOthers(chunk)));
-  return offset < 0 ? 0 : log.base.index + 1 + offset;
 }
 
 /**

@@ -4,11 +4,11 @@ import { withDefaults } from '../../actors/support/options.ts';
 import { type ApplicationReference, loadApplications } from '../replication/application/load-applications.ts';
 import { PROGRAM_KEEP_ALIVES, programsOf } from '../replication/primary/replicated-program.ts';
 import { ReplicatedState } from '../replication/replicated-state.ts';
+import { lastUnretainedSlot } from '../replication/retention.ts';
 import { snapshotSender } from '../replication/snapshots/snapshot-sender.ts';
 import { defaultsFor, SMALL_LOG_BYTES } from '../shared/small-journal.ts';
 import { initialConfiguration, membersOf, nodeOfMember } from './configuration.ts';
-import { unretainedIndexOf } from './delivery-and-compaction.ts';
-import { configurationOf, lastIndex } from './log.ts';
+import { configurationOf, type Entry, lastIndex } from './log.ts';
 import { loadServerRecords, readEntry, toAnchor } from './records.ts';
 import { type ReplicaInput, replica } from './replica.ts';
 import { server } from './server.ts';
@@ -40,6 +40,8 @@ export const program: LoadProgram = async (world, options) => {
   const applications = await loadApplications(references);
   const state = new ReplicatedState(store, applications, world.raiseFormat, settings.discardDeferredUntil);
   const records = loadServerRecords(journal, state, nodes);
+  const { base, entries } = records.log;
+  const slots = (entries as Entry[]).map(({ batch }, offset) => ({ slot: base.index + 1 + offset, batch }));
   // An empty journal does not prove that the node is new: an earlier incarnation may have supported a
   // leader's lease (section 6.4.1).
   const isNew = memory === 'new';
@@ -86,7 +88,7 @@ export const program: LoadProgram = async (world, options) => {
           removedNodes: () => members()?.removed ?? [],
           isReplaying: () => state.isReplaying,
           applied: state.applied,
-          unretainedIndex: unretainedIndexOf(records.log, state),
+          unretainedIndex: lastUnretainedSlot(slots, state, settings),
           isFirstLeader: isNew && node === nodes[0],
           isNew,
           hasLostJournal: memory === 'lost' || records.hasLostJournal,

@@ -73,7 +73,6 @@ export const replica: Statechart<
   },
   delays: {
     retryMs: ({ context }: OnlyContext) => context.settings.retryMs,
-    ...replay.delays,
     ...writing.delays,
     snapshotIdleMs: ({ context }: OnlyContext) => context.settings.snapshotIdleMs,
     /** The interval at which forwarded requests and unconfirmed queries age toward expiry. */

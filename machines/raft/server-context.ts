@@ -30,7 +30,7 @@ export interface ServerInput {
   readonly isReplaying?: () => boolean;
   /** The last index that the local replica has applied durably. */
   readonly applied: number;
-  /** The entries up to this index are not retained for slow followers; see `unretainedIndexOf`. */
+  /** The entries up to this index are not retained for slow followers; see `lastUnretainedSlot`. */
   readonly unretainedIndex?: number;
   /** True for the one server of a new cluster that starts an election immediately. */
   readonly isFirstLeader: boolean;

@@ -4,8 +4,8 @@ import { AbsentApplicationError } from './errors.ts';
 import { answerWaiting } from './replica-clients.ts';
 import type { ReplicaArguments, ReplicaContext } from './replica-context.ts';
 
-/** How often a replay that waits for the store checks again. */
-const STORE_CHECK_MS = 1;
+/** A step replays whole slots until it reaches this many operations. A slow `apply` must not freeze the node for long. */
+const STEP_OPERATIONS = 64;
 
 type OnlyContext = Pick<ReplicaArguments, 'context'>;
 
@@ -13,12 +13,10 @@ type OnlyContext = Pick<ReplicaArguments, 'context'>;
  * The state in a replica's `log` region that replays the operations that were deferred because a node lacked their
  * application. They come from the replica's own store, or from the snapshot of such a node. They precede all slots
  * that the replica has not applied yet.
- *
- * Each step replays one slot, so it takes no more time and memory than it took the other replicas.
  */
 export const replaying = {
   always: { guard: not('isReplaying'), target: 'catchingUp' },
-  after: { replayMs: { target: 'replaying', reenter: true, actions: 'replayNext' } },
+  after: { 1: { target: 'replaying', reenter: true, actions: 'replayStep' } },
   on: { query: { actions: 'holdQuery' } },
 } as const;
 
@@ -26,14 +24,11 @@ export const guards = {
   isReplaying: ({ context }: OnlyContext) => context.state.isReplaying,
 };
 
-export const delays = {
-  replayMs: ({ context }: OnlyContext) => (waitsForStore(context) ? STORE_CHECK_MS : 0),
-};
-
 export const actions = {
-  replayNext({ context }: OnlyContext): Effect[] {
-    if (waitsForStore(context)) return [];
-    context.state.replayNext();
+  replayStep({ context }: OnlyContext): Effect[] {
+    const { state } = context;
+    for (let count = 0; count < STEP_OPERATIONS && state.isReplaying && !waitsForStore(context); )
+      count += state.replayNext();
     return answerWaiting(context);
   },
 

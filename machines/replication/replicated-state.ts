@@ -165,11 +165,12 @@ export class ReplicatedState {
     return this.isReplaying || this.#hasReplayed || isFlushing;
   }
 
-  /** Replays the deferred operations of one slot. The applied index does not change. */
-  replayNext(): void {
-    this.#applications.replayNext();
+  /** Replays the deferred operations of one slot, and returns their number. The applied index does not change. */
+  replayNext(): number {
+    const count = this.#applications.replayNext();
     this.#hasReplayed = true;
     this.#endSlot();
+    return count;
   }
 
   /** The number of deferred operations of each application that has any. */

@@ -89,6 +89,8 @@ export const actions = {
   sendDecisions({ context, event }: Arguments): Effect[] {
     assertEvent(event, 'catchUp');
     const { state, log, settings } = context;
+    if (event.fromSlot <= Math.min(context.unretainedSlot, state.durable))
+      return offerSnapshot(context, event.from, event.fromSlot - 1);
     const batches = decisionsFrom(
       log,
       event.fromSlot,

@@ -16,6 +16,8 @@ export interface ReplicaInput {
   /** Reads batches from the local acceptor's journal. */
   readonly readBatch?: ReadBatch;
   readonly recalled?: Recalled;
+  /** A lagging replica gets a snapshot instead of the decisions up to this slot; see `lastUnretainedSlot`. */
+  readonly unretainedSlot?: Slot;
   /** Roles to notify when the leader changes. */
   readonly programs?: readonly string[];
 }
@@ -25,6 +27,7 @@ export interface PaxosReplicaContext extends ReplicaContext {
   readonly settings: PaxosSettings;
   readonly log: DecisionLog;
   readonly readBatch: ReadBatch | undefined;
+  readonly unretainedSlot: Slot;
   /** The last known progress of the other replicas. */
   readonly peers: Map<string, Pick<Progress, 'applied' | 'durable'>>;
   /** The nodes whose replicas have reported their progress since this replica started. */

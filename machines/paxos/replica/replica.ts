@@ -54,7 +54,6 @@ export const replica: Statechart<PaxosReplicaContext, PaxosReplicaEvent, Replica
     lagMs: ({ context }: OnlyContext) => context.settings.lagMs,
     retryMs: ({ context }: OnlyContext) => context.settings.retryMs,
     progressMs: ({ context }: OnlyContext) => context.settings.progressMs,
-    ...replay.delays,
     ...writing.delays,
     snapshotIdleMs: ({ context }: OnlyContext) => context.settings.snapshotIdleMs,
   },
@@ -75,6 +74,7 @@ export const replica: Statechart<PaxosReplicaContext, PaxosReplicaEvent, Replica
         ? emptyDecisionLog(input.state.applied)
         : recalledDecisionLog(input.state.applied, recalled, input.settings.decisionBytesMax),
     readBatch: input.readBatch,
+    unretainedSlot: input.unretainedSlot ?? 0,
     peers: new Map(),
     peersSinceStart: new Set<string>(),
     peersSinceReport: new Set<string>(),

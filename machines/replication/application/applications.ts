@@ -161,8 +161,8 @@ export class Applications {
     return result;
   }
 
-  /** Applies or discards the deferred operations that one application has in one slot. */
-  replayNext(): void {
+  /** Applies or discards the deferred operations that one application has in one slot, and returns their number. */
+  replayNext(): number {
     const name = this.#replaying;
     if (name === undefined) throw new Error('no deferred operation is left to replay');
     const slot = this.#deferred.firstSlot(name)!;
@@ -172,6 +172,7 @@ export class Applications {
       this.digests.of(name).endSlot(slot);
     }
     this.#replaying = this.#nextToReplay();
+    return operations.length;
   }
 
   /**

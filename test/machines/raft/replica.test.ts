@@ -266,6 +266,12 @@ describe('the replica of a Raft node', () => {
       expect(state.query('counter', 'x')).to.deep.equal([['x', 19]]);
     });
 
+    it('replays many small slots in one step, but not all of them', () => {
+      const { state, pass } = replicaOn(storeWith(101, []));
+      pass(1);
+      expect(state.deferred).to.deep.equal([['counter', 36]]);
+    });
+
     it('writes the end of a replay immediately, and reports the replay until that is on disk', () => {
       const { pass, flush, receive } = replicaOn(storeWith(3, []), { writeBehindMs: 1e9 });
       const status = () => sent(receive({ type: 'status', id: 1 }, CLIENT), 'replicaStatus')[0]![1];

@@ -124,6 +124,29 @@ for (const protocol of ['raft', 'paxos'] as const)
       }
     });
 
+    it('does not pass discarded operations to a node that has lost its data', async () => {
+      const settings: { discardDeferredUntil?: object } = {};
+      await using deployments = await started(1, { settings });
+      const { cluster, drive, world } = deployments;
+      const restart = async (node: number, isEmpty: boolean) => {
+        await deployments.crash([node]);
+        if (isEmpty) world.forget(String(node));
+        await deployments.deploy([node], false);
+        await drive(cluster.settled());
+        await deployments.wait(SAVE_MS);
+      };
+      await add(deployments, 'a');
+      await deployments.deploy(ALL, false);
+      await drive(cluster.settled());
+      settings.discardDeferredUntil = { counter: (await drive(cluster.status())).nodes[0]!.applied };
+      for (const node of ALL) await restart(node, false);
+      delete settings.discardDeferredUntil;
+      for (const node of ALL) {
+        await restart(node, node === 2);
+        expect(await deployments.deferred()).to.deep.equal([undefined, undefined, undefined]);
+      }
+    });
+
     it('makes a backup from a node without deferred operations', async () => {
       await using deployments = await started();
       const { cluster, drive } = deployments;

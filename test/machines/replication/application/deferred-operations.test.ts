@@ -3,8 +3,10 @@ import { kv } from 'synod';
 import { seededRandom } from '../../../../actors/core/world.ts';
 import { unpack } from '../../../../actors/encoding/codec.ts';
 import { MemoryJournal } from '../../../../actors/storage/memory-journal.ts';
+import { RAFT_DEFAULTS } from '../../../../machines/raft/settings.ts';
 import type { Application } from '../../../../machines/replication/application/application.ts';
 import { ReplicatedState } from '../../../../machines/replication/replicated-state.ts';
+import { lastUnretainedSlot } from '../../../../machines/replication/retention.ts';
 import { encodeChunk, type NamedOperation } from '../../../../machines/replication/sessions/command.ts';
 import { HEADER_KEY } from '../../../../machines/replication/state-records.ts';
 import { seeds } from '../../../seeds.ts';
@@ -123,6 +125,16 @@ describe('deferred operations', () => {
     expect(state.deferred).to.deep.equal([]);
     applyNext(state, addChunk(1, 2, [['a', 1]]));
     expect(state.deferred).to.deep.equal([['counter', 1]]);
+  });
+
+  it('leave their slots in the log that lagging nodes get, unless they are discarded', () => {
+    const log = [2, 3, 4].map((slot) => ({ slot, batch: [addChunk(1, slot - 1, [['a', 1]])] }));
+    const state = new ReplicatedState(withDeferred(), []);
+    expect(lastUnretainedSlot(log, state, RAFT_DEFAULTS)).to.equal(0);
+    const empty = new ReplicatedState(new MemoryJournal(), []);
+    expect(
+      lastUnretainedSlot([], empty, { ...RAFT_DEFAULTS, discardDeferredUntil: { counter: 3 } }),
+    ).to.equal(3);
   });
 
   it('change the form of the header only while they exist', () => {

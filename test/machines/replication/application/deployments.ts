@@ -53,8 +53,8 @@ export class Deployments implements AsyncDisposable {
   ) {
     this.world = new SimulatedHost({
       nodes: NODES,
-      program: { module: import.meta.url, options: { protocol, isMachine, settings } },
-      sharedOptions: { withCounter: this.#withCounter },
+      program: { module: import.meta.url, options: { protocol, isMachine } },
+      sharedOptions: { withCounter: this.#withCounter, settings },
       seed,
       network,
       disk,
