@@ -78,6 +78,7 @@ export class Applications {
     return [...this.#otherVersions, ...versions.filter(([, version]) => version > 0)];
   }
 
+  /** The queues of deferred operations. */
   get deferred(): DeferredRange[] {
     return this.#deferred.ranges;
   }

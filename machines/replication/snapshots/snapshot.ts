@@ -115,7 +115,7 @@ export class SnapshotSource implements Disposable {
   }
 }
 
-/** Returns the field that the messages about a snapshot have in common, which most snapshots do without. */
+/** Returns the `variant` field of a message about a snapshot, or no field if the snapshot has no variant. */
 export function variantField(variant: string | undefined): { readonly variant?: string } {
   return variant === undefined ? {} : { variant };
 }
