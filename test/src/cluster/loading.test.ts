@@ -1,4 +1,7 @@
 import { execFile } from 'node:child_process';
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect } from 'chai';
 import { createCluster, type SynodError } from 'synod';
@@ -37,6 +40,30 @@ describe('createCluster when no node can load its program', () => {
       expect(error.message).to.match(message);
     });
   }
+
+  it('lets the other nodes finish their imports if the module throws on one node', async () => {
+    const folder = mkdtempSync(join(tmpdir(), 'synod-loading-'));
+    try {
+      // The first thread to create the folder `first` throws. The others take longer, and leave a file.
+      const code = `
+        import { mkdirSync, writeFileSync } from 'node:fs';
+        import { setTimeout } from 'node:timers/promises';
+        import { threadId } from 'node:worker_threads';
+        const folder = ${JSON.stringify(folder)};
+        let isFirst = true;
+        try { mkdirSync(folder + '/first'); } catch { isFirst = false; }
+        if (!isFirst) await setTimeout(200);
+        if (!isFirst) writeFileSync(folder + '/' + threadId, '');
+        throw new Error('no licence here');`;
+      const module = `data:text/javascript,${encodeURIComponent(code)}`;
+      const application = { name: 'echo', module, apply: () => 1, query: () => 1 };
+      const error = await errorOf(createCluster({ ...options, application }));
+      expect(error).to.have.property('code', 'SYNOD_MODULE_FAILED');
+      expect(readdirSync(folder)).to.have.length(3);
+    } finally {
+      rmSync(folder, { recursive: true });
+    }
+  });
 
   it('reports the cause if the heap is too small to start a thread', async () => {
     // The V8 of Node.js 26 can abort the process if one of its background threads finds a heap full ("Check failed:
