@@ -115,9 +115,13 @@ describe('a program with the name of a built-in protocol', () => {
     const copyOf = (node: number) => ({ dataDir: dataOf(`copy-${node}`) });
     await closeAll(await startAll());
     for (const node of [0, 2, 10]) cpSync(dataOf(node), copyOf(node).dataDir, { recursive: true });
-    const later = await startAll();
-    await untilKnown(later[0]);
-    await later[1].close();
+    // A node with data does not wait for its peers, so only the one that starts last is sure to greet them all.
+    const later = await Promise.all([start(0), start(10)]);
+    const second = await start(2);
+    await until(async () =>
+      (await second.actors({ roles: ['peer'] }))[2]?.some(({ value }) => value !== 'greeting'),
+    );
+    await second.close();
     expect((await rejectionOf(start(2, copyOf(2)))).message).to.include('start this one last');
     await closeAll(later);
     await start(0, copyOf(0));
