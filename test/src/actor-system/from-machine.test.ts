@@ -74,6 +74,29 @@ describe('fromMachine', () => {
     await drive(cluster[Symbol.asyncDispose]());
   });
 
+  it("limits a call by its own timeout, and not by the client's", async () => {
+    const { cluster, world } = createSimulatedCluster({
+      protocol: 'raft',
+      nodes: 1,
+      seed: 1,
+      application: counters,
+    });
+    const drive = driverOf(world, LIMIT_MS);
+    await drive(cluster.start());
+    const actors = openActors(await drive(cluster.client({ timeoutMs: 1_000 })), counters);
+    await drive(cluster.crash(0));
+    for (const [options, expectedMs] of [
+      [{}, 10_000],
+      [{ timeoutMs: 3_000 }, 3_000],
+    ] as const) {
+      const startMs = world.clock.now();
+      const start = drive(actors.start({ id: 'a', input: { from: 0 }, ...options }));
+      expect(await start.catch(({ code }: { code: string }) => code)).to.equal('SYNOD_TIMEOUT');
+      expect(world.clock.now() - startMs).to.be.within(expectedMs, expectedMs + 500);
+    }
+    await drive(cluster[Symbol.asyncDispose]());
+  });
+
   it('serves the actors of all applications while a closing leader waits for a promise of one', async () => {
     const { cluster, world } = createSimulatedCluster({
       protocol: 'raft',
