@@ -13,8 +13,6 @@ import { EVENTS, RandomFamily, viewOf, withoutGeneratedIds } from './random-fami
 const STEPS = 16;
 /** Long enough for every idle actor to be evicted. */
 const PAUSE_MS = 1000;
-/** The family of this seed never finishes starting under `createActor`, so it has no expected result. */
-const ENDLESS_SEED = 2510;
 const INPUT = { label: 'root' };
 
 /** One implementation of an actor. */
@@ -155,9 +153,7 @@ describe('random families of actors that are evicted and restarted between their
   after(() => Object.assign(console, { warn }));
 
   it('behave as under createActor', async () => {
-    for (const number of seeds(50, 5000)) {
-      const seed = number === ENDLESS_SEED ? 1_000_000 : number;
+    for (const seed of seeds(50, 5000))
       expect(await underSynod(seed), `seed ${seed}`).to.deep.equal(await underCreateActor(seed));
-    }
   });
 });

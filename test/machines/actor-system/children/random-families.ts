@@ -22,6 +22,8 @@ const SYSTEM_IDS = ['left', 'right'];
 const DELAYS_MS = [0, 1301, 2717];
 /** Limits the actions over a machine's lifetime, so that no family sends events forever. */
 const FUEL = 24;
+/** A transition without actions needs no fuel, but can invoke a new child that causes the same transition again. */
+const ENTRIES_MAX = 200;
 
 /** A reference to a child, and what the machine has noted about the child when it saved the reference. */
 interface Kept {
@@ -102,7 +104,7 @@ export class RandomFamily {
     );
     const targets = isRoot ? STATES : [...STATES, 'end'];
     const transition = () => ({
-      guard: ({ context }: Args) => context.fuel > 0,
+      guard: ({ context }: Args) => context.fuel > 0 && context.entries < ENTRIES_MAX,
       target: this.#chance(0.4) ? this.#one(targets) : undefined,
       reenter: true,
       actions: [this.#observe, ...this.#actions(actors, 4)],
