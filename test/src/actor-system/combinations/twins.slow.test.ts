@@ -13,8 +13,11 @@ import { Tally } from './tally.ts';
 import { type TwinInput, twinsOf } from './twin-machines.ts';
 import { type Mode, useMachines } from './worlds.ts';
 
-/** By then, both twins have done all that an action has allowed. */
-const SETTLE_MS = 1000;
+/**
+ * By then, both twins have done all that an action has allowed. That includes storing the start of an attempt, which
+ * takes a little over a second. A fault at that moment would count as an interruption of only one twin.
+ */
+const SETTLE_MS = 1500;
 const CONDUCTS: readonly TwinInput['conduct'][] = ['returns', 'throws', 'stumbles', 'hangs', 'throws'];
 /** All twins share a shard and an executor, so that each fault hits both or neither. */
 const IDS = new Map(Object.keys(twinsOf(1)).map((machine) => [machine, idsFor(machine, 40)]));
