@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { fromMachine, kv, openActors, openKeyValueStore } from 'synod';
-import { createSimulatedCluster } from 'synod/simulation';
+import { createSimulatedCluster, type SimulatedClusterOptions } from 'synod/simulation';
 import { pause } from '../../../actors/core/world.ts';
 import { driverOf } from '../../drive.ts';
 import { counters, pendingWork, selves, workers } from './counters.ts';
@@ -8,17 +8,21 @@ import { counter } from './machines.ts';
 
 const LIMIT_MS = 60_000;
 
+async function startCluster(options: SimulatedClusterOptions) {
+  const { cluster, world } = createSimulatedCluster({ seed: 1, ...options });
+  const drive = driverOf(world, LIMIT_MS);
+  await drive(cluster.start());
+  return { cluster, world, drive };
+}
+
 describe('fromMachine', () => {
   for (const protocol of ['raft', 'paxos'] as const) {
     it(`serves actors to several clients alongside other applications, across a failover: ${protocol}`, async () => {
-      const { cluster, world } = createSimulatedCluster({
+      const { cluster, world, drive } = await startCluster({
         protocol,
         nodes: 3,
-        seed: 1,
         application: [kv, counters, workers],
       });
-      const drive = driverOf(world, LIMIT_MS);
-      await drive(cluster.start());
       const [firstClient, secondClient] = await drive(Promise.all([cluster.client(), cluster.client()]));
       const firstActors = openActors(firstClient, counters);
       const secondActors = openActors(secondClient, counters);
@@ -60,14 +64,7 @@ describe('fromMachine', () => {
   }
 
   it("returns snapshots in which the actor's reference to itself accepts events", async () => {
-    const { cluster, world } = createSimulatedCluster({
-      protocol: 'raft',
-      nodes: 1,
-      seed: 1,
-      application: selves,
-    });
-    const drive = driverOf(world, LIMIT_MS);
-    await drive(cluster.start());
+    const { cluster, drive } = await startCluster({ protocol: 'raft', nodes: 1, application: selves });
     const actor = await drive(openActors(await drive(cluster.client()), selves).start({ id: 'a' }));
     (await drive(actor.getSnapshot())).context.me.send({ type: 'add' });
     await drive(actor.waitFor(({ context }) => context.count === 1));
@@ -75,14 +72,11 @@ describe('fromMachine', () => {
   });
 
   it("limits a call by its own timeout, and not by the client's", async () => {
-    const { cluster, world } = createSimulatedCluster({
+    const { cluster, world, drive } = await startCluster({
       protocol: 'raft',
       nodes: 1,
-      seed: 1,
       application: counters,
     });
-    const drive = driverOf(world, LIMIT_MS);
-    await drive(cluster.start());
     const actors = openActors(await drive(cluster.client({ timeoutMs: 1_000 })), counters);
     await drive(cluster.crash(0));
     for (const [options, expectedMs] of [
@@ -98,14 +92,11 @@ describe('fromMachine', () => {
   });
 
   it('serves the actors of all applications while a closing leader waits for a promise of one', async () => {
-    const { cluster, world } = createSimulatedCluster({
+    const { cluster, world, drive } = await startCluster({
       protocol: 'raft',
       nodes: 3,
-      seed: 1,
       application: [counters, workers],
     });
-    const drive = driverOf(world, LIMIT_MS);
-    await drive(cluster.start());
     const client = await drive(cluster.client());
     const actor = await drive(openActors(client, counters).start({ id: 'a', input: { from: 0 } }));
     await drive(openActors(client, workers).start({ id: 'a' }));
