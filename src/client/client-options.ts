@@ -12,7 +12,10 @@ import {
 
 /** Options for `cluster.client()`. */
 export interface ClientOptions {
-  /** How long an operation or query waits for a response before it fails. Defaults to 10,000 ms. */
+  /**
+   * How long an operation or query waits for a response before it fails. Defaults to 10,000 ms.
+   * It does not apply to calls through `openActors`, each of which accepts its own `timeoutMs`.
+   */
   readonly timeoutMs?: number;
   /**
    * The maximum number of operations in flight. Further calls fail with `SYNOD_OVERLOADED`. Defaults to
