@@ -15,12 +15,16 @@ export async function measureFailover(
   store: KeyValueStore,
   { keyCount, key, value }: Workload,
 ): Promise<number> {
-  const { leader } = await cluster.status();
-  if (leader === undefined) throw new Error('cannot measure failover: the cluster has no leader');
   const write = (number: number) => store.put(key(number % keyCount), value(number));
   const load = new ClosedLoop(write);
   load.start(FAILOVER_IN_FLIGHT);
   while (load.completed < FAILOVER_IN_FLIGHT) await write(0);
+  let { leader } = await cluster.status();
+  while (leader === undefined) {
+    // A write waits for the election, and fails if no leader can be elected.
+    await write(0);
+    ({ leader } = await cluster.status());
+  }
   const killedMs = performance.now();
   await cluster.crash(leader);
   await write(0);
