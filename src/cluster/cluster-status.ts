@@ -163,10 +163,12 @@ export function waitsFor(
   { node, isNew }: Change,
   reports: readonly NodeReport[],
   topology: Topology,
+  hasQuorum: boolean,
 ): string {
   if (node !== undefined && !topology.isUp(node)) return `node ${node}, which is down`;
   const leader = leaderOf(reports);
-  if (leader === undefined) return 'a leader: no majority is up and connected';
+  if (leader === undefined)
+    return hasQuorum ? 'the election of a leader' : 'a leader: no majority is up and connected';
   if (node !== undefined && !topology.isLinked(node, leader.node))
     return `node ${node}, which is cut off from node ${leader.node}, the leader`;
   if (node === undefined || isNew !== true || membershipIn(leader, node) === 'voter') return 'the voters';

@@ -46,6 +46,7 @@ import {
   type ChangeOptions,
   type Leadership,
   Membership,
+  type NewNode,
 } from './membership.ts';
 import { NodeGroup, type NodeGroupOptions } from './node-group.ts';
 import { type NodeReport, Observer } from './observer.ts';
@@ -135,8 +136,7 @@ export class Cluster extends NodeGroup {
         if (this.host.own !== undefined) return this.#isServing(this.host.own);
         // Do not wait for a node that has stopped in the meantime.
         const up = this.host.nodes.filter((name) => this.topology.isUp(name));
-        if (!this.hasQuorum())
-          throw this.lastFailure ?? new NoQuorumError('starting the cluster', 0, this.#quorum.nonVoting);
+        this.#assertCanStart();
         const reports = await this.#observe(up);
         if (this.#isReplaying(reports)) return false;
         const leader = leaderOf(reports);
@@ -217,8 +217,11 @@ export class Cluster extends NodeGroup {
 
   /**
    * Adds a node to the running cluster and returns its number. The node receives the full state, and then
-   * becomes a voter.
+   * becomes a voter. If there is no leader, the call waits for one.
+   *
+   * A cluster on several hosts cannot start a node. It adds a node that you have started with `joins: true`.
    * @throws UnsupportedError if the protocol has fixed members.
+   * @throws NoNewNodeError if the cluster runs on several hosts, and no node is waiting to join.
    * @throws TimeoutError, NoQuorumError or GivenUpError if the change does not complete. The node then exists
    * and may still become a voter. It has the highest number in {@link nodes}, and {@link removeNode} removes
    * it.
@@ -229,13 +232,7 @@ export class Cluster extends NodeGroup {
   addNode(options?: ChangeOptions): Promise<number> {
     return this.calls.run('adding a node', async () => {
       this.#beginChange('adding a node', options);
-      const name = await this.#startNewNode();
-      await this.#membership.set(
-        { what: `adding node ${name}`, node: name, isNew: true },
-        (voters) => [...voters.filter((voter) => voter !== name), name],
-        options,
-      );
-      return Number(name);
+      return Number(await this.#membership.admit(await this.#newNode(), undefined, options));
     });
   }
 
@@ -274,13 +271,7 @@ export class Cluster extends NodeGroup {
     return this.calls.run('replacing a node', async () => {
       this.#beginChange('replacing a node', options);
       const old = this.nameOf(node);
-      const name = await this.#startNewNode();
-      const replace = (voters: readonly string[]) => [
-        ...voters.filter((voter) => voter !== old && voter !== name),
-        name,
-      ];
-      const change = { what: `replacing node ${old} with node ${name}`, node: name, isNew: true };
-      await this.#membership.set(change, replace, options);
+      const name = await this.#membership.admit(await this.#newNode(), old, options);
       await this.discard(old);
       return Number(name);
     });
@@ -513,17 +504,16 @@ export class Cluster extends NodeGroup {
    * Returns the first node that runs in another process and has never been a member.
    * @throws NoNewNodeError if there is none.
    */
-  async #waitingNode(): Promise<string> {
-    const members = (await this.#leadership())?.members;
-    const { voters = [], learners = [], removed = [] } = members ?? {};
+  #waitingNode({ voters, learners, removed = [] }: Members): string {
     const known = [...voters, ...learners, ...removed, ...this.host.former];
     const waiting = this.topology.up.find((name) => !known.includes(name));
-    if (members === undefined || waiting === undefined) throw new NoNewNodeError();
+    if (waiting === undefined) throw new NoNewNodeError();
     return waiting;
   }
 
-  async #startNewNode(): Promise<string> {
-    if (this.host.own !== undefined) return this.#waitingNode();
+  /** Starts a new node, unless nodes run in other processes, where an operator starts them. */
+  async #newNode(): Promise<NewNode> {
+    if (this.host.own !== undefined) return (members) => this.#waitingNode(members);
     // Never reuse a node number: a vote from the earlier node may still count somewhere (Raft thesis, section
     // 3.8).
     const known = [...this.host.nodes, ...this.host.former].map(Number);
@@ -539,16 +529,30 @@ export class Cluster extends NodeGroup {
    */
   async #finishChanges(): Promise<void> {
     if (!this.#protocol.changesMembers) return;
-    const { members } = (await this.#leadership()) ?? {};
-    if (members === undefined) return;
-    const isComplete = !members.changing && members.learners.length === 0;
-    if (!isComplete)
+    const { changing, learners } = await this.#membersAtStart();
+    if (changing || learners.length > 0)
       await this.#membership.set(
         { what: 'completing the interrupted membership change', node: undefined },
         (voters) => voters,
       );
-    const { voters } = (await this.#leadership())?.members ?? members;
+    const { voters } = await this.#membersAtStart();
     for (const name of this.host.nodes) if (!voters.includes(name)) await this.discard(name);
+  }
+
+  /** Returns the members as the leader reports them. Waits for an election if the leader has been lost. */
+  async #membersAtStart(): Promise<Members> {
+    let leadership: Leadership | undefined;
+    await this.until(async () => {
+      leadership = await this.#leadership();
+      if (leadership === undefined) this.#assertCanStart();
+      return leadership !== undefined;
+    });
+    return leadership!.members;
+  }
+
+  #assertCanStart(): void {
+    if (!this.hasQuorum())
+      throw this.lastFailure ?? new NoQuorumError('starting the cluster', 0, this.#quorum.nonVoting);
   }
 
   #beginChange(what: string, options: ChangeOptions | undefined): void {
@@ -560,6 +564,7 @@ export class Cluster extends NodeGroup {
 
   /** Describes what a change is waiting for, based on the nodes' reports. */
   #describeWait(change: Change, reports: readonly NodeReport[]): string {
-    return this.#membership.isActive(change) ? waitsFor(change, reports, this.topology) : 'another change';
+    if (!this.#membership.isActive(change)) return 'another change';
+    return waitsFor(change, reports, this.topology, this.hasQuorum());
   }
 }

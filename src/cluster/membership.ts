@@ -28,6 +28,12 @@ export interface Change {
   readonly isNew?: boolean;
 }
 
+/**
+ * The name of a new node, or a function that chooses one. The function is called once a leader has reported the members
+ * and no other change is in progress, so two changes do not choose the same node.
+ */
+export type NewNode = string | ((members: Members) => string);
+
 export interface MembershipDependencies {
   readonly clock: Clock;
   /** Returns the current leadership, or undefined if there is no leader. */
@@ -54,7 +60,7 @@ interface PendingChange extends Change {
 }
 
 /** One step of a change, which may send an order to the leader. Returns true when the change is complete. */
-type Step = (leadership: Leadership) => boolean;
+type Step = (leadership: Leadership, change: Change) => boolean;
 
 /** The default timeout of a change. It is long because a new node may have a lot of state to receive. */
 export const CHANGE_MS_MAX = 60_000;
@@ -116,26 +122,26 @@ export class Membership {
     goalOf: (voters: readonly string[]) => readonly string[],
     options?: ChangeOptions,
   ): Promise<void> {
-    let number = 0;
-    let goal: readonly string[] | undefined;
-    return this.#run(change, options, ({ leader, term, members, order }) => {
-      // Another change overtook this one. The voters may have changed, and the leader now ignores older
-      // orders.
-      if (this.#orders !== number) goal = undefined;
-      if (goal === undefined) {
-        // An abandoned change may still be in progress. Wait for its outcome first.
-        if (members.changing) return false;
-        goal = goalOf(members.voters);
-        number = ++this.#orders;
-      }
-      if (goal.length === 0)
-        throw new BadOptionError('node', Number(members.voters[0]), 'a node other than the last voter');
-      const isDone = !members.changing && members.learners.length === 0 && areSame(members.voters, goal);
-      // Once the leader has received this order, it ignores earlier ones that may still be in flight.
-      if (isDone && (order === undefined || order >= number)) return true;
-      this.#dependencies.setMembers(leader, goal, { term, number });
-      return false;
+    return this.#run(
+      change,
+      options,
+      this.#stepTowards(({ voters }) => goalOf(voters)),
+    );
+  }
+
+  /**
+   * Makes a new node a voter, in place of `old` if that is given. Returns the name of the new node.
+   * @throws the same errors as {@link set}, and any error that `newNode` throws.
+   */
+  async admit(newNode: NewNode, old: string | undefined, options?: ChangeOptions): Promise<string> {
+    let node = typeof newNode === 'string' ? newNode : undefined;
+    const step = this.#stepTowards((members, change) => {
+      node ??= typeof newNode === 'string' ? newNode : newNode(members);
+      Object.assign(change, admissionOf(node, old));
+      return [...members.voters.filter((voter) => voter !== old && voter !== node), node];
     });
+    await this.#run(admissionOf(node, old), options, step);
+    return node!;
   }
 
   /**
@@ -167,6 +173,30 @@ export class Membership {
       transferLeadership(leader, to, order);
       return false;
     });
+  }
+
+  /** Returns the step of a change of the voters. `goalOf` is called once no other change is in progress. */
+  #stepTowards(goalOf: (members: Members, change: Change) => readonly string[]): Step {
+    let number = 0;
+    let goal: readonly string[] | undefined;
+    return ({ leader, term, members, order }, change) => {
+      // Another change overtook this one. The voters may have changed, and the leader now ignores older
+      // orders.
+      if (this.#orders !== number) goal = undefined;
+      if (goal === undefined) {
+        // An abandoned change may still be in progress. Wait for its outcome first.
+        if (members.changing) return false;
+        goal = goalOf(members, change);
+        number = ++this.#orders;
+      }
+      if (goal.length === 0)
+        throw new BadOptionError('node', Number(members.voters[0]), 'a node other than the last voter');
+      const isDone = !members.changing && members.learners.length === 0 && areSame(members.voters, goal);
+      // Once the leader has received this order, it ignores earlier ones that may still be in flight.
+      if (isDone && (order === undefined || order >= number)) return true;
+      this.#dependencies.setMembers(leader, goal, { term, number });
+      return false;
+    };
   }
 
   /** The change that may send orders. */
@@ -217,7 +247,7 @@ export class Membership {
         change.beganMs ??= clock.now();
         const now = await leadership();
         // Another change may have become active meanwhile.
-        if (now !== undefined && this.#active === change && step(now)) return;
+        if (now !== undefined && this.#active === change && step(now, change)) return;
       }
       if (clock.now() >= deadlineMs) throw unanswered(change, timeoutMs);
       const others =
@@ -232,6 +262,13 @@ export class Membership {
     this.#changes.splice(index, 1);
     for (const resolve of this.#waiting.splice(0)) resolve();
   }
+}
+
+/** Describes the admission of a node. `node` is undefined if the node has not been chosen yet. */
+function admissionOf(node: string | undefined, old: string | undefined): Change {
+  const newNode = node === undefined ? 'a new node' : `node ${node}`;
+  const what = old === undefined ? `adding ${newNode}` : `replacing node ${old} with ${newNode}`;
+  return { what, node, isNew: node !== undefined };
 }
 
 /** Returns the outcome of a transfer order, or undefined if the leader has not received it. */
