@@ -52,9 +52,9 @@ interface ScriptClient {
 /**
  * The state of a running script for the eventually consistent store.
  *
- * Puts print nothing, so many can be in flight without affecting the output. The puts of one client are applied in
- * order, and so are those of all clients of one server, unless a frame is lost. A command that prints, or that changes a link or a server,
- * first waits until all puts are on disk.
+ * Puts print nothing, so many can be in flight. The puts of one client are applied in order, and so are those of all
+ * clients of one server, unless a frame is lost. Puts on different servers can overtake each other. A command that
+ * prints, or that changes a link or a server, first waits until all puts are on disk.
  */
 export class EventualRun implements ScenarioRun {
   readonly #environment: Environment;
