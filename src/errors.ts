@@ -204,12 +204,12 @@ export class UnsupportedError extends SynodError {
   }
 }
 
-/** A node could not be added because nodes run in separate processes and no new one has connected. */
+/** A node could not be added because nodes run in separate processes and no new one is waiting to join. */
 export class NoNewNodeError extends SynodError {
   constructor() {
     super(
       'SYNOD_NO_NEW_NODE',
-      'no new node is connected. Start one in its own process with an unused node number and `joins: true` ' +
+      'no new node is waiting to join. Start one in its own process with an unused node number and `joins: true` ' +
         '(or `synod serve --join`), then try again',
     );
   }

@@ -346,9 +346,11 @@ export class NodeNetwork {
     if (isEstablished(name, standing)) this.#quietSinceMs = this.#world.clock.now();
     this.member.noteStanding(name, standing);
     if (!this.member.trusts(standing)) return;
-    // A new node's settings may list only some of the other nodes.
+    // A new node's settings may list only some of the other nodes. It also loses the addresses that it has noted before
+    // its admission, so a known peer may lack one.
+    const known = this.#addresses;
     for (const [other, address] of Object.entries(standing.addresses))
-      if (other !== this.#options.name && !this.#peers.has(other)) this.member.noteAddress(other, address);
+      if (known[other] === undefined) this.member.noteAddress(other, address);
   }
 
   get #notServing(): Objection {

@@ -49,12 +49,18 @@ export const actions = {
 };
 
 export const guards = {
-  /** Rejects an older order that arrives late, because it would undo a newer one. */
+  /** Rejects an order that arrives late, because it would undo a newer order or a change that has completed since. */
   isCurrentOrder: ({ context, event }: Arguments) => {
     if (event.type !== 'setMembers') return false;
     const { term, order, log } = context;
     if (event.order === undefined) return configurationIndex(log) === 0;
-    return event.order.term === term && event.order.number >= order;
+    if (event.order.term !== term || event.order.number < order) return false;
+    const { basis } = event;
+    if (basis === undefined) return true;
+    const current = configurationOf(log);
+    return (
+      basis.order === order && !isJoint(current) && areSame(current.voters.map(nodeOfMember), basis.voters)
+    );
   },
 };
 
@@ -130,12 +136,22 @@ function areSame(some: readonly string[], others: readonly string[]): boolean {
   return some.length === others.length && some.every((member) => others.includes(member));
 }
 
+/** Returns the nodes that were once members. The log is included, because the applied state lags behind it. */
+function removedNodes(context: ServerContext): string[] {
+  const { log } = context;
+  const inLog = log.configurations.flatMap(({ configuration }) => membersOf(configuration).map(nodeOfMember));
+  const members = membersOf(configurationOf(log)).map(nodeOfMember);
+  const known = new Set([...(context.removedNodes?.() ?? []), ...inLog]);
+  return [...known].filter((node) => !members.includes(node));
+}
+
 function report(context: ServerContext, event: Arguments['event'], leads: boolean): Effect {
   assertEvent(event, 'status');
   const { term, log, commitIndex, pending, transfer } = context;
   const configuration = configurationOf(log);
   const isRejoining = !hasVote(context) && (context.hasLostJournal || context.member !== context.node);
-  const removed = context.removedNodes?.() ?? [];
+  const removed = removedNodes(context);
+  const target = leads ? context.targetVoters?.map(nodeOfMember) : undefined;
   return send<LeaderStatus>(event.from, {
     type: 'leaderStatus',
     id: event.id,
@@ -145,6 +161,7 @@ function report(context: ServerContext, event: Arguments['event'], leads: boolea
       voters: configuration.voters.map(nodeOfMember),
       learners: configuration.learners.map(nodeOfMember),
       changing: isJoint(configuration) || configurationIndex(log) > commitIndex,
+      ...(target && { target }),
       ...(removed.length > 0 && { removed }),
     },
     // Report no order until the leader has committed in its term, because entries from an earlier order may

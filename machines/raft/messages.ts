@@ -171,6 +171,11 @@ export type SetMembers = {
   readonly type: 'setMembers';
   readonly voters: readonly string[];
   readonly order?: Order;
+  /**
+   * The leader's last order and its voters, as the administrator saw them. The leader ignores the message if either has
+   * changed since, because it could undo the change of another administrator. Earlier releases omit it.
+   */
+  readonly basis?: { readonly order: number; readonly voters: readonly string[] };
 };
 /**
  * Transfers leadership to the voter `to`, or by default to the most up-to-date voter (section 3.10). Each

@@ -1,4 +1,4 @@
-import type { Change } from './membership.ts';
+import type { Change } from './membership/membership.ts';
 import type { NodeReport } from './observer.ts';
 import type { ProtocolName } from './protocols.ts';
 import type { Topology } from './topology.ts';
@@ -64,7 +64,7 @@ export interface ClusterStatus {
   readonly cut: readonly (readonly [number, number])[];
   /** The divergences that nodes have detected since they last started. */
   readonly differences: readonly DifferenceStatus[];
-  /** The membership changes and leadership transfers in progress, in call order. */
+  /** The membership changes and leadership transfers that calls on this object are waiting for, in call order. */
   readonly changes: readonly ChangeStatus[];
 }
 
@@ -160,7 +160,7 @@ export function differencesIn(reports: readonly NodeReport[]): DifferenceStatus[
 
 /** Describes what the active change is waiting for. */
 export function waitsFor(
-  { node, isNew }: Change,
+  { node, isNew, obstacle }: Change,
   reports: readonly NodeReport[],
   topology: Topology,
   hasQuorum: boolean,
@@ -169,6 +169,7 @@ export function waitsFor(
   const leader = leaderOf(reports);
   if (leader === undefined)
     return hasQuorum ? 'the election of a leader' : 'a leader: no majority is up and connected';
+  if (obstacle !== undefined) return obstacle;
   if (node !== undefined && !topology.isLinked(node, leader.node))
     return `node ${node}, which is cut off from node ${leader.node}, the leader`;
   if (node === undefined || isNew !== true || membershipIn(leader, node) === 'voter') return 'the voters';

@@ -14,18 +14,11 @@ import {
   text,
   whole,
 } from '../../actors/support/options.ts';
-import type { SetMembers, TransferLeadership } from '../../machines/raft/messages.ts';
+import type { TransferLeadership } from '../../machines/raft/messages.ts';
 import type { Members } from '../../machines/replication/sessions/client-messages.ts';
 import { Client } from '../client/client.ts';
 import { CLIENT_OPTIONS, type ClientOptions, TIMEOUT_MS } from '../client/client-options.ts';
-import {
-  BadOptionError,
-  GivenUpError,
-  NoNewNodeError,
-  NoQuorumError,
-  TimeoutError,
-  UnsupportedError,
-} from '../errors.ts';
+import { BadOptionError, GivenUpError, NoQuorumError, TimeoutError, UnsupportedError } from '../errors.ts';
 import { type BackupLimits, backUp } from './backup/back-up.ts';
 import type { BackupDescription } from './backup/backup-file.ts';
 import { checkTarget } from './backup/backup-target.ts';
@@ -41,13 +34,14 @@ import {
 } from './cluster-status.ts';
 import {
   ABORTED,
+  BEING_REMOVED,
   CHANGE_OPTIONS,
   type Change,
   type ChangeOptions,
   type Leadership,
   Membership,
-  type NewNode,
-} from './membership.ts';
+} from './membership/membership.ts';
+import { Admission, lastNode, type Nodes, Removal } from './membership/voter-changes.ts';
 import { NodeGroup, type NodeGroupOptions } from './node-group.ts';
 import { type NodeReport, Observer } from './observer.ts';
 import { PROTOCOLS, type Protocol, type ProtocolName } from './protocols.ts';
@@ -84,6 +78,9 @@ export class Cluster extends NodeGroup {
   readonly #quorum: Quorum;
   readonly #observer: Observer;
   readonly #membership: Membership;
+  readonly #nodes: Nodes;
+  /** The new nodes whose threads are starting. A removal takes its node out of the set. */
+  readonly #starting = new Set<string>();
   readonly #waitingLog = new WaitingLog();
   /** The highest node number assigned so far. */
   #highest = 0;
@@ -104,6 +101,11 @@ export class Cluster extends NodeGroup {
     this.#quorum = new Quorum(this.topology);
     this.gateway.outages.voters = this.#quorum;
     this.#observer = new Observer(this.gateway, this.#protocol.leader);
+    this.#nodes = {
+      areRemote: host.own !== undefined,
+      up: () => this.topology.up.filter((name) => !host.former.includes(name)),
+      hasVote: (node) => this.#quorum.hasVote(node),
+    };
     this.#membership = new Membership({
       clock: host.clock,
       leadership: () => this.#leadership(),
@@ -113,10 +115,7 @@ export class Cluster extends NodeGroup {
         const what = `${change.what} (waiting for ${this.#describeWait(change, this.#lastReports)})`;
         return this.#unanswered(what, timeoutMs);
       },
-      setMembers: (leader, voters, order) => {
-        const message: SetMembers = { type: 'setMembers', voters, order };
-        this.#observer.sendToLeaderRole(leader, message);
-      },
+      setMembers: (leader, message) => this.#observer.sendToLeaderRole(leader, message),
       transferLeadership: (leader, to, order) => {
         const message: TransferLeadership = { type: 'transferLeadership', to, order };
         this.#observer.sendToLeaderRole(leader, message);
@@ -219,12 +218,12 @@ export class Cluster extends NodeGroup {
    * Adds a node to the running cluster and returns its number. The node receives the full state, and then
    * becomes a voter. If there is no leader, the call waits for one.
    *
-   * A cluster on several hosts cannot start a node. It adds a node that you have started with `joins: true`.
+   * A cluster on several hosts cannot start a node. It adds a node that you have started with `joins: true`. If an
+   * earlier call was interrupted, it completes the addition of that call's node.
    * @throws UnsupportedError if the protocol has fixed members.
    * @throws NoNewNodeError if the cluster runs on several hosts, and no node is waiting to join.
    * @throws TimeoutError, NoQuorumError or GivenUpError if the change does not complete. The node then exists
-   * and may still become a voter. It has the highest number in {@link nodes}, and {@link removeNode} removes
-   * it.
+   * and may still become a voter. The error's message names the node, and {@link removeNode} removes it.
    * @example
    * const node = await cluster.addNode();
    * await cluster.transferLeadership(node);
@@ -232,15 +231,18 @@ export class Cluster extends NodeGroup {
   addNode(options?: ChangeOptions): Promise<number> {
     return this.calls.run('adding a node', async () => {
       this.#beginChange('adding a node', options);
-      return Number(await this.#membership.admit(await this.#newNode(), undefined, options));
+      const admission = new Admission(await this.#startNewNode(), undefined, this.#nodes);
+      await this.#membership.set(admission, options);
+      return Number(admission.node);
     });
   }
 
   /**
    * Removes a node from the running cluster, then stops it and deletes its files. The node may be up or down.
-   * Calls that are waiting for it to become a voter fail with `SYNOD_GIVEN_UP`.
+   * Calls that are waiting for it to become a voter fail with `SYNOD_GIVEN_UP`. The removal does not begin until a
+   * majority of the remaining voters is up, because the cluster would otherwise stop.
    * @throws UnsupportedError if the protocol has fixed members.
-   * @throws BadOptionError if the node is the last node or the last voter.
+   * @throws BadOptionError if the node is the last node or the last voter, or is only waiting to join on another host.
    * @throws TimeoutError, NoQuorumError or GivenUpError if the change does not complete. The removal may have
    * taken effect, or may still take effect.
    */
@@ -248,32 +250,32 @@ export class Cluster extends NodeGroup {
     return this.calls.run('removing a node', async () => {
       this.#beginChange('removing a node', options);
       const name = this.nameOf(node);
-      const isLast = () => new BadOptionError('node', node, 'a node other than the last one');
-      if (this.host.nodes.length === 1) throw isLast();
-      const leaveOut = (voters: readonly string[]) => {
-        const others = voters.filter((voter) => voter !== name);
-        // The other nodes may be about to be removed, or may not be voters yet.
-        if (others.length === 0) throw isLast();
-        return others;
-      };
-      this.#membership.giveUpOn(name);
-      await this.#membership.set({ what: `removing node ${name}`, node: undefined }, leaveOut, options);
-      await this.discard(name);
+      if (this.host.nodes.length === 1) throw lastNode(name);
+      await this.#remove(name, options);
     });
   }
 
   /**
    * Replaces a node with a new one in a single step, so that the number of voters stays the same. The old
    * node may be up or down. Returns the number of the new node.
+   * @throws BadOptionError if the old node is not a member, for example because an earlier call has replaced it.
    * @throws the same errors as {@link addNode}.
    */
   replaceNode(node: number, options?: ChangeOptions): Promise<number> {
     return this.calls.run('replacing a node', async () => {
       this.#beginChange('replacing a node', options);
       const old = this.nameOf(node);
-      const name = await this.#membership.admit(await this.#newNode(), old, options);
+      const started = await this.#startNewNode();
+      const admission = new Admission(started, old, this.#nodes);
+      try {
+        await this.#membership.set(admission, options);
+      } catch (error) {
+        // A rejected call leaves no node behind.
+        if (error instanceof BadOptionError && started !== undefined) await this.#remove(started, options);
+        throw error;
+      }
       await this.discard(old);
-      return Number(name);
+      return Number(admission.node);
     });
   }
 
@@ -443,7 +445,9 @@ export class Cluster extends NodeGroup {
   }
 
   /** Discards nodes in other processes that have been removed and have stopped. */
-  async #discardRemoved({ voters, learners }: Members): Promise<void> {
+  async #discardRemoved({ voters, learners, changing }: Members): Promise<void> {
+    // A joint configuration lists its new nodes neither as voters nor as learners.
+    if (changing) return;
     // A node that has not been contacted yet may be waiting to be added.
     const old = this.host.nodes.filter(
       (name) => ![...voters, ...learners].includes(name) && this.host.whyDown?.(name) !== undefined,
@@ -500,27 +504,30 @@ export class Cluster extends NodeGroup {
     return { ...status, leader, members: status.members };
   }
 
-  /**
-   * Returns the first node that runs in another process and has never been a member.
-   * @throws NoNewNodeError if there is none.
-   */
-  #waitingNode({ voters, learners, removed = [] }: Members): string {
-    const known = [...voters, ...learners, ...removed, ...this.host.former];
-    const waiting = this.topology.up.find((name) => !known.includes(name));
-    if (waiting === undefined) throw new NoNewNodeError();
-    return waiting;
+  async #remove(name: string, options: ChangeOptions | undefined): Promise<void> {
+    this.#starting.delete(name);
+    this.#membership.giveUpOn(name);
+    await this.#membership.set(new Removal(name, this.#nodes), options);
+    await this.discard(name);
   }
 
-  /** Starts a new node, unless nodes run in other processes, where an operator starts them. */
-  async #newNode(): Promise<NewNode> {
-    if (this.host.own !== undefined) return (members) => this.#waitingNode(members);
+  /** Starts a new node and returns its name. Returns undefined if operators start the nodes in other processes. */
+  async #startNewNode(): Promise<string | undefined> {
+    if (this.#nodes.areRemote) return undefined;
     // Never reuse a node number: a vote from the earlier node may still count somewhere (Raft thesis, section
     // 3.8).
     const known = [...this.host.nodes, ...this.host.former].map(Number);
     this.#highest = Math.max(this.#highest, ...known) + 1;
     const name = String(this.#highest);
-    await this.host.add(name);
-    this.noteAdded(name);
+    this.#starting.add(name);
+    try {
+      await this.host.add(name);
+      this.noteAdded(name);
+    } catch (error) {
+      // A removal ends the thread, which is then not the real cause.
+      if (this.#starting.delete(name)) throw error;
+    }
+    if (!this.#starting.delete(name)) throw new GivenUpError(`adding node ${name}`, BEING_REMOVED);
     return name;
   }
 
@@ -531,10 +538,11 @@ export class Cluster extends NodeGroup {
     if (!this.#protocol.changesMembers) return;
     const { changing, learners } = await this.#membersAtStart();
     if (changing || learners.length > 0)
-      await this.#membership.set(
-        { what: 'completing the interrupted membership change', node: undefined },
-        (voters) => voters,
-      );
+      await this.#membership.set({
+        what: 'completing the interrupted membership change',
+        node: undefined,
+        goalFor: ({ voters }) => voters,
+      });
     const { voters } = await this.#membersAtStart();
     for (const name of this.host.nodes) if (!voters.includes(name)) await this.discard(name);
   }

@@ -1,58 +1,13 @@
 import { expect } from 'chai';
-import type { Cluster } from '../../src/cluster/cluster.ts';
-import { codeOf } from '../errors.ts';
-import { SimulatedSite } from './support/operator/simulated-site.ts';
-import type { List } from './support/operator/site.ts';
+import { codeOf, rejectionIfAny } from '../errors.ts';
+import { FOUNDERS, simulate, votersOf } from './support/operator/raft-site.ts';
 
 const SEEDS = [1, 2, 3];
-const FOUNDERS = [0, 1, 2];
-
-const hostOf = (node: number): string => `host${node}:7400`;
-const listOf = (nodes: readonly number[]): List =>
-  Object.fromEntries(nodes.map((node) => [node, hostOf(node)]));
-
-/** A simulated Raft cluster on several hosts, whose initial members are nodes 0, 1 and 2. */
-class Site extends SimulatedSite {
-  launch(node: number): void {
-    const joins = !FOUNDERS.includes(node);
-    const list = listOf(joins ? [...FOUNDERS, node] : FOUNDERS);
-    this.start(hostOf(node), { node: String(node), list, joins });
-  }
-
-  /** Stops these nodes, and waits until the client has noticed. */
-  async stopNodes(cluster: Cluster, nodes: readonly number[]): Promise<void> {
-    for (const node of nodes) await this.stop(hostOf(node));
-    while (nodes.some((node) => cluster.isUp(node))) await this.pause(1);
-  }
-}
-
-/** Runs `work` once for each seed, when the nodes in `joining` are waiting to be added. */
-async function simulate(
-  joining: readonly number[],
-  work: (site: Site, cluster: Cluster) => Promise<void>,
-): Promise<void> {
-  for (const seed of SEEDS) {
-    const site = new Site('raft', seed);
-    await site.run(async () => {
-      for (const node of FOUNDERS) site.launch(node);
-      await using cluster = await site.connect(FOUNDERS.map(hostOf), 60_000, () => {});
-      for (const node of joining) site.launch(node);
-      const isUp = (node: number): boolean => cluster.nodes.includes(node) && cluster.isUp(node);
-      while (![...FOUNDERS, ...joining].every(isUp)) await site.pause(100);
-      await work(site, cluster);
-    });
-  }
-}
-
-async function votersOf(cluster: Cluster): Promise<number[]> {
-  await cluster.settled();
-  const { nodes } = await cluster.status();
-  return nodes.filter(({ member }) => member === 'voter').map(({ node }) => node);
-}
+const MANY_SEEDS = Array.from({ length: 20 }, (_, index) => index + 1);
 
 describe('a node that waits to join on another host', () => {
   it('replaces a leader that has just stopped', () =>
-    simulate([3], async (site, cluster) => {
+    simulate(SEEDS, [3], async (site, cluster) => {
       const leader = (await cluster.status()).leader!;
       await site.stopNodes(cluster, [leader]);
       expect((await cluster.status()).leader).to.equal(undefined);
@@ -61,7 +16,7 @@ describe('a node that waits to join on another host', () => {
     }));
 
   it('is added during an election, which the status names as the reason for the wait', () =>
-    simulate([3], async (site, cluster) => {
+    simulate(SEEDS, [3], async (site, cluster) => {
       await site.stopNodes(cluster, [(await cluster.status()).leader!]);
       const adding = cluster.addNode();
       expect((await cluster.status()).changes).to.deep.equal([
@@ -71,7 +26,7 @@ describe('a node that waits to join on another host', () => {
     }));
 
   it('is not added without a majority, and is added when the call is repeated with one', () =>
-    simulate([3], async (site, cluster) => {
+    simulate(SEEDS, [3], async (site, cluster) => {
       await site.stopNodes(cluster, [0, 1]);
       await site.pause(5000);
       const startMs = site.now();
@@ -84,7 +39,7 @@ describe('a node that waits to join on another host', () => {
     }));
 
   it('keeps waiting if the call is aborted before a leader is elected', () =>
-    simulate([3], async (site, cluster) => {
+    simulate(SEEDS, [3], async (site, cluster) => {
       await site.stopNodes(cluster, [(await cluster.status()).leader!]);
       const controller = new AbortController();
       const adding = codeOf(cluster.addNode({ signal: controller.signal }));
@@ -97,19 +52,60 @@ describe('a node that waits to join on another host', () => {
     }));
 
   it('is chosen by only one of two concurrent replacements', async () => {
-    await simulate([3, 4], async (_, cluster) => {
+    await simulate(SEEDS, [3, 4], async (_, cluster) => {
       expect(await Promise.all([cluster.replaceNode(0), cluster.replaceNode(1)])).to.have.members([3, 4]);
       expect(await votersOf(cluster)).to.have.members([2, 3, 4]);
     });
-    await simulate([3], async (_, cluster) => {
+    await simulate(SEEDS, [3], async (_, cluster) => {
       const outcomes = await Promise.all([cluster.replaceNode(0), codeOf(cluster.replaceNode(1))]);
       expect(outcomes).to.deep.equal([3, 'SYNOD_NO_NEW_NODE']);
       expect(await votersOf(cluster)).to.have.members([1, 2, 3]);
     });
   });
 
+  it('is found again after a restart, although the client has dropped it from its nodes', () =>
+    simulate(SEEDS, [3], async (site, cluster) => {
+      await site.stopNodes(cluster, [3]);
+      await site.pause(5000);
+      await cluster.status();
+      expect(cluster.nodes).to.deep.equal(FOUNDERS);
+      site.launch(3);
+      await site.pause(5000);
+      expect(await cluster.addNode()).to.equal(3);
+    }));
+
+  it('cannot be removed or replaced, because it is not a member', () =>
+    simulate(SEEDS, [3, 4], async (_, cluster) => {
+      for (const change of [() => cluster.removeNode(3), () => cluster.replaceNode(3)])
+        expect(await change().catch(String)).to.include('node 3 is not a member; the voters are 0, 1, 2');
+      expect(await votersOf(cluster)).to.have.members(FOUNDERS);
+    }));
+
+  it('completes its replacement when the call is repeated after an interruption and an election', async () => {
+    let learners = 0;
+    await simulate(MANY_SEEDS, [3, 4], async (site, cluster, seed) => {
+      const leader = (await cluster.status()).leader!;
+      const old = (leader + 1) % 3;
+      const controller = new AbortController();
+      const interrupted = rejectionIfAny(cluster.replaceNode(old, { signal: controller.signal }));
+      await site.pause(5 * seed);
+      controller.abort();
+      if ((await interrupted) === undefined) return;
+      await site.stopNodes(cluster, [leader]);
+      site.launch(leader);
+      await site.pause(10_000);
+      const { nodes } = await cluster.status();
+      const learner = nodes.find(({ member }) => member === 'learner')?.node;
+      if (learner === undefined) return;
+      learners += 1;
+      expect(await cluster.replaceNode(old)).to.equal(learner);
+      expect(await votersOf(cluster)).to.have.members([...FOUNDERS.filter((node) => node !== old), learner]);
+    });
+    expect(learners, 'runs that left a learner behind').to.be.above(2);
+  });
+
   it('is required by addNode and replaceNode', () =>
-    simulate([], async (_, cluster) => {
+    simulate(SEEDS, [], async (_, cluster) => {
       expect(await codeOf(cluster.addNode())).to.equal('SYNOD_NO_NEW_NODE');
       expect(await codeOf(cluster.replaceNode(0))).to.equal('SYNOD_NO_NEW_NODE');
       expect(await votersOf(cluster)).to.have.members(FOUNDERS);

@@ -113,9 +113,12 @@ export class RemoteNodes {
     this.#dialers.get(node)?.retryNow();
   }
 
-  /** Disconnects from a node and stops reconnecting to it. */
+  /**
+   * Drops a node that is not a member from `names`, and disconnects from it. A node that is down may be about to join, so
+   * it is dialed until a member announces its removal, and is listed again if it responds.
+   */
   forget(node: string): void {
-    this.#disconnect(node);
+    if (this.isUp(node) || this.#removed.has(node)) this.#disconnect(node);
     this.#addresses.delete(node);
   }
 
@@ -128,9 +131,10 @@ export class RemoteNodes {
   #connect(node: string): void {
     // A dialer that starts after closing would keep the process alive.
     if (this.#isClosed || node === this.#options.own || this.#dialers.has(node)) return;
+    const firstAddress = this.#addresses.get(node);
     const dialer: Dialer = new Dialer(node, this.#world, this.#transport!, {
       addresses: () => [
-        this.#addresses.get(node),
+        this.#addresses.get(node) ?? firstAddress,
         ...Array.from(this.#announced.values(), (addresses) => addresses[node]),
         this.#options.addresses[node],
       ],
@@ -140,6 +144,7 @@ export class RemoteNodes {
         if (this.#dialers.get(node) === dialer) this.#receive(frame, node);
       },
       up: (welcome) => {
+        if (!this.#addresses.has(node)) this.#addresses.set(node, dialer.address);
         this.#learn(welcome);
         this.#handlers().started?.(node);
       },
@@ -183,7 +188,8 @@ export class RemoteNodes {
     this.#removed.clear();
     for (const other of [...this.#dialers.keys()].filter((name) => name !== node)) {
       const wasUp = this.isUp(other);
-      this.forget(other);
+      this.#disconnect(other);
+      this.#addresses.delete(other);
       if (wasUp)
         this.#handlers().ended(other, new NotReachedError(`node ${other}`, 'its cluster was replaced'));
     }

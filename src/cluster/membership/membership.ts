@@ -1,8 +1,8 @@
-import { type Clock, pause } from '../../actors/core/world.ts';
-import { abortSignal, milliseconds, optionsOf } from '../../actors/support/options.ts';
-import type { Order } from '../../machines/raft/messages.ts';
-import type { LeaderStatus, Members } from '../../machines/replication/sessions/client-messages.ts';
-import { BadOptionError, GivenUpError, TransferFailedError, type Unanswered } from '../errors.ts';
+import { type Clock, pause } from '../../../actors/core/world.ts';
+import { abortSignal, milliseconds, optionsOf } from '../../../actors/support/options.ts';
+import type { Order, SetMembers } from '../../../machines/raft/messages.ts';
+import type { LeaderStatus, Members } from '../../../machines/replication/sessions/client-messages.ts';
+import { GivenUpError, TransferFailedError, type Unanswered } from '../../errors.ts';
 
 /** The current leader and membership, as reported by the nodes. */
 export interface Leadership extends Pick<LeaderStatus, 'term' | 'order' | 'transfer'> {
@@ -26,13 +26,18 @@ export interface Change {
   readonly node: string | undefined;
   /** Whether the node is new and must receive the full state first. */
   readonly isNew?: boolean;
+  /** What the change must wait for before the leader may begin it. */
+  readonly obstacle?: string | undefined;
 }
 
-/**
- * The name of a new node, or a function that chooses one. The function is called once a leader has reported the members
- * and no other change is in progress, so two changes do not choose the same node.
- */
-export type NewNode = string | ((members: Members) => string);
+/** A change of the voters. */
+export interface VoterChange extends Change {
+  /**
+   * Returns the voters that the change should lead to from these members, and updates `obstacle`. Called at every step,
+   * because another change may have altered the members meanwhile. The change is complete when this returns the voters.
+   */
+  goalFor(members: Members): readonly string[];
+}
 
 export interface MembershipDependencies {
   readonly clock: Clock;
@@ -43,7 +48,7 @@ export interface MembershipDependencies {
    * Whether a learner stops permanently when another change displaces it, as a node in another process does.
    */
   readonly isRemovalFinal?: boolean;
-  setMembers(leader: string, voters: readonly string[], order: Order): void;
+  setMembers(leader: string, message: SetMembers): void;
   transferLeadership(leader: string, to: string | undefined, order: Order): void;
   readonly unanswered: (change: Change, timeoutMs: number) => ReturnType<Unanswered>;
 }
@@ -53,19 +58,22 @@ export const CHANGE_OPTIONS = optionsOf<ChangeOptions>({
   signal: abortSignal,
 });
 
-interface PendingChange extends Change {
+interface PendingChange {
+  readonly change: Change;
   /** When the change became active. */
   beganMs: number | undefined;
   readonly giveUp: (why: string) => void;
 }
 
 /** One step of a change, which may send an order to the leader. Returns true when the change is complete. */
-type Step = (leadership: Leadership, change: Change) => boolean;
+type Step = (leadership: Leadership) => boolean;
 
 /** The default timeout of a change. It is long because a new node may have a lot of state to receive. */
 export const CHANGE_MS_MAX = 60_000;
 /** The reason reported when a change is aborted through its signal. */
 export const ABORTED = 'its signal was aborted';
+/** The reason reported when a change is abandoned because its new node is being removed. */
+export const BEING_REMOVED = 'the node is being removed';
 /** How often to check progress and resend the order, since the order may be lost or the leader may change. */
 const STEP_MS = 25;
 /** Transfer attempts are limited because commands are delayed during each one. */
@@ -83,8 +91,8 @@ const EXCLUSIVE_MS = 1000;
 export class Membership {
   readonly #dependencies: MembershipDependencies;
   readonly #changes: PendingChange[] = [];
-  /** The number of orders issued. An order keeps its number when it is resent. */
-  #orders = 0;
+  /** The number of the last order issued. */
+  #lastOrder = 0;
   /** Callbacks that wake the inactive changes. */
   #waiting: (() => void)[] = [];
 
@@ -94,54 +102,49 @@ export class Membership {
 
   /** The changes in progress, in call order. */
   get changes(): readonly Change[] {
-    return this.#changes;
+    return this.#changes.map(({ change }) => change);
   }
 
   /** Returns whether this change is the one currently allowed to send orders. */
   isActive(change: Change): boolean {
-    return this.#active === change;
+    return this.#active?.change === change;
   }
 
   /**
    * Fails the changes that are waiting for a new node to become a voter, because that node is being removed.
    */
   giveUpOn(node: string): void {
-    for (const change of this.#changes)
-      if (change.isNew === true && change.node === node) change.giveUp('the node is being removed');
+    for (const { change, giveUp } of [...this.#changes])
+      if (change.isNew === true && change.node === node) giveUp(BEING_REMOVED);
   }
 
   /**
    * Changes the set of voters, and resolves when the change is committed.
-   * @param goalOf Computes the new voters from the current ones. Called once no other change is in progress.
    * @throws TimeoutError, NoQuorumError or GivenUpError if the change does not complete. It may have taken
    * effect, or may still take effect.
-   * @throws BadOptionError if no voter would remain.
+   * @throws any error of `change.goalFor`.
    */
-  set(
-    change: Change,
-    goalOf: (voters: readonly string[]) => readonly string[],
-    options?: ChangeOptions,
-  ): Promise<void> {
-    return this.#run(
-      change,
-      options,
-      this.#stepTowards(({ voters }) => goalOf(voters)),
-    );
-  }
-
-  /**
-   * Makes a new node a voter, in place of `old` if that is given. Returns the name of the new node.
-   * @throws the same errors as {@link set}, and any error that `newNode` throws.
-   */
-  async admit(newNode: NewNode, old: string | undefined, options?: ChangeOptions): Promise<string> {
-    let node = typeof newNode === 'string' ? newNode : undefined;
-    const step = this.#stepTowards((members, change) => {
-      node ??= typeof newNode === 'string' ? newNode : newNode(members);
-      Object.assign(change, admissionOf(node, old));
-      return [...members.voters.filter((voter) => voter !== old && voter !== node), node];
+  set(change: VoterChange, options?: ChangeOptions): Promise<void> {
+    let firstOrder: Order | undefined;
+    return this.#run(change, options, (leadership) => {
+      const { leader, term, members, order: accepted } = leadership;
+      const { voters, learners, target = voters } = members;
+      // The leader completes a joint configuration by itself, whichever change began it.
+      if (members.changing) return false;
+      const goal = change.goalFor(members);
+      if (change.obstacle !== undefined) return false;
+      // Once the leader has accepted an order of this change, it ignores earlier ones that may still be in flight.
+      const isHeard = firstOrder?.term === term && (accepted ?? firstOrder.number) >= firstOrder.number;
+      if (isHeard && areSame(target, goal)) {
+        if (learners.length === 0 && areSame(voters, goal)) return true;
+        if (members.target !== undefined) return false;
+      }
+      const order = this.#nextOrder(leadership);
+      if (firstOrder?.term !== term) firstOrder = order;
+      const basis = { order: accepted ?? 0, voters };
+      this.#dependencies.setMembers(leader, { type: 'setMembers', voters: goal, order, basis });
+      return false;
     });
-    await this.#run(admissionOf(node, old), options, step);
-    return node!;
   }
 
   /**
@@ -158,7 +161,7 @@ export class Membership {
     let order: Order | undefined;
     let failures = 0;
     return this.#run(change, options, (leadership) => {
-      const { leader, term, members } = leadership;
+      const { leader, members } = leadership;
       contactUntilMs ??= clock.now() + NO_CONTACT_MS_MAX;
       initialLeader ??= leader;
       if (to === undefined ? leader !== initialLeader : leader === to) return true;
@@ -169,50 +172,32 @@ export class Membership {
       if (outcome === 'unheard' && clock.now() >= contactUntilMs)
         throw new TransferFailedError(to, whyNoContact(to, leader, members));
       // Each attempt gets a new order number. An order that did not arrive is resent with the same number.
-      if (order === undefined || outcome !== undefined) order = { term, number: ++this.#orders };
+      if (order === undefined || outcome !== undefined) order = this.#nextOrder(leadership);
       transferLeadership(leader, to, order);
       return false;
     });
   }
 
-  /** Returns the step of a change of the voters. `goalOf` is called once no other change is in progress. */
-  #stepTowards(goalOf: (members: Members, change: Change) => readonly string[]): Step {
-    let number = 0;
-    let goal: readonly string[] | undefined;
-    return ({ leader, term, members, order }, change) => {
-      // Another change overtook this one. The voters may have changed, and the leader now ignores older
-      // orders.
-      if (this.#orders !== number) goal = undefined;
-      if (goal === undefined) {
-        // An abandoned change may still be in progress. Wait for its outcome first.
-        if (members.changing) return false;
-        goal = goalOf(members, change);
-        number = ++this.#orders;
-      }
-      if (goal.length === 0)
-        throw new BadOptionError('node', Number(members.voters[0]), 'a node other than the last voter');
-      const isDone = !members.changing && members.learners.length === 0 && areSame(members.voters, goal);
-      // Once the leader has received this order, it ignores earlier ones that may still be in flight.
-      if (isDone && (order === undefined || order >= number)) return true;
-      this.#dependencies.setMembers(leader, goal, { term, number });
-      return false;
-    };
+  /** Numbers an order after those of this connection, and after those that the leader has accepted from others. */
+  #nextOrder({ term, order = 0 }: Leadership): Order {
+    this.#lastOrder = Math.max(this.#lastOrder, order) + 1;
+    return { term, number: this.#lastOrder };
   }
 
   /** The change that may send orders. */
   get #active(): PendingChange | undefined {
     const { clock, isUp, isRemovalFinal = false } = this.#dependencies;
-    const mayRun = (change: PendingChange, index: number) => {
-      const { isNew = false, node, beganMs = Number.POSITIVE_INFINITY } = change;
+    const mayRun = ({ change, beganMs = Number.POSITIVE_INFINITY }: PendingChange, index: number) => {
+      const { isNew = false, node } = change;
       const isSlow = isNew && clock.now() - beganMs >= EXCLUSIVE_MS && !(isRemovalFinal && isUp(node!));
       const awaitsEarlierAdd = this.#changes
         .slice(0, index)
-        .some((other) => other.isNew === true && other.node === node);
+        .some((other) => other.change.isNew === true && other.change.node === node);
       return !isSlow && !awaitsEarlierAdd;
     };
     return (
       this.#changes.find(mayRun) ??
-      this.#changes.find(({ node }) => node !== undefined && isUp(node)) ??
+      this.#changes.find(({ change: { node } }) => node !== undefined && isUp(node)) ??
       this.#changes[0]
     );
   }
@@ -226,7 +211,7 @@ export class Membership {
         reject(new GivenUpError(change.what, why));
       };
     });
-    const pending: PendingChange = { ...change, beganMs: undefined, giveUp };
+    const pending: PendingChange = { change, beganMs: undefined, giveUp };
     const abort = () => giveUp(ABORTED);
     this.#changes.push(pending);
     signal?.addEventListener('abort', abort);
@@ -239,43 +224,39 @@ export class Membership {
     }
   }
 
-  async #repeat(change: PendingChange, timeoutMs: number, step: Step): Promise<void> {
+  async #repeat(pending: PendingChange, timeoutMs: number, step: Step): Promise<void> {
     const { clock, leadership, unanswered } = this.#dependencies;
     const deadlineMs = clock.now() + timeoutMs;
-    while (this.#changes.includes(change)) {
-      if (this.#active === change) {
-        change.beganMs ??= clock.now();
+    while (this.#changes.includes(pending)) {
+      if (this.#active === pending) {
+        pending.beganMs ??= clock.now();
         const now = await leadership();
         // Another change may have become active meanwhile.
-        if (now !== undefined && this.#active === change && step(now, change)) return;
+        if (now !== undefined && this.#active === pending && step(now)) return;
       }
-      if (clock.now() >= deadlineMs) throw unanswered(change, timeoutMs);
+      if (clock.now() >= deadlineMs) throw unanswered(pending.change, timeoutMs);
       const others =
-        this.#active === change ? [] : [new Promise<void>((resolve) => this.#waiting.push(resolve))];
+        this.#active === pending ? [] : [new Promise<void>((resolve) => this.#waiting.push(resolve))];
       await Promise.race([pause(clock, STEP_MS), ...others]);
     }
   }
 
-  #end(change: PendingChange): void {
-    const index = this.#changes.indexOf(change);
+  #end(pending: PendingChange): void {
+    const index = this.#changes.indexOf(pending);
     if (index < 0) return;
     this.#changes.splice(index, 1);
     for (const resolve of this.#waiting.splice(0)) resolve();
   }
 }
 
-/** Describes the admission of a node. `node` is undefined if the node has not been chosen yet. */
-function admissionOf(node: string | undefined, old: string | undefined): Change {
-  const newNode = node === undefined ? 'a new node' : `node ${node}`;
-  const what = old === undefined ? `adding ${newNode}` : `replacing node ${old} with ${newNode}`;
-  return { what, node, isNew: node !== undefined };
-}
-
-/** Returns the outcome of a transfer order, or undefined if the leader has not received it. */
-function outcomeOf({ term, number }: Order, leadership: Leadership): Leadership['transfer'] {
+/**
+ * Returns the outcome of a transfer order, or undefined if the leader has not received it. The order is `overtaken` if
+ * another connection has used its number.
+ */
+function outcomeOf({ term, number }: Order, leadership: Leadership): Leadership['transfer'] | 'overtaken' {
   // Either another node was elected, or the leader runs an older version that does not report orders.
   if (leadership.term !== term || leadership.order === undefined) return 'failed';
-  return leadership.order < number ? undefined : leadership.transfer;
+  return leadership.order < number ? undefined : (leadership.transfer ?? 'overtaken');
 }
 
 function whyNoContact(to: string | undefined, leader: string, { voters }: Members): string {
@@ -285,6 +266,6 @@ function whyNoContact(to: string | undefined, leader: string, { voters }: Member
   return `node ${leader}, the leader, has had no recent contact with ${other}. Restart or reconnect it, or choose another node`;
 }
 
-function areSame(some: readonly string[], others: readonly string[]): boolean {
+export function areSame(some: readonly string[], others: readonly string[]): boolean {
   return some.length === others.length && some.every((node) => others.includes(node));
 }

@@ -9,7 +9,7 @@ import { LatestSlot } from '../../client/transactions/commit-session.ts';
 import { checkKey } from '../../client/transactions/transaction.ts';
 import { TransactionClient } from '../../client/transactions/transaction-client.ts';
 import { BadOptionError, GivenUpError, NoLeaderError, TimeoutError } from '../../errors.ts';
-import { ABORTED, CHANGE_MS_MAX, CHANGE_OPTIONS, type ChangeOptions } from '../membership.ts';
+import { ABORTED, CHANGE_MS_MAX, CHANGE_OPTIONS, type ChangeOptions } from '../membership/membership.ts';
 import { NodeGroup, type NodeGroupOptions } from '../node-group.ts';
 import { QuiescenceCheck, quiescenceOf, replicatedQuiescenceOf } from '../quiescence.ts';
 import { Quorum } from '../quorum.ts';

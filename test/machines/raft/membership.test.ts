@@ -40,6 +40,7 @@ describe('the current configuration (thesis, section 4.1)', () => {
       voters: ['0', '1', '2'],
       learners: ['3'],
       changing: true,
+      target: ['0', '1', '2', '3'],
     });
   });
 
@@ -256,6 +257,8 @@ describe('joint consensus (section 4.3)', () => {
       voters: ['0', '3', '4'],
       learners: [],
       changing: true,
+      target: ['0', '3', '4'],
+      removed: ['1', '2'],
     });
     expect(receivers(driver.pass(heartbeatMs), 'heartbeat')).to.deep.equal(['3/server', '4/server']);
     driver.appended('4', 1, 4);
@@ -368,6 +371,36 @@ describe('a membership order', () => {
     expect(driver.orderMembers({ term: 1, number: 1 }, '0', '1', '2')).to.deep.equal([]);
     driver.appended('3', 1, 2);
     expect(changesOf(driver)).to.deep.equal([LEARNING, JOINT]);
+  });
+
+  it('is ignored if another order was accepted since the administrator read the status', () => {
+    const driver = leading();
+    const basis = { order: 0, voters: ['0', '1', '2'] };
+    driver.receive({ type: 'setMembers', voters: GROW, order: { term: 1, number: 1 }, basis }, 'clients/a');
+    driver.appended('1', 1, 2);
+    for (const number of [1, 2])
+      driver.receive(
+        { type: 'setMembers', voters: ['0', '1'], order: { term: 1, number }, basis },
+        'clients/b',
+      );
+    expect(changesOf(driver)).to.deep.equal([LEARNING]);
+  });
+
+  it('is ignored if the voters have changed since the administrator read the status', () => {
+    const driver = leading();
+    driver.setMembers('0', '1');
+    const basis = { order: 1, voters: ['0', '1', '2'] };
+    for (const index of [2, 3]) {
+      driver.receive({ type: 'setMembers', voters: GROW, order: { term: 1, number: 2 }, basis }, 'clients/b');
+      driver.appended('1', 1, index);
+    }
+    driver.receive({ type: 'setMembers', voters: GROW, order: { term: 1, number: 2 }, basis }, 'clients/b');
+    expect(driver.status().members).to.deep.equal({
+      voters: ['0', '1'],
+      learners: [],
+      changing: false,
+      removed: ['2'],
+    });
   });
 
   it('is ignored by the leader of a different term', () => {

@@ -12,6 +12,7 @@ import { createSimulatedCluster } from 'synod/simulation';
 import { driverOf } from '../../drive.ts';
 import { codeOf, errorCode, rejectionIfAny } from '../../errors.ts';
 import { useTemporaryFolder } from '../../temporary-folder.ts';
+import { until } from '../../until.ts';
 
 const CONCURRENT_WRITES = 20;
 
@@ -137,6 +138,15 @@ describe('Raft membership with real threads and disks', () => {
     expect(await cluster.addNode(), 'node numbers are never reused').to.equal(5);
   });
 
+  it('abandons the addition of a node that is removed while its thread starts', async () => {
+    await using cluster = await createCluster({ ...options, dataDir: folder() });
+    const adding = codeOf(cluster.addNode());
+    await until(() => cluster.nodes.includes(3));
+    await cluster.removeNode(3);
+    expect(await adding).to.equal('SYNOD_GIVEN_UP');
+    await expectInSync(cluster, [0, 1, 2]);
+  });
+
   it('transfers leadership to a node of its own choice when no target is given', async () => {
     await using cluster = await createCluster({ ...options, dataDir: folder() });
     const writer = startWriter(openKeyValueStore(await cluster.client()));
@@ -257,6 +267,38 @@ describe('a membership change', () => {
     expect(await drive(cluster.addNode({ ...SOON, signal: AbortSignal.abort() }).catch(String))).to.match(
       /was abandoned/,
     );
+  });
+
+  it('rejects the replacement of a node that has been replaced, and leaves no new node behind', async () => {
+    const { cluster, drive } = await openSimulated('raft', 3);
+    const outcomes = Promise.all([cluster.replaceNode(1), codeOf(cluster.replaceNode(1))]);
+    expect(await drive(outcomes)).to.deep.equal([3, 'SYNOD_BAD_OPTION']);
+    await drive(expectInSync(cluster, [0, 2, 3]));
+  });
+
+  it('replaces a learner that has crashed', async () => {
+    const { cluster, drive } = await openSimulated('raft', 3);
+    const controller = new AbortController();
+    const stop = cluster.onNodeAdded((node) => void cluster.crash(node));
+    const adding = codeOf(cluster.addNode({ signal: controller.signal }));
+    while ((await drive(cluster.status())).nodes[3]?.member !== 'learner');
+    stop();
+    controller.abort();
+    await adding;
+    expect(await drive(cluster.replaceNode(3))).to.equal(4);
+    await drive(expectInSync(cluster, [0, 1, 2, 4]));
+  });
+
+  it('keeps the cluster available by not removing a node until the remaining voters have a majority', async () => {
+    const { cluster, drive } = await openSimulated('raft', 3);
+    const store = openKeyValueStore(await drive(cluster.client()));
+    await drive(cluster.crash(2));
+    expect(await drive(cluster.removeNode(1, SOON).catch(String))).to.include(
+      'waiting for node 2, without which the remaining voters would have no majority',
+    );
+    await drive(store.put('a', '1'));
+    await drive(Promise.all([cluster.removeNode(1), cluster.restart(2)]));
+    await drive(expectInSync(cluster, [0, 2]));
   });
 
   it('names what it was waiting for in its timeout error', async () => {

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import type { Members } from '../../../machines/replication/sessions/client-messages.ts';
-import { Membership } from '../../../src/cluster/membership.ts';
+import { Membership } from '../../../src/cluster/membership/membership.ts';
 import { TimeoutError } from '../../../src/errors.ts';
 
 /**
@@ -32,12 +32,13 @@ async function runChange(
       poll += 1;
       return { leader: '0', term: 1, members };
     },
-    setMembers: (_, voters) => sent.push(voters.join(' ')),
+    setMembers: (_, { voters }) => sent.push(voters.join(' ')),
     transferLeadership: () => {},
     isUp: () => true,
     unanswered: ({ what }, timeoutMs) => new TimeoutError(what, timeoutMs),
   });
-  await membership.set({ what: 'a change', node: undefined }, goalOf, { timeoutMs: 100 });
+  const goalFor = ({ voters }: Members): readonly string[] => goalOf(voters);
+  await membership.set({ what: 'a change', node: undefined, goalFor }, { timeoutMs: 100 });
   return sent;
 }
 
@@ -51,16 +52,19 @@ describe('Membership.set', () => {
         { voters: ['1', '2'] },
         { voters: ['1', '2', '3'] },
       ],
-      (voters) => [...voters, '3'],
+      (voters) => [...voters.filter((voter) => voter !== '3'), '3'],
     );
     expect(sent).to.deep.equal(['1 2 3']);
   });
 
-  it('resends its order until the new configuration is committed', async () => {
+  it('resends its order until the leader reports it as its target', async () => {
     const sent = await runChange(
       [
         { voters: ['0', '1'] },
-        { voters: ['0', '1'], learners: ['2'], changing: true },
+        { voters: ['0', '1'] },
+        { voters: ['0', '1'], learners: ['2'], target: ['0', '1', '2'] },
+        // The leader has lost its target, or runs a release that does not report it.
+        { voters: ['0', '1'], learners: ['2'] },
         { voters: ['0', '1', '2'], changing: true },
         { voters: ['0', '1', '2'] },
       ],

@@ -63,6 +63,8 @@ class SimulatedCluster extends Cluster {
 export class SimulatedSite implements Site<Folder, SimulatedBackup> {
   readonly protocol: ProtocolName;
   readonly reports: Report[] = [];
+  /** The additional time that a flush takes on a host, in milliseconds. */
+  readonly slowDisks = new Map<string, number>();
   readonly #clock = new VirtualClock();
   readonly #loop = new EventLoop(this.#clock);
   readonly #random: Random;
@@ -105,7 +107,8 @@ export class SimulatedSite implements Site<Folder, SimulatedBackup> {
     const inProcess = (run: () => void): void => void (isAlive && run());
     const clock = this.#clockOf(inProcess);
     const random = derivedRandom(this.#random.integer(0, 2 ** 31 - 1), host);
-    const flush = (run: () => void): void => void clock.after(0.2 + random.next() * 2, run);
+    const flush = (run: () => void): void =>
+      void clock.after(0.2 + random.next() * 2 + (this.slowDisks.get(host) ?? 0), run);
     const disks = [folder.journal, folder.store].map((disk) => new MemoryJournal({ disk, flush }));
     const memory: Memory =
       folder.journal.size > 0 ? 'kept' : folder.isLost ? 'lost' : folder.hasRun ? 'kept' : 'new';
