@@ -84,8 +84,12 @@ export class ClosedError extends SynodError {
 
 /** The named node is not part of the cluster. The operation had no effect. */
 export class NoSuchNodeError extends SynodError {
-  constructor(node: unknown, nodes: readonly string[]) {
-    super('SYNOD_NO_SUCH_NODE', `unknown node ${describeValue(node)}; the nodes are ${nodes.join(', ')}`);
+  constructor(
+    node: unknown,
+    nodes: readonly string[],
+    message = `unknown node ${describeValue(node)}; the nodes are ${nodes.join(', ')}`,
+  ) {
+    super('SYNOD_NO_SUCH_NODE', message);
   }
 }
 

@@ -161,6 +161,7 @@ function report(context: ServerContext, event: Arguments['event'], leads: boolea
       voters: configuration.voters.map(nodeOfMember),
       learners: configuration.learners.map(nodeOfMember),
       changing: isJoint(configuration) || configurationIndex(log) > commitIndex,
+      ...(isJoint(configuration) && { nextVoters: configuration.nextVoters.map(nodeOfMember) }),
       ...(target && { target }),
       ...(removed.length > 0 && { removed }),
     },

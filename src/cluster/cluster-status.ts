@@ -75,6 +75,16 @@ export function leaderOf(reports: readonly NodeReport[]): NodeReport | undefined
     .sort((a, b) => b.leader.term - a.leader.term || (a.node < b.node ? 1 : -1))[0];
 }
 
+/**
+ * Returns the new voters of a joint configuration if there is no leader and every voter has that configuration. An
+ * election then needs a majority of the new voters too.
+ */
+export function nextVotersIn(reports: readonly NodeReport[]): readonly string[] | undefined {
+  if (leaderOf(reports) !== undefined) return undefined;
+  const all = reports.filter(({ leader }) => leader.hasVote).map(({ leader }) => leader.members?.nextVoters);
+  return all.includes(undefined) ? undefined : all[0];
+}
+
 /** Returns whether a node is a voter or a learner. */
 export function isMember(leader: NodeReport, node: string): boolean {
   return membershipIn(leader, node) !== 'none';

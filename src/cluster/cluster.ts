@@ -3,7 +3,7 @@ import { pause } from '../../actors/core/world.ts';
 import { WaitingError } from '../../actors/network/identity/errors.ts';
 import { WaitingLog } from '../../actors/network/waiting-log.ts';
 import { timeMs } from '../../actors/platform/real-time.ts';
-import type { SynodError } from '../../actors/support/errors.ts';
+import { NoSuchNodeError, type SynodError } from '../../actors/support/errors.ts';
 import {
   abortSignal,
   checkOption,
@@ -18,7 +18,7 @@ import type { TransferLeadership } from '../../machines/raft/messages.ts';
 import type { Members } from '../../machines/replication/sessions/client-messages.ts';
 import { Client } from '../client/client.ts';
 import { CLIENT_OPTIONS, type ClientOptions, TIMEOUT_MS } from '../client/client-options.ts';
-import { BadOptionError, GivenUpError, NoQuorumError, TimeoutError, UnsupportedError } from '../errors.ts';
+import { GivenUpError, NoQuorumError, TimeoutError, UnsupportedError } from '../errors.ts';
 import { type BackupLimits, backUp } from './backup/back-up.ts';
 import type { BackupDescription } from './backup/backup-file.ts';
 import { checkTarget } from './backup/backup-target.ts';
@@ -29,6 +29,7 @@ import {
   isMember,
   isSettled,
   leaderOf,
+  nextVotersIn,
   nodeStatusesOf,
   waitsFor,
 } from './cluster-status.ts';
@@ -104,7 +105,7 @@ export class Cluster extends NodeGroup {
     this.#nodes = {
       areRemote: host.own !== undefined,
       up: () => this.topology.up.filter((name) => !host.former.includes(name)),
-      hasVote: (node) => this.#quorum.hasVote(node),
+      canVote: (name) => this.#lastReports.some(({ node, leader }) => node === name && leader.hasVote),
     };
     this.#membership = new Membership({
       clock: host.clock,
@@ -242,7 +243,8 @@ export class Cluster extends NodeGroup {
    * Calls that are waiting for it to become a voter fail with `SYNOD_GIVEN_UP`. The removal does not begin until a
    * majority of the remaining voters is up, because the cluster would otherwise stop.
    * @throws UnsupportedError if the protocol has fixed members.
-   * @throws BadOptionError if the node is the last node or the last voter, or is only waiting to join on another host.
+   * @throws BadOptionError if the node is the last node or the last voter.
+   * @throws NoSuchNodeError if the node is unknown, or is only waiting to join on another host.
    * @throws TimeoutError, NoQuorumError or GivenUpError if the change does not complete. The removal may have
    * taken effect, or may still take effect.
    */
@@ -258,7 +260,7 @@ export class Cluster extends NodeGroup {
   /**
    * Replaces a node with a new one in a single step, so that the number of voters stays the same. The old
    * node may be up or down. Returns the number of the new node.
-   * @throws BadOptionError if the old node is not a member, for example because an earlier call has replaced it.
+   * @throws NoSuchNodeError if the old node is not a member, for example because an earlier call has replaced it.
    * @throws the same errors as {@link addNode}.
    */
   replaceNode(node: number, options?: ChangeOptions): Promise<number> {
@@ -271,7 +273,7 @@ export class Cluster extends NodeGroup {
         await this.#membership.set(admission, options);
       } catch (error) {
         // A rejected call leaves no node behind.
-        if (error instanceof BadOptionError && started !== undefined) await this.#remove(started, options);
+        if (error instanceof NoSuchNodeError && started !== undefined) await this.#remove(started, options);
         throw error;
       }
       await this.discard(old);
@@ -440,6 +442,8 @@ export class Cluster extends NodeGroup {
       this.#quorum.setVoters(members.voters);
       if (this.host.own !== undefined) await this.#discardRemoved(members);
     }
+    if (this.topology.up.every((name) => names.includes(name)))
+      this.#quorum.setNextVoters(nextVotersIn(reports));
     for (const { node, leader } of reports) this.#quorum.setVoting(node, leader.hasVote);
     return reports;
   }

@@ -4,6 +4,7 @@ import type { Topology } from './topology.ts';
 export class Quorum {
   readonly #topology: Topology;
   #voters: readonly string[] | undefined;
+  #nextVoters: readonly string[] | undefined;
   readonly #nonVoting = new Set<string>();
 
   constructor(topology: Topology) {
@@ -13,6 +14,11 @@ export class Quorum {
   /** Sets the voters. Until this is called, all nodes count as voters. */
   setVoters(voters: readonly string[]): void {
     this.#voters = voters;
+  }
+
+  /** Sets the new voters of an unfinished membership change, of which a majority is needed too. */
+  setNextVoters(voters: readonly string[] | undefined): void {
+    this.#nextVoters = voters;
   }
 
   /**
@@ -31,6 +37,7 @@ export class Quorum {
   /** Forgets what the nodes have reported. */
   reset(): void {
     this.#voters = undefined;
+    this.#nextVoters = undefined;
     this.#nonVoting.clear();
   }
 
@@ -78,10 +85,16 @@ export class Quorum {
 
   #reachesMajority(node: string): boolean {
     if (!this.#topology.isUp(node)) return false;
-    const voters = this.#allVoters;
-    const reached = [node, ...this.#topology.neighbours(node)].filter(
-      (other) => voters.includes(other) && this.hasVote(other),
+    const reached = [node, ...this.#topology.neighbours(node)];
+    // A new voter may not know yet that it has a vote, but it responds to a candidate all the same.
+    if (this.#nextVoters !== undefined && !isMajority(reached, this.#nextVoters)) return false;
+    return isMajority(
+      reached.filter((other) => this.hasVote(other)),
+      this.#allVoters,
     );
-    return reached.length > voters.length / 2;
   }
+}
+
+function isMajority(nodes: readonly string[], voters: readonly string[]): boolean {
+  return nodes.filter((node) => voters.includes(node)).length > voters.length / 2;
 }

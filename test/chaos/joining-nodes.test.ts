@@ -75,9 +75,11 @@ describe('a node that waits to join on another host', () => {
     }));
 
   it('cannot be removed or replaced, because it is not a member', () =>
-    simulate(SEEDS, [3, 4], async (_, cluster) => {
+    simulate(SEEDS, [3, 4], async (site, cluster) => {
       for (const change of [() => cluster.removeNode(3), () => cluster.replaceNode(3)])
         expect(await change().catch(String)).to.include('node 3 is not a member; the voters are 0, 1, 2');
+      await site.stopNodes(cluster, [3]);
+      expect(await codeOf(cluster.removeNode(3))).to.equal('SYNOD_NO_SUCH_NODE');
       expect(await votersOf(cluster)).to.have.members(FOUNDERS);
     }));
 

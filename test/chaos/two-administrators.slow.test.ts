@@ -44,8 +44,7 @@ describe('membership changes on two connections', () => {
   it('replace the same node only once', () =>
     race([(a) => a.replaceNode(1), (b) => b.replaceNode(1)], (outcomes, voters, seed) => {
       const added = outcomes.find((outcome) => typeof outcome === 'number');
-      for (const outcome of outcomes)
-        expect(outcome, seed).to.be.oneOf([added, 'SYNOD_BAD_OPTION', 'SYNOD_NO_SUCH_NODE']);
+      for (const outcome of outcomes) expect(outcome, seed).to.be.oneOf([added, 'SYNOD_NO_SUCH_NODE']);
       expect(voters, seed).to.have.members([0, 2, added]);
     }));
 
@@ -93,7 +92,6 @@ describe('membership changes on two connections', () => {
           if (error === undefined) replaced.push(old);
           else if (timeoutMs === 20_000)
             expect(errorCode(error), `seed ${seed}: ${error}`).to.be.oneOf([
-              'SYNOD_BAD_OPTION',
               'SYNOD_NO_SUCH_NODE',
               'SYNOD_GIVEN_UP',
             ]);

@@ -106,6 +106,8 @@ export interface Members {
   readonly learners: readonly string[];
   /** Whether a membership change is in progress. */
   readonly changing: boolean;
+  /** The new voters, while the configuration is joint. Earlier releases omit them. */
+  readonly nextVoters?: readonly string[];
   /** The voters that the leader is working towards, if it has an unfinished order. Earlier releases omit it. */
   readonly target?: readonly string[];
   /** Nodes that have been removed. Earlier releases do not report them. */

@@ -1,3 +1,4 @@
+import { NoSuchNodeError } from '../../../actors/support/errors.ts';
 import type { Members } from '../../../machines/replication/sessions/client-messages.ts';
 import { BadOptionError, GivenUpError, NoNewNodeError } from '../../errors.ts';
 import { areSame, type VoterChange } from './membership.ts';
@@ -11,7 +12,8 @@ export interface Nodes {
   readonly areRemote: boolean;
   /** Returns the nodes that are up, except those that this connection knows to be removed. */
   up(): readonly string[];
-  hasVote(node: string): boolean;
+  /** Returns whether the node has just responded, and can vote. A node that hangs counts as up for some seconds. */
+  canVote(node: string): boolean;
 }
 
 /** Makes a new node a voter, either in addition to the others or in place of one. */
@@ -113,8 +115,7 @@ export class Removal implements VoterChange {
   }
 
   #isWaitingToJoin({ voters, learners, target = [], removed = [] }: Members): boolean {
-    if (!this.#nodes.areRemote || !this.#nodes.up().includes(this.#old)) return false;
-    return ![...voters, ...learners, ...target, ...removed].includes(this.#old);
+    return this.#nodes.areRemote && ![...voters, ...learners, ...target, ...removed].includes(this.#old);
   }
 
   /**
@@ -123,8 +124,7 @@ export class Removal implements VoterChange {
    */
   #missingMajority({ voters }: Members, goal: readonly string[]): string | undefined {
     if (!voters.includes(this.#old)) return undefined;
-    const up = this.#nodes.up();
-    const missing = goal.filter((voter) => !up.includes(voter) || !this.#nodes.hasVote(voter));
+    const missing = goal.filter((voter) => !this.#nodes.canVote(voter));
     if (missing.length < goal.length / 2) return undefined;
     return `node ${missing.join(' or ')}, without which the remaining voters would have no majority`;
   }
@@ -135,9 +135,9 @@ export function lastNode(node: string): BadOptionError {
   return new BadOptionError('node', Number(node), 'a node other than the last one');
 }
 
-function notAMember(node: string, voters: readonly string[], hint: string): BadOptionError {
+function notAMember(node: string, voters: readonly string[], hint: string): NoSuchNodeError {
   const message = `node ${node} is not a member; the voters are ${voters.join(', ')}. ${hint}`;
-  return new BadOptionError('node', Number(node), 'a member', message);
+  return new NoSuchNodeError(Number(node), voters, message);
 }
 
 /**

@@ -164,7 +164,7 @@ describe('a membership change', () => {
     const { cluster, world } = createSimulatedCluster({ protocol, nodes, application: kv, seed: 1 });
     const drive = driverOf(world, 120_000);
     await drive(cluster.start());
-    return { cluster, drive };
+    return { cluster, world, drive };
   }
 
   it('is rejected by Multi-Paxos and has no effect', async () => {
@@ -272,7 +272,7 @@ describe('a membership change', () => {
   it('rejects the replacement of a node that has been replaced, and leaves no new node behind', async () => {
     const { cluster, drive } = await openSimulated('raft', 3);
     const outcomes = Promise.all([cluster.replaceNode(1), codeOf(cluster.replaceNode(1))]);
-    expect(await drive(outcomes)).to.deep.equal([3, 'SYNOD_BAD_OPTION']);
+    expect(await drive(outcomes)).to.deep.equal([3, 'SYNOD_NO_SUCH_NODE']);
     await drive(expectInSync(cluster, [0, 2, 3]));
   });
 
@@ -298,6 +298,29 @@ describe('a membership change', () => {
     );
     await drive(store.put('a', '1'));
     await drive(Promise.all([cluster.removeNode(1), cluster.restart(2)]));
+    await drive(expectInSync(cluster, [0, 2]));
+  });
+
+  it('does not count a silent node towards the majority that a removal needs', async () => {
+    const { cluster, world, drive } = await openSimulated('raft', 3);
+    const store = openKeyValueStore(await drive(cluster.client()));
+    world.pause('2', 60_000);
+    expect(await drive(cluster.removeNode(1, SOON).catch(String))).to.include('waiting for node 2, without');
+    await drive(store.put('a', '1'));
+  });
+
+  it('reports a missing majority if the new voters lose theirs during the change', async () => {
+    const { cluster, world, drive } = await openSimulated('raft', 3);
+    world.dropMessages({ types: ['appendEntries'], receiver: '2' });
+    const removing = codeOf(cluster.removeNode(1, SOON));
+    while (!(await drive(cluster.report(1)))!.leader.members!.changing);
+    await drive(cluster.crash(2));
+    expect(await drive(removing)).to.equal('SYNOD_NO_QUORUM');
+    expect(cluster.hasQuorum()).to.equal(false);
+    world.dropMessages({ types: [] });
+    await drive(cluster.restart(2));
+    expect(cluster.hasQuorum()).to.equal(true);
+    await drive(cluster.removeNode(1));
     await drive(expectInSync(cluster, [0, 2]));
   });
 
