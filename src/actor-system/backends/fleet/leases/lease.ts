@@ -93,8 +93,13 @@ export class Lease {
     this.#options = options;
     this.#holder = holder;
     this.#newcomers = new Newcomers(options.member, options.leaseMs, options.clock);
-    this.requester = new Requester(options.clock, options.wake);
-    this.#renewal = new DueFlag(options.clock, options.wake);
+    // The next turn of a busy member can be far off, so a renewal that has become due does not wait for it.
+    const renewAndWake = (): void => {
+      this.advance();
+      options.wake();
+    };
+    this.requester = new Requester(options.clock, renewAndWake);
+    this.#renewal = new DueFlag(options.clock, renewAndWake);
   }
 
   get isClaiming(): boolean {
@@ -119,9 +124,10 @@ export class Lease {
     return this.#phase === 'ended';
   }
 
-  /** Renews the lease now, to get a current view. */
+  /** Renews the lease to get a current view. Waits for the end of a turn, so that one renewal carries all its changes. */
   refresh(): void {
-    this.#renewal.set();
+    this.#renewal.isDue = true;
+    this.#options.wake();
   }
 
   noteCommitted({ shard, sequence }: Fence): void {
