@@ -54,3 +54,22 @@ export function isVoter({ voters, nextVoters }: Configuration, node: string): bo
 export function isJoint({ nextVoters }: Configuration): boolean {
   return nextVoters.length > 0;
 }
+
+/** The members that a leader works towards. */
+export type Target = Pick<Configuration, 'voters' | 'learners'>;
+
+/**
+ * Returns the target of a leader that has no order. It completes the replacement of voters that lost their journals, and
+ * keeps the other learners, because an administrator may yet complete their admission.
+ */
+export function defaultTarget(configuration: Configuration): Target {
+  const { learners } = configuration;
+  const current = isJoint(configuration) ? configuration.nextVoters : configuration.voters;
+  const voters = current.map((voter) => latestOf([voter, ...learners], nodeOfMember(voter)) ?? voter);
+  return { voters, learners: learners.filter((learner) => !voters.includes(learner)) };
+}
+
+/** Returns whether two lists have the same members or nodes, in any order. */
+export function areSame(some: readonly string[], others: readonly string[]): boolean {
+  return some.length === others.length && some.every((member) => others.includes(member));
+}

@@ -156,8 +156,9 @@ export const actions = {
     context.hasSentTimeoutNow = false;
     context.transferTo = undefined;
     context.order = 0;
+    context.uncoordinatedOrder = 0;
     context.transfer = undefined;
-    context.targetVoters = undefined;
+    context.target = undefined;
     context.readmissions.clear();
     context.termStartIndex = lastIndex(context.log) + 1;
     trackMembers(context);

@@ -3,20 +3,21 @@ import { assertEvent } from '../../actors/xstate/library.ts';
 import { isVoter, latestOf, type Member } from './configuration.ts';
 import { configurationIndex, configurationOf, lastIndex } from './log.ts';
 import type { TimeoutNow } from './messages.ts';
+import { lastNumberFor, noteAccepted } from './orders.ts';
 import { type Arguments, type OnlyContext, type ServerContext, serverOf } from './server-context.ts';
 
 /** Leadership transfer, on request, or when the leader resigns or is no longer a voter (thesis, section 3.10). */
 export const actions = {
   beginTransfer({ context, event }: Arguments): void {
     assertEvent(event, 'transferLeadership');
-    context.order = event.order!.number;
+    noteAccepted(event.order!, context);
     context.transferTo = successorOf(context, event.to);
     context.transfer = 'underWay';
   },
 
   refuseTransfer({ context, event }: Arguments): void {
     assertEvent(event, 'transferLeadership');
-    context.order = event.order!.number;
+    noteAccepted(event.order!, context);
     context.transfer = 'unheard';
   },
 
@@ -58,7 +59,7 @@ export const guards = {
   /** True if the order was already executed or is addressed to the leader of another term. */
   isRepeatedOrder: ({ context, event }: Arguments) =>
     event.type === 'transferLeadership' &&
-    (event.order?.term !== context.term || event.order.number <= context.order),
+    (event.order?.term !== context.term || event.order.number <= lastNumberFor(event.order, context)),
   /**
    * Commands are blocked during a transfer, so a transfer must not start if the successor is down or
    * unreachable.

@@ -1,7 +1,14 @@
 import { nodeOf } from '../../actors/core/address.ts';
 import { type Effect, persist, send } from '../../actors/core/effects.ts';
 import { assertEvent } from '../../actors/xstate/library.ts';
-import { latestOf, membersOf, nextIncarnationOf, nodeOfMember } from './configuration.ts';
+import {
+  defaultTarget,
+  latestOf,
+  type Member,
+  membersOf,
+  nextIncarnationOf,
+  nodeOfMember,
+} from './configuration.ts';
 import { configurationOf } from './log.ts';
 import type { Forgot, Welcome } from './messages.ts';
 import { memberRecord } from './records.ts';
@@ -52,9 +59,9 @@ export const actions = {
       ? known.member
       : nextIncarnationOf(latestOf([current, known?.member ?? current], node) ?? current);
     readmissions.set(node, { nonce: event.nonce, member, round: event.round });
-    const { voters, nextVoters } = configurationOf(context.log);
-    const target = context.targetVoters ?? (nextVoters.length > 0 ? nextVoters : voters);
-    context.targetVoters = target.map((other) => (nodeOfMember(other) === node ? member : other));
+    const { voters, learners } = context.target ?? defaultTarget(configurationOf(context.log));
+    const replace = (other: Member): Member => (nodeOfMember(other) === node ? member : other);
+    context.target = { voters: voters.map(replace), learners: learners.map(replace) };
     return [];
   },
 };

@@ -3,15 +3,18 @@ import { assertEvent } from '../../actors/xstate/library.ts';
 import { NO_OP } from '../replication/sessions/batch.ts';
 import type { LeaderStatus } from '../replication/sessions/client-messages.ts';
 import {
+  areSame,
   type Configuration,
+  defaultTarget,
   isJoint,
   latestOf,
-  type Member,
   membersOf,
   nodeOfMember,
+  type Target,
 } from './configuration.ts';
 import { appendEntry } from './leader-append-entries.ts';
 import { configurationIndex, configurationOf, lastIndex } from './log.ts';
+import { lastNumberFor, noteAccepted } from './orders.ts';
 import type { Progress } from './progress.ts';
 import { type Arguments, hasVote, type OnlyContext, type ServerContext } from './server-context.ts';
 
@@ -21,17 +24,21 @@ import { type Arguments, hasVote, type OnlyContext, type ServerContext } from '.
  */
 export const actions = {
   /**
-   * Sets the target voters. This is idempotent, because the administrator repeats the order until the status
+   * Sets the target. This is idempotent, because the administrator repeats the order until the status
    * shows that it is complete.
    */
   setMembers({ context, event }: Arguments): Effect[] {
     assertEvent(event, 'setMembers');
-    const { voters, order } = event;
+    const { voters, learners = [], order } = event;
     // Without voters the configuration could never be changed again.
     if (voters.length === 0) return [];
-    context.order = order?.number ?? context.order;
-    const all = membersOf(configurationOf(context.log));
-    context.targetVoters = voters.map((node) => latestOf(all, node) ?? node);
+    if (order !== undefined) noteAccepted(order, context);
+    const current = configurationOf(context.log);
+    const all = membersOf(current);
+    context.target = {
+      voters: voters.map((node) => latestOf(all, node) ?? node),
+      learners: current.learners.filter((learner) => learners.includes(nodeOfMember(learner))),
+    };
     return reconfigure(context);
   },
 
@@ -54,7 +61,7 @@ export const guards = {
     if (event.type !== 'setMembers') return false;
     const { term, order, log } = context;
     if (event.order === undefined) return configurationIndex(log) === 0;
-    if (event.order.term !== term || event.order.number < order) return false;
+    if (event.order.term !== term || event.order.number < lastNumberFor(event.order, context)) return false;
     const { basis } = event;
     if (basis === undefined) return true;
     const current = configurationOf(log);
@@ -65,7 +72,7 @@ export const guards = {
 };
 
 /**
- * Appends the next configuration on the way to `targetVoters`, once the previous configuration is committed.
+ * Appends the next configuration on the way to the target, once the previous configuration is committed.
  * The steps are:
  *
  * 1. Add the new servers as learners (section 4.2.1).
@@ -76,11 +83,11 @@ export const guards = {
  * an earlier leader started. It appends nothing during a leadership transfer (section 3.10).
  */
 function reconfigure(context: ServerContext): Effect[] {
-  const { log, commitIndex, termStartIndex, targetVoters, transferTo } = context;
+  const { log, commitIndex, termStartIndex, target, transferTo } = context;
   if (commitIndex < termStartIndex || configurationIndex(log) > commitIndex || transferTo !== undefined)
     return [];
   const current = configurationOf(log);
-  const next = nextConfiguration(context, current, targetVoters ?? unfinishedTarget(current));
+  const next = nextConfiguration(context, current, target ?? defaultTarget(current));
   if (next === undefined) return [];
   return appendEntry(context, { term: context.term, batch: NO_OP, configuration: next });
 }
@@ -88,27 +95,21 @@ function reconfigure(context: ServerContext): Effect[] {
 function nextConfiguration(
   context: ServerContext,
   current: Configuration,
-  target: readonly Member[] | undefined,
+  target: Target,
 ): Configuration | undefined {
-  if (isJoint(current)) return { voters: current.nextVoters, nextVoters: [], learners: [] };
-  if (target === undefined) return undefined;
-  const learners = target.filter((member) => !current.voters.includes(member));
+  if (isJoint(current)) return { ...current, voters: current.nextVoters, nextVoters: [] };
+  const joining = target.voters.filter((member) => !current.voters.includes(member));
+  const learners = [...joining, ...target.learners];
   if (!areSame(current.learners, learners)) return { ...current, learners };
-  if (areSame(current.voters, target)) {
-    context.targetVoters = undefined;
+  if (areSame(current.voters, target.voters)) {
+    context.target = undefined;
     return undefined;
   }
   // Check every learner without short-circuiting, because `hasCaughtUp` also starts the learner's next round.
-  const ready = learners.filter((member) => hasCaughtUp(context, context.progress.get(member)));
-  return ready.length === learners.length
-    ? { voters: current.voters, nextVoters: target, learners: [] }
+  const ready = joining.filter((member) => hasCaughtUp(context, context.progress.get(member)));
+  return ready.length === joining.length
+    ? { voters: current.voters, nextVoters: target.voters, learners: target.learners }
     : undefined;
-}
-
-/** Returns the target voters if an earlier leader started to replace members that lost their journals. */
-function unfinishedTarget({ voters, learners }: Configuration): readonly Member[] | undefined {
-  const target = voters.map((voter) => latestOf([voter, ...learners], nodeOfMember(voter)) ?? voter);
-  return areSame(target, voters) ? undefined : target;
 }
 
 /**
@@ -132,10 +133,6 @@ function hasCaughtUp({ log, clock, settings }: ServerContext, progress: Progress
   return progress.learning === 'done';
 }
 
-function areSame(some: readonly string[], others: readonly string[]): boolean {
-  return some.length === others.length && some.every((member) => others.includes(member));
-}
-
 /** Returns the nodes that were once members. The log is included, because the applied state lags behind it. */
 function removedNodes(context: ServerContext): string[] {
   const { log } = context;
@@ -151,7 +148,7 @@ function report(context: ServerContext, event: Arguments['event'], leads: boolea
   const configuration = configurationOf(log);
   const isRejoining = !hasVote(context) && (context.hasLostJournal || context.member !== context.node);
   const removed = removedNodes(context);
-  const target = leads ? context.targetVoters?.map(nodeOfMember) : undefined;
+  const target = leads ? context.target?.voters.map(nodeOfMember) : undefined;
   return send<LeaderStatus>(event.from, {
     type: 'leaderStatus',
     id: event.id,

@@ -161,6 +161,11 @@ export type TimeoutNow = { readonly type: 'timeoutNow'; readonly term: number };
 export interface Order {
   readonly term: number;
   readonly number: number;
+  /**
+   * Set if the number follows the last order that the leader has reported. Release 0.4.0 instead numbers the orders of
+   * each connection from 1, so the leader compares those only with each other.
+   */
+  readonly isCoordinated?: true;
 }
 
 /**
@@ -170,6 +175,8 @@ export interface Order {
 export type SetMembers = {
   readonly type: 'setMembers';
   readonly voters: readonly string[];
+  /** The learners that remain learners. The leader removes all others that are not in `voters`. */
+  readonly learners?: readonly string[];
   readonly order?: Order;
   /**
    * The leader's last order and its voters, as the administrator saw them. The leader ignores the message if either has

@@ -4,7 +4,7 @@ import type { Clock, Random } from '../../actors/core/world.ts';
 import type { ReplicaDigests } from '../replication/replica-digests.ts';
 import { nothingPending, type Pending } from '../replication/sessions/batch.ts';
 import type { LeaderStatus } from '../replication/sessions/client-messages.ts';
-import { type Member, membersOf, nodeOfMember } from './configuration.ts';
+import { type Member, membersOf, nodeOfMember, type Target } from './configuration.ts';
 import { configurationAt, configurationOf, type Log, type ReadEntry } from './log.ts';
 import type { ServerMessage, WaitingRead } from './messages.ts';
 import type { Progress } from './progress.ts';
@@ -133,12 +133,14 @@ export interface ServerContext {
   hasSentTimeoutNow: boolean;
   /** The successor, while a leadership transfer is in progress. */
   transferTo: Member | undefined;
-  /** The number of the last administrator order accepted in this term. */
+  /** The highest number of an administrator order accepted in this term. */
   order: number;
+  /** The number of the last such order that was not coordinated. See `Order.isCoordinated`. */
+  uncoordinatedOrder: number;
   /** The outcome of the last order to transfer leadership. */
   transfer: LeaderStatus['transfer'];
-  /** The voters that `reconfigure` works towards. */
-  targetVoters: readonly Member[] | undefined;
+  /** The members that `reconfigure` works towards. */
+  target: Target | undefined;
   /**
    * For each node that has lost its journal: the member id that it will get, and the round in which it last
    * reported the loss.
@@ -207,8 +209,9 @@ export function newServerContext(input: ServerInput): ServerContext {
     hasSentTimeoutNow: false,
     transferTo: undefined,
     order: 0,
+    uncoordinatedOrder: 0,
     transfer: undefined,
-    targetVoters: undefined,
+    target: undefined,
     readmissions: new Map(),
   };
 }

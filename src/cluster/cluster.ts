@@ -105,13 +105,14 @@ export class Cluster extends NodeGroup {
     this.#nodes = {
       areRemote: host.own !== undefined,
       up: () => this.topology.up.filter((name) => !host.former.includes(name)),
+      isDown: (name) => host.whyDown?.(name) !== undefined,
       canVote: (name) => this.#lastReports.some(({ node, leader }) => node === name && leader.hasVote),
     };
     this.#membership = new Membership({
       clock: host.clock,
       leadership: () => this.#leadership(),
       isUp: (node) => this.topology.isUp(node),
-      isRemovalFinal: host.own !== undefined,
+      areRemote: this.#nodes.areRemote,
       unanswered: (change, timeoutMs) => {
         const what = `${change.what} (waiting for ${this.#describeWait(change, this.#lastReports)})`;
         return this.#unanswered(what, timeoutMs);
@@ -454,7 +455,7 @@ export class Cluster extends NodeGroup {
     if (changing) return;
     // A node that has not been contacted yet may be waiting to be added.
     const old = this.host.nodes.filter(
-      (name) => ![...voters, ...learners].includes(name) && this.host.whyDown?.(name) !== undefined,
+      (name) => ![...voters, ...learners].includes(name) && this.#nodes.isDown(name),
     );
     for (const name of old) await this.discard(name);
   }

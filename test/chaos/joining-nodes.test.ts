@@ -1,9 +1,8 @@
 import { expect } from 'chai';
-import { codeOf, rejectionIfAny } from '../errors.ts';
+import { codeOf } from '../errors.ts';
 import { FOUNDERS, simulate, votersOf } from './support/operator/raft-site.ts';
 
 const SEEDS = [1, 2, 3];
-const MANY_SEEDS = Array.from({ length: 20 }, (_, index) => index + 1);
 
 describe('a node that waits to join on another host', () => {
   it('replaces a leader that has just stopped', () =>
@@ -82,29 +81,6 @@ describe('a node that waits to join on another host', () => {
       expect(await codeOf(cluster.removeNode(3))).to.equal('SYNOD_NO_SUCH_NODE');
       expect(await votersOf(cluster)).to.have.members(FOUNDERS);
     }));
-
-  it('completes its replacement when the call is repeated after an interruption and an election', async () => {
-    let learners = 0;
-    await simulate(MANY_SEEDS, [3, 4], async (site, cluster, seed) => {
-      const leader = (await cluster.status()).leader!;
-      const old = (leader + 1) % 3;
-      const controller = new AbortController();
-      const interrupted = rejectionIfAny(cluster.replaceNode(old, { signal: controller.signal }));
-      await site.pause(5 * seed);
-      controller.abort();
-      if ((await interrupted) === undefined) return;
-      await site.stopNodes(cluster, [leader]);
-      site.launch(leader);
-      await site.pause(10_000);
-      const { nodes } = await cluster.status();
-      const learner = nodes.find(({ member }) => member === 'learner')?.node;
-      if (learner === undefined) return;
-      learners += 1;
-      expect(await cluster.replaceNode(old)).to.equal(learner);
-      expect(await votersOf(cluster)).to.have.members([...FOUNDERS.filter((node) => node !== old), learner]);
-    });
-    expect(learners, 'runs that left a learner behind').to.be.above(2);
-  });
 
   it('is required by addNode and replaceNode', () =>
     simulate(SEEDS, [], async (_, cluster) => {

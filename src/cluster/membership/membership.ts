@@ -1,5 +1,6 @@
 import { type Clock, pause } from '../../../actors/core/world.ts';
 import { abortSignal, milliseconds, optionsOf } from '../../../actors/support/options.ts';
+import { areSame } from '../../../machines/raft/configuration.ts';
 import type { Order, SetMembers } from '../../../machines/raft/messages.ts';
 import type { LeaderStatus, Members } from '../../../machines/replication/sessions/client-messages.ts';
 import { GivenUpError, TransferFailedError, type Unanswered } from '../../errors.ts';
@@ -37,6 +38,8 @@ export interface VoterChange extends Change {
    * because another change may have altered the members meanwhile. The change is complete when this returns the voters.
    */
   goalFor(members: Members): readonly string[];
+  /** Returns whether a learner that is not in the goal should remain a learner. By default, the change removes it. */
+  keeps?(learner: string): boolean;
 }
 
 export interface MembershipDependencies {
@@ -44,10 +47,8 @@ export interface MembershipDependencies {
   /** Returns the current leadership, or undefined if there is no leader. */
   leadership(): Promise<Leadership | undefined>;
   isUp(node: string): boolean;
-  /**
-   * Whether a learner stops permanently when another change displaces it, as a node in another process does.
-   */
-  readonly isRemovalFinal?: boolean;
+  /** Whether the nodes run in other processes. A learner then stops permanently when another change displaces it. */
+  readonly areRemote?: boolean;
   setMembers(leader: string, message: SetMembers): void;
   transferLeadership(leader: string, to: string | undefined, order: Order): void;
   readonly unanswered: (change: Change, timeoutMs: number) => ReturnType<Unanswered>;
@@ -133,16 +134,23 @@ export class Membership {
       if (members.changing) return false;
       const goal = change.goalFor(members);
       if (change.obstacle !== undefined) return false;
+      const kept = learners.filter((node) => !goal.includes(node) && change.keeps?.(node));
       // Once the leader has accepted an order of this change, it ignores earlier ones that may still be in flight.
       const isHeard = firstOrder?.term === term && (accepted ?? firstOrder.number) >= firstOrder.number;
       if (isHeard && areSame(target, goal)) {
-        if (learners.length === 0 && areSame(voters, goal)) return true;
+        if (areSame(learners, kept) && areSame(voters, goal)) return true;
         if (members.target !== undefined) return false;
       }
       const order = this.#nextOrder(leadership);
       if (firstOrder?.term !== term) firstOrder = order;
       const basis = { order: accepted ?? 0, voters };
-      this.#dependencies.setMembers(leader, { type: 'setMembers', voters: goal, order, basis });
+      this.#dependencies.setMembers(leader, {
+        type: 'setMembers',
+        voters: goal,
+        learners: kept,
+        order,
+        basis,
+      });
       return false;
     });
   }
@@ -181,15 +189,15 @@ export class Membership {
   /** Numbers an order after those of this connection, and after those that the leader has accepted from others. */
   #nextOrder({ term, order = 0 }: Leadership): Order {
     this.#lastOrder = Math.max(this.#lastOrder, order) + 1;
-    return { term, number: this.#lastOrder };
+    return { term, number: this.#lastOrder, isCoordinated: true };
   }
 
   /** The change that may send orders. */
   get #active(): PendingChange | undefined {
-    const { clock, isUp, isRemovalFinal = false } = this.#dependencies;
+    const { clock, isUp, areRemote = false } = this.#dependencies;
     const mayRun = ({ change, beganMs = Number.POSITIVE_INFINITY }: PendingChange, index: number) => {
       const { isNew = false, node } = change;
-      const isSlow = isNew && clock.now() - beganMs >= EXCLUSIVE_MS && !(isRemovalFinal && isUp(node!));
+      const isSlow = isNew && clock.now() - beganMs >= EXCLUSIVE_MS && !(areRemote && isUp(node!));
       const awaitsEarlierAdd = this.#changes
         .slice(0, index)
         .some((other) => other.change.isNew === true && other.change.node === node);
@@ -264,8 +272,4 @@ function whyNoContact(to: string | undefined, leader: string, { voters }: Member
     return 'it is not a voter yet. Wait until it is, or choose another node';
   const other = to === undefined ? 'any other voter' : 'it';
   return `node ${leader}, the leader, has had no recent contact with ${other}. Restart or reconnect it, or choose another node`;
-}
-
-export function areSame(some: readonly string[], others: readonly string[]): boolean {
-  return some.length === others.length && some.every((node) => others.includes(node));
 }

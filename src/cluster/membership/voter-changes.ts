@@ -1,7 +1,8 @@
 import { NoSuchNodeError } from '../../../actors/support/errors.ts';
+import { areSame } from '../../../machines/raft/configuration.ts';
 import type { Members } from '../../../machines/replication/sessions/client-messages.ts';
 import { BadOptionError, GivenUpError, NoNewNodeError } from '../../errors.ts';
-import { areSame, type VoterChange } from './membership.ts';
+import type { VoterChange } from './membership.ts';
 
 /** What a change needs to know about the nodes, besides the members that the leader reports. */
 export interface Nodes {
@@ -12,6 +13,8 @@ export interface Nodes {
   readonly areRemote: boolean;
   /** Returns the nodes that are up, except those that this connection knows to be removed. */
   up(): readonly string[];
+  /** Returns whether a remote node is known to be down. A node is neither up nor down while the connection is being made. */
+  isDown(node: string): boolean;
   /** Returns whether the node has just responded, and can vote. A node that hangs counts as up for some seconds. */
   canVote(node: string): boolean;
 }
@@ -50,6 +53,10 @@ export class Admission implements VoterChange {
     const goal = this.#goalWith(this.node!, voters);
     this.obstacle = otherAdmission(members, goal, this.#old, this.#nodes);
     return goal;
+  }
+
+  keeps(learner: string): boolean {
+    return mustKeep(learner, this.#old, this.#nodes);
   }
 
   #goalWith(node: string, voters: readonly string[]): readonly string[] {
@@ -114,6 +121,10 @@ export class Removal implements VoterChange {
     return goal;
   }
 
+  keeps(learner: string): boolean {
+    return mustKeep(learner, this.#old, this.#nodes);
+  }
+
   #isWaitingToJoin({ voters, learners, target = [], removed = [] }: Members): boolean {
     return this.#nodes.areRemote && ![...voters, ...learners, ...target, ...removed].includes(this.#old);
   }
@@ -141,17 +152,21 @@ function notAMember(node: string, voters: readonly string[], hint: string): NoSu
 }
 
 /**
- * Describes a change in progress whose new node `goal` would displace. A remote node would then stop permanently, so the
- * change gets to finish as long as its node is up.
+ * Returns whether a change that removes `old` must leave the new node of another change alone. A remote node that is
+ * displaced stops permanently, so the other change can be completed as long as its node is up.
  */
+function mustKeep(node: string, old: string | undefined, nodes: Nodes): boolean {
+  return nodes.areRemote && node !== old && !nodes.isDown(node);
+}
+
+/** Describes a change in progress whose new node `goal` would displace, but must keep. */
 function otherAdmission(
   { voters, target = [] }: Members,
   goal: readonly string[],
   old: string | undefined,
   nodes: Nodes,
 ): string | undefined {
-  if (!nodes.areRemote) return undefined;
-  const displaced = target.filter((node) => !voters.includes(node) && !goal.includes(node) && node !== old);
-  const node = displaced.find((name) => nodes.up().includes(name));
+  const displaced = target.filter((node) => !voters.includes(node) && !goal.includes(node));
+  const node = displaced.find((name) => mustKeep(name, old, nodes));
   return node === undefined ? undefined : `another change, which is adding node ${node}`;
 }

@@ -403,6 +403,38 @@ describe('a membership order', () => {
     });
   });
 
+  it('of release 0.4.0 is compared only with other orders of that release', () => {
+    const driver = leading();
+    driver.orderMembers({ term: 1, number: 5, isCoordinated: true }, '0', '1', '2');
+    driver.orderMembers({ term: 1, number: 2 }, ...GROW);
+    driver.appended('1', 1, 2);
+    driver.orderMembers({ term: 1, number: 1 }, '0', '1', '2');
+    driver.orderMembers({ term: 1, number: 4, isCoordinated: true }, '0', '1', '2');
+    expect(changesOf(driver)).to.deep.equal([LEARNING]);
+    expect(driver.status().order).to.equal(5);
+    driver.orderTransfer({ term: 1, number: 3 }, '1');
+    expect(driver.status().transfer).to.not.equal(undefined);
+  });
+
+  it('keeps the learners that it names through every step, and removes the others', () => {
+    const learners = ['3', '4'];
+    const driver = withLog({
+      term: 1,
+      batch: [],
+      configuration: configuration(['0', '1', '2'], { learners }),
+    });
+    driver.lead();
+    driver.appended('1', 2, 2);
+    const order = { term: 2, number: 1 };
+    driver.receive({ type: 'setMembers', voters: ['0', '1'], learners: ['3', '5'], order }, 'clients/a');
+    for (const index of [3, 4, 5]) driver.appended('1', 2, index);
+    expect(changesOf(driver).slice(1)).to.deep.equal([
+      LEARNING,
+      configuration(['0', '1', '2'], { next: ['0', '1'], learners: ['3'] }),
+      configuration(['0', '1'], { learners: ['3'] }),
+    ]);
+  });
+
   it('is ignored by the leader of a different term', () => {
     const driver = leading();
     for (const term of [0, 2]) expect(driver.orderMembers({ term, number: 9 }, ...GROW)).to.deep.equal([]);

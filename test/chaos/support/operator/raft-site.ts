@@ -29,6 +29,14 @@ export class Site extends SimulatedSite {
     for (const node of nodes) await this.stop(hostOf(node));
     while (nodes.some((node) => isUp(cluster, node))) await this.pause(1);
   }
+
+  /** Restarts a node with an empty folder, and gives the others time to repair it. */
+  async wipe(cluster: Cluster, node: number): Promise<void> {
+    await this.stopNodes(cluster, [node]);
+    this.putBack(hostOf(node), undefined);
+    this.launch(node);
+    await this.pause(20_000);
+  }
 }
 
 /**
