@@ -156,7 +156,7 @@ export const actions = {
     context.hasSentTimeoutNow = false;
     context.transferTo = undefined;
     context.order = 0;
-    context.uncoordinatedOrder = 0;
+    context.uncoordinatedOrders.clear();
     context.transfer = undefined;
     context.target = undefined;
     context.readmissions.clear();

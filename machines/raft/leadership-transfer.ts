@@ -4,20 +4,26 @@ import { isVoter, latestOf, type Member } from './configuration.ts';
 import { configurationIndex, configurationOf, lastIndex } from './log.ts';
 import type { TimeoutNow } from './messages.ts';
 import { lastNumberFor, noteAccepted } from './orders.ts';
-import { type Arguments, type OnlyContext, type ServerContext, serverOf } from './server-context.ts';
+import {
+  type Arguments,
+  isActive,
+  type OnlyContext,
+  type ServerContext,
+  serverOf,
+} from './server-context.ts';
 
 /** Leadership transfer, on request, or when the leader resigns or is no longer a voter (thesis, section 3.10). */
 export const actions = {
   beginTransfer({ context, event }: Arguments): void {
     assertEvent(event, 'transferLeadership');
-    noteAccepted(event.order!, context);
+    noteAccepted(event.order!, event.from, context);
     context.transferTo = successorOf(context, event.to);
     context.transfer = 'underWay';
   },
 
   refuseTransfer({ context, event }: Arguments): void {
     assertEvent(event, 'transferLeadership');
-    noteAccepted(event.order!, context);
+    noteAccepted(event.order!, event.from, context);
     context.transfer = 'unheard';
   },
 
@@ -59,7 +65,8 @@ export const guards = {
   /** True if the order was already executed or is addressed to the leader of another term. */
   isRepeatedOrder: ({ context, event }: Arguments) =>
     event.type === 'transferLeadership' &&
-    (event.order?.term !== context.term || event.order.number <= lastNumberFor(event.order, context)),
+    (event.order?.term !== context.term ||
+      event.order.number <= lastNumberFor(event.order, event.from, context)),
   /**
    * Commands are blocked during a transfer, so a transfer must not start if the successor is down or
    * unreachable.
@@ -94,10 +101,4 @@ function mostUpToDateVoter(context: ServerContext): Member | undefined {
   return configurationOf(log)
     .voters.filter((other) => other !== member)
     .sort((a, b) => score(b) - score(a))[0];
-}
-
-/** Returns whether `other` has replied to a heartbeat within the last election timeout. */
-function isActive({ progress, clock, settings }: ServerContext, other: Member): boolean {
-  const lastActiveMs = progress.get(other)?.lastActiveMs;
-  return lastActiveMs !== undefined && clock.now() - lastActiveMs < settings.electionTimeoutMs;
 }

@@ -8,6 +8,7 @@ import {
   defaultTarget,
   isJoint,
   latestOf,
+  type Member,
   membersOf,
   nodeOfMember,
   type Target,
@@ -16,7 +17,8 @@ import { appendEntry } from './leader-append-entries.ts';
 import { configurationIndex, configurationOf, lastIndex } from './log.ts';
 import { lastNumberFor, noteAccepted } from './orders.ts';
 import type { Progress } from './progress.ts';
-import { type Arguments, hasVote, type OnlyContext, type ServerContext } from './server-context.ts';
+import { isQuorum } from './rules/quorum.ts';
+import { type Arguments, hasVote, isActive, type OnlyContext, type ServerContext } from './server-context.ts';
 
 /**
  * Cluster membership changes (thesis, chapter 4), and the status report that lets the administrator track
@@ -32,7 +34,7 @@ export const actions = {
     const { voters, learners = [], order } = event;
     // Without voters the configuration could never be changed again.
     if (voters.length === 0) return [];
-    if (order !== undefined) noteAccepted(order, context);
+    if (order !== undefined) noteAccepted(order, event.from, context);
     const current = configurationOf(context.log);
     const all = membersOf(current);
     context.target = {
@@ -61,7 +63,8 @@ export const guards = {
     if (event.type !== 'setMembers') return false;
     const { term, order, log } = context;
     if (event.order === undefined) return configurationIndex(log) === 0;
-    if (event.order.term !== term || event.order.number < lastNumberFor(event.order, context)) return false;
+    if (event.order.term !== term || event.order.number < lastNumberFor(event.order, event.from, context))
+      return false;
     const { basis } = event;
     if (basis === undefined) return true;
     const current = configurationOf(log);
@@ -106,9 +109,29 @@ function nextConfiguration(
     return undefined;
   }
   // Check every learner without short-circuiting, because `hasCaughtUp` also starts the learner's next round.
-  const ready = joining.filter((member) => hasCaughtUp(context, context.progress.get(member)));
-  return ready.length === joining.length
-    ? { voters: current.voters, nextVoters: target.voters, learners: target.learners }
+  const behind = joining.filter((member) => !hasCaughtUp(context, context.progress.get(member)));
+  if (behind.length > 0) return withoutStalledRepairs(context, current, target, behind);
+  return { voters: current.voters, nextVoters: target.voters, learners: target.learners };
+}
+
+/**
+ * Returns a joint configuration that postpones the promotion of the learners in `behind`, if each is a voter that lost
+ * its journal and has stopped during its repair. Such a node would otherwise block every change. Its old member id
+ * remains a voter, but can never vote, so the active voters must be a quorum by themselves.
+ */
+function withoutStalledRepairs(
+  context: ServerContext,
+  { voters }: Configuration,
+  target: Target,
+  behind: readonly Member[],
+): Configuration | undefined {
+  const oldIdOf = (member: Member): Member | undefined => latestOf(voters, nodeOfMember(member));
+  if (behind.some((member) => oldIdOf(member) === undefined || isActive(context, member))) return undefined;
+  const nextVoters = target.voters.map((member) => (behind.includes(member) ? oldIdOf(member)! : member));
+  if (areSame(nextVoters, voters)) return undefined;
+  const joint = { voters, nextVoters, learners: [...behind, ...target.learners] };
+  return isQuorum(joint, (member) => member === context.member || isActive(context, member))
+    ? joint
     : undefined;
 }
 

@@ -163,7 +163,7 @@ export interface Order {
   readonly number: number;
   /**
    * Set if the number follows the last order that the leader has reported. Release 0.4.0 instead numbers the orders of
-   * each connection from 1, so the leader compares those only with each other.
+   * each connection from 1, so the leader compares those only with the same connection's.
    */
   readonly isCoordinated?: true;
 }

@@ -135,8 +135,8 @@ export interface ServerContext {
   transferTo: Member | undefined;
   /** The highest number of an administrator order accepted in this term. */
   order: number;
-  /** The number of the last such order that was not coordinated. See `Order.isCoordinated`. */
-  uncoordinatedOrder: number;
+  /** The number of the last such order of each administrator that does not set `Order.isCoordinated`. */
+  readonly uncoordinatedOrders: Map<Address, number>;
   /** The outcome of the last order to transfer leadership. */
   transfer: LeaderStatus['transfer'];
   /** The members that `reconfigure` works towards. */
@@ -209,7 +209,7 @@ export function newServerContext(input: ServerInput): ServerContext {
     hasSentTimeoutNow: false,
     transferTo: undefined,
     order: 0,
-    uncoordinatedOrder: 0,
+    uncoordinatedOrders: new Map(),
     transfer: undefined,
     target: undefined,
     readmissions: new Map(),
@@ -241,6 +241,12 @@ export function isMember({ log, commitIndex }: ServerContext, member: Member): b
  */
 export function hasVote({ hasLostJournal, log, member }: ServerContext): boolean {
   return !hasLostJournal && configurationOf(log).voters.includes(member);
+}
+
+/** Returns whether `other` has replied to a heartbeat within the last election timeout. */
+export function isActive({ progress, clock, settings }: ServerContext, other: Member): boolean {
+  const lastActiveMs = progress.get(other)?.lastActiveMs;
+  return lastActiveMs !== undefined && clock.now() - lastActiveMs < settings.electionTimeoutMs;
 }
 
 /** Returns whether the members that satisfy `agrees` form a quorum of the current configuration. */

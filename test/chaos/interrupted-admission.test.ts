@@ -4,6 +4,7 @@ import { rejectionIfAny } from '../errors.ts';
 import { FOUNDERS, type Site, simulate, votersOf } from './support/operator/raft-site.ts';
 
 const SEEDS = Array.from({ length: 20 }, (_, index) => index + 1);
+const REPAIR_MS = 20_000;
 
 interface Interruption {
   readonly site: Site;
@@ -62,6 +63,7 @@ describe('the learner of a replacement that an election has interrupted', () => 
   it('is kept by the repair of a voter that has lost its data', () =>
     afterInterruption(async ({ site, cluster, old, learner, others }) => {
       await site.wipe(cluster, others[0]);
+      await site.pause(REPAIR_MS);
       expect(await votersOf(cluster)).to.have.members(FOUNDERS);
       expect(await learnersOf(cluster)).to.deep.equal([learner]);
       expect(await cluster.replaceNode(old)).to.equal(learner);
@@ -70,6 +72,7 @@ describe('the learner of a replacement that an election has interrupted', () => 
   it('is repaired if it loses its own data', () =>
     afterInterruption(async ({ site, cluster, old, learner, others }) => {
       await site.wipe(cluster, learner);
+      await site.pause(REPAIR_MS);
       expect(await votersOf(cluster)).to.have.members(FOUNDERS);
       expect(await cluster.replaceNode(old)).to.equal(learner);
       expect(await votersOf(cluster)).to.have.members([...others, learner]);
@@ -88,5 +91,22 @@ describe('the learner of a replacement that an election has interrupted', () => 
       const added = await cluster.replaceNode(old);
       expect(await learnersOf(cluster)).to.deep.equal([]);
       expect(await votersOf(cluster)).to.have.members([...others, added]);
+    }));
+});
+
+describe('a voter that stops during its repair', () => {
+  it('does not block the addition of a node, and is repaired when it returns', () =>
+    simulate(SEEDS.slice(0, 3), [3], async (site, cluster) => {
+      const wiped = ((await cluster.status()).leader! + 1) % 3;
+      await site.wipe(cluster, wiped);
+      const isRepairing = async (): Promise<boolean | undefined> =>
+        (await cluster.report((wiped + 1) % 3))?.leader.members?.learners.includes(String(wiped));
+      while (!(await isRepairing())) await site.pause(5);
+      await site.stopNodes(cluster, [wiped]);
+      expect(await cluster.addNode({ timeoutMs: 10_000 })).to.equal(3);
+      expect(await isRepairing()).to.equal(true);
+      site.launch(wiped);
+      await site.pause(REPAIR_MS);
+      expect(await votersOf(cluster)).to.have.members([...FOUNDERS, 3]);
     }));
 });

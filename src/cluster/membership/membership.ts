@@ -134,12 +134,15 @@ export class Membership {
       if (members.changing) return false;
       const goal = change.goalFor(members);
       if (change.obstacle !== undefined) return false;
-      const kept = learners.filter((node) => !goal.includes(node) && change.keeps?.(node));
+      // A voter that is being repaired is also a learner.
+      const others = learners.filter((node) => !goal.includes(node));
+      const kept = others.filter((node) => change.keeps?.(node));
       // Once the leader has accepted an order of this change, it ignores earlier ones that may still be in flight.
       const isHeard = firstOrder?.term === term && (accepted ?? firstOrder.number) >= firstOrder.number;
       if (isHeard && areSame(target, goal)) {
-        if (areSame(learners, kept) && areSame(voters, goal)) return true;
-        if (members.target !== undefined) return false;
+        const hasVoters = areSame(voters, goal);
+        if (hasVoters && areSame(others, kept)) return true;
+        if (!hasVoters && members.target !== undefined) return false;
       }
       const order = this.#nextOrder(leadership);
       if (firstOrder?.term !== term) firstOrder = order;

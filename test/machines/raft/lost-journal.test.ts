@@ -37,6 +37,17 @@ function readmitting() {
   return driver;
 }
 
+/** Returns a leader that is repairing server 2, which has not responded for an election timeout. */
+function stalledRepair() {
+  const driver = readmitting();
+  driver.appended('1', 1, 3);
+  for (let passedMs = 0; passedMs <= electionTimeoutMs; passedMs += heartbeatMs) {
+    driver.pass(heartbeatMs);
+    driver.beatReply('1', 1, 1);
+  }
+  return driver;
+}
+
 function changesOf(driver: ServerDriver) {
   return driver.onDisk().log.entries.flatMap(({ configuration: to }) => (to === undefined ? [] : [to]));
 }
@@ -263,6 +274,24 @@ describe('a leader that is notified of a lost journal', () => {
     expect(changesOf(driver).at(-1)?.learners).to.deep.equal(['3#1', '4#1']);
     for (const member of ['3#1', '4#1']) appendedAs(driver, member, 3);
     expect(changesOf(driver).at(-1)?.nextVoters).to.deep.equal(['0', '1', '2', '3#1', '4#1']);
+  });
+
+  it('changes the voters without waiting for a node that has stopped during its repair', () => {
+    const driver = stalledRepair();
+    driver.setMembers('0', '1', '2', '3');
+    for (const node of ['1', '3']) driver.appended(node, 1, 4);
+    for (const node of ['1', '3']) driver.appended(node, 1, 5);
+    expect(changesOf(driver).slice(2)).to.deep.equal([
+      configuration(['0', '1', '2'], { next: ['0', '1', '2', '3'], learners: ['2#1'] }),
+      configuration(['0', '1', '2', '3'], { learners: ['2#1'] }),
+    ]);
+  });
+
+  it('waits for a node that has stopped during its repair if the new voters have no majority without it', () => {
+    const driver = stalledRepair();
+    driver.setMembers('0', '2');
+    driver.pass(retryMs);
+    expect(changesOf(driver)).to.deep.equal([WITH_LEARNER]);
   });
 
   it('completes a replacement that a previous leader started, without a new report', () => {

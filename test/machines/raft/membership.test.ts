@@ -403,7 +403,7 @@ describe('a membership order', () => {
     });
   });
 
-  it('of release 0.4.0 is compared only with other orders of that release', () => {
+  it('of release 0.4.0 is compared only with the other orders of its connection', () => {
     const driver = leading();
     driver.orderMembers({ term: 1, number: 5, isCoordinated: true }, '0', '1', '2');
     driver.orderMembers({ term: 1, number: 2 }, ...GROW);
@@ -414,6 +414,13 @@ describe('a membership order', () => {
     expect(driver.status().order).to.equal(5);
     driver.orderTransfer({ term: 1, number: 3 }, '1');
     expect(driver.status().transfer).to.not.equal(undefined);
+  });
+
+  it('of release 0.4.0 is accepted although another connection has sent more orders', () => {
+    const driver = leading();
+    driver.orderMembers({ term: 1, number: 2 }, '0', '1', '2');
+    driver.receive({ type: 'setMembers', voters: GROW, order: { term: 1, number: 1 } }, 'clients/b');
+    expect(changesOf(driver)).to.deep.equal([LEARNING]);
   });
 
   it('keeps the learners that it names through every step, and removes the others', () => {

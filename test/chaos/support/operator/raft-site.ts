@@ -30,12 +30,12 @@ export class Site extends SimulatedSite {
     while (nodes.some((node) => isUp(cluster, node))) await this.pause(1);
   }
 
-  /** Restarts a node with an empty folder, and gives the others time to repair it. */
+  /** Restarts a node with an empty folder. Its disk is slow from then on, so that the repair can be observed. */
   async wipe(cluster: Cluster, node: number): Promise<void> {
     await this.stopNodes(cluster, [node]);
     this.putBack(hostOf(node), undefined);
+    this.slowDisks.set(hostOf(node), 100);
     this.launch(node);
-    await this.pause(20_000);
   }
 }
 
