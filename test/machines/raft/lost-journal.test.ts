@@ -41,11 +41,15 @@ function readmitting() {
 function stalledRepair() {
   const driver = readmitting();
   driver.appended('1', 1, 3);
+  passElectionTimeout(driver, ['1']);
+  return driver;
+}
+
+function passElectionTimeout(driver: ServerDriver, responding: readonly string[]): void {
   for (let passedMs = 0; passedMs <= electionTimeoutMs; passedMs += heartbeatMs) {
     driver.pass(heartbeatMs);
-    driver.beatReply('1', 1, 1);
+    for (const node of responding) driver.beatReply(node, 1, 1);
   }
-  return driver;
 }
 
 function changesOf(driver: ServerDriver) {
@@ -274,6 +278,20 @@ describe('a leader that is notified of a lost journal', () => {
     expect(changesOf(driver).at(-1)?.learners).to.deep.equal(['3#1', '4#1']);
     for (const member of ['3#1', '4#1']) appendedAs(driver, member, 3);
     expect(changesOf(driver).at(-1)?.nextVoters).to.deep.equal(['0', '1', '2', '3#1', '4#1']);
+  });
+
+  it('readmits one of two nodes if the other stops during its repair', () => {
+    const driver = new ServerDriver({ voters: ['0', '1', '2', '3', '4'] });
+    driver.lead('1', '2');
+    for (const node of ['1', '2']) driver.appended(node, 1, 1);
+    driver.forgot('3', 5);
+    driver.forgot('4', 6);
+    for (const index of [2, 3]) for (const node of ['1', '2']) driver.appended(node, 1, index);
+    passElectionTimeout(driver, ['1', '2']);
+    appendedAs(driver, '4#1', 3);
+    expect(changesOf(driver).at(-1)).to.deep.equal(
+      configuration(['0', '1', '2', '3', '4'], { next: ['0', '1', '2', '3', '4#1'], learners: ['3#1'] }),
+    );
   });
 
   it('changes the voters without waiting for a node that has stopped during its repair', () => {
