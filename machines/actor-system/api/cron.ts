@@ -84,7 +84,7 @@ export function parseCron(expression: string, timeZone: string): Schedule['nextM
   const cause = syntaxErrorOf(expression);
   const nextMs = cause === undefined ? occurrencesOf(expression, timeZone) : undefined;
   if (nextMs !== undefined) return nextMs;
-  const expected = `a cron expression such as '0 2 * * *' (${cause ?? 'no date matches this one'})`;
+  const expected = `a cron expression such as '0 2 * * *' (${cause ?? `no date matches this one in ${timeZone}`})`;
   const { message } = new BadOptionError('expression', expression, expected);
   const advice = cause && adviceFor(expression, (other) => syntaxErrorOf(other) === undefined);
   throw new BadOptionError('expression', expression, expected, advice ? `${message}. ${advice}` : message);

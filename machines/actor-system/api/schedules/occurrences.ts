@@ -13,6 +13,11 @@ import { fieldsOf } from './cron-dialects.ts';
 const RULES = { mode: '5-or-6-parts', fixedTimeRule: 'no-wildcard' } as const;
 /** No time zone is this far from UTC. */
 const OFFSET_SECONDS_MAX = 16 * 3600;
+/**
+ * An expression must still occur after this time. One that matches only the hour that daylight saving time skips did
+ * occur before the zone had its current rules.
+ */
+const FAR_FUTURE_MS = Date.UTC(2100, 0);
 
 /** Loaded on demand, because most threads never parse an expression. */
 let loaded: typeof Croner | undefined;
@@ -41,7 +46,7 @@ export function syntaxErrorOf(expression: string): string | undefined {
 export function occurrencesOf(expression: string, timeZone: string): Schedule['nextMs'] | undefined {
   const { Cron, CronPattern } = croner();
   const zoned = new Cron(expression, { ...RULES, timezone: timeZone });
-  if (zoned.nextRun(new Date(0)) === null) return undefined;
+  if (zoned.nextRun(new Date(FAR_FUTURE_MS)) === null) return undefined;
   if (timeZone === 'UTC' || !new CronPattern(expression, timeZone, RULES).isFixedTime)
     return (afterMs) => nextOf(zoned, afterMs);
   const local = new Cron(expression, { ...RULES, utcOffset: 0 });

@@ -104,11 +104,12 @@ describe('the occurrences of a cron expression', () => {
         start,
         (second, time, days, zone, startMs) => {
           const expression = `${second}${time} ${days.join(' ')}`;
+          const isNearChange = (ms: number) => localMs(ms + DAY, zone) - localMs(ms - DAY, zone) !== 2 * DAY;
+          // If the clocks skip every occurrence, Synod rejects the expression.
+          if (isNearChange(theirs(expression, zone, startMs)())) return;
           const [own, other] = [ours, theirs].map((list) => list(expression, zone, startMs));
           for (let count = 0; count < 4; count++) {
             const found = [own!(), other!()];
-            const isNearChange = (ms: number) =>
-              localMs(ms + DAY, zone) - localMs(ms - DAY, zone) !== 2 * DAY;
             if (found.some(isNearChange)) return;
             expect(iso(found[0]!)).to.equal(iso(found[1]!));
           }
