@@ -6,6 +6,7 @@ import type { Lineage } from '../../messages/operations/cancel.ts';
 import type { EventOperation } from '../../messages/operations/event.ts';
 import type { IntakeParts } from '../delivery/intake.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
+import { prepareForCancel } from './event.ts';
 import type { Handler } from './handler.ts';
 
 export const cancel: Handler<'cancel'> = {
@@ -53,13 +54,13 @@ function deliver(
   event: EventOperation,
   actor: ManagedActor,
   caller: Caller | undefined,
-  { intake, runner }: IntakeParts,
+  parts: IntakeParts,
 ): Result {
+  const { intake } = parts;
   const state = stateOf(actor);
   if (caller !== undefined && state === 'failed')
     return intake.reply(caller, actor, { kind: 'failed', error: actor.record!.error });
-  // An actor that only lacks its queue can be loaded for a cancellation. Any other load rejects the caller.
-  if (state === 'unreadable') runner.change(actor, 'evict');
+  prepareForCancel(event, actor, parts);
   // Only its macrostep shows whether a statechart handles the event, but that of a paused actor may never come.
   return caller === undefined || (state !== undefined && actor.isBlocked)
     ? intake.enqueue(actor, event, undefined)

@@ -1,4 +1,4 @@
-import { eventTypeOf } from '../../data/event-type.ts';
+import { eventTypeOf, isCancel } from '../../data/event-type.ts';
 import type { Caller } from '../../messages/addresses.ts';
 import { callerAt, isKeptPath, keyAddressAt } from '../../messages/addresses.ts';
 import type { Result } from '../../messages/client-messages.ts';
@@ -50,13 +50,26 @@ export const event: Handler<'send' | 'ask' | 'post' | 'done' | 'error'> = {
   },
 };
 
-/** Rejects an event that its actor cannot accept. Returns undefined if the event may be queued. */
+/**
+ * Lets an unreadable actor be loaded again if the event cancels it. That succeeds if the actor only lacks its queue. Any
+ * other load rejects the caller.
+ */
+export function prepareForCancel(
+  operation: EventOperation | EndOperation,
+  actor: ManagedActor,
+  { runner }: IntakeParts,
+): void {
+  if (actor.state === 'unreadable' && actor.stops === 0 && isCancel(operation)) runner.change(actor, 'evict');
+}
+
+/** Rejects an event that its actor cannot accept. Returns undefined if the event may be queued, which must then happen. */
 export function rejectEvent(
   operation: EventOperation | EndOperation,
   actor: ManagedActor | undefined,
   caller: Caller | undefined,
-  { intake, executors, mailboxMax }: IntakeParts,
+  parts: IntakeParts,
 ): Result | undefined {
+  const { intake, executors, mailboxMax } = parts;
   const { kind } = operation;
   const waiting = kind === 'send' || kind === 'ask' ? caller : undefined;
   if (actor?.exists !== true) return intake.reject(actor, operation, 'noActor');
@@ -65,7 +78,7 @@ export function rejectEvent(
   // apply.
   const state = actor.stops === 0 ? actor.state : undefined;
   if (state === 'done') return intake.reject(actor, operation, 'ended');
-  const hasError = state === 'failed' || state === 'unreadable';
+  const hasError = state === 'failed' || (state === 'unreadable' && !isCancel(operation));
   if (waiting !== undefined && hasError)
     return intake.reply(waiting, actor, { kind: 'failed', error: record?.error ?? actor.result });
   if (state === 'failed') return intake.reject(actor, operation, 'failed');
@@ -77,6 +90,7 @@ export function rejectEvent(
     waiting === undefined || state === 'paused' || state === 'unreadable' ? (actor.parked?.length ?? 0) : 0;
   if (caller !== undefined && (queued + parked >= mailboxMax || isFullFunction(actor, operation, mailboxMax)))
     return waiting === undefined ? intake.reject(actor, operation, 'full') : 'full';
+  prepareForCancel(operation, actor, parts);
   return undefined;
 }
 

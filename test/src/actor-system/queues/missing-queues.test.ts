@@ -94,6 +94,20 @@ describe('a missing or invalid queue', () => {
       expect(world.ran.filter((name) => name !== 'refund')).to.deep.equal([]);
     });
 
+    it(`does not keep a ${machine} from receiving a cancellation as an event`, async () => {
+      await using world = await open({});
+      const { system } = world;
+      const [job, other] = await system.enqueue(machine, [{}, {}]);
+      await system.advance(0);
+      expect(await rejectionOf(job.send({ type: 'go' }))).to.have.property('code', 'SYNOD_ACTOR_UNREADABLE');
+      await job.send({ type: 'synod.cancel' });
+      await other.send({ type: 'synod.cancel' }, { idempotencyKey: 'once' });
+      await system.advance(60_000);
+      expect((await system.count({ status: 'active' })).total).to.equal(0);
+      await world.deploy({ work: SINGLE }, 'work');
+      expect(world.ran.filter((name) => name !== 'refund')).to.deep.equal([]);
+    });
+
     it(`lists a paused ${machine} as stranded only while its code names that queue`, async () => {
       await using world = await open({ work: SINGLE });
       const { system } = world;
