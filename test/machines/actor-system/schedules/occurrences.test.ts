@@ -62,7 +62,15 @@ const DAYS = fc.oneof(
 
 function theirs(expression: string, tz: string, afterMs: number): () => number {
   const occurrences = CronExpressionParser.parse(expression, { tz, currentDate: afterMs });
-  return () => occurrences.next().getTime();
+  return () => {
+    try {
+      return occurrences.next().getTime();
+    } catch (error) {
+      // cron-parser can get stuck at a change of the clocks by half an hour, as on Lord Howe Island. Discard that case.
+      fc.pre(!String(error).includes('loop limit exceeded'));
+      throw error;
+    }
+  };
 }
 
 function ours(expression: string, timeZone: string, afterMs: number): () => number {
