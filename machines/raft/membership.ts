@@ -188,6 +188,7 @@ function report(context: ServerContext, event: Arguments['event'], leads: boolea
     // Report no order until the leader has committed in its term, because entries from an earlier order may
     // still be committed.
     order: commitIndex >= context.termStartIndex ? context.order : 0,
+    checksBasis: true,
     ...(transfer === undefined ? {} : { transfer }),
     open: lastIndex(log) - commitIndex,
     pending: pending.chunks.length,

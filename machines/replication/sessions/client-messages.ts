@@ -131,6 +131,8 @@ export type LeaderStatus = {
    * ignored. Present only if the protocol supports membership changes.
    */
   readonly order?: number;
+  /** Set if the leader ignores an order whose `basis` is out of date. Earlier releases omit it. */
+  readonly checksBasis?: true;
   /**
    * The state of the last leadership transfer: in progress (`underWay`), the target does not respond
    * (`unheard`), or the target was not elected in time (`failed`).

@@ -6,7 +6,7 @@ import type { LeaderStatus, Members } from '../../../machines/replication/sessio
 import { GivenUpError, TransferFailedError, type Unanswered } from '../../errors.ts';
 
 /** The current leader and membership, as reported by the nodes. */
-export interface Leadership extends Pick<LeaderStatus, 'term' | 'order' | 'transfer'> {
+export interface Leadership extends Pick<LeaderStatus, 'term' | 'order' | 'checksBasis' | 'transfer'> {
   readonly leader: string;
   readonly members: Members;
 }
@@ -44,7 +44,7 @@ export interface VoterChange extends Change {
 
 export interface MembershipDependencies {
   readonly clock: Clock;
-  /** Returns the current leadership, or undefined if there is no leader. */
+  /** Returns the current leadership, or undefined if there is no leader. Its term never decreases. */
   leadership(): Promise<Leadership | undefined>;
   isUp(node: string): boolean;
   /** Whether the nodes run in other processes. A learner then stops permanently when another change displaces it. */
@@ -92,8 +92,8 @@ const EXCLUSIVE_MS = 1000;
 export class Membership {
   readonly #dependencies: MembershipDependencies;
   readonly #changes: PendingChange[] = [];
-  /** The number of the last order issued. */
-  #lastOrder = 0;
+  /** The last order issued, and its voters unless it was for a transfer. */
+  #last: { readonly order: Order; readonly goal: readonly string[] | undefined } | undefined;
   /** Callbacks that wake the inactive changes. */
   #waiting: (() => void)[] = [];
 
@@ -144,7 +144,7 @@ export class Membership {
         if (hasVoters && areSame(others, kept)) return true;
         if (!hasVoters && members.target !== undefined) return false;
       }
-      const order = this.#nextOrder(leadership);
+      const order = this.#orderFor(goal, leadership);
       if (firstOrder?.term !== term) firstOrder = order;
       const basis = { order: accepted ?? 0, voters };
       this.#dependencies.setMembers(leader, {
@@ -172,7 +172,7 @@ export class Membership {
     let order: Order | undefined;
     let failures = 0;
     return this.#run(change, options, (leadership) => {
-      const { leader, members } = leadership;
+      const { leader, term, members, order: accepted = 0 } = leadership;
       contactUntilMs ??= clock.now() + NO_CONTACT_MS_MAX;
       initialLeader ??= leader;
       if (to === undefined ? leader !== initialLeader : leader === to) return true;
@@ -183,16 +183,30 @@ export class Membership {
       if (outcome === 'unheard' && clock.now() >= contactUntilMs)
         throw new TransferFailedError(to, whyNoContact(to, leader, members));
       // Each attempt gets a new order number. An order that did not arrive is resent with the same number.
-      if (order === undefined || outcome !== undefined) order = this.#nextOrder(leadership);
+      if (order === undefined || outcome !== undefined) order = this.#nextOrder(term, accepted + 1);
       transferLeadership(leader, to, order);
       return false;
     });
   }
 
-  /** Numbers an order after those of this connection, and after those that the leader has accepted from others. */
-  #nextOrder({ term, order = 0 }: Leadership): Order {
-    this.#lastOrder = Math.max(this.#lastOrder, order) + 1;
-    return { term, number: this.#lastOrder, isCoordinated: true };
+  /** Returns the order for a change of the voters. That is the last order, if it had this goal and is still valid. */
+  #orderFor(goal: readonly string[], { term, order: accepted = 0, checksBasis }: Leadership): Order {
+    // A higher number invalidates the basis of competing orders. A leader with release 0.4.0 checks no basis. A higher
+    // number would only make it ignore the clients of its own release, which count from 1.
+    const numberMin = checksBasis ? accepted + 1 : accepted;
+    const last = this.#last;
+    const isValid = last?.order.term === term && last.order.number >= numberMin;
+    return isValid && last.goal && areSame(last.goal, goal)
+      ? last.order
+      : this.#nextOrder(term, numberMin, goal);
+  }
+
+  /** Numbers an order after the earlier ones of this connection in the same term, which may still be in flight. */
+  #nextOrder(term: number, numberMin: number, goal?: readonly string[]): Order {
+    const lastNumber = this.#last?.order.term === term ? this.#last.order.number : 0;
+    const order: Order = { term, number: Math.max(lastNumber + 1, numberMin), isCoordinated: true };
+    this.#last = { order, goal };
+    return order;
   }
 
   /** The change that may send orders. */

@@ -1,17 +1,18 @@
 import { expect } from 'chai';
+import type { SetMembers } from '../../../machines/raft/messages.ts';
 import type { Members } from '../../../machines/replication/sessions/client-messages.ts';
-import { Membership } from '../../../src/cluster/membership/membership.ts';
+import { type Leadership, Membership } from '../../../src/cluster/membership/membership.ts';
 import { TimeoutError } from '../../../src/errors.ts';
 
+type Report = Partial<Members> & Partial<Pick<Leadership, 'term' | 'order' | 'checksBasis'>>;
+type GoalOf = (voters: readonly string[]) => readonly string[];
+
 /**
- * Runs a change against a leader that reports the given memberships, one per poll. Returns the voter sets
+ * Runs changes in turn on one connection, against a leader that gives these reports, one per poll. Returns the messages
  * sent to the leader.
  */
-async function runChange(
-  reports: readonly Partial<Members>[],
-  goalOf: (voters: readonly string[]) => readonly string[],
-): Promise<string[]> {
-  const sent: string[] = [];
+async function runChanges(reports: readonly Report[], ...goals: GoalOf[]): Promise<SetMembers[]> {
+  const sent: SetMembers[] = [];
   let poll = 0;
   const membership = new Membership({
     clock: {
@@ -23,28 +24,33 @@ async function runChange(
       },
     },
     leadership: async () => {
-      const members = {
-        voters: [],
-        learners: [],
-        changing: false,
-        ...reports[Math.min(poll, reports.length - 1)],
-      };
+      const report = reports[Math.min(poll, reports.length - 1)];
       poll += 1;
-      return { leader: '0', term: 1, members };
+      const members = { voters: [], learners: [], changing: false, ...report };
+      return { leader: '0', term: 1, ...report, members };
     },
-    setMembers: (_, { voters }) => sent.push(voters.join(' ')),
+    setMembers: (_, message) => sent.push(message),
     transferLeadership: () => {},
     isUp: () => true,
     unanswered: ({ what }, timeoutMs) => new TimeoutError(what, timeoutMs),
   });
-  const goalFor = ({ voters }: Members): readonly string[] => goalOf(voters);
-  await membership.set({ what: 'a change', node: undefined, goalFor }, { timeoutMs: 100 });
+  for (const goalOf of goals) {
+    const goalFor = ({ voters }: Members): readonly string[] => goalOf(voters);
+    await membership.set({ what: 'a change', node: undefined, goalFor }, { timeoutMs: 100 });
+  }
   return sent;
 }
 
+function adding(node: string): GoalOf {
+  return (voters) => [...voters.filter((voter) => voter !== node), node];
+}
+
+const votersIn = (sent: SetMembers[]): string[] => sent.map(({ voters }) => voters.join(' '));
+const numbersIn = (sent: SetMembers[]): number[] => sent.map(({ order }) => order!.number);
+
 describe('Membership.set', () => {
   it('waits for a change in progress and builds on its result', async () => {
-    const sent = await runChange(
+    const sent = await runChanges(
       [
         // A joint configuration that is removing node 0.
         { voters: ['0', '1', '2'], changing: true },
@@ -52,13 +58,13 @@ describe('Membership.set', () => {
         { voters: ['1', '2'] },
         { voters: ['1', '2', '3'] },
       ],
-      (voters) => [...voters.filter((voter) => voter !== '3'), '3'],
+      adding('3'),
     );
-    expect(sent).to.deep.equal(['1 2 3']);
+    expect(votersIn(sent)).to.deep.equal(['1 2 3']);
   });
 
   it('resends its order until the leader reports it as its target', async () => {
-    const sent = await runChange(
+    const sent = await runChanges(
       [
         { voters: ['0', '1'] },
         { voters: ['0', '1'] },
@@ -68,8 +74,51 @@ describe('Membership.set', () => {
         { voters: ['0', '1', '2'], changing: true },
         { voters: ['0', '1', '2'] },
       ],
-      (voters) => [...voters.filter((voter) => voter !== '2'), '2'],
+      adding('2'),
     );
-    expect(sent).to.deep.equal(['0 1 2', '0 1 2', '0 1 2']);
+    expect(votersIn(sent)).to.deep.equal(['0 1 2', '0 1 2', '0 1 2']);
+  });
+
+  it('uses a new number only once the leader has accepted the last one, from any connection', async () => {
+    const reports = [
+      { voters: ['0'], order: 4 },
+      { voters: ['0'], order: 4 },
+      { voters: ['0'], order: 5 },
+      { voters: ['0', '1'], order: 6 },
+    ].map((report) => ({ ...report, checksBasis: true as const }));
+    expect(numbersIn(await runChanges(reports, adding('1')))).to.deep.equal([5, 5, 6]);
+  });
+
+  describe('with a leader of release 0.4.0', () => {
+    /** The reports while node 1 is added, beginning with the leader's last order. */
+    function addition(before: number, after: number): Report[] {
+      const learning = { voters: ['0'], learners: ['1'], order: after };
+      return [{ voters: ['0'], order: before }, learning, learning, { voters: ['0', '1'], order: after }];
+    }
+
+    it('resends an unchanged order with the same number', async () => {
+      expect(numbersIn(await runChanges(addition(0, 1), adding('1')))).to.deep.equal([1, 1, 1]);
+    });
+
+    it('uses the number that the leader has reached, and no higher one', async () => {
+      expect(numbersIn(await runChanges(addition(3, 3), adding('1')))).to.deep.equal([3, 3, 3]);
+    });
+
+    it('numbers a later change higher, so that a late order cannot undo it', async () => {
+      const reports = [
+        ...addition(3, 3),
+        { voters: ['0', '1'], order: 3 },
+        { voters: ['0', '1', '2'], order: 4 },
+      ];
+      expect(numbersIn(await runChanges(reports, adding('1'), adding('2')))).to.deep.equal([3, 3, 3, 4]);
+    });
+
+    it('does not carry the numbers of an earlier leader over', async () => {
+      const reports = [
+        { voters: ['0'], order: 7, checksBasis: true as const },
+        ...addition(0, 1).map((report) => ({ ...report, term: 2 })),
+      ];
+      expect(numbersIn(await runChanges(reports, adding('1')))).to.deep.equal([8, 1, 1, 1]);
+    });
   });
 });

@@ -5,6 +5,7 @@ import {
   type ActorSystem,
   chatroom,
   connectActorSystem,
+  connectCluster,
   createActorSystem,
   createCluster,
   kv,
@@ -56,6 +57,15 @@ const commands = {
     system.get(machine, id)[method](PATIENT),
   backUp: (file: string) => system.backUp(file, PATIENT),
   restore: (options: object) => restoreBackup(options as never),
+  /** Removes a node of a Raft cluster through a new connection. */
+  async removeNode(members: Record<number, string>, node: number) {
+    const cluster = await connectCluster({ members, onNodeEnded: () => {} });
+    try {
+      await cluster.removeNode(node, { timeoutMs: 20_000 });
+    } finally {
+      await cluster.close();
+    }
+  },
   /** Puts a value into a cluster, and closes it while the operation is only in the log. */
   async putUnsaved(protocol: 'raft' | 'paxos', dataDir: string, hasKv: boolean) {
     const application = hasKv ? [chatroom, kv] : [chatroom];

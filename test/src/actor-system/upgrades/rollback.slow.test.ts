@@ -228,6 +228,23 @@ describe(`this release beside ${PREVIOUS}`, () => {
       await rollBackAndForth(await newCluster());
     });
 
+    it('lets a client of the previous release remove a node that this release has added', async () => {
+      // An election would reset the order numbers that are under test.
+      const places = await newCluster({ electionTimeoutMs: 4000, quorumTimeoutMs: 8000 });
+      const { replicate } = places[0]!;
+      const members = { ...replicate.members, 3: await freeAddress() };
+      await Promise.all(places.map((options) => open(previous(), options)));
+      const place = { dataDir: newPath(), replicate: { ...replicate, node: 3, members, joins: true } };
+      const joined = open(previous(), place);
+      await using cluster = await connectCluster({ members, onNodeEnded: () => {} });
+      await until(() => cluster.nodes.includes(3) && cluster.isUp(3));
+      expect(await cluster.addNode()).to.equal(3);
+      await joined;
+      await spawn(previous()).call('removeNode', members, 3);
+      const voters = (await cluster.status()).nodes.filter(({ member }) => member === 'voter');
+      expect(voters.map(({ node }) => node)).to.deep.equal([0, 1, 2]);
+    });
+
     it('keeps upgraded followers running when a leader of the previous release rejects an unknown application', async () => {
       // A slow machine must not cause an election, because the old node has to be the one that rejects.
       const places = await newCluster({ electionTimeoutMs: 4000, quorumTimeoutMs: 8000 });
