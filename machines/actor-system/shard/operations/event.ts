@@ -35,6 +35,7 @@ export const event: Handler<'send' | 'ask' | 'post' | 'done' | 'error'> = {
     if (operation.machine === SCHEDULE_MACHINE && !actor?.exists) return 'noActor';
     const rejection = rejectEvent(operation, actor, caller, parts);
     if (rejection !== undefined) return rejection;
+    prepareForCancel(operation, actor!, parts);
     const { kind } = operation;
     const { record, stops } = actor!;
     const state = stops === 0 ? actor!.state : undefined;
@@ -62,14 +63,13 @@ export function prepareForCancel(
   if (actor.state === 'unreadable' && actor.stops === 0 && isCancel(operation)) runner.change(actor, 'evict');
 }
 
-/** Rejects an event that its actor cannot accept. Returns undefined if the event may be queued, which must then happen. */
+/** Rejects an event that its actor cannot accept. Returns undefined if the event may be queued. */
 export function rejectEvent(
   operation: EventOperation | EndOperation,
   actor: ManagedActor | undefined,
   caller: Caller | undefined,
-  parts: IntakeParts,
+  { intake, executors, mailboxMax }: IntakeParts,
 ): Result | undefined {
-  const { intake, executors, mailboxMax } = parts;
   const { kind } = operation;
   const waiting = kind === 'send' || kind === 'ask' ? caller : undefined;
   if (actor?.exists !== true) return intake.reject(actor, operation, 'noActor');
@@ -90,7 +90,6 @@ export function rejectEvent(
     waiting === undefined || state === 'paused' || state === 'unreadable' ? (actor.parked?.length ?? 0) : 0;
   if (caller !== undefined && (queued + parked >= mailboxMax || isFullFunction(actor, operation, mailboxMax)))
     return waiting === undefined ? intake.reject(actor, operation, 'full') : 'full';
-  prepareForCancel(operation, actor, parts);
   return undefined;
 }
 

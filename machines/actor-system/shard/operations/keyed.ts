@@ -1,5 +1,5 @@
 import { eventOf } from '../delivery/call-keys.ts';
-import { rejectEvent } from './event.ts';
+import { prepareForCancel, rejectEvent } from './event.ts';
 import type { Handler } from './handler.ts';
 
 export const keyed: Handler<'keyed'> = {
@@ -18,6 +18,7 @@ export const keyed: Handler<'keyed'> = {
       : rejectEvent(eventOf(operation), actor, caller, parts);
     if (rejection !== undefined) return rejection;
     const { event, result } = keys.take(operation, caller);
+    prepareForCancel(event, actor!, parts);
     const waitsForStep = durability.waitsForStep && event.kind === 'send' && !actor!.isBlocked;
     return intake.enqueue(actor!, event, waitsForStep ? caller : undefined) ?? result;
   },
