@@ -45,6 +45,17 @@ function stalledRepair() {
   return driver;
 }
 
+/** A leader of five voters, two of which have lost their journals and are learners now. */
+function readmittingTwo() {
+  const driver = new ServerDriver({ voters: ['0', '1', '2', '3', '4'] });
+  driver.lead('1', '2');
+  for (const node of ['1', '2']) driver.appended(node, 1, 1);
+  driver.forgot('3', 5);
+  driver.forgot('4', 6);
+  for (const index of [2, 3]) for (const node of ['1', '2']) driver.appended(node, 1, index);
+  return driver;
+}
+
 function passElectionTimeout(driver: ServerDriver, responding: readonly string[]): void {
   for (let passedMs = 0; passedMs <= electionTimeoutMs; passedMs += heartbeatMs) {
     driver.pass(heartbeatMs);
@@ -268,25 +279,14 @@ describe('a leader that is notified of a lost journal', () => {
   });
 
   it('readmits two nodes concurrently', () => {
-    const driver = new ServerDriver({ voters: ['0', '1', '2', '3', '4'] });
-    driver.lead('1', '2');
-    for (const node of ['1', '2']) driver.appended(node, 1, 1);
-    driver.forgot('3', 5);
-    driver.forgot('4', 6);
-    for (const node of ['1', '2']) driver.appended(node, 1, 2);
-    for (const node of ['1', '2']) driver.appended(node, 1, 3);
+    const driver = readmittingTwo();
     expect(changesOf(driver).at(-1)?.learners).to.deep.equal(['3#1', '4#1']);
     for (const member of ['3#1', '4#1']) appendedAs(driver, member, 3);
     expect(changesOf(driver).at(-1)?.nextVoters).to.deep.equal(['0', '1', '2', '3#1', '4#1']);
   });
 
   it('readmits one of two nodes if the other stops during its repair', () => {
-    const driver = new ServerDriver({ voters: ['0', '1', '2', '3', '4'] });
-    driver.lead('1', '2');
-    for (const node of ['1', '2']) driver.appended(node, 1, 1);
-    driver.forgot('3', 5);
-    driver.forgot('4', 6);
-    for (const index of [2, 3]) for (const node of ['1', '2']) driver.appended(node, 1, index);
+    const driver = readmittingTwo();
     passElectionTimeout(driver, ['1', '2']);
     appendedAs(driver, '4#1', 3);
     expect(changesOf(driver).at(-1)).to.deep.equal(

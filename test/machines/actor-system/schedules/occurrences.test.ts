@@ -62,11 +62,16 @@ const DAYS = fc.oneof(
 
 function theirs(expression: string, tz: string, afterMs: number): () => number {
   const occurrences = CronExpressionParser.parse(expression, { tz, currentDate: afterMs });
+  return () => occurrences.next().getTime();
+}
+
+/** cron-parser can get stuck at a change of the clocks by half an hour, as on Lord Howe Island. That discards the case. */
+function theirsUnlessStuck(expression: string, tz: string, afterMs: number): () => number {
+  const next = theirs(expression, tz, afterMs);
   return () => {
     try {
-      return occurrences.next().getTime();
+      return next();
     } catch (error) {
-      // cron-parser can get stuck at a change of the clocks by half an hour, as on Lord Howe Island. Discard that case.
       fc.pre(!String(error).includes('loop limit exceeded'));
       throw error;
     }
@@ -114,8 +119,8 @@ describe('the occurrences of a cron expression', () => {
           const expression = `${second}${time} ${days.join(' ')}`;
           const isNearChange = (ms: number) => localMs(ms + DAY, zone) - localMs(ms - DAY, zone) !== 2 * DAY;
           // If the clocks skip every occurrence, Synod rejects the expression.
-          if (isNearChange(theirs(expression, zone, startMs)())) return;
-          const [own, other] = [ours, theirs].map((list) => list(expression, zone, startMs));
+          if (isNearChange(theirsUnlessStuck(expression, zone, startMs)())) return;
+          const [own, other] = [ours, theirsUnlessStuck].map((list) => list(expression, zone, startMs));
           for (let count = 0; count < 4; count++) {
             const found = [own!(), other!()];
             if (found.some(isNearChange)) return;
