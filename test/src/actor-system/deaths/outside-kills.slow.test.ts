@@ -89,7 +89,7 @@ describe('kills from outside, in virtual time', () => {
       `      ${failed.length} of ${schedules} schedules failed an actor. Waits after a restart: median ${waitMs(0.5)} ms,`,
       `90% ${waitMs(0.9)} ms, 99% ${waitMs(0.99)} ms, maximum ${waitMs(1)} ms`,
     );
-    // A few new seeds can include the one in 1,000 by chance.
+    // At exactly that rate, six new seeds include one failure in 1 of 170 runs, but two in only 1 of 67,000.
     const failuresMax = hasTypicalSeeds ? schedules / 1000 : Math.ceil(schedules / 1000);
     expect(failed.length, `the seeds ${failed}`).to.be.at.most(failuresMax);
     if (hasTypicalSeeds) expect(waitMs(0.5)).to.be.below(1000);
