@@ -104,7 +104,7 @@ describe('npm run docs', () => {
     ]);
   });
 
-  it('fits every code block of the manual at 1280 pixels, and shows file names and groups', async function () {
+  it('fits every code block and table of the manual at 1280 pixels, and shows file names and groups', async function () {
     await using browser = await startBrowser(this);
     const root = pathToFileURL(site()).href;
     const { page } = await openPage(browser, `${root}/documents/Actors.A_web_process_with_workers.html`);
@@ -118,13 +118,13 @@ describe('npm run docs', () => {
     // All pages have the same layout, so one page can measure the blocks of all.
     const blocks = files()
       .filter((file) => /^(index|documents\/.*)\.html$/.test(file))
-      .flatMap((file) => readFileSync(join(site(), file), 'utf8').match(/<pre>.*?<\/pre>/gs) ?? []);
+      .flatMap((file) => readFileSync(join(site(), file), 'utf8').match(/<(pre|table)>.*?<\/\1>/gs) ?? []);
     expect(blocks.length).to.be.above(200);
     const tooWide = await page.locator('.col-content .tsd-typography').evaluate((content, html) => {
       content.innerHTML = html;
       return [...content.children]
-        .filter((pre) => pre.scrollWidth > pre.clientWidth)
-        .map((pre) => pre.textContent);
+        .filter((block) => block.scrollWidth > block.clientWidth)
+        .map((block) => `${block.scrollWidth} pixels: ${block.textContent?.slice(0, 200)}`);
     }, blocks.join(''));
     expect(tooWide).to.deep.equal([]);
   });
