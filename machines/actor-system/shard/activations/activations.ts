@@ -93,6 +93,7 @@ export class Activations {
     actor.executorPause = undefined;
     actor.isAdapting = false;
     actor.hasHeldService = false;
+    actor.isLoadedForCancel = actor.isCancelQueued;
     const isBackground = actor.isBackgroundAt(this.#options.clock.now());
     const unstarted = this.#options.limiter.unstartedAttemptsOf(key);
     const isLent = this.#options.remote?.lendIfGranted(actor);

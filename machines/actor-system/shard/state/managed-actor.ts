@@ -54,6 +54,8 @@ export class ManagedActor {
   controls = 0;
   /** The cancellations in the mailbox. */
   #cancels: Set<Entry> | undefined;
+  /** Whether a cancellation was already queued when the latest load began. */
+  isLoadedForCancel = false;
   /** The number of its inputs in `HeldInputs`. */
   heldInputs = 0;
   /** The size of all entries in the mailbox. */

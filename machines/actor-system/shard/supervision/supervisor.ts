@@ -121,6 +121,11 @@ export class Supervisor {
     }
     actor.result = error;
     runner.change(actor, 'unreadable');
+    // An actor that only lacks its queue can still be cancelled, but its load must know of the cancellation.
+    if (actor.isCancelQueued && !actor.isLoadedForCancel) {
+      runner.change(actor, 'evict');
+      return;
+    }
     streams.publish(actor.name, { kind: 'failed', error });
     runner.rejectWaiting(actor);
     stranded.add(actor);

@@ -108,6 +108,24 @@ describe('a missing or invalid queue', () => {
       expect(world.ran.filter((name) => name !== 'refund')).to.deep.equal([]);
     });
 
+    for (const [method, cancel] of Object.entries<(job: Any) => Promise<unknown>>({
+      cancel: (job) => job.cancel(),
+      send: (job) => job.send({ type: 'synod.cancel' }),
+      'send with a key': (job) => job.send({ type: 'synod.cancel' }, { idempotencyKey: 'once' }),
+    }))
+      it(`does not keep a ${machine} from being cancelled while it loads, by ${method}`, async () => {
+        await using world = await open({});
+        const { system } = world;
+        const [job] = await system.enqueue(machine, [{}]);
+        await system.advance(0);
+        await job.pause();
+        await Promise.all([job.resume().catch(() => {}), cancel(job)]);
+        await system.advance(60_000);
+        expect((await system.count({ status: 'active' })).total).to.equal(0);
+        await world.deploy({ work: SINGLE }, 'work');
+        expect(world.ran.filter((name) => name !== 'refund')).to.deep.equal([]);
+      });
+
     it(`lists a paused ${machine} as stranded only while its code names that queue`, async () => {
       await using world = await open({ work: SINGLE });
       const { system } = world;
