@@ -163,6 +163,7 @@ describe('cron', () => {
     ['every day', {}, /^expression: expected a cron expression/],
     ['0 0 30 2 *', {}, /no date matches/],
     ['*/10 2 * 3 0L', { timeZone: 'Europe/Berlin' }, /no date matches this one in Europe\/Berlin/],
+    ['* * 2 * 3 0L', { timeZone: 'Europe/Berlin' }, /no date matches this one in Europe\/Berlin/],
     ['0 0 0 1 1 * 2031', {}, /^expression: /],
     ['2031-01-01T00:00:00', {}, /^expression: /],
     [undefined, {}, /^expression: /],

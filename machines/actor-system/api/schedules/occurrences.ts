@@ -18,6 +18,8 @@ const OFFSET_SECONDS_MAX = 16 * 3600;
  * occur before the zone had its current rules.
  */
 const FAR_FUTURE_MS = Date.UTC(2100, 0);
+/** Within a century, the calendar repeats after this many years. */
+const CYCLE_YEARS = 28;
 
 /** Loaded on demand, because most threads never parse an expression. */
 let loaded: typeof Croner | undefined;
@@ -45,11 +47,12 @@ export function syntaxErrorOf(expression: string): string | undefined {
 /** Returns the function that computes the occurrences of a valid expression, or undefined if no date matches. */
 export function occurrencesOf(expression: string, timeZone: string): Schedule['nextMs'] | undefined {
   const { Cron, CronPattern } = croner();
-  const zoned = new Cron(expression, { ...RULES, timezone: timeZone });
-  if (zoned.nextRun(new Date(FAR_FUTURE_MS)) === null) return undefined;
-  if (timeZone === 'UTC' || !new CronPattern(expression, timeZone, RULES).isFixedTime)
-    return (afterMs) => nextOf(zoned, afterMs);
   const local = new Cron(expression, { ...RULES, utcOffset: 0 });
+  if (local.nextRun(new Date(FAR_FUTURE_MS)) === null) return undefined;
+  const zoned = new Cron(expression, { ...RULES, timezone: timeZone });
+  if (timeZone === 'UTC') return (afterMs) => nextOf(zoned, afterMs);
+  if (!new CronPattern(expression, timeZone, RULES).isFixedTime)
+    return isAlwaysSkipped(local, timeZone) ? undefined : (afterMs) => nextOf(zoned, afterMs);
   return (afterMs) => {
     const foundMs = nextOf(zoned, afterMs);
     const wantedMs = nextOf(local, localMs(afterMs, timeZone));
@@ -59,6 +62,21 @@ export function occurrencesOf(expression: string, timeZone: string): Schedule['n
     const isSkipped = localMs(gapEndMs, timeZone) > wantedMs && gapEndMs > afterMs;
     return isSkipped ? Math.min(gapEndMs, foundMs) : foundMs;
   };
+}
+
+/**
+ * Returns whether the clocks of a zone skip every local time that a schedule matches, which they do once a year at most.
+ * croner would try each of those times for 400 years, whereas this passes over a whole gap at once.
+ */
+function isAlwaysSkipped(local: Croner.Cron, timeZone: string): boolean {
+  let afterMs = FAR_FUTURE_MS;
+  for (let gaps = 0; gaps < CYCLE_YEARS; gaps++) {
+    const wantedMs = nextOf(local, afterMs);
+    const shownMs = localMs(firstTimeFrom(wantedMs, timeZone), timeZone);
+    if (shownMs === wantedMs) return false;
+    afterMs = shownMs - 1000;
+  }
+  return true;
 }
 
 function nextOf(schedule: Croner.Cron, afterMs: number): number {

@@ -132,6 +132,12 @@ describe('the occurrences of a cron expression', () => {
     );
   });
 
+  it('include a time that the clocks skip in most years', () => {
+    // The fourth Sunday of March is also its last from 2027 to 2029, and from 2100 to 2103.
+    const next = ours('*/10 2 * 3 0#4', 'Europe/Berlin', Date.UTC(2027, 0));
+    expect(iso(next())).to.equal('2030-03-24T01:00:00.000Z');
+  });
+
   for (const { timeZone, dayMs } of CHANGES)
     it(`follow the rules for the change of ${iso(dayMs).slice(0, 10)} in ${timeZone}`, () => {
       const minutes = Array.from({ length: 36 * 60 }, (_, index) => dayMs - 6 * HOUR + index * MINUTE);
