@@ -66,7 +66,7 @@ export function occurrencesOf(expression: string, timeZone: string): Schedule['n
 
 /**
  * Returns whether the clocks of a zone skip every local time that a schedule matches, which they do once a year at most.
- * croner would try each of those times for 400 years, whereas this passes over a whole gap at once.
+ * croner would try each of those times for 400 years, whereas this checks only one time in each gap.
  */
 function isAlwaysSkipped(local: Croner.Cron, timeZone: string): boolean {
   let afterMs = FAR_FUTURE_MS;
