@@ -49,18 +49,16 @@ export function occurrencesOf(expression: string, timeZone: string): Schedule['n
   const { Cron, CronPattern } = croner();
   const local = new Cron(expression, { ...RULES, utcOffset: 0 });
   if (local.nextRun(new Date(FAR_FUTURE_MS)) === null) return undefined;
+  if (timeZone === 'UTC') return (afterMs) => nextOf(local, afterMs);
   const zoned = new Cron(expression, { ...RULES, timezone: timeZone });
-  if (timeZone === 'UTC') return (afterMs) => nextOf(zoned, afterMs);
   if (!new CronPattern(expression, timeZone, RULES).isFixedTime)
     return isAlwaysSkipped(local, timeZone) ? undefined : (afterMs) => nextOf(zoned, afterMs);
   return (afterMs) => {
-    const foundMs = nextOf(zoned, afterMs);
     const wantedMs = nextOf(local, localMs(afterMs, timeZone));
-    if (localMs(foundMs, timeZone) === wantedMs) return foundMs;
-    // croner drops a skipped time if its gap ends on the next date, as in Nuuk.
+    // croner drops a skipped time if its gap ends on the next date, as in Nuuk, and may then find none at all.
     const gapEndMs = firstTimeFrom(wantedMs, timeZone);
     const isSkipped = localMs(gapEndMs, timeZone) > wantedMs && gapEndMs > afterMs;
-    return isSkipped ? Math.min(gapEndMs, foundMs) : foundMs;
+    return isSkipped ? gapEndMs : nextOf(zoned, afterMs);
   };
 }
 

@@ -138,6 +138,11 @@ describe('the occurrences of a cron expression', () => {
     expect(iso(next())).to.equal('2030-03-24T01:00:00.000Z');
   });
 
+  it('include the end of the gap for a fixed time that the clocks skip in every year', () => {
+    const next = ours('30 23 24-30 3 +SAT', 'America/Nuuk', Date.UTC(2027, 0));
+    expect([next(), next()].map(iso)).to.deep.equal(['2027-03-28T01:00:00.000Z', '2028-03-26T01:00:00.000Z']);
+  });
+
   for (const { timeZone, dayMs } of CHANGES)
     it(`follow the rules for the change of ${iso(dayMs).slice(0, 10)} in ${timeZone}`, () => {
       const minutes = Array.from({ length: 36 * 60 }, (_, index) => dayMs - 6 * HOUR + index * MINUTE);
