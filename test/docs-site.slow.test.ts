@@ -119,7 +119,8 @@ describe('npm run docs', () => {
     const blocks = files()
       .filter((file) => /^(index|documents\/.*)\.html$/.test(file))
       .flatMap((file) => readFileSync(join(site(), file), 'utf8').match(/<(pre|table)>.*?<\/\1>/gs) ?? []);
-    expect(blocks.length).to.be.above(200);
+    expect(blocks.filter((block) => block.startsWith('<pre>')).length).to.be.above(200);
+    expect(blocks.filter((block) => block.startsWith('<table>')).length).to.be.above(50);
     const tooWide = await page.locator('.col-content .tsd-typography').evaluate((content, html) => {
       content.innerHTML = html;
       return [...content.children]

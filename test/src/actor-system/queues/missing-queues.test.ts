@@ -119,7 +119,7 @@ describe('a missing or invalid queue', () => {
         const [job] = await system.enqueue(machine, [{}]);
         await system.advance(0);
         await job.pause();
-        await Promise.all([job.resume().catch(() => {}), cancel(job)]);
+        await Promise.all([job.resume(), cancel(job)]);
         await system.advance(60_000);
         expect((await system.count({ status: 'active' })).total).to.equal(0);
         await world.deploy({ work: SINGLE }, 'work');
