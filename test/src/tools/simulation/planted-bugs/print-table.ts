@@ -13,10 +13,8 @@ import { protocol as orSet } from '../../../../../fixtures/protocols/or-set.ts';
 import { protocol as ring } from '../../../../../fixtures/protocols/ring-termination.ts';
 import { protocol as commit } from '../../../../../fixtures/protocols/three-phase-commit.ts';
 import { SIMULATED_PROTOCOL_NAMES } from '../../../../../src/tools/simulation/index.ts';
-import { type Common, examineSchedule } from '../../../../../src/tools/simulation/search/schedule.ts';
-import { runSearch, Search } from '../../../../../src/tools/simulation/search/search.ts';
 import { PLANTED_BUGS, type PlantedBug, RARE_BUGS } from '../support/planted-bugs.ts';
-import { STORM_MS } from '../support/runs-until-found.ts';
+import { timeSearch } from '../support/time-search.ts';
 
 const SEARCHES = 10;
 const SECONDS_MAX = Number(process.env.SECONDS_MAX ?? 10);
@@ -38,34 +36,12 @@ const bugs: readonly PlantedBug[] = [
   ),
 ];
 
-function processorSeconds(): number {
-  const { user, system } = process.cpuUsage();
-  return (user + system) / 1e6;
-}
-
-/** Returns infinity if the search has not found the bug within the limit. */
-async function secondsUntilFound({ experiment }: PlantedBug, seed: number): Promise<number> {
-  const common: Common = { stormMs: STORM_MS, ...experiment };
-  const startedAt = processorSeconds();
-  let seconds = Number.POSITIVE_INFINITY;
-  await runSearch({
-    search: new Search({ seed, stormMs: common.stormMs!, hasShortRuns: common.protocol.hasShortRuns }),
-    examine: (schedule) => examineSchedule(common, schedule),
-    onExamined({ failure }) {
-      const elapsed = processorSeconds() - startedAt;
-      if (failure !== undefined) seconds = elapsed;
-      return failure === undefined && elapsed < SECONDS_MAX;
-    },
-  });
-  return seconds;
-}
-
 async function rowOf(bug: PlantedBug): Promise<string> {
   const times: number[] = [];
   const missed = (): number => times.filter((seconds) => !Number.isFinite(seconds)).length;
   // Once half of the searches have missed the bug, the others change neither figure.
   while (times.length < SEARCHES && missed() < SEARCHES / 2)
-    times.push(await secondsUntilFound(bug, times.length + 1));
+    times.push((await timeSearch(bug, times.length + 1, SECONDS_MAX)).seconds);
   times.sort((a, b) => a - b);
   const slowest = times.at(-1)!;
   const median = missed() < SEARCHES / 2 ? (times[SEARCHES / 2 - 1]! + times[SEARCHES / 2]!) / 2 : slowest;

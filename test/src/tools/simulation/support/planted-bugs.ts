@@ -29,6 +29,8 @@ export type BuggyExperiment = Omit<ExperimentOptions, 'seed'>;
 export interface PlantedBug {
   readonly what: string;
   readonly experiment: BuggyExperiment;
+  /** Plants the bug in a class, for the whole thread, until the result is disposed. */
+  readonly patch?: (() => Disposable) | undefined;
   /** See {@link FIRST_SEEDS}. */
   readonly firstSeeds?: readonly number[] | undefined;
 }

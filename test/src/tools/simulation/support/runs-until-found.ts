@@ -8,8 +8,9 @@ import {
 } from '../../../../../src/tools/simulation/search/schedule.ts';
 import { runSearch, Search } from '../../../../../src/tools/simulation/search/search.ts';
 import type { Failing } from '../../../../../src/tools/simulation/search/shrink.ts';
+import { FIXED_BUGS, tuned } from './fixed-bugs/index.ts';
 import { keptRunsOf } from './kept-runs-of.ts';
-import { PLANTED_BUGS, RARE_BUGS } from './planted-bugs.ts';
+import { PLANTED_BUGS, type PlantedBug, RARE_BUGS } from './planted-bugs.ts';
 
 /** Duration of the fault-injection phase (the storm) in a search for a planted bug. */
 export const STORM_MS = 1500;
@@ -38,10 +39,16 @@ export type Found = (Failing & { readonly runs: number; readonly pin: PinnedRun 
 /** Searches for a planted bug. A guided search starts from the kept runs of the unmodified protocol. */
 export default async function searchForBug(search: BugSearch): Promise<Found> {
   const { protocol, what, way, seed, runsMax } = search;
-  const bug = [...PLANTED_BUGS[protocol], ...RARE_BUGS[protocol]].find((known) => known.what === what);
+  const bug = [...soughtBugsOf(protocol), ...RARE_BUGS[protocol]].find((known) => known.what === what);
   if (bug === undefined) throw new TypeError(`unknown planted bug "${what}" for ${protocol}`);
   const common: Common = { stormMs: STORM_MS, ...bug.experiment };
-  return way === 'random' ? searchRandomly(common, seed, runsMax) : searchGuided(common, search);
+  using _patch = bug.patch?.();
+  return await (way === 'random' ? searchRandomly(common, seed, runsMax) : searchGuided(common, search));
+}
+
+/** Returns the bugs that every run of the test suite must find. */
+export function soughtBugsOf(protocol: SimulatedProtocolName): PlantedBug[] {
+  return [...PLANTED_BUGS[protocol], ...FIXED_BUGS.filter((bug) => bug.protocol === protocol).map(tuned)];
 }
 
 async function searchRandomly(common: Common, seed: number, runsMax: number): Promise<Found> {

@@ -4,8 +4,8 @@ import { completed } from '../../../../../src/tools/simulation/search/schedule.t
 import { examine } from '../../../../../src/tools/simulation/swarm/examine.ts';
 import { isLong } from '../../../../long.ts';
 import { Pins } from '../../../../pinned-seeds.ts';
-import { PLANTED_BUGS, type PlantedBug } from './planted-bugs.ts';
-import searchForBug, { type PinnedRun, STORM_MS } from './runs-until-found.ts';
+import type { PlantedBug } from './planted-bugs.ts';
+import searchForBug, { type PinnedRun, STORM_MS, soughtBugsOf } from './runs-until-found.ts';
 
 /** Number of runs after which a planted bug counts as not found. */
 const RUNS_MAX = 1000;
@@ -16,7 +16,7 @@ const RUNS_MAX = 1000;
  */
 export function seekPlantedBugs(protocol: SimulatedProtocolName): void {
   describe(`a guided search of ${protocol} finds the planted bug:`, () => {
-    for (const bug of PLANTED_BUGS[protocol]) {
+    for (const bug of soughtBugsOf(protocol)) {
       it(bug.what, () => seek(protocol, bug));
     }
   });

@@ -1,0 +1,3 @@
+import type { FixedBug } from './fixed-bug.ts';
+
+export const FIXED_TRANSACTION_BUGS: readonly FixedBug[] = [];
