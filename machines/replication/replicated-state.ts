@@ -50,6 +50,8 @@ export class ReplicatedState {
   readonly #raiseFormat: ProgramContext['raiseFormat'];
   #sessions = new SessionTable();
   #generation = 0;
+  /** The highest generation that has been used since the start, or that was on disk then. */
+  #lastGeneration = 0;
   #applied = 0;
   #anchor: unknown = null;
   #durable = 0;
@@ -293,7 +295,16 @@ export class ReplicatedState {
     if (index <= this.#applied)
       throw new Error(`cannot install a snapshot at index ${index}: ${this.#applied} is already applied`);
     this.abortInstall();
-    this.#install = new SnapshotInstall(index, this.#generation + 1);
+    this.#install = new SnapshotInstall(index, this.newGeneration(this.#generation));
+  }
+
+  /**
+   * Returns a generation after `current` for a snapshot. No generation is used twice, because the transaction that
+   * deletes an abandoned one can reach the disk after the pieces of a later snapshot.
+   */
+  newGeneration(current: number): number {
+    this.#lastGeneration = Math.max(this.#lastGeneration, current) + 1;
+    return this.#lastGeneration;
   }
 
   /** The index of the snapshot that is being installed. */
@@ -314,9 +325,7 @@ export class ReplicatedState {
    * @throws CorruptSnapshotError if the piece is corrupt or out of order. It can be requested again.
    */
   install(chunk: SnapshotChunk): JournalWrite[] {
-    const install = this.#currentInstall();
-    const writes = install.take(chunk);
-    if (writes.length > 0) this.#outdated.delete(install.generation);
+    const writes = this.#currentInstall().take(chunk);
     for (const write of writes)
       if ('key' in write && write.key[3] === FORMAT && this.#programs.includes(String(write.key[2])))
         this.#raiseFormat?.(formatOf(unpack(write.value!)));
@@ -463,6 +472,7 @@ export class ReplicatedState {
         if (first === undefined) break;
         const generation = Number(first[0][1]);
         if (generation !== this.#generation) this.#outdated.add(generation);
+        this.#lastGeneration = Math.max(this.#lastGeneration, generation);
         next = generation + 1;
       }
     }

@@ -10,7 +10,7 @@ import { isNonNegativeInteger } from '../shared/integers.ts';
  *   data | generation | application | key   an application record
  *   data | generation | :deferred | key     a deferred operation (`deferred-operations.ts`)
  *
- * Installing a snapshot fills the next generation, and writing the header switches to it.
+ * Installing a snapshot fills a new generation, and writing the header switches to it.
  */
 export const SESSION = 'session';
 export const DATA = 'data';

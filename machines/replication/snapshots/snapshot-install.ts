@@ -49,8 +49,7 @@ export class SnapshotInstall {
     if (chunk.sequence === 0) this.#header = headerOf(entries, this.index);
     this.#sequence += 1;
     this.#next = chunk.next;
-    const cleared = chunk.sequence === 0 ? clearGeneration(this.generation) : [];
-    return [...cleared, ...entries.filter(([key]) => key.length > 1).map((entry) => this.#write(entry))];
+    return entries.filter(([key]) => key.length > 1).map((entry) => this.#write(entry));
   }
 
   /** Returns the write that switches to the snapshot. */

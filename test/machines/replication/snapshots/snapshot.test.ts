@@ -241,6 +241,26 @@ describe('a snapshot', () => {
     expect(recordsBelow(target, 'data')).to.have.length(5);
   });
 
+  for (const interruption of ['a crash', 'an abort'])
+    it(`keeps its records when the deletion of an installation that ${interruption} ended is written late`, () => {
+      const source = filled(30, 'new');
+      const pieces = piecesOf(source, 300);
+      let target = replica();
+      target.state.beginInstall(1);
+      for (const piece of pieces.slice(0, 2)) write(target, target.state.install(piece));
+      if (interruption === 'a crash') target = replica(target.journal.disk);
+      else target.state.abortInstall();
+      expect(target.state.beginTaking()).to.equal(true);
+
+      target.state.beginInstall(1);
+      for (const piece of pieces) write(target, target.state.install(piece));
+      write(target, target.state.packTaken()!);
+      target.state.persisted();
+      write(target, target.state.finishInstall());
+      target.state.installed();
+      expect(target.state.query('counter', '')).to.deep.equal(source.state.query('counter', ''));
+    });
+
   it('lets the replica apply and write during installation, but not during the switch', () => {
     const source = filled(5, 'new');
     for (let slot = 0; slot < 3; slot += 1) applyNext(source.state);
