@@ -45,4 +45,17 @@ describe('the data of a release whose processes were all killed', () => {
         expect(worker.warnings).to.not.include('SYNOD_ACTOR_UNREADABLE');
         expect(storage === 'postgres' ? await schemaVersion() : readFolderFormat(dataDir)).to.equal(15);
       });
+
+  for (const { commit, work, backups = [] } of RELEASES)
+    for (const storage of backups)
+      it(`is restored whole from a backup: ${commit}, ${storage}`, async () => {
+        const folder = newPath();
+        const place = { dataDir: newPath(), threads: 1 };
+        const keys = join(folder, `${storage}.keys`);
+        unpackFolder(new URL(`test/src/actor-system/upgrades/killed-data/${commit}.br`, ROOT), folder);
+        await worker.call('setVariable', 'KEYS', keys);
+        await worker.call('restore', { file: join(folder, `${storage}.backup`), ...place });
+        await worker.call('open', { ...place, retention: RETENTION });
+        for (const { finish } of work) await finish(worker, keys);
+      });
 });

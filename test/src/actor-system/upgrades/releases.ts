@@ -1,7 +1,7 @@
 import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { copyFileSync, existsSync, mkdirSync, realpathSync, symlinkSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { ENGINE_FLAGS } from '../../../engine-flags.ts';
 import { moduleBeside, nodeArguments, ROOT } from '../../../files.ts';
@@ -14,6 +14,13 @@ export const PREVIOUS = '3e78fdb7';
 
 /** Release 0.3.0, the last one that must not. */
 export const TOO_OLD = 'dd82d683';
+
+/** The files that are compiled with an earlier release. */
+const PORTABLE_FILES = [
+  'actor-system/upgrades/release-process.ts',
+  'actor-system/upgrades/rollback-machines.ts',
+  'cluster/killed-clusters.ts',
+];
 
 /** The `node` arguments that run `release-process.ts` on a release. */
 export type Release = readonly string[];
@@ -47,8 +54,8 @@ export function buildRelease(commit: string, cwd: string, isMerged: boolean): Re
   execFileSync('tar', ['-xf', archive], { cwd });
   symlinkSync(realpathSync(join(root, 'node_modules')), join(cwd, 'node_modules'), 'junction');
   // Within that package, `synod` refers to the package itself.
-  for (const file of ['release-process.ts', 'rollback-machines.ts'])
-    copyFileSync(join(root, 'test/src/actor-system/upgrades', file), join(cwd, 'src', file));
+  for (const file of PORTABLE_FILES)
+    copyFileSync(join(root, 'test/src', file), join(cwd, 'src', basename(file)));
   const tsc = ['node_modules/typescript/bin/tsc', '-p', 'src', '--noCheck', '--declaration', 'false'];
   execFileSync(process.execPath, [...tsc, '--removeComments'], { cwd });
   // Each thread would otherwise load hundreds of files.

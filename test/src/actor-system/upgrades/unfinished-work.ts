@@ -86,6 +86,17 @@ const pausedQueue: Work = {
   },
 };
 
+const schedule: Work = {
+  async begin(worker) {
+    await worker.call('setSchedule', 's', { overlaps: true });
+  },
+  async finish(worker) {
+    expect(await worker.call('describeSchedule')).to.include({ cron: '0 0 1 1 *', overlaps: true });
+    await worker.call('updateSchedule', { cron: '0 0 2 1 *' });
+    expect(await worker.call('describeSchedule')).to.include({ cron: '0 0 2 1 *', overlaps: true });
+  },
+};
+
 /** In the order in which the releases have added these features. */
 export const ALL_WORK: readonly Work[] = [
   statecharts,
@@ -93,24 +104,34 @@ export const ALL_WORK: readonly Work[] = [
   pausedMailbox,
   stepsInEveryState,
   pausedQueue,
+  schedule,
 ];
 
 const STORAGES = ['folder', 'raft', 'postgres'] as const;
-export type Storage = (typeof STORAGES)[number];
+export type Storage = (typeof STORAGES)[number] | 'paxos';
+
+interface StoredRelease {
+  readonly commit: string;
+  readonly work: readonly Work[];
+  readonly storages: readonly Storage[];
+  /** The storages of which the data also has a backup. */
+  readonly backups?: readonly Storage[];
+}
 
 /** `legacy-data.slow.test.ts` has the data of `e9c92ca`, and `released-data.slow.test.ts` that of `bbbca7f`. */
-export const RELEASES: readonly { commit: string; work: readonly Work[]; storages: readonly Storage[] }[] = [
+export const RELEASES: readonly StoredRelease[] = [
   { commit: 'af85779', work: ALL_WORK.slice(0, 1), storages: ['folder', 'raft'] },
   { commit: '23aa630a', work: ALL_WORK.slice(0, 1), storages: STORAGES },
   { commit: '0275c026', work: ALL_WORK.slice(0, 3), storages: STORAGES },
   { commit: '33d0a70e', work: ALL_WORK.slice(0, 4), storages: STORAGES },
-  { commit: 'dd82d683', work: ALL_WORK, storages: STORAGES },
-  { commit: '3e78fdb7', work: ALL_WORK, storages: STORAGES },
+  { commit: 'dd82d683', work: ALL_WORK.slice(0, 5), storages: STORAGES },
+  { commit: '3e78fdb7', work: ALL_WORK.slice(0, 5), storages: STORAGES },
+  { commit: '1b2fed2e', work: ALL_WORK, storages: [...STORAGES, 'paxos'], backups: STORAGES },
 ];
 
 /** Returns the options of a system whose data is in `dataDir`, or in the database. */
 export function optionsFor(storage: Storage, dataDir: string, connectionString: string): object {
   if (storage === 'postgres')
     return { threads: 1, postgres: { connectionString, shards: 2, leaseMs: 60_000 } };
-  return { threads: 1, dataDir, ...(storage === 'raft' && { replicate: { protocol: 'raft', nodes: 3 } }) };
+  return { threads: 1, dataDir, ...(storage !== 'folder' && { replicate: { protocol: storage, nodes: 3 } }) };
 }

@@ -13,7 +13,9 @@ import { buildRelease, ReleaseProcess } from './releases.ts';
 import { optionsFor, RELEASES } from './unfinished-work.ts';
 
 await using server = await PostgresServer.start();
-for (const { commit, work, storages } of RELEASES.filter(({ commit }) => process.argv.includes(commit))) {
+for (const { commit, work, storages, backups } of RELEASES.filter(({ commit }) =>
+  process.argv.includes(commit),
+)) {
   await using temporary = await temporaryFolder();
   const release = buildRelease(commit, join(temporary.path, 'release'), false);
   const folder = join(temporary.path, 'data');
@@ -26,6 +28,7 @@ for (const { commit, work, storages } of RELEASES.filter(({ commit }) => process
     });
     await worker.call('open', optionsFor(storage, join(folder, storage), server.url));
     for (const { begin } of work) await begin(worker);
+    if (backups?.includes(storage)) await worker.call('backUp', join(folder, `${storage}.backup`));
     await worker.kill();
   }
   if (storages.includes('postgres')) {
