@@ -13,7 +13,7 @@ import { FORMAT, formatOf } from './primary/journal-operations.ts';
 import type { ReplicaDigests } from './replica-digests.ts';
 import { bytesOf } from './sessions/batch.ts';
 import type { Outcome } from './sessions/client-messages.ts';
-import { type Chunk, type ChunkNumbers, decodeChunk, scanChunk } from './sessions/command.ts';
+import { type Chunk, type ChunkNumbers, decodeChunk, OFFSET_MIN, scanChunk } from './sessions/command.ts';
 import { DISCARDED, resultOf, SessionTable } from './sessions/session-table.ts';
 import type { ReplicaSettings } from './settings.ts';
 import { type SnapshotChunk, type SnapshotCursor, SnapshotSource } from './snapshots/snapshot.ts';
@@ -408,7 +408,7 @@ export class ReplicatedState {
       this.#sessions.close(chunk.session);
       return { kind: 'closed', session: chunk.session };
     }
-    return { kind: 'opened', nonce: chunk.nonce, session: this.#sessions.open() };
+    return { kind: 'opened', nonce: chunk.nonce, session: this.#sessions.open(chunk.offset) };
   }
 
   #applyOperations(
@@ -420,6 +420,7 @@ export class ReplicatedState {
     const session = this.#sessions.use(number);
     if (session === undefined) return { kind: 'expired', session: number };
     this.#sessions.acknowledge(session, acknowledged);
+    if (acknowledged > session.last) return this.#expireSetBack(number);
     const expected = session.last + 1;
     if (first > expected) return { kind: 'gap', session: number, expected };
     const results = new Array<unknown>(count);
@@ -438,6 +439,16 @@ export class ReplicatedState {
       results[position] = this.#resultBytes > SLOT_RESULT_BYTES_MAX ? DISCARDED : result;
     }
     return { kind: 'results', session: number, first, ...listResults(results) };
+  }
+
+  /**
+   * Ends a session whose client has results of operations that this state lacks, because the disks were restored from a
+   * copy. The client cannot send those operations again.
+   */
+  #expireSetBack(session: number): Outcome {
+    // A log entry of an earlier release must have the effect that it had then.
+    if (session >= OFFSET_MIN) this.#sessions.close(session);
+    return { kind: 'expired', session };
   }
 
   #load(): void {

@@ -4,6 +4,7 @@ import type { SynodError } from '../../actors/support/errors.ts';
 import { type OldestPeer, OldNodeError } from '../../machines/replication/application/oldest-peer.ts';
 import type {
   FromProgram,
+  RunLost,
   ToProgram,
   VersionReport,
   VersionRequest,
@@ -87,6 +88,7 @@ export class ProgramLink implements GatewayUser {
 
   receive(message: Message, node: string): void {
     if (message.type === 'runsElsewhere' && node === this.#node) this.#disconnect();
+    if (message.type === 'runLost' && (message as RunLost).run === this.#run) this.#forgetRun();
     if (message.type === 'versionReport') this.#noteVersion(node, message as VersionReport);
     if (message.type !== 'fromProgram') return;
     const { run, envelopes } = message as FromProgram;
@@ -146,6 +148,12 @@ export class ProgramLink implements GatewayUser {
     else this.#probe(node);
   }
 
+  #forgetRun(): void {
+    this.#run = 0;
+    if (this.#isConnected) this.#disconnect();
+    else this.#probeAll();
+  }
+
   #disconnect(): void {
     if (!this.#isConnected) return;
     this.#isConnected = false;
@@ -163,7 +171,7 @@ export class ProgramLink implements GatewayUser {
 
   #probe(node: string): void {
     if (this.#releases.get(node) === 'supported')
-      this.#post(node, { type: 'toProgram', run: 0, frame: NO_FRAME, isRead: false });
+      this.#post(node, { type: 'toProgram', run: this.#run, frame: NO_FRAME, isRead: false });
     else this.#post(node, { type: 'versionRequest' });
   }
 

@@ -1,6 +1,6 @@
 import type { Message } from '../../actors/core/address.ts';
 import type { Outcome, Reply, Request } from '../../machines/replication/sessions/client-messages.ts';
-import { encodeChunk, encodeOperations } from '../../machines/replication/sessions/command.ts';
+import { encodeChunk, encodeOperations, newOpenChunk } from '../../machines/replication/sessions/command.ts';
 import { RESULT_FORGOTTEN, SESSION_RESULTS_MAX } from '../../machines/replication/sessions/session-table.ts';
 import { sizeMark } from '../../machines/shared/limits.ts';
 import { isRefusal } from '../../machines/shared/refusal.ts';
@@ -184,7 +184,7 @@ export class Session implements GatewayUser {
     if (this.#isWaiting) this.#resendAll();
   }
 
-  /** Expires the session, because the restored cluster may assign its id to another client. */
+  /** Expires the session, which the restored cluster does not have, so that the next operation does not fail. */
   clusterRestored(): void {
     if (this.#session !== undefined) this.#expire();
   }
@@ -247,7 +247,7 @@ export class Session implements GatewayUser {
 
   #sendOpen(): void {
     this.#nonce = `${this.#name}.${++this.#openAttempts}.${this.#gateway.random.integer(0, 2 ** 31 - 1)}`;
-    this.#sendRequest(encodeChunk({ kind: 'open', nonce: this.#nonce }), this.#nonce);
+    this.#sendRequest(encodeChunk(newOpenChunk(this.#nonce, this.#gateway.random)), this.#nonce);
   }
 
   #sendChunk(session: number, chunk: readonly PendingGroup[]): void {

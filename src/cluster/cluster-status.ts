@@ -1,3 +1,4 @@
+import type { LeaderStatus } from '../../machines/replication/sessions/client-messages.ts';
 import type { Change } from './membership/membership.ts';
 import type { NodeReport } from './observer.ts';
 import type { ProtocolName } from './protocols.ts';
@@ -73,6 +74,18 @@ export function leaderOf(reports: readonly NodeReport[]): NodeReport | undefined
   return reports
     .filter(({ leader }) => leader.leads)
     .sort((a, b) => b.leader.term - a.leader.term || (a.node < b.node ? 1 : -1))[0];
+}
+
+/** Returns whether a majority of a leader's voters report its term, in which case no later leader has been elected. */
+export function isTermOfMajority({ term, members }: LeaderStatus, reports: readonly NodeReport[]): boolean {
+  const inTerm = reports
+    .filter(({ leader }) => leader.hasVote && leader.term === term)
+    .map(({ node }) => node);
+  const hasMajority = (voters: readonly string[]): boolean =>
+    2 * voters.filter((voter) => inTerm.includes(voter)).length > voters.length;
+  return (
+    members !== undefined && hasMajority(members.voters) && hasMajority(members.nextVoters ?? members.voters)
+  );
 }
 
 /**

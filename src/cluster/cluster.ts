@@ -28,6 +28,7 @@ import {
   differencesIn,
   isMember,
   isSettled,
+  isTermOfMajority,
   leaderOf,
   nextVotersIn,
   nodeStatusesOf,
@@ -466,7 +467,6 @@ export class Cluster extends NodeGroup {
 
   protected override noteRestored(): void {
     super.noteRestored();
-    this.#latestTerm = 0;
     this.#quorum.reset();
   }
 
@@ -502,9 +502,10 @@ export class Cluster extends NodeGroup {
     this.calls.assertOpen('changing the membership');
     this.#lastReports = await this.#observe(this.host.nodes);
     const { node: leader, leader: status } = leaderOf(this.#lastReports) ?? {};
-    // A deposed leader that is unaware of its successor may also have missed the latest changes.
-    if (leader === undefined || status?.members === undefined || status.term < this.#latestTerm)
-      return undefined;
+    if (leader === undefined || status?.members === undefined) return undefined;
+    // A deposed leader that is unaware of its successor may also have missed the latest changes. If a majority is
+    // in the leader's term, there is no successor, and a restore has set the terms back.
+    if (status.term < this.#latestTerm && !isTermOfMajority(status, this.#lastReports)) return undefined;
     this.#latestTerm = status.term;
     return { ...status, leader, members: status.members };
   }

@@ -10,10 +10,11 @@ export const HOSTED = 'hosted';
 export type ToProgram = {
   readonly type: 'toProgram';
   /**
-   * The latest run known to the sender, or 0. If it is not the current run, the frame is dropped and the
-   * reply names the current run.
+   * The latest run known to the sender, or 0. If it is not the current run, the frame is dropped. The reply
+   * then names the current run, or is a {@link RunLost}.
    */
   readonly run: number;
+  /** An empty frame asks for the current run. */
   readonly frame: Uint8Array;
   /**
    * Whether the frame is read-only. Such a frame is delivered only after the node has confirmed its
@@ -28,6 +29,9 @@ export type FromProgram = {
   readonly run: number;
   readonly envelopes: readonly Envelope[];
 };
+
+/** The cluster has not reached the run that a client has named, because its disks were restored from a copy or a backup. */
+export type RunLost = { readonly type: 'runLost'; readonly run: number };
 
 /**
  * The program is not running on this node. If it starts here later, the node notifies the clients that have

@@ -14,6 +14,7 @@ import { sizeMark } from '../../shared/limits.ts';
 import type { Application } from '../application/application.ts';
 import type { ConfirmRead, ReadConfirmed } from '../replica-messages.ts';
 import type { Reply } from '../sessions/client-messages.ts';
+import { newOpenChunk } from '../sessions/command.ts';
 import {
   FORMAT,
   formatOf,
@@ -25,7 +26,7 @@ import {
 } from './journal-operations.ts';
 import { LeasedWorkers, type LeaseSettings } from './leases/leased-workers.ts';
 import type { LeaseMessage, WorkerOffered } from './leases/messages.ts';
-import { type FromProgram, HOSTED, type ToProgram, type VersionReport } from './messages.ts';
+import { type FromProgram, HOSTED, type RunLost, type ToProgram, type VersionReport } from './messages.ts';
 import { Proposals } from './proposals.ts';
 import { UpgradeCheck, type UpgradeCheckOptions } from './upgrade-check.ts';
 
@@ -62,6 +63,8 @@ const WORK_MS_MAX = 10;
 /** One run of a program on the leader. The run lasts from its own `begin` operation until the next one. */
 export class ProgramRun {
   readonly #options: ProgramRunOptions;
+  /** Names this run. Unlike its number, the name is not used again after a restore. */
+  readonly #nonce: string;
   readonly #proposals: Proposals;
   readonly #leased: LeasedWorkers | undefined;
   /** The run number, or undefined until the run has begun. */
@@ -83,7 +86,7 @@ export class ProgramRun {
   readonly #flushRequests: Effect[] = [];
   /** The `durable` callbacks of committed transactions that have not been called yet. */
   readonly #written: (() => void)[] = [];
-  readonly #reads = new Map<string, { readonly frame: Uint8Array; readonly from: Address }>();
+  readonly #reads = new Map<string, Received<ToProgram>>();
   /** The ticket of each client's last frame in `#reads`. */
   readonly #lastReads = new Map<Address, string>();
   #tickets = 0;
@@ -95,8 +98,8 @@ export class ProgramRun {
     this.#options = options;
     this.#nextToken = nextToken;
     this.#leased = leases && new LeasedWorkers(node, leases);
-    const nonce = `${node}/${role}.${timeMs()}.${random.integer(0, 2 ** 31 - 1)}`;
-    this.#proposals = new Proposals(addressOf(node, 'replica'), nonce);
+    this.#nonce = `${node}/${role}.${timeMs()}.${random.integer(0, 2 ** 31 - 1)}`;
+    this.#proposals = new Proposals(addressOf(node, 'replica'), newOpenChunk(this.#nonce, random));
     this.#proposals.add([application, ['begin'] satisfies JournalOperation], (run) =>
       this.#afterFlush(() => {
         // The result is lost if it comes from the snapshot of a node that has deferred the operation.
@@ -169,19 +172,18 @@ export class ProgramRun {
     return [...Array.from(clients, (client) => send(client, this.#announcement)), ...this.#takeEffects()];
   }
 
-  receive({ run, frame, isRead, from }: Received<ToProgram>): Effect[] {
-    if (run !== this.#run) return this.#hosted === undefined ? [] : [send(from, this.#announcement)];
+  receive(message: Received<ToProgram>): Effect[] {
+    const { run, frame, isRead, from } = message;
+    if (this.#hosted === undefined) return [];
+    // Either this node has been deposed, or a restore has set the run numbers back. A confirmation proves the latter.
+    if (run > this.#run!) return this.#confirmFirst(message);
+    if (run < this.#run! || frame.byteLength === 0) return [send(from, this.#announcement)];
     // A write must queue behind the same client's pending reads, to keep that client's frames in order.
     if (!isRead && !this.#lastReads.has(from)) {
-      this.#hosted?.receive(frame, nodeOf(from));
+      this.#hosted.receive(frame, nodeOf(from));
       return this.#takeEffects();
     }
-    if (this.#reads.size >= READS_MAX) return [];
-    const { node, role, leaderRole } = this.#options;
-    const ticket = `${role} ${run} ${++this.#tickets}`;
-    this.#reads.set(ticket, { frame, from });
-    this.#lastReads.set(from, ticket);
-    return [send<ConfirmRead>(addressOf(node, leaderRole), { type: 'confirmRead', ticket })];
+    return this.#confirmFirst(message);
   }
 
   /**
@@ -190,10 +192,11 @@ export class ProgramRun {
    */
   confirm({ ticket }: ReadConfirmed): Effect[] {
     if (!this.#reads.has(ticket)) return [];
-    for (const [earlier, { frame, from }] of this.#reads) {
+    for (const [earlier, { run, frame, from }] of this.#reads) {
       this.#reads.delete(earlier);
       if (this.#lastReads.get(from) === earlier) this.#lastReads.delete(from);
-      this.#hosted?.receive(frame, nodeOf(from));
+      if (run === this.#run) this.#hosted?.receive(frame, nodeOf(from));
+      else this.#effects.push(send<RunLost>(from, { type: 'runLost', run }));
       if (earlier === ticket) break;
     }
     return this.#takeEffects();
@@ -291,6 +294,15 @@ export class ProgramRun {
 
   get #hasWork(): boolean {
     return this.#written.length > 0 || this.#hosted?.hasTurn === true;
+  }
+
+  #confirmFirst(message: Received<ToProgram>): Effect[] {
+    if (this.#reads.size >= READS_MAX) return [];
+    const { node, leaderRole } = this.#options;
+    const ticket = `${this.#nonce} ${++this.#tickets}`;
+    this.#reads.set(ticket, message);
+    this.#lastReads.set(message.from, ticket);
+    return [send<ConfirmRead>(addressOf(node, leaderRole), { type: 'confirmRead', ticket })];
   }
 
   /** The entries with the data follow the commit of this operation, so a replica applies it when it receives them. */

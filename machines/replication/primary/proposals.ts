@@ -4,7 +4,7 @@ import { estimateBytes } from '../../../actors/encoding/plain-data.ts';
 import { sizeMark } from '../../shared/limits.ts';
 import { RetransmissionWindow } from '../../shared/retransmission-window.ts';
 import type { Outcome, Request } from '../sessions/client-messages.ts';
-import { type Chunk, encodeChunk, type NamedOperation } from '../sessions/command.ts';
+import { type Chunk, encodeChunk, type NamedOperation, type OpenChunk } from '../sessions/command.ts';
 
 /** The approximate size limit of a chunk. A larger operation is sent alone. */
 const CHUNK_BYTES_MAX = 1024 * 1024;
@@ -24,7 +24,7 @@ interface Proposal {
 /** A role's session with the replica on its own node. Operations are applied exactly once, in order. */
 export class Proposals {
   readonly #replica: Address;
-  readonly #nonce: string;
+  readonly #open: OpenChunk;
   #session: number | undefined;
   readonly #window = new RetransmissionWindow<Proposal>();
   /** The oldest unanswered sequence number at the last {@link retry}. */
@@ -32,10 +32,10 @@ export class Proposals {
   /** The proposals that wait for the result of a barrier. */
   #held: Proposal[] | undefined;
 
-  /** `nonce` must be unique in the cluster. */
-  constructor(replica: Address, nonce: string) {
+  /** The nonce of `open` must be unique in the cluster. */
+  constructor(replica: Address, open: OpenChunk) {
     this.#replica = replica;
-    this.#nonce = nonce;
+    this.#open = open;
   }
 
   /** Whether the request to open the session, or any operation, is unanswered. */
@@ -87,7 +87,7 @@ export class Proposals {
   /** Resends all unanswered operations. If the session is not open yet, requests a session instead. */
   sendAgain(): Effect[] {
     this.#window.rewind();
-    return this.#session === undefined ? [this.#request({ kind: 'open', nonce: this.#nonce })] : this.send();
+    return this.#session === undefined ? [this.#request(this.#open)] : this.send();
   }
 
   /** Resends all unanswered operations if none was answered since the last call. */
@@ -103,7 +103,7 @@ export class Proposals {
    */
   receive(outcome: Outcome): Effect[] | undefined {
     if (outcome.kind === 'opened') {
-      if (outcome.nonce === this.#nonce) this.#session ??= outcome.session;
+      if (outcome.nonce === this.#open.nonce) this.#session ??= outcome.session;
       return this.send();
     }
     if (!('session' in outcome) || outcome.session !== this.#session) return [];

@@ -26,7 +26,7 @@ export type Outcome =
     } & ListedResults)
   /** Nothing was applied. The client must resend its operations, starting at `expected`. */
   | { readonly kind: 'gap'; readonly session: number; readonly expected: number }
-  /** The session is unknown or closed. Its unanswered operations may have been applied. */
+  /** The session is unknown, closed, or set back by a restore. Its unanswered operations may have been applied. */
   | { readonly kind: 'expired'; readonly session: number }
   /** The bytes are invalid; nothing was applied. */
   | { readonly kind: 'malformed'; readonly error: string };

@@ -1,3 +1,4 @@
+import type { Random } from '../../../actors/core/world.ts';
 import { pack, unpack } from '../../../actors/encoding/codec.ts';
 import { PackedReader } from '../../../actors/encoding/packed-reader.ts';
 import { isIntegerAtLeast } from '../../shared/integers.ts';
@@ -10,6 +11,11 @@ export type NamedOperation = readonly [application: string, operation: unknown];
 export interface OpenChunk {
   readonly kind: 'open';
   readonly nonce: string;
+  /**
+   * A random number that is added to the session counter. The counter alone would repeat its numbers after the disks
+   * are restored from a copy. Log entries of releases up to 0.5.0 have no offset.
+   */
+  readonly offset?: number;
 }
 
 /** Closes a session. */
@@ -40,11 +46,14 @@ export type Chunk = OpenChunk | OperationsChunk | CloseChunk;
 export const CHUNK_OPERATIONS_MAX = 65_536;
 /** Maximum nonce length in UTF-16 code units. */
 export const NONCE_LENGTH_MAX = 128;
+/** The range of {@link OpenChunk.offset}. A session with a lower number has no offset. */
+export const OFFSET_MIN = 2 ** 40;
+const OFFSET_MAX = 2 ** 52;
 
 /*
  * The wire format. In the third form, each i is the index of an operation's application.
  *
- *   [0, nonce]
+ *   [0, nonce, offset]
  *   [1, session, first, acknowledged, [operation, ...], application]
  *   [1, session, first, acknowledged, [operation, ...], [application, ...], [i, ...]]
  *   [2, session]
@@ -55,9 +64,17 @@ const CLOSE = 2;
 /** The first byte of the second form: msgpack's tag for an array of six items. */
 const SIX_ITEMS = 0x96;
 
+/** Returns a request for a session whose number no other client has had, even before a restore. */
+export function newOpenChunk(nonce: string, random: Pick<Random, 'integer'>): OpenChunk {
+  return { kind: 'open', nonce, offset: random.integer(OFFSET_MIN, OFFSET_MAX) };
+}
+
 /** @throws BadChunkError if {@link decodeChunk} would reject the chunk. */
 export function encodeChunk(chunk: Chunk): Uint8Array<ArrayBuffer> {
-  if (chunk.kind === 'open') return pack([OPEN, checkedNonce(chunk.nonce)]);
+  if (chunk.kind === 'open') {
+    const { nonce, offset } = checkedOpen(chunk.nonce, chunk.offset);
+    return pack(offset === undefined ? [OPEN, nonce] : [OPEN, nonce, offset]);
+  }
   if (chunk.kind === 'close') return pack([CLOSE, checkedSession(chunk.session)]);
   return encodeOperations(
     chunk,
@@ -93,7 +110,7 @@ export function decodeChunk(bytes: Uint8Array): Chunk {
   }
   if (!Array.isArray(decoded)) throw new BadChunkError('a chunk is not an array');
   const parts: readonly unknown[] = decoded;
-  if (parts[0] === OPEN && parts.length === 2) return { kind: 'open', nonce: checkedNonce(parts[1]) };
+  if (parts[0] === OPEN && parts.length <= 3) return checkedOpen(parts[1], parts[2]);
   if (parts[0] === CLOSE && parts.length === 2) return { kind: 'close', session: checkedSession(parts[1]) };
   if (parts[0] === OPERATIONS && (parts.length === 6 || parts.length === 7)) return decodeOperations(parts);
   throw new BadChunkError('a chunk has an unknown kind');
@@ -170,6 +187,13 @@ function checkNumbers(session: unknown, first: unknown, acknowledged: unknown, c
     throw new BadChunkError(`a chunk has ${count} operations, but must have 1 to ${CHUNK_OPERATIONS_MAX}`);
   }
   return { session, first, acknowledged };
+}
+
+function checkedOpen(nonce: unknown, offset: unknown): OpenChunk {
+  const chunk: OpenChunk = { kind: 'open', nonce: checkedNonce(nonce) };
+  if (offset === undefined) return chunk;
+  if (isIntegerAtLeast(offset, OFFSET_MIN) && offset <= OFFSET_MAX) return { ...chunk, offset };
+  throw new BadChunkError('a chunk has an invalid session offset');
 }
 
 function checkedNonce(nonce: unknown): string {

@@ -108,9 +108,10 @@ export class SessionTable {
     return this.#resultBytes;
   }
 
-  /** Opens a session and returns its number; may evict another. */
-  open(): number {
-    const number = this.#nextSession;
+  /** Opens a session and returns its number, which is the counter plus `offset`. May evict another session. */
+  open(offset = 0): number {
+    let number = this.#nextSession + offset;
+    while (this.#sessions.has(number)) number += 1;
     this.#nextSession += 1;
     this.#uses += 1;
     this.#sessions.set(number, {

@@ -118,6 +118,23 @@ describe('ReplicatedState', () => {
       expect(state.query('counter', '')).to.deep.equal([['x', 1]]);
     });
 
+    it('closes a session that is behind its client, unless an earlier release has opened it', () => {
+      const state = withSession();
+      applyNext(state, encodeChunk({ kind: 'open', nonce: 'new', offset: 2 ** 50 }));
+      const outcomesOf = (session: number) =>
+        applyNext(state, addChunk(session, 3, [['x', 1]], 2), addChunk(session, 1, [['x', 1]]));
+      expect(outcomesOf(2 ** 50 + 2).map(({ kind }) => kind)).to.deep.equal(['expired', 'expired']);
+      expect(outcomesOf(1).map(({ kind }) => kind)).to.deep.equal(['expired', 'results']);
+    });
+
+    it('gives a free number to a session whose offset leads to the number of another', () => {
+      const opens = [2 ** 50 + 1, 2 ** 50].map((offset) => encodeChunk({ kind: 'open', nonce: 'n', offset }));
+      expect(applyNext(onJournal(), ...opens)).to.deep.equal([
+        { kind: 'opened', nonce: 'n', session: 2 ** 50 + 2 },
+        { kind: 'opened', nonce: 'n', session: 2 ** 50 + 3 },
+      ]);
+    });
+
     it('keeps sessions across a restart', () => {
       const journal = new MemoryJournal();
       const state = onJournal(journal);

@@ -44,7 +44,7 @@ describe('the format that a replicated program raises', () => {
   });
 
   it('is applied before any later operation is proposed', () => {
-    const proposals = new Proposals('0/replica', 'nonce');
+    const proposals = new Proposals('0/replica', { kind: 'open', nonce: 'nonce' });
     const sent = (): unknown[] =>
       proposals.send().flatMap((effect) => {
         const chunk = decodeChunk((effect as unknown as { message: { chunk: Uint8Array } }).message.chunk);
