@@ -29,6 +29,11 @@ import { LARGE_BYTES_MIN, type PeerBusy } from './timeouts.ts';
 import type { Timer } from './timers.ts';
 import type { Cancel, World } from './world.ts';
 
+/** A list of message types, or a test for them. */
+export interface MessageTypes {
+  includes(type: string): boolean;
+}
+
 /** The limits of a node. */
 export interface NodeSettings extends MailboxSettings {
   /** The maximum number of frames processed in one turn. */
@@ -195,7 +200,7 @@ export class Node {
   }
 
   /** Crashes the node immediately after it has sent `count` more envelopes of these types to other nodes. */
-  killAfter(count: number, types: readonly string[], kill: () => void): void {
+  killAfter(count: number, types: MessageTypes, kill: () => void): void {
     this.#releases.stopAfter(
       count,
       (envelope) => this.#counts(envelope, types),
@@ -314,7 +319,7 @@ export class Node {
     this.#cancelWakeUp?.();
   }
 
-  #counts(envelope: Envelope, types: readonly string[]): boolean {
+  #counts(envelope: Envelope, types: MessageTypes): boolean {
     const destination = nodeOf(envelope.to);
     return destination !== this.name && !isClients(destination) && types.includes(envelope.message.type);
   }

@@ -16,6 +16,20 @@ export interface Rule {
    * top-level options.
    */
   readonly checkInside?: (value: object, name: string) => void;
+  /** The numbers that the rule accepts. The simulator draws settings from this and the following properties. */
+  readonly range?: Range;
+  /** All accepted values, if they are few. */
+  readonly values?: readonly unknown[];
+  /** The rules for the properties of an object. */
+  readonly fields?: Readonly<Record<string, Rule>>;
+  readonly relations?: Relations<Record<string, unknown>> | undefined;
+}
+
+/** A range of numbers, including both ends. */
+export interface Range {
+  readonly min: number;
+  readonly max: number;
+  readonly isDuration?: boolean;
 }
 
 /** A rule for each option of an object. */
@@ -82,31 +96,38 @@ export function number(min: number, max: number = Number.POSITIVE_INFINITY): Rul
   return {
     expected: `a number ${rangeOf(min, max)}`,
     accepts: (value) => typeof value === 'number' && value >= min && value <= max,
+    range: { min, max },
   };
 }
 
 /** Accepts a duration in milliseconds. The duration must be finite unless `max` is `Infinity`. */
 export function milliseconds(min: number, max: number = Number.MAX_SAFE_INTEGER): Rule {
-  return { ...number(min, max), expected: `a number of milliseconds ${rangeOf(min, max)}` };
+  return {
+    ...number(min, max),
+    expected: `a number of milliseconds ${rangeOf(min, max)}`,
+    range: { min, max, isDuration: true },
+  };
 }
 
 export function whole(min: number, max: number = Number.MAX_SAFE_INTEGER): Rule {
   return {
     expected: `an integer ${rangeOf(min, max)}`,
     accepts: (value) => Number.isSafeInteger(value) && (value as number) >= min && (value as number) <= max,
+    range: { min, max },
   };
 }
 
 /** Accepts an upper limit on a count: an integer or `Infinity`. */
 export function countMax(min: number): Rule {
-  const { expected, accepts } = whole(min);
-  return { expected, accepts: (value) => value === Number.POSITIVE_INFINITY || accepts(value) };
+  const rule = whole(min);
+  return { ...rule, accepts: (value) => value === Number.POSITIVE_INFINITY || rule.accepts(value) };
 }
 
 export function oneOf(values: readonly string[]): Rule {
   return {
     expected: `one of ${values.map((value) => `'${value}'`).join(', ')}`,
     accepts: (value) => values.includes(value as string),
+    values,
   };
 }
 
@@ -117,7 +138,11 @@ export const text: Rule = {
 
 export const anyText: Rule = { expected: 'a string', accepts: (value) => typeof value === 'string' };
 
-export const flag: Rule = { expected: 'true or false', accepts: (value) => typeof value === 'boolean' };
+export const flag: Rule = {
+  expected: 'true or false',
+  accepts: (value) => typeof value === 'boolean',
+  values: [true, false],
+};
 
 export const callback: Rule = { expected: 'a function', accepts: (value) => typeof value === 'function' };
 
@@ -165,6 +190,8 @@ export function optionsOf<Options extends object>(
   return {
     expected: `an object with options (${names.join(', ')})`,
     accepts: isObject,
+    fields: rules,
+    relations: relations as Rule['relations'],
     checkInside(value, path) {
       const given = value as Readonly<Record<string, unknown>>;
       for (const name in given) {

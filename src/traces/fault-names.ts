@@ -21,7 +21,12 @@ export type FaultName =
   | 'torn'
   | 'rot'
   | 'volatile'
-  | 'members';
+  | 'members'
+  | 'echo'
+  | 'bandwidth'
+  | 'long-pause'
+  | 'disconnect'
+  | 'repeated-amnesia';
 
 /** The strength of each fault. An omitted fault is never injected. */
 export type Strengths = Readonly<Partial<Record<FaultName, number>>>;

@@ -57,6 +57,10 @@ export function describeEvent(record: ExperimentRecord): string {
       return `the link ${record.from} → ${record.to} is ${record.connected ? 'restored' : 'cut'}`;
     case 'degrade':
       return `the link ${record.from} → ${record.to} has a loss rate of ${record.lossProbability} and a delay of ${record.delayMs} ms`;
+    case 'throttle': {
+      const limit = record.bytesPerMs === 0 ? 'has its full bandwidth' : `carries ${record.bytesPerMs} kB/s`;
+      return `the link ${record.from} → ${record.to} ${limit}`;
+    }
     case 'late': {
       const subject = record.type === '' ? 'next message' : record.type;
       const arrival = record.isCopy ? 'will arrive again' : 'will arrive';

@@ -48,6 +48,7 @@ const EVENTS: Readonly<Record<TraceFileRecord['event'], Fields>> = {
   late: { from: string, to: string, type: string, delayMs: number, isCopy: boolean },
   filter: { types: strings, receiver: optional(string) },
   repeat: { from: string, to: string, types: strings, sentMs: number },
+  throttle: { from: string, to: string, bytesPerMs: number },
   pace: { node: string, turnMsMax: number, flushMsMax: number },
   pause: { node: string, ms: number },
   damage: { node: string, disk: string, how: string },

@@ -157,6 +157,8 @@ export type TraceEvent =
       readonly types: readonly string[];
       readonly sentMs: number;
     }
+  /** One direction of a link now carries at most `bytesPerMs`, or has no limit if that is 0. */
+  | { readonly event: 'throttle'; readonly from: string; readonly to: string; readonly bytesPerMs: number }
   /** The network settings have changed. Settings that are not listed keep their values. */
   | { readonly event: 'network'; readonly changes: Partial<NetworkSettings> };
 

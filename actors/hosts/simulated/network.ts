@@ -5,6 +5,7 @@ import { messageTypesOf } from '../../encoding/codec.ts';
 import { checkOptions, withDefaults } from '../../support/options.ts';
 import { checksumOf, drawMicroseconds } from './seed.ts';
 import { CALM_NETWORK, NETWORK_RULE, type NetworkSettings } from './settings.ts';
+import type { Traffic } from './traffic.ts';
 import type { VirtualClock } from './virtual-clock.ts';
 
 interface NetworkOptions {
@@ -15,6 +16,8 @@ interface NetworkOptions {
   readonly ordersDuplicates?: boolean | undefined;
   /** See `SimulatedHostOptions.keepsFrames`. */
   readonly keepsFrames?: boolean | undefined;
+  /** Counts the messages that are sent to nodes. */
+  readonly traffic?: Traffic | undefined;
   /** Returns whether a receiver is running. */
   readonly isUp: (name: string) => boolean;
   readonly deliver: (from: string, to: string, frame: Uint8Array<ArrayBuffer>) => void;
@@ -54,6 +57,13 @@ interface Flight {
   readonly sentAt: number;
 }
 
+/** A link with little bandwidth. */
+interface Throttle {
+  readonly bytesPerMs: number;
+  /** The time in microseconds at which the link has carried all frames that wait for it. */
+  freeAt: number;
+}
+
 /** A traced frame that is in flight. */
 interface TracedFlight {
   readonly flight: Flight;
@@ -87,6 +97,7 @@ export class SimulatedNetwork {
   readonly #cut = new Set<string>();
   /** The links that have extra loss or delay, by direction. */
   readonly #degraded = new Map<string, LinkQuality>();
+  readonly #throttled = new Map<string, Throttle>();
   readonly #lastArrival = new Map<string, number>();
   readonly #removals = new Map<string, number>();
   readonly #late: LateFrame[] = [];
@@ -134,6 +145,17 @@ export class SimulatedNetwork {
     if (lossProbability === 0 && delayMs === 0) this.#degraded.delete(`${from} ${to}`);
     else this.#degraded.set(`${from} ${to}`, { lossProbability, delayMs });
     this.#options.tracer()?.({ event: 'degrade', from, to, lossProbability, delayMs });
+  }
+
+  /**
+   * Limits the bandwidth of one direction, or lifts the limit if `bytesPerMs` is 0. Frames that already wait keep their
+   * times of arrival, like those of a connection that has been replaced.
+   */
+  throttle(from: string, to: string, bytesPerMs: number): void {
+    const link = `${from} ${to}`;
+    if (this.#throttled.delete(link)) this.#lastArrival.delete(link);
+    if (bytesPerMs > 0) this.#throttled.set(link, { bytesPerMs, freeAt: 0 });
+    this.#options.tracer()?.({ event: 'throttle', from, to, bytesPerMs });
   }
 
   /** Delays the next matching frame. Later frames may overtake it. */
@@ -210,6 +232,7 @@ export class SimulatedNetwork {
       const [from, to] = endsOf(link);
       this.degrade(from, to, HEALTHY);
     }
+    for (const link of [...this.#throttled.keys()]) this.throttle(...endsOf(link), 0);
   }
 
   /** Returns whether the link is disconnected in this direction. */
@@ -237,7 +260,7 @@ export class SimulatedNetwork {
    */
   forget(node: string): void {
     this.#removals.set(node, this.#removalsOf(node) + 1);
-    for (const links of [this.#cut, this.#degraded, this.#lastArrival]) {
+    for (const links of [this.#cut, this.#degraded, this.#throttled, this.#lastArrival]) {
       for (const link of [...links.keys()]) if (link.split(' ').includes(node)) links.delete(link);
     }
   }
@@ -256,12 +279,13 @@ export class SimulatedNetwork {
     const flight: Flight = { from, to, frame, traced, removals: this.#removalsOf(to), sentAt };
     this.#trace(flight, { event: 'send' });
     if (this.#options.keepsFrames && to !== CLIENTS) this.#keep(flight);
-    const { lossProbability, clientLossProbability, reorderProbability, duplicateProbability } =
-      this.#settings;
+    if (to !== CLIENTS) this.#options.traffic?.note(from, frame);
     if (this.isCut(flight)) {
       this.#trace(flight, { event: 'drop', reason: 'cut' });
       return;
     }
+    this.#occupy(flight);
+    if (this.#happens(this.#settings.echoProbability)) this.#echo(flight);
     const late = this.#takeLate(flight);
     if (late !== undefined) {
       this.#trace(flight, { event: late.isCopy ? 'duplicate' : 'reorder' });
@@ -269,6 +293,14 @@ export class SimulatedNetwork {
       this.#arriveAt(arrival, late.isCopy ? { ...flight, frame: frame.slice() } : flight);
       if (!late.isCopy) return;
     }
+    this.#carry(flight);
+  }
+
+  /** Delivers a frame, unless the link loses it. The link may also reorder or duplicate it. */
+  #carry(flight: Flight): void {
+    const { from, to, frame } = flight;
+    const { lossProbability, clientLossProbability, reorderProbability, duplicateProbability } =
+      this.#settings;
     const isClientLink = from === CLIENTS || to === CLIENTS;
     const degraded = this.#degraded.get(`${from} ${to}`);
     const isLost = this.#happens(isClientLink ? clientLossProbability : lossProbability);
@@ -296,6 +328,21 @@ export class SimulatedNetwork {
       // Decoded binaries are views into the frame, so each copy needs its own bytes.
       this.#arriveAt(arrival, { ...flight, frame: frame.slice() });
     }
+  }
+
+  /** Queues a frame on a link with little bandwidth. */
+  #occupy({ from, to, frame, sentAt }: Flight): void {
+    const throttle = this.#throttled.get(`${from} ${to}`);
+    if (throttle === undefined) return;
+    throttle.freeAt =
+      Math.max(throttle.freeAt, sentAt) + Math.ceil((1000 * frame.byteLength) / throttle.bytesPerMs);
+  }
+
+  #echo(flight: Flight): void {
+    // Favours short delays, which span a single change of leader.
+    const delay = Math.round(1000 * this.#settings.echoMsMax * this.#options.random.next() ** 2);
+    this.#trace(flight, { event: 'duplicate' });
+    this.#arriveAt(this.#drawArrival(flight, 0) + delay, { ...flight, frame: flight.frame.slice() });
   }
 
   #keep(flight: Flight): void {
@@ -358,8 +405,9 @@ export class SimulatedNetwork {
     const { clock, random } = this.#options;
     const { latencyMsMin, latencyMsMax } = this.#settings;
     const delayMs = this.#degraded.get(`${from} ${to}`)?.delayMs ?? 0;
+    const freeAt = this.#throttled.get(`${from} ${to}`)?.freeAt ?? 0;
     return (
-      clock.nowMicroseconds +
+      Math.max(clock.nowMicroseconds, freeAt) +
       Math.round(1000 * delayMs) +
       drawMicroseconds(random, latencyMsMin, latencyMsMax + heldUpMsMax)
     );

@@ -25,6 +25,10 @@ export interface NetworkSettings {
   readonly reorderProbability: number;
   /** The maximum extra delay of a reordered frame in ms. */
   readonly reorderMsMax: number;
+  /** The probability that a frame arrives again much later, even if its first copy is lost. */
+  readonly echoProbability: number;
+  /** The maximum delay of such a late copy in ms. */
+  readonly echoMsMax: number;
 }
 
 /** A fault-free network: every frame arrives once, in order and quickly. */
@@ -36,6 +40,8 @@ export const CALM_NETWORK: NetworkSettings = {
   duplicateProbability: 0,
   reorderProbability: 0,
   reorderMsMax: 50,
+  echoProbability: 0,
+  echoMsMax: 2000,
 };
 
 /** The behaviour of a simulated disk. */
@@ -80,6 +86,8 @@ export const NETWORK_RULE = optionsOf<NetworkSettings>(
     duplicateProbability: probability,
     reorderProbability: probability,
     reorderMsMax: milliseconds(0),
+    echoProbability: probability,
+    echoMsMax: milliseconds(0),
   },
   { defaults: CALM_NETWORK, orders: [{ less: 'latencyMsMin', than: 'latencyMsMax', mayBeEqual: true }] },
 );

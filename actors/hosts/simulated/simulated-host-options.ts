@@ -16,6 +16,7 @@ import {
   whole,
 } from '../../support/options.ts';
 import { DISK_RULE, type DiskSettings, NETWORK_RULE, type NetworkSettings } from './settings.ts';
+import type { Traffic } from './traffic.ts';
 
 /** Options of a `SimulatedHost`: the nodes to run and the faults to simulate. */
 export interface SimulatedHostOptions extends HostOptions {
@@ -50,6 +51,8 @@ export interface SimulatedHostOptions extends HostOptions {
   readonly ordersDuplicates?: boolean;
   /** Whether the network keeps the last frames, so that `repeatFrame` can send them again. Defaults to false. */
   readonly keepsFrames?: boolean;
+  /** Counts the messages that are sent to nodes, by type. */
+  readonly traffic?: Traffic;
   /** Selects the actors that `stateOf` still lists after they have reached a final state. Defaults to none. */
   readonly keepsDone?: KeepsDone;
   /** Called before each delivery within a node, with the turn's messages so far. If it throws, the node fails. */
@@ -97,6 +100,7 @@ export const SIMULATED_HOST_RULES = required(
     onLife: callback,
     ordersDuplicates: flag,
     keepsFrames: flag,
+    traffic: object,
     keepsDone: callback,
     checkLocal: callback,
     onTurn: callback,

@@ -6,7 +6,7 @@ import type { NodeTally } from '../../core/inspection/tally.ts';
 import type { DiskName, EndReason, LifeEvent, TraceEvent, TraceRecord } from '../../core/inspection/trace.ts';
 import type { ActorSelection, ActorView, NodeResponses } from '../../core/inspection/views.ts';
 import { loadWorker } from '../../core/load-worker.ts';
-import type { NodeState } from '../../core/node.ts';
+import type { MessageTypes, NodeState } from '../../core/node.ts';
 import { loadProgram, quiesce } from '../../core/program.ts';
 import type { Clock, Random, TurnStep } from '../../core/world.ts';
 import { packFrames, unpackFrame } from '../../encoding/codec.ts';
@@ -120,6 +120,7 @@ export class SimulatedHost implements Host {
       settings: options.network ?? {},
       ordersDuplicates: options.ordersDuplicates,
       keepsFrames: options.keepsFrames,
+      traffic: options.traffic,
       isUp: (name) => this.#isUp(name),
       faulted: (link, fault) => idleSkip?.noteFrameFault(link, fault),
       deliver: (from, to, frame) => {
@@ -218,7 +219,7 @@ export class SimulatedHost implements Host {
     });
   }
 
-  killAfter(node: string, count: number, types: readonly string[]): void {
+  killAfter(node: string, count: number, types: MessageTypes): void {
     if (!Number.isSafeInteger(count) || count < 0) {
       throw new BadSimulationError(`killAfter ${count}`, 'the count must be an integer of at least 0');
     }
@@ -304,6 +305,12 @@ export class SimulatedHost implements Host {
     this.#idleSkip?.noteChange();
   }
 
+  /** Limits the bandwidth of one direction of a link, so that frames queue up. A rate of 0 lifts the limit. */
+  throttle(from: string, to: string, bytesPerMs: number): void {
+    this.#network.throttle(from, to, bytesPerMs);
+    this.#idleSkip?.noteChange();
+  }
+
   /** Delays the next matching frame, or a duplicate of it. */
   delayNext(late: LateFrame): void {
     this.#network.delayNext(late);
@@ -345,7 +352,7 @@ export class SimulatedHost implements Host {
     this.#network.loseLate();
   }
 
-  /** Reconnects every link in both directions, and removes all extra loss and delay. */
+  /** Reconnects every link in both directions, and removes all extra loss, delay and limits on bandwidth. */
   mendLinks(): void {
     this.#network.mendLinks();
     this.#idleSkip?.noteChange();

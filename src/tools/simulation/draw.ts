@@ -4,7 +4,7 @@ import { FAULT_NAMES, FAULTS, type FaultName, type Strengths } from './faults/in
 
 /** Maps a fault to the other faults that it disables. */
 const EXCLUDES: Readonly<Partial<Record<FaultName, readonly FaultName[]>>> = {
-  volatile: ['amnesia', 'torn', 'rot', 'half-flush', 'slow-disk'],
+  volatile: ['amnesia', 'repeated-amnesia', 'torn', 'rot', 'half-flush', 'slow-disk'],
 };
 
 /**
@@ -31,6 +31,12 @@ export function drawFaults(
   for (const [name, others] of Object.entries(EXCLUDES) as [FaultName, readonly FaultName[]][])
     if (strengths[name] !== undefined) for (const other of others) delete strengths[other];
   return strengths;
+}
+
+/** Returns how long faults are injected: for `stormMs`, plus the time that the slowest of these faults takes. */
+export function stormMsWith(stormMs: number, strengths: Strengths): number {
+  const slow = FAULT_NAMES.filter((name) => (FAULTS[name] as Fault).takesTime);
+  return stormMs + Math.max(...slow.map((name) => strengths[name] ?? 0));
 }
 
 /** Returns the host options that these faults require. */

@@ -1,4 +1,5 @@
 import { derivedRandom } from '../../../actors/hosts/simulated/seed.ts';
+import { Traffic } from '../../../actors/hosts/simulated/traffic.ts';
 import { isSynodError } from '../../../actors/support/errors.ts';
 import {
   callback,
@@ -14,9 +15,11 @@ import {
   whole,
 } from '../../../actors/support/options.ts';
 import type { ExperimentRecord, RecordedFaults, ShortRun } from '../../traces/experiment-record.ts';
-import { drawFaults, drawWorld } from './draw.ts';
+import { checkBareMajority, checkEveryNodeCounts, type InTime } from './bare-majority.ts';
+import { drawFaults, drawWorld, stormMsWith } from './draw.ts';
 import { downMaxOf, FaultInjector, injectionsAtStart } from './fault-injector.ts';
 import { FAULT_NAMES, type FaultName, type Strengths } from './faults/index.ts';
+import { listedTypes, observedTypes } from './message-types.ts';
 import { drawMagnitude, pick } from './pick.ts';
 import { describeActors } from './report.ts';
 import { MARGIN_MS, Rounds } from './rounds.ts';
@@ -38,7 +41,7 @@ export interface ExperimentOptions {
   readonly faults?: Strengths;
   /** The number of nodes. Drawn from the seed by default. */
   readonly nodes?: number;
-  /** How long faults are injected, in ms of virtual time. Defaults to 1,000. */
+  /** How long faults are injected, in ms of virtual time. Defaults to 1,000. `echo` and `long-pause` add their strength. */
   readonly stormMs?: number;
   /** Protocol settings to use instead of randomly drawn values. */
   readonly settings?: Readonly<Record<string, unknown>>;
@@ -207,6 +210,7 @@ async function runExperiment(options: ExperimentOptions): Promise<ExperimentResu
     rounds?.noteTurn(node);
     onTurn?.(node, system);
   };
+  const traffic = new Traffic();
   await using system: System = protocol.create({
     seed,
     nodes,
@@ -219,6 +223,7 @@ async function runExperiment(options: ExperimentOptions): Promise<ExperimentResu
       ...(trace === undefined ? {} : { trace: emit }),
       ...((onTurn ?? short) && { onTurn: noteTurn }),
       ...(short && faults.late !== undefined && { keepsFrames: true }),
+      ...(protocol.steps === undefined && { traffic }),
     },
     markedForCrash,
     doomed: markedForCrash,
@@ -236,8 +241,7 @@ async function runExperiment(options: ExperimentOptions): Promise<ExperimentResu
     crashStop: protocol.crashStop,
     downMax: protocol.downMax,
     reliable: protocol.reliable,
-    steps: protocol.steps,
-    orders: protocol.orders ?? [],
+    types: protocol.steps === undefined ? observedTypes(traffic) : listedTypes(protocol.steps),
     markedForCrash,
     recorded: options.recorded?.storm,
     remainderMs: protocol.injectionGapMsMax,
@@ -351,18 +355,23 @@ async function runShort(
 async function runPhases({ options, system, runner, injector, faults, calmMsMax }: Phases): Promise<number> {
   const { protocol, stormMs = STORM_MS } = options;
   const { clock } = system.host;
-  await injector.run(stormMs, calmMsMax);
+  const { majorities } = system;
+  const inTime: InTime = (promise, goal) => within(runner, promise, protocol.recoveryMsMax, goal);
+  await injector.run(stormMsWith(stormMs, faults), calmMsMax);
   await injector.stop();
+  // A change of members that begins meanwhile may need other nodes.
+  if (majorities !== undefined && faults.members === undefined)
+    await checkBareMajority(majorities, injector, inTime);
   await injector.heal();
 
   const healedMs = clock.now();
-  const inTime: InTime = (promise, goal) => within(runner, promise, protocol.recoveryMsMax, goal);
   await inTime(system.finish(), 'all requests to complete');
   const recoveryMs = clock.now() - healedMs;
   // The restarts and requests that follow could repair what the faults have left behind.
   await checkEventually(system, runner);
   const idleContent = () => inTime(system.atRest(), 'the idle system to respond');
   await idleContent();
+  if (majorities !== undefined) await checkEveryNodeCounts(majorities, injector, inTime);
   if (system.exercise !== undefined) await inTime(system.exercise(), 'the fault-free checks to complete');
   const before = await idleContent();
   if (system.checkIdle !== undefined) await inTime(system.checkIdle(), 'the idle check to complete');
@@ -391,9 +400,6 @@ async function checkEventually(system: System, runner: Runner): Promise<void> {
   if (system.checkEventually !== undefined)
     await runner.runWhile(system.checkEventually(), Number.POSITIVE_INFINITY);
 }
-
-/** Waits for a promise, for at most the recovery time limit of the protocol. */
-type InTime = <Result>(promise: Promise<Result>, goal: string) => Promise<Result>;
 
 async function restartAll(
   injector: FaultInjector,

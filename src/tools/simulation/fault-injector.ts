@@ -9,6 +9,7 @@ import {
 } from '../../traces/experiment-record.ts';
 import type { Fault, Injector, MoveName, Strike } from './faults/fault.ts';
 import { FAULT_NAMES, FAULTS, type Strengths } from './faults/index.ts';
+import type { TargetedTypes } from './message-types.ts';
 import { pick, pickWeighted, takeRandom } from './pick.ts';
 import { RecordedRandom } from './recorded-random.ts';
 import type { Runner } from './runner.ts';
@@ -20,10 +21,7 @@ export interface FaultInjectorOptions extends Pick<SimulatedProtocol, 'crashStop
   readonly runner: Runner;
   readonly random: Random;
   readonly faults: Strengths;
-  /** The message types that advance the protocol. A node may crash after sending any of them. */
-  readonly steps: readonly string[];
-  /** The message types that administrators send. */
-  readonly orders: readonly string[];
+  readonly types: TargetedTypes;
   /** The injector adds a node to this set when the node may crash at any moment. */
   readonly markedForCrash: Set<string>;
   /** The faults of an earlier experiment, to inject instead of drawing new ones. */
@@ -63,6 +61,7 @@ const CALM: Parameters<SimulatedHost['changeNetwork']>[0] = {
   clientLossProbability: 0,
   duplicateProbability: 0,
   reorderProbability: 0,
+  echoProbability: 0,
   latencyMsMax: 0.5,
 };
 
@@ -77,6 +76,8 @@ export class FaultInjector implements Injector {
   readonly #possible: readonly PossibleInjection[];
   #injected = 0;
   #performed = 0;
+  /** The last target of {@link loseFiles}. */
+  #emptied: string | undefined;
 
   constructor(options: FaultInjectorOptions) {
     const { system, random, faults } = options;
@@ -192,20 +193,37 @@ export class FaultInjector implements Injector {
 
   /** Removes all faults: restarts all crashed nodes, restores all links and resets the network settings. */
   async heal(): Promise<void> {
-    const { system, runner, markedForCrash } = this.#options;
+    const { system, runner } = this.#options;
+    this.#calm();
+    await this.#revive(() => this.nodes);
+    if (system.heal !== undefined) await runner.runWhile(system.heal(), RESTART_MS_MAX);
+  }
+
+  /** Like {@link heal}, but isolates all other nodes, and does not restart them. */
+  async healOnly(names: readonly string[]): Promise<void> {
+    this.#calm();
+    for (const other of this.nodes.filter((name) => !names.includes(name)))
+      for (const name of this.nodes) this.cut(name, other);
+    await this.#revive(() => names);
+  }
+
+  #calm(): void {
     this.healNetwork();
     this.host.loseLate();
     for (const name of this.host.running) {
       this.host.disarm(name);
       this.host.pause(name, 0);
     }
-    markedForCrash.clear();
+    this.#options.markedForCrash.clear();
     for (const name of this.nodes) this.host.changePace(name, CALM_PACE);
+  }
+
+  /** @param names Is called again after time has passed, because the members may change. */
+  async #revive(names: () => readonly string[]): Promise<void> {
     // The system notices a crash that has just happened only after time advances.
-    await runner.run(1);
-    for (const name of this.nodes) await this.restart(name);
-    for (const name of this.nodes) if (hasDamagedDisk(this.host, name)) await this.#crashAndRestart(name);
-    if (system.heal !== undefined) await runner.runWhile(system.heal(), RESTART_MS_MAX);
+    await this.#options.runner.run(1);
+    for (const name of names()) await this.restart(name);
+    for (const name of names()) if (hasDamagedDisk(this.host, name)) await this.#crashAndRestart(name);
   }
 
   healNetwork(): void {
@@ -222,13 +240,11 @@ export class FaultInjector implements Injector {
   }
 
   randomStep(): string | undefined {
-    const { steps } = this.#options;
-    return pick(this.random, steps);
+    return this.#options.types.ofNodes(this.random);
   }
 
   randomOrder(): string | undefined {
-    const { orders } = this.#options;
-    return orders[this.random.integer(0, orders.length)];
+    return this.#options.types.ofClients(this.random);
   }
 
   shuffled(names: readonly string[]): string[] {
@@ -256,9 +272,9 @@ export class FaultInjector implements Injector {
 
   crashAfter(name: string, messages: number): void {
     if (!this.#mayCrash(name)) return;
-    const { markedForCrash, steps } = this.#options;
+    const { markedForCrash, types } = this.#options;
     markedForCrash.add(name);
-    if (this.host.running.includes(name)) this.host.killAfter(name, messages, steps);
+    if (this.host.running.includes(name)) this.host.killAfter(name, messages, types.beforeCrash(this.random));
   }
 
   crashInTurn(name: string, turns: number): void {
@@ -268,12 +284,21 @@ export class FaultInjector implements Injector {
   }
 
   async loseFiles(name: string): Promise<void> {
+    this.#emptied = name;
     if (!this.#mayLoseFiles(name)) return;
     await this.crash(name);
     // In the meantime, the node may have been removed, or other nodes may have been lost.
     if (!this.#mayLoseFiles(name)) return;
     this.host.forget(name);
     await this.restart(name);
+  }
+
+  loseFilesAgain(): Promise<void> {
+    return this.loseFiles(this.#emptied ?? this.randomNode());
+  }
+
+  disconnect(name: string, ms: number): void {
+    this.#options.system.disconnect?.(name, ms, this.random);
   }
 
   async tearWrite(name: string): Promise<void> {

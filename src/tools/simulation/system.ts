@@ -1,3 +1,4 @@
+import type { Random } from '../../../actors/core/world.ts';
 import type { SimulatedHost, SimulatedHostOptions } from '../../../actors/hosts/simulated/index.ts';
 import type { Rule } from '../../../actors/support/options.ts';
 import type { WeightedStrikes } from './faults/fault.ts';
@@ -23,10 +24,8 @@ export interface SimulatedProtocol {
   readonly faultsAtStart?: readonly FaultName[];
   /** Whether a search may also use short runs, after which it calls {@link System.judgeUnfinished}. Defaults to false. */
   readonly hasShortRuns?: boolean;
-  /** The message types that advance the protocol. A node may crash after sending any of them. */
-  readonly steps: readonly string[];
-  /** The message types that administrators send. These messages may be delayed or duplicated. */
-  readonly orders?: readonly string[];
+  /** The message types at which faults are aimed. By default, the simulator takes them from the traffic. */
+  readonly steps?: readonly string[];
   /** All client calls must complete within this time after the last fault, in ms of virtual time. */
   readonly recoveryMsMax: number;
   /**
@@ -63,7 +62,16 @@ export function isProtocol(value: unknown): value is SimulatedProtocol {
 /** The options of the simulated host that an experiment sets for every protocol. */
 export type SimulatedWorld = Pick<
   SimulatedHostOptions,
-  'seed' | 'network' | 'disk' | 'journal' | 'clockRates' | 'skipIdle' | 'keepsFrames' | 'trace' | 'onTurn'
+  | 'seed'
+  | 'network'
+  | 'disk'
+  | 'journal'
+  | 'clockRates'
+  | 'skipIdle'
+  | 'keepsFrames'
+  | 'traffic'
+  | 'trace'
+  | 'onTurn'
 >;
 
 /** The options passed to {@link SimulatedProtocol.create}. */
@@ -88,6 +96,14 @@ export interface SystemOptions {
   readonly settings: Readonly<Record<string, unknown>>;
   /** Functions that modify the programs of the nodes. */
   readonly instruments: readonly Instrument[];
+}
+
+/** Lets an experiment check that a system makes progress while a minority of its nodes is unreachable. */
+export interface Majorities {
+  /** Returns whether these nodes must serve clients without the others, given the files that they have now. */
+  suffice(nodes: readonly string[]): boolean;
+  /** Resolves when the system has shown progress, for example when a new client has written and read. */
+  serve(): Promise<void>;
 }
 
 /** The names from the first release, kept for backward compatibility. */
@@ -128,6 +144,10 @@ export interface System extends LegacyNames, AsyncDisposable {
    * tolerate such a loss.
    */
   mayLoseFiles?(node: string): boolean;
+  /** Tells some clients that their connection to a node is lost, and after `ms` that it is back. */
+  disconnect?(node: string, ms: number, random: Random): void;
+  /** Undefined if the system needs all its nodes. */
+  readonly majorities?: Majorities | undefined;
   /** Additional, protocol-specific injections for each fault. */
   readonly strikes?: Readonly<Partial<Record<FaultName, WeightedStrikes>>>;
   /** Called after all nodes have been restarted, to heal anything else that the faults affected. */

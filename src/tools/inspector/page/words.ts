@@ -95,6 +95,7 @@ export function describeEvent(record: HistoryRecord): string | undefined {
       return `a message ${record.from} → ${record.to} is delayed`;
     case 'filter':
     case 'repeat':
+    case 'throttle':
       return describeInFull(record);
     default:
       return undefined;

@@ -33,6 +33,14 @@ export const amnesia: Fault = {
   strikes: (weight) => [[weight, (injector) => injector.loseFiles(injector.randomNode())]],
 };
 
+export const repeatedAmnesia: Fault = {
+  means: 'the same node loses its files again and again, also while it recovers',
+  unit: OFTEN,
+  strengthMax: 6,
+  probability: 0.1,
+  strikes: (weight) => [[weight, (injector) => injector.loseFilesAgain()]],
+};
+
 export const torn: Fault = {
   means: 'a node crashes during a write, leaving a partial, corrupt transaction; never on a majority',
   unit: OFTEN,

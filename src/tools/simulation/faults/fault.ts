@@ -11,9 +11,9 @@ export interface Injector {
   /** The current nodes. */
   readonly nodes: readonly string[];
   randomNode(): string;
-  /** Returns a random message type among those that advance the protocol. */
+  /** Returns a random type of the messages between nodes, or undefined, which matches any of them. */
   randomStep(): string | undefined;
-  /** Returns a random administrator message type, or undefined, which matches any client message. */
+  /** Returns a random type of the messages from clients, or undefined, which matches any of them. */
   randomOrder(): string | undefined;
   shuffled(names: readonly string[]): string[];
   crash(node: string): Promise<void>;
@@ -24,6 +24,10 @@ export interface Injector {
   crashInTurn(node: string, turns: number): void;
   /** Crashes a node and restarts it without its files. */
   loseFiles(node: string): Promise<void>;
+  /** Like {@link loseFiles}, for the node that was its last target, or else for a random node. */
+  loseFilesAgain(): Promise<void>;
+  /** Breaks the connection between a node and some clients for `ms`. The node keeps running. */
+  disconnect(node: string, ms: number): void;
   /** Crashes a node during a write, which corrupts its disks, and restarts it. */
   tearWrite(node: string): Promise<void>;
   /** Corrupts a record on disk. The node detects this when it reads the record or restarts. */
@@ -56,6 +60,8 @@ export interface Fault {
   readonly strengthMax: number;
   /** The probability that a seed enables the fault. */
   readonly probability: number;
+  /** Whether the strength is a duration that is added to the phase of faults, so that the fault can take its course. */
+  readonly takesTime?: boolean;
   /** Returns the host options for a fault that lasts for the whole experiment. */
   world?(strength: number, random: Random): WorldChanges;
   /** Returns the actions that inject the fault at random times, and the actions that heal it. */

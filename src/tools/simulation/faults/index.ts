@@ -3,11 +3,11 @@
  * The seed determines which faults are enabled and how strong they are.
  */
 import type { FaultName, Strengths } from '../../../traces/fault-names.ts';
-import { amnesia, halfFlush, rot, slowDisk, torn, volatile } from './disk-faults.ts';
+import { amnesia, halfFlush, repeatedAmnesia, rot, slowDisk, torn, volatile } from './disk-faults.ts';
 import type { Fault } from './fault.ts';
-import { clientCut, cut, partition } from './link-faults.ts';
-import { clientLoss, delay, duplication, late, loss, reordering } from './message-faults.ts';
-import { bomb, crash, drift, members, midTurn, pause, slowNode } from './node-faults.ts';
+import { bandwidth, clientCut, cut, disconnect, partition } from './link-faults.ts';
+import { clientLoss, delay, duplication, echo, late, loss, reordering } from './message-faults.ts';
+import { bomb, crash, drift, longPause, members, midTurn, pause, slowNode } from './node-faults.ts';
 
 /** All faults, keyed by the names used in options and on the command line. */
 export const FAULTS = {
@@ -33,6 +33,11 @@ export const FAULTS = {
   rot,
   volatile,
   members,
+  echo,
+  bandwidth,
+  'long-pause': longPause,
+  disconnect,
+  'repeated-amnesia': repeatedAmnesia,
 } as const satisfies Readonly<Record<FaultName, Fault>>;
 
 /** The names of all faults. */

@@ -1,5 +1,5 @@
 import { CLIENTS } from '../../../../actors/core/host.ts';
-import { pick } from '../pick.ts';
+import { drawMagnitude, pick } from '../pick.ts';
 import { type Fault, type Injector, OFTEN } from './fault.ts';
 
 export const cut: Fault = {
@@ -25,6 +25,43 @@ export const clientCut: Fault = {
     [weight, healLinks],
   ],
 };
+
+export const disconnect: Fault = {
+  means: 'clients lose their connection to a node that keeps running, and connect again',
+  unit: 'ms',
+  strengthMax: 500,
+  probability: 0.4,
+  strikes: (ms) => [
+    [2, async (injector) => injector.disconnect(injector.randomNode(), injector.random.next() * ms)],
+  ],
+};
+
+/** The links of a small cluster without faults carry less than this. */
+const BYTES_PER_MS_MAX = 500;
+
+export const bandwidth: Fault = {
+  means: 'the links to a node, and perhaps from it, have so little bandwidth that frames queue up',
+  unit: 'ms per kB',
+  strengthMax: 200,
+  probability: 0.25,
+  strikes: (msPerKb) => [
+    [1.5, (injector) => throttleNode(injector, 1000 / msPerKb)],
+    [0.5, healLinks],
+  ],
+};
+
+async function throttleNode(injector: Injector, bytesPerMsMin: number): Promise<void> {
+  const { host, random } = injector;
+  const name = injector.randomNode();
+  const bytesPerMs = Math.ceil(
+    drawMagnitude(random, bytesPerMsMin, Math.max(bytesPerMsMin, BYTES_PER_MS_MAX)),
+  );
+  const isBothWays = random.next() < 0.5;
+  for (const other of injector.nodes.filter((node) => node !== name)) {
+    host.throttle(other, name, bytesPerMs);
+    if (isBothWays) host.throttle(name, other, bytesPerMs);
+  }
+}
 
 async function cutPair(injector: Injector): Promise<void> {
   injector.cut(injector.randomNode(), injector.randomNode());

@@ -1,5 +1,6 @@
 import { CLIENTS } from '../../../../actors/core/host.ts';
 import { CALM_NETWORK, type NetworkSettings } from '../../../../actors/hosts/simulated/index.ts';
+import { drawMagnitude } from '../pick.ts';
 import type { Fault, Injector } from './fault.ts';
 
 /**
@@ -87,6 +88,17 @@ export const late: Fault = {
     ],
   ],
   moves: (ms) => ({ repeat: async ({ host, random }) => host.repeatFrame(random, ms) }),
+};
+
+export const echo: Fault = {
+  means: 'frames of every kind arrive again, up to seconds later',
+  unit: 'ms',
+  strengthMax: 2000,
+  probability: 0.25,
+  takesTime: true,
+  world: (echoMsMax, random) => ({
+    network: { echoMsMax, echoProbability: drawMagnitude(random, 0.03, 0.6) },
+  }),
 };
 
 async function delayOne(injector: Injector, from: string, msMax: number): Promise<void> {

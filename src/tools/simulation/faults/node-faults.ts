@@ -66,6 +66,14 @@ export const pause: Fault = {
   ],
 };
 
+export const longPause: Fault = {
+  ...pause,
+  means: 'a node pauses for seconds, then resumes',
+  strengthMax: 3000,
+  probability: 0.12,
+  takesTime: true,
+};
+
 /** An upper bound on the number of nodes in any experiment. */
 const NODES_MAX = 64;
 

@@ -1,10 +1,10 @@
 import { BadOptionError } from '../../../errors.ts';
-import { FAULT_NAMES, type FaultName } from '../faults/index.ts';
-import { FILE_LOSSES } from '../protocols/experiment-defaults.ts';
+import type { FaultName } from '../faults/index.ts';
+import { COMMON_FAULTS, FILE_LOSSES } from '../protocols/experiment-defaults.ts';
 import type { ProtocolDefinition } from './definition.ts';
 
 /** The other faults need to know when a protocol can afford to lose a node's files, or how it changes members. */
-export const SUPPORTED_FAULTS = FAULT_NAMES.filter(
+export const SUPPORTED_FAULTS = COMMON_FAULTS.filter(
   (name) => name !== 'members' && !FILE_LOSSES.includes(name),
 );
 

@@ -1,5 +1,5 @@
 import { type Clock, pause } from '../../../../actors/core/world.ts';
-import type { FaultName, Strengths } from '../faults/index.ts';
+import { FAULT_NAMES, type FaultName, type Strengths } from '../faults/index.ts';
 import type { SimulatedProtocol } from '../system.ts';
 
 /** The maximum number of clients in an experiment. */
@@ -15,7 +15,21 @@ export const LONG_TIMEOUT_MS = 600_000;
 export const RECOVERY_MS_MAX = 10_000;
 
 /** The faults that make nodes lose all or part of their journals and stores. */
-export const FILE_LOSSES: readonly FaultName[] = ['amnesia', 'torn', 'rot', 'volatile'];
+export const FILE_LOSSES: readonly FaultName[] = ['amnesia', 'repeated-amnesia', 'torn', 'rot', 'volatile'];
+
+/** The faults that only the consensus and commit protocols get. */
+export const CONSENSUS_FAULTS: readonly FaultName[] = [
+  'echo',
+  'bandwidth',
+  'long-pause',
+  'disconnect',
+  'repeated-amnesia',
+];
+
+/** The faults from which the other protocols choose. */
+export const COMMON_FAULTS: readonly FaultName[] = FAULT_NAMES.filter(
+  (name) => !CONSENSUS_FAULTS.includes(name),
+);
 
 export function mayFilesBeLost(faults: Strengths): boolean {
   return FILE_LOSSES.some((name) => faults[name] !== undefined);

@@ -1,6 +1,7 @@
 import type { Envelope } from '../../../../actors/core/address.ts';
 import { type Address, addressOf } from '../../../../actors/core/address.ts';
 import { CLIENTS } from '../../../../actors/core/host.ts';
+import type { Random } from '../../../../actors/core/world.ts';
 import type { SimulatedHost } from '../../../../actors/hosts/simulated/index.ts';
 import { CorruptRecordError, RoleFailedError } from '../../../../actors/support/errors.ts';
 import { isError } from '../../../../actors/support/realms.ts';
@@ -26,6 +27,15 @@ export abstract class WatchedWorld implements AsyncDisposable {
   }
 
   abstract [Symbol.asyncDispose](): Promise<void>;
+
+  /** Breaks the connections of some distant clients to a node for `ms`. What they have sent may still arrive. */
+  disconnect(node: string, ms: number, random: Random): void {
+    for (const gateway of this.#distant.values()) {
+      if (random.next() < 0.3 || !gateway.isUp(node)) continue;
+      gateway.nodeEnded(node);
+      this.host.clock.after(ms, () => gateway.nodeStarted(node));
+    }
+  }
 
   /** The name of the next distant client. */
   protected get nextDistantName(): string {
@@ -65,7 +75,10 @@ export abstract class WatchedWorld implements AsyncDisposable {
             envelopes.filter(({ to }) => !this.#distant.has(to)),
             from,
           );
-          for (const envelope of envelopes) this.#distant.get(envelope.to)?.receive([envelope], from);
+          for (const envelope of envelopes) {
+            const gateway = this.#distant.get(envelope.to);
+            if (gateway?.isUp(from)) gateway.receive([envelope], from);
+          }
         },
       });
   }
@@ -102,6 +115,10 @@ export abstract class WatchedSystem<World extends WatchedWorld> {
 
   get nodes(): readonly string[] {
     return this.world.nodes;
+  }
+
+  disconnect(node: string, ms: number, random: Random): void {
+    this.world.disconnect(node, ms, random);
   }
 
   abstract mayLoseFiles(node: string): boolean;

@@ -1,5 +1,6 @@
 import type { Random } from '../../../../actors/core/world.ts';
 import type { RecordedStrike } from '../../../traces/experiment-record.ts';
+import { stormMsWith } from '../draw.ts';
 import type { RecordedExperiment } from '../experiment.ts';
 import type { FaultName, Strengths } from '../faults/index.ts';
 import { pick } from '../pick.ts';
@@ -10,7 +11,7 @@ const INJECTIONS_MAX = 80;
 const CHANGES_MAX = 8;
 const SEED_MAX = 2 ** 31 - 1;
 /** The faults that last for the whole experiment and have no individual injections. */
-const LASTING: readonly FaultName[] = ['half-flush', 'drift', 'volatile'];
+const LASTING: readonly FaultName[] = ['half-flush', 'drift', 'volatile', 'echo'];
 
 type Injections = RecordedStrike[];
 /** Mutates fault injections in place. `others` are the injections of another schedule. */
@@ -81,7 +82,7 @@ export function mutate(
     const change = pick(random, CHANGES);
     change(injections, other.recorded.storm.strikes, random);
   }
-  const kept = within(injections, stormMs);
+  const kept = within(injections, stormMsWith(stormMs, parent.recorded.faults));
   const { worldSeed } = parent.recorded;
   const drawn = random.next() < 0.3 ? random.integer(1, SEED_MAX) : worldSeed;
   const recorded: RecordedExperiment = {

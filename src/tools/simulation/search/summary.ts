@@ -18,6 +18,7 @@ const EXTERNAL: readonly ExperimentRecord['event'][] = [
   'late',
   'filter',
   'repeat',
+  'throttle',
   'pause',
   'damage',
   'member',
@@ -34,11 +35,11 @@ interface Line {
 /**
  * Summarizes the events that led to a failure in at most {@link LINES_MAX} lines: the last external events, changes of state
  * and messages. For a wrong history, the summary ends with the offending operations.
- * @param steps The message types that advance the protocol.
+ * @param steps The message types to show. By default, all are shown.
  */
 export function summarize(
   all: readonly ExperimentRecord[],
-  steps: readonly string[],
+  steps: readonly string[] | undefined,
   { invariant, occurredMs }: Partial<Failure> = {},
 ): string[] {
   const records = all.filter(({ atMs }) => atMs <= (occurredMs ?? atMs));
@@ -48,7 +49,7 @@ export function summarize(
   // If requests never complete, the message that matters is often one that had no consequence.
   const deliveries = invariant === 'liveness' ? records : causalPast(records, occurredMs !== undefined);
   const ofProtocol = deliveries.filter(
-    (record) => record.event === 'deliver' && record.messages.some((type) => steps.includes(type)),
+    (record) => record.event === 'deliver' && record.messages.some((type) => steps?.includes(type) ?? true),
   );
   const messages = linesOf(withoutRepetitions(ofProtocol)).slice(
     external.length + changes.length - LINES_MAX,

@@ -9,7 +9,7 @@ describe('the committed state that the simulator tracks', () => {
       seed: 1,
       protocol: {
         coordinator: 'single',
-        drawSettings: () => ({}),
+        settings: { expected: 'any settings', accepts: () => true },
         invariants: () => ({ disks: [], groups: [], reportedCommitted() {} }),
         roles: () => new TransactionRoles(['recover']),
       },

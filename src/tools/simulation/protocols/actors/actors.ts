@@ -1,6 +1,5 @@
-import { FAULT_NAMES } from '../../faults/index.ts';
 import type { SimulatedProtocol } from '../../system.ts';
-import { FILE_LOSSES } from '../experiment-defaults.ts';
+import { COMMON_FAULTS, FILE_LOSSES } from '../experiment-defaults.ts';
 import { ActorExperiment } from './actor-experiment.ts';
 import { ACTOR_EXPERIMENT_RULE, settingsOf } from './settings.ts';
 
@@ -13,7 +12,7 @@ const HOSTS: readonly number[] = [1, 10, 38, 6, 4, 1, 1, 1, 2].flatMap((weight, 
 export const actors: SimulatedProtocol = {
   name: 'actors',
   // A shard has the only copy of its actors.
-  faults: FAULT_NAMES.filter((name) => !FILE_LOSSES.includes(name)),
+  faults: COMMON_FAULTS.filter((name) => !FILE_LOSSES.includes(name)),
   steps: [
     'submitted',
     'replies',

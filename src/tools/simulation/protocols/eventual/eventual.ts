@@ -2,10 +2,10 @@ import type { Random } from '../../../../../actors/core/world.ts';
 import { derivedRandom } from '../../../../../actors/hosts/simulated/seed.ts';
 import type { ReplicaContext } from '../../../../../machines/eventual/replica/replica-context.ts';
 import { EVENTUAL_RULE, type EventualSettings } from '../../../../../machines/eventual/settings.ts';
-import { FAULT_NAMES, type Strengths } from '../../faults/index.ts';
+import type { Strengths } from '../../faults/index.ts';
 import { type Abstraction, type LiveActors, maxBy } from '../../search/abstraction.ts';
 import type { SimulatedProtocol } from '../../system.ts';
-import { BUILT_IN, mayFilesBeLost, RECOVERY_MS_MAX } from '../experiment-defaults.ts';
+import { BUILT_IN, COMMON_FAULTS, mayFilesBeLost, RECOVERY_MS_MAX } from '../experiment-defaults.ts';
 import { EventualSystem } from './eventual-system.ts';
 
 /** A timeout that is longer than any experiment. */
@@ -68,7 +68,7 @@ function heldBy(node: LiveActors) {
 export const eventual: SimulatedProtocol = {
   ...BUILT_IN,
   name: 'eventual',
-  faults: FAULT_NAMES,
+  faults: COMMON_FAULTS,
   steps: [
     'entries',
     'receipt',

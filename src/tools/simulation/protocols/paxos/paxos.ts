@@ -12,7 +12,6 @@ import { watchActions } from '../../watch/instrumented-program.ts';
 import { BUILT_IN, RECOVERY_MS_MAX } from '../experiment-defaults.ts';
 import { forPaxos } from '../instruments.ts';
 import {
-  drawnWriteBehind,
   type Leadership,
   LOG_FAULTS,
   type LogInvariants,
@@ -27,16 +26,7 @@ import { AcceptorDisks } from './acceptor-disks.ts';
 
 export const paxosLog: LogProtocol<'paxos'> = {
   name: 'paxos',
-  smallSettings: {
-    windowSlots: 4,
-    slotBytesMax: 200,
-    decisionBytesMax: 600,
-    logCacheBytes: 200,
-    catchUpBytesMax: 400,
-    writeBehindMs: 20,
-    snapshotIdleMs: 300,
-  },
-  drawSettings: drawnWriteBehind,
+  settings: PAXOS_RULE,
   invariants: paxosInvariants,
   roles: () => new PaxosRoles(),
 };
@@ -182,7 +172,6 @@ export const paxos: SimulatedProtocol = {
   ...BUILT_IN,
   name: 'paxos',
   faults: LOG_FAULTS,
-  steps: ['p1a', 'p2a', 'p1b', 'p2b', 'decision'],
   recoveryMsMax: RECOVERY_MS_MAX,
   sizes: sizesOfLogs,
   abstraction: paxosAbstraction,

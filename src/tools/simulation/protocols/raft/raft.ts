@@ -23,7 +23,6 @@ import { watchActions } from '../../watch/instrumented-program.ts';
 import { BUILT_IN, RECOVERY_MS_MAX } from '../experiment-defaults.ts';
 import { forRaft } from '../instruments.ts';
 import {
-  drawnWriteBehind,
   type Leadership,
   LOG_FAULTS,
   type LogProtocol,
@@ -37,24 +36,7 @@ import { raftInvariants } from './raft-invariants.ts';
 
 export const raftLog: LogProtocol<'raft'> = {
   name: 'raft',
-  smallSettings: {
-    uncommittedMax: 4,
-    slotBytesMax: 200,
-    inFlightMessagesMax: 3,
-    inFlightBytesMax: 1200,
-    logKeptBytes: 600,
-    logBytesMax: 8000,
-    logCacheBytes: 200,
-    catchUpBytesMax: 400,
-    writeBehindMs: 20,
-    snapshotIdleMs: 300,
-  },
-  // Leases are safe as long as the clock drift is smaller than the margin between the election timeout and
-  // the lease.
-  drawSettings: (random) => ({
-    ...drawnWriteBehind(random),
-    ...(random.next() < 0.3 ? { reads: 'lease' } : {}),
-  }),
+  settings: RAFT_RULE,
   invariants: raftInvariants,
   roles: () => new RaftRoles(),
 };
@@ -202,19 +184,6 @@ export const raft: SimulatedProtocol = {
   ...BUILT_IN,
   name: 'raft',
   faults: [...LOG_FAULTS, 'members'],
-  steps: [
-    'preVoteReply',
-    'requestVote',
-    'voteReply',
-    'appendEntries',
-    'appended',
-    'mismatched',
-    'commit',
-    'fetch',
-    'fetched',
-    'snapshotPiece',
-  ],
-  orders: ['setMembers', 'transferLeadership'],
   recoveryMsMax: RECOVERY_MS_MAX,
   sizes: sizesOfLogs,
   abstraction: raftAbstraction,

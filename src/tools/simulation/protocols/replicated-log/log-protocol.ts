@@ -1,7 +1,7 @@
-import type { Random } from '../../../../../actors/core/world.ts';
+import type { Rule } from '../../../../../actors/support/options.ts';
 import type { ReplicaContext } from '../../../../../machines/replication/replica-context.ts';
 import type { Batch } from '../../../../../machines/replication/sessions/batch.ts';
-import type { ProtocolName, ProtocolSettings } from '../../../../cluster/protocols.ts';
+import type { ProtocolName } from '../../../../cluster/protocols.ts';
 import { FAULT_NAMES, type FaultName, type Strengths } from '../../faults/index.ts';
 import type { DiskListener } from '../../watch/disk-watch.ts';
 import type { Instrument } from '../../watch/instrumented-program.ts';
@@ -11,9 +11,8 @@ import { mayFilesBeLost } from '../experiment-defaults.ts';
 /** Adapts a log replication protocol for use in experiments. */
 export interface LogProtocol<Name extends ProtocolName = ProtocolName> {
   readonly name: Name;
-  /** Limits that are small enough for short runs to reach them. */
-  readonly smallSettings: Partial<ProtocolSettings[Name]>;
-  drawSettings?(random: Random): Partial<ProtocolSettings[Name]>;
+  /** The validation rule of the settings, from which they are drawn. */
+  readonly settings: Rule;
   /**
    * Creates the invariant checks. `isRemoved` returns whether a running node has been removed from the
    * cluster.
@@ -97,21 +96,7 @@ export const LOG_FAULTS: readonly FaultName[] = FAULT_NAMES.filter((name) => nam
 /**
  * Returns the cluster sizes to draw from. A node that loses its files needs an intact majority to recover.
  */
-export function sizesOfLogs({ members, ...faults }: Strengths): readonly number[] {
-  if (mayFilesBeLost(faults)) return [3, 3, 3, 4, 5];
-  return members === undefined ? [1, 3, 3, 3, 5] : [1, 2, 3, 3, 5];
-}
-
-/** An interval longer than any experiment, so that stores are written only when a log is nearly full. */
-const NEVER_MS = 60_000_000;
-const WRITE_BEHIND_MS_MAX = 380;
-
-/**
- * Draws a random write-behind interval for half of all systems. With a long interval, a crash loses many
- * unwritten changes.
- */
-export function drawnWriteBehind(random: Random): { readonly writeBehindMs?: number } {
-  const drawnMs = random.integer(5, 400);
-  const writeBehindMs = drawnMs > WRITE_BEHIND_MS_MAX ? NEVER_MS : drawnMs;
-  return random.next() < 0.5 ? { writeBehindMs } : {};
+export function sizesOfLogs(faults: Strengths): readonly number[] {
+  if (mayFilesBeLost(faults)) return [3, 3, 3, 3, 3, 3, 4, 4, 5, 5, 7];
+  return [1, 2, 2, 3, 3, 3, 3, 3, 5, 5, 7];
 }

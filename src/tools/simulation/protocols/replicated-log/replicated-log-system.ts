@@ -2,12 +2,14 @@ import { pause, type Random } from '../../../../../actors/core/world.ts';
 import { derivedRandom } from '../../../../../actors/hosts/simulated/seed.ts';
 import { chatQuery, chatroom } from '../../../../applications/chatroom/application.ts';
 import { kv, kvQuery } from '../../../../applications/key-value-store/application.ts';
+import { openKeyValueStore } from '../../../../applications/key-value-store/client.ts';
 import type { Client } from '../../../../client/client.ts';
 import { EventTimes } from '../../../checks/event-times.ts';
 import { checkLinearizability, HistoryRecorder } from '../../../checks/index.ts';
+import { drawSettings } from '../../draw-settings.ts';
 import type { Injector } from '../../faults/fault.ts';
 import { checkExactlyOnceInOrder } from '../../invariants/replicated-log/exactly-once-in-order.ts';
-import type { System, SystemOptions } from '../../system.ts';
+import type { Majorities, System, SystemOptions } from '../../system.ts';
 import { difference, expectOk, Violation } from '../../violation.ts';
 import { hasDamagedDisk } from '../../watch/disk-watch.ts';
 import { CLIENTS_MAX, LONG_TIMEOUT_MS, mayFilesBeLost, POLL_MS, until } from '../experiment-defaults.ts';
@@ -25,6 +27,8 @@ const IDLE_MS = 1200;
  * `IDLE_MS`.
  */
 const UNWRITTEN = /undurable|accepted|kept|log over the bound/;
+/** An interval longer than any experiment. */
+const NEVER_MS = 60_000_000;
 /** This timeout never expires, because the experiment has a shorter time limit. */
 const CHANGE = { timeoutMs: 60_000 };
 
@@ -48,11 +52,9 @@ export class ReplicatedLogSystem extends ClusterSystem<WatchedCluster> implement
     const roles = protocol.roles();
     const random = derivedRandom(seed, 'system');
     const removed = derivedRandom(seed, 'ghosts');
-    const drawn = {
-      ...(random.next() < 0.6 ? protocol.smallSettings : {}),
-      ...protocol.drawSettings?.(derivedRandom(seed, 'settings')),
-      ...settings,
-    };
+    // With this interval, stores are written only when a log is nearly full, so a crash loses many changes.
+    const neverWritten = random.next() < 0.05 && { writeBehindMs: NEVER_MS };
+    const drawn = { ...drawSettings(protocol.settings, options), ...neverWritten, ...settings };
     const cluster = new WatchedCluster({
       ...world,
       protocol,
@@ -64,7 +66,7 @@ export class ReplicatedLogSystem extends ClusterSystem<WatchedCluster> implement
     super(options, cluster);
     this.#roles = roles;
     this.#random = random;
-    this.#isWrittenLate = drawn.writeBehindMs !== undefined && drawn.writeBehindMs >= IDLE_MS;
+    this.#isWrittenLate = drawn.writeBehindMs === NEVER_MS || Number(settings.writeBehindMs) >= IDLE_MS;
     if (faults.members === undefined) return;
     this.#administrator = new Administrator({
       simulated: cluster,
@@ -98,6 +100,21 @@ export class ReplicatedLogSystem extends ClusterSystem<WatchedCluster> implement
     return { members: [[this.options.faults.members ?? 0, restartRemoved]] } as const;
   }
 
+  readonly majorities: Majorities = {
+    suffice: (nodes) =>
+      this.#quorums.every((quorum) => {
+        const present = quorum.filter((node) => nodes.includes(node) && this.#isIntact(node));
+        return 2 * present.length > quorum.length;
+      }),
+    serve: async () => {
+      await using client = await this.world.cluster.client();
+      const store = openKeyValueStore(client);
+      await store.put('served', client.name, CHANGE);
+      if ((await store.get('served', CHANGE)) !== client.name)
+        throw new Violation('linearizable', `${client.name} does not read what it has just written`);
+    },
+  };
+
   mayLoseFiles(node: string): boolean {
     const leaving = this.#administrator?.leaving ?? [];
     // The host starts a node without its files only if a majority of all nodes still have their files.
@@ -113,21 +130,21 @@ export class ReplicatedLogSystem extends ClusterSystem<WatchedCluster> implement
     withoutFiles: string | undefined,
     leaving: readonly string[],
   ): boolean {
-    const { faults, markedForCrash } = this.options;
-    const { running } = this.host;
-    const isIntact = (node: string) =>
-      node !== withoutFiles &&
-      this.nodes.includes(node) &&
-      this.#roles.hasVote(node) &&
-      // A stopped node may have lost its files since it last ran.
-      (running.includes(node) || this.host.memoryOf(node) !== 'lost') &&
-      !hasDamagedDisk(this.host, node) &&
-      (faults.volatile !== undefined || !this.world.lostStores.isIncomplete(node)) &&
-      (faults.volatile === undefined || (running.includes(node) && !markedForCrash.has(node)));
-    const intact = quorum.filter(isIntact);
+    const intact = quorum.filter((node) => node !== withoutFiles && this.#isIntact(node));
     // In the worst case, all nodes that leave are intact.
     const staying = intact.filter((node) => !leaving.includes(node));
     return staying.length > quorum.length - intact.length;
+  }
+
+  #isIntact(node: string): boolean {
+    const { faults, markedForCrash } = this.options;
+    if (!this.nodes.includes(node) || !this.#roles.hasVote(node)) return false;
+    const isRunning = this.host.running.includes(node);
+    // A stopped node may have lost its files since it last ran.
+    if (!isRunning && this.host.memoryOf(node) === 'lost') return false;
+    if (hasDamagedDisk(this.host, node)) return false;
+    if (faults.volatile === undefined) return !this.world.lostStores.isIncomplete(node);
+    return isRunning && !markedForCrash.has(node);
   }
 
   /** The groups of nodes in which a majority must keep its files. */

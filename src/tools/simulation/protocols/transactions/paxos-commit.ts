@@ -13,23 +13,12 @@ import { BUILT_IN, RECOVERY_MS_MAX } from '../experiment-defaults.ts';
 import type { OpenTwoPhaseCommit } from '../instruments.ts';
 import { AcceptorDisks } from '../paxos/acceptor-disks.ts';
 import { nonZero } from '../watched-world.ts';
-import {
-  drawnSettings,
-  TRANSACTION_FAULTS,
-  type TransactionProtocol,
-  TransactionRoles,
-} from './transaction-protocol.ts';
+import { TRANSACTION_FAULTS, type TransactionProtocol, TransactionRoles } from './transaction-protocol.ts';
 import { TransactionSystem } from './transaction-system.ts';
 
 const replicated: TransactionProtocol = {
   coordinator: 'replicated',
-  drawSettings: (random) => ({
-    ...drawnSettings(random),
-    // Far below the default, so that short faults cause elections too.
-    electionTimeoutMs: 90,
-    slotsRecalled: random.integer(0, 64),
-    ...(random.next() < 0.5 ? { acceptedSlotsMax: random.integer(96, 384) } : {}),
-  }),
+  settings: PAXOS_COMMIT_RULE,
   invariants: (nodes) => {
     const votes = new VotesAreChosen(nodes.length);
     const lastingFault = new OneFaultForLong();
@@ -112,22 +101,8 @@ export const paxosCommit: SimulatedProtocol = {
   ...BUILT_IN,
   name: 'paxos-commit',
   faults: TRANSACTION_FAULTS,
-  steps: [
-    'VOTE-REQ',
-    'VOTE-YES',
-    'VOTE-NO',
-    'COMMIT',
-    'ABORT',
-    'ACK',
-    'DECISION-REQ',
-    'p1a',
-    'p1b',
-    'p2a',
-    'p2b',
-    'collect',
-  ],
   recoveryMsMax: RECOVERY_MS_MAX,
-  sizes: () => [2, 3, 3, 4, 5],
+  sizes: () => [2, 2, 3, 3, 3, 3, 4, 4, 5, 5, 7],
   abstraction: paxosCommitAbstraction,
   settings: PAXOS_COMMIT_RULE,
   create: (options) => new TransactionSystem(replicated, options),

@@ -1,4 +1,4 @@
-import type { Random } from '../../../../../actors/core/world.ts';
+import type { Rule } from '../../../../../actors/support/options.ts';
 import type { CoordinatorContext } from '../../../../../machines/two-phase-commit/coordinator/coordinator-context.ts';
 import type { ParticipantContext } from '../../../../../machines/two-phase-commit/participant/participant-context.ts';
 import type { CoordinatorKind } from '../../../../cluster/transactions/transaction-cluster.ts';
@@ -14,7 +14,8 @@ import type { GroupDiskListener } from './group-disks.ts';
 /** Adapts a commit protocol for use in experiments. */
 export interface TransactionProtocol {
   readonly coordinator: CoordinatorKind;
-  drawSettings(random: Random): Readonly<Record<string, unknown>>;
+  /** The validation rule of the settings, from which they are drawn. */
+  readonly settings: Rule;
   /** Creates the invariant checks that are specific to this protocol. */
   invariants(nodes: readonly string[]): TransactionInvariants;
   roles(): TransactionRoles;
@@ -33,35 +34,6 @@ export interface TransactionInvariants {
 export const TRANSACTION_FAULTS: readonly FaultName[] = FAULT_NAMES.filter(
   (name) => name !== 'members' && !FILE_LOSSES.includes(name),
 );
-
-/**
- * Draws timeouts short enough to expire during one second of fault injection. Half of all systems also get
- * small limits.
- */
-export function drawnSettings(random: Random): Record<string, unknown> {
-  const times = {
-    voteTimeoutMs: random.integer(40, 400),
-    decisionTimeoutMs: random.integer(10, 250),
-    retryMs: random.integer(10, 120),
-    retryMsMax: random.integer(20, 500),
-    learnerTimeoutMs: random.integer(200, 600),
-    tidyMs: random.integer(1, 60),
-    writeBehindMs: random.integer(1, 100),
-  };
-  const bounds = {
-    groupsInFlightMax: random.integer(1, 4),
-    groupTransactionsMax: random.integer(1, 8),
-    groupsOpenMax: random.integer(2, 32),
-    readsMax: random.integer(2, 64),
-    pageBytesMax: random.integer(50, 500),
-  };
-  return {
-    ...times,
-    groupCommit: random.next() < 0.7,
-    readOnlyVotes: random.next() < 0.5,
-    ...(random.next() < 0.5 ? bounds : {}),
-  };
-}
 
 /** Provides read access to the contexts of the roles on all nodes, as of each node's latest start. */
 export class TransactionRoles {

@@ -3,6 +3,7 @@ import { derivedRandom } from '../../../../../actors/hosts/simulated/seed.ts';
 import type { TransactionClient } from '../../../../client/transactions/transaction-client.ts';
 import { EventTimes } from '../../../checks/event-times.ts';
 import { checkLinearizability, checkSerializability, HistoryRecorder } from '../../../checks/index.ts';
+import { drawSettings } from '../../draw-settings.ts';
 import { type Attempt, checkReportedOutcomes } from '../../invariants/transactions/clients-hear-the-truth.ts';
 import { addOverSlowLinks } from '../../invariants/transactions/newcomers-come-in.ts';
 import type { System, SystemOptions } from '../../system.ts';
@@ -46,13 +47,13 @@ export class TransactionSystem extends ClusterSystem<WatchedTransactions> implem
   #lastWorkload: TransactionWorkload | undefined;
 
   constructor(protocol: TransactionProtocol, options: SystemOptions) {
-    const { seed, nodes, faults, world, settings, instruments } = options;
+    const { seed, nodes, faults, world, instruments } = options;
     const roles = protocol.roles();
     const watched = new WatchedTransactions({
       ...world,
       protocol,
       nodes,
-      settings: { ...protocol.drawSettings(derivedRandom(seed, 'settings')), ...settings },
+      settings: drawSettings(protocol.settings, options),
       instruments: [...instruments, roles.instrument],
     });
     super(options, watched);

@@ -1,9 +1,7 @@
 import type { CoordinatorContext } from '../../../../../machines/two-phase-commit/coordinator/coordinator-context.ts';
 import type { ParticipantContext } from '../../../../../machines/two-phase-commit/participant/participant-context.ts';
-import { PRESUMPTIONS, TWO_PHASE_COMMIT_RULE } from '../../../../../machines/two-phase-commit/settings.ts';
-import { TRANSACTION_MESSAGES } from '../../../../cluster/transactions/transaction-cluster.ts';
+import { TWO_PHASE_COMMIT_RULE } from '../../../../../machines/two-phase-commit/settings.ts';
 import { AnswersRestOnDecisions } from '../../invariants/transactions/answers-rest-on-decisions.ts';
-import { pick } from '../../pick.ts';
 import {
   type Abstraction,
   comparison,
@@ -13,20 +11,12 @@ import {
 } from '../../search/abstraction.ts';
 import type { SimulatedProtocol } from '../../system.ts';
 import { BUILT_IN, RECOVERY_MS_MAX } from '../experiment-defaults.ts';
-import {
-  drawnSettings,
-  TRANSACTION_FAULTS,
-  type TransactionProtocol,
-  TransactionRoles,
-} from './transaction-protocol.ts';
+import { TRANSACTION_FAULTS, type TransactionProtocol, TransactionRoles } from './transaction-protocol.ts';
 import { TransactionSystem } from './transaction-system.ts';
 
 const single: TransactionProtocol = {
   coordinator: 'single',
-  drawSettings: (random) => ({
-    ...drawnSettings(random),
-    presume: pick(random, PRESUMPTIONS),
-  }),
+  settings: TWO_PHASE_COMMIT_RULE,
   invariants: () => {
     const answers = new AnswersRestOnDecisions();
     return { disks: [], groups: [answers], reportedCommitted: (id) => answers.reportedCommitted(id) };
@@ -84,10 +74,9 @@ export const twoPhaseCommit: SimulatedProtocol = {
   ...BUILT_IN,
   name: '2pc',
   faults: [...TRANSACTION_FAULTS, 'volatile', 'members'],
-  steps: [...TRANSACTION_MESSAGES, 'teach', 'learn', 'fetched', 'learning', 'invite', 'joined', 'welcome'],
   recoveryMsMax: RECOVERY_MS_MAX,
   // A follower that has lost its store needs another follower to copy it from.
-  sizes: ({ volatile }) => (volatile === undefined ? [2, 3, 3, 4] : [3, 3, 4]),
+  sizes: ({ volatile }) => (volatile === undefined ? [2, 2, 2, 3, 3, 3, 3, 3, 4, 4, 7] : [3, 3, 4]),
   abstraction: twoPhaseCommitAbstraction,
   settings: TWO_PHASE_COMMIT_RULE,
   create: (options) => new TransactionSystem(single, options),
