@@ -3,7 +3,16 @@ import { awaitDurable, type Effect, persist, send, sendLazily } from '../../acto
 import { assertEvent } from '../../actors/xstate/library.ts';
 import { bytesOf } from '../replication/sessions/batch.ts';
 import { sizeMark } from '../shared/limits.ts';
-import { compact, configurationAt, entriesFrom, lastIndex, logAfter, termAt, unload } from './log.ts';
+import {
+  commitTo,
+  compact,
+  configurationAt,
+  entriesFrom,
+  lastIndex,
+  logAfter,
+  termAt,
+  unload,
+} from './log.ts';
 import type { CaughtUp, Committed } from './messages.ts';
 import { baseRecords, LOG_ENTRIES_MAX, resetRecords, toAnchor } from './records.ts';
 import { adoptTerm } from './rules/term.ts';
@@ -62,15 +71,16 @@ export const actions = {
     const effects: Effect[] = adopted === undefined ? [] : [adopted];
     if (index > log.base.index) {
       if (termAt(log, index) === term) {
+        commitTo(log, index);
         const dropped = compact(log, index);
         effects.push(persist(...baseRecords(log.base, configuration, dropped)));
       } else {
         context.log = logAfter({ index, term }, configuration);
+        context.matched = index;
         effects.push(persist(...resetRecords(context.log.base, configuration)));
       }
     }
     context.matched = Math.max(context.matched, index);
-    context.commitIndex = Math.max(context.commitIndex, index);
     context.deliveredIndex = index;
     return [...effects, ...deliverCommitted(context), ...notifyCaughtUp(context)];
   },
@@ -79,7 +89,7 @@ export const actions = {
 export const guards = {
   replacesLog: ({ context, event }: Arguments) =>
     (event.type === 'fetched' && event.entries.length > 0) ||
-    (event.type === 'installed' && event.index > context.log.base.index),
+    (event.type === 'installed' && event.index > context.log.commitIndex),
   isSnapshotOfNewerTerm: ({ context, event }: Arguments) =>
     event.type === 'installed' && toAnchor(event.anchor).term > context.term,
 };
@@ -88,7 +98,7 @@ export const guards = {
 export function commitUpTo(context: ServerContext, index: number): Effect[] {
   const isFirst = !context.caughtUp && context.leaderCommit > 0 && index >= context.leaderCommit;
   if (isFirst) context.caughtUp = true;
-  if (index > context.commitIndex) context.commitIndex = index;
+  commitTo(context.log, index);
   return [...deliverCommitted(context), ...(isFirst ? notifyCaughtUp(context) : [])];
 }
 
@@ -97,12 +107,13 @@ export function commitUpTo(context: ServerContext, index: number): Effect[] {
  * instead.
  */
 function deliverCommitted(context: ServerContext): Effect[] {
-  const { log, deliveredIndex, commitIndex } = context;
+  const { log, deliveredIndex } = context;
+  const { commitIndex } = log;
   if (deliveredIndex >= commitIndex || deliveredIndex < log.base.index) return [];
   const entries = entriesFrom(
     log,
     deliveredIndex + 1,
-    Math.min(commitIndex, lastIndex(log)),
+    commitIndex,
     Number.POSITIVE_INFINITY,
     context.readEntry,
   );
@@ -133,8 +144,8 @@ function toReplica<M extends Message>({ leader, node, replica }: ServerContext, 
 }
 
 export function notifyCaughtUp(context: ServerContext): Effect[] {
-  const { caughtUp, deliveredIndex, commitIndex } = context;
-  return caughtUp && deliveredIndex >= commitIndex
+  const { caughtUp, deliveredIndex, log } = context;
+  return caughtUp && deliveredIndex >= log.commitIndex
     ? [toReplica<CaughtUp>(context, { type: 'caughtUp' })]
     : [];
 }

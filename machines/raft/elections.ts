@@ -9,7 +9,7 @@ import { configurationIndex, configurationOf, lastIndex, lastPosition } from './
 import type { PreVote, PreVoteReply, RequestVote, VoteReply } from './messages.ts';
 import { memberRecord, voteRecord } from './records.ts';
 import { adoptTerm } from './rules/term.ts';
-import { grantsPreVote, grantsVote, isDisruptive } from './rules/voting.ts';
+import { grantsPreVote, grantsVote, hasActiveLeader, isDisruptive } from './rules/voting.ts';
 import {
   type Arguments,
   hasQuorum,
@@ -113,7 +113,7 @@ export const actions = {
       asked: event.term,
       term: context.term,
       granted: grantsPreVote(context, event),
-      commit: context.commitIndex,
+      commit: context.log.commitIndex,
       ...memberField(context),
       isMember: isMember(context, senderOf(event)),
     };
@@ -194,7 +194,8 @@ export const guards = {
   isVoteForThisTerm: ({ context, event }: Arguments) =>
     event.type === 'voteReply' && event.granted && event.term === context.term,
   hasMajority: ({ context }: OnlyContext) => hasQuorum(context, (member) => context.votes.has(member)),
-  mayBeCandidate: ({ context }: OnlyContext) => mayBeCandidate(context),
+  /** A candidate votes for itself, so it is bound by a leader's lease like any other voter. */
+  mayBeCandidate: ({ context }: OnlyContext) => mayBeCandidate(context) && !hasActiveLeader(context),
   mayStartElection: ({ context, event }: Arguments) =>
     event.type === 'timeoutNow' && event.term === context.term && mayBeCandidate(context),
   isFirstLeader: ({ context }: OnlyContext) => context.isFirstLeader,
@@ -219,8 +220,8 @@ function announceLeader(context: ServerContext): Effect[] {
  * elected (section 4.2.2).
  */
 function mayBeCandidate(context: ServerContext): boolean {
-  const { log, member, deliveredIndex, commitIndex, hasResigned, isReplaying } = context;
-  const previous = configurationIndex(log) > commitIndex ? log.configurations.at(-2) : undefined;
+  const { log, member, deliveredIndex, hasResigned, isReplaying } = context;
+  const previous = configurationIndex(log) > log.commitIndex ? log.configurations.at(-2) : undefined;
   const isEligible =
     isVoter(configurationOf(log), member) ||
     (previous !== undefined && isVoter(previous.configuration, member));

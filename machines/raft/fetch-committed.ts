@@ -15,7 +15,8 @@ import type { Arguments } from './server-context.ts';
  */
 export const actions = {
   fetchCommitted({ context, event }: Arguments): Effect[] {
-    const { log, commitIndex } = context;
+    const { log } = context;
+    const { commitIndex } = log;
     const term = termAt(log, commitIndex);
     if (term === undefined) return [];
     return [send<Fetch>(event.from, { type: 'fetch', previous: { index: commitIndex, term } })];
@@ -23,7 +24,8 @@ export const actions = {
 
   answerFetch({ context, event }: Arguments): Effect[] {
     assertEvent(event, 'fetch');
-    const { log, commitIndex: commit, term, replica, settings } = context;
+    const { log, term, replica, settings } = context;
+    const commit = log.commitIndex;
     const { previous } = event;
     if (previous.index >= commit) return [];
     if (previous.index < log.base.index) {
@@ -38,7 +40,7 @@ export const actions = {
     assertEvent(event, 'fetched');
     const { previous, entries, commit } = event;
     // A reply to an older request may start beyond the commit index.
-    if (previous.index > context.commitIndex) return [];
+    if (previous.index > context.log.commitIndex) return [];
     const { writes, match } = storeEntries(context, previous.index, entries);
     context.leaderCommit = Math.max(context.leaderCommit, commit);
     return [...(writes.length === 0 ? [] : [persist(...writes)]), ...commitUpTo(context, match)];
@@ -73,8 +75,8 @@ export const guards = {
   isKnownRemoved: ({ context, event }: Arguments) =>
     event.type === 'preVoteReply' &&
     !event.isMember &&
-    event.commit > context.commitIndex &&
+    event.commit > context.log.commitIndex &&
     event.commit >= configurationIndex(context.log),
   isSenderAhead: ({ context, event }: Arguments) =>
-    event.type === 'preVoteReply' && !event.granted && event.commit > context.commitIndex,
+    event.type === 'preVoteReply' && !event.granted && event.commit > context.log.commitIndex,
 };

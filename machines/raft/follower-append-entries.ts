@@ -4,7 +4,7 @@ import { assertEvent } from '../../actors/xstate/library.ts';
 import type { ChangeReport } from '../replication/replica-digests.ts';
 import { commitUpTo } from './delivery-and-compaction.ts';
 import { append, type Entry, lastIndex, termAt, truncate } from './log.ts';
-import type { Appended, HeartbeatReply, Mismatched } from './messages.ts';
+import type { Appended, HeartbeatReply, Mismatched, Outdated } from './messages.ts';
 import { entryRecord, LOG_ENTRIES_MAX, truncationRecords } from './records.ts';
 import { followerCommitIndex } from './rules/commit.ts';
 import { conflictAt, mustTruncateAt } from './rules/log-matching.ts';
@@ -51,12 +51,10 @@ export const actions = {
 
   /**
    * AppendEntries RPC, step 1: rejects a sender whose term is older. The newer term in the reply makes the
-   * sender step down (thesis, section 3.3).
+   * sender step down (thesis, section 3.3). The reply waits for the flush, because that term may not be on disk yet.
    */
   refuseOlderTerm({ context, event }: Arguments): Effect {
-    assertEvent(event, ['appendEntries', 'probe']);
-    const reply: Appended = { type: 'appended', term: context.term, match: 0 };
-    return send(event.from, reply);
+    return send<Outdated>(event.from, { type: 'outdated', term: context.term });
   },
 
   handleCommit({ context, event }: Arguments): Effect[] {
@@ -69,24 +67,21 @@ export const actions = {
     return commitMatched(context);
   },
 
-  /**
-   * Replies to a heartbeat without waiting for the flush, because the reply promises nothing about the disk.
-   * A rejection does wait, because the newer term that it carries may not be on disk yet.
-   */
+  /** Replies to a heartbeat without waiting for the flush, because the reply promises nothing about the disk. */
   answerHeartbeat({ context, event }: Arguments): Effect {
     assertEvent(event, 'heartbeat');
-    const { term, commitIndex, leaderCommit } = context;
+    const { term, log, leaderCommit } = context;
     const changes = reportChanges(context);
     const reply: HeartbeatReply = {
       type: 'heartbeatReply',
       term,
       round: event.round,
-      commit: commitIndex,
+      commit: log.commitIndex,
       leaderCommit,
       ...(changes && { changes }),
       ...memberField(context),
     };
-    return event.term < term ? send(event.from, reply) : sendEarly(event.from, reply);
+    return sendEarly(event.from, reply);
   },
 };
 
@@ -125,13 +120,14 @@ export function storeEntries(
   previous: number,
   entries: readonly Entry[],
 ): StoredEntries {
-  const { log, commitIndex } = context;
+  const { log } = context;
   const writes: JournalWrite[] = [];
   let match = previous;
   for (const entry of entries) {
     const index = match + 1;
+    // The sender is deposed: a later leader has committed another entry, which arrived here in a snapshot.
+    if (index === log.base.index && entry.term !== log.base.term) break;
     if (mustTruncateAt(log, index, entry)) {
-      if (index <= commitIndex) throw new Error(`cannot overwrite entry ${index}: it is already committed`);
       writes.push(...truncationRecords(index, lastIndex(log)));
       truncate(log, index);
     }

@@ -138,10 +138,10 @@ function appendProposals(context: ServerContext): Effect[] {
  * Returns whether the leader may append. It fills only half of the log, so that a follower that compacts
  * later still has room.
  */
-function hasRoom({ log, commitIndex, settings, transferTo }: ServerContext): boolean {
+function hasRoom({ log, settings, transferTo }: ServerContext): boolean {
   return (
     transferTo === undefined &&
-    lastIndex(log) - commitIndex < settings.uncommittedMax &&
+    lastIndex(log) - log.commitIndex < settings.uncommittedMax &&
     lastIndex(log) - log.base.index < LOG_ENTRIES_MAX / 2 &&
     log.bytes < settings.logBytesMax / 2
   );
@@ -201,7 +201,7 @@ function sizeOf(entries: readonly Entry[]): number {
  * on disk. This is safe, because every message that reveals the commit waits for the leader's flush.
  */
 function advanceCommitIndex(context: ServerContext): Effect[] {
-  const { commitIndex } = context;
+  const { commitIndex } = context.log;
   const committed = leaderCommitIndex(context);
   if (committed === commitIndex) return [];
   const isFirst = commitIndex < context.termStartIndex;

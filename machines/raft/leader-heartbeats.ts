@@ -98,7 +98,8 @@ function startRound(context: ServerContext, members: Iterable<Member>): Effect[]
  * that this server is still writing.
  */
 export function sendCommitIndex(context: ServerContext): Effect[] {
-  const { commitIndex: index, log, term } = context;
+  const { log, term } = context;
+  const index = log.commitIndex;
   return [...context.progress].flatMap(([member, progress]) => {
     const matchTerm = termAt(log, progress.matchIndex);
     if (progress.leaderCommit >= index || matchTerm === undefined) return [];
@@ -112,7 +113,7 @@ export function sendCommitIndex(context: ServerContext): Effect[] {
  * round for the remaining reads. While a lease is valid, confirms all reads immediately.
  */
 export function confirmReads(context: ServerContext): Effect[] {
-  const { commitIndex, round } = context;
+  const { log, round } = context;
   const acknowledged = acknowledgedRound(context);
   extendLease(context, acknowledged);
   if (context.reads.length === 0 || !hasCommittedInTerm(context)) return [];
@@ -121,7 +122,7 @@ export function confirmReads(context: ServerContext): Effect[] {
   const confirmed = context.reads.filter(isConfirmed);
   context.reads = context.reads.filter((read) => !isConfirmed(read));
   const effects: Effect[] = confirmed.map(({ replica, ticket }) =>
-    send<ReadConfirmed>(replica, { type: 'readConfirmed', ticket, index: commitIndex }),
+    send<ReadConfirmed>(replica, { type: 'readConfirmed', ticket, index: log.commitIndex }),
   );
   // Only one round runs at a time. All reads that arrive in the meantime share the next round.
   if (context.reads.length > 0 && acknowledged === round) {

@@ -79,8 +79,10 @@ export const guards = {
   isLeaving: ({ context }: OnlyContext) => isLeaving(context),
 };
 
-function isLeaving({ log, commitIndex, member, hasResigned }: ServerContext): boolean {
-  return hasResigned || (configurationIndex(log) <= commitIndex && !isVoter(configurationOf(log), member));
+function isLeaving({ log, member, hasResigned }: ServerContext): boolean {
+  return (
+    hasResigned || (configurationIndex(log) <= log.commitIndex && !isVoter(configurationOf(log), member))
+  );
 }
 
 function successorOf(context: ServerContext, node: string | undefined): Member | undefined {

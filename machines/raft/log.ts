@@ -19,10 +19,13 @@ export interface Entry {
 
 /**
  * The part of a server's log (thesis, section 3.5) that is not yet compacted (chapter 5). Mutated in place.
+ * The functions below maintain `base.index <= commitIndex <= lastIndex`, and throw rather than break it.
  */
 export interface Log {
   /** The last compacted entry: lastIncludedIndex and lastIncludedTerm of the snapshot. */
   base: Position;
+  /** The highest index known to be committed. It is not stored, and never decreases while a server runs. */
+  commitIndex: number;
   readonly entries: Kept<Entry>[];
   bytes: number;
   /**
@@ -34,7 +37,13 @@ export interface Log {
 
 /** Returns an empty log that starts after `base`. */
 export function logAfter(base: Position, configuration: Configuration): Log {
-  return { base, entries: [], bytes: 0, configurations: [{ index: base.index, configuration }] };
+  return {
+    base,
+    commitIndex: base.index,
+    entries: [],
+    bytes: 0,
+    configurations: [{ index: base.index, configuration }],
+  };
 }
 
 export function lastIndex(log: Log): number {
@@ -76,17 +85,27 @@ export function append(log: Log, entry: Entry): number {
   return index;
 }
 
+/** Raises the commit index to `index`, unless it is already higher. */
+export function commitTo(log: Log, index: number): void {
+  if (index > lastIndex(log))
+    throw new Error(`cannot commit entry ${index}: the log ends at ${lastIndex(log)}`);
+  if (index > log.commitIndex) log.commitIndex = index;
+}
+
 /** Deletes the entry at `index` and all later entries. The preceding configuration applies again. */
 export function truncate(log: Log, index: number): void {
+  if (index <= log.commitIndex) throw new Error(`cannot overwrite entry ${index}: it is already committed`);
   for (const { batch } of log.entries.splice(index - log.base.index - 1)) log.bytes -= bytesOf(batch);
   while (configurationIndex(log) >= index) log.configurations.pop();
 }
 
-/** Removes the entries up to `index`, which must be in the log, and returns them. */
+/** Removes the entries up to `index`, which must be committed and in the log, and returns them. */
 export function compact(log: Log, index: number): Kept<Entry>[] {
   const term = termAt(log, index);
   if (term === undefined)
     throw new Error(`cannot compact the log up to entry ${index}: the entry is not in the log`);
+  if (index > log.commitIndex)
+    throw new Error(`cannot compact the log up to entry ${index}: it is not committed`);
   const configuration = configurationAt(log, index);
   const dropped = log.entries.splice(0, index - log.base.index);
   for (const { batch } of dropped) log.bytes -= bytesOf(batch);

@@ -12,7 +12,7 @@ import {
 import { configurationOf } from './log.ts';
 import type { Forgot, Welcome } from './messages.ts';
 import { memberRecord } from './records.ts';
-import type { Arguments, OnlyContext } from './server-context.ts';
+import { type Arguments, isMember, type OnlyContext } from './server-context.ts';
 
 /**
  * Recovery from a lost journal. A server without its journal has forgotten its votes and the entries that it
@@ -36,8 +36,9 @@ export const actions = {
   },
 
   /**
-   * Runs on the leader. Adds the replacement member to the target of `reconfigure`. Once the configuration
-   * includes that member, sends the server its new id.
+   * Runs on the leader. Adds the replacement member to the target of `reconfigure`. Once the committed
+   * configuration includes that member, sends the server its new id. Until then, another leader may assign the same id
+   * to another incarnation.
    */
   replaceMember({ context, event }: Arguments): Effect[] {
     assertEvent(event, 'forgot');
@@ -50,7 +51,7 @@ export const actions = {
     // Ignore a delayed message from an earlier incarnation.
     if (known !== undefined && event.round < known.round) return [];
     const isKnown = known?.nonce === event.nonce;
-    if (isKnown && all.includes(known.member)) {
+    if (isKnown && isMember(context, known.member)) {
       readmissions.set(node, { ...known, round: event.round });
       return [send<Welcome>(event.from, { type: 'welcome', term, nonce: event.nonce, member: known.member })];
     }

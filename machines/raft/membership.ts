@@ -86,7 +86,8 @@ export const guards = {
  * an earlier leader started. It appends nothing during a leadership transfer (section 3.10).
  */
 function reconfigure(context: ServerContext): Effect[] {
-  const { log, commitIndex, termStartIndex, target, transferTo } = context;
+  const { log, termStartIndex, target, transferTo } = context;
+  const { commitIndex } = log;
   if (commitIndex < termStartIndex || configurationIndex(log) > commitIndex || transferTo !== undefined)
     return [];
   const current = configurationOf(log);
@@ -102,7 +103,7 @@ function nextConfiguration(
 ): Configuration | undefined {
   if (isJoint(current)) return { ...current, voters: current.nextVoters, nextVoters: [] };
   const joining = target.voters.filter((member) => !current.voters.includes(member));
-  const learners = [...joining, ...target.learners];
+  const learners = [...joining, ...target.learners, ...repairsOfLeavingVoters(current, target)];
   if (!areSame(current.learners, learners)) return { ...current, learners };
   if (areSame(current.voters, target.voters)) {
     context.target = undefined;
@@ -112,6 +113,18 @@ function nextConfiguration(
   const behind = joining.filter((member) => !hasCaughtUp(context, context.progress.get(member)));
   if (behind.length > 0) return withoutStalledRepairs(context, current, target, behind);
   return { voters: current.voters, nextVoters: target.voters, learners: target.learners };
+}
+
+/**
+ * Returns the new member ids of the voters that lost their journals and are about to be removed. Such an id leaves
+ * together with the old one. If it left first and the removal were abandoned, a later leader would assign it again.
+ */
+function repairsOfLeavingVoters({ voters, learners }: Configuration, target: Target): Member[] {
+  const staying = [...target.voters, ...target.learners];
+  return learners.filter((learner) => {
+    const node = nodeOfMember(learner);
+    return latestOf(voters, node) !== undefined && latestOf(staying, node) === undefined;
+  });
 }
 
 /**
@@ -167,7 +180,8 @@ function removedNodes(context: ServerContext): string[] {
 
 function report(context: ServerContext, event: Arguments['event'], leads: boolean): Effect {
   assertEvent(event, 'status');
-  const { term, log, commitIndex, pending, transfer } = context;
+  const { term, log, pending, transfer } = context;
+  const { commitIndex } = log;
   const configuration = configurationOf(log);
   const isRejoining = !hasVote(context) && (context.hasLostJournal || context.member !== context.node);
   const removed = removedNodes(context);

@@ -9,8 +9,10 @@ import type { Entry, Position } from './log.ts';
 import type { Conflict } from './rules/log-matching.ts';
 
 // Messages between servers (thesis, figure 3.1, and the sections cited below). A new field needs no encoding
-// code: add it to the type, and the compiler reports every place that builds the message. Receivers must
-// tolerate its absence, because older versions do not send it.
+// code: add it to the type, and the compiler reports every place that builds the message.
+//
+// Rounds and log indexes are used again in later terms, so a reply that can be counted names the term of its request.
+// A request from the leader of an older term gets `Outdated` instead, which counts for nothing.
 
 /**
  * Identifies a sender whose node has lost a journal. If `member` is absent, the sender is the node's first
@@ -46,6 +48,7 @@ export type RequestVote = FromMember & {
   readonly last: Position;
   readonly isTransfer: boolean;
 };
+/** A vote is granted only in the term of the request. A refusal may carry a newer term. */
 export type VoteReply = FromMember & {
   readonly type: 'voteReply';
   readonly term: number;
@@ -64,10 +67,9 @@ export type AppendEntries = {
   readonly previous: Position;
   readonly entries: readonly Entry[];
 };
-/**
- * AppendEntries succeeded: the follower's log is on disk and matches the leader's log up to `match`. A reply
- * with a newer `term` and a `match` of 0 instead rejects a stale leader.
- */
+/** Rejects AppendEntries or a heartbeat from the leader of an older term. `term` is the sender's own. */
+export type Outdated = { readonly type: 'outdated'; readonly term: number };
+/** AppendEntries succeeded: the follower's log is on disk and matches the leader's log up to `match`. */
 export type Appended = FromMember & {
   readonly type: 'appended';
   readonly term: number;
@@ -141,7 +143,7 @@ export type Forgot = {
   readonly term: number;
   readonly round: number;
 };
-/** Assigns a new member id to a server that has lost its journal. The new member has made no promises. */
+/** Assigns a new, committed member id to a server that has lost its journal. The new member has made no promises. */
 export type Welcome = {
   readonly type: 'welcome';
   readonly term: number;
@@ -226,6 +228,7 @@ export type ServerMessage =
   | RequestVote
   | VoteReply
   | AppendEntries
+  | Outdated
   | Appended
   | Mismatched
   | Heartbeat

@@ -5,7 +5,7 @@ import type { ReplicaDigests } from '../replication/replica-digests.ts';
 import { nothingPending, type Pending } from '../replication/sessions/batch.ts';
 import type { LeaderStatus } from '../replication/sessions/client-messages.ts';
 import { type Member, membersOf, nodeOfMember, type Target } from './configuration.ts';
-import { configurationAt, configurationOf, type Log, type ReadEntry } from './log.ts';
+import { commitTo, configurationAt, configurationOf, type Log, type ReadEntry } from './log.ts';
 import type { ServerMessage, WaitingRead } from './messages.ts';
 import type { Progress } from './progress.ts';
 import type { ServerRecords } from './records.ts';
@@ -68,8 +68,7 @@ export interface ServerContext {
   votedFor: Member | undefined;
   log: Log;
 
-  // Volatile state.
-  commitIndex: number;
+  // Volatile state. The commit index is in `log`.
   /** The last index sent to the replica. The paper's lastApplied is the replica's `applied`. */
   deliveredIndex: number;
   /** Size in bytes of the delivered entries that are still in memory. */
@@ -161,6 +160,7 @@ export type OnlyContext = Pick<Arguments, 'context'>;
 export function newServerContext(input: ServerInput): ServerContext {
   const { node, settings, random, clock, records, applied, isFirstLeader, isNew, hasLostJournal } = input;
   const { member, term, votedFor, log, repairs } = records;
+  commitTo(log, applied);
   return {
     node,
     settings,
@@ -182,7 +182,6 @@ export function newServerContext(input: ServerInput): ServerContext {
     term,
     votedFor,
     log,
-    commitIndex: Math.max(applied, log.base.index),
     deliveredIndex: applied,
     cachedBytes: 0,
     caughtUp: false,
@@ -231,8 +230,8 @@ export function memberField({ member, node }: ServerContext): { readonly member?
 }
 
 /** Returns whether the committed configuration includes `member`. */
-export function isMember({ log, commitIndex }: ServerContext, member: Member): boolean {
-  return membersOf(configurationAt(log, Math.max(commitIndex, log.base.index))).includes(member);
+export function isMember({ log }: ServerContext, member: Member): boolean {
+  return membersOf(configurationAt(log, log.commitIndex)).includes(member);
 }
 
 /**

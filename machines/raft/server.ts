@@ -249,21 +249,23 @@ export const server: Statechart<ServerContext, ServerEvent, ServerInput> = setup
         setMembers: { guard: 'isCurrentOrder', actions: 'setMembers' },
         forgot: { guard: 'isCurrentTerm', actions: ['replaceMember', 'reconfigure'] },
         appendPending: { actions: 'appendPending' },
-        appended: [
-          { guard: 'isNewerTerm', target: '#server.follower.following', actions: 'adoptTerm' },
-          { guard: 'isCurrentTerm', actions: ['handleAppended', 'reconfigure', 'sendTimeoutNow'] },
-        ],
+        outdated: { guard: 'isNewerTerm', target: '#server.follower.following', actions: 'adoptTerm' },
+        appended: { guard: 'isCurrentTerm', actions: ['handleAppended', 'reconfigure', 'sendTimeoutNow'] },
         mismatched: { guard: 'isCurrentTerm', actions: 'handleMismatched' },
-        heartbeatReply: [
-          { guard: 'isNewerTerm', target: '#server.follower.following', actions: 'adoptTerm' },
-          // An earlier `timeoutNow` may have been lost.
-          { guard: 'isCurrentTerm', actions: ['handleHeartbeatReply', 'sendTimeoutNow'] },
-        ],
+        // An earlier `timeoutNow` may have been lost.
+        heartbeatReply: { guard: 'isCurrentTerm', actions: ['handleHeartbeatReply', 'sendTimeoutNow'] },
         confirmRead: { actions: 'queueRead' },
         // Compaction may have freed space in a full log.
         durable: { actions: ['compactLog', 'appendPending'] },
         // Ignored, because a leader already has every committed entry (section 3.6.3).
         fetched: {},
+        // A leader commits only by counting. A snapshot beyond its commit index may be the work of a later leader,
+        // even if it ends with an entry of an earlier term (figure 3.7).
+        installed: {
+          guard: 'replacesLog',
+          target: '#server.follower.suspecting',
+          actions: 'continueFromSnapshot',
+        },
         status: { actions: 'reportLeading' },
       },
     },
@@ -287,7 +289,7 @@ export const server: Statechart<ServerContext, ServerEvent, ServerInput> = setup
       { actions: 'appendFetched' },
     ],
     heartbeat: [
-      { guard: 'isOlderTerm', actions: 'answerHeartbeat' },
+      { guard: 'isOlderTerm', actions: 'refuseOlderTerm' },
       { guard: 'isForPreviousMember', actions: 'reportLostJournal' },
       {
         target: '.follower.following',

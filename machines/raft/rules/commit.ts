@@ -9,12 +9,12 @@ import { quorumValue } from './quorum.ts';
  * An entry of an earlier term is never committed by counting replicas, because a later leader could still
  * overwrite it (figure 3.7). It is committed indirectly, by a later entry of the current term.
  */
-export function leaderCommitIndex({ log, commitIndex, member, progress, term }: ServerContext): number {
+export function leaderCommitIndex({ log, member, progress, term }: ServerContext): number {
   const last = lastIndex(log);
   const replicated = quorumValue(configurationOf(log), (other) =>
     other === member ? last : (progress.get(other)?.matchIndex ?? 0),
   );
-  return replicated > commitIndex && termAt(log, replicated) === term ? replicated : commitIndex;
+  return replicated > log.commitIndex && termAt(log, replicated) === term ? replicated : log.commitIndex;
 }
 
 /**

@@ -10,8 +10,8 @@ import { quorumValue } from './quorum.ts';
  * ReadIndex precondition (thesis, section 6.4). Returns whether the leader has committed an entry of its own
  * term. Only then does its commit index cover every completed write, so that it can serve as a read index.
  */
-export function hasCommittedInTerm({ commitIndex, termStartIndex }: ServerContext): boolean {
-  return commitIndex >= termStartIndex;
+export function hasCommittedInTerm({ log, termStartIndex }: ServerContext): boolean {
+  return log.commitIndex >= termStartIndex;
 }
 
 /**

@@ -43,6 +43,10 @@ export function isDisruptive(server: ServerContext, { isTransfer }: RequestVote)
   return !isTransfer && hasActiveLeader(server);
 }
 
-function hasActiveLeader({ clock, leaderContactMs, settings }: ServerContext): boolean {
+/**
+ * Returns whether this server has heard from a leader within the election timeout. That leader's lease may rely on the
+ * server, which must therefore vote for no candidate, not even for itself (section 6.4.1).
+ */
+export function hasActiveLeader({ clock, leaderContactMs, settings }: ServerContext): boolean {
   return clock.now() - leaderContactMs < settings.electionTimeoutMs;
 }

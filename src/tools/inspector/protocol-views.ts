@@ -80,7 +80,7 @@ const VIEWS: Readonly<Record<string, ProtocolView>> = {
     routine: ['heartbeat', 'heartbeatReply', ...LOG_ROUTINE],
     facts: [
       { label: 'term', path: ['term'] },
-      { label: 'committed', path: ['commitIndex'] },
+      { label: 'committed', path: ['log', 'commitIndex'] },
     ],
     contents: [REPLICATED_DATA],
   },

@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import type { Entry } from '../../../machines/raft/log.ts';
+import type { ServerMessage } from '../../../machines/raft/messages.ts';
 import { voteRecord } from '../../../machines/raft/records.ts';
 import { early, persisted, receivers, sent } from '../role-driver.ts';
 import { entriesOf, logOf, ServerDriver } from './server-driver.ts';
@@ -30,6 +31,21 @@ describe('a Raft server without a leader', () => {
       expect(receivers(driver.pass(1), 'preVote')).to.deep.equal(['1/server', '2/server']);
     }
   });
+
+  const NEWS_OF_A_LATER_TERM: readonly ServerMessage[] = [
+    { type: 'voteReply', term: 4, granted: false },
+    { type: 'fetched', term: 4, previous: at(0, 0), entries: [], commit: 0 },
+    { type: 'installed', index: 9, anchor: { term: 4, configuration: configuration(['0', '1', '2']) } },
+  ];
+  for (const message of NEWS_OF_A_LATER_TERM) {
+    it(`does not campaign during the leader's lease after \`${message.type}\` with a newer term (section 6.4.1)`, () => {
+      const driver = new ServerDriver({ term: 3, settings: { reads: 'lease' } });
+      driver.heartbeat(3);
+      driver.receive(message, '2/server');
+      expect(sent(driver.pass(electionTimeoutMs - 1), 'preVote')).to.deep.equal([]);
+      expect(receivers(driver.pass(electionSpreadMs / 2), 'preVote')).to.have.length(2);
+    });
+  }
 
   it('starts no pre-vote while it receives heartbeats', () => {
     const driver = new ServerDriver({ term: 3 });

@@ -197,10 +197,32 @@ describe('a Raft server and snapshots (thesis, chapter 5)', () => {
   it('steps down as leader when it installs a snapshot of a newer term', () => {
     const driver = new ServerDriver({ term: 3 });
     driver.lead();
-    installed(driver, 9, 4);
-    expect(driver.status(), 'a snapshot of its own term').to.include({ leads: true, term: 4 });
     installed(driver, 12, 5);
     expect(driver.status()).to.include({ leads: false, term: 5 });
+  });
+
+  it('steps down as leader, and announces no commit, when a snapshot of an older term replaces its entry', () => {
+    const driver = new ServerDriver({ term: 3, log: logOf([1]) });
+    driver.lead();
+    const effects = [...installed(driver, 2, 2), ...driver.appended('1', 4, 2), ...driver.pass(50)];
+    expect(sent(effects, 'commit')).to.deep.equal([]);
+    expect(driver.status()).to.include({ leads: false, term: 4 });
+  });
+
+  it('remains the leader when it installs a snapshot of entries that it has committed', () => {
+    const driver = new ServerDriver({ term: 3, log: logOf([1]) });
+    driver.lead();
+    driver.appended('1', 4, 2);
+    installed(driver, 1, 1);
+    expect(driver.status()).to.include({ leads: true, term: 4 });
+  });
+
+  it('appends nothing from a deposed leader whose log conflicts with the last entry of the snapshot', () => {
+    const driver = new ServerDriver({ term: 3, log: logOf([1]) });
+    installed(driver, 2, 2);
+    const effects = driver.append(3, at(1, 1), entriesOf([3, 3]));
+    expect(sent(effects, 'appended')[0]![1]).to.include({ match: 1 });
+    expect(driver.termsOnDisk()).to.deep.equal([]);
   });
 
   it("offers a snapshot to a follower that is behind the compacted log, with the follower's commit index", () => {

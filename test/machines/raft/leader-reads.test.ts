@@ -141,7 +141,7 @@ describe('ReadIndex on the leader (thesis, section 6.4)', () => {
     const driver = leading();
     driver.confirmRead('t');
     const round = roundIn(driver.pass(heartbeatMs));
-    driver.beatReply('2', 2, round);
+    driver.outdated('2', 2);
     expect(confirmed(driver.beatReply('1', 1, round))).to.deep.equal([]);
   });
 

@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import type { Configuration } from '../../../machines/raft/configuration.ts';
 import {
   append,
+  commitTo,
   compact,
   configurationAt,
   configurationIndex,
@@ -62,6 +63,7 @@ function applyStep(log: Log, naive: NaiveLog, step: Step): void {
     truncate(log, kept + 1);
     naive.all.splice(kept);
   } else {
+    commitTo(log, kept);
     expect(compact(log, kept)).to.deep.equal(naive.all.slice(naive.gone, kept));
     naive.gone = kept;
   }
@@ -135,6 +137,17 @@ describe("a server's log (thesis, section 3.5)", () => {
     expect(() => compact(logOf([1, 1], at(5, 1)), 4)).to.throw('entry 4: the entry is not in the log');
   });
 
+  it('keeps its commit index between its base and its last index', () => {
+    const log = logOf([1, 1, 1], at(5, 1));
+    expect(log.commitIndex).to.equal(5);
+    commitTo(log, 7);
+    commitTo(log, 6);
+    expect(() => commitTo(log, 9)).to.throw('cannot commit entry 9: the log ends at 8');
+    expect(() => truncate(log, 7)).to.throw('entry 7: it is already committed');
+    expect(() => compact(log, 8)).to.throw('entry 8: it is not committed');
+    expect([log.base.index, log.commitIndex, lastIndex(log)]).to.deep.equal([5, 7, 8]);
+  });
+
   it('compares logs by last term, then by length, in the up-to-date check (section 3.6.1)', () => {
     fc.assert(
       fc.property(terms, terms, (some, others) => {
@@ -181,6 +194,7 @@ describe('the consistency check (thesis, section 3.5)', () => {
         const ours = logOf(leader);
         const theirs = logOf(follower);
         // The follower may have compacted part of the shared prefix.
+        commitTo(theirs, shared.length);
         compact(theirs, Math.min(base, shared.length));
         let next = lastIndex(ours) + 1;
         let steps = 0;

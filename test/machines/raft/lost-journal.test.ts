@@ -1,5 +1,4 @@
 import { expect } from 'chai';
-import type { Forgot } from '../../../machines/raft/messages.ts';
 import { persisted, receivers, sent } from '../role-driver.ts';
 import { entriesOf, logWith, ServerDriver } from './server-driver.ts';
 import { at, changeTo, configuration, entry, settings } from './values.ts';
@@ -192,9 +191,11 @@ describe('a leader that is notified of a lost journal', () => {
     ]);
   });
 
-  it('replies to each report with `welcome` once the new member is in the log', () => {
+  it('replies to each report with `welcome` once the new member is committed, and not before', () => {
     const driver = leading();
     expect(welcomesIn(driver.forgot('2', 5))).to.deep.equal([]);
+    expect(welcomesIn(driver.forgot('2', 5)), 'the member is only in the log').to.deep.equal([]);
+    driver.appended('1', 1, 2);
     for (let times = 0; times < 2; times++) {
       expect(welcomesIn(driver.forgot('2', 5))).to.deep.equal([
         ['2/server', { type: 'welcome', term: 1, nonce: 5, member: '2#1' }],
@@ -209,6 +210,7 @@ describe('a leader that is notified of a lost journal', () => {
     for (let times = 0; times < 3; times++) expect(welcomesIn(driver.forgot('2', 5))).to.deep.equal([]);
     driver.appended('1', 1, 1);
     expect(changesOf(driver)).to.deep.equal([WITH_LEARNER]);
+    driver.appended('1', 1, 2);
     expect(welcomesIn(driver.forgot('2', 5))[0]![1]).to.deep.include({ member: '2#1' });
   });
 
@@ -237,8 +239,8 @@ describe('a leader that is notified of a lost journal', () => {
     const driver = readmitting();
     driver.forgot('2', 6);
     expect(changesOf(driver).at(-1)).to.deep.equal(configuration(['0', '1', '2'], { learners: ['2#2'] }));
-    expect(welcomesIn(driver.forgot('2', 6))[0]![1]).to.deep.include({ member: '2#2', nonce: 6 });
     driver.appended('1', 1, 4);
+    expect(welcomesIn(driver.forgot('2', 6))[0]![1]).to.deep.include({ member: '2#2', nonce: 6 });
     appendedAs(driver, '2#1', 4);
     expect(changesOf(driver), 'a reply from the second incarnation').to.have.length(2);
     appendedAs(driver, '2#2', 4);
@@ -260,6 +262,15 @@ describe('a leader that is notified of a lost journal', () => {
     expect(names.filter((name) => name === '2#1')).to.have.length(1);
   });
 
+  it('removes a voter that is being repaired together with its new id, so that no later leader assigns that id again', () => {
+    const driver = readmitting();
+    driver.setMembers('0', '1');
+    expect(changesOf(driver)).to.deep.equal([
+      WITH_LEARNER,
+      configuration(['0', '1', '2'], { next: ['0', '1'] }),
+    ]);
+  });
+
   it('ignores a delayed report of a loss, which would cost a healthy node its vote', () => {
     const later = leading();
     later.heartbeat(2);
@@ -267,8 +278,6 @@ describe('a leader that is notified of a lost journal', () => {
     later.appended('1', 3, 2);
     later.forgot('2', 5, { term: 1 });
     expect(changesOf(later), 'a report from an earlier term').to.deep.equal([]);
-    later.receive({ type: 'forgot', nonce: 5 } as unknown as Forgot, '2/server');
-    expect(changesOf(later), 'a report without a term, from an older version').to.deep.equal([]);
 
     const driver = readmitting();
     driver.forgot('2', 6, { round: 9 });

@@ -5,6 +5,7 @@ import { MemoryJournal } from '../../../actors/storage/memory-journal.ts';
 import { initialConfiguration } from '../../../machines/raft/configuration.ts';
 import {
   append,
+  commitTo,
   compact,
   configurationAt,
   type Entry,
@@ -124,6 +125,7 @@ describe("a server's records (thesis, figure 3.1: persistent state)", () => {
               writes.push(...truncationRecords(index + 1, lastIndex(log)));
               truncate(log, index + 1);
             } else {
+              commitTo(log, index);
               const dropped = compact(log, index);
               writes.push(...baseRecords(log.base, configurationAt(log, index), dropped));
             }

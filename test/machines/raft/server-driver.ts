@@ -172,6 +172,10 @@ export class ServerDriver {
     return this.receive({ type: 'voteReply', term, granted }, `${from}/server`);
   }
 
+  outdated(from: string, term: number): readonly Effect[] {
+    return this.receive({ type: 'outdated', term }, `${from}/server`);
+  }
+
   appended(from: string, term: number, match: number): readonly Effect[] {
     return this.receive({ type: 'appended', term, match }, `${from}/server`);
   }

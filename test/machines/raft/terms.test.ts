@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import type { Effect } from '../../../actors/core/effects.ts';
+import type { ServerMessage } from '../../../machines/raft/messages.ts';
 import { voteRecord } from '../../../machines/raft/records.ts';
 import { early, persisted, sent } from '../role-driver.ts';
 import { entriesOf, logOf, ServerDriver } from './server-driver.ts';
@@ -58,8 +59,7 @@ describe('the term rule (thesis, section 3.3)', () => {
 
   it('makes a leader step down on any message with a newer term', () => {
     for (const deliver of [
-      (driver: ServerDriver) => driver.appended('1', 7, 0),
-      (driver: ServerDriver) => driver.beatReply('1', 7, 1),
+      (driver: ServerDriver) => driver.outdated('1', 7),
       (driver: ServerDriver) => driver.voteReply('1', 7, false),
       (driver: ServerDriver) => driver.heartbeat(7),
       (driver: ServerDriver) => driver.append(7, at(0, 0), []),
@@ -85,16 +85,27 @@ describe('the term rule (thesis, section 3.3)', () => {
   describe('messages from an older term', () => {
     it('rejects a stale leader with the current term and does not follow it', () => {
       const driver = leaderless();
-      expect(sent(driver.heartbeat(2, 8))).to.deep.equal([
-        ['1/server', { type: 'heartbeatReply', term: 3, round: 8, commit: 0, leaderCommit: 0 }],
-      ]);
-      const rejection = [['1/server', { type: 'appended', term: 3, match: 0 }]];
+      const rejection = [['1/server', { type: 'outdated', term: 3 }]];
+      const effects = driver.heartbeat(2, 8);
+      expect(sent(effects)).to.deep.equal(rejection);
+      expect(early(effects), 'the term may not be on disk yet').to.deep.equal([]);
       expect(sent(driver.append(2, at(2, 3), entriesOf([2])))).to.deep.equal(rejection);
       expect(sent(driver.probe(2, at(2, 3)))).to.deep.equal(rejection);
       expect(driver.commit(2, 2, at(2, 3)), 'its commit index is ignored').to.deep.equal([]);
       expect(driver.termsOnDisk()).to.deep.equal([1, 3]);
       expect(driver.status().term).to.equal(3);
       expect(driver.is('follower.suspecting')).to.equal(true);
+    });
+
+    it('confirms no read with the reply to a heartbeat that the same leader sent in an earlier term', () => {
+      const leader = new ServerDriver({ term: 3 });
+      leader.lead();
+      leader.appended('1', 4, 1);
+      const follower = new ServerDriver({ term: 4 });
+      for (const [, reply] of sent(follower.heartbeat(2, 500)))
+        leader.receive(reply as ServerMessage, '1/server');
+      expect(sent(leader.confirmRead('t'), 'readConfirmed')).to.deep.equal([]);
+      expect(leader.status().leads).to.equal(true);
     });
 
     it('rejects a stale candidate with the current term', () => {

@@ -21,7 +21,7 @@ export function sampleRaft(contents: NodeContents): RaftSample {
     const text = voters ? `voters ${voters.map((names) => names.join(' ')).join(' → ')}` : batchText(batch);
     return { index, term: kept.term, text };
   });
-  const commitIndex = server?.context.commitIndex ?? Math.max(base, appliedOnDisk(contents));
+  const commitIndex = server?.context.log.commitIndex ?? Math.max(base, appliedOnDisk(contents));
   return {
     term,
     votedFor,

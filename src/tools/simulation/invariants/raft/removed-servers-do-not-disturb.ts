@@ -9,8 +9,8 @@ import { Violation } from '../../violation.ts';
  * the configuration that removes it, and that does not know whether this configuration is committed: it may
  * be the only electable server.
  */
-export function checkRemoved({ node, member, term, log, commitIndex }: ServerContext): void {
-  const mayBeNeeded = !isVoter(configurationOf(log), member) && configurationIndex(log) > commitIndex;
+export function checkRemoved({ node, member, term, log }: ServerContext): void {
+  const mayBeNeeded = !isVoter(configurationOf(log), member) && configurationIndex(log) > log.commitIndex;
   if (!mayBeNeeded)
     throw new Violation('removed servers do not disturb', `${node} started an election for term ${term + 1}`);
 }

@@ -3,7 +3,6 @@ import { configurationOf, type Log, termAt } from '../../../../../machines/raft/
 import { toAnchor } from '../../../../../machines/raft/records.ts';
 import { senderOf } from '../../../../../machines/raft/server-context.ts';
 import { AnswersRestOnDisk } from '../../invariants/raft/answers-rest-on-disk.ts';
-import { watchCommit } from '../../invariants/raft/commit-never-goes-back.ts';
 import { CommittedEntriesStay } from '../../invariants/raft/committed-entries-stay.ts';
 import { checkInForce } from '../../invariants/raft/configuration-in-force.ts';
 import { ElectionSafety } from '../../invariants/raft/election-safety.ts';
@@ -52,8 +51,6 @@ export function raftInvariants(
     const { node } = program;
     const watch = (actions: readonly string[], check: Parameters<typeof watchActions>[3]) =>
       watchActions(program, 'server', actions, (args) => runCheck(() => check(args)));
-    // This is the first action that a server runs after it starts.
-    watch(['writeRepairs'], ({ context }) => watchCommit(context, runCheck));
     watch(['becomeLeader'], ({ context }) => {
       const { term, log } = context as { readonly term: number; readonly log: Log };
       elections.becameLeader(node, term, configurationOf(log));

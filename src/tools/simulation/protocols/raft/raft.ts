@@ -56,10 +56,10 @@ const raftAbstraction: Abstraction = {
 
   describe: (node, mostAdvanced) => {
     const server = serverIn(node);
-    const { term, log, member, votedFor, commitIndex } = server.context;
+    const { term, log, member, votedFor } = server.context;
     const first = serverIn(mostAdvanced).context;
     const newest = configurationOf(first.log);
-    const committed = configurationAt(log, Math.max(commitIndex, log.base.index));
+    const committed = configurationAt(log, log.commitIndex);
     const membership = [...newest.voters, ...newest.nextVoters].includes(member)
       ? 'member'
       : committed.voters.includes(member)
@@ -123,7 +123,7 @@ export class RaftRoles implements LogRoles {
 
   quorums(nodes: readonly string[]): readonly (readonly string[])[] {
     const servers = nodes.flatMap((node) => this.servers.get(node) ?? []);
-    const commit = Math.max(0, ...servers.map((server) => server.commitIndex));
+    const commit = Math.max(0, ...servers.map((server) => server.log.commitIndex));
     const known = servers.flatMap(({ log }) => log.configurations);
     const effectiveIndex = Math.max(0, ...known.map(({ index }) => index).filter((index) => index <= commit));
     return known
@@ -151,10 +151,11 @@ export class RaftRoles implements LogRoles {
   }
 
   retained(): Record<string, number> {
-    const committed = Math.max(...[...this.servers.values()].map(({ commitIndex }) => commitIndex));
+    const committed = Math.max(...[...this.servers.values()].map(({ log }) => log.commitIndex));
     return nonZero([
       ...Array.from(this.servers, ([node, server]) => {
-        const { log, settings, commitIndex, deliveredIndex, pending, reads, roundsMs, progress } = server;
+        const { log, settings, deliveredIndex, pending, reads, roundsMs, progress } = server;
+        const { commitIndex } = log;
         const inFlight = Array.from(progress, ([other, sent]) => [
           `in flight to ${other}`,
           sent.inFlight.length + sent.inFlightBytes,

@@ -172,7 +172,7 @@ describe('Raft log replication', () => {
       await scene.isolate(0, true);
       writer.write(5);
       await simulated.run(20);
-      expect(roles.servers.get('0')!.log.entries.length).to.be.above(roles.servers.get('0')!.commitIndex);
+      expect(roles.servers.get('0')!.log.entries.length).to.be.above(roles.servers.get('0')!.log.commitIndex);
       const second = await leaderAmong(scene, [1, 2]);
       writer.write(5);
       await writer.done();

@@ -76,7 +76,9 @@ describe('a Raft follower', () => {
     await scene.put('key', 'value');
     expect(cut).to.equal(true);
     await simulated.run(250);
-    expect(scene.roles.servers.get('2')!.commitIndex).to.be.below(scene.roles.servers.get('0')!.commitIndex);
+    expect(scene.roles.servers.get('2')!.log.commitIndex).to.be.below(
+      scene.roles.servers.get('0')!.log.commitIndex,
+    );
     setIncomingLinks(true);
     await scene.settle(500);
     expect(scene.roles.leaderships).to.have.length(1);

@@ -95,20 +95,20 @@ export const RAFT_BUGS: Readonly<Record<string, Instrument<OpenRaft>>> = {
   'a leader of five nodes counts a follower twice': (program) => {
     replaceAction(program, 'server', 'handleAppended', ({ context, event }, original) => [
       ...listOf(original({ context, event })),
-      ...(termAt(context.log, event.match) === context.term && event.match > context.commitIndex
+      ...(termAt(context.log, event.match) === context.term && event.match > context.log.commitIndex
         ? commitUpTo(context, event.match)
         : []),
     ]);
   },
 
   'a leader serves reads without a round of heartbeats': (program) => {
-    replaceAction(program, 'server', 'queueRead', ({ context: { commitIndex, termStartIndex }, event }) =>
-      commitIndex < termStartIndex
+    replaceAction(program, 'server', 'queueRead', ({ context: { log, termStartIndex }, event }) =>
+      log.commitIndex < termStartIndex
         ? undefined
         : send<ReadConfirmed>(event.from, {
             type: 'readConfirmed',
             ticket: event.ticket,
-            index: commitIndex,
+            index: log.commitIndex,
           }),
     );
     // Otherwise an isolated leader steps down before its successor has written enough to expose a stale read.
@@ -118,9 +118,9 @@ export const RAFT_BUGS: Readonly<Record<string, Instrument<OpenRaft>>> = {
   'a leader serves reads before committing an entry of its term': (program) => {
     replaceAction(program, 'server', 'queueRead', (args, original) => {
       const { context } = args;
-      if (context.commitIndex >= context.termStartIndex) return original(args);
+      if (context.log.commitIndex >= context.termStartIndex) return original(args);
       const { ticket, from } = args.event;
-      return send<ReadConfirmed>(from, { type: 'readConfirmed', ticket, index: context.commitIndex });
+      return send<ReadConfirmed>(from, { type: 'readConfirmed', ticket, index: context.log.commitIndex });
     });
   },
 
@@ -190,9 +190,9 @@ function listOf(effects: Effects): readonly Effect[] {
 }
 
 function commitByCounting(context: ServerContext): Effect[] {
-  const { log, node, progress, commitIndex } = context;
+  const { log, node, progress } = context;
   const agreed = quorumValue(configurationOf(log), (other) =>
     other === node ? lastIndex(log) : (progress.get(other)?.matchIndex ?? 0),
   );
-  return agreed > commitIndex ? commitUpTo(context, agreed) : [];
+  return agreed > log.commitIndex ? commitUpTo(context, agreed) : [];
 }
