@@ -87,6 +87,15 @@ export interface HostedActors {
  */
 export type PeerDown = { readonly type: 'peerDown'; readonly peer: string };
 
+/** The members of a cluster whose members can change. */
+export interface Members {
+  /** The voters and the learners. */
+  readonly members: readonly string[];
+  /** A quorum needs a majority of each of these sets. Undefined if it needs a majority of all members. */
+  readonly voterSets?: readonly (readonly string[])[];
+  readonly removed: readonly string[];
+}
+
 /** The code that runs on a node: its machines by role, and the initial actors in start order. */
 export interface Program {
   readonly roles: Readonly<Record<string, AnyStateMachine>>;
@@ -113,9 +122,9 @@ export interface Program {
    * Returns the current and removed members as far as this node knows, or undefined while the node has no
    * data.
    */
-  readonly members?: () =>
-    | { readonly members: readonly string[]; readonly removed: readonly string[] }
-    | undefined;
+  readonly members?: () => Members | undefined;
+  /** Returns whether the node has lost its journal, and does not count towards a quorum again yet. */
+  readonly isRepairing?: () => boolean;
   /** Additional actors to show in inspection. */
   readonly hosted?: HostedActors;
   /** Returns the number of messages and events that wait for the program, for warnings. */

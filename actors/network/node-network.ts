@@ -20,6 +20,7 @@ import { type Admission, LocalMember, type LocalMemberOptions } from './identity
 import type { MemberPolicy } from './identity/member-list.ts';
 import { sortedNames } from './identity/roster.ts';
 import { isEstablished, type NodeStatus, type Standing } from './identity/standing.ts';
+import { votersOf } from './identity/voters.ts';
 import { Listener } from './listener.ts';
 import { PeerLinks } from './peer-links.ts';
 import type { FrameSocket } from './transports/frame-socket.ts';
@@ -87,7 +88,7 @@ export class NodeNetwork {
   #reason = 'it is starting';
   #isAdmitted = false;
   #isClosed = false;
-  #program: Pick<Program, 'members'> | undefined;
+  #program: Pick<Program, 'members' | 'isRepairing'> | undefined;
   #removalSeenMs: number | undefined;
   #lastAnnouncement = '';
   #cancelCheck: Cancel | undefined;
@@ -133,7 +134,7 @@ export class NodeNetwork {
   }
 
   /** Starts delivering messages for the program of an admitted node. @throws MembersDifferError. */
-  serve(program: Pick<Program, 'members'>): void {
+  serve(program: Pick<Program, 'members' | 'isRepairing'>): void {
     this.#program = program;
     this.#updateMembers(0);
     this.member.confirmList();
@@ -247,7 +248,7 @@ export class NodeNetwork {
     const admission = this.member.begin(verdict);
     this.#isAdmitted = true;
     this.#setStatus('waiting', 'it is loading its program');
-    if (verdict.lostAfterRun !== undefined) this.#handlers.warn(new RejoiningError(this.#options.name));
+    if (verdict.endedLives !== undefined) this.#handlers.warn(new RejoiningError(this.#options.name));
     this.#handlers.admitted(admission);
   }
 
@@ -260,26 +261,28 @@ export class NodeNetwork {
   }
 
   #updateMembers(removalDelayMs: number): void {
-    const { members, removed } = this.#program?.members?.() ?? {};
-    if (members === undefined || removed === undefined) return;
+    const current = this.#program?.members?.();
+    if (current === undefined) return;
     const nowMs = this.#world.clock.now();
-    const hasNewRemoval = removed.some((name) => !this.member.view.removed.includes(name));
+    const hasNewRemoval = current.removed.some((name) => !this.member.view.removed.includes(name));
     this.#removalSeenMs = hasNewRemoval ? (this.#removalSeenMs ?? nowMs) : undefined;
-    this.member.noteMembers(members, nowMs - (this.#removalSeenMs ?? nowMs) >= removalDelayMs ? removed : []);
+    const isDue = nowMs - (this.#removalSeenMs ?? nowMs) >= removalDelayMs;
+    this.member.noteMembers({ ...current, removed: isDue ? current.removed : [] });
   }
 
-  get #absent(): readonly string[] {
+  get #absentVoters(): readonly string[] {
     const isAbsent = (name: string): boolean => name !== this.#options.name && !this.reaches(name);
-    return this.member.view.members.filter(isAbsent);
+    return votersOf(this.member.view).filter(isAbsent);
   }
 
   get #hasQuorum(): boolean {
-    return this.#status === 'serving' && this.#absent.length < this.member.view.members.length / 2;
+    const connected = [...this.#peers.keys()].filter((name) => this.reaches(name));
+    return this.#status === 'serving' && this.member.formsQuorumWith(connected);
   }
 
   #missingQuorum(): string | undefined {
     const { membership, needsAll } = this.#options.policy;
-    const absent = this.#absent.flatMap((name) => this.#peers.get(name)?.report ?? []);
+    const absent = this.#absentVoters.flatMap((name) => this.#peers.get(name)?.report ?? []);
     if (this.#status !== 'serving' || membership === 'open' || absent.length === 0) return undefined;
     if (this.#hasQuorum && !needsAll) return undefined;
     const missing = describePeers(absent, this.member.view);
@@ -364,6 +367,7 @@ export class NodeNetwork {
       addresses: this.#addresses,
       status: this.#status,
       hasQuorum: this.#hasQuorum,
+      ...(this.#program?.isRepairing?.() && { isRepairing: true }),
       ...(connectedRun !== undefined && { connectedRun }),
     };
   }

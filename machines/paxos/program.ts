@@ -9,7 +9,7 @@ import { snapshotSender } from '../replication/snapshots/snapshot-sender.ts';
 import { defaultsFor, SMALL_LOG_BYTES } from '../shared/small-journal.ts';
 import { acceptor } from './acceptor/acceptor.ts';
 import type { AcceptorInput } from './acceptor/acceptor-context.ts';
-import { batchReader, loadAcceptorRecords } from './acceptor/acceptor-records.ts';
+import { batchReader, hasRecovered, loadAcceptorRecords } from './acceptor/acceptor-records.ts';
 import { compareBallots, LOWEST_BALLOT } from './ballot.ts';
 import { commander } from './leader/commander.ts';
 import { ROUNDS_WITHOUT_QUORUM_MAX } from './leader/elections.ts';
@@ -75,6 +75,7 @@ export const program: LoadProgram = async (world, options) => {
     keepAlives: ['heartbeat', 'progress', ...PROGRAM_KEEP_ALIVES],
     peerWatcher: 'leader',
     timeouts,
+    isRepairing: () => hasLostJournal && !hasRecovered(journal),
     start: [
       {
         role: 'acceptor',

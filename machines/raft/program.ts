@@ -7,9 +7,9 @@ import { ReplicatedState } from '../replication/replicated-state.ts';
 import { lastUnretainedSlot } from '../replication/retention.ts';
 import { snapshotSender } from '../replication/snapshots/snapshot-sender.ts';
 import { defaultsFor, SMALL_LOG_BYTES } from '../shared/small-journal.ts';
-import { initialConfiguration, membersOf, nodeOfMember } from './configuration.ts';
+import { type Configuration, initialConfiguration, membersOf, nodeOfMember } from './configuration.ts';
 import { configurationOf, type Entry, lastIndex } from './log.ts';
-import { loadServerRecords, readEntry, toAnchor } from './records.ts';
+import { type Anchor, loadMember, loadServerRecords, readEntry, toAnchor } from './records.ts';
 import { type ReplicaInput, replica } from './replica.ts';
 import { server } from './server.ts';
 import type { ServerInput } from './server-context.ts';
@@ -47,14 +47,26 @@ export const program: LoadProgram = async (world, options) => {
   const isNew = memory === 'new';
   const appliedAtStart = state.applied;
   const loaded = lastIndex(records.log) > 0 ? configurationOf(records.log) : undefined;
+  const storedAnchor = (): Anchor | undefined => (state.anchor === null ? undefined : toAnchor(state.anchor));
+  // The server starts with the configuration in its log, which is at least as new as the configuration in
+  // the store.
+  const knownConfiguration = (): Configuration | undefined =>
+    state.applied === appliedAtStart ? loaded : storedAnchor()?.configuration;
   const members: Program['members'] = () => {
-    const anchor = state.anchor === null ? undefined : toAnchor(state.anchor);
-    // The server starts with the configuration in its log, which is at least as new as the configuration in
-    // the store.
-    const configuration = state.applied === appliedAtStart ? loaded : anchor?.configuration;
-    return (
-      configuration && { members: membersOf(configuration).map(nodeOfMember), removed: anchor?.removed ?? [] }
-    );
+    const configuration = knownConfiguration();
+    if (configuration === undefined) return undefined;
+    const { voters, nextVoters } = configuration;
+    return {
+      members: membersOf(configuration).map(nodeOfMember),
+      voterSets: [voters, nextVoters].filter((set) => set.length > 0).map((set) => set.map(nodeOfMember)),
+      removed: storedAnchor()?.removed ?? [],
+    };
+  };
+  const hasLostJournal = memory === 'lost' || records.hasLostJournal;
+  const isRepairing = (): boolean => {
+    if (!hasLostJournal && records.member === undefined) return false;
+    const { member } = loadMember(journal);
+    return member === undefined || knownConfiguration()?.voters.includes(member) !== true;
   };
   const current = (): readonly string[] => members()?.members ?? nodes;
   const programs = await programsOf(
@@ -74,6 +86,7 @@ export const program: LoadProgram = async (world, options) => {
       peers: current,
     }),
     members,
+    isRepairing,
     start: [
       {
         role: 'server',
@@ -91,7 +104,7 @@ export const program: LoadProgram = async (world, options) => {
           unretainedIndex: lastUnretainedSlot(slots, state, settings),
           isFirstLeader: isNew && node === nodes[0],
           isNew,
-          hasLostJournal: memory === 'lost' || records.hasLostJournal,
+          hasLostJournal,
         } satisfies ServerInput,
       },
       {

@@ -149,10 +149,7 @@ export function loadServerRecords(
   const vote = journal.get(VOTE);
   const [term, votedFor] = vote === undefined ? [0, null] : toArray(unpack(vote));
   if (votedFor !== null && typeof votedFor !== 'string') throw corrupt('an invalid vote');
-  const memberRecord = journal.get(MEMBER);
-  const storedMember = memberRecord === undefined ? undefined : unpack(memberRecord);
-  const member = storedMember === undefined || storedMember === null ? undefined : toName(storedMember);
-  const known = { member, hasLostJournal: storedMember === null };
+  const known = loadMember(journal);
   const { log, repairs } = reconcileLog(loadLog(journal, initialVoters), state);
   const { term: baseTerm } = log.base;
   // The snapshot is of a newer term, in which the server has not voted.
@@ -161,6 +158,14 @@ export function loadServerRecords(
     return { ...known, ...adopted, log, repairs: [voteRecord(baseTerm, undefined), ...repairs] };
   }
   return { ...known, term: toCount(term), votedFor: votedFor ?? undefined, log, repairs };
+}
+
+/** Reads what {@link memberRecord} has stored. @throws SynodError `SYNOD_CORRUPT_RECORD`. */
+export function loadMember(journal: JournalView): Pick<ServerRecords, 'member' | 'hasLostJournal'> {
+  const record = journal.get(MEMBER);
+  const stored = record === undefined ? undefined : unpack(record);
+  const member = stored === undefined || stored === null ? undefined : toName(stored);
+  return { member, hasLostJournal: stored === null };
 }
 
 /**

@@ -74,6 +74,53 @@ describe('empty nodes', () => {
     }));
 });
 
+describe('a node with a newer list of members than it has stored', () => {
+  /** Replaces node 0 with node 3 while node 2 is down, and stops all nodes. */
+  async function replaceWithoutTwo(site: Site): Promise<void> {
+    site.launchWiped(0, 1, 2);
+    await using cluster = await site.connect([hostOf(1)], TIMEOUT_MS, () => {});
+    await site.pause(1000);
+    await site.stop(hostOf(2));
+    site.launch(3, listOf(1, 2, 3), true);
+    while (!cluster.nodes.includes(3) || !cluster.isUp(3)) await site.pause(100);
+    await cluster.replaceNode(0, { timeoutMs: TIMEOUT_MS });
+    await site.pause(3000);
+    for (const node of [0, 1, 3]) await site.stop(hostOf(node));
+  }
+
+  it('waits for a peer to confirm the list if it starts first', () =>
+    simulate(1, async (site) => {
+      await replaceWithoutTwo(site);
+      site.launch(2, listOf(1, 2, 3));
+      await site.pause(10_000);
+      expect(site.logOf(2)).to.match(/SYNOD_WAITING.*confirms its list.*`replace 0`/);
+      site.launch(3, listOf(1, 2, 3));
+      await using cluster = await site.connect([hostOf(2)], TIMEOUT_MS, () => {});
+      expect(cluster.isUp(2)).to.equal(true);
+    }));
+
+  it('waits if it is empty, and reaches only a peer that has missed the change', () =>
+    simulate(1, async (site) => {
+      await replaceWithoutTwo(site);
+      site.launch(2);
+      site.putBack(hostOf(3), undefined);
+      site.launch(3, listOf(1, 2, 3));
+      await site.pause(10_000);
+      site.launch(1, listOf(1, 2, 3));
+      await site.pause(10_000);
+      expect(site.logOf(3)).to.contain('SYNOD_REJOINING');
+    }));
+
+  it('fails once a running majority contradicts the list', () =>
+    simulate(1, async (site) => {
+      await replaceWithoutTwo(site);
+      site.launch(2, listOf(1, 2, 9));
+      for (const node of [1, 3]) site.launch(node, listOf(1, 2, 3));
+      await site.pause(10_000);
+      expect(site.logOf(2)).to.contain('SYNOD_MEMBERS_DIFFER');
+    }));
+});
+
 describe('a node with an outdated list of members', () => {
   for (const headStartMs of [0, 5000])
     it(`rejoins after a wipe, although a wiped removed node started ${headStartMs} ms earlier`, () =>

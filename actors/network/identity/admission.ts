@@ -3,8 +3,9 @@ import { NodeRemovedError, OutdatedNodeError, RejoinRequest } from './errors.ts'
 import { contradictionOf, type MemberList } from './member-list.ts';
 import type { ClusterView, MemberRecord } from './member-record.ts';
 import { differenceOf, isSameCluster, sortedNames } from './roster.ts';
-import { reaches } from './runs.ts';
+import { lifeOf, reaches } from './runs.ts';
 import { isEstablished, type NodeStatus, type Standing } from './standing.ts';
+import { isQuorum, votersOf } from './voters.ts';
 
 /*
  * Before a node takes part in its protocol, it asks its peers what they know about it. This module decides
@@ -51,10 +52,10 @@ export type Verdict =
   | { readonly kind: 'wait'; readonly status: Exclude<NodeStatus, 'serving'>; readonly reason: string }
   | { readonly kind: 'fail'; readonly error: Error }
   /**
-   * `cluster` is a peer's view of the cluster that the node enters. `lostAfterRun` is set if the node rejoins
-   * without its journal.
+   * `cluster` is a peer's view of the cluster that the node enters. `endedLives` is set if the node rejoins
+   * without its journal, and lists its lives that the peers know.
    */
-  | { readonly kind: 'start'; readonly cluster?: ClusterView; readonly lostAfterRun?: number };
+  | { readonly kind: 'start'; readonly cluster?: ClusterView; readonly endedLives?: readonly number[] };
 
 type RespondingPeer = PeerReport & { readonly standing: Standing };
 
@@ -79,11 +80,10 @@ export function admit(candidate: Candidate, peers: readonly PeerReport[]): Verdi
   const cluster = clusterOf(candidate, established);
   if (state === 'empty' && cluster.length < established.length && !established.some(hasQuorum))
     return wait('waiting', `${describePeers(established)} do not belong to the same cluster`);
-  // The members may have changed while this node was down.
-  if (contradiction !== undefined && cluster.every(({ standing }) => contradictionOf(candidate, standing)))
-    return fail(contradiction);
   if (cluster.some(({ standing }) => standing.removed.includes(name)))
     return fail(new NodeRemovedError(name));
+  if (contradiction !== undefined && cluster.every(({ standing }) => contradictionOf(candidate, standing)))
+    return rejectList(candidate, contradiction, cluster, peers);
   const witness = cluster.find(({ standing }) => standing.connectedRun !== undefined);
   if (witness !== undefined)
     return wait(
@@ -93,6 +93,28 @@ export function admit(candidate: Candidate, peers: readonly PeerReport[]): Verdi
   if (state === 'established') return resume(candidate, cluster, peers);
   if (cluster.length > 0) return enter(candidate, cluster, peers);
   return bootstrap(candidate, responding, peers);
+}
+
+/**
+ * Decides for a node whose member list contradicts every view that it knows. If members can change, all these views may
+ * predate a change, so the node fails only when a majority is running or every voter has responded.
+ */
+function rejectList(
+  { name, state, record, policy }: Candidate,
+  contradiction: Error,
+  cluster: readonly RespondingPeer[],
+  peers: readonly PeerReport[],
+): Verdict {
+  const views = [...(state === 'empty' ? [] : [record]), ...cluster.map(({ standing }) => standing)];
+  const isSilent = (voter: string): boolean => voter !== name && !hasResponded(voter, peers);
+  const silent = currentVotersOf(views).filter(isSilent);
+  if (policy.membership !== 'changing' || cluster.some(hasQuorum) || silent.length === 0)
+    return fail(contradiction);
+  return wait(
+    'waiting',
+    `it needs a member that confirms its list, and is missing ${describePeers(reportsOf(silent, peers))}. ` +
+      `Unless the members have changed while it was down, the list is wrong: ${contradiction.message}`,
+  );
 }
 
 /** Returns the peers that belong to the node's cluster. */
@@ -143,7 +165,7 @@ function isRestoredWithAll(
   cluster: readonly RespondingPeer[],
 ): boolean {
   const fits = ({ status, remembered }: Standing): boolean =>
-    status === 'serving' && (remembered === undefined || reaches(record.runs, writes, remembered));
+    status === 'serving' && (remembered === undefined || reaches(record, writes, remembered));
   const fitting = [name, ...cluster.filter(({ standing }) => fits(standing)).map((peer) => peer.name)];
   return policy.needsAll && record.members.every((member) => fitting.includes(member));
 }
@@ -159,11 +181,11 @@ function enter(
   const { standing: view } = witness ?? cluster.find(hasQuorum) ?? cluster[0]!;
   if (state === 'empty' && !(joins && policy.membership === 'changing')) {
     const contradictions = cluster.map(({ standing }) => contradictionOf(candidate, standing));
-    if (contradictions.every((one) => one !== undefined)) return fail(contradictions[0]!);
+    if (contradictions.every((one) => one !== undefined))
+      return rejectList(candidate, contradictions[0]!, cluster, peers);
   }
   // A member that does not respond may be the only one that has seen an earlier run of a volatile node.
-  const isSilent = (member: string): boolean =>
-    member !== name && !peers.some((peer) => peer.name === member && peer.standing !== undefined);
+  const isSilent = (member: string): boolean => member !== name && !hasResponded(member, peers);
   const mayHaveRun = witness !== undefined || isLost || (isVolatile && view.members.some(isSilent));
   if (!mayHaveRun && damage === undefined) return { kind: 'start', cluster: view };
   if (isVolatile) return rejoin(candidate, `node ${name} keeps its journal in memory`, view, cluster, peers);
@@ -184,23 +206,27 @@ function rejoin(
   cluster: readonly RespondingPeer[],
   peers: readonly PeerReport[],
 ): Verdict {
-  const { name, state, record, policy, isLost, damage } = candidate;
-  const { members } = cluster.find(hasQuorum)?.standing ?? view;
-  const others = members.filter((member) => member !== name);
-  if (!policy.canRejoin || others.length <= members.length / 2)
+  const { name, state, policy, isLost, damage } = candidate;
+  // Without a peer that has a majority, any of the views may predate a change of the members.
+  const confirmed = cluster.find(hasQuorum)?.standing;
+  const views = confirmed === undefined ? [view, ...cluster.map(({ standing }) => standing)] : [confirmed];
+  const canRepair = (one: ClusterView): boolean =>
+    isQuorum(
+      one,
+      votersOf(one).filter((voter) => voter !== name),
+    );
+  if (!policy.canRejoin || !views.some(canRepair))
     return fail(damage ?? new OutdatedNodeError(reason, remedyWithoutRepair(candidate)));
-  const serving = cluster.filter((peer) => peer.standing.status === 'serving' && others.includes(peer.name));
-  if (serving.length <= members.length / 2) {
-    const obstacle = obstacleToRejoin(candidate, view, cluster, peers);
+  if (!views.every((one) => isQuorum(one, intactNamesOf(cluster)))) {
+    const obstacle = obstacleToRejoin(candidate, views, cluster, peers);
     return wait('waiting', `${reason}. To rejoin it needs a majority with data, ${obstacle}`);
   }
   if (damage !== undefined || !(isLost || state === 'empty')) return fail(new RejoinRequest(reason));
-  const runs = [
-    record.runs.at(-1)?.number,
-    record.outdated?.run,
-    ...cluster.map(({ standing }) => standing.remembered?.run),
-  ];
-  return { kind: 'start', cluster: view, lostAfterRun: Math.max(...runs.map((run) => run ?? 0)) };
+  const endedLives = cluster.flatMap(({ standing: { endedLives, remembered } }) => [
+    ...(endedLives?.[name] ?? []),
+    ...(remembered === undefined ? [] : [lifeOf(remembered)]),
+  ]);
+  return { kind: 'start', cluster: view, endedLives };
 }
 
 const START_EMPTY =
@@ -214,33 +240,19 @@ function remedyWithoutRepair({ record, policy, isVolatile }: Candidate): string 
   return remedy + (policy.needsAll ? ', and start this one last' : ', including this one again');
 }
 
-/**
- * Describes what a rejoining node is waiting for. Its own view may predate a membership change, so the views
- * of its peers count too.
- */
+/** Describes what a rejoining node is waiting for. */
 function obstacleToRejoin(
   { name, isVolatile }: Candidate,
-  view: ClusterView,
+  views: readonly ClusterView[],
   cluster: readonly RespondingPeer[],
   peers: readonly PeerReport[],
 ): string {
-  const confirmed = cluster.find(hasQuorum)?.standing;
-  const views = confirmed === undefined ? [view, ...cluster.map(({ standing }) => standing)] : [confirmed];
-  const excluded = [name, ...views.flatMap(({ removed }) => removed)];
-  const serving = cluster.filter(({ standing }) => standing.status === 'serving').map((peer) => peer.name);
-  const missing = sortedNames(views.flatMap(({ members }) => members))
-    .filter((member) => !excluded.includes(member) && !serving.includes(member))
-    .map(
-      (member) =>
-        peers.find((peer) => peer.name === member) ?? {
-          name: member,
-          address: 'an unknown address',
-          failure: 'it is not in the list of members',
-        },
-    );
+  const present = [name, ...intactNamesOf(cluster)];
+  const absent = currentVotersOf(views).filter((voter) => !present.includes(voter));
+  const missing = reportsOf(absent, peers);
   const remedy = isVolatile ? START_EMPTY : 'stop all nodes and restore a backup';
   if (missing.length > 0)
-    return `and is missing ${describePeers(missing, view)}. If these have lost their data too, ${remedy}`;
+    return `and is missing ${describePeers(missing, views[0])}. If these have lost their data too, ${remedy}`;
   if (cluster.length > 0)
     return `but none of the nodes that it can reach is connected to a majority: ${cluster.map((peer) => `node ${peer.name} at ${peer.address}`).join(', ')}`;
   return 'but all other members that it knows were removed. Start it with the current list of members';
@@ -306,11 +318,34 @@ export function describePeers(
     if (standing.status === 'founding' && standing.roster.cluster !== own.roster.cluster)
       return `it is empty, and lists the members ${standing.founders.join(', ')}`;
     if (standing.status !== 'serving') return 'it is waiting too';
+    if (standing.isRepairing) return 'it has lost its data, and is not repaired yet';
     return own.runs?.length === 0 && standing.hasData ? 'it still runs the previous cluster' : failure;
   };
   return peers
     .map((peer) => `node ${peer.name} at ${peer.address} (${why(peer) ?? 'connecting'})`)
     .join(', ');
+}
+
+/** Returns the nodes that vote in any of the views, unless another view knows of their removal. */
+function currentVotersOf(views: readonly ClusterView[]): string[] {
+  const removed = views.flatMap((view) => view.removed);
+  return sortedNames(views.flatMap(votersOf)).filter((voter) => !removed.includes(voter));
+}
+
+function reportsOf(names: readonly string[], peers: readonly PeerReport[]): PeerReport[] {
+  const unknown = { address: 'an unknown address', failure: 'it is not in the list of members' };
+  return names.map((name) => peers.find((peer) => peer.name === name) ?? { name, ...unknown });
+}
+
+function hasResponded(name: string, peers: readonly PeerReport[]): boolean {
+  return peers.some((peer) => peer.name === name && peer.standing !== undefined);
+}
+
+/** Returns the peers that can help to repair another node. */
+function intactNamesOf(cluster: readonly RespondingPeer[]): string[] {
+  const isIntact = ({ standing }: RespondingPeer): boolean =>
+    standing.status === 'serving' && !standing.isRepairing;
+  return cluster.filter(isIntact).map(({ name }) => name);
 }
 
 function hasQuorum({ standing }: RespondingPeer): boolean {

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import type { Members } from '../../core/program.ts';
 import type { Random } from '../../core/world.ts';
 import type { Memory } from '../../storage/memory.ts';
 import { SynodError } from '../../support/errors.ts';
@@ -15,8 +16,9 @@ import {
   sortedNames,
   upgradedClusterId,
 } from './roster.ts';
-import { markOf, reaches, startingOver, withNextRun } from './runs.ts';
+import { lifeOf, lossOf, markOf, withEndedLives, withNextRun } from './runs.ts';
 import { isEstablished, type Standing } from './standing.ts';
+import { isQuorum } from './voters.ts';
 
 export interface LocalMemberOptions {
   readonly name: string;
@@ -93,6 +95,11 @@ export class LocalMember {
     return this.#state === 'empty' ? standing.hasData : isSameCluster(this.#record.roster, standing.roster);
   }
 
+  /** Returns whether this node and these peers are a majority of the voters. */
+  formsQuorumWith(peers: readonly string[]): boolean {
+    return isQuorum(this.#record, [this.#options.name, ...peers]);
+  }
+
   decide(peers: readonly PeerReport[], waitedMs: number, quietMs: number): Verdict {
     const { name, listed, joins, policy, damage, store } = this.#options;
     const own = {
@@ -107,25 +114,34 @@ export class LocalMember {
   }
 
   /** Stores the node's identity and its new run. */
-  begin({ cluster, lostAfterRun }: Extract<Verdict, { kind: 'start' }>): Admission {
-    const { name, folder, listed, policy, memory, random } = this.#options;
+  begin({ cluster, endedLives }: Extract<Verdict, { kind: 'start' }>): Admission {
+    const { name, folder, listed, policy, memory } = this.#options;
     const { outdated: _, ...own } = this.#record;
-    const record =
+    const record: MemberRecord =
       this.#state === 'empty' && cluster !== undefined ? { ...viewOf(cluster), listed, runs: [] } : own;
     const roster = mergeRosters(mergeRosters(record.roster, cluster?.roster ?? record.roster), {
       nodes: { [name]: folder },
     });
-    const id = random.integer(1, 2 ** 31 - 1);
-    const history =
-      lostAfterRun === undefined
-        ? { runs: withNextRun(record.runs, id, this.writes) }
-        : { runs: startingOver(lostAfterRun, id), hasRejoined: true };
+    const history = this.nextHistory(record, endedLives);
     this.#isAdmitted = true;
     this.#state = 'established';
     this.#update({ ...record, roster, ...history });
     return {
-      memory: lostAfterRun === undefined ? memory : 'lost',
+      memory: endedLives === undefined ? memory : 'lost',
       founders: policy.membership === 'changing' ? record.founders : undefined,
+    };
+  }
+
+  /** Adds a run to the record's history. If the node rejoins, this is the first run of a new life. */
+  nextHistory(record: MemberRecord, endedLives: readonly number[] | undefined): Partial<MemberRecord> {
+    const { name, random } = this.#options;
+    const id = random.integer(1, 2 ** 31 - 1);
+    if (endedLives === undefined) return { runs: withNextRun(record.runs, id, this.writes) };
+    return {
+      life: id,
+      runs: withNextRun([], id, 0),
+      endedLives: withEndedLives(record.endedLives, name, [...endedLives, lifeOf(record)]),
+      hasRejoined: true,
     };
   }
 
@@ -156,53 +172,59 @@ export class LocalMember {
    * Checks what a peer of the same cluster knows about this node.
    * @throws NodeRemovedError, OutdatedNodeError if the node has been admitted and must stop.
    */
-  noteStanding(peer: string, { roster, removed, remembered }: Standing): void {
+  noteStanding(peer: string, { roster, removed, remembered, endedLives }: Standing): void {
     const { name, journal } = this.#options;
     if (this.#state !== 'established' || !isSameCluster(this.#record.roster, roster)) return;
-    this.noteMembers(this.#record.members, removed);
+    this.noteMembers({ ...this.#record, removed });
     if (removed.includes(name) && this.#isAdmitted) throw new NodeRemovedError(name);
-    if (remembered === undefined || journal === undefined) return;
-    if (reaches(this.#record.runs, this.writes, remembered) || (this.#isLost && !this.#isAdmitted)) return;
-    const reason =
-      `the data folder of node ${name} is an older copy: node ${peer} remembers its run ${remembered.run} with ` +
-      `${remembered.writes} journal writes, which the folder lacks`;
-    if ((this.#record.outdated?.run ?? 0) < remembered.run)
-      this.#update({ ...this.#record, outdated: { run: remembered.run, reason } });
+    if (journal === undefined || (this.#isLost && !this.#isAdmitted)) return;
+    const evidence = { id: roster.nodes[name], mark: remembered, endedLives: endedLives?.[name] };
+    const loss = lossOf(this.id, this.#record, this.writes, evidence);
+    if (loss === undefined) return;
+    const what = (evidence.id ?? this.id) === this.id ? 'is an older copy' : 'was wiped, or is an older copy';
+    const reason = `the data folder of node ${name} ${what}: node ${peer} remembers ${loss}, which the folder lacks`;
+    if (this.#record.outdated === undefined) this.#update({ ...this.#record, outdated: { reason } });
     if (this.#isAdmitted) throw new OutdatedNodeError(reason, RAN_OUTDATED);
   }
 
   /** Returns why a serving peer must not exchange messages with this node. */
   objectionTo(peer: string, id: string, standing: Standing): string | undefined {
-    const { roster, removed } = this.#record;
+    const { roster, removed, endedLives } = this.#record;
     if (!isSameCluster(roster, standing.roster))
       return `node ${peer} does not belong to the cluster of node ${this.#options.name}: ${differenceOf(roster, standing.roster)}`;
     if (removed.includes(peer)) return new NodeRemovedError(peer).message;
-    if ((roster.nodes[peer] ?? id) !== id)
-      return `node ${peer} comes with another data folder than before. Restore its previous folder`;
     const mark = this.#options.journal?.markOf(peer);
-    if (mark === undefined) return undefined;
+    const evidence = { id: roster.nodes[peer], mark, endedLives: endedLives?.[peer] };
     // Ignore the write count, because another connection may have delivered a newer one than this handshake.
     // The peer checks its own count.
-    if (reaches(standing.runs, Number.POSITIVE_INFINITY, mark)) return undefined;
-    return `node ${peer} runs on an older copy of its data folder. ${RAN_OUTDATED}`;
+    if (lossOf(id, standing, Number.POSITIVE_INFINITY, evidence) === undefined) return undefined;
+    const folder =
+      (evidence.id ?? id) === id ? 'an older copy of its data folder' : 'another data folder than before';
+    return `node ${peer} runs on ${folder}. ${RAN_OUTDATED}`;
   }
 
   /** Records a peer's identity. Must be called before any of its messages is processed. */
   accept(peer: string, id: string, standing: Standing): void {
-    const nodes = { ...standing.roster.nodes, [peer]: id };
-    this.#update({ ...this.#record, roster: mergeRosters(this.#record.roster, { nodes }) });
-    this.#options.journal?.noteMark(peer, markOf(standing.runs, standing.writes));
+    const { cluster, nodes } = mergeRosters(this.#record.roster, {
+      nodes: { ...standing.roster.nodes, [peer]: id },
+    });
+    const ended = standing.endedLives?.[peer];
+    this.#update({
+      ...this.#record,
+      roster: { cluster, nodes: { ...nodes, [peer]: id } },
+      ...(ended && { endedLives: withEndedLives(this.#record.endedLives, peer, ended) }),
+    });
+    this.#options.journal?.noteMark(peer, markOf(standing, standing.writes));
   }
 
   /** Records that a connected peer has flushed more transactions. */
   noteWrites(peer: string, standing: Standing, writes: number): void {
     const { journal } = this.#options;
-    const mark = markOf(standing.runs, writes);
+    const mark = markOf(standing, writes);
     if (journal?.markOf(peer)?.id === mark.id) journal.noteMark(peer, mark);
   }
 
   noteAddress(peer: string, address: string): void {
-    if (this.#record.removed.includes(peer)) return;
     this.#update({ ...this.#record, addresses: { ...this.#record.addresses, [peer]: address } });
   }
 
@@ -210,16 +232,19 @@ export class LocalMember {
    * Records the current members. Removals are final, so they accumulate even while the program replays an old
    * part of its log.
    */
-  noteMembers(members: readonly string[], removed: readonly string[]): void {
+  noteMembers({ members, voterSets, removed }: Members): void {
     const all = sortedNames([...this.#record.removed, ...removed]);
-    const isKept = (name: string): boolean => !all.includes(name);
-    const addresses = Object.fromEntries(
-      Object.entries(this.#record.addresses).filter(([name]) => isKept(name)),
-    );
-    this.#update({ ...this.#record, members: sortedNames(members), removed: all, addresses });
+    for (const node of all) this.#options.journal?.forget(node);
+    this.#update({
+      ...this.#record,
+      members: sortedNames(members),
+      ...(voterSets && { voterSets }),
+      removed: all,
+    });
   }
 
-  #update(record: MemberRecord): void {
+  #update(changed: MemberRecord): void {
+    const record = withoutRemoved(changed, this.#options.name);
     if (isDeepStrictEqual(record, this.#record)) return;
     // Until it is admitted, a node without an identity writes nothing, so that its member list can still be
     // corrected.
@@ -268,6 +293,37 @@ function upgradedRecord(options: LocalMemberOptions): MemberRecord | undefined {
   return { ...proposed, roster: { cluster, nodes }, addresses: Object.fromEntries(addresses) };
 }
 
-function viewOf({ roster, founders, members, removed, addresses, restoredFrom }: ClusterView): ClusterView {
-  return { roster, founders, members, removed, addresses, ...(restoredFrom && { restoredFrom }) };
+function viewOf(view: ClusterView): ClusterView {
+  const { roster, founders, members, voterSets, removed, addresses, restoredFrom } = view;
+  return {
+    roster,
+    founders,
+    members,
+    removed,
+    addresses,
+    ...(voterSets && { voterSets }),
+    ...(restoredFrom && { restoredFrom }),
+  };
+}
+
+/**
+ * Drops what the record holds about removed nodes, because every handshake carries it. The ids of the initial members
+ * stay: they distinguish the cluster from another one with the same initial members.
+ */
+function withoutRemoved(record: MemberRecord, own: string): MemberRecord {
+  const { roster, founders, addresses, endedLives } = record;
+  const removed = new Set(record.removed);
+  const kept = <Value>(
+    byNode: Readonly<Record<string, Value>>,
+    always: readonly string[] = [],
+  ): Record<string, Value> =>
+    Object.fromEntries(
+      Object.entries(byNode).filter(([node]) => !removed.has(node) || always.includes(node)),
+    );
+  return {
+    ...record,
+    roster: { ...roster, nodes: kept(roster.nodes, [...founders, own]) },
+    addresses: kept(addresses),
+    ...(endedLives && { endedLives: kept(endedLives) }),
+  };
 }

@@ -10,7 +10,7 @@ export const MARKS: JournalKey = ['#marks'];
 /** New marks wait this long for a transaction of the program before they are written separately. */
 const DELAY_MS = 10;
 
-type StoredMark = readonly [peer: string, run: number, id: number, writes: number];
+type StoredMark = readonly [peer: string, run: number, id: number, writes: number, life?: number];
 
 /**
  * Wraps a journal to count its transactions, and stores that count and the peers' marks with each
@@ -39,7 +39,8 @@ export class MarkedJournal extends ForwardingJournal {
     const [writes, marks] = unpack(record) as [number, StoredMark[]];
     this.#begun = writes;
     this.#durable = writes;
-    for (const [peer, run, id, written] of marks) this.#marks.set(peer, { run, id, writes: written });
+    for (const [peer, run, id, written, life] of marks)
+      this.#marks.set(peer, { ...(life !== undefined && { life }), run, id, writes: written });
   }
 
   /** The number of the program's transactions that are on disk. */
@@ -64,6 +65,11 @@ export class MarkedJournal extends ForwardingJournal {
     });
   }
 
+  /** Drops the mark of a removed node, which would otherwise be written with every transaction. */
+  forget(peer: string): void {
+    this.#marks.delete(peer);
+  }
+
   commit(writes: readonly JournalWrite[], durable: () => void): void {
     const number = ++this.#begun;
     this.#hasRecords = true;
@@ -77,7 +83,8 @@ export class MarkedJournal extends ForwardingJournal {
     this.#hasNewMarks = false;
     const marks = Array.from(
       this.#marks,
-      ([peer, { run, id, writes }]): StoredMark => [peer, run, id, writes],
+      ([peer, { life, run, id, writes }]): StoredMark =>
+        life === undefined ? [peer, run, id, writes] : [peer, run, id, writes, life],
     );
     return { key: MARKS, value: pack([this.#begun, marks]) };
   }

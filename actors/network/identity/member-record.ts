@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { checksumError, readCheckedJson, writeCheckedJson } from '../../storage/folder/checked-json.ts';
 import { makeFolder } from '../../storage/folder/files.ts';
 import type { Roster } from './roster.ts';
-import type { Run } from './runs.ts';
+import type { EndedLives, History } from './runs.ts';
 
 /** The `host:port` address of each node, by name. */
 export type Addresses = Readonly<Record<string, string>>;
@@ -15,6 +15,11 @@ export interface ClusterView {
   readonly founders: readonly string[];
   /** The current voters and learners. */
   readonly members: readonly string[];
+  /**
+   * A quorum needs a majority of each of these sets. There are two while the voters change. Undefined if every member
+   * votes.
+   */
+  readonly voterSets?: readonly (readonly string[])[];
   /** Removed members. Their names are never reused. */
   readonly removed: readonly string[];
   /** The addresses that the nodes have announced. */
@@ -24,17 +29,17 @@ export interface ClusterView {
 }
 
 /** What a node stores about itself and its cluster, beside its journal. */
-export interface MemberRecord extends ClusterView {
+export interface MemberRecord extends ClusterView, History {
   /**
    * The member list at the node's first start. Undefined until the list of an upgraded folder has been
    * checked.
    */
   readonly listed?: readonly string[];
-  readonly runs: readonly Run[];
+  readonly endedLives?: EndedLives;
   /** Whether the node has rejoined without its data. If so, an empty journal counts as lost. */
   readonly hasRejoined?: boolean;
   /** Set if a peer remembers a later state than the journal contains. */
-  readonly outdated?: { readonly run: number; readonly reason: string };
+  readonly outdated?: { readonly reason: string };
 }
 
 /** What releases up to data format 5 stored about the peers that a node had connected to. */

@@ -7,7 +7,10 @@ import { createHash } from 'node:crypto';
  */
 export interface Roster {
   readonly cluster: string;
-  /** The id of each node that is known to have run, by name. A node keeps its id when it loses its data. */
+  /**
+   * The id of each node that is known to have run, by name. A node that loses its data gets its id back, unless it
+   * reaches no peer that knows the id.
+   */
   readonly nodes: Readonly<Record<string, string>>;
 }
 
@@ -26,12 +29,13 @@ export function upgradedClusterId(nodes: Roster['nodes']): string {
 
 /**
  * Returns whether two rosters describe the same cluster. Node ids take precedence over the cluster id,
- * because they are random and are only recorded after a successful handshake.
+ * because they are random and are only recorded after a successful handshake. One common id is proof: another id
+ * differs if that node was wiped, and started again among peers that had never seen it.
  */
 export function isSameCluster(one: Roster, other: Roster): boolean {
   const shared = Object.keys(one.nodes).filter((name) => Object.hasOwn(other.nodes, name));
   if (shared.length === 0) return one.cluster === other.cluster;
-  return shared.every((name) => one.nodes[name] === other.nodes[name]);
+  return shared.some((name) => one.nodes[name] === other.nodes[name]);
 }
 
 /** Explains why `other` is not the cluster `own`. */

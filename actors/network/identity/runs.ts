@@ -6,7 +6,14 @@
  *   the node         run 1 ──────────── run 2 ──────────────────▶ 900 writes     a peer's mark: run 2, 900 writes
  *   a copy           run 1 ──────────── run 2 ──── 700 writes ─┐
  *   ... started                                                └─ run 3 ──▶      does not reach that mark
+ *
+ * The counts are valid only within one life of the node. A node that rejoins without its journal cannot learn how far
+ * it had counted, because the only peer that saw its last run may be down. So it begins a life with a random id, counts
+ * from 1 again, and names the earlier lives that it knows. Lives have no other order.
  */
+
+/** The life that begins with a node's first start. Records and marks omit it. */
+export const FIRST_LIFE = 0;
 
 /** One run of a node, from start to stop. */
 export interface Run {
@@ -19,39 +26,78 @@ export interface Run {
 
 /** The latest run and transaction count of a node that a peer has seen. */
 export interface Mark {
+  readonly life?: number;
   readonly run: number;
   readonly id: number;
   readonly writes: number;
 }
 
+/** The runs of a node's current life. */
+export interface History {
+  readonly life?: number;
+  readonly runs: readonly Run[];
+}
+
+/** For each node, the lives that a later life has replaced, oldest first. */
+export type EndedLives = Readonly<Record<string, readonly number[]>>;
+
 /**
  * Bounds the size of the handshake. A peer that has missed more runs than this cannot detect an older copy.
  */
 const RUNS_MAX = 256;
+/** Bounds the handshake too, because a node without a disk begins a life at every start. */
+const ENDED_LIVES_MAX = 32;
 
 export function withNextRun(runs: readonly Run[], id: number, writesBefore: number): Run[] {
   return [...runs, { number: (runs.at(-1)?.number ?? 0) + 1, id, writesBefore }].slice(-RUNS_MAX);
 }
 
-/**
- * Returns the history of a node that rejoins without its journal. Earlier marks do not apply, because the
- * node claims no earlier state.
- */
-export function startingOver(afterRun: number, id: number): Run[] {
-  return [{ number: afterRun + 1, id, writesBefore: 0 }];
+/** Adds ended lives of a node. */
+export function withEndedLives(
+  ended: EndedLives | undefined,
+  node: string,
+  lives: readonly number[],
+): EndedLives {
+  const all = new Set([...(ended?.[node] ?? []), ...lives]);
+  return { ...ended, [node]: [...all].slice(-ENDED_LIVES_MAX) };
 }
 
-export function markOf(runs: readonly Run[], writes: number): Mark {
+export function lifeOf({ life = FIRST_LIFE }: History | Mark): number {
+  return life;
+}
+
+export function markOf({ life, runs }: History, writes: number): Mark {
   const { number, id } = runs.at(-1)!;
-  return { run: number, id, writes };
+  return { ...(life !== undefined && { life }), run: number, id, writes };
 }
 
 /**
- * Returns whether a journal with this history and this number of transactions contains everything up to the
- * mark.
+ * Returns whether a journal with this history and this number of transactions contains everything that the mark
+ * requires of it. A node that has rejoined claims nothing of its other lives. A node in its first life claims to have
+ * had no other.
  */
-export function reaches(runs: readonly Run[], writes: number, mark: Mark): boolean {
+export function reaches(history: History, writes: number, mark: Mark): boolean {
+  const { runs } = history;
+  if (lifeOf(history) !== lifeOf(mark)) return lifeOf(history) !== FIRST_LIFE;
   if (runs.length > 0 && mark.run < runs[0]!.number) return true;
   const index = runs.findIndex(({ number, id }) => number === mark.run && id === mark.id);
   return index >= 0 && (runs[index + 1]?.writesBefore ?? writes) >= mark.writes;
+}
+
+/** What a peer knows about a node's past. */
+export interface Evidence {
+  /** The node's id in the peer's roster. */
+  readonly id: string | undefined;
+  readonly mark: Mark | undefined;
+  readonly endedLives: readonly number[] | undefined;
+}
+
+/** Describes what a peer remembers and the node's folder lacks. Returns undefined if the folder lacks nothing. */
+export function lossOf(id: string, history: History, writes: number, evidence: Evidence): string | undefined {
+  const { mark, endedLives } = evidence;
+  const life = lifeOf(history);
+  if (life === FIRST_LIFE && (evidence.id ?? id) !== id) return 'a run with another data folder';
+  if (endedLives?.includes(life)) return 'a later repair';
+  if (mark === undefined || reaches(history, writes, mark)) return undefined;
+  return `its run ${mark.run} with ${mark.writes} journal writes`;
 }

@@ -1,5 +1,5 @@
 import type { ClusterView } from './member-record.ts';
-import type { Mark, Run } from './runs.ts';
+import type { EndedLives, History, Mark } from './runs.ts';
 
 const STATUSES = ['checking', 'founding', 'waiting', 'serving'] as const;
 
@@ -17,13 +17,15 @@ export type NodeStatus = (typeof STATUSES)[number];
 /**
  * The status and cluster view that a node reports in every handshake, whether or not the handshake succeeds.
  */
-export interface Standing extends ClusterView {
+export interface Standing extends ClusterView, History {
   readonly status: NodeStatus;
   /** Whether the sender has run, or was restored from a backup. */
   readonly hasData: boolean;
-  /** Whether the sender is connected to a majority of the members. */
+  /** Whether the sender is connected to a majority of the voters. */
   readonly hasQuorum: boolean;
-  readonly runs: readonly Run[];
+  /** Whether the sender has lost its journal, and does not vote again yet. */
+  readonly isRepairing?: boolean;
+  readonly endedLives?: EndedLives;
   readonly writes: number;
   /** The sender's latest mark of the receiver. */
   readonly remembered?: Mark;
@@ -41,17 +43,21 @@ export function isStanding(value: unknown): value is Standing {
   if (!isObject(value)) return false;
   const { status, roster, founders, members, removed, addresses, restoredFrom } = value;
   const { hasData, hasQuorum, runs, writes, remembered, connectedRun } = value;
+  const { voterSets = [], isRepairing = false, life = 0, endedLives = {} } = value;
   return (
     STATUSES.includes(status as NodeStatus) &&
     isRoster(roster) &&
     (restoredFrom === undefined || isRoster(restoredFrom)) &&
-    [founders, members, removed].every((names) => Array.isArray(names) && names.every(isNonEmptyString)) &&
+    Array.isArray(voterSets) &&
+    [founders, members, removed, ...voterSets].every((names) => isListOf(names, isNonEmptyString)) &&
     isStringRecord(addresses) &&
-    [hasData, hasQuorum].every((flag) => typeof flag === 'boolean') &&
+    [hasData, hasQuorum, isRepairing].every((flag) => typeof flag === 'boolean') &&
     Array.isArray(runs) &&
     runs.every((run) => hasCounts(run, 'number', 'id', 'writesBefore')) &&
     (status !== 'serving' || runs.length > 0) &&
-    Number.isSafeInteger(writes) &&
+    [writes, life].every(Number.isSafeInteger) &&
+    isObject(endedLives) &&
+    Object.values(endedLives).every((lives) => isListOf(lives, Number.isSafeInteger)) &&
     (remembered === undefined || hasCounts(remembered, 'run', 'id', 'writes')) &&
     (connectedRun === undefined || Number.isSafeInteger(connectedRun))
   );
@@ -63,6 +69,10 @@ export function isNonEmptyString(value: unknown): value is string {
 
 export function isStringRecord(value: unknown): value is Readonly<Record<string, string>> {
   return isObject(value) && Object.values(value).every(isNonEmptyString);
+}
+
+function isListOf(value: unknown, isItem: (item: unknown) => boolean): boolean {
+  return Array.isArray(value) && value.every(isItem);
 }
 
 function isRoster(value: unknown): boolean {

@@ -154,6 +154,11 @@ export function loadAcceptorRecords(journal: JournalView): AcceptorRecords {
   };
 }
 
+/** Returns whether an acceptor that has lost its journal has completed its recovery. */
+export function hasRecovered(journal: JournalView): boolean {
+  return journal.get(INCARNATIONS) !== undefined && !loadIncarnations(journal).hasLostJournal;
+}
+
 function loadKeptFrom(journal: JournalView, floor: Slot): Slot {
   const record = journal.get(KEPT);
   if (record === undefined) return floor;

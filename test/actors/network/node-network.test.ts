@@ -7,6 +7,7 @@ import { expect } from 'chai';
 import { seededRandom } from '../../../actors/core/world.ts';
 import { pack } from '../../../actors/encoding/codec.ts';
 import { freeAddress } from '../../../actors/hosts/processes/free-address.ts';
+import { initialRecord, memberFileIn } from '../../../actors/network/identity/member-record.ts';
 import type { NodeNetwork } from '../../../actors/network/node-network.ts';
 import type { TransportSettings } from '../../../actors/network/transports/open-transport.ts';
 import { ROOT } from '../../files.ts';
@@ -143,6 +144,21 @@ describe('NodeNetwork', () => {
     );
     expect(one.network.reaches('1')).to.equal(false);
     expect(peers()).to.deep.equal([]);
+  });
+
+  it('accepts a new node after 2,000 nodes have been replaced', async () => {
+    const gone = Array.from({ length: 2000 }, (_, index) => String(index + 2));
+    const nodes = Object.fromEntries(['0', ...gone].map((name) => [name, name.padStart(36, '0')]));
+    const record = initialRecord('cluster', ['0', '1']);
+    memberFileIn(join(folder, '0')).write({
+      ...record,
+      roster: { cluster: 'cluster', nodes },
+      removed: gone,
+    });
+    const one = await station('0');
+    const other = await station('1');
+    await until(() => one.network.reaches('1') && other.network.reaches('0'));
+    expect(Object.keys(other.network.member.view.roster.nodes)).to.deep.equal(['0', '1']);
   });
 
   const REFUSED: readonly (readonly [string, Partial<StationOptions>, RegExp])[] = [

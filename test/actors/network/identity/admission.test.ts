@@ -43,7 +43,7 @@ describe('the admission of a node whose journal is in memory', () => {
 
   it('starts with a vote if every member responds, and none has seen it before', () => {
     const verdict = admit(VOLATILE, [peer('1', serving('1')), peer('2', {})]);
-    expect(verdict).to.include({ kind: 'start' }).and.not.to.have.property('lostAfterRun');
+    expect(verdict).to.include({ kind: 'start' }).and.not.to.have.property('endedLives');
   });
 
   it('waits while a member that may have seen its earlier run does not respond', () => {
@@ -54,6 +54,6 @@ describe('the admission of a node whose journal is in memory', () => {
 
   it('starts without a vote if any member has seen it before', () => {
     const peers = [peer('1', serving('1', '2')), peer('2', serving('0', '1', '2'))];
-    expect(admit(VOLATILE, peers)).to.include({ kind: 'start', lostAfterRun: 0 });
+    expect(admit(VOLATILE, peers)).to.deep.include({ kind: 'start', endedLives: [] });
   });
 });

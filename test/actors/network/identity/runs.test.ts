@@ -1,12 +1,23 @@
 import { expect } from 'chai';
+import { pack } from '../../../../actors/encoding/codec.ts';
 import { VirtualClock } from '../../../../actors/hosts/simulated/virtual-clock.ts';
-import { MarkedJournal } from '../../../../actors/network/identity/marked-journal.ts';
-import { markOf, reaches, startingOver, withNextRun } from '../../../../actors/network/identity/runs.ts';
+import { MARKS, MarkedJournal } from '../../../../actors/network/identity/marked-journal.ts';
+import {
+  type History,
+  lossOf,
+  markOf,
+  reaches,
+  withNextRun,
+} from '../../../../actors/network/identity/runs.ts';
 import { MemoryDisk, MemoryJournal } from '../../../../actors/storage/memory-journal.ts';
 
 describe("detecting an older copy from a node's runs", () => {
-  const first = withNextRun([], 11, 0);
-  const second = withNextRun(first, 22, 100);
+  const next = ({ runs }: History, id: number, writes: number): History => ({
+    runs: withNextRun(runs, id, writes),
+  });
+  const rejoined = (life: number): History => ({ life, runs: withNextRun([], life, 0) });
+  const first = next({ runs: [] }, 11, 0);
+  const second = next(first, 22, 100);
 
   it("accepts marks from the node's own history", () => {
     expect(reaches(second, 150, markOf(first, 100))).to.equal(true);
@@ -15,23 +26,43 @@ describe("detecting an older copy from a node's runs", () => {
 
   it('detects a copy that lacks a later run, however often the copy is restarted', () => {
     let copy = first;
-    for (let id = 1; id < 10; id++) copy = withNextRun(copy, id, 100 * id);
+    for (let id = 1; id < 10; id++) copy = next(copy, id, 100 * id);
     expect(reaches(copy, 5000, markOf(second, 100))).to.equal(false);
   });
 
   it('detects a copy that lacks later writes of the same run, however much the copy writes', () => {
-    expect(reaches(withNextRun(second, 33, 120), 5000, markOf(second, 121))).to.equal(false);
+    expect(reaches(next(second, 33, 120), 5000, markOf(second, 121))).to.equal(false);
     expect(reaches(second, 120, markOf(second, 121))).to.equal(false);
   });
 
-  it('ignores marks from earlier runs after the node rejoins without its journal', () => {
-    expect(reaches(startingOver(2, 44), 0, markOf(second, 150))).to.equal(true);
-    expect(reaches(startingOver(1, 44), 0, markOf(second, 150))).to.equal(false);
+  it('ignores marks from other lives after the node rejoins without its journal, whatever their run numbers', () => {
+    for (const earlier of [first, second, rejoined(55)])
+      expect(reaches(rejoined(44), 0, markOf(earlier, 150))).to.equal(true);
+    expect(reaches(rejoined(44), 0, markOf(rejoined(44), 150))).to.equal(false);
+  });
+
+  it('detects a copy from before a repair', () => {
+    const evidence = { id: 'id', mark: markOf(rejoined(55), 1), endedLives: [44] };
+    expect(lossOf('id', second, 5000, evidence)).to.contain('its run 1');
+    expect(lossOf('id', rejoined(44), 5000, evidence)).to.equal('a later repair');
+    expect(lossOf('id', rejoined(55), 1, evidence)).to.equal(undefined);
+  });
+
+  it('detects a first start of a node that has had another id, until the node has rejoined', () => {
+    const evidence = { id: 'earlier', mark: undefined, endedLives: undefined };
+    expect(lossOf('id', first, 0, evidence)).to.contain('another data folder');
+    expect(lossOf('id', rejoined(44), 0, evidence)).to.equal(undefined);
+  });
+
+  it('accepts the earlier marks of a node that rejoined under 0.5.0, which continued its run numbers', () => {
+    const stored = { runs: [{ number: 3, id: 44, writesBefore: 0 }] };
+    expect(reaches(stored, 0, { run: 2, id: 22, writes: 150 })).to.equal(true);
+    expect(reaches(stored, 0, { run: 3, id: 44, writes: 150 })).to.equal(false);
   });
 });
 
 describe('MarkedJournal', () => {
-  const mark = { run: 2, id: 22, writes: 7 };
+  const mark = { life: 44, run: 2, id: 22, writes: 7 };
   const open = (disk: MemoryDisk, hasRecords: boolean) => {
     const clock = new VirtualClock();
     const journal = new MarkedJournal(
@@ -54,6 +85,20 @@ describe('MarkedJournal', () => {
     settle();
     const reopened = open(disk, true).journal;
     expect([journal.writes, reopened.writes, reopened.markOf('1')]).to.deep.equal([1, 1, mark]);
+  });
+
+  it('reads the marks that 0.5.0 stored, and drops the mark of a removed node', () => {
+    const disk = new MemoryDisk();
+    new MemoryJournal({ disk, flush: (run) => run() }).commit(
+      [{ key: MARKS, value: pack([5, [['1', 2, 22, 7]]]) }],
+      () => {},
+    );
+    const { journal, settle } = open(disk, true);
+    expect([journal.writes, journal.markOf('1')]).to.deep.equal([5, { run: 2, id: 22, writes: 7 }]);
+    journal.forget('1');
+    journal.commit([], () => {});
+    settle();
+    expect(open(disk, true).journal.markOf('1')).to.equal(undefined);
   });
 
   it('stores a mark in a separate, uncounted transaction unless the journal is empty', () => {
