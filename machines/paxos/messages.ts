@@ -43,7 +43,13 @@ export type P1b = Incarnations &
  * Phase 2 request: asks the acceptor to accept a pvalue. The reply goes to `learner`, or by default to the
  * sender. Ids below `idsBelow` are reserved.
  */
-export type P2a = { readonly type: 'p2a'; readonly learner?: Address; readonly idsBelow?: number } & Pvalue;
+export type P2a = Pvalue & {
+  readonly type: 'p2a';
+  readonly learner?: Address;
+  readonly idsBelow?: number;
+  /** Set if the floor cannot rise until this slot is decided. The acceptor's limit on bytes then does not apply. */
+  readonly isSettling?: true;
+};
 /** Phase 2 reply: the acceptor's ballot. If it equals the commander's ballot, the pvalue was accepted. */
 export type P2b = Incarnations & { readonly type: 'p2b'; readonly ballot: Ballot; readonly slot: Slot };
 /** Asks whether the acceptor still follows this ballot. Used for linearizable reads (PMMC, section 4.5). */

@@ -1,6 +1,7 @@
 import { addressOf } from '../../../actors/core/address.ts';
 import { type Effect, persist, send, sendEarly } from '../../../actors/core/effects.ts';
 import { assertEvent, setup } from '../../../actors/xstate/library.ts';
+import type { WriteStore } from '../../replication/replica-messages.ts';
 import { bytesOf } from '../../replication/sessions/batch.ts';
 import type { Statechart } from '../../shared/statechart.ts';
 import { compareBallots, LOWEST_BALLOT, type Pvalue, type Slot } from '../ballot.ts';
@@ -19,6 +20,7 @@ import {
   promiseRecord,
 } from './acceptor-records.ts';
 import { pageOf } from './pvalue-pages.ts';
+import { hasRoom } from './room.ts';
 
 /**
  * The statechart of a Paxos acceptor (PMMC, figure 4). It promises increasing ballots and accepts pvalues
@@ -41,6 +43,7 @@ export const acceptor: Statechart<AcceptorContext, AcceptorEvent, AcceptorInput>
     ...cache.actions,
     promise,
     accept,
+    askForRoom,
     answerP1a,
     answerP2a,
     answerReadCheck,
@@ -135,7 +138,7 @@ export const acceptor: Statechart<AcceptorContext, AcceptorEvent, AcceptorInput>
     p2a: [
       { guard: 'mayAccept', target: '.accepting', actions: ['accept', 'answerP2a'] },
       // Send no reply. The commander retries, and there may be room by then.
-      { guard: 'isFull' },
+      { guard: 'isFull', actions: 'askForRoom' },
       { actions: 'answerP2a' },
     ],
     readCheck: { actions: 'answerReadCheck' },
@@ -148,11 +151,15 @@ export const acceptor: Statechart<AcceptorContext, AcceptorEvent, AcceptorInput>
   },
 });
 
-/** Returns whether the acceptor has room for a pvalue. The leader's own limits are half of these limits. */
-function hasRoom(context: AcceptorContext, { slot }: Pvalue): boolean {
-  if (slot < context.floor || context.accepted.has(slot)) return true;
-  const { acceptedSlotsMax = ACCEPTED_SLOTS_MAX, acceptedBytesMax } = context.settings;
-  return slot < context.floor + acceptedSlotsMax && context.acceptedBytes < acceptedBytesMax;
+/**
+ * Asks the replicas to write their stores, which raises the floor. They may see no reason of their own, because the
+ * acceptor can be full of values that were never decided.
+ */
+function askForRoom({ context, event }: Arguments): Effect[] {
+  assertEvent(event, 'p2a');
+  // Paxos Commit has no replicas. Its leader settles a vote that is overdue.
+  if (event.learner !== undefined || event.isSettling) return [];
+  return context.nodes.map((node) => send<WriteStore>(addressOf(node, 'replica'), { type: 'writeStore' }));
 }
 
 function promise({ context, event }: Arguments): Effect {

@@ -18,6 +18,8 @@ export interface CommanderInput {
   readonly retryMs: number;
   /** All ids below this value are reserved. Acceptors persist the value together with the pvalue. */
   readonly idsBelow?: number;
+  /** Set if the floor cannot rise until this slot is decided; see `hasRoom` of the acceptor. */
+  readonly isSettling?: true;
 }
 
 /** The outcome of phase 2 for one slot. */
@@ -94,8 +96,13 @@ function accepts({ pvalue }: CommanderContext, event: CommanderEvent): boolean {
  * adopted its ballot.
  */
 function askAcceptors({ context }: { context: CommanderContext }): readonly Effect[] {
-  const { pvalue, idsBelow } = context;
-  const message: P2a = { type: 'p2a', ...pvalue, ...(idsBelow === undefined ? {} : { idsBelow }) };
+  const { pvalue, idsBelow, isSettling } = context;
+  const message: P2a = {
+    type: 'p2a',
+    ...pvalue,
+    ...(idsBelow === undefined ? {} : { idsBelow }),
+    ...(isSettling && { isSettling }),
+  };
   return context.nodes
     .filter((node) => !context.accepted.answered.has(node))
     .map((node) => sendEarly(addressOf(node, 'acceptor'), message));

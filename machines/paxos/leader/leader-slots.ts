@@ -24,7 +24,8 @@ export const actions = {
   adopt({ context, event }: Arguments): void {
     assertEvent(event, 'done');
     if (event.output.kind !== 'adopted') return;
-    context.proposals = proposalsAfter(event.output.accepted, event.output.floor);
+    // The floor may have risen during phase 1. The replica reports each floor once, so slots below it would never be freed.
+    context.proposals = proposalsAfter(event.output.accepted, Math.max(event.output.floor, context.floor));
     // Earlier ballots may have decided these slots.
     context.readSlot = context.proposals.nextSlot - 1;
     context.readRound = (context.ballot.round % BALLOTS_APART) * READ_ROUNDS_MAX;

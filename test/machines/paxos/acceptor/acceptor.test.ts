@@ -11,7 +11,7 @@ import type { Ballot, Slot } from '../../../../machines/paxos/ballot.ts';
 import type { AcceptorBounds, PaxosSettings } from '../../../../machines/paxos/settings.ts';
 import { bytesOf } from '../../../../machines/replication/sessions/batch.ts';
 import { early, persisted, RoleDriver, receivers, sent } from '../../role-driver.ts';
-import { ballot, batch, pvalue, settings } from '../values.ts';
+import { ballot, batch, NODES, pvalue, settings } from '../values.ts';
 
 const SCOUT = 'b/scout/1.b';
 const COMMANDER = 'b/commander/1.b.1';
@@ -25,6 +25,7 @@ const HIGH = ballot(1, 'b');
 function acceptorOn(journal = new MemoryJournal(), overrides: Partial<PaxosSettings & AcceptorBounds> = {}) {
   const input = {
     node: 'a',
+    nodes: NODES,
     settings: settings(overrides),
     records: loadAcceptorRecords(journal),
     readBatch: batchReader(journal),
@@ -179,10 +180,36 @@ describe('the acceptor', () => {
   });
 
   describe('limits', () => {
+    /** Returns the effects other than the requests to the replicas. */
+    const replies = (effects: readonly Effect[]) =>
+      effects.filter((effect) => effect.effect !== 'send' || effect.message.type !== 'writeStore');
+
+    it('fills a gap below its highest slot even when it is full', () => {
+      const { p2a } = acceptorOn(new MemoryJournal(), { acceptedBytesMax: 1 });
+      p2a(LOW, 2);
+      expect(receivers(p2a(LOW, 1), 'p2b')).to.deep.equal([COMMANDER]);
+      expect(replies(p2a(LOW, 3))).to.deep.equal([]);
+    });
+
+    it('accepts a settling proposal beyond the limit on bytes, but not beyond the limit on slots', () => {
+      const { p2a, receive } = acceptorOn(new MemoryJournal(), { acceptedBytesMax: 1, acceptedSlotsMax: 2 });
+      const settle = (slot: Slot) =>
+        receive({ type: 'p2a', ...pvalue(HIGH, slot, 0), isSettling: true } as never, COMMANDER);
+      p2a(LOW, 1);
+      expect(receivers(settle(2), 'p2b')).to.deep.equal([COMMANDER]);
+      expect(settle(3)).to.deep.equal([]);
+    });
+
+    it('asks all replicas to write their stores when it has no room', () => {
+      const { p2a } = acceptorOn(new MemoryJournal(), { acceptedBytesMax: 1 });
+      p2a(LOW, 1);
+      expect(receivers(p2a(LOW, 2), 'writeStore')).to.deep.equal(['a/replica', 'b/replica', 'c/replica']);
+    });
+
     it('ignores a p2a for a slot beyond its capacity, and accepts it once the floor has risen', () => {
       const { p2a, collect } = acceptorOn();
       p2a(LOW, 1);
-      expect(p2a(LOW, 1 + ACCEPTED_SLOTS_MAX)).to.deep.equal([]);
+      expect(replies(p2a(LOW, 1 + ACCEPTED_SLOTS_MAX))).to.deep.equal([]);
       collect(2);
       expect(receivers(p2a(LOW, 1 + ACCEPTED_SLOTS_MAX), 'p2b')).to.deep.equal([COMMANDER]);
     });
@@ -191,7 +218,7 @@ describe('the acceptor', () => {
       const { p2a, collect } = acceptorOn(new MemoryJournal(), { acceptedBytesMax: bytesOf(batch(1)) * 2 });
       p2a(LOW, 1);
       p2a(LOW, 2);
-      expect(p2a(LOW, 3)).to.deep.equal([]);
+      expect(replies(p2a(LOW, 3))).to.deep.equal([]);
       expect(receivers(p2a(HIGH, 2), 'p2b')).to.deep.equal([COMMANDER]);
       collect(2);
       expect(receivers(p2a(HIGH, 3), 'p2b')).to.deep.equal([COMMANDER]);
@@ -208,7 +235,7 @@ describe('the acceptor', () => {
       const before = acceptorOn(new MemoryJournal(), { acceptedBytesMax: bytesOf(batch(1)) * 2 });
       before.p2a(LOW, 1);
       before.p2a(LOW, 2);
-      expect(before.restart().p2a(LOW, 3)).to.deep.equal([]);
+      expect(replies(before.restart().p2a(LOW, 3))).to.deep.equal([]);
     });
 
     it('rejects a p2a with a lower ballot even when it is full, so that the leader learns of the preemption', () => {

@@ -428,6 +428,13 @@ describe('the leader (PMMC, figure 7)', () => {
       expect(proposedBy(openSlots(collected))).to.have.length(1);
     });
 
+    it('does not count slots against its room if the floor has passed them during phase 1', () => {
+      const driver = leading({ isFirstLeader: true, settings: settings({ acceptedBytesMax: 1 }) });
+      driver.receive({ type: 'collect', floor: 2 }, 'a/replica');
+      driver.adopted(ballot(1, 'a'), [pvalue(ballot(0, 'b'), 1, 1)]);
+      expect(proposedBy(driver.propose(7))).to.deep.equal([pvalue(ballot(1, 'a'), 2, 7)]);
+    });
+
     it('rejects commands beyond `pendingBytesMax`', () => {
       const { propose } = active({ settings: settings({ windowSlots: 0, pendingBytesMax: 1 }) });
       expect(receivers(propose(1), 'refused')).to.deep.equal([]);
