@@ -26,7 +26,8 @@ export type FaultName =
   | 'bandwidth'
   | 'long-pause'
   | 'disconnect'
-  | 'repeated-amnesia';
+  | 'repeated-amnesia'
+  | 'restore';
 
 /** The strength of each fault. An omitted fault is never injected. */
 export type Strengths = Readonly<Partial<Record<FaultName, number>>>;

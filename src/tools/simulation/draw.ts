@@ -4,7 +4,8 @@ import { FAULT_NAMES, FAULTS, type FaultName, type Strengths } from './faults/in
 
 /** Maps a fault to the other faults that it disables. */
 const EXCLUDES: Readonly<Partial<Record<FaultName, readonly FaultName[]>>> = {
-  volatile: ['amnesia', 'repeated-amnesia', 'torn', 'rot', 'half-flush', 'slow-disk'],
+  volatile: ['amnesia', 'repeated-amnesia', 'torn', 'rot', 'half-flush', 'slow-disk', 'restore'],
+  members: ['restore'],
 };
 
 /**

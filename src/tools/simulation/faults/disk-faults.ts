@@ -64,3 +64,12 @@ export const volatile: Fault = {
   probability: 0.1,
   world: () => ({ journal: 'memory' }),
 };
+
+/** Each protocol provides its own injections for this fault, because its checks must go back too. */
+export const restore: Fault = {
+  means:
+    'all disks are copied at one moment, and all nodes later restart from the copy while their clients live on',
+  unit: OFTEN,
+  strengthMax: 3,
+  probability: 0.2,
+};

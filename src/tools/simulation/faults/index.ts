@@ -3,7 +3,16 @@
  * The seed determines which faults are enabled and how strong they are.
  */
 import type { FaultName, Strengths } from '../../../traces/fault-names.ts';
-import { amnesia, halfFlush, repeatedAmnesia, rot, slowDisk, torn, volatile } from './disk-faults.ts';
+import {
+  amnesia,
+  halfFlush,
+  repeatedAmnesia,
+  restore,
+  rot,
+  slowDisk,
+  torn,
+  volatile,
+} from './disk-faults.ts';
 import type { Fault } from './fault.ts';
 import { bandwidth, clientCut, cut, disconnect, partition } from './link-faults.ts';
 import { clientLoss, delay, duplication, echo, late, loss, reordering } from './message-faults.ts';
@@ -38,6 +47,7 @@ export const FAULTS = {
   'long-pause': longPause,
   disconnect,
   'repeated-amnesia': repeatedAmnesia,
+  restore,
 } as const satisfies Readonly<Record<FaultName, Fault>>;
 
 /** The names of all faults. */

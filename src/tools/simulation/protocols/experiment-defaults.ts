@@ -14,9 +14,6 @@ export const LONG_TIMEOUT_MS = 600_000;
  */
 export const RECOVERY_MS_MAX = 10_000;
 
-/** The faults that make nodes lose all or part of their journals and stores. */
-export const FILE_LOSSES: readonly FaultName[] = ['amnesia', 'repeated-amnesia', 'torn', 'rot', 'volatile'];
-
 /** The faults that only the consensus and commit protocols get. */
 export const CONSENSUS_FAULTS: readonly FaultName[] = [
   'echo',
@@ -24,6 +21,7 @@ export const CONSENSUS_FAULTS: readonly FaultName[] = [
   'long-pause',
   'disconnect',
   'repeated-amnesia',
+  'restore',
 ];
 
 /** The faults from which the other protocols choose. */
@@ -31,8 +29,15 @@ export const COMMON_FAULTS: readonly FaultName[] = FAULT_NAMES.filter(
   (name) => !CONSENSUS_FAULTS.includes(name),
 );
 
+/** The faults from which a node recovers with the help of an intact majority. */
+const MINORITY_LOSSES: readonly FaultName[] = ['amnesia', 'repeated-amnesia', 'torn', 'rot', 'volatile'];
+
+/** The faults that make nodes lose all or part of their journals and stores. */
+export const FILE_LOSSES: readonly FaultName[] = [...MINORITY_LOSSES, 'restore'];
+
+/** Returns whether a node may need the other nodes to recover its files. */
 export function mayFilesBeLost(faults: Strengths): boolean {
-  return FILE_LOSSES.some((name) => faults[name] !== undefined);
+  return MINORITY_LOSSES.some((name) => faults[name] !== undefined);
 }
 
 /** The polling interval for conditions. */

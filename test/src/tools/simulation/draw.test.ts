@@ -58,6 +58,12 @@ describe('drawing the faults of a seed', () => {
     expect(strengths).to.not.have.any.keys('amnesia', 'torn', 'rot', 'half-flush', 'slow-disk');
   });
 
+  it('draws no restore together with membership changes or nodes in memory', () => {
+    expect(draw(1, { restore: 1, members: 0, volatile: 0 })).to.include.keys('restore');
+    expect(draw(1, { restore: 1, members: 1, volatile: 0 })).to.not.have.property('restore');
+    expect(draw(1, { restore: 1, members: 0, volatile: 1 })).to.not.have.property('restore');
+  });
+
   it('derives the disk, clock and journal options of the world from the drawn faults', () => {
     const world = drawWorld(3, { 'half-flush': 0.4, drift: 0.1 });
     expect(world.disk).to.deep.equal({ keptUnflushedProbability: 0.4 });

@@ -34,13 +34,18 @@ export class EqualStates implements StateDiskListener {
   }
 }
 
-function recordsOf({ records }: MemoryDisk, generation: number): Record<string, number> {
+/** Every write of a header compares all records, of which few have changed. */
+const checksums = new WeakMap<object, number>();
+
+/** Returns the checksums of the sessions and the data in one generation, by key. */
+export function recordsOf({ records }: MemoryDisk, generation: number): Record<string, number> {
   const found: Record<string, number> = {};
   for (const table of [SESSION, DATA]) {
     const prefix = encodeKey([table, generation]);
-    for (const { encoded, key, value } of records.from(prefix)) {
-      if (!encoded.startsWith(prefix)) break;
-      found[[table, ...key.slice(2)].join('/')] = checksumOf(value);
+    for (const record of records.from(prefix)) {
+      if (!record.encoded.startsWith(prefix)) break;
+      if (!checksums.has(record)) checksums.set(record, checksumOf(record.value));
+      found[[table, ...record.key.slice(2)].join('/')] = checksums.get(record)!;
     }
   }
   return found;

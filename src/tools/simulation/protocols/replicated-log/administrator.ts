@@ -12,6 +12,8 @@ export interface AdministratorOptions {
   readonly random: Random;
   /** Returns whether a node may be removed, given the nodes that are already being removed. */
   readonly mayLeave: (node: string, leaving: readonly string[]) => boolean;
+  /** Whether only the leader changes. */
+  readonly keepsMembers: boolean;
   /** The maximum pause between two changes. */
   readonly pauseMsMax: number;
   /** The maximum timeout of a change. */
@@ -76,7 +78,7 @@ export class Administrator extends ClientLoop {
     const limit = { timeoutMs: random.integer(20, timeoutMsMax) };
     const target = pick(random, cluster.nodes);
     const roll = random.next();
-    if (roll < 0.2) {
+    if (roll < 0.2 || this.#options.keepsMembers) {
       await this.#await(cluster.transferLeadership(random.next() < 0.5 ? target : undefined, limit));
     } else if (roll < 0.5 && cluster.nodes.length < NODES_MAX) {
       await this.#awaitMembers(cluster.addNode(limit), (node) => this.#expectVote(node, true));

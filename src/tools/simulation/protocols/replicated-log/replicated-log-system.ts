@@ -4,19 +4,22 @@ import { chatQuery, chatroom } from '../../../../applications/chatroom/applicati
 import { kv, kvQuery } from '../../../../applications/key-value-store/application.ts';
 import { openKeyValueStore } from '../../../../applications/key-value-store/client.ts';
 import type { Client } from '../../../../client/client.ts';
-import { EventTimes } from '../../../checks/event-times.ts';
-import { checkLinearizability, HistoryRecorder } from '../../../checks/index.ts';
 import { drawSettings } from '../../draw-settings.ts';
 import type { Injector } from '../../faults/fault.ts';
 import { checkExactlyOnceInOrder } from '../../invariants/replicated-log/exactly-once-in-order.ts';
+import { drawMagnitude } from '../../pick.ts';
 import type { Majorities, System, SystemOptions } from '../../system.ts';
-import { difference, expectOk, Violation } from '../../violation.ts';
+import { difference, Violation } from '../../violation.ts';
 import { hasDamagedDisk } from '../../watch/disk-watch.ts';
+import type { Instrument } from '../../watch/instrumented-program.ts';
 import { CLIENTS_MAX, LONG_TIMEOUT_MS, mayFilesBeLost, POLL_MS, until } from '../experiment-defaults.ts';
 import { ClusterSystem } from '../watched-world.ts';
 import { Administrator } from './administrator.ts';
+import { ClientHistory } from './client-history.ts';
 import { ledger } from './ledger.ts';
 import type { LogProtocol, LogRoles } from './log-protocol.ts';
+import { longWrites } from './long-writes.ts';
+import { Restores } from './restores.ts';
 import { WatchedCluster } from './watched-cluster.ts';
 import { Workload } from './workload.ts';
 
@@ -31,45 +34,81 @@ const UNWRITTEN = /undurable|accepted|kept|log over the bound/;
 const NEVER_MS = 60_000_000;
 /** This timeout never expires, because the experiment has a shorter time limit. */
 const CHANGE = { timeoutMs: 60_000 };
+/** The share of the runs whose values may exceed the small limits, and the length of the longest values. */
+const LARGE_VALUES = { share: 0.2, lengthMin: 50, lengthMax: 3000 };
+/** The share of the runs with slow nodes in which store writes span many turns. */
+const LONG_WRITES_SHARE = 0.4;
 
 /** A cluster with a replicated log, together with the clients and the administrator of an experiment. */
 export class ReplicatedLogSystem extends ClusterSystem<WatchedCluster> implements System {
-  readonly #roles: LogRoles;
+  #roles: LogRoles;
   readonly #random: Random;
   readonly #administrator: Administrator | undefined;
   readonly #isWrittenLate: boolean;
   readonly #workloads: Workload[] = [];
   readonly #clients: Client[] = [];
-  readonly #times = new EventTimes(() => this.host.clock.now());
-  readonly #recorder = new HistoryRecorder(this.#times.note);
+  readonly #history = new ClientHistory(this.host.clock);
+  readonly #restores: Restores | undefined;
+  readonly #valueLength: number;
+  #keys: readonly string[] = [];
+  /** For each client that faults have added, a promise that resolves when it has connected. */
+  readonly #connections: Promise<void>[] = [];
   #reader: Client | undefined;
-  #work: Promise<unknown> = Promise.resolve();
+  readonly #work: Promise<void>[] = [];
+  #isFinishing = false;
   #administration: Promise<unknown> = Promise.resolve();
   #entries = 0;
 
   constructor(protocol: LogProtocol, options: SystemOptions) {
     const { seed, nodes, faults, world, settings, instruments } = options;
-    const roles = protocol.roles();
     const random = derivedRandom(seed, 'system');
     const removed = derivedRandom(seed, 'ghosts');
     // With this interval, stores are written only when a log is nearly full, so a crash loses many changes.
     const neverWritten = random.next() < 0.05 && { writeBehindMs: NEVER_MS };
     const drawn = { ...drawSettings(protocol.settings, options), ...neverWritten, ...settings };
+    const sizes = derivedRandom(seed, 'sizes');
+    const watchers: Instrument[] = [(open, context) => this.#roles.instrument(open, context)];
+    const slowMs = faults['slow-node'];
+    if (sizes.next() < LONG_WRITES_SHARE && slowMs !== undefined)
+      watchers.push(
+        longWrites({ random: sizes, work: (node) => this.#encodePart(node, slowMs * sizes.next()) }),
+      );
+    // A search may combine faults that no seed draws together.
+    const isCopied = faults.restore !== undefined && (faults.members ?? faults.volatile) === undefined;
     const cluster = new WatchedCluster({
       ...world,
       protocol,
       nodes: nodes.length,
       settings: drawn,
       keepsRemoved: () => removed.next() < 0.5,
-      instruments: [...instruments, roles.instrument],
+      instruments: [...instruments, ...watchers],
+      isCopied,
     });
     super(options, cluster);
-    this.#roles = roles;
+    this.#roles = protocol.roles();
+    const { share, lengthMin, lengthMax } = LARGE_VALUES;
+    this.#valueLength = sizes.next() < share ? Math.round(drawMagnitude(sizes, lengthMin, lengthMax)) : 0;
     this.#random = random;
     this.#isWrittenLate = drawn.writeBehindMs === NEVER_MS || Number(settings.writeBehindMs) >= IDLE_MS;
-    if (faults.members === undefined) return;
+    if (isCopied)
+      this.#restores = new Restores({
+        simulated: cluster,
+        history: this.#history,
+        workloads: this.#workloads,
+        addClient: () => {
+          if (this.#connections.length < CLIENTS_MAX)
+            this.#connections.push(this.violations.watch(this.#addClient()));
+        },
+        onRestored: () => {
+          this.#roles = protocol.roles();
+        },
+      });
+    // The administrator's connection must outlive a restore too.
+    const changesLeader = isCopied && cluster.invariants.voters !== undefined;
+    if (faults.members === undefined && !changesLeader) return;
     this.#administrator = new Administrator({
       simulated: cluster,
+      keepsMembers: isCopied,
       mayLeave: (node, leaving) =>
         !mayFilesBeLost(faults) ||
         this.#quorums.every((quorum) => this.#canDecide(quorum, undefined, [...leaving, node])),
@@ -83,9 +122,10 @@ export class ReplicatedLogSystem extends ClusterSystem<WatchedCluster> implement
     const administrator = this.#administrator;
     return {
       decided: this.world.invariants.decided,
-      calls: this.#recorder.history.operations.length,
+      calls: this.#history.calls,
       entries: this.#entries,
       reigns: this.#roles.leaderships.length,
+      ...(this.#restores && { restores: this.#restores.count }),
       ...(administrator === undefined
         ? {}
         : {
@@ -97,7 +137,8 @@ export class ReplicatedLogSystem extends ClusterSystem<WatchedCluster> implement
   }
 
   get strikes() {
-    return { members: [[this.options.faults.members ?? 0, restartRemoved]] } as const;
+    const { members = 0, restore = 0 } = this.options.faults;
+    return { members: [[members, restartRemoved]], restore: this.#restores?.strikes(restore) ?? [] } as const;
   }
 
   readonly majorities: Majorities = {
@@ -163,38 +204,55 @@ export class ReplicatedLogSystem extends ClusterSystem<WatchedCluster> implement
 
   async work(): Promise<void> {
     const random = this.#random;
-    const { seed } = this.options;
-    const keys = Array.from({ length: random.integer(1, 4) }, (_, key) => `key-${key}`);
-    for (let count = random.integer(1, CLIENTS_MAX); count > 0; count--) {
-      const isDistant = random.next() < 0.5;
-      const client = await (isDistant ? this.world.distantClient() : this.world.cluster.client());
-      this.#clients.push(client);
-      this.#workloads.push(
-        new Workload({
-          client,
-          random: derivedRandom(seed, 'workload', client.name),
-          recorder: this.#recorder,
-          pause: (ms) => pause(this.host.clock, ms),
-          keys,
-          readsOnly: isDistant && random.next() < 0.4,
-          timeoutMs: random.next() < 0.2 ? random.integer(50, 500) : LONG_TIMEOUT_MS,
-          burstMax: random.integer(1, 6),
-          pauseMsMax: random.integer(1, 60),
-        }),
-      );
-    }
-    this.#work = this.violations.watch(Promise.all(this.#workloads.map((workload) => workload.run())));
+    this.#keys = Array.from({ length: random.integer(1, 4) }, (_, key) => `key-${key}`);
+    // This copy has no session yet.
+    this.#restores?.copy();
+    for (let count = random.integer(1, CLIENTS_MAX); count > 0; count--) await this.#connect();
+    for (const workload of this.#workloads) this.#run(workload);
     if (this.#administrator !== undefined)
       this.#administration = this.violations.watch(this.#administrator.run());
   }
 
+  async #addClient(): Promise<void> {
+    const workload = await this.#connect();
+    if (!this.#isFinishing) this.#run(workload);
+  }
+
+  async #connect(): Promise<Workload> {
+    const random = this.#random;
+    const isDistant = random.next() < 0.5;
+    const limit = { timeoutMs: LONG_TIMEOUT_MS };
+    const client = await (isDistant ? this.world.distantClient() : this.world.cluster.client(limit));
+    const workload = new Workload({
+      client,
+      random: derivedRandom(this.options.seed, 'workload', client.name),
+      recorder: this.#history,
+      pause: (ms) => pause(this.host.clock, ms),
+      keys: this.#keys,
+      valueLength: this.#valueLength,
+      readsOnly: isDistant && random.next() < 0.4,
+      timeoutMs: random.next() < 0.2 ? random.integer(50, 500) : LONG_TIMEOUT_MS,
+      burstMax: random.integer(1, 6),
+      pauseMsMax: random.integer(1, 60),
+    });
+    this.#clients.push(client);
+    this.#workloads.push(workload);
+    return workload;
+  }
+
+  #run(workload: Workload): void {
+    this.#work.push(this.violations.watch(workload.run()));
+  }
+
   async finish(): Promise<void> {
+    this.#isFinishing = true;
     for (const workload of this.#workloads) workload.stop();
     this.#administrator?.stop();
     await this.#administration;
     // A distant client may be waiting for a non-member, which no longer responds.
     if (this.#administrator !== undefined) await this.#removeNonMembers();
-    await this.#work;
+    await Promise.all(this.#connections);
+    await Promise.all(this.#work);
     // Timed-out calls may still be executed.
     for (const client of this.#clients) await client.idle();
     this.#reader = await this.world.cluster.client();
@@ -296,7 +354,12 @@ export class ReplicatedLogSystem extends ClusterSystem<WatchedCluster> implement
   }
 
   async judgeUnfinished(): Promise<void> {
-    expectOk('linearizable', checkLinearizability(this.#recorder.history, 'kv'), this.#times);
+    this.#history.check();
+  }
+
+  /** Keeps a node busy with one part of a long write, as long as there are faults. */
+  #encodePart(node: string, ms: number): void {
+    if (this.#workloads.length > 0 && !this.#isFinishing) this.host.pause(node, ms);
   }
 
   /** Removes the nodes that are not voters because their membership change timed out or completed late. */

@@ -60,6 +60,6 @@ export class LostStores implements DiskListener {
   }
 }
 
-function isStore(disk: string): boolean {
+export function isStore(disk: string): boolean {
   return disk.includes('~store');
 }

@@ -5,6 +5,7 @@ import {
 } from '../../../../../actors/hosts/simulated/index.ts';
 import type { PaxosSettings } from '../../../../../machines/paxos/settings.ts';
 import type { RaftSettings } from '../../../../../machines/raft/settings.ts';
+import type { Application } from '../../../../../machines/replication/application/application.ts';
 import { chatroom } from '../../../../applications/chatroom/application.ts';
 import { kv } from '../../../../applications/key-value-store/application.ts';
 import { Client } from '../../../../client/client.ts';
@@ -13,12 +14,16 @@ import { Cluster } from '../../../../cluster/cluster.ts';
 import { PROTOCOLS } from '../../../../cluster/protocols.ts';
 import { TimeoutError } from '../../../../errors.ts';
 import { EqualStates } from '../../invariants/replicated-log/equal-states.ts';
+import { StatesFollowTheLog } from '../../invariants/replicated-log/states-follow-the-log.ts';
 import { Runner } from '../../runner.ts';
 import type { SimulatedWorld } from '../../system.ts';
+import { violationIn } from '../../violation.ts';
 import { type DiskListener, watchDisk } from '../../watch/disk-watch.ts';
 import { type Instrument, instrumentedProgram } from '../../watch/instrumented-program.ts';
-import { forReplicas } from '../instruments.ts';
+import type { RunCheck } from '../../watch/violation-recorder.ts';
+import { forReplicas, type OpenReplica } from '../instruments.ts';
 import { WatchedWorld } from '../watched-world.ts';
+import { type DiskCopy, DiskHistory } from './disk-history.ts';
 import { ledger } from './ledger.ts';
 import type { LogInvariants, LogProtocol } from './log-protocol.ts';
 import { LostStores, StateDisks } from './state-disks.ts';
@@ -33,17 +38,33 @@ export interface WatchedClusterOptions extends SimulatedWorld {
    * stop.
    */
   readonly keepsRemoved?: (node: string) => boolean;
+  /** Whether {@link WatchedCluster.copyDisks} may be called. Defaults to false. */
+  readonly isCopied?: boolean;
+}
+
+const APPLICATIONS = [kv, chatroom, ledger] as readonly Application[];
+
+/** Everything that learns from what the nodes do. A restore replaces all of it. */
+interface Watchers {
+  readonly invariants: LogInvariants;
+  readonly lostStores: LostStores;
+  readonly disks: readonly DiskListener[];
+  readonly diskHistory: DiskHistory | undefined;
 }
 
 /** A simulated cluster with a replicated log, whose invariants are checked while it runs. */
 export class WatchedCluster extends WatchedWorld {
   readonly host: HostWithRemovedNodes;
   readonly cluster: Cluster;
-  readonly invariants: LogInvariants;
-  readonly lostStores = new LostStores();
   readonly #runner: Runner;
   readonly #program: Disposable;
-  readonly #disks: readonly DiskListener[];
+  readonly #createWatchers: () => Watchers;
+  readonly #states = new StatesFollowTheLog(APPLICATIONS);
+  /** The nodes that have installed a snapshot. */
+  readonly #installed = new Set<string>();
+  #watchers: Watchers;
+  /** While a restore repeats the writes of the past, which have been checked, the watchers only learn. */
+  #isRestoring = false;
 
   constructor(options: WatchedClusterOptions) {
     super();
@@ -53,24 +74,19 @@ export class WatchedCluster extends WatchedWorld {
       settings = {},
       instruments = [],
       keepsRemoved = () => false,
+      isCopied = false,
       ...world
     } = options;
     const names = Array.from({ length: nodes }, (_, node) => String(node));
     const { runCheck } = this.violations;
-    this.invariants = protocol.invariants(names, runCheck, (node) => this.host.isRemoved(node));
-    const applications = [kv, chatroom, ledger].map(({ name, module }) => ({ name, module }));
+    const applications = APPLICATIONS.map(({ name, module }) => ({ name, module }));
     const reference = PROTOCOLS[protocol.name].program({ nodes: names, applications, settings });
     const program = instrumentedProgram(reference, [
       ...instruments,
-      ...this.invariants.instruments,
-      forReplicas(({ node, inputs }) => {
-        const { state } = inputs.replica;
-        const apply = state.apply.bind(state);
-        state.apply = (slot, batch, anchor) => {
-          runCheck(() => this.invariants.apply(node, slot, batch, anchor));
-          return apply(slot, batch, anchor);
-        };
-      }),
+      (open, context) => {
+        for (const instrument of this.invariants.instruments) instrument(open, context);
+      },
+      forReplicas((open) => this.#watchState(open)),
     ]);
     this.#program = program;
     this.host = new HostWithRemovedNodes(
@@ -83,7 +99,15 @@ export class WatchedCluster extends WatchedWorld {
       keepsRemoved,
     );
     this.#runner = new Runner(this.host, this.violations);
-    this.#disks = [...this.invariants.disks, new StateDisks([new EqualStates()])];
+    this.#createWatchers = () => {
+      const invariants = protocol.invariants(names, runCheck, (node) => this.host.isRemoved(node));
+      const lostStores = new LostStores();
+      const diskHistory = isCopied ? new DiskHistory(this.host) : undefined;
+      const disks: DiskListener[] = [...invariants.disks, new StateDisks([new EqualStates()]), lostStores];
+      if (diskHistory !== undefined) disks.push(diskHistory);
+      return { invariants, lostStores, disks, diskHistory };
+    };
+    this.#watchers = this.#createWatchers();
     for (const name of names) this.#watchDisks(name);
     this.routeToDistantClients();
     this.cluster = new Cluster(protocol.name, this.host, {
@@ -91,6 +115,35 @@ export class WatchedCluster extends WatchedWorld {
         if (error !== undefined && !this.hasReadDamage(String(node), error)) this.violations.record(error);
       },
     });
+  }
+
+  get invariants(): LogInvariants {
+    return this.#watchers.invariants;
+  }
+
+  get lostStores(): LostStores {
+    return this.#watchers.lostStores;
+  }
+
+  /** Copies all disks, as a power failure would leave them. None may be damaged. */
+  copyDisks(): DiskCopy {
+    return this.#watchers.diskHistory!.copy();
+  }
+
+  /**
+   * Replaces all disks with a copy, and takes the invariants back to its moment. All nodes must be down, and be those of
+   * that moment.
+   */
+  restoreDisks(copy: DiskCopy): void {
+    const { host } = this;
+    this.#isRestoring = true;
+    for (const disk of host.nodes.flatMap((node) => [host.diskOf(node), host.storeDiskOf(node)]))
+      disk.erase();
+    this.#watchers = this.#createWatchers();
+    for (const node of host.nodes) this.#watchDisks(node);
+    for (const repeat of copy) repeat();
+    this.#isRestoring = false;
+    this.#states.discardModel();
   }
 
   /**
@@ -132,10 +185,33 @@ export class WatchedCluster extends WatchedWorld {
   }
 
   #watchDisks(name: string): void {
-    const { runCheck } = this.violations;
-    const listeners = [...this.#disks, this.lostStores];
+    const runCheck: RunCheck = (check) =>
+      this.#isRestoring ? void violationIn(check) : this.violations.runCheck(check);
+    const listeners = this.#watchers.disks;
     watchDisk(name, this.host.diskOf(name), listeners, runCheck);
     watchDisk(`${name}~store`, this.host.storeDiskOf(name), listeners, runCheck);
+  }
+
+  #watchState({ node, inputs }: OpenReplica): void {
+    const { runCheck } = this.violations;
+    const { state } = inputs.replica;
+    const apply = state.apply.bind(state);
+    state.apply = (slot, batch, anchor) => {
+      runCheck(() => this.invariants.apply(node, slot, batch, anchor));
+      this.#states.applied(slot, batch);
+      return apply(slot, batch, anchor);
+    };
+    const check = (occasion: string) => {
+      const disk = this.host.storeDiskOf(node);
+      if (!disk.isDamaged) runCheck(() => this.#states.check(node, occasion, state, disk));
+    };
+    const installed = state.installed.bind(state);
+    state.installed = () => {
+      installed();
+      this.#installed.add(node);
+      check('after the installation of a snapshot');
+    };
+    if (this.#installed.delete(node)) check('after a restart');
   }
 
   #onLifecycleEvent(event: LifeEvent, error: unknown): void {

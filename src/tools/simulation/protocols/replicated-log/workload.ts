@@ -2,7 +2,8 @@ import type { Random } from '../../../../../actors/core/world.ts';
 import { chatOperation, chatroom } from '../../../../applications/chatroom/application.ts';
 import { type KeyValueStore, openKeyValueStore } from '../../../../applications/key-value-store/client.ts';
 import type { Client } from '../../../../client/client.ts';
-import { NoQuorumError, TimeoutError } from '../../../../errors.ts';
+import { NoQuorumError, SessionExpiredError, TimeoutError } from '../../../../errors.ts';
+import type { Process } from '../../../checks/history.ts';
 import type { Ending, HistoryRecorder, Value } from '../../../checks/index.ts';
 import type { Author } from '../../invariants/replicated-log/exactly-once-in-order.ts';
 import { pick } from '../../pick.ts';
@@ -14,7 +15,7 @@ export interface WorkloadOptions {
   /** The author name used in all writes. Defaults to the client's name, which is unique in this process. */
   readonly author?: string;
   readonly random: Random;
-  readonly recorder: HistoryRecorder;
+  readonly recorder: Pick<HistoryRecorder, 'invoke'>;
   readonly pause: (ms: number) => Promise<void>;
   readonly keys: readonly string[];
   readonly timeoutMs: number;
@@ -26,6 +27,21 @@ export interface WorkloadOptions {
    */
   readonly burstMax: number;
   readonly pauseMsMax: number;
+  /** Values are padded to this length. Workloads that share keys must agree on it. Defaults to 0. */
+  readonly valueLength?: number;
+}
+
+/** The numbered entries that a client has written to one application. */
+interface Written {
+  submitted: number;
+  /** The results of the acknowledged entries, by number, in the order of their arrival. */
+  readonly results: Map<number, unknown>;
+}
+
+/** How much of a workload's calls had been acknowledged at some moment. */
+export interface Progress {
+  readonly entries: number;
+  readonly messages: number;
 }
 
 /** A value of the random roll that selects a `get`. */
@@ -40,8 +56,11 @@ export class Workload extends ClientLoop {
   readonly #options: WorkloadOptions;
   readonly #author: string;
   readonly #store: KeyValueStore;
-  readonly #acknowledged = { ledger: new Set<number>(), chat: new Set<number>() };
-  readonly #submitted = { ledger: 0, chat: 0 };
+  readonly #entries: Written = { submitted: 0, results: new Map() };
+  readonly #messages: Written = { submitted: 0, results: new Map() };
+  #hasOutlivedRestore = false;
+  /** The number of recorded calls when the client last had nothing in flight. */
+  #settledCalls = 0;
   #values = 0;
   #calls = 0;
   /** The last value that this client read or wrote, by key. */
@@ -55,25 +74,51 @@ export class Workload extends ClientLoop {
   }
 
   protected async round(): Promise<void> {
-    const { random, pause, burstMax, pauseMsMax } = this.#options;
+    const { client, random, pause, burstMax, pauseMsMax } = this.#options;
     await Promise.all(Array.from({ length: random.integer(1, burstMax) }, () => this.#makeRandomCall()));
+    if (client.inFlight === 0) this.#settledCalls = this.#calls;
     await pause(random.next() * pauseMsMax);
   }
 
   get entries(): Author {
-    return {
-      name: this.#author,
-      asked: this.#submitted.ledger,
-      acknowledged: this.#acknowledged.ledger,
-    };
+    return { ...this.#authorOf(this.#entries), positions: this.#entries.results };
   }
 
   get messages(): Author {
+    return this.#authorOf(this.#messages);
+  }
+
+  get progress(): Progress {
+    return { entries: this.#entries.results.size, messages: this.#messages.results.size };
+  }
+
+  /** The recorded calls that the client will not send again. */
+  get settledCalls(): Process[] {
+    return Array.from({ length: this.#settledCalls }, (_, index) => this.#processOf(index + 1));
+  }
+
+  /**
+   * Forgets the later acknowledgements, because the cluster was restored from a copy. From now on, the client's session
+   * may expire.
+   * @param progress By default, the copy is older than the client.
+   */
+  goBack(progress: Progress = { entries: 0, messages: 0 }): void {
+    this.#hasOutlivedRestore = true;
+    keepFirst(this.#entries.results, progress.entries);
+    keepFirst(this.#messages.results, progress.messages);
+  }
+
+  #authorOf({ submitted, results }: Written): Author {
     return {
       name: this.#author,
-      asked: this.#submitted.chat,
-      acknowledged: this.#acknowledged.chat,
+      asked: submitted,
+      acknowledged: new Set(results.keys()),
+      mayHaveGaps: this.#hasOutlivedRestore,
     };
+  }
+
+  #processOf(call: number): Process {
+    return `${this.#author}.${call}`;
   }
 
   #makeRandomCall(): Promise<void> {
@@ -84,25 +129,29 @@ export class Workload extends ClientLoop {
     return this.#callRegister(pick(random, this.#options.keys), roll);
   }
 
-  async #write(): Promise<void> {
+  #write(): Promise<void> {
     const { client, timeoutMs } = this.#options;
-    this.#submitted.ledger += 1;
-    const number = this.#submitted.ledger;
-    if ((await resultOrUnknown(client.execute(ledger, [this.#author, number], { timeoutMs }))) !== UNKNOWN)
-      this.#acknowledged.ledger.add(number);
+    return this.#submit(this.#entries, (number) =>
+      client.execute(ledger, [this.#author, number], { timeoutMs }),
+    );
   }
 
-  async #sendMessage(): Promise<void> {
+  #sendMessage(): Promise<void> {
     const { client, timeoutMs } = this.#options;
-    this.#submitted.chat += 1;
-    const number = this.#submitted.chat;
-    const operation = chatOperation.send(this.#author, String(number));
-    if ((await resultOrUnknown(client.execute(chatroom, operation, { timeoutMs }))) !== UNKNOWN)
-      this.#acknowledged.chat.add(number);
+    return this.#submit(this.#messages, (number) =>
+      client.execute(chatroom, chatOperation.send(this.#author, String(number)), { timeoutMs }),
+    );
+  }
+
+  async #submit(written: Written, execute: (number: number) => Promise<unknown>): Promise<void> {
+    written.submitted += 1;
+    const number = written.submitted;
+    const result = await this.#resultOrUnknown(execute(number));
+    if (result !== UNKNOWN) written.results.set(number, result);
   }
 
   async #callRegister(key: string, roll: number): Promise<void> {
-    const { timeoutMs, random } = this.#options;
+    const { timeoutMs, random, valueLength = 0 } = this.#options;
     const limit = { timeoutMs };
     const value = `${this.#author}.${++this.#values}`;
     if (roll < 0.65) {
@@ -113,7 +162,7 @@ export class Workload extends ClientLoop {
         'put',
         key,
         value,
-        () => this.#store.put(key, value, limit),
+        () => this.#store.put(key, value.padEnd(valueLength), limit),
         () => ({}),
       );
       this.#known.set(key, value);
@@ -121,7 +170,8 @@ export class Workload extends ClientLoop {
       await this.#record('delete', key, null, () => this.#store.delete(key, limit), toApplied);
     } else {
       const expected = this.#expectedValue(key, random);
-      const call = () => this.#store.compareAndSet(key, expected ?? undefined, value, limit);
+      const call = () =>
+        this.#store.compareAndSet(key, expected?.padEnd(valueLength), value.padEnd(valueLength), limit);
       await this.#record('cas', key, [expected, value], call, toApplied);
       this.#known.set(key, value);
     }
@@ -139,11 +189,22 @@ export class Workload extends ClientLoop {
     endingOf: (result: unknown) => Ending,
   ): Promise<unknown> {
     const { recorder } = this.#options;
-    const end = recorder.invoke({ process: `${this.#author}.${++this.#calls}`, f, key, value });
-    const result = await resultOrUnknown(call());
+    const end = recorder.invoke({ process: this.#processOf(++this.#calls), f, key, value });
+    const result = await this.#resultOrUnknown(call());
     if (result === UNKNOWN) end('info');
     else end('ok', endingOf(result));
     return result;
+  }
+
+  /** Returns the result of a call, or `UNKNOWN` if the operation may have been executed or may still be. */
+  async #resultOrUnknown(result: Promise<unknown>): Promise<unknown> {
+    try {
+      return await result;
+    } catch (error) {
+      if (error instanceof TimeoutError || error instanceof NoQuorumError) return UNKNOWN;
+      if (error instanceof SessionExpiredError && this.#hasOutlivedRestore) return UNKNOWN;
+      throw error;
+    }
   }
 
   /** Usually returns the last value that this client read or wrote, so that some compare-and-sets succeed. */
@@ -153,22 +214,13 @@ export class Workload extends ClientLoop {
 }
 
 function toRead(result: unknown): { readonly value: string | null } {
-  return { value: (result as string | undefined) ?? null };
+  return { value: (result as string | undefined)?.trimEnd() ?? null };
 }
 
 function toApplied(applied: unknown): Ending {
   return { applied: applied as boolean };
 }
 
-/**
- * Returns the result of a call, or `UNKNOWN` after a timeout, when the operation may have been executed or
- * may still be.
- */
-async function resultOrUnknown(result: Promise<unknown>): Promise<unknown> {
-  try {
-    return await result;
-  } catch (error) {
-    if (error instanceof TimeoutError || error instanceof NoQuorumError) return UNKNOWN;
-    throw error;
-  }
+function keepFirst(results: Map<number, unknown>, count: number): void {
+  for (const number of [...results.keys()].slice(count)) results.delete(number);
 }

@@ -1,0 +1,34 @@
+import type { Random } from '../../../../../actors/core/world.ts';
+import { drawMagnitude } from '../../pick.ts';
+import type { Instrument } from '../../watch/instrumented-program.ts';
+import { forReplicas } from '../instruments.ts';
+
+export interface LongWritesOptions {
+  readonly random: Random;
+  /** Keeps a node busy for the time that it needs to encode a part. */
+  readonly work: (node: string) => void;
+}
+
+const PART_BYTES_MAX = 400;
+const EXTRA_PARTS_MAX = 12;
+
+/**
+ * Makes the store writes of a replica span many turns, as those of many megabytes do. A part has only a few bytes, and
+ * some parts stand for records that the small state of an experiment lacks.
+ */
+export function longWrites({ random, work }: LongWritesOptions): Instrument {
+  const partBytes = drawMagnitude(random, 1, PART_BYTES_MAX);
+  return forReplicas(({ node, inputs }) => {
+    const { state } = inputs.replica;
+    const packTaken = state.packTaken.bind(state);
+    let extraParts = EXTRA_PARTS_MAX;
+    state.packTaken = (bytesMax) => {
+      // Without a limit, the caller needs the whole transaction at once.
+      if (bytesMax === undefined) return packTaken();
+      const writes = extraParts > 0 ? undefined : packTaken(partBytes);
+      extraParts = writes === undefined ? extraParts - 1 : random.integer(0, EXTRA_PARTS_MAX);
+      if (writes === undefined) work(node);
+      return writes;
+    };
+  });
+}
