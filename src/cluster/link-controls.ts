@@ -1,6 +1,6 @@
 import { CLIENTS, type Host, type LinkDirection } from '../../actors/core/host.ts';
 import type { LinkQuality } from '../../actors/core/inspection/trace.ts';
-import { NotHereError } from '../../actors/support/errors.ts';
+import { BadOptionError, NotHereError } from '../../actors/support/errors.ts';
 import { checkOptions, flag, milliseconds, number, optionsOf } from '../../actors/support/options.ts';
 import type { Topology } from './topology.ts';
 
@@ -58,7 +58,10 @@ export class LinkControls {
     await this.#change(from, to, { connected }, options);
   }
 
-  async degrade(a: LinkEndpoint, b: LinkEndpoint, options: BadLinkOptions): Promise<void> {
+  async degrade(a: LinkEndpoint, b: LinkEndpoint, options: BadLinkOptions, surplus: unknown): Promise<void> {
+    // `disconnect` takes `oneWay` in an object of its own, which invites the same here.
+    if (surplus !== undefined)
+      throw new BadOptionError('the fourth argument', surplus, 'none, because `oneWay` belongs in the third');
     checkOptions(BAD_LINK_OPTIONS, options);
     const { lossProbability = 0, delayMs = 0, ...direction } = options;
     await this.#change(this.#endOf(a), this.#endOf(b), { lossProbability, delayMs }, direction);

@@ -327,10 +327,15 @@ export abstract class NodeGroup implements AsyncDisposable {
    * Makes a link unreliable until the next `degrade` call for it. Frames are dropped with `lossProbability`
    * (0 to 1), and delayed by `delayMs` without being reordered. Both default to 0, so a call without options
    * makes the link reliable again.
-   * @throws BadOptionError if an option is out of range.
+   * @throws BadOptionError if an option is out of range, or if another argument follows the options.
    */
-  degrade(a: LinkEndpoint, b: LinkEndpoint, options: BadLinkOptions = {}): Promise<void> {
-    return this.calls.run('degrading a link', () => this.#links.degrade(a, b, options));
+  degrade(
+    a: LinkEndpoint,
+    b: LinkEndpoint,
+    options: BadLinkOptions = {},
+    ...surplus: never[]
+  ): Promise<void> {
+    return this.calls.run('degrading a link', () => this.#links.degrade(a, b, options, surplus[0]));
   }
 
   /**

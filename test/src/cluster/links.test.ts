@@ -61,12 +61,13 @@ describe('link fault injection', () => {
     expect(await world.runWhile(client.get('key'), 1000)).to.equal('second');
   });
 
-  it('rejects an invalid loss probability, delay or node', async () => {
+  it('rejects an invalid loss probability, delay, node or fourth argument', async () => {
     const { cluster, world } = createSimulatedCluster({ protocol: 'eventual', nodes: 2, seed: 1 });
     await using _ = cluster;
     await world.runWhile(cluster.start(), 1000);
     for (const bad of [{ lossProbability: 1.1 }, { lossProbability: Number.NaN }, { delayMs: -1 }])
       expect(await codeOf(cluster.degrade(0, 1, bad))).to.equal('SYNOD_BAD_OPTION');
+    expect(await codeOf(cluster.degrade(0, 1, {}, { oneWay: true } as never))).to.equal('SYNOD_BAD_OPTION');
     expect(await codeOf(cluster.degrade(0, 7, {}))).to.equal('SYNOD_NO_SUCH_NODE');
   });
 });
