@@ -26,7 +26,10 @@ const MARGIN = 1.5;
 const TRIES_MAX = 20;
 
 /** Returns the given settings, and random values for some of the others. */
-export function drawSettings(rule: Rule, options: SystemOptions): Settings {
+export function drawSettings(
+  rule: Rule,
+  options: Pick<SystemOptions, 'seed' | 'settings' | 'pauseMsMax'>,
+): Settings {
   const { seed, settings: given, pauseMsMax } = options;
   const { fields = {}, relations } = rule;
   const random = derivedRandom(seed, 'settings');

@@ -15,6 +15,14 @@ describe('a trace recorded by an earlier release', () => {
     expect((await replay(trace)).kind).to.equal('same');
   });
 
+  it('replays with the same outcome, although the simulator draws other settings', async () => {
+    // Recorded by 0.5.0 with `synod simulate --protocol raft --seed 3 --nodes 3 --faults crash,late,bomb --trace FILE`.
+    const file = new URL('test/src/traces/raft-version-6.jsonl.br', ROOT);
+    const trace = readTrace('run.jsonl', brotliDecompressSync(readFileSync(file)).toString());
+    expect(trace.header.version).to.equal(6);
+    expect((await replay(trace)).kind).to.equal('same');
+  });
+
   it('matches a recorded unexpected error only if the same error recurs', async () => {
     const trace = readTrace('run.jsonl', brotliDecompressSync(readFileSync(FILE)).toString());
     const protocol = moduleBeside('./failing-protocol', import.meta.url).href;

@@ -46,7 +46,7 @@ describe('trace files', () => {
 
   it('reads back the header, events and outcome that were written', () => {
     const { header, records, outcome } = readTrace('run.jsonl', written());
-    expect(header).to.deep.include({ trace: 'synod', version: 6 });
+    expect(header).to.deep.include({ trace: 'synod', version: 7 });
     expect(header.run).to.deep.equal({ world: 'simulated', protocol: 'paxos', seed: 7 });
     expect(records).to.deep.equal(RECORDS);
     expect(outcome).to.deep.equal({ violated: true, invariant: 'agreement', message: 'slot 1\nhas two' });
@@ -111,9 +111,9 @@ describe('trace files', () => {
   });
 
   it('rejects a trace with an unsupported version and names that version', () => {
-    const other = checked({ trace: 'synod', version: 7, program: '9.1.0', run: {} });
+    const other = checked({ trace: 'synod', version: 8, program: '9.1.0', run: {} });
     expect(readError(other).message).to.equal(
-      'run.jsonl:1: the trace has version 7 (Synod 9.1.0), but only versions 1 to 6 are supported. ' +
+      'run.jsonl:1: the trace has version 8 (Synod 9.1.0), but only versions 1 to 7 are supported. ' +
         'Record it again, or read it with that release',
     );
   });

@@ -175,6 +175,31 @@ describe('SimulatedHost', () => {
   });
 
   describe('links', () => {
+    it('repeats frames up to seconds later', async () => {
+      const { host, trace, nodes } = pingHost({ network: { echoProbability: 1, echoMsMax: 2000 } });
+      await using _ = host;
+      await host.start(nodes);
+      await host.run(3000);
+      const sentMs = new Map(frames(trace, 'send').map(({ id, atMs }) => [id, atMs]));
+      const agesMs = frames(trace, 'deliver').map(({ id, atMs }) => atMs - sentMs.get(id)!);
+      expect(Math.max(...agesMs)).to.be.within(1000, 2001);
+      expect(agesMs.filter((ageMs) => ageMs <= 0.5).length).to.be.at.least(sentMs.size - 6);
+    });
+
+    it('queues frames on a link with little bandwidth, and lets new frames pass once it is mended', async () => {
+      const { host, trace, nodes } = pingHost();
+      await using _ = host;
+      const arrived = () => frames(trace, 'deliver').filter(({ from, to }) => from === 'a' && to === 'b');
+      await host.start(nodes);
+      host.throttle('a', 'b', 0.2);
+      await host.run(3000);
+      expect(arrived().reduce((sum, { bytes }) => sum + bytes, 0)).to.be.within(450, 600);
+      host.mendLinks();
+      await host.run(3150);
+      const last = frames(trace, 'send').findLast(({ from, to }) => from === 'a' && to === 'b')!;
+      expect(arrived().map(({ id }) => id)).to.include(last.id);
+    });
+
     it('disconnects and reconnects a link in both directions', async () => {
       const all = pingHost({ nodes: ['a', 'b'] });
       await using host = all.host;

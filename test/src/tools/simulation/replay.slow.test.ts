@@ -10,12 +10,11 @@ import type { Trace } from '../../../../src/traces/trace.ts';
 import { Workplace } from '../../cli/synod-process.ts';
 import { plantedBug } from './support/planted-bugs.ts';
 
-/** A planted bug. The seed and faults in `FAULTY` expose it. */
+/** A planted bug. The faults in `FAULTY` expose it with many seeds. */
 const instruments = [plantedBug('a scout ignores previously accepted values')];
 const NONE: Strengths = Object.fromEntries(FAULT_NAMES.map((name) => [name, 0]));
-const FAULTY: RecordOptions = {
+const FAULTY: Omit<RecordOptions, 'seed'> = {
   protocol: 'paxos',
-  seed: 1,
   nodes: 3,
   faults: { ...NONE, crash: 3, bomb: 8, cut: 2 },
 };
@@ -28,6 +27,16 @@ describe('recording and replaying an experiment', () => {
     const path = workplace.file('run.jsonl', '');
     await recordExperiment(path, options);
     return readTrace(path, readFileSync(path, 'utf8'));
+  }
+
+  let violating: Trace | undefined;
+  /** Returns the trace of the first seed that exposes the planted bug. */
+  async function recordedViolation(): Promise<Trace> {
+    for (let seed = 1; violating === undefined; seed++) {
+      const trace = await recorded({ ...FAULTY, seed, instruments });
+      if (trace.outcome.violated && trace.outcome.invariant === 'one batch a slot') violating = trace;
+    }
+    return violating;
   }
 
   it('writes a byte-identical trace in another process', async () => {
@@ -70,14 +79,14 @@ describe('recording and replaying an experiment', () => {
   }
 
   it('reproduces a recorded violation', async () => {
-    const trace = await recorded({ ...FAULTY, instruments });
+    const trace = await recordedViolation();
     expect(trace.outcome).to.deep.include({ violated: true, invariant: 'one batch a slot' });
     const replayed = await replay(trace, { instruments });
     expect(replayed).to.deep.include({ kind: 'same', outcome: trace.outcome });
   });
 
   it('reports the first diverging event when the program has changed', async () => {
-    const trace = await recorded({ ...FAULTY, instruments });
+    const trace = await recordedViolation();
     const replayed = await replay(trace);
     if (replayed.kind !== 'departs')
       throw new Error(`expected the replay to diverge, but the result is ${replayed.kind}`);
@@ -135,7 +144,7 @@ describe('recording and replaying an experiment', () => {
   });
 
   it('replays as the same if the violation message was reworded, but not if the invariant differs', async () => {
-    const trace = await recorded({ ...FAULTY, instruments });
+    const trace = await recordedViolation();
     const reworded = { violated: true, invariant: 'one batch a slot', message: 'other wording' } as const;
     const replayed = await replay({ ...trace, outcome: reworded }, { instruments });
     expect(replayed).to.deep.include({ kind: 'same', outcome: trace.outcome });
