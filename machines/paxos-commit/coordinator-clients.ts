@@ -9,7 +9,7 @@ import type {
   Outcomes,
 } from '../two-phase-commit/client-messages.ts';
 import { actions as plain } from '../two-phase-commit/coordinator/clients.ts';
-import type { Session } from '../two-phase-commit/coordinator/sessions.ts';
+import { hasUndecided, type Session } from '../two-phase-commit/coordinator/sessions.ts';
 import { incarnationOf } from '../two-phase-commit/transaction-id.ts';
 import type { Arguments, CoordinatorContext } from './coordinator-context.ts';
 import { isLaterIncarnation } from './ids.ts';
@@ -87,6 +87,7 @@ export const actions = {
       session,
       life: incarnation,
       nextSlot,
+      leadership: sessions.name,
     });
   },
 
@@ -119,7 +120,7 @@ export const actions = {
     if (session !== undefined && !session.isInherited) return plain.admitTransactions({ context, event });
     const previous = context.previousSessions?.use(id, from, below);
     const known = session?.outcomes ?? new Map<number, Outcome | undefined>();
-    const isInFlight = [...known.values()].includes(undefined);
+    const isInFlight = session !== undefined && hasUndecided(session);
     const knowsAllGroups = isRecalled(context, event);
     const outcomes = numbersOf(event, session ?? previous).flatMap((number): Outcome[] => {
       const outcome =

@@ -92,7 +92,7 @@ export interface Recovery {
    * The transaction ids to use after the recovery. Acceptors record the reservation together with the values.
    */
   readonly ids: IdRange;
-  /** The groups that were decided early, while the recovery was still in progress. */
+  /** The groups that the recovery has decided. */
   readonly concluded: Set<TransactionId>;
 }
 
@@ -175,13 +175,14 @@ export function newLeadership(
   incarnation: number,
   ballot: Ballot,
   settings: PaxosCommitSettings,
+  sessionOffset = 0,
 ): LeaderState {
   return {
     isLeading: true,
     incarnation,
     recalledFrom: Number.POSITIVE_INFINITY,
     groups: new SlottedGroups(ballot, settings),
-    sessions: new SessionTable(incarnation, settings.sessionsMax),
+    sessions: new SessionTable(incarnation, settings.sessionsMax, sessionOffset),
     ...emptyQueues(),
   };
 }

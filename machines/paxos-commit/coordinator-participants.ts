@@ -34,10 +34,7 @@ export const actions = {
     context.successor = undefined;
   },
 
-  /**
-   * Probes the participants that have not responded. The probe is a status request, which every version of
-   * Synod supports.
-   */
+  /** Probes the participants that have not responded, with a status request. */
   askParticipants: ({ context }: OnlyContext): Effect[] => askStatus(context),
 
   askOthers({ context }: OnlyContext): Effect[] {

@@ -7,6 +7,7 @@ import type { ReservedIds } from '../paxos/leader/scout.ts';
 import { NO_OP } from '../replication/sessions/batch.ts';
 import { requestGroups } from '../two-phase-commit/coordinator/coordinator-context.ts';
 import { abortWaiting } from '../two-phase-commit/coordinator/groups.ts';
+import { drawSessionOffset } from '../two-phase-commit/coordinator/sessions.ts';
 import type { TransactionId } from '../two-phase-commit/transaction-id.ts';
 import {
   type Arguments,
@@ -90,24 +91,12 @@ export const actions = {
    */
   becomeLeader({ context }: OnlyContext): Effect[] {
     const { ballot, recovery } = context;
-    const ownBelow = context.isLeading ? context.groups.next : 0;
     if (!context.isLeading) beginLeadership(context);
     const { groups } = context;
+    const effects = concludeBelow(context, Number.POSITIVE_INFINITY);
     groups.beginBallot(ballot, recovery.nextSlot, recovery.ids);
     groups.isIncomplete = false;
     context.recovery = NOTHING_TO_RECOVER;
-    const recovered = recoveredGroups(recovery.values);
-    const found = new Set(recovered.map(({ group }) => group));
-    // Abort the groups for which no vote was chosen. None can be chosen any more.
-    const effects = [...groups.values()]
-      .filter(({ id, decision }) => decision === undefined && !found.has(id))
-      .map((group) => abort(context, group));
-    for (const group of recovered) {
-      const known = groups.get(group.group);
-      // If this leader started the group and no longer tracks it, the group has ended.
-      const isOpen = known === undefined ? group.group >= ownBelow : known.decision === undefined;
-      if (isOpen && !recovery.concluded.has(group.group)) effects.push(conclude(context, group));
-    }
     context.beginRequested = false;
     return [...effects, ...requestGroups(context)];
   },
@@ -152,10 +141,41 @@ function abandon(context: CoordinatorContext): Effect[] {
   return effects;
 }
 
+/**
+ * Decides the open groups whose slots are all below `slot`. The recovery must have chosen a value in each of
+ * those slots.
+ */
+export function concludeBelow(context: CoordinatorContext, slot: Slot): Effect[] {
+  const { groups, recovery } = context;
+  const recovered = recoveredGroups(recovery.values);
+  const found = new Set(recovered.map(({ group }) => group));
+  const effects: Effect[] = [];
+  const isDue = (id: TransactionId, firstSlot: Slot, slots: number) =>
+    firstSlot + slots <= slot && !recovery.concluded.has(id);
+  for (const group of groups.values()) {
+    const { id, decision, participants } = group;
+    if (decision !== undefined || found.has(id)) continue;
+    if (!isDue(id, groups.instancesOf(id).firstSlot, participants.length)) continue;
+    // No vote was chosen for the group, and none can be chosen any more.
+    recovery.concluded.add(id);
+    effects.push(abort(context, group));
+  }
+  for (const group of recovered) {
+    const known = groups.get(group.group);
+    // If this leader started the group and no longer tracks it, the group has ended.
+    const isOpen = known === undefined ? group.group >= groups.next : known.decision === undefined;
+    if (!isOpen || !isDue(group.group, group.firstSlot, group.participants.length)) continue;
+    recovery.concluded.add(group.group);
+    effects.push(conclude(context, group));
+  }
+  return effects;
+}
+
 /** Resets the context to the initial state of a leader, with a new incarnation. */
 export function beginLeadership(context: CoordinatorContext): void {
-  const { ballot, nodes, settings, recovery } = context;
-  Object.assign(context, newLeadership(incarnationOfBallot(ballot, nodes), ballot, settings));
+  const { ballot, nodes, settings, recovery, random } = context;
+  const incarnation = incarnationOfBallot(ballot, nodes);
+  Object.assign(context, newLeadership(incarnation, ballot, settings, drawSessionOffset(random)));
   context.recalledFrom = recovery.endedFrom;
   for (const group of recovery.ended.values()) keepOutcomes(context, group);
 }

@@ -2,8 +2,7 @@ import { addressOf } from '../../actors/core/address.ts';
 import { type Effect, send } from '../../actors/core/effects.ts';
 import type { Collect } from '../paxos/messages.ts';
 import { hasRoomFor, NOTHING_TO_RECOVER, type OnlyContext } from './coordinator-context.ts';
-import { beginLeadership } from './coordinator-recovery.ts';
-import { conclude } from './inherited-groups.ts';
+import { beginLeadership, concludeBelow } from './coordinator-recovery.ts';
 import { packOrigins } from './origins.ts';
 import { unacknowledgedBy } from './slotted-groups.ts';
 import { encodeVote, recoveredGroups } from './vote.ts';
@@ -20,9 +19,9 @@ import { encodeVote, recoveredGroups } from './vote.ts';
  * earlier slots. That single slot is enough to recover the group, so it does not matter whether a later
  * leader finds the slot before it is chosen.
  *
- * Second, acceptors may already be full if an older version of Synod, which carried nothing over, wrote their
- * journals. A new leader then completes the groups whose slots it has fully recovered before it recovers the
- * rest. This frees slots as soon as all participants are up.
+ * Second, acceptors can still be full: several participants may be down, ballots may fail again and again, or
+ * `acceptedSlotsMax` may have been lowered. A leader then completes the groups whose slots it has fully recovered
+ * before it recovers the rest. This frees slots as soon as all participants are up.
  */
 export const actions = {
   carryOver({ context }: OnlyContext): void {
@@ -56,16 +55,16 @@ export const actions = {
   concludeFound({ context }: OnlyContext): Effect[] {
     const { recovery } = context;
     const firstUnsettled = recovery.waiting[0]!;
-    if (!context.isLeading) {
-      beginLeadership(context);
-      context.groups.beginBallot(context.ballot, firstUnsettled, context.groups.ids);
-    }
-    context.groups.isIncomplete = true;
-    const found = recoveredGroups(recovery.values).filter(
-      ({ firstSlot, participants }) => firstSlot + participants.length <= firstUnsettled,
+    if (!context.isLeading) beginLeadership(context);
+    const { groups } = context;
+    groups.isIncomplete = true;
+    // The floor must not enter a group. A later leader would miss its first votes, and abort it.
+    const spanning = recoveredGroups(recovery.values).find(
+      ({ firstSlot, participants }) =>
+        firstSlot < firstUnsettled && firstUnsettled < firstSlot + participants.length,
     );
-    for (const { group } of found) recovery.concluded.add(group);
-    return found.map((group) => conclude(context, group));
+    groups.skipTo(spanning?.firstSlot ?? firstUnsettled);
+    return concludeBelow(context, firstUnsettled);
   },
 
   sendFloor({ context }: OnlyContext): Effect[] {
@@ -77,7 +76,8 @@ export const actions = {
 
 export const guards = {
   lackIds: ({ context: { groups } }: OnlyContext) => groups.lackIds,
-  mustCarry: ({ context: { groups, settings } }: OnlyContext) => groups.toCarry(settings) !== undefined,
+  mustCarry: ({ context }: OnlyContext) =>
+    hasRoomFor(context, context.groups.nextSlot) && context.groups.toCarry(context.settings) !== undefined,
   /** True if the acceptors have no room for the slots that remain to be recovered. */
   areFull: ({ context }: OnlyContext) =>
     context.recovery.open.size === 0 && !hasRoomFor(context, context.recovery.waiting[0]),

@@ -2,6 +2,7 @@ import { setup } from '../../actors/xstate/library.ts';
 import { electionStates, sendingHeartbeats } from '../paxos/leader/election-states.ts';
 import * as elections from '../paxos/leader/elections.ts';
 import type { Statechart } from '../shared/statechart.ts';
+import { checks } from '../two-phase-commit/client-checks.ts';
 import { actions as plain } from '../two-phase-commit/coordinator/groups.ts';
 import * as clients from './coordinator-clients.ts';
 import {
@@ -33,6 +34,7 @@ export const coordinator: Statechart<CoordinatorContext, CoordinatorEvent, Coord
     ...groups.guards,
     ...followers.guards,
     ...slots.guards,
+    ...checks,
   },
   actions: {
     ...electing<keyof typeof elections.actions, unknown>(elections.actions),
@@ -68,7 +70,7 @@ export const coordinator: Statechart<CoordinatorContext, CoordinatorEvent, Coord
         ...electionStates.preempted.on,
         handOver: { guard: 'isSuccessor', target: 'scouting' },
         open: { actions: 'redirect' },
-        commit: { actions: 'redirect' },
+        commit: { guard: 'isCommit', actions: 'redirect' },
       },
     },
     /** Runs phase 1 of a new ballot. The current leader also enters this state when votes are missing. */
@@ -211,7 +213,7 @@ export const coordinator: Statechart<CoordinatorContext, CoordinatorEvent, Coord
       },
       on: {
         open: { actions: 'openSession' },
-        commit: { actions: 'admitTransactions' },
+        commit: { guard: 'isCommit', actions: 'admitTransactions' },
         beginGroups: { actions: 'beginGroups' },
         'DECISION-REQ': { actions: 'answerDecisionReq' },
         'END-REQ': { actions: 'answerEndReq' },
@@ -229,7 +231,7 @@ export const coordinator: Statechart<CoordinatorContext, CoordinatorEvent, Coord
     decided: { actions: 'noteDecided' },
     done: { actions: 'noteDone' },
     status: { actions: 'report' },
-    journal: { actions: 'showJournal' },
+    journal: { guard: 'isJournalRequest', actions: 'showJournal' },
   },
 });
 

@@ -68,10 +68,20 @@ export const program: LoadProgram = (
   if (memory === 'lost') throw new LostNodeError(node);
   const records = loadAcceptorRecords(disk);
   const isNew = compareBallots(records.ballot, LOWEST_BALLOT) === 0;
+  // The leader limits the bytes that it assigns. An acceptor must not, because a group ends and frees its slots
+  // only after its missing votes or no-ops have been accepted.
+  const acceptorSettings = { ...settings, acceptedBytesMax: Number.POSITIVE_INFINITY };
   const start = [
     {
       role: 'acceptor',
-      input: { node, nodes, settings, records, hasLostJournal: false, nonce: 0 } satisfies AcceptorInput,
+      input: {
+        node,
+        nodes,
+        settings: acceptorSettings,
+        records,
+        hasLostJournal: false,
+        nonce: 0,
+      } satisfies AcceptorInput,
     },
     {
       role: 'coordinator',

@@ -20,10 +20,12 @@ import {
  */
 export interface PaxosCommitSettings
   extends TwoPhaseCommitSettings,
-    Pick<PaxosSettings, 'heartbeatMs' | 'electionTimeoutMs' | 'electionSpreadMs' | 'acceptedBytesMax'>,
+    Pick<PaxosSettings, 'heartbeatMs' | 'electionTimeoutMs' | 'electionSpreadMs'>,
     Required<AcceptorBounds> {
   /** Paxos Commit supports no other presumption. */
   readonly presume: 'abort';
+  /** The leader starts no further group while the votes that acceptors must keep may have this many bytes. */
+  readonly acceptedBytesMax: number;
 }
 
 const { heartbeatMs, electionSpreadMs, acceptedBytesMax } = PAXOS_DEFAULTS;

@@ -4,6 +4,7 @@ import { type CoordinatedGroup, OpenGroups } from '../two-phase-commit/coordinat
 import type { TransactionId } from '../two-phase-commit/transaction-id.ts';
 import type { IdRange } from './ids.ts';
 import type { PaxosCommitSettings } from './settings.ts';
+import { voteBytesMax } from './vote.ts';
 
 /**
  * A leader assigns ("hands out") slots to participants at most this far beyond the first slot that is not
@@ -21,21 +22,32 @@ export interface Instances {
   readonly firstSlot: Slot;
 }
 
+/** The instances of an open group, and the size of all votes that were assigned to earlier slots. */
+interface Assignment {
+  readonly instances: Instances;
+  readonly bytesBefore: number;
+}
+
 /** A group whose outcome is being chosen again in a later slot. See coordinator-slots.ts. */
 interface CarriedGroup {
   readonly id: TransactionId;
   readonly slot: Slot;
+  readonly bytesBefore: number;
 }
 
 /**
  * Tracks open groups whose votes are consensus instances. Each participant of each group gets its own slot.
  */
 export class SlottedGroups extends OpenGroups {
-  readonly #instances = new Map<TransactionId, Instances>();
+  /** The assignments of the open groups, ordered by slot. */
+  readonly #assignments = new Map<TransactionId, Assignment>();
   #ballot: Ballot;
   #nextSlot: Slot = 1;
   #idsBelow: TransactionId = 0;
   readonly #groupTransactionsMax: number;
+  readonly #acceptedBytesMax: number;
+  /** An upper bound for the size of all votes that have been assigned a slot. */
+  #assignedBytes = 0;
   /** The floor that was last sent to the acceptors. */
   sentFloor: Slot = 1;
   /**
@@ -46,16 +58,21 @@ export class SlottedGroups extends OpenGroups {
   /** True while no new group may start, because a participant is not responding. */
   isPaused = false;
 
-  constructor(ballot: Ballot, { groupTransactionsMax }: Pick<PaxosCommitSettings, 'groupTransactionsMax'>) {
+  constructor(
+    ballot: Ballot,
+    settings: Pick<PaxosCommitSettings, 'groupTransactionsMax' | 'acceptedBytesMax'>,
+  ) {
     super(0);
     this.#ballot = ballot;
-    this.#groupTransactionsMax = groupTransactionsMax;
+    this.#groupTransactionsMax = settings.groupTransactionsMax;
+    this.#acceptedBytesMax = settings.acceptedBytesMax;
   }
 
   override get [PRIVATE_STATE](): unknown {
     return [
       super[PRIVATE_STATE],
-      this.#instances,
+      this.#assignments,
+      this.#assignedBytes,
       this.#ballot,
       this.#nextSlot,
       this.#idsBelow,
@@ -71,7 +88,7 @@ export class SlottedGroups extends OpenGroups {
   /** The lowest slot that is still needed. All lower slots belong to groups that have ended. */
   get floor(): Slot {
     const carried = this.#carried?.slot ?? this.#nextSlot;
-    for (const { firstSlot } of this.#instances.values()) return Math.min(firstSlot, carried);
+    for (const { instances } of this.#assignments.values()) return Math.min(instances.firstSlot, carried);
     return carried;
   }
 
@@ -101,29 +118,36 @@ export class SlottedGroups extends OpenGroups {
     this.continueFrom(first);
   }
 
+  /** Records that a recovery has chosen a value in every slot below `slot`. No group may span that slot. */
+  skipTo(slot: Slot): void {
+    this.#nextSlot = Math.max(this.#nextSlot, slot);
+    if (this.#carried !== undefined && this.#carried.slot < slot) this.#carried = undefined;
+  }
+
   override hasRoom(settings: SlotSettings): boolean {
     return super.hasRoom(settings) && this.#nextSlot < this.floor + settings.acceptedSlotsMax / 2;
   }
 
   /**
    * Returns the group to carry over to a later slot, if any. The candidate is the group with the lowest
-   * slots. It qualifies if it makes the acceptors retain many slots, it is decided, and exactly one
-   * participant has not acknowledged it. No group qualifies if most retained slots belong to open groups,
+   * slots. It qualifies if it makes the acceptors retain many slots, it has committed, and exactly one
+   * participant has not acknowledged it. A carried group becomes a yes vote, and an aborted one ends anyway.
+   * No group qualifies if most retained slots belong to open groups,
    * because carrying would then never finish.
    */
   toCarry({ acceptedSlotsMax }: SlotSettings): CoordinatedGroup | undefined {
     const held = this.#nextSlot - this.floor;
     if (this.#carried !== undefined || held < acceptedSlotsMax / 4 || this.size > held / 2) return undefined;
-    const [id] = this.#instances.keys();
+    const [id] = this.#assignments.keys();
     const group = id === undefined ? undefined : this.get(id);
     const isCarried =
-      group?.decision !== undefined && unacknowledgedBy(group).length === 1 && this.#isInReach(1);
+      group?.decision?.commits === true && unacknowledgedBy(group).length === 1 && this.#isInReach(1);
     return isCarried ? group : undefined;
   }
 
-  beginCarrying({ id }: CoordinatedGroup): Slot {
+  beginCarrying(group: CoordinatedGroup): Slot {
     const slot = this.#nextSlot;
-    this.#carried = { id, slot };
+    this.#carried = { id: group.id, slot, bytesBefore: this.#countVotes(group, 1) };
     this.#nextSlot += 1;
     return slot;
   }
@@ -133,36 +157,38 @@ export class SlottedGroups extends OpenGroups {
    * needed.
    */
   endCarrying(): void {
-    const { id, slot } = this.#carried!;
+    const { id, slot, bytesBefore } = this.#carried!;
     this.#carried = undefined;
-    const instances = this.#instances.get(id);
-    if (instances !== undefined) this.#setInstances(id, { ...instances, firstSlot: slot });
+    const instances = this.#assignments.get(id)?.instances;
+    if (instances !== undefined)
+      this.#assign(id, { instances: { ...instances, firstSlot: slot }, bytesBefore });
   }
 
   override mayBegin(participants: number): boolean {
-    return !this.isPaused && !this.lackIds && this.#isInReach(participants);
+    if (this.isPaused || this.lackIds) return false;
+    return this.#isInReach(participants) && this.#heldBytes() < this.#acceptedBytesMax;
   }
 
   override add(group: CoordinatedGroup): void {
     super.add(group);
-    if (this.#instances.has(group.id)) return;
-    this.#instances.set(group.id, { ballot: this.#ballot, firstSlot: this.#nextSlot });
+    if (this.#assignments.has(group.id)) return;
+    this.#assignments.set(group.id, this.#newAssignment(group, this.#nextSlot));
     this.#nextSlot += group.participants.length;
   }
 
   /** Adds a group that started in an earlier ballot. */
   inherit(group: CoordinatedGroup, firstSlot: Slot): void {
-    this.#setInstances(group.id, { ballot: this.#ballot, firstSlot });
-    super.add(group);
+    this.#assign(group.id, this.#newAssignment(group, firstSlot));
+    this.insert(group);
   }
 
   override end(id: TransactionId): void {
     super.end(id);
-    this.#instances.delete(id);
+    this.#assignments.delete(id);
   }
 
   instancesOf(id: TransactionId): Instances {
-    const instances = this.#instances.get(id);
+    const instances = this.#assignments.get(id)?.instances;
     if (instances === undefined) throw new Error(`group ${id} is not open`);
     return instances;
   }
@@ -191,14 +217,33 @@ export class SlottedGroups extends OpenGroups {
     return carried;
   }
 
-  /** Sets a group's instances, keeping the map ordered by slot. */
-  #setInstances(id: TransactionId, instances: Instances): void {
-    this.#instances.delete(id);
-    const later = [...this.#instances].filter(([, { firstSlot }]) => firstSlot > instances.firstSlot);
-    this.#instances.set(id, instances);
-    for (const [other, otherInstances] of later) {
-      this.#instances.delete(other);
-      this.#instances.set(other, otherInstances);
+  /** Returns an upper bound for the size of the votes from the oldest open group onward. */
+  #heldBytes(): number {
+    for (const { bytesBefore } of this.#assignments.values()) return this.#assignedBytes - bytesBefore;
+    return 0;
+  }
+
+  /** Counts the size of some votes on a group. Returns the size of all earlier votes. */
+  #countVotes(group: CoordinatedGroup, votes: number): number {
+    const bytesBefore = this.#assignedBytes;
+    this.#assignedBytes += votes * voteBytesMax(group);
+    return bytesBefore;
+  }
+
+  #newAssignment(group: CoordinatedGroup, firstSlot: Slot): Assignment {
+    const bytesBefore = this.#countVotes(group, group.participants.length);
+    return { instances: { ballot: this.#ballot, firstSlot }, bytesBefore };
+  }
+
+  /** Sets a group's assignment, keeping the map ordered by slot. */
+  #assign(id: TransactionId, assignment: Assignment): void {
+    this.#assignments.delete(id);
+    const { firstSlot } = assignment.instances;
+    const later = [...this.#assignments].filter(([, { instances }]) => instances.firstSlot > firstSlot);
+    this.#assignments.set(id, assignment);
+    for (const [other, otherAssignment] of later) {
+      this.#assignments.delete(other);
+      this.#assignments.set(other, otherAssignment);
     }
   }
 }

@@ -3,6 +3,7 @@ import { isBinary } from '../../actors/encoding/plain-data.ts';
 import { FROM_A_COPY, SynodError } from '../../actors/support/errors.ts';
 import type { Slot } from '../paxos/ballot.ts';
 import type { Batch } from '../replication/sessions/batch.ts';
+import type { CoordinatedGroup } from '../two-phase-commit/coordinator/open-groups.ts';
 import type { Refusals } from '../two-phase-commit/messages.ts';
 import type { TransactionId } from '../two-phase-commit/transaction-id.ts';
 
@@ -25,6 +26,19 @@ export interface Vote {
 /** Encodes a vote. The encoding is deterministic, so equal votes have equal bytes. */
 export function encodeVote({ group, count, participants, firstSlot, origins, refused }: Vote): Batch {
   return [pack([group, count, participants, firstSlot, origins, refused])];
+}
+
+// Upper bounds for the encoded parts of a vote. An origin also holds its client's address.
+const FIXED_BYTES = 48;
+const PARTICIPANT_BYTES = 4;
+const REFUSAL_BYTES = 16;
+const ORIGIN_BYTES = 32;
+
+/** Returns an upper bound for the size of one vote on a group, which may reject every transaction. */
+export function voteBytesMax({ participants, count, members }: CoordinatedGroup): number {
+  let bytes = FIXED_BYTES + participants.length * PARTICIPANT_BYTES + count * REFUSAL_BYTES;
+  for (const { session } of members) bytes += ORIGIN_BYTES + session.client.length;
+  return bytes;
 }
 
 /**

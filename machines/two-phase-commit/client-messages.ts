@@ -34,6 +34,8 @@ export type Opened = {
    * The first Paxos slot that is not yet assigned to a group. Only a replicated coordinator sets this field.
    */
   readonly nextSlot?: number;
+  /** Names the leadership in which `nextSlot` is valid. Slots repeat after a restore from a copy. */
+  readonly leadership?: number;
 };
 
 /**
@@ -49,8 +51,8 @@ export type Commit = {
   readonly below: number;
   readonly transactions: readonly Uint8Array[];
   /**
-   * The highest `nextSlot` that the client had received from any leader before it first sent one of these
-   * transactions. A leader uses it to distinguish transactions that never started from transactions that
+   * The highest `nextSlot` that the client had received in the session's leadership before it first sent one of
+   * these transactions. A leader uses it to distinguish transactions that never started from transactions that
    * finished long ago.
    */
   readonly fromSlot?: number;

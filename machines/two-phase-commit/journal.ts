@@ -99,6 +99,11 @@ export class GroupJournal {
     return this.#lazy.length > 0;
   }
 
+  /** Returns whether the group has a COMMIT or ABORT record. */
+  hasDecision(group: TransactionId): boolean {
+    return ((this.#keys.get(group) ?? 0) & (1 << DECISION)) !== 0;
+  }
+
   append(record: JournalRecord): JournalWrite[] {
     this.appendLazily(record);
     return this.takeLazy();

@@ -54,13 +54,16 @@ export interface TwoPhaseCommitSettings extends PaceSettings {
    * retry them.
    */
   readonly pendingTransactionsMax: number;
-  /** Maximum total size of the undecided transactions on the leader, in bytes. */
+  /** The leader rejects further transactions while its undecided ones have at least this many bytes. */
   readonly pendingBytesMax: number;
-  /** Maximum number of sessions on the leader. Beyond this, the least recently used session is evicted. */
+  /**
+   * Maximum number of sessions on the leader. Beyond this, the leader evicts the least recently used sessions
+   * that have no undecided transaction.
+   */
   readonly sessionsMax: number;
   /**
    * Maximum number of transactions per session that are in flight or whose outcome is retained. The leader
-   * rejects further ones.
+   * rejects further ones, except for the session's oldest transaction.
    */
   readonly sessionTransactionsMax: number;
   /** Maximum number of reads waiting for locks on a follower. The follower rejects further ones. */

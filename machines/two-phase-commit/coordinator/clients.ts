@@ -36,7 +36,7 @@ export const actions = {
     transactions.forEach((bytes, index) => {
       const number = first + index;
       if (number < session.below || !hasRoom) return;
-      hasRoom = session.outcomes.has(number) || hasRoomFor(context, session, bytes);
+      hasRoom = session.outcomes.has(number) || hasRoomFor(context, session, number);
       const known = hasRoom ? admit(context, session, number, bytes) : undefined;
       if (known !== undefined) outcomes.push(known);
     });
@@ -118,14 +118,16 @@ function tryDecode(bytes: Uint8Array): Transaction | undefined {
   }
 }
 
+/**
+ * Returns whether a new transaction may be admitted. Its own size does not count, or a stream of small
+ * transactions would keep a large one out forever.
+ */
 function hasRoomFor(
   { pending, pendingBytes, settings }: CoordinatorContext,
-  { outcomes }: Session,
-  bytes: Uint8Array,
+  { outcomes, below }: Session,
+  number: number,
 ): boolean {
-  return (
-    pending < settings.pendingTransactionsMax &&
-    (pending === 0 || pendingBytes + bytes.length <= settings.pendingBytesMax) &&
-    outcomes.size < settings.sessionTransactionsMax
-  );
+  if (pending >= settings.pendingTransactionsMax || pendingBytes >= settings.pendingBytesMax) return false;
+  // The client confirms outcomes in order, so only its oldest transaction can free a full session.
+  return number === below || outcomes.size < settings.sessionTransactionsMax;
 }

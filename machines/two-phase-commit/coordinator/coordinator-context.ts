@@ -25,7 +25,7 @@ export interface CoordinatorContext {
   readonly self: Address;
   readonly settings: TwoPhaseCommitSettings;
   readonly random: Random;
-  readonly incarnation: number;
+  incarnation: number;
   readonly journal: GroupJournal;
   readonly groups: OpenGroups;
   readonly sessions: SessionTable;

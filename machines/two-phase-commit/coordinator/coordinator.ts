@@ -6,7 +6,7 @@ import type { Statechart } from '../../shared/statechart.ts';
 import { checks } from '../client-checks.ts';
 import type { GroupJournal } from '../journal.ts';
 import type { TwoPhaseCommitSettings } from '../settings.ts';
-import { transactionId } from '../transaction-id.ts';
+import { incarnationOf, transactionId } from '../transaction-id.ts';
 import * as clients from './clients.ts';
 import {
   type CoordinatorContext,
@@ -18,7 +18,7 @@ import * as groups from './groups.ts';
 import * as members from './membership.ts';
 import { OpenGroups } from './open-groups.ts';
 import { incarnationRecord, recoveredGroups } from './records.ts';
-import { SessionTable } from './sessions.ts';
+import { drawSessionOffset, SessionTable } from './sessions.ts';
 
 export interface CoordinatorInput {
   readonly node: string;
@@ -35,8 +35,8 @@ export interface CoordinatorInput {
  */
 export const coordinator: Statechart<CoordinatorContext, CoordinatorEvent, CoordinatorInput> = setup({
   types: {} as { context: CoordinatorContext; events: CoordinatorEvent; input: CoordinatorInput },
-  guards: { ...groups.guards, ...members.guards, ...checks },
-  actions: { ...clients.actions, ...groups.actions, ...members.actions, recover },
+  guards: { ...groups.guards, ...members.guards, ...checks, hasUsedAllIds },
+  actions: { ...clients.actions, ...groups.actions, ...members.actions, recover, beginNextIncarnation },
   delays: {
     tidyMs: ({ context }: OnlyContext) => context.settings.tidyMs,
     retryMs: ({ context }: OnlyContext) => context.settings.retryMs,
@@ -48,7 +48,11 @@ export const coordinator: Statechart<CoordinatorContext, CoordinatorEvent, Coord
     ...input,
     self: addressOf(input.node, 'coordinator'),
     groups: new OpenGroups(transactionId(input.incarnation, 1), input.incarnation === 1),
-    sessions: new SessionTable(input.incarnation, input.settings.sessionsMax),
+    sessions: new SessionTable(
+      input.incarnation,
+      input.settings.sessionsMax,
+      drawSessionOffset(input.random),
+    ),
     participants,
     learner: undefined,
     isPaused: false,
@@ -57,6 +61,7 @@ export const coordinator: Statechart<CoordinatorContext, CoordinatorEvent, Coord
   }),
   type: 'parallel',
   entry: 'recover',
+  always: { guard: 'hasUsedAllIds', actions: 'beginNextIncarnation' },
   states: {
     /** Removes the records of ended groups. */
     journals: {
@@ -146,4 +151,14 @@ function recover({ context }: OnlyContext): Effect[] {
     effects.push(groups.recoverGroup(context, group, decision));
   }
   return effects;
+}
+
+function hasUsedAllIds({ context }: OnlyContext): boolean {
+  return incarnationOf(context.groups.next) > context.incarnation;
+}
+
+/** Records that ids of the next incarnation are in use, so that a restart does not assign them again. */
+function beginNextIncarnation({ context }: OnlyContext): Effect {
+  context.incarnation = incarnationOf(context.groups.next);
+  return persist(incarnationRecord(context.incarnation, context.settings.presume));
 }

@@ -95,6 +95,13 @@ export class OpenGroups {
     this.#groups.set(group.id, group);
   }
 
+  /** Adds a group whose id may be lower than those of other open groups. */
+  protected insert(group: CoordinatedGroup): void {
+    const later = [...this.#groups.values()].filter(({ id }) => id > group.id);
+    for (const { id } of later) this.#groups.delete(id);
+    for (const each of [group, ...later]) this.#groups.set(each.id, each);
+  }
+
   /** The id of the next transaction. */
   get next(): TransactionId {
     return this.#next;

@@ -1,8 +1,9 @@
 import type { Address } from '../../../actors/core/address.ts';
+import type { Random } from '../../../actors/core/world.ts';
 import { PRIVATE_STATE } from '../../../actors/support/private-state.ts';
 import type { Outcome } from '../client-messages.ts';
 import type { LockOwner } from '../locks.ts';
-import { transactionId } from '../transaction-id.ts';
+import { NUMBERS_PER_INCARNATION, transactionId } from '../transaction-id.ts';
 
 /** Tracks a client's transactions that are in flight, and the outcomes that the client may request again. */
 export interface Session {
@@ -34,15 +35,28 @@ export interface RequestedTransaction extends LockOwner {
   readonly writes?: boolean;
 }
 
+/**
+ * Draws the number after which an incarnation numbers its sessions. A journal that is restored from a copy
+ * repeats an incarnation, while clients may still hold the sessions of the first one.
+ */
+export function drawSessionOffset(random: Random): number {
+  return random.integer(0, NUMBERS_PER_INCARNATION - 1);
+}
+
 /** The sessions of one incarnation of the coordinator, in least-recently-used order. */
 export class SessionTable {
   readonly #incarnation: number;
   readonly #sessionsMax: number;
   readonly #sessions = new Map<number, Session>();
-  #last = 0;
+  /** Distinguishes this table from those of all other incarnations, including repeated ones. */
+  readonly name: number;
+  #last: number;
   #hasEvicted = false;
 
-  constructor(incarnation: number, sessionsMax: number) {
+  /** @param offset See {@link drawSessionOffset}. */
+  constructor(incarnation: number, sessionsMax: number, offset = 0) {
+    this.name = transactionId(incarnation, offset);
+    this.#last = offset;
     this.#incarnation = incarnation;
     this.#sessionsMax = sessionsMax;
   }
@@ -57,7 +71,7 @@ export class SessionTable {
   }
 
   open(client: Address): Session {
-    this.#last += 1;
+    this.#last = (this.#last + 1) % NUMBERS_PER_INCARNATION;
     const session: Session = {
       id: transactionId(this.#incarnation, this.#last),
       client,
@@ -89,13 +103,29 @@ export class SessionTable {
   }
 
   #add(session: Session): Session {
+    this.#makeRoom();
     this.#sessions.set(session.id, session);
-    if (this.#sessions.size > this.#sessionsMax) {
-      this.#hasEvicted = true;
-      for (const id of this.#sessions.keys()) if (this.#sessions.delete(id)) break;
-    }
     return session;
   }
+
+  /**
+   * Evicts sessions until there is room for one more. A session with an undecided transaction stays, because
+   * the client of an evicted session is told that its transactions will not commit any more.
+   */
+  #makeRoom(): void {
+    for (const session of this.#sessions.values()) {
+      if (this.#sessions.size < this.#sessionsMax) return;
+      if (hasUndecided(session)) continue;
+      this.#sessions.delete(session.id);
+      this.#hasEvicted = true;
+    }
+  }
+}
+
+/** Returns whether a transaction of the session is in flight. */
+export function hasUndecided({ outcomes }: Session): boolean {
+  for (const outcome of outcomes.values()) if (outcome === undefined) return true;
+  return false;
 }
 
 function deleteBelow(session: Session, below: number): void {

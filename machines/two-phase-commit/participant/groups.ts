@@ -50,6 +50,9 @@ export const actions = {
     const decision: Decision = event.type === 'COMMIT' ? { commits: true, refused: event.refused } : ABORTED;
     const known = kept.get(group)?.decision;
     if (known !== undefined && known.commits !== decision.commits) {
+      // A decision request that arrives after its group has ended gets the presumed decision, whatever the
+      // real one was.
+      if (decision.commits === presumed(state.settings.presume)?.commits) return [];
       throw new Error(`received ${event.type} for group ${formatId(group)}, which has the opposite decision`);
     }
     const isKnown = known !== undefined || group < state.mark;
@@ -74,11 +77,11 @@ export const actions = {
     const known = kept.get(group)?.decision;
     const reply = (decision: Decision | undefined) =>
       send(asker, decisionMessage(group, decision, state.mark));
-    if (known !== undefined) return [reply(known)];
-    if (group < state.mark) return [reply(presumed(state.settings.presume))];
-    // The participant has not voted, and now promises never to vote yes. The promise must be durable before
-    // the response is sent.
-    kept.set(group, { decision: ABORTED, isDurable: true, vote: undefined });
+    if (known !== undefined && (known.commits || state.journal.hasDecision(group))) return [reply(known)];
+    if (known === undefined && group < state.mark) return [reply(presumed(state.settings.presume))];
+    // The participant has not voted, or has aborted without a record. The coordinator may still be asking for
+    // its vote, so the promise never to vote yes must be durable before the response is sent.
+    if (known === undefined) kept.set(group, { decision: ABORTED, isDurable: true, vote: undefined });
     return [recordDecision(context, group, ABORTED), reply(ABORTED)];
   },
 

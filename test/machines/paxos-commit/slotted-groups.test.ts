@@ -10,6 +10,7 @@ import { packGroup } from '../../../machines/two-phase-commit/transaction-bytes.
 
 const BALLOT = { round: 1, leader: '0' };
 const FOLLOWERS = ['1', '2'];
+const COMMITTED = { commits: true, refused: [] };
 const BOUNDS = { groupsOpenMax: 10, acceptedSlotsMax: ACCEPTED_SLOTS_MAX };
 
 function idsFrom(first: number): IdRange {
@@ -90,22 +91,24 @@ describe('SlottedGroups', () => {
       return { groups, first };
     }
 
-    it('carries the group over once it is decided and all other followers have acknowledged it', () => {
+    it('carries the group over once it has committed and all other followers have acknowledged it', () => {
       const { groups, first } = held('1');
       expect(groups.toCarry(FEW), 'the group is undecided').to.equal(undefined);
       first.decision = ABORTED;
+      expect(groups.toCarry(FEW), 'the group has aborted').to.equal(undefined);
+      first.decision = COMMITTED;
       expect(groups.toCarry(FEW)).to.equal(first);
       expect(groups.toCarry({ ...FEW, acceptedSlotsMax: 200 }), 'the acceptors have enough room').to.equal(
         undefined,
       );
       const other = held();
-      other.first.decision = ABORTED;
+      other.first.decision = COMMITTED;
       expect(other.groups.toCarry(FEW), 'two followers have not acknowledged').to.equal(undefined);
     });
 
     it("raises the floor to the carried group's new slot once that slot is chosen", () => {
       const { groups, first } = held('1');
-      first.decision = ABORTED;
+      first.decision = COMMITTED;
       expect(groups.beginCarrying(first)).to.equal(26);
       expect(groups.undecidedSlots()).to.deep.equal([26]);
       expect(groups.floor).to.equal(1);
@@ -118,7 +121,7 @@ describe('SlottedGroups', () => {
 
     it('retains the new slot until it is chosen, even if the carried group has ended', () => {
       const { groups, first } = held('1');
-      first.decision = ABORTED;
+      first.decision = COMMITTED;
       groups.beginCarrying(first);
       groups.add(group(200));
       groups.end(100);
@@ -129,12 +132,31 @@ describe('SlottedGroups', () => {
 
     it('does not carry the group over when most retained slots belong to other open groups', () => {
       const { groups, first } = held('1');
-      first.decision = ABORTED;
+      first.decision = COMMITTED;
       for (let id = 200; id < 213; id++) groups.add(group(id));
       expect(groups.toCarry(FEW)).to.equal(first);
       for (let id = 213; id < 250; id++) groups.add(group(id));
       expect(groups.toCarry(FEW)).to.equal(undefined);
     });
+  });
+
+  it('keeps the mark at the lowest open id when a carried group is inherited after later groups', () => {
+    const groups = slotted();
+    groups.inherit(group(51), 3);
+    groups.inherit(group(50), 5);
+    expect(groups.mark).to.equal(50);
+  });
+
+  it('starts no group while the votes since the oldest open group may exceed acceptedBytesMax', () => {
+    const groups = new SlottedGroups(BALLOT, { ...PAXOS_COMMIT_DEFAULTS, acceptedBytesMax: 16_384 });
+    groups.beginBallot(BALLOT, 1, idsFrom(100));
+    groups.add(group(100));
+    expect(groups.mayBegin(2)).to.equal(true);
+    groups.add({ ...group(101), count: 1000 });
+    groups.end(101);
+    expect(groups.mayBegin(2)).to.equal(false);
+    groups.end(100);
+    expect(groups.mayBegin(2)).to.equal(true);
   });
 
   it('reports no room for new groups once half of acceptedSlotsMax is retained', () => {

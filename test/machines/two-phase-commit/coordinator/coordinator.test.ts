@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import type { Effect } from '../../../../actors/core/effects.ts';
 import { seededRandom } from '../../../../actors/core/world.ts';
+import { unpack } from '../../../../actors/encoding/codec.ts';
 import { MemoryDisk, MemoryJournal } from '../../../../actors/storage/memory-journal.ts';
 import type { Commit, Outcome } from '../../../../machines/two-phase-commit/client-messages.ts';
 import { coordinator } from '../../../../machines/two-phase-commit/coordinator/coordinator.ts';
@@ -9,7 +10,10 @@ import type { CoordinatedGroup } from '../../../../machines/two-phase-commit/coo
 import type { ValidatorInput } from '../../../../machines/two-phase-commit/coordinator/validator.ts';
 import { GroupJournal, type JournalRecord, recordOf } from '../../../../machines/two-phase-commit/journal.ts';
 import type { TwoPhaseCommitSettings } from '../../../../machines/two-phase-commit/settings.ts';
-import { transactionId } from '../../../../machines/two-phase-commit/transaction-id.ts';
+import {
+  NUMBERS_PER_INCARNATION,
+  transactionId,
+} from '../../../../machines/two-phase-commit/transaction-id.ts';
 import { persisted, RoleDriver, sent, spawned } from '../../role-driver.ts';
 import { encoded, records, sentMessages, settingsWith } from '../values.ts';
 
@@ -25,6 +29,7 @@ class Harness {
   constructor(
     settings: Partial<TwoPhaseCommitSettings> = {},
     existingRecords: readonly JournalRecord[] = [],
+    seed = 1,
   ) {
     const disk = new MemoryDisk();
     const memory = new MemoryJournal({ disk });
@@ -35,7 +40,7 @@ class Harness {
     const input = {
       node: '0',
       settings: settingsWith(settings),
-      random: seededRandom(1),
+      random: seededRandom(seed),
       journal: new GroupJournal(memory, '0'),
       incarnation: INCARNATION,
       participants: ['1', '2'],
@@ -240,7 +245,7 @@ describe('the two-phase commit coordinator', () => {
   it('rejects a transaction at a pending limit, and admits its retry once there is room', () => {
     for (const settings of [
       { pendingTransactionsMax: 2 },
-      { pendingBytesMax: 60 },
+      { pendingBytesMax: 2 * put('a').length },
       { sessionTransactionsMax: 2 },
     ]) {
       const harness = new Harness(settings);
@@ -251,6 +256,43 @@ describe('the two-phase commit coordinator', () => {
       harness.decide(ID(1));
       expect(startedGroups(harness.commit(3, [put('c')], { below: 3 }))).to.deep.equal([[3]]);
     }
+  });
+
+  it('admits the oldest transaction of a session that is full of later outcomes', () => {
+    const harness = new Harness({ sessionTransactionsMax: 2 });
+    harness.commit(2, [put('b'), put('c')]);
+    harness.decide(ID(1));
+    expect(sentMessages(harness.commit(4, [put('d')]))).to.deep.equal([`refused ${CLIENT}`]);
+    expect(startedGroups(harness.commit(1, [put('a')]))).to.deep.equal([[1]]);
+  });
+
+  it('admits a transaction that exceeds pendingBytesMax while smaller ones are pending', () => {
+    const harness = new Harness({ pendingBytesMax: 100 });
+    harness.commit(1, [put('a')]);
+    expect(startedGroups(harness.commit(2, [put('b'.repeat(200))]))).to.deep.equal([[2]]);
+  });
+
+  it('reports no unknown outcome for a waiting transaction when sessionsMax is exceeded', () => {
+    const harness = new Harness({ sessionsMax: 1 });
+    harness.commit(1, [put('a'), put('a')]);
+    harness.role.receive({ type: 'open', nonce: 'm' }, 'clients/other');
+    expect(outcomes(harness.commit(2, [put('a')]))).to.deep.equal([]);
+  });
+
+  it('does not recognize a session from before its journal was restored from a copy', () => {
+    const { session } = new Harness();
+    const restored = new Harness({}, [], 2);
+    expect(outcomes(restored.commit(1, [put('a')], { session }))).to.deep.equal([[1, 'unknown']]);
+  });
+
+  it('records the next incarnation when it has used all ids of its own', () => {
+    const harness = new Harness();
+    const [first] = spawned(harness.commit(1, [put('a')]), 'leader');
+    (first!.input as GroupCoordinatorInput).groups.continueFrom(ID(NUMBERS_PER_INCARNATION - 1));
+    const written = persisted(harness.commit(2, [put('b'), put('c')]));
+    expect(written.map((write) => 'key' in write && [write.key, unpack(write.value!)])).to.deep.equal([
+      [['life'], [INCARNATION + 1, 'nothing']],
+    ]);
   });
 
   it('aborts new transactions while groupsOpenMax groups are unacknowledged', () => {

@@ -24,6 +24,17 @@ describe('SessionTable', () => {
     expect(table.use(a.id, 'clients/a', 1)).to.equal(a);
   });
 
+  it('evicts a session only after all its transactions are decided', () => {
+    const table = new SessionTable(1, 1);
+    const a = table.open('clients/a');
+    a.outcomes.set(1, undefined);
+    const b = table.open('clients/b');
+    expect(table.use(a.id, 'clients/a', 1)).to.equal(a);
+    a.outcomes.set(1, [1, 'committed', 1]);
+    table.open('clients/c');
+    for (const { id, client } of [a, b]) expect(table.use(id, client, 1)).to.equal(undefined);
+  });
+
   it('drops the outcomes that the client has confirmed, however large the confirmed number is', () => {
     const table = new SessionTable(1, 2);
     const session = table.open('clients/a');

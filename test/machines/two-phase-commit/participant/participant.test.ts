@@ -162,6 +162,14 @@ describe('the two-phase commit participant', () => {
         expect(sentMessages(deliver(harness, other, '2/follower/9'))).to.deep.equal(['ABORT 2/follower/9']);
       });
 
+      it('records an abort once before it passes that abort on to another participant', () => {
+        const harness = start({ presume });
+        deliver(harness, voteReq());
+        end(harness, GROUP, ABORTED);
+        expect(records(deliver(harness, DECISION_REQ, '2/follower/7'))).to.deep.equal(['ABORT']);
+        expect(records(deliver(harness, DECISION_REQ, '2/follower/7'))).to.deep.equal([]);
+      });
+
       it('responds with the presumed decision for a group that has ended', () => {
         const harness = start({ presume });
         deliver(harness, { type: 'END', mark: GROUP + 2 });
@@ -212,6 +220,18 @@ describe('the two-phase commit participant', () => {
     deliver(harness, voteReq());
     end(harness, GROUP, COMMITTED);
     expect(() => deliver(harness, abort())).to.throw('has the opposite decision');
+  });
+
+  it('ignores a late response with the presumed decision for a group that it has decided otherwise', () => {
+    for (const [presume, decision, late] of [
+      ['abort', COMMITTED, abort()],
+      ['commit', ABORTED, commit()],
+    ] as const) {
+      const harness = start({ presume });
+      deliver(harness, voteReq());
+      end(harness, GROUP, decision);
+      expect(deliver(harness, late, '0/coordinator')).to.deep.equal([]);
+    }
   });
 
   it('sends END to the actors of groups below a new low-water mark', () => {

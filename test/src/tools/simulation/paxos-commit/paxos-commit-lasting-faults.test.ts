@@ -150,6 +150,18 @@ describe('Paxos Commit when leaders restart often and a follower has not acknowl
   });
 });
 
+describe('Paxos Commit when the votes on one group exceed acceptedBytesMax', () => {
+  it('decides that group and later ones', async () => {
+    await using world = await startedWorld({ acceptedBytesMax: 16_384 });
+    const burst = Array.from({ length: 1500 }, (_, key) =>
+      world.attempt('a', { conditions: [[`key ${key}`, 'absent']], writes: [[`key ${key}`, 'new']] }),
+    );
+    const outcomes = await world.runWhile(Promise.all(burst), 5000);
+    expect([...new Set(outcomes.map(([, , reason]) => reason))]).to.deep.equal(['condition']);
+    await expectCommit(world);
+  });
+});
+
 describe('Paxos Commit when the link between the leader and a follower stays cut', () => {
   it('moves leadership to the node that can reach both followers', async () => {
     await using world = await startedWorld();
