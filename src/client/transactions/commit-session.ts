@@ -21,12 +21,15 @@ export interface PendingCommit {
 export class CommitSession {
   /** The id that the cluster assigned to the session. */
   readonly number: number;
-  /** When the unanswered commits fail with an unknown outcome. Set once the session's leader is gone. */
+  /** When the unanswered commits fail with an unknown outcome. Set once the leader is known to have exited. */
   endsMs = Number.POSITIVE_INFINITY;
   /** The unanswered commits, including those whose calls have timed out. */
   readonly commits = new RetransmissionWindow<PendingCommit>();
 
-  constructor(number: number) {
+  readonly latestSlot: LatestSlot;
+
+  constructor(number: number, latestSlot: LatestSlot) {
+    this.latestSlot = latestSlot;
     this.number = number;
   }
 
@@ -50,9 +53,9 @@ function settleWith(call: Call<Committed>, outcome: Outcome): void {
 }
 
 /**
- * The latest slot that any Paxos Commit leader has reported to a client of the cluster. A transaction
- * submitted afterwards gets a later slot. So if a new leader knows all slots from this one on and does not
- * find the transaction, the transaction never started.
+ * The latest slot that a Paxos Commit leader has reported. A transaction submitted afterwards gets a later slot.
+ * So if a new leader knows all slots from this one on and does not find the transaction, the transaction never
+ * started.
  */
 export class LatestSlot {
   #next: number | undefined;
@@ -64,5 +67,20 @@ export class LatestSlot {
 
   note(nextSlot: number | undefined): void {
     if (nextSlot !== undefined) this.#next = Math.max(nextSlot, this.#next ?? 0);
+  }
+}
+
+/**
+ * Lets the sessions of one leadership share their latest slot, so that an idle client also knows a recent one.
+ * Other leaderships do not share it, because slots go back when a cluster is restored from a copy.
+ */
+export class LatestSlots {
+  #leadership: number | undefined;
+  #slot = new LatestSlot();
+
+  of(leadership: number | undefined): LatestSlot {
+    if (leadership !== this.#leadership) this.#slot = new LatestSlot();
+    this.#leadership = leadership;
+    return this.#slot;
   }
 }

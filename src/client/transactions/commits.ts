@@ -17,7 +17,7 @@ import {
 } from '../../errors.ts';
 import { Backoff, Call } from '../call.ts';
 import type { Gateway, GatewayUser } from '../gateway.ts';
-import { CommitSession, type Committed, LatestSlot, type PendingCommit } from './commit-session.ts';
+import { CommitSession, type Committed, LatestSlots, type PendingCommit } from './commit-session.ts';
 
 /** The maximum number of transactions in a message. */
 const TRANSACTIONS_MAX = 2048;
@@ -28,13 +28,23 @@ const LATE_ANSWER_MS = 20;
 /** The `sentMs` of a commit that is due immediately. */
 const NEVER = Number.NEGATIVE_INFINITY;
 
+/** What a client knows about the coordinators of its cluster. */
+export interface Coordinators {
+  /** The nodes that can coordinate commits: one node, or several with a replicated coordinator. */
+  readonly leaders: readonly string[];
+  /** Returns whether a node is known to have exited. A node that is only unreachable may still commit. */
+  hasExited?(node: string): boolean;
+  /** Shared by all clients of a cluster. */
+  readonly latestSlots?: LatestSlots;
+}
+
 /**
  * Sends one client's transactions to the leader, so that each is executed at most once despite failures.
  * Transactions are numbered within a session and resent until they are answered.
  *
- * A session ends when its leader stops. Its unanswered transactions then have an unknown outcome, and unsent
- * ones go to the next leader. With a replicated coordinator, the next leader knows the transactions of its
- * predecessors, so the client asks it for their outcomes.
+ * When the client loses its leader, unsent transactions go to a new session. The client keeps asking for the
+ * outcomes of the others, because the leader may be alive, or its successor may know them. An unknown outcome
+ * promises that the transaction will not commit later, so it takes a leader's word or the exit of the only leader.
  */
 export class Commits implements GatewayUser {
   readonly #name: string;
@@ -42,38 +52,41 @@ export class Commits implements GatewayUser {
   /** The nodes that can be the leader: one node, or several with a replicated coordinator. */
   readonly #candidates: readonly string[];
   readonly #inFlightMax: number;
-  readonly #latestSlot: LatestSlot;
+  readonly #hasExited: (node: string) => boolean;
+  readonly #latestSlots: LatestSlots;
   #leader: string;
   /** The commits that have not been sent, in call order. */
   #waiting: PendingCommit[] = [];
   #session: CommitSession | undefined;
   /** The sessions with previous leaders that still have unanswered commits. */
   #previousSessions: CommitSession[] = [];
-  /** The pending request to open a session. */
-  #opening: { readonly nonce: string; readonly backoff: Backoff } | undefined;
-  #openAttempts = 0;
+  /** Set while the leader is being asked to open a session. */
+  #opening: Backoff | undefined;
+  /** Names the requests for the next session. Retries share it, because any of them may get a slow response. */
+  #nonce: string | undefined;
+  #nonces = 0;
   readonly #backoff: Backoff;
 
   constructor(
     name: string,
     gateway: Gateway,
-    candidates: readonly string[],
+    { leaders, hasExited = () => false, latestSlots = new LatestSlots() }: Coordinators,
     inFlightMax: number,
-    latestSlot = new LatestSlot(),
   ) {
     this.#name = name;
     this.#gateway = gateway;
-    this.#candidates = candidates;
-    this.#leader = candidates[0]!;
+    this.#candidates = leaders;
+    this.#leader = leaders[0]!;
     this.#inFlightMax = inFlightMax;
-    this.#latestSlot = latestSlot;
+    this.#hasExited = hasExited;
+    this.#latestSlots = latestSlots;
     this.#backoff = new Backoff(gateway.clock.now());
   }
 
   /** The number of transactions that have not received a response. */
   get inFlight(): number {
     let count = this.#waiting.length + (this.#session?.commits.size ?? 0);
-    for (const { commits } of this.#previousSessions) if (this.#canFailOver) count += commits.size;
+    for (const { commits } of this.#previousSessions) count += commits.size;
     return count;
   }
 
@@ -109,7 +122,7 @@ export class Commits implements GatewayUser {
     }
     const from = session.commits.next;
     for (const commit of this.#waiting) {
-      commit.fromSlot = this.#latestSlot.next;
+      commit.fromSlot = session.latestSlot.next;
       session.commits.push(commit);
     }
     this.#waiting = [];
@@ -117,7 +130,7 @@ export class Commits implements GatewayUser {
   }
 
   receive(message: Message, node: string): void {
-    if (message.type === 'opened') this.#noteOpened(message as Opened);
+    if (message.type === 'opened') this.#noteOpened(message as Opened, node);
     else if (message.type === 'outcomes') this.#noteOutcomes(message as Outcomes);
     else if (node !== this.#leader) return;
     else if (message.type === 'redirect') {
@@ -129,25 +142,32 @@ export class Commits implements GatewayUser {
 
   nodeEnded(node: string): void {
     if (node !== this.#leader) return;
-    if (this.#canFailOver) this.#tryNext();
-    else this.#abandonSession();
+    this.#nonce = undefined;
+    if (this.#canFailOver) {
+      this.#tryNext();
+      return;
+    }
+    this.#abandonSession();
+    if (!this.#hasExited(node)) return;
+    for (const session of this.#previousSessions) session.endsMs = this.#gateway.clock.now() + LATE_ANSWER_MS;
   }
 
   nodeStarted(node: string): void {
-    if (node === this.#leader && this.#waiting.length > 0) this.#gateway.requestFlush();
+    if (node !== this.#leader) return;
+    if (this.#waiting.length > 0) this.#gateway.requestFlush();
+    this.#askAgain();
   }
 
   /** Expires and resends overdue commits. Returns true while anything is pending. */
   tick(nowMs: number): boolean {
     this.#expire(nowMs);
-    const isOpeningLate = this.#opening?.backoff.isDue(nowMs) === true;
+    const isOpeningLate = this.#opening?.isDue(nowMs) === true;
     const isLate = ({ commits }: CommitSession) => commits.some((commit) => this.#isDue(commit, nowMs));
     if (this.#canFailOver && (isOpeningLate || this.#sessions.some(isLate))) this.#tryNext();
-    if (this.#opening?.backoff.retryIfDue(nowMs)) this.#sendOpen(this.#opening.backoff);
-    const sessions = this.#canFailOver ? this.#sessions : [this.#session];
-    const sent = sessions.filter((session) => session !== undefined && this.#sendDue(session, nowMs));
+    if (this.#opening?.retryIfDue(nowMs)) this.#sendOpen(this.#opening);
+    const sent = this.#sessions.filter((session) => this.#sendDue(session, nowMs));
     if (sent.length > 0) this.#backoff.retry(nowMs);
-    return this.inFlight > 0 || this.#previousSessions.length > 0 || this.#opening !== undefined;
+    return this.inFlight > 0 || this.#opening !== undefined;
   }
 
   close(): void {
@@ -168,18 +188,20 @@ export class Commits implements GatewayUser {
     return this.#session === undefined ? this.#previousSessions : [this.#session, ...this.#previousSessions];
   }
 
-  #noteOpened({ nonce, session, nextSlot }: Opened): void {
-    this.#latestSlot.note(nextSlot);
-    if (nonce !== this.#opening?.nonce) return;
+  #noteOpened({ nonce, session, nextSlot, leadership }: Opened, node: string): void {
+    if (nonce !== this.#nonce || !this.#gateway.isUp(node)) return;
+    this.#moveTo(node);
+    this.#nonce = undefined;
     this.#opening = undefined;
-    this.#session = new CommitSession(session);
+    this.#session = new CommitSession(session, this.#latestSlots.of(leadership));
+    this.#session.latestSlot.note(nextSlot);
     this.#backoff.reset(this.#gateway.clock.now());
     this.#gateway.requestFlush();
   }
 
   #noteOutcomes({ session: number, outcomes, nextSlot, isOver }: Outcomes): void {
-    this.#latestSlot.note(nextSlot);
     const session = this.#sessions.find((other) => other.number === number);
+    session?.latestSlot.note(nextSlot);
     if (session?.settle(outcomes)) this.#backoff.reset(this.#gateway.clock.now());
     // A leader that does not know the session has restarted, even if this client has not been notified yet.
     const hasEnded = isOver === true || outcomes.some((outcome) => outcome[1] === 'unknown');
@@ -191,16 +213,16 @@ export class Commits implements GatewayUser {
   /** Schedules an early retry of everything sent to the leader, which is overloaded. */
   #noteRejection(): void {
     const nowMs = this.#gateway.clock.now();
-    this.#opening?.backoff.postpone(nowMs);
+    this.#opening?.postpone(nowMs);
     this.#session?.commits.forEach((commit) => {
       commit.sentMs = this.#backoff.postponed(commit.sentMs, nowMs);
     });
   }
 
   #sendOpen(backoff: Backoff): void {
-    const nonce = `${this.#name}.${++this.#openAttempts}.${this.#gateway.random.integer(0, 2 ** 31 - 1)}`;
-    this.#opening = { nonce, backoff };
-    const message: Open = { type: 'open', nonce };
+    this.#nonce ??= `${this.#name}.${++this.#nonces}.${this.#gateway.random.integer(0, 2 ** 31 - 1)}`;
+    this.#opening = backoff;
+    const message: Open = { type: 'open', nonce: this.#nonce };
     this.#gateway.send(this.#name, this.#leader, message, COORDINATOR);
   }
 
@@ -240,17 +262,15 @@ export class Commits implements GatewayUser {
   }
 
   /**
-   * Gives up the session because its leader is gone or has dropped it. Unanswered commits are kept, since
-   * another leader may know their outcomes or responses may still be in transit.
+   * Gives up the session because its leader is gone or has dropped it. Unanswered commits are kept until
+   * a leader reports their outcomes.
    */
   #abandonSession(): void {
     const session = this.#session;
     this.#session = undefined;
     this.#opening = undefined;
     this.#gateway.requestFlush();
-    if (session === undefined || session.commits.size === 0) return;
-    if (!this.#canFailOver) session.endsMs = this.#gateway.clock.now() + LATE_ANSWER_MS;
-    this.#previousSessions.push(session);
+    if (session !== undefined && session.commits.size > 0) this.#previousSessions.push(session);
   }
 
   /** Switches to the next candidate that is up. */
@@ -267,9 +287,14 @@ export class Commits implements GatewayUser {
    */
   #moveTo(leader: string): void {
     if (leader === this.#leader) return;
-    const nowMs = this.#gateway.clock.now();
     this.#leader = leader;
     this.#abandonSession();
+    this.#askAgain();
+  }
+
+  /** Asks the leader for the outcomes of previous sessions without waiting for a timeout. */
+  #askAgain(): void {
+    const nowMs = this.#gateway.clock.now();
     this.#backoff.reset(nowMs);
     for (const session of this.#previousSessions) {
       session.commits.forEach((commit) => {

@@ -7,8 +7,7 @@ import { BaseClient, type BaseClientDependencies } from '../base-client.ts';
 import { type ClientOptions, WAIT_OPTIONS } from '../client-options.ts';
 import type { Gateway } from '../gateway.ts';
 import { Requests } from '../requests.ts';
-import type { LatestSlot } from './commit-session.ts';
-import { Commits } from './commits.ts';
+import { Commits, type Coordinators } from './commits.ts';
 import {
   checkKey,
   checkValue,
@@ -19,13 +18,9 @@ import {
 } from './transaction.ts';
 
 /** What the cluster provides to a client. */
-export interface TransactionClientDependencies extends BaseClientDependencies {
-  /** The nodes that can coordinate commits: one node, or several with a replicated coordinator. */
-  readonly leaders: readonly string[];
+export interface TransactionClientDependencies extends BaseClientDependencies, Coordinators {
   /** Returns the followers that are up. */
   followers(): readonly string[];
-  /** Shared by all clients of a cluster. */
-  readonly latestSlot?: LatestSlot;
 }
 
 /**
@@ -53,7 +48,7 @@ export class TransactionClient extends BaseClient {
   constructor(name: string, gateway: Gateway, options: ClientOptions & TransactionClientDependencies) {
     super(name, gateway, options);
     this.#gateway = gateway;
-    this.#commits = new Commits(name, gateway, options.leaders, this.inFlightMax, options.latestSlot);
+    this.#commits = new Commits(name, gateway, options, this.inFlightMax);
     this.#reads = new Requests(gateway, name);
     this.#followers = options.followers;
     gateway.join(name, this.#commits, this.#reads);

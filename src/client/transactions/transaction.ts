@@ -136,8 +136,8 @@ export class Transaction {
    * The client resends the commit as needed, and the cluster executes it at most once. To retry after an
    * abort, begin a new transaction.
    *
-   * @throws UnknownOutcomeError if the transaction may or may not have been committed. Read the keys before
-   * retrying.
+   * @throws UnknownOutcomeError if the transaction has either been committed or never will be. Read the keys
+   * before retrying.
    * @throws TimeoutError if no response arrives in time. The transaction may have been committed, or may
    * still be.
    * @throws NoLeaderError or OverloadedError if the transaction was not sent. It is safe to retry in a new

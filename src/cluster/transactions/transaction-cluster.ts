@@ -1,11 +1,12 @@
 import type { Host } from '../../../actors/core/host.ts';
+import { NotReachedError } from '../../../actors/support/errors.ts';
 import { checkOption, checkOptions, milliseconds, required } from '../../../actors/support/options.ts';
 import { majorityOf } from '../../../machines/replication/sessions/batch.ts';
 import { PARTICIPANT, type RecordLine } from '../../../machines/two-phase-commit/client-messages.ts';
 import type { Value } from '../../../machines/two-phase-commit/transaction.ts';
 import type { ClientOptions } from '../../client/client-options.ts';
 import { CLIENT_OPTIONS } from '../../client/client-options.ts';
-import { LatestSlot } from '../../client/transactions/commit-session.ts';
+import { LatestSlots } from '../../client/transactions/commit-session.ts';
 import { checkKey } from '../../client/transactions/transaction.ts';
 import { TransactionClient } from '../../client/transactions/transaction-client.ts';
 import { BadOptionError, GivenUpError, NoLeaderError, TimeoutError } from '../../errors.ts';
@@ -59,7 +60,9 @@ export class TransactionCluster extends NodeGroup {
   readonly coordinator: CoordinatorKind;
   readonly #leader: string;
   readonly #observer: TransactionObserver;
-  readonly #latestSlot = new LatestSlot();
+  readonly #latestSlots = new LatestSlots();
+  /** The nodes to which only the connection is known to be lost. */
+  readonly #unreachable = new Set<string>();
   /** The highest node number assigned so far. */
   #highest = 0;
 
@@ -111,7 +114,8 @@ export class TransactionCluster extends NodeGroup {
             ...options,
             leaders: this.#isReplicated ? this.host.nodes : [this.#leader],
             followers: () => this.#liveFollowers,
-            latestSlot: this.#latestSlot,
+            hasExited: (node) => this.#hasExited(node),
+            latestSlots: this.#latestSlots,
             closed,
           }),
       );
@@ -259,6 +263,20 @@ export class TransactionCluster extends NodeGroup {
   /** Not for direct use. */
   static roundOf(cluster: TransactionCluster, node: number): Promise<number | undefined> {
     return cluster.calls.run('requesting a report', () => cluster.#observer.round(cluster.nameOf(node)));
+  }
+
+  protected override noteFailed(name: string, error: Error | undefined): void {
+    if (error instanceof NotReachedError) this.#unreachable.add(name);
+    super.noteFailed(name, error);
+  }
+
+  protected override noteStarted(name: string): void {
+    this.#unreachable.delete(name);
+    super.noteStarted(name);
+  }
+
+  #hasExited(name: string): boolean {
+    return this.isOwn(name) && !this.topology.isUp(name) && !this.#unreachable.has(name);
   }
 
   get #isReplicated(): boolean {

@@ -110,6 +110,30 @@ describe('TransactionClient commits', () => {
     expect(stage.client.inFlight).to.equal(0);
   });
 
+  it('are resent after a lost connection to the leader, which may still commit them', async () => {
+    const stage = await opened();
+    const put = track(stage.client.put('a', '1'));
+    await stage.pass();
+    stage.sent();
+    await stage.disconnect('0');
+    await stage.pass(1000);
+    expect(put.ended).to.equal(undefined);
+    await stage.start('0');
+    expect(stage.commits()[0]).to.include({ session: 7, first: 1 });
+    await stage.sendOutcomes(7, committed(1));
+    expect(put.ended).to.equal('committed');
+  });
+
+  it('time out if the connection to the leader stays lost', async () => {
+    const stage = await opened({ timeoutMs: 1000 });
+    const put = track(stage.client.put('a', '1'));
+    await stage.pass();
+    await stage.disconnect('0');
+    await stage.pass(1100);
+    expect(put.ended).to.equal('SYNOD_TIMEOUT');
+    expect(stage.client.inFlight).to.equal(0);
+  });
+
   it('wait for a crashed leader to restart if they were not sent yet, and use a new session', async () => {
     const stage = await opened();
     await stage.kill('0');
@@ -131,9 +155,12 @@ describe('TransactionClient commits', () => {
     await stage.pass();
     await stage.sendOutcomes(7, [1, 'unknown']);
     const later = track(stage.client.put('c', 'c'));
-    await stage.pass(50);
-    expect(puts.map(({ ended }) => ended)).to.deep.equal(['SYNOD_UNKNOWN_OUTCOME', 'SYNOD_UNKNOWN_OUTCOME']);
     await stage.open(9);
+    await stage.pass(300);
+    expect(puts.map(({ ended }) => ended)).to.deep.equal(['SYNOD_UNKNOWN_OUTCOME', undefined]);
+    expect(stage.commits().find(({ session }) => session === 7)).to.include({ first: 2 });
+    await stage.sendOutcomes(7, [2, 'unknown']);
+    expect(puts[1]?.ended).to.equal('SYNOD_UNKNOWN_OUTCOME');
     await stage.sendOutcomes(9, committed(1));
     expect(later.ended).to.equal('committed');
   });
@@ -195,7 +222,7 @@ describe('TransactionClient commits', () => {
 
 describe('TransactionClient commits with a replicated coordinator', () => {
   const leaders = ['0', '1', '2', '3'];
-  const openAt = async (stage: TransactionStage, node: string, session: number) => {
+  const openAt = async (stage: TransactionStage, node: string, session: number, fields = {}) => {
     await stage.pass();
     const opening = stage.sent('open').find((sent) => sent.node === node);
     stage.receive(node, {
@@ -203,6 +230,7 @@ describe('TransactionClient commits with a replicated coordinator', () => {
       nonce: (opening!.message as Open).nonce,
       session,
       life: 1,
+      ...fields,
     } as Opened);
     await stage.pass();
   };
@@ -241,6 +269,23 @@ describe('TransactionClient commits with a replicated coordinator', () => {
     await stage.kill('0');
     await sendOutcomesFrom('1', stage, 7, [1, 'unknown']);
     expect(put.ended).to.equal('SYNOD_UNKNOWN_OUTCOME');
+  });
+
+  it('use a session whose response arrives after the client has turned to another node', async () => {
+    const stage = new TransactionStage({ leaders });
+    void stage.client.put('a', '1').catch(() => {});
+    await stage.pass(400);
+    await openAt(stage, '0', 9);
+    expect(stage.sent('commit').map(({ node }) => node)).to.deep.equal(['0']);
+  });
+
+  it('name no slot of an earlier leadership, because a restore from a copy sets the slots back', async () => {
+    const stage = new TransactionStage({ leaders });
+    await openAt(stage, '0', 7, { nextSlot: 900, leadership: 6 });
+    await stage.disconnect('0');
+    void stage.client.put('a', '1').catch(() => {});
+    await openAt(stage, '1', 9, { nextSlot: 40, leadership: 8 });
+    expect(stage.commits()[0]).to.include({ session: 9, fromSlot: 40 });
   });
 
   it('follow a redirect unless its target is down', async () => {

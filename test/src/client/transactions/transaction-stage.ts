@@ -33,6 +33,7 @@ export class TransactionStage {
   readonly client: TransactionClient;
   readonly #clock = new VirtualClock();
   readonly #gateway: Gateway;
+  readonly #exited = new Set<string>();
   #sent: Sent[] = [];
 
   constructor(
@@ -53,6 +54,7 @@ export class TransactionStage {
     this.client = new TransactionClient('client', this.#gateway, {
       ...clientOptions,
       leaders,
+      hasExited: (node) => this.#exited.has(node),
       followers: () => NODES.slice(1).filter((node) => this.#gateway.isUp(node)),
       closed: () => {},
     });
@@ -115,11 +117,18 @@ export class TransactionStage {
   }
 
   async kill(node: string): Promise<void> {
+    this.#exited.add(node);
+    await this.disconnect(node);
+  }
+
+  /** Breaks the client's connection to a node that keeps running. */
+  async disconnect(node: string): Promise<void> {
     this.#gateway.nodeEnded(node);
     await this.pass();
   }
 
   async start(node: string): Promise<void> {
+    this.#exited.delete(node);
     this.#gateway.nodeStarted(node);
     await this.pass();
   }
