@@ -42,7 +42,9 @@ import {
   type ChangeOptions,
   type Leadership,
   Membership,
+  type VoterChange,
 } from './membership/membership.ts';
+import { UnfinishedRemovals } from './membership/unfinished-removals.ts';
 import { Admission, lastNode, type Nodes, Removal } from './membership/voter-changes.ts';
 import { NodeGroup, type NodeGroupOptions } from './node-group.ts';
 import { type NodeReport, Observer } from './observer.ts';
@@ -80,6 +82,7 @@ export class Cluster extends NodeGroup {
   readonly #quorum: Quorum;
   readonly #observer: Observer;
   readonly #membership: Membership;
+  readonly #removals: UnfinishedRemovals;
   readonly #nodes: Nodes;
   /** The new nodes whose threads are starting. A removal takes its node out of the set. */
   readonly #starting = new Set<string>();
@@ -109,6 +112,11 @@ export class Cluster extends NodeGroup {
       isDown: (name) => host.whyDown?.(name) !== undefined,
       canVote: (name) => this.#lastReports.some(({ node, leader }) => node === name && leader.hasVote),
     };
+    this.#removals = new UnfinishedRemovals({
+      clock: host.clock,
+      isClosed: () => this.isClosed,
+      observe: async () => leaderOf(await this.#observe(host.nodes))?.leader.members,
+    });
     this.#membership = new Membership({
       clock: host.clock,
       leadership: () => this.#leadership(),
@@ -248,11 +256,12 @@ export class Cluster extends NodeGroup {
    * @throws BadOptionError if the node is the last node or the last voter.
    * @throws NoSuchNodeError if the node is unknown, or is only waiting to join on another host.
    * @throws TimeoutError, NoQuorumError or GivenUpError if the change does not complete. The removal may have
-   * taken effect, or may still take effect.
+   * taken effect, or may still take effect. The node is then stopped too, and you can repeat the call to wait for that.
    */
   removeNode(node: number, options?: ChangeOptions): Promise<void> {
     return this.calls.run('removing a node', async () => {
       this.#beginChange('removing a node', options);
+      if (this.#removals.hasCompleted(String(node))) return;
       const name = this.nameOf(node);
       if (this.host.nodes.length === 1) throw lastNode(name);
       await this.#remove(name, options);
@@ -272,13 +281,12 @@ export class Cluster extends NodeGroup {
       const started = await this.#startNewNode();
       const admission = new Admission(started, old, this.#nodes);
       try {
-        await this.#membership.set(admission, options);
+        await this.#changeAndDiscard(admission, old, options);
       } catch (error) {
         // A rejected call leaves no node behind.
         if (error instanceof NoSuchNodeError && started !== undefined) await this.#remove(started, options);
         throw error;
       }
-      await this.discard(old);
       return Number(admission.node);
     });
   }
@@ -443,6 +451,7 @@ export class Cluster extends NodeGroup {
     if (members !== undefined) {
       this.#quorum.setVoters(members.voters);
       if (this.host.own !== undefined) await this.#discardRemoved(members);
+      for (const name of this.#removals.takeCompleted(members)) await this.discard(name);
     }
     if (this.topology.up.every((name) => names.includes(name)))
       this.#quorum.setNextVoters(nextVotersIn(reports));
@@ -513,8 +522,27 @@ export class Cluster extends NodeGroup {
   async #remove(name: string, options: ChangeOptions | undefined): Promise<void> {
     this.#starting.delete(name);
     this.#membership.giveUpOn(name);
-    await this.#membership.set(new Removal(name, this.#nodes), options);
-    await this.discard(name);
+    await this.#changeAndDiscard(new Removal(name, this.#nodes), name, options);
+  }
+
+  /** Performs a change that removes the node `old`, and discards that node even if the change outlasts the call. */
+  async #changeAndDiscard(
+    change: VoterChange,
+    old: string,
+    options: ChangeOptions | undefined,
+  ): Promise<void> {
+    this.#removals.forget(old);
+    try {
+      await this.#membership.set(change, options);
+    } catch (error) {
+      const mayTakeEffect = [TimeoutError, NoQuorumError, GivenUpError].some((kind) => error instanceof kind);
+      // A node in another process stops by itself.
+      if (mayTakeEffect && !this.#nodes.areRemote)
+        this.#removals.watch(old).catch((cause: SynodError) => this.events.onWarning?.(cause));
+      throw error;
+    }
+    this.#removals.forget(old);
+    await this.discard(old);
   }
 
   /** Starts a new node and returns its name. Returns undefined if operators start the nodes in other processes. */

@@ -50,6 +50,15 @@ describe('the learner of a replacement that an election has interrupted', () => 
       expect(await votersOf(cluster)).to.have.members([...others, learner]);
     }));
 
+  it('becomes a voter when the call is repeated while the learner restarts', () =>
+    afterInterruption(async ({ site, cluster, old, learner }) => {
+      await site.stopNodes(cluster, [3, 4]);
+      const repeated = cluster.replaceNode(old).catch(String);
+      await site.pause(2000);
+      site.launch(learner);
+      expect(await repeated).to.equal(learner);
+    }));
+
   it('is kept by the removal of another node, even on a connection that has not reached it yet', () =>
     afterInterruption(async ({ site, cluster, old, learner, others: [removed, remaining] }) => {
       await using second = await site.connectTo([]);

@@ -27,6 +27,8 @@ export class Admission implements VoterChange {
   readonly #nodes: Nodes;
   /** A learner leaves before its replacement votes, whereas a voter leaves in the same step. */
   #isOldLearner = false;
+  /** True while `node` is a learner that was chosen although it is not up, because no other node is waiting. */
+  #isProvisional = false;
 
   /** If `node` is undefined, the change chooses one of the nodes that are waiting to join. */
   constructor(node: string | undefined, old: string | undefined, nodes: Nodes) {
@@ -74,7 +76,8 @@ export class Admission implements VoterChange {
 
   /**
    * Keeps the node that was chosen before, unless another change has taken it. Prefers a learner to a waiting node, so
-   * that a repeated call completes an interrupted change.
+   * that a repeated call completes an interrupted change. If no such node is up, waits for a learner that may be
+   * restarting, or for another node.
    */
   #choose(members: Members): string {
     const { voters, learners, target, removed = [] } = members;
@@ -85,11 +88,12 @@ export class Admission implements VoterChange {
     if (this.node !== undefined) {
       if (removed.includes(this.node))
         throw new GivenUpError(this.what, `node ${this.node} has been removed`);
-      if (isFree(this.node)) return this.node;
+      if (isFree(this.node) && !this.#isProvisional) return this.node;
     }
     const free = this.#nodes.up().filter(isFree);
-    const node = free.find((name) => learners.includes(name)) ?? free[0];
+    const node = free.find((name) => learners.includes(name)) ?? free[0] ?? learners.find(isFree);
     if (node === undefined) throw new NoNewNodeError();
+    this.#isProvisional = free.length === 0;
     return node;
   }
 }

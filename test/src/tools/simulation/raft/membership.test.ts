@@ -31,6 +31,24 @@ describe('membership changes in a simulated Raft cluster', () => {
     expect(cluster.nodes).to.deep.equal([1]);
   });
 
+  for (const [call, nodes] of [
+    ['removeNode', [0, 1]],
+    ['replaceNode', [0, 1, 3]],
+  ] as const) {
+    it(`stop the old node if \`${call}\` times out and then takes effect`, async () => {
+      await using scene = await raftOf({});
+      const { simulated } = scene;
+      const { cluster, host } = simulated;
+      host.dropMessages({ types: ['appendEntries'] });
+      const change = rejectionIfAny(cluster[call](2, { timeoutMs: 100 })).then(errorCode);
+      expect(await simulated.runWhile(change, LIMIT_MS)).to.equal('SYNOD_TIMEOUT');
+      host.dropMessages({ types: [] });
+      await simulated.run(LIMIT_MS);
+      expect(cluster.nodes).to.deep.equal(nodes);
+      expect(await simulated.runWhile(rejectionIfAny(cluster.removeNode(2)), LIMIT_MS)).to.equal(undefined);
+    });
+  }
+
   it('leave a cluster that settles when adding a node has timed out', async () => {
     await using scene = await raftOf({});
     const { simulated } = scene;
