@@ -43,6 +43,7 @@ export const actions = {
   compactLog({ context, event }: Arguments): Effect | undefined {
     assertEvent(event, 'durable');
     const { log } = context;
+    context.durableIndex = event.index;
     let index = log.base.index;
     let bytes = log.bytes;
     while (

@@ -7,7 +7,7 @@ import { isVoter, type Member } from './configuration.ts';
 import { appendEntry, trackMembers } from './leader-append-entries.ts';
 import { configurationIndex, configurationOf, lastIndex, lastPosition } from './log.ts';
 import type { PreVote, PreVoteReply, RequestVote, VoteReply } from './messages.ts';
-import { memberRecord, voteRecord } from './records.ts';
+import { hasRoomInRing, memberRecord, voteRecord } from './records.ts';
 import { adoptTerm } from './rules/term.ts';
 import { grantsPreVote, grantsVote, hasActiveLeader, isDisruptive } from './rules/voting.ts';
 import {
@@ -156,7 +156,6 @@ export const actions = {
     context.hasSentTimeoutNow = false;
     context.transferTo = undefined;
     context.order = 0;
-    context.uncoordinatedOrders.clear();
     context.transfer = undefined;
     context.target = undefined;
     context.readmissions.clear();
@@ -214,10 +213,10 @@ function announceLeader(context: ServerContext): Effect[] {
 }
 
 /**
- * Returns whether this server may start an election: it must be a voter, and its replica's state must reach
- * the start of the log. A server that the newest configuration removes remains eligible until that
- * configuration is committed. It may be the only server that has the entry, and then no other server can be
- * elected (section 4.2.2).
+ * Returns whether this server may start an election: it must be a voter, its replica's state must reach
+ * the start of the log, and the log must have room for a no-op. A server that the newest configuration removes
+ * remains eligible until that configuration is committed. It may be the only server that has the entry, and then
+ * no other server can be elected (section 4.2.2).
  */
 function mayBeCandidate(context: ServerContext): boolean {
   const { log, member, deliveredIndex, hasResigned, isReplaying } = context;
@@ -225,7 +224,8 @@ function mayBeCandidate(context: ServerContext): boolean {
   const isEligible =
     isVoter(configurationOf(log), member) ||
     (previous !== undefined && isVoter(previous.configuration, member));
-  return isEligible && !hasResigned && deliveredIndex >= log.base.index && !isReplaying?.();
+  const canLead = deliveredIndex >= log.base.index && hasRoomInRing(log) && !isReplaying?.();
+  return isEligible && !hasResigned && canLead;
 }
 
 function missingVoters({ log, member, votes }: ServerContext): Member[] {

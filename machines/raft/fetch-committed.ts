@@ -1,11 +1,11 @@
-import { nodeOf } from '../../actors/core/address.ts';
+import { type Address, nodeOf } from '../../actors/core/address.ts';
 import { type Effect, persist, send } from '../../actors/core/effects.ts';
 import { assertEvent } from '../../actors/xstate/library.ts';
 import { commitUpTo } from './delivery-and-compaction.ts';
 import { storeEntries } from './follower-append-entries.ts';
 import { configurationIndex, entriesFrom, termAt } from './log.ts';
 import type { Fetch, Fetched, NeedSnapshot, SendSnapshot } from './messages.ts';
-import type { Arguments } from './server-context.ts';
+import type { Arguments, ServerContext } from './server-context.ts';
 
 /**
  * Catch-up without the leader. In a partial partition, a server may reach other followers but not the leader,
@@ -18,7 +18,8 @@ export const actions = {
     const { log } = context;
     const { commitIndex } = log;
     const term = termAt(log, commitIndex);
-    if (term === undefined) return [];
+    if (term === undefined || awaitsFetched(context, event.from)) return [];
+    context.lastFetch = { peer: event.from, index: commitIndex, sinceMs: context.clock.now() };
     return [send<Fetch>(event.from, { type: 'fetch', previous: { index: commitIndex, term } })];
   },
 
@@ -69,6 +70,17 @@ export const actions = {
     return send(context.replica, message);
   },
 };
+
+/**
+ * Returns whether the entries that were last requested may still be on their way, although `peer` has just replied to a
+ * pre-vote. A reply from the same peer would have been queued behind those entries, but one from another peer proves
+ * nothing.
+ */
+function awaitsFetched({ lastFetch, log, clock, settings }: ServerContext, peer: Address): boolean {
+  if (lastFetch?.index !== log.commitIndex) return false;
+  const waitMs = peer === lastFetch.peer ? settings.retryMs : settings.snapshotIdleMs;
+  return clock.now() - lastFetch.sinceMs < waitMs;
+}
 
 export const guards = {
   /** True if the sender has a newer committed configuration that does not include this server. */

@@ -5,13 +5,15 @@ import type { ChangeReport } from '../replication/replica-digests.ts';
 import { commitUpTo } from './delivery-and-compaction.ts';
 import { append, type Entry, lastIndex, termAt, truncate } from './log.ts';
 import type { Appended, HeartbeatReply, Mismatched, Outdated } from './messages.ts';
-import { entryRecord, LOG_ENTRIES_MAX, truncationRecords } from './records.ts';
+import { entryRecord, hasRoomInRing, LOG_ENTRIES_MAX, truncationRecords } from './records.ts';
 import { followerCommitIndex } from './rules/commit.ts';
 import { conflictAt, mustTruncateAt } from './rules/log-matching.ts';
 import { type Arguments, memberField, type ServerContext } from './server-context.ts';
 
 /** Minimum interval between two digest reports from a follower to the leader. */
 const CHANGE_REPORT_INTERVAL_MS = 100;
+/** A follower's log is full at this number of entries. */
+const COMMAND_ENTRIES_MAX = (LOG_ENTRIES_MAX * 3) / 4;
 
 /**
  * The receiver's side of AppendEntries, heartbeats and the commit index (Raft paper: figure 2 and section 5.3; thesis:
@@ -143,13 +145,16 @@ export function storeEntries(
 
 /**
  * Returns whether an entry fits without further compaction, both in memory (`logBytesMax`) and in the ring of
- * records on disk (`LOG_ENTRIES_MAX`). A no-op is exempt from the byte limit: after a restart with full logs,
- * no entry is known to be committed until the no-op of the new term is committed.
+ * records on disk (`LOG_ENTRIES_MAX`).
+ *
+ * After a restart with full logs, no entry is known to be committed until the no-op of the new term is committed. So
+ * a full log still accepts a no-op, and also the entries of earlier terms that precede it, unless a compaction is
+ * due. The last part of the ring is reserved for those entries.
  */
-function hasRoomFor({ log, settings }: ServerContext, { batch }: Entry): boolean {
-  const hasCommands = batch.length > 0;
-  return (
-    lastIndex(log) + 1 < log.base.index + LOG_ENTRIES_MAX &&
-    (!hasCommands || log.bytes < settings.logBytesMax)
-  );
+function hasRoomFor({ log, settings, term, durableIndex }: ServerContext, entry: Entry): boolean {
+  if (!hasRoomInRing(log)) return false;
+  const isFull = log.bytes >= settings.logBytesMax || log.entries.length >= COMMAND_ENTRIES_MAX;
+  if (!isFull || entry.batch.length === 0) return true;
+  const isCompactionDue = durableIndex < log.commitIndex;
+  return entry.term < term && !isCompactionDue;
 }

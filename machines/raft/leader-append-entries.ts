@@ -10,6 +10,7 @@ import type { AppendEntries, AppendPending, SendSnapshot } from './messages.ts';
 import {
   acknowledgeUpTo,
   firstUnacknowledged,
+  isOvertaken,
   noteSent,
   type Progress,
   probeFrom,
@@ -50,10 +51,11 @@ export const actions = {
     const member = senderOf(event);
     const progress = context.progress.get(member);
     if (progress === undefined) return [];
-    progress.hasAcknowledged = true;
+    progress.isOverdue = false;
     progress.isActive = true;
+    progress.lastActiveMs = context.clock.now();
     acknowledgeUpTo(progress, event.match);
-    return [...advanceCommitIndex(context), ...sendEntries(context, member, progress)];
+    return [...commitAndAppend(context), ...sendEntries(context, member, progress)];
   },
 
   /**
@@ -65,23 +67,26 @@ export const actions = {
     const member = senderOf(event);
     const progress = context.progress.get(member);
     if (progress === undefined || event.previous <= progress.matchIndex) return [];
-    progress.hasAcknowledged = true;
+    progress.isOverdue = false;
     progress.isActive = true;
-    if (event.previous >= progress.nextIndex) return [];
+    const previousMax = progress.probing ? firstUnacknowledged(progress) - 1 : progress.nextIndex - 1;
+    if (event.previous > previousMax) return [];
     probeFrom(progress, Math.min(nextAfterConflict(context.log, event.conflict), event.previous));
     return sendEntries(context, member, progress);
   },
 
   /**
-   * Resends entries, one message at a time, to followers that have acknowledged nothing since the last retry.
-   * Skips inactive followers, to avoid encoding entries and opening snapshots for a server that is down.
+   * Resends entries, one message at a time, if a message has seemed lost since the last retry. That interval
+   * allows for the follower's flush, which heartbeat replies do not wait for. Skips inactive followers, to avoid
+   * encoding entries and opening snapshots for a server that is down.
    */
   resendEntries({ context }: OnlyContext): Effect[] {
     const effects: Effect[] = [];
     for (const [member, progress] of context.progress) {
-      const isSilent = !progress.hasAcknowledged;
-      progress.hasAcknowledged = false;
-      if (!isSilent || !progress.isActive || progress.matchIndex >= lastIndex(context.log)) continue;
+      const wasOverdue = progress.isOverdue;
+      progress.isOverdue = progress.matchIndex < lastIndex(context.log) && isOvertaken(progress);
+      if (!wasOverdue || !progress.isOverdue || !progress.isActive) continue;
+      progress.isOverdue = false;
       probeFrom(progress, firstUnacknowledged(progress));
       effects.push(...sendEntries(context, member, progress));
     }
@@ -89,17 +94,18 @@ export const actions = {
   },
 };
 
-/**
- * Appends an entry to the leader's log and replicates it. The leader and the followers write it in parallel
- * (section 10.2.1).
- */
+/** Appends an entry to the leader's log and replicates it. A sole voter commits it immediately. */
 export function appendEntry(context: ServerContext, entry: Entry): Effect[] {
+  return [...replicate(context, entry), ...commitAndAppend(context)];
+}
+
+/** Adds an entry to the log, which the leader and the followers write in parallel (section 10.2.1). */
+function replicate(context: ServerContext, entry: Entry): Effect[] {
   const index = append(context.log, entry);
   if (entry.configuration !== undefined) trackMembers(context);
   return [
     persist(entryRecord(index, entry)),
     ...[...context.progress].flatMap(([member, progress]) => sendEntries(context, member, progress)),
-    ...advanceCommitIndex(context),
   ];
 }
 
@@ -129,7 +135,7 @@ function appendProposals(context: ServerContext): Effect[] {
   while (hasRoom(context)) {
     const batch = takeBatch(context.pending, context.settings);
     if (batch === undefined) break;
-    effects.push(...appendEntry(context, { term: context.term, batch }));
+    effects.push(...replicate(context, { term: context.term, batch }), ...advanceCommitIndex(context));
   }
   return effects;
 }
@@ -157,13 +163,17 @@ function sendEntries(context: ServerContext, member: Member, progress: Progress)
   const { log, settings, term } = context;
   const effects: Effect[] = [];
   const last = lastIndex(log);
+  const awaitsSnapshot = progress.matchIndex < progress.snapshotIndex;
   while (progress.nextIndex <= last || (progress.probing && progress.matchIndex < last)) {
-    if (progress.inFlight.length >= (progress.probing ? 1 : settings.inFlightMessagesMax)) break;
+    if (progress.inFlight.length >= (progress.probing || awaitsSnapshot ? 1 : settings.inFlightMessagesMax))
+      break;
     if (progress.inFlightBytes >= settings.inFlightBytesMax) break;
     const previous = progress.nextIndex - 1;
     const previousTerm = termAt(log, previous);
     if (previousTerm === undefined) return [...effects, offerSnapshot(context, member, progress)];
-    const entries = entriesFrom(log, progress.nextIndex, last, settings.catchUpBytesMax, context.readEntry);
+    const entries = awaitsSnapshot
+      ? []
+      : entriesFrom(log, progress.nextIndex, last, settings.catchUpBytesMax, context.readEntry);
     const message: AppendEntries = {
       type: entries.length > 0 ? 'appendEntries' : 'probe',
       term,
@@ -174,17 +184,18 @@ function sendEntries(context: ServerContext, member: Member, progress: Progress)
     effects.push(
       isChange ? send(serverOf(member), message) : sendEarlyInTerm(context, serverOf(member), message),
     );
-    noteSent(progress, previous + entries.length, sizeOf(entries));
+    noteSent(progress, previous + entries.length, sizeOf(entries), context.round);
   }
   return effects;
 }
 
 /**
  * Has the replica send a snapshot to a follower whose missing entries are compacted. Replication resumes at
- * the start of the log.
+ * the start of the log, once a probe shows that the follower has installed the snapshot.
  */
 function offerSnapshot(context: ServerContext, member: Member, progress: Progress): Effect {
-  progress.nextIndex = context.log.base.index + 1;
+  progress.snapshotIndex = context.log.base.index;
+  probeFrom(progress, progress.snapshotIndex + 1);
   return send<SendSnapshot>(context.replica, {
     type: 'sendSnapshot',
     to: nodeOfMember(member),
@@ -194,6 +205,13 @@ function offerSnapshot(context: ServerContext, member: Member, progress: Progres
 
 function sizeOf(entries: readonly Entry[]): number {
   return entries.reduce((bytes, { batch }) => bytes + bytesOf(batch), 0);
+}
+
+/** Applies the commit rule, and appends the commands that were waiting for a commit. */
+function commitAndAppend(context: ServerContext): Effect[] {
+  const { commitIndex } = context.log;
+  const effects = advanceCommitIndex(context);
+  return context.log.commitIndex === commitIndex ? effects : [...effects, ...appendProposals(context)];
 }
 
 /**
@@ -210,6 +228,6 @@ function advanceCommitIndex(context: ServerContext): Effect[] {
     context.caughtUp = true;
     effects.push(...notifyCaughtUp(context));
   }
-  effects.push(...sendCommitIndex(context), ...confirmReads(context), ...appendProposals(context));
+  effects.push(...sendCommitIndex(context), ...confirmReads(context));
   return effects;
 }

@@ -3,7 +3,6 @@ import { assertEvent } from '../../actors/xstate/library.ts';
 import { isVoter, latestOf, type Member } from './configuration.ts';
 import { configurationIndex, configurationOf, lastIndex } from './log.ts';
 import type { TimeoutNow } from './messages.ts';
-import { lastNumberFor, noteAccepted } from './orders.ts';
 import {
   type Arguments,
   isActive,
@@ -16,14 +15,14 @@ import {
 export const actions = {
   beginTransfer({ context, event }: Arguments): void {
     assertEvent(event, 'transferLeadership');
-    noteAccepted(event.order!, event.from, context);
+    context.order = event.order.number;
     context.transferTo = successorOf(context, event.to);
     context.transfer = 'underWay';
   },
 
   refuseTransfer({ context, event }: Arguments): void {
     assertEvent(event, 'transferLeadership');
-    noteAccepted(event.order!, event.from, context);
+    context.order = event.order.number;
     context.transfer = 'unheard';
   },
 
@@ -65,8 +64,7 @@ export const guards = {
   /** True if the order was already executed or is addressed to the leader of another term. */
   isRepeatedOrder: ({ context, event }: Arguments) =>
     event.type === 'transferLeadership' &&
-    (event.order?.term !== context.term ||
-      event.order.number <= lastNumberFor(event.order, event.from, context)),
+    (event.order.term !== context.term || event.order.number <= context.order),
   /**
    * Commands are blocked during a transfer, so a transfer must not start if the successor is down or
    * unreachable.

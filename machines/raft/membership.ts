@@ -15,7 +15,6 @@ import {
 } from './configuration.ts';
 import { appendEntry } from './leader-append-entries.ts';
 import { configurationIndex, configurationOf, lastIndex } from './log.ts';
-import { lastNumberFor, noteAccepted } from './orders.ts';
 import type { Progress } from './progress.ts';
 import { isQuorum } from './rules/quorum.ts';
 import { type Arguments, hasVote, isActive, type OnlyContext, type ServerContext } from './server-context.ts';
@@ -34,7 +33,7 @@ export const actions = {
     const { voters, learners = [], order } = event;
     // Without voters the configuration could never be changed again.
     if (voters.length === 0) return [];
-    if (order !== undefined) noteAccepted(order, event.from, context);
+    if (order !== undefined) context.order = order.number;
     const current = configurationOf(context.log);
     const all = membersOf(current);
     context.target = {
@@ -63,8 +62,7 @@ export const guards = {
     if (event.type !== 'setMembers') return false;
     const { term, order, log } = context;
     if (event.order === undefined) return configurationIndex(log) === 0;
-    if (event.order.term !== term || event.order.number < lastNumberFor(event.order, event.from, context))
-      return false;
+    if (event.order.term !== term || event.order.number < order) return false;
     const { basis } = event;
     if (basis === undefined) return true;
     const current = configurationOf(log);
@@ -103,33 +101,62 @@ function nextConfiguration(
 ): Configuration | undefined {
   if (isJoint(current)) return { ...current, voters: current.nextVoters, nextVoters: [] };
   const joining = target.voters.filter((member) => !current.voters.includes(member));
-  const learners = [...joining, ...target.learners, ...repairsOfLeavingVoters(current, target)];
+  const learners = [...joining, ...target.learners, ...repairsOfLeavingVoters(context, current, target)];
   if (!areSame(current.learners, learners)) return { ...current, learners };
   if (areSame(current.voters, target.voters)) {
     context.target = undefined;
     return undefined;
   }
   // Check every learner without short-circuiting, because `hasCaughtUp` also starts the learner's next round.
-  const behind = joining.filter((member) => !hasCaughtUp(context, context.progress.get(member)));
+  const behind = joining.filter((member) => !isReady(context, member));
+  const isNewNode = (member: Member): boolean => latestOf(current.voters, nodeOfMember(member)) === undefined;
+  if (behind.some(isNewNode)) return withRepairsOnly(context, current);
   if (behind.length > 0) return withoutStalledRepairs(context, current, target, behind);
   return { voters: current.voters, nextVoters: target.voters, learners: target.learners };
 }
 
 /**
- * Returns the new member ids of the voters that lost their journals and are about to be removed. Such an id leaves
- * together with the old one. If it left first and the removal were abandoned, a later leader would assign it again.
+ * Returns the new member ids of the voters that have lost their journals and that the target removes. They are repaired
+ * like other voters, because the removal may have to wait. Such an id leaves together with the old one. If it left
+ * first and the removal were abandoned, a later leader would assign it again.
  */
-function repairsOfLeavingVoters({ voters, learners }: Configuration, target: Target): Member[] {
-  const staying = [...target.voters, ...target.learners];
-  return learners.filter((learner) => {
-    const node = nodeOfMember(learner);
-    return latestOf(voters, node) !== undefined && latestOf(staying, node) === undefined;
-  });
+function repairsOfLeavingVoters(
+  { readmissions }: ServerContext,
+  current: Configuration,
+  target: Target,
+): Member[] {
+  const staying = [...target.voters, ...target.learners].map(nodeOfMember);
+  const newIds = [...current.learners, ...Array.from(readmissions.values(), ({ member }) => member)];
+  return current.voters
+    .filter((voter) => !staying.includes(nodeOfMember(voter)))
+    .map((voter) => latestOf([voter, ...newIds], nodeOfMember(voter))!)
+    .filter((member) => !current.voters.includes(member));
+}
+
+/** Returns whether a learner may vote. One that has stopped since it caught up could leave the cluster without a quorum. */
+function isReady(context: ServerContext, learner: Member): boolean {
+  return hasCaughtUp(context, context.progress.get(learner)) && isActive(context, learner);
 }
 
 /**
- * Returns a joint configuration that postpones the promotion of the learners in `behind`, if each is a voter that lost
- * its journal and has stopped during its repair. Such a node would otherwise block every change. Its old member id
+ * Returns a joint configuration that only restores the votes of the repaired voters, if there are any. A new node that
+ * is slow or down must not delay that.
+ */
+function withRepairsOnly(
+  context: ServerContext,
+  { voters, learners }: Configuration,
+): Configuration | undefined {
+  const nextVoters = voters.map((voter) => {
+    const newId = latestOf(learners, nodeOfMember(voter));
+    return newId !== undefined && isReady(context, newId) ? newId : voter;
+  });
+  if (areSame(nextVoters, voters)) return undefined;
+  return { voters, nextVoters, learners: learners.filter((learner) => !nextVoters.includes(learner)) };
+}
+
+/**
+ * Returns a joint configuration that postpones the promotion of the learners in `behind`, which are voters that lost
+ * their journals, if each has stopped during its repair. Such a node would otherwise block every change. Its old member id
  * remains a voter, but can never vote, so the active voters must be a quorum by themselves.
  */
 function withoutStalledRepairs(
@@ -139,7 +166,7 @@ function withoutStalledRepairs(
   behind: readonly Member[],
 ): Configuration | undefined {
   const oldIdOf = (member: Member): Member | undefined => latestOf(voters, nodeOfMember(member));
-  if (behind.some((member) => oldIdOf(member) === undefined || isActive(context, member))) return undefined;
+  if (behind.some((member) => isActive(context, member))) return undefined;
   const nextVoters = target.voters.map((member) => (behind.includes(member) ? oldIdOf(member)! : member));
   if (areSame(nextVoters, voters)) return undefined;
   const joint = { voters, nextVoters, learners: [...behind, ...target.learners] };
@@ -202,7 +229,6 @@ function report(context: ServerContext, event: Arguments['event'], leads: boolea
     // Report no order until the leader has committed in its term, because entries from an earlier order may
     // still be committed.
     order: commitIndex >= context.termStartIndex ? context.order : 0,
-    checksBasis: true,
     ...(transfer === undefined ? {} : { transfer }),
     open: lastIndex(log) - commitIndex,
     pending: pending.chunks.length,

@@ -163,11 +163,6 @@ export type TimeoutNow = { readonly type: 'timeoutNow'; readonly term: number };
 export interface Order {
   readonly term: number;
   readonly number: number;
-  /**
-   * Set if the number follows the last order that the leader has reported. Release 0.4.0 instead numbers the orders of
-   * each connection from 1, so the leader compares those only with the same connection's.
-   */
-  readonly isCoordinated?: true;
 }
 
 /**
@@ -182,19 +177,18 @@ export type SetMembers = {
   readonly order?: Order;
   /**
    * The leader's last order and its voters, as the administrator saw them. The leader ignores the message if either has
-   * changed since, because it could undo the change of another administrator. Earlier releases omit it.
+   * changed since, because it could undo the change of another administrator.
    */
   readonly basis?: { readonly order: number; readonly voters: readonly string[] };
 };
 /**
  * Transfers leadership to the voter `to`, or by default to the most up-to-date voter (section 3.10). Each
- * order is attempted only once, because commands are blocked during a transfer. A message without `order` is
- * ignored, because older versions of the administrator repeat it indefinitely.
+ * order is attempted only once, because commands are blocked during a transfer.
  */
 export type TransferLeadership = {
   readonly type: 'transferLeadership';
   readonly to: string | undefined;
-  readonly order?: Order;
+  readonly order: Order;
 };
 
 // Messages between the server and the replica of one node.

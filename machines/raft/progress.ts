@@ -1,3 +1,12 @@
+/** An unacknowledged AppendEntries message. */
+interface SentEntries {
+  readonly first: number;
+  readonly last: number;
+  readonly bytes: number;
+  /** The last heartbeat round that was started before the message was sent. */
+  readonly round: number;
+}
+
 /**
  * The leader's replication state for one follower (thesis, figure 3.1; sections 3.5 and 10.2.2). Mutated in
  * place.
@@ -10,14 +19,15 @@ export interface Progress {
    * True while the leader does not know where the logs match. The leader then sends one message at a time.
    */
   probing: boolean;
-  /** The index range and size of each unacknowledged message. */
-  inFlight: { readonly first: number; readonly last: number; readonly bytes: number }[];
+  inFlight: SentEntries[];
   inFlightBytes: number;
-  /** Whether the follower has replied to AppendEntries since the last retry. */
-  hasAcknowledged: boolean;
+  /** True if a message seemed lost at the last retry, and the follower has not replied to AppendEntries since. */
+  isOverdue: boolean;
+  /** The log's base when the follower was last offered a snapshot. Until its log matches there, it gets no entries. */
+  snapshotIndex: number;
   /** Whether the follower has replied to any message since the last quorum check. */
   isActive: boolean;
-  /** When the follower last replied to a heartbeat. */
+  /** When the follower last acknowledged a heartbeat or entries. */
   lastActiveMs: number;
   /** The latest heartbeat round that the follower has acknowledged. */
   round: number;
@@ -44,7 +54,8 @@ export function unknownProgress(last: number, nowMs: number): Progress {
     probing: true,
     inFlight: [],
     inFlightBytes: 0,
-    hasAcknowledged: true,
+    isOverdue: false,
+    snapshotIndex: 0,
     isActive: true,
     lastActiveMs: nowMs,
     round: 0,
@@ -66,8 +77,16 @@ export function firstUnacknowledged({ inFlight, nextIndex }: Progress): number {
   return inFlight[0]?.first ?? nextIndex;
 }
 
-export function noteSent(progress: Progress, last: number, bytes: number): void {
-  progress.inFlight.push({ first: progress.nextIndex, last, bytes });
+/**
+ * Returns whether the follower has replied to a heartbeat that was sent after the oldest unacknowledged message. Until
+ * then, that message may still be queued on a slow link, where a copy would only delay the following messages.
+ */
+export function isOvertaken({ inFlight: [oldest], round }: Progress): boolean {
+  return oldest === undefined || round > oldest.round;
+}
+
+export function noteSent(progress: Progress, last: number, bytes: number, round: number): void {
+  progress.inFlight.push({ first: progress.nextIndex, last, bytes, round });
   progress.nextIndex = last + 1;
   progress.inFlightBytes += bytes;
 }

@@ -58,6 +58,11 @@ export function anchorAfter(
  */
 export const LOG_ENTRIES_MAX = 16_384;
 
+/** Returns whether another entry can be stored without overwriting one that is not compacted. */
+export function hasRoomInRing({ entries }: Log): boolean {
+  return entries.length + 1 < LOG_ENTRIES_MAX;
+}
+
 /**
  * Compacted entries up to this size are not deleted. Their records are overwritten when the ring wraps
  * around.

@@ -71,6 +71,8 @@ export interface ServerContext {
   // Volatile state. The commit index is in `log`.
   /** The last index sent to the replica. The paper's lastApplied is the replica's `applied`. */
   deliveredIndex: number;
+  /** The last index that the replica has applied durably. */
+  durableIndex: number;
   /** Size in bytes of the delivered entries that are still in memory. */
   cachedBytes: number;
   /**
@@ -101,6 +103,8 @@ export interface ServerContext {
   /** The highest commit index received from the leader. */
   leaderCommit: number;
   askedSnapshotMs: number;
+  /** The last request for the committed entries after `index`. */
+  lastFetch: { readonly peer: Address; readonly index: number; readonly sinceMs: number } | undefined;
   /** When the replica's digests were last reported to the leader. */
   changesReportedMs: number;
 
@@ -134,8 +138,6 @@ export interface ServerContext {
   transferTo: Member | undefined;
   /** The highest number of an administrator order accepted in this term. */
   order: number;
-  /** The number of the last such order of each administrator that does not set `Order.isCoordinated`. */
-  readonly uncoordinatedOrders: Map<Address, number>;
   /** The outcome of the last order to transfer leadership. */
   transfer: LeaderStatus['transfer'];
   /** The members that `reconfigure` works towards. */
@@ -183,6 +185,7 @@ export function newServerContext(input: ServerInput): ServerContext {
     votedFor,
     log,
     deliveredIndex: applied,
+    durableIndex: applied,
     cachedBytes: 0,
     caughtUp: false,
     hasResigned: false,
@@ -194,6 +197,7 @@ export function newServerContext(input: ServerInput): ServerContext {
     matched: 0,
     leaderCommit: 0,
     askedSnapshotMs: Number.NEGATIVE_INFINITY,
+    lastFetch: undefined,
     changesReportedMs: Number.NEGATIVE_INFINITY,
     progress: new Map(),
     pending: nothingPending(),
@@ -208,7 +212,6 @@ export function newServerContext(input: ServerInput): ServerContext {
     hasSentTimeoutNow: false,
     transferTo: undefined,
     order: 0,
-    uncoordinatedOrders: new Map(),
     transfer: undefined,
     target: undefined,
     readmissions: new Map(),
@@ -242,7 +245,7 @@ export function hasVote({ hasLostJournal, log, member }: ServerContext): boolean
   return !hasLostJournal && configurationOf(log).voters.includes(member);
 }
 
-/** Returns whether `other` has replied to a heartbeat within the last election timeout. */
+/** Returns whether `other` has acknowledged a heartbeat or entries within the last election timeout. */
 export function isActive({ progress, clock, settings }: ServerContext, other: Member): boolean {
   const lastActiveMs = progress.get(other)?.lastActiveMs;
   return lastActiveMs !== undefined && clock.now() - lastActiveMs < settings.electionTimeoutMs;

@@ -67,8 +67,10 @@ export const server: Statechart<ServerContext, ServerEvent, ServerInput> = setup
     // Never 0, because a server that is not eligible as a candidate checks again after this delay.
     electionSpreadMs: ({ context }: OnlyContext) =>
       Math.max(1, context.random.next() * context.settings.electionSpreadMs),
-    candidacyMs: ({ context }: OnlyContext) =>
-      context.settings.electionTimeoutMs + context.random.next() * context.settings.electionSpreadMs,
+    // Random even with a small `electionSpreadMs`, because candidates that have split the votes would do so again.
+    candidacyMs: ({ context: { settings, random } }: OnlyContext) =>
+      settings.electionTimeoutMs +
+      random.next() * Math.max(settings.electionSpreadMs, settings.electionTimeoutMs / 2),
     quorumTimeoutMs: ({ context }: OnlyContext) => context.settings.quorumTimeoutMs,
     retryMs: ({ context }: OnlyContext) => context.settings.retryMs,
     firstLeaderMs: ({ context }: OnlyContext) => context.settings.electionTimeoutMs * 10,
@@ -259,6 +261,8 @@ export const server: Statechart<ServerContext, ServerEvent, ServerInput> = setup
         durable: { actions: ['compactLog', 'appendPending'] },
         // Ignored, because a leader already has every committed entry (section 3.6.3).
         fetched: {},
+        // Ignored, because the leader is already sending these entries.
+        fetch: {},
         // A leader commits only by counting. A snapshot beyond its commit index may be the work of a later leader,
         // even if it ends with an entry of an earlier term (figure 3.7).
         installed: {

@@ -6,7 +6,7 @@ import type { LeaderStatus, Members } from '../../../machines/replication/sessio
 import { GivenUpError, TransferFailedError, type Unanswered } from '../../errors.ts';
 
 /** The current leader and membership, as reported by the nodes. */
-export interface Leadership extends Pick<LeaderStatus, 'term' | 'order' | 'checksBasis' | 'transfer'> {
+export interface Leadership extends Pick<LeaderStatus, 'term' | 'order' | 'transfer'> {
   readonly leader: string;
   readonly members: Members;
 }
@@ -190,10 +190,9 @@ export class Membership {
   }
 
   /** Returns the order for a change of the voters. That is the last order, if it had this goal and is still valid. */
-  #orderFor(goal: readonly string[], { term, order: accepted = 0, checksBasis }: Leadership): Order {
-    // A higher number invalidates the basis of competing orders. A leader with release 0.4.0 checks no basis. A higher
-    // number would only make it ignore the clients of its own release, which count from 1.
-    const numberMin = checksBasis ? accepted + 1 : accepted;
+  #orderFor(goal: readonly string[], { term, order: accepted = 0 }: Leadership): Order {
+    // A higher number invalidates the basis of competing orders.
+    const numberMin = accepted + 1;
     const last = this.#last;
     const isValid = last?.order.term === term && last.order.number >= numberMin;
     return isValid && last.goal && areSame(last.goal, goal)
@@ -204,7 +203,7 @@ export class Membership {
   /** Numbers an order after the earlier ones of this connection in the same term, which may still be in flight. */
   #nextOrder(term: number, numberMin: number, goal?: readonly string[]): Order {
     const lastNumber = this.#last?.order.term === term ? this.#last.order.number : 0;
-    const order: Order = { term, number: Math.max(lastNumber + 1, numberMin), isCoordinated: true };
+    const order: Order = { term, number: Math.max(lastNumber + 1, numberMin) };
     this.#last = { order, goal };
     return order;
   }
@@ -279,9 +278,9 @@ export class Membership {
  * another connection has used its number.
  */
 function outcomeOf({ term, number }: Order, leadership: Leadership): Leadership['transfer'] | 'overtaken' {
-  // Either another node was elected, or the leader runs an older version that does not report orders.
-  if (leadership.term !== term || leadership.order === undefined) return 'failed';
-  return leadership.order < number ? undefined : (leadership.transfer ?? 'overtaken');
+  // Another node was elected.
+  if (leadership.term !== term) return 'failed';
+  return (leadership.order ?? 0) < number ? undefined : (leadership.transfer ?? 'overtaken');
 }
 
 function whyNoContact(to: string | undefined, leader: string, { voters }: Members): string {

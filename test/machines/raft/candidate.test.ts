@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import type { Entry } from '../../../machines/raft/log.ts';
 import type { ServerMessage } from '../../../machines/raft/messages.ts';
-import { voteRecord } from '../../../machines/raft/records.ts';
+import { LOG_ENTRIES_MAX, voteRecord } from '../../../machines/raft/records.ts';
 import { early, persisted, receivers, sent } from '../role-driver.ts';
 import { entriesOf, logOf, ServerDriver } from './server-driver.ts';
 import { at, changeTo, configuration, settings } from './values.ts';
@@ -46,6 +46,23 @@ describe('a Raft server without a leader', () => {
       expect(receivers(driver.pass(electionSpreadMs / 2), 'preVote')).to.have.length(2);
     });
   }
+
+  it('starts no pre-vote if a no-op would overwrite an entry in its ring', () => {
+    const driver = new ServerDriver({
+      term: 3,
+      log: logOf(Array.from({ length: LOG_ENTRIES_MAX - 1 }, () => 3)),
+    });
+    expect(sent(driver.pass(electionTimeoutMs * 3), 'preVote')).to.deep.equal([]);
+  });
+
+  it('repeats a split election after a random delay, even if `electionSpreadMs` is 0', () => {
+    const repeats = [0.1, 0.9].map((chance) => {
+      const driver = new ServerDriver({ term: 3, chance, settings: { electionSpreadMs: 0 } });
+      driver.stand();
+      return sent(driver.pass(electionTimeoutMs + 20), 'preVote').length > 0;
+    });
+    expect(repeats).to.deep.equal([true, false]);
+  });
 
   it('starts no pre-vote while it receives heartbeats', () => {
     const driver = new ServerDriver({ term: 3 });

@@ -8,7 +8,7 @@ import { persisted, receivers, sent } from '../role-driver.ts';
 import { entriesOf, logOf, logWith, ServerDriver } from './server-driver.ts';
 import { at, entry, settings } from './values.ts';
 
-const { electionTimeoutMs, electionSpreadMs, snapshotIdleMs, heartbeatMs } = settings();
+const { electionTimeoutMs, electionSpreadMs, snapshotIdleMs, heartbeatMs, retryMs } = settings();
 
 function deliveredIndices(effects: readonly Effect[]): number[] {
   return sent(effects, 'committed').flatMap(([, message]) => {
@@ -45,6 +45,25 @@ describe('a server that is partitioned from the leader', () => {
       driver.preVoteReply('2', 4, false, { commit: 1 }),
       'no fetch if the sender is not ahead',
     ).to.deep.equal([]);
+  });
+
+  it('asks no other server for the entries that it has requested, unless they fail to arrive', () => {
+    const driver = cutOff();
+    const fetchesAfter = (node: string) =>
+      receivers(driver.preVoteReply(node, 4, false, { commit: 5 }), 'fetch');
+    expect([fetchesAfter('2'), fetchesAfter('1'), fetchesAfter('2')]).to.deep.equal([['2/server'], [], []]);
+    driver.pass(retryMs);
+    expect([fetchesAfter('1'), fetchesAfter('2')]).to.deep.equal([[], ['2/server']]);
+    driver.pass(snapshotIdleMs);
+    while (!driver.is('candidate.preVote')) driver.pass(1);
+    expect(fetchesAfter('1')).to.deep.equal(['1/server']);
+  });
+
+  it('gets no second copy of the entries from the leader', () => {
+    const leader = new ServerDriver();
+    leader.lead();
+    leader.appended('1', 1, 1);
+    expect(leader.receive({ type: 'fetch', previous: at(0, 0) }, '2/server')).to.deep.equal([]);
   });
 
   it('replaces conflicting entries with fetched ones, persists them and delivers them', () => {

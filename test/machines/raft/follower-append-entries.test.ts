@@ -226,6 +226,25 @@ describe('a Raft follower (thesis, section 3.5)', () => {
       expect(sent(effects, 'appended')).to.deep.equal(appendedTo(3, 4));
     });
 
+    it('accepts the entries of earlier terms into a full log, unless a compaction is due', () => {
+      const log = logWith([entry(3, 1), entry(3, 2)]);
+      const driver = new ServerDriver({ term: 3, log, settings: { logBytesMax: ENTRY_BYTES * 2 } });
+      expect(sent(driver.append(4, at(2, 3), [entry(3, 3)]), 'appended')).to.deep.equal(appendedTo(3, 4));
+      driver.commit(4, 1, at(3, 3));
+      expect(sent(driver.append(4, at(3, 3), [entry(3, 4)]), 'appended')).to.deep.equal(appendedTo(3, 4));
+      driver.durable(1);
+      expect(sent(driver.append(4, at(3, 3), [entry(3, 4)]), 'appended')).to.deep.equal(appendedTo(4, 4));
+    });
+
+    it('reserves the end of its ring for the entries that let a new term commit', () => {
+      const last = (LOG_ENTRIES_MAX * 3) / 4;
+      const driver = new ServerDriver({ term: 3, log: logOf(Array.from({ length: last }, () => 3)) });
+      expect(sent(driver.append(3, at(last, 3), [entry(3, 1)]), 'appended')).to.deep.equal(appendedTo(last));
+      expect(sent(driver.append(4, at(last, 3), entriesOf([4])), 'appended')).to.deep.equal(
+        appendedTo(last + 1, 4),
+      );
+    });
+
     it('accepts new entries into a full log if they replace conflicting entries', () => {
       const log = logWith([entry(3, 1), entry(3, 2)]);
       const driver = new ServerDriver({ term: 3, log, settings: { logBytesMax: ENTRY_BYTES * 2 } });

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import type { Effect } from '../../../actors/core/effects.ts';
-import type { AppendEntries } from '../../../machines/raft/messages.ts';
+import type { AppendEntries, Heartbeat } from '../../../machines/raft/messages.ts';
 import { LOG_ENTRIES_MAX } from '../../../machines/raft/records.ts';
 import { bytesOf, NO_OP } from '../../../machines/replication/sessions/batch.ts';
 import { early, persisted, receivers, sent } from '../role-driver.ts';
@@ -29,6 +29,17 @@ function leading(options: ConstructorParameters<typeof ServerDriver>[0] = {}) {
   driver.lead();
   driver.appended('1', 1, 1);
   return driver;
+}
+
+/** Passes time, during which server 1 replies to every heartbeat. */
+function passWithReplies(driver: ServerDriver, ms: number): Effect[] {
+  const effects: Effect[] = [];
+  for (let passed = 0; passed < ms; passed += heartbeatMs) {
+    effects.push(...driver.pass(heartbeatMs));
+    const { term, round } = sent(effects, 'heartbeat').at(-1)![1] as Heartbeat;
+    driver.beatReply('1', term, round);
+  }
+  return effects;
 }
 
 describe('a Raft leader', () => {
@@ -111,6 +122,12 @@ describe('a Raft leader', () => {
       const driver = leading({ settings: { slotBytesMax: 2 } });
       driver.propose(1, 2, 3);
       expect(driver.onDisk().log.entries.map(({ batch }) => batch.length)).to.deep.equal([0, 2, 1]);
+    });
+
+    it('commits thousands of entries in one turn if it is the only voter', () => {
+      const driver = new ServerDriver({ voters: ['0'], isFirstLeader: true, settings: { slotBytesMax: 1 } });
+      driver.propose(...Array.from({ length: 8000 }, () => 1));
+      expect(driver.status()).to.include({ open: 0, pending: 0 });
     });
 
     it('holds commands at `uncommittedMax` and appends them when an entry commits', () => {
@@ -217,12 +234,13 @@ describe('a Raft leader', () => {
       expect(sent(effects, 'sendSnapshot')).to.deep.equal([
         ['0/replica', { type: 'sendSnapshot', to: '1', applied: 0 }],
       ]);
-      expect(sentTo('1', driver.propose(7))).to.deep.equal([[10, 0, 0, 0, 7]]);
+      expect(sentTo('1', driver.propose(7))).to.deep.equal([[10]]);
       const again = driver.mismatched('1', 6, 10, at(5, 0));
       expect(
         receivers(again, 'sendSnapshot'),
         'offered again while the follower is still behind',
       ).to.deep.equal(['0/replica']);
+      expect(sentTo('1', driver.appended('1', 6, 10))).to.deep.equal([[10, 0, 0, 0, 7]]);
     });
   });
 
@@ -267,8 +285,8 @@ describe('a Raft leader', () => {
       expect(sentTo('1', driver.mismatched('1', 1, 2, at(2, 0)))).to.deep.equal([[1, 2, 3, 4]]);
       expect(
         sentTo('1', driver.mismatched('1', 1, 3, at(2, 0))),
-        'one message for the second rejection',
-      ).to.have.length(1);
+        'no copy for the second rejection',
+      ).to.deep.equal([]);
       expect(sentTo('1', driver.appended('1', 1, 4))).to.deep.equal([]);
     });
   });
@@ -278,12 +296,20 @@ describe('a Raft leader', () => {
       const driver = leading();
       driver.propose(2);
       driver.propose(3);
-      expect(sentTo('1', driver.pass(retryMs)), 'the follower replied recently').to.deep.equal([]);
-      driver.beatReply('1', 1, 1);
-      expect(sentTo('1', driver.pass(retryMs))).to.deep.equal([[1, 2, 3]]);
-      driver.beatReply('1', 1, 2);
+      passWithReplies(driver, heartbeatMs);
+      expect(sentTo('1', passWithReplies(driver, retryMs)), 'the follower may be flushing').to.deep.equal([]);
+      expect(sentTo('1', passWithReplies(driver, retryMs))).to.deep.equal([[1, 2, 3]]);
       expect(sentTo('1', driver.propose(4))).to.deep.equal([]);
-      expect(sentTo('1', driver.pass(retryMs))).to.deep.equal([[1, 2, 3, 4]]);
+      expect(sentTo('1', passWithReplies(driver, retryMs * 2))).to.deep.equal([[1, 2, 3, 4]]);
+    });
+
+    it('resends nothing while the entries may be queued on a slow link', () => {
+      const driver = leading();
+      driver.propose(2);
+      for (let retry = 0; retry < 10; retry++) {
+        driver.beatReply('1', 1, 1);
+        expect(sentTo('1', driver.pass(retryMs))).to.deep.equal([]);
+      }
     });
 
     it('resends nothing to a follower that has all entries', () => {
@@ -300,17 +326,17 @@ describe('a Raft leader', () => {
         const effects = driver.pass(retryMs);
         if (round > 4) expect(sentTo('2', effects)).to.deep.equal([]);
       }
-      driver.beatReply('2', 1, 1);
+      driver.beatReply('2', 1, 2);
       expect(sentTo('2', driver.pass(retryMs * 2))[0]).to.deep.equal([0, 0, 2]);
     });
 
-    it('resends from the start of its log after offering a snapshot', () => {
+    it('sends only empty probes at the start of its log after offering a snapshot', () => {
       const driver = new ServerDriver({ term: 5, log: logOf([4, 5], at(10, 4)), applied: 10 });
       driver.lead();
       driver.mismatched('1', 6, 12, at(5, 0));
       driver.beatReply('1', 6, 1);
       const effects = driver.pass(retryMs * 2);
-      expect(sentTo('1', effects)).to.deep.equal([[10, 0, 0, 0]]);
+      expect(sentTo('1', effects)).to.deep.equal([[10]]);
       expect(receivers(effects, 'sendSnapshot')).to.deep.equal([]);
     });
   });

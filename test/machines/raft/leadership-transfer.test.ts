@@ -110,7 +110,7 @@ describe('leadership transfer on the leader (thesis, section 3.10)', () => {
     driver.beatReply('2', 1, 1);
     expect(driver.status()).to.include({ order: 5, transfer: 'failed' });
     for (const number of [5, 4]) driver.orderTransfer({ term: 1, number }, '2');
-    for (const order of [{ term: 2, number: 9 }, undefined]) driver.orderTransfer(order, '2');
+    driver.orderTransfer({ term: 2, number: 9 }, '2');
     expect(persisted(driver.propose(7)), 'commands are not held').to.have.length(1);
     driver.orderTransfer({ term: 1, number: 6 }, '2');
     expect(driver.status()).to.include({ order: 6, transfer: 'underWay' });

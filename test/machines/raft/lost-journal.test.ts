@@ -271,6 +271,21 @@ describe('a leader that is notified of a lost journal', () => {
     ]);
   });
 
+  for (const [change, voters] of [
+    ['addition', ['0', '1', '2', '3']],
+    ['replacement of that node', ['0', '1', '3']],
+  ] as const) {
+    it(`restores the node's vote although the new node of an unfinished ${change} is down`, () => {
+      const driver = leading();
+      driver.setMembers(...voters);
+      driver.appended('1', 1, 2);
+      driver.forgot('2', 5);
+      driver.appended('1', 1, 3);
+      appendedAs(driver, '2#1', 3);
+      expect(changesOf(driver).at(-1)).to.deep.equal({ ...JOINT, learners: ['3'] });
+    });
+  }
+
   it('ignores a delayed report of a loss, which would cost a healthy node its vote', () => {
     const later = leading();
     later.heartbeat(2);

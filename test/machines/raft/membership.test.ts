@@ -182,6 +182,9 @@ describe('learners (section 4.2.1)', () => {
     // The first learner's catch-up round ends long before the second learner catches up.
     keepOn(electionTimeoutMs * 3);
     driver.appended('4', 1, 4);
+    expect(changesOf(driver), 'the first learner may have stopped').to.have.length(1);
+    driver.beatReply('3', 1, 1);
+    keepOn(retryMs);
     expect(changesOf(driver).at(-1)).to.deep.equal(
       configuration(['0', '1', '2'], { next: ['0', '1', '2', '3', '4'] }),
     );
@@ -275,7 +278,7 @@ describe('joint consensus (section 4.3)', () => {
     expect(receivers(effects, 'appendEntries')).to.include('3/server');
     expect(early(effects)).to.deep.equal([]);
     // Retransmissions also wait for the flush.
-    driver.beatReply('3', 1, 1);
+    driver.beatReply('3', 1, 2);
     driver.pass(retryMs);
     const again = driver.pass(retryMs);
     expect(receivers(again, 'appendEntries')).to.include('3/server');
@@ -403,26 +406,6 @@ describe('a membership order', () => {
     });
   });
 
-  it('of release 0.4.0 is compared only with the other orders of its connection', () => {
-    const driver = leading();
-    driver.orderMembers({ term: 1, number: 5, isCoordinated: true }, '0', '1', '2');
-    driver.orderMembers({ term: 1, number: 2 }, ...GROW);
-    driver.appended('1', 1, 2);
-    driver.orderMembers({ term: 1, number: 1 }, '0', '1', '2');
-    driver.orderMembers({ term: 1, number: 4, isCoordinated: true }, '0', '1', '2');
-    expect(changesOf(driver)).to.deep.equal([LEARNING]);
-    expect(driver.status().order).to.equal(5);
-    driver.orderTransfer({ term: 1, number: 3 }, '1');
-    expect(driver.status().transfer).to.not.equal(undefined);
-  });
-
-  it('of release 0.4.0 is accepted although another connection has sent more orders', () => {
-    const driver = leading();
-    driver.orderMembers({ term: 1, number: 2 }, '0', '1', '2');
-    driver.receive({ type: 'setMembers', voters: GROW, order: { term: 1, number: 1 } }, 'clients/b');
-    expect(changesOf(driver)).to.deep.equal([LEARNING]);
-  });
-
   it('keeps the learners that it names through every step, and removes the others', () => {
     const learners = ['3', '4'];
     const driver = withLog({
@@ -462,7 +445,7 @@ describe('a membership order', () => {
     expect(driver.status().order).to.equal(7);
   });
 
-  it('is accepted without a number, as older versions send it, only if the configuration has never changed', () => {
+  it('is accepted without a number only if the configuration has never changed', () => {
     const driver = leading();
     driver.orderMembers(undefined, ...GROW);
     expect(changesOf(driver)).to.deep.equal([LEARNING]);

@@ -13,7 +13,7 @@ import fc from '../../fast-check.ts';
 function pipelined(messages: number): Progress {
   const progress = unknownProgress(0, 0);
   acknowledgeUpTo(progress, 0);
-  for (let message = 1; message <= messages; message++) noteSent(progress, message * 3, 30);
+  for (let message = 1; message <= messages; message++) noteSent(progress, message * 3, 30, 1);
   return progress;
 }
 
@@ -65,7 +65,7 @@ describe("the leader's progress record for a follower (thesis, sections 3.5 and 
         for (const one of given) {
           if (one.do === 'send') {
             const last = progress.nextIndex + one.count - 1;
-            noteSent(progress, last, one.count);
+            noteSent(progress, last, one.count, 1);
             furthest = Math.max(furthest, last);
           } else if (one.do === 'match') acknowledgeUpTo(progress, Math.round(one.part * furthest));
           else probeFrom(progress, Math.round(one.part * progress.nextIndex));

@@ -226,8 +226,8 @@ export class ServerDriver {
     return this.orderTransfer({ term: this.status().term, number: this.#orders }, to);
   }
 
-  orderTransfer(order: Order | undefined, to?: string): readonly Effect[] {
-    const message = { type: 'transferLeadership', to, ...(order && { order }) } as const;
+  orderTransfer(order: Order, to?: string): readonly Effect[] {
+    const message = { type: 'transferLeadership', to, order } as const;
     return this.receive(message, 'clients/observer');
   }
 

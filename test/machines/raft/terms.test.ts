@@ -104,7 +104,8 @@ describe('the term rule (thesis, section 3.3)', () => {
       const follower = new ServerDriver({ term: 4 });
       for (const [, reply] of sent(follower.heartbeat(2, 500)))
         leader.receive(reply as ServerMessage, '1/server');
-      expect(sent(leader.confirmRead('t'), 'readConfirmed')).to.deep.equal([]);
+      const effects = [...leader.confirmRead('t'), ...leader.pass(settings().heartbeatMs)];
+      expect(sent(effects, 'readConfirmed')).to.deep.equal([]);
       expect(leader.status().leads).to.equal(true);
     });
 

@@ -4,7 +4,7 @@ import type { Members } from '../../../machines/replication/sessions/client-mess
 import { type Leadership, Membership } from '../../../src/cluster/membership/membership.ts';
 import { TimeoutError } from '../../../src/errors.ts';
 
-type Report = Partial<Members> & Partial<Pick<Leadership, 'term' | 'order' | 'checksBasis'>>;
+type Report = Partial<Members> & Partial<Pick<Leadership, 'term' | 'order'>>;
 type GoalOf = (voters: readonly string[]) => readonly string[];
 
 /**
@@ -69,7 +69,7 @@ describe('Membership.set', () => {
         { voters: ['0', '1'] },
         { voters: ['0', '1'] },
         { voters: ['0', '1'], learners: ['2'], target: ['0', '1', '2'] },
-        // The leader has lost its target, or runs a release that does not report it.
+        // The leader has lost its target.
         { voters: ['0', '1'], learners: ['2'] },
         { voters: ['0', '1', '2'], changing: true },
         { voters: ['0', '1', '2'] },
@@ -85,40 +85,16 @@ describe('Membership.set', () => {
       { voters: ['0'], order: 4 },
       { voters: ['0'], order: 5 },
       { voters: ['0', '1'], order: 6 },
-    ].map((report) => ({ ...report, checksBasis: true as const }));
+    ];
     expect(numbersIn(await runChanges(reports, adding('1')))).to.deep.equal([5, 5, 6]);
   });
 
-  describe('with a leader of release 0.4.0', () => {
-    /** The reports while node 1 is added, beginning with the leader's last order. */
-    function addition(before: number, after: number): Report[] {
-      const learning = { voters: ['0'], learners: ['1'], order: after };
-      return [{ voters: ['0'], order: before }, learning, learning, { voters: ['0', '1'], order: after }];
-    }
-
-    it('resends an unchanged order with the same number', async () => {
-      expect(numbersIn(await runChanges(addition(0, 1), adding('1')))).to.deep.equal([1, 1, 1]);
-    });
-
-    it('uses the number that the leader has reached, and no higher one', async () => {
-      expect(numbersIn(await runChanges(addition(3, 3), adding('1')))).to.deep.equal([3, 3, 3]);
-    });
-
-    it('numbers a later change higher, so that a late order cannot undo it', async () => {
-      const reports = [
-        ...addition(3, 3),
-        { voters: ['0', '1'], order: 3 },
-        { voters: ['0', '1', '2'], order: 4 },
-      ];
-      expect(numbersIn(await runChanges(reports, adding('1'), adding('2')))).to.deep.equal([3, 3, 3, 4]);
-    });
-
-    it('does not carry the numbers of an earlier leader over', async () => {
-      const reports = [
-        { voters: ['0'], order: 7, checksBasis: true as const },
-        ...addition(0, 1).map((report) => ({ ...report, term: 2 })),
-      ];
-      expect(numbersIn(await runChanges(reports, adding('1')))).to.deep.equal([8, 1, 1, 1]);
-    });
+  it('does not carry the numbers of an earlier leader over', async () => {
+    const reports = [
+      { voters: ['0'], order: 7 },
+      { voters: ['0'], order: 0, term: 2 },
+      { voters: ['0', '1'], order: 1, term: 2 },
+    ];
+    expect(numbersIn(await runChanges(reports, adding('1')))).to.deep.equal([8, 1]);
   });
 });
