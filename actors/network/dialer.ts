@@ -10,11 +10,13 @@ import {
   packHandshake,
   type Refusal,
   unpackAnswer,
+  unpackOtherAnswer,
   type Welcome,
 } from './handshake.ts';
 import { Retries } from './retries.ts';
 import { FrameSocket } from './transports/frame-socket.ts';
 import type { Transport } from './transports/transport.ts';
+import { OtherReleaseError } from './wire.ts';
 
 export type Objection = Pick<Refusal, 'reason' | 'isTemporary'>;
 
@@ -178,6 +180,13 @@ export class Dialer {
    * ready for frames.
    */
   #handleResponse(frame: Uint8Array, connection: FrameSocket): boolean {
+    const otherVersion = unpackOtherAnswer(frame);
+    if (otherVersion !== undefined) {
+      const name = this.#peer === ANY_NODE ? 'the node' : `node ${this.#peer}`;
+      const error = new OtherReleaseError(`${name} at ${this.#address}`, otherVersion);
+      this.#reject(connection, { reason: error.message }, undefined, error);
+      return false;
+    }
     const answer = unpackAnswer(frame);
     if (answer?.synod !== 'welcome') {
       this.#reject(connection, answer ?? { reason: 'it does not speak the Synod protocol' }, answer);
@@ -189,7 +198,7 @@ export class Dialer {
       this.#reject(connection, objection, isIntended ? answer : undefined);
       return false;
     }
-    connection.trust(answer.version);
+    connection.trust();
     this.#isUp = true;
     this.#retries.succeeded();
     this.#warned = undefined;
@@ -199,12 +208,17 @@ export class Dialer {
     return true;
   }
 
-  #reject(connection: FrameSocket, { reason, isTemporary }: Objection, answer?: Welcome | Refusal): void {
+  #reject(
+    connection: FrameSocket,
+    { reason, isTemporary }: Objection,
+    answer?: Welcome | Refusal,
+    warning?: Error,
+  ): void {
     this.#rejected = { reason, answer };
     if (isTemporary !== true) this.#retries.refused();
     if (isTemporary !== true && this.#warned !== reason) {
       this.#warned = reason;
-      this.#handlers.warn(new PeerRefusedError(`node ${this.#peer}`, this.#address, reason));
+      this.#handlers.warn(warning ?? new PeerRefusedError(`node ${this.#peer}`, this.#address, reason));
     }
     connection.destroy();
   }

@@ -2,6 +2,7 @@ import { isClients } from '../core/host.ts';
 import { pack, unpack } from '../encoding/codec.ts';
 import type { Addresses } from './identity/member-record.ts';
 import { isNonEmptyString, isStanding, isStringRecord, type Standing } from './identity/standing.ts';
+import { UNSTATED_VERSION, WIRE_VERSION } from './wire.ts';
 
 /** The maximum size of a handshake frame, which bounds the memory that an unidentified peer can consume. */
 export const HANDSHAKE_BYTES_MAX = 64 * 1024;
@@ -16,7 +17,6 @@ export type { Addresses };
 /** The first frame that the connecting side sends. */
 export interface Hello {
   readonly synod: 'hello';
-  readonly versions: { readonly min: number; readonly max: number };
   readonly cluster: string;
   /** Sent only by nodes. Clients learn the protocol from the first node that responds. */
   readonly protocol?: string;
@@ -28,14 +28,13 @@ export interface Hello {
   readonly folder?: string;
   /** The address of the sending node. */
   readonly address?: string;
-  /** Undefined for clients, and for releases up to data format 5. */
+  /** Undefined for clients. */
   readonly standing?: Standing;
 }
 
 /** The response to an accepted {@link Hello}. */
 export interface Welcome {
   readonly synod: 'welcome';
-  readonly version: number;
   readonly protocol: string;
   readonly node: string;
   readonly folder: string;
@@ -43,7 +42,7 @@ export interface Welcome {
   readonly addresses: Addresses;
   /** Nodes that were removed from the cluster and must not be dialed. */
   readonly removed?: readonly string[];
-  readonly standing?: Standing;
+  readonly standing: Standing;
 }
 
 /**
@@ -69,8 +68,41 @@ export interface Progress {
   readonly writes: number;
 }
 
+/**
+ * The wire version that each message of the handshake states. Every release must find it in these fields, and the sender
+ * of a hello in `from`, or it could not name a peer of another release.
+ */
+const STATED_VERSIONS = {
+  hello: { versions: { min: WIRE_VERSION, max: WIRE_VERSION } },
+  welcome: { version: WIRE_VERSION },
+  refusal: { version: WIRE_VERSION },
+  progress: {},
+};
+
+type ReceivedHello = Partial<Hello> & { readonly versions?: { readonly max?: unknown } };
+
 export function packHandshake(message: Hello | Welcome | Refusal | Progress): Uint8Array<ArrayBuffer> {
-  return pack(message);
+  return pack({ ...message, ...STATED_VERSIONS[message.synod] });
+}
+
+/** Returns the sender and the wire version of a hello from another release. Returns undefined for any other frame. */
+export function unpackOtherHello(
+  frame: Uint8Array,
+): { readonly from: string; readonly version: number } | undefined {
+  const { synod, from, versions } = (unpackObject(frame) ?? {}) as ReceivedHello;
+  const version = versions?.max;
+  if (synod !== 'hello' || !isNonEmptyString(from) || !isOtherVersion(version)) return undefined;
+  return { from: from!, version };
+}
+
+/** Returns the wire version of a response from another release. Returns undefined for any other frame. */
+export function unpackOtherAnswer(frame: Uint8Array): number | undefined {
+  const { synod, version = UNSTATED_VERSION } = (unpackObject(frame) ?? {}) as Record<string, unknown>;
+  return (synod === 'welcome' || synod === 'refusal') && isOtherVersion(version) ? version : undefined;
+}
+
+function isOtherVersion(version: unknown): version is number {
+  return Number.isSafeInteger(version) && version !== WIRE_VERSION;
 }
 
 /**
@@ -85,14 +117,12 @@ export function isForConnection(frame: Uint8Array): boolean {
 
 /** Decodes a {@link Hello}. Returns undefined for any other frame. */
 export function unpackHello(frame: Uint8Array): Hello | undefined {
-  const hello = unpackObject(frame) as Partial<Hello> | undefined;
+  const hello = unpackObject(frame) as ReceivedHello | undefined;
   if (hello?.synod !== 'hello') return undefined;
-  const { versions, cluster, protocol, from, to, folder, address } = hello;
-  const areVersions = Number.isSafeInteger(versions?.min) && Number.isSafeInteger(versions?.max);
-  const isValid = areVersions && [cluster, from, to].every(isNonEmptyString);
-  const isValidForSender =
-    isValid && (isClients(from!) || [protocol, folder, address].every(isNonEmptyString));
-  return isValidForSender && hasValidStanding(hello) ? (hello as Hello) : undefined;
+  const { versions, cluster, protocol, from, to, folder, address, standing } = hello;
+  if (versions?.max !== WIRE_VERSION || ![cluster, from, to].every(isNonEmptyString)) return undefined;
+  const describesNode = [protocol, folder, address].every(isNonEmptyString) && standing !== undefined;
+  return (isClients(from!) || describesNode) && hasValidStanding(hello) ? (hello as Hello) : undefined;
 }
 
 /** Decodes the response to a {@link Hello}. Returns undefined for any other frame. */
@@ -102,9 +132,9 @@ export function unpackAnswer(frame: Uint8Array): Welcome | Refusal | undefined {
   if ((answer as Refusal)?.synod === 'refusal')
     return isNonEmptyString(answer.reason) ? (answer as Refusal) : undefined;
   if (answer?.synod !== 'welcome') return undefined;
-  const { version, protocol, node, folder, addresses, removed = [] } = answer;
+  const { protocol, node, folder, addresses, removed = [], standing } = answer;
   const isValid =
-    Number.isSafeInteger(version) &&
+    standing !== undefined &&
     [protocol, node, folder].every(isNonEmptyString) &&
     isStringRecord(addresses) &&
     Array.isArray(removed) &&

@@ -1,4 +1,5 @@
 import type { Duplex } from 'node:stream';
+import { isClients } from '../core/host.ts';
 import type { Clock } from '../core/world.ts';
 import {
   HANDSHAKE_BYTES_MAX,
@@ -7,10 +8,12 @@ import {
   packHandshake,
   type Refusal,
   unpackHello,
+  unpackOtherHello,
   type Welcome,
 } from './handshake.ts';
 import { FrameSocket } from './transports/frame-socket.ts';
 import { type Caller, CONNECTIONS_MAX, type Transport } from './transports/transport.ts';
+import { OtherReleaseError } from './wire.ts';
 
 /**
  * The maximum number of connections that have not completed the handshake. Further ones are closed
@@ -32,6 +35,8 @@ export interface ListenerHandlers {
   frame(frame: Uint8Array<ArrayBuffer>, hello: Hello): void;
   /** Called when a connection has been rejected, so that the reason can be logged. */
   refused(from: string, reason: string): void;
+  /** Called when a caller of another release has been rejected. */
+  warn(error: OtherReleaseError): void;
 }
 
 /**
@@ -79,6 +84,8 @@ export class Listener {
         }
         // A rejected connection gets no second handshake.
         if (isAnswered) return;
+        isAnswered = this.#refuseOtherRelease(frame, connection, from);
+        if (isAnswered) return;
         const received = unpackHello(frame);
         if (received === undefined) {
           connection.destroy(new Error('it does not speak the Synod protocol'));
@@ -107,26 +114,42 @@ export class Listener {
     });
   }
 
+  /** Returns whether the frame is a hello of another release, and refuses it if so. */
+  #refuseOtherRelease(frame: Uint8Array, connection: FrameSocket, address: string): boolean {
+    const other = unpackOtherHello(frame);
+    if (other === undefined) return false;
+    const { from, version } = other;
+    const name = isClients(from) ? `the client ${from}` : `node ${from}`;
+    // The address differs for each attempt, and would make the caller report each refusal.
+    const reason = new OtherReleaseError(name, version).message;
+    connection.send(packHandshake({ synod: 'refusal', reason }));
+    connection.end();
+    if (this.#isNewRefusal(from, reason))
+      this.#handlers.warn(new OtherReleaseError(`${name} at ${address}`, version));
+    return true;
+  }
+
   /** Responds to a hello. Returns the hello if the connection is accepted. */
   #greet(hello: Hello, mayBeNode: boolean, connection: FrameSocket, from: string): Hello | undefined {
     const answer = this.#handlers.answer(hello, mayBeNode);
     connection.send(packHandshake(answer));
     if (answer.synod === 'welcome') {
-      connection.trust(answer.version);
+      connection.trust();
       this.#reportedRefusals.clear();
       return hello;
     }
-    if (answer.isTemporary !== true) this.#reportRefusal(hello.from, from, answer.reason);
+    if (answer.isTemporary !== true && this.#isNewRefusal(hello.from, answer.reason))
+      this.#handlers.refused(`${hello.from} at ${from}`, answer.reason);
     connection.end();
     return undefined;
   }
 
-  /** Reports each rejection only once, because a rejected caller retries every two seconds or so. */
-  #reportRefusal(name: string, from: string, reason: string): void {
+  /** Each rejection is reported only once, because a rejected caller retries every two seconds or so. */
+  #isNewRefusal(name: string, reason: string): boolean {
     const refusal = `${name}: ${reason}`;
-    if (this.#reportedRefusals.has(refusal)) return;
+    if (this.#reportedRefusals.has(refusal)) return false;
     if (this.#reportedRefusals.size >= REPORTED_REFUSALS_MAX) this.#reportedRefusals.clear();
     this.#reportedRefusals.add(refusal);
-    this.#handlers.refused(`${name} at ${from}`, reason);
+    return true;
   }
 }

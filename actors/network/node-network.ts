@@ -27,7 +27,6 @@ import type { FrameSocket } from './transports/frame-socket.ts';
 import type { TransportSettings } from './transports/open-transport.ts';
 import type { Transport } from './transports/transport.ts';
 import { WaitingLog } from './waiting-log.ts';
-import { commonVersion, WIRE } from './wire.ts';
 
 /** The network settings of a node. They are plain data, because they are sent to the node's thread. */
 export interface NetworkSettings {
@@ -120,6 +119,7 @@ export class NodeNetwork {
         else this.member.noteWrites(from, standing!, progress.writes);
       },
       refused: (from, reason) => handlers.warn(new PeerRefusedError(from, `node ${options.name}`, reason)),
+      warn: (error) => handlers.warn(error),
     });
   }
 
@@ -232,8 +232,7 @@ export class NodeNetwork {
     const announcement = JSON.stringify([this.member.view, this.#hasQuorum]);
     if (announcement === this.#lastAnnouncement) return;
     this.#lastAnnouncement = announcement;
-    for (const [client, connection] of this.#clients)
-      connection.send(packHandshake(this.#welcome(WIRE.max, client)));
+    for (const [client, connection] of this.#clients) connection.send(packHandshake(this.#welcome(client)));
   }
 
   #decide(): void {
@@ -323,7 +322,6 @@ export class NodeNetwork {
 
   #judgeWelcome(peer: PeerLinks, welcome: Welcome): Objection | undefined {
     const { standing, folder } = welcome;
-    if (standing === undefined) return tooOld(peer.name);
     this.#noteStanding(peer.name, standing);
     if (this.#status !== 'serving') return this.#notServing;
     const reason = this.member.objectionTo(peer.name, folder, standing);
@@ -385,18 +383,16 @@ export class NodeNetwork {
 
   #hello(to: string): Hello {
     const { name: from, cluster, protocol, addresses } = this.#options;
-    const versions = { min: WIRE.min, max: WIRE.max };
     const own = { folder: this.member.id, address: addresses[from]!, standing: this.#standingFor(to) };
-    return { synod: 'hello', versions, cluster, protocol, from, to, ...own };
+    return { synod: 'hello', cluster, protocol, from, to, ...own };
   }
 
-  #welcome(version: number, to: string): Welcome {
+  #welcome(to: string): Welcome {
     const { name: node, protocol } = this.#options;
     const standing = this.#standingFor(to);
     const { addresses, removed } = standing;
     return {
       synod: 'welcome',
-      version,
       protocol,
       node,
       folder: this.member.id,
@@ -410,7 +406,7 @@ export class NodeNetwork {
     const reason = mismatchOf(hello, mayBeNode, this.#options);
     if (reason !== undefined) return { synod: 'refusal', reason };
     const objection = isClients(hello.from) ? this.#judgeClient() : this.#judgeHello(hello);
-    if (objection === undefined) return this.#welcome(commonVersion(hello.versions)!, hello.from);
+    if (objection === undefined) return this.#welcome(hello.from);
     return { synod: 'refusal', ...objection, standing: this.#standingFor(hello.from) };
   }
 
@@ -418,15 +414,15 @@ export class NodeNetwork {
     return this.#status === 'serving' ? undefined : this.#notServing;
   }
 
-  #judgeHello({ from, folder, standing }: Hello): Objection | undefined {
-    if (standing === undefined) return tooOld(from);
+  #judgeHello(hello: Hello): Objection | undefined {
+    const { from, folder, standing } = hello as Required<Hello>;
     this.#noteStanding(from, standing);
     this.#react();
     if (this.#status !== 'serving') return this.#notServing;
     if (standing.status !== 'serving') return { reason: `node ${from} is still starting`, isTemporary: true };
-    const reason = this.member.objectionTo(from, folder!, standing);
+    const reason = this.member.objectionTo(from, folder, standing);
     if (reason !== undefined) return { reason };
-    this.member.accept(from, folder!, standing);
+    this.member.accept(from, folder, standing);
     return undefined;
   }
 
@@ -448,16 +444,9 @@ export class NodeNetwork {
 
 const STOPPED: Objection = { reason: 'the node is stopping', isTemporary: true };
 
-/** Only the releases up to data format 5 send no standing. */
-function tooOld(node: string): Objection {
-  return {
-    reason: `node ${node} runs a release of Synod that is too old. Stop all nodes, and upgrade them together`,
-  };
-}
-
 /** Returns why the sender of a hello is incompatible with this node, regardless of its data. */
 function mismatchOf(hello: Hello, mayBeNode: boolean, own: NodeNetworkOptions): string | undefined {
-  const { cluster, protocol, from, to, versions } = hello;
+  const { cluster, protocol, from, to } = hello;
   const { name } = own;
   if (cluster !== own.cluster)
     return `it belongs to cluster '${cluster}', but node ${name} belongs to '${own.cluster}'`;
@@ -467,6 +456,5 @@ function mismatchOf(hello: Hello, mayBeNode: boolean, own: NodeNetworkOptions): 
     if (from === name) return `it also claims to be node ${from}. Each node needs a unique number`;
     if (!mayBeNode) return 'it connects as a node, but has a client certificate';
   }
-  if (commonVersion(versions) !== undefined) return undefined;
-  return `it supports wire versions ${versions.min} to ${versions.max}, but node ${name} supports ${WIRE.min} to ${WIRE.max}: upgrade one release at a time`;
+  return undefined;
 }

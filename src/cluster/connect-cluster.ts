@@ -3,6 +3,7 @@ import { seededRandom } from '../../actors/core/world.ts';
 import { locate } from '../../actors/hosts/members/locate.ts';
 import { clientsOfThisProcess, MemberHost } from '../../actors/hosts/members/member-host.ts';
 import { openTransport } from '../../actors/network/transports/open-transport.ts';
+import { OtherReleaseError } from '../../actors/network/wire.ts';
 import { freshSeed, realClock } from '../../actors/platform/real-time.ts';
 import { asWarning, NotReachedError } from '../../actors/support/errors.ts';
 import {
@@ -138,8 +139,10 @@ export async function connectAny(
   const group = groupOptionsOf(options);
   warnOfInsecurity(options);
   let lastWarning: Error | undefined;
+  let otherRelease: OtherReleaseError | undefined;
   const warn = (error: Error) => {
     lastWarning = error;
+    if (error instanceof OtherReleaseError) otherRelease = error;
     group.onWarning?.(asWarning(error));
   };
   const world = { clock: realClock, random: seededRandom(freshSeed()) };
@@ -163,6 +166,7 @@ export async function connectAny(
     world,
   );
   const reasons = failures.length === 0 ? undefined : failures.join('; ');
+  if (found === undefined && otherRelease !== undefined) throw otherRelease;
   if (found === undefined && isReached) throw noQuorumToConnect(timeoutMs, reasons);
   if (found === undefined) {
     const remedy = `check that one of these nodes is running and that its address is correct (waited ${timeoutMs} ms)`;

@@ -3,7 +3,6 @@ import { Dialer } from '../../network/dialer.ts';
 import { ANY_NODE, type Welcome } from '../../network/handshake.ts';
 import { differenceOf, isSameCluster } from '../../network/identity/roster.ts';
 import type { Transport } from '../../network/transports/transport.ts';
-import { WIRE } from '../../network/wire.ts';
 import { PeerRefusedError } from '../../support/errors.ts';
 
 /** Options for discovering a cluster. */
@@ -68,7 +67,7 @@ export function locate(
       );
       close();
       for (const [address, { node, standing }] of responses)
-        if (found?.standing && standing && !isSameCluster(found.standing.roster, standing.roster))
+        if (found !== undefined && !isSameCluster(found.standing.roster, standing.roster))
           warn(
             new PeerRefusedError(
               `node ${node}`,
@@ -103,10 +102,9 @@ export function locate(
     };
     const dial = (address: string): void => {
       if (dialers.has(address)) return;
-      const versions = { min: WIRE.min, max: WIRE.max };
       const dialer = new Dialer(ANY_NODE, world, transport, {
         addresses: () => [address],
-        hello: () => ({ synod: 'hello', versions, cluster, from: clients, to: ANY_NODE }),
+        hello: () => ({ synod: 'hello', cluster, from: clients, to: ANY_NODE }),
         objection: () => undefined,
         failed: endIfDecided,
         frame: () => {},
@@ -121,13 +119,10 @@ export function locate(
   });
 }
 
-/**
- * Returns whether a node reports a quorum. Earlier releases do not report this, and are assumed to have one.
- */
 function hasQuorum({ standing }: Welcome): boolean {
-  return standing?.hasQuorum !== false;
+  return standing.hasQuorum;
 }
 
 function sizeOf({ standing }: Welcome): number {
-  return standing?.members.length ?? 0;
+  return standing.members.length;
 }

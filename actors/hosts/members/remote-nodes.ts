@@ -8,7 +8,6 @@ import type { Addresses, Hello, Welcome } from '../../network/handshake.ts';
 import { ClusterChangedError, ClusterRestoredError } from '../../network/identity/errors.ts';
 import { sortedNames } from '../../network/identity/roster.ts';
 import type { Transport } from '../../network/transports/transport.ts';
-import { WIRE } from '../../network/wire.ts';
 import { NotReachedError, type SynodError } from '../../support/errors.ts';
 
 export interface RemoteNodesOptions {
@@ -169,12 +168,12 @@ export class RemoteNodes {
 
   #hello(to: string): Hello {
     const { cluster, clients } = this.#options;
-    return { synod: 'hello', versions: { min: WIRE.min, max: WIRE.max }, cluster, from: clients, to };
+    return { synod: 'hello', cluster, from: clients, to };
   }
 
   #checkCluster({ node, standing }: Welcome, address: string): Objection | undefined {
-    const difference = standing && this.pin.differenceTo(standing);
-    if (standing === undefined || difference === undefined) return undefined;
+    const difference = this.pin.differenceTo(standing);
+    if (difference === undefined) return undefined;
     const objection = { reason: `it belongs to another cluster: ${difference}` };
     // A single node of another cluster does not prove that the pinned cluster is gone.
     if (!standing.hasQuorum || this.#withQuorum.size > 0) return objection;
@@ -203,8 +202,8 @@ export class RemoteNodes {
    * process started.
    */
   #learn({ node, addresses, removed = [], standing }: Welcome): void {
-    if (standing !== undefined) this.pin.pin(standing);
-    if (standing?.hasQuorum === false) this.#withQuorum.delete(node);
+    this.pin.pin(standing);
+    if (!standing.hasQuorum) this.#withQuorum.delete(node);
     else this.#withQuorum.add(node);
     if (this.#withQuorum.size > 0) this.#replacement = undefined;
     this.#announced.set(node, addresses);

@@ -3,7 +3,6 @@ import type { Cancel, Clock } from '../../core/world.ts';
 import { FRAME_BYTES_MAX, LINK_BYTES_MAX } from '../../encoding/codec.ts';
 import { microtask } from '../../platform/real-timers.ts';
 import { BadFrameError } from '../../support/errors.ts';
-import { framesFromWire, framesToWire } from '../wire.ts';
 
 /*
  * Framing on a byte stream: a four-byte big-endian length, followed by the frame. An empty frame is a
@@ -94,8 +93,6 @@ export class FrameSocket {
   #cancelCheck: Cancel = () => {};
   #reason: Error | undefined;
   #isCorked = false;
-  /** The wire version, once both sides have agreed on it. */
-  #version: number | undefined;
 
   constructor(socket: Duplex, clock: Clock, frameBytesMax: number, handlers: FrameSocketHandlers) {
     this.#socket = socket;
@@ -103,8 +100,7 @@ export class FrameSocket {
     this.#sentMs = clock.now();
     this.#receivedMs = this.#sentMs;
     this.#reader = new FrameReader(frameBytesMax, (frame) => {
-      const frames = this.#version === undefined ? [frame] : framesFromWire(frame, this.#version);
-      for (const converted of frames) if (!socket.destroyed) handlers.frame(converted);
+      if (!socket.destroyed) handlers.frame(frame);
     });
     socket.on('data', (chunk: Buffer) => this.#read(chunk));
     socket.on('error', (error) => {
@@ -117,12 +113,8 @@ export class FrameSocket {
     this.#checkLater();
   }
 
-  /**
-   * Marks the peer as identified: raises the frame size limit to that between threads, and sets the wire
-   * version.
-   */
-  trust(version: number): void {
-    this.#version = version;
+  /** Marks the peer as identified: raises the frame size limit to that between threads. */
+  trust(): void {
     this.#reader.frameBytesMax = FRAME_BYTES_MAX;
   }
 
@@ -131,11 +123,6 @@ export class FrameSocket {
    * is dropped silently.
    */
   send(frame: Uint8Array): boolean {
-    if (this.#version === undefined) return this.#write(frame);
-    return framesToWire(frame, this.#version).every((converted) => this.#write(converted));
-  }
-
-  #write(frame: Uint8Array): boolean {
     const socket = this.#socket;
     const waiting = socket.writableLength;
     if (!socket.writable) return true;

@@ -12,21 +12,19 @@ import { pathExists } from './files.ts';
  * - Version 6 added node identities and checks for lost data.
  * - Version 7 added the index and the histories of actor systems, which index earlier actors themselves.
  * - Version 8 added the patches of large snapshots, and replies that refer to them.
+ * - Only actor systems have the versions 11 to 15, which added the data of functions and queues.
+ * - Version 17 changed the meaning of sessions, snapshot generations, run numbers, ballots and rosters.
  */
-const FORMAT_VERSION = 8;
+export const FORMAT_VERSION: number = 17;
 
-/**
- * The further versions that this release reads. Only the data of actor systems has them, also in a schema or a backup.
- * A system raises its folder to the last one when it starts.
- */
-export const RAISED_FORMATS: readonly number[] = [11, 12, 14, 15];
+/** The readable versions above 8. They mean the same in a folder, a PostgreSQL schema and a backup. */
+export const SHARED_FORMATS: readonly number[] = [11, 12, 14, 15, FORMAT_VERSION];
 
 const FILE = 'cluster.json';
 
 /** The content of a data folder's `cluster.json`. */
 export interface ClusterFile {
-  /** Set if a program has raised it. */
-  readonly formatVersion?: number;
+  readonly formatVersion: number;
   /** The protocol that the nodes run. */
   readonly protocol: string;
   /** The initial members. */
@@ -64,7 +62,7 @@ export function readClusterFile(path: string): ClusterFile | undefined {
   const { content, checksum } = file;
   if (!('formatVersion' in content)) throw new CorruptFolderError(path, `its ${FILE} is not a Synod file`);
   const formatVersion = content.formatVersion as number;
-  if (![1, 2, 3, 4, 5, 6, 7, FORMAT_VERSION, ...RAISED_FORMATS].includes(formatVersion)) {
+  if (![1, 2, 3, 4, 5, 6, 7, 8, ...SHARED_FORMATS].includes(formatVersion)) {
     throw new WrongFolderError(
       path,
       `its format is ${JSON.stringify(formatVersion)}, which this release cannot read`,
@@ -81,8 +79,7 @@ export function readClusterFile(path: string): ClusterFile | undefined {
   if (checksum === 'invalid' || (checksum === 'missing' && formatVersion >= 6))
     throw checksumError(join(path, FILE));
   const { protocol, nodes, cluster, members, former, ran, lost, incarnations } = completed;
-  const raised = formatVersion > FORMAT_VERSION && { formatVersion };
-  return { ...raised, protocol, nodes, cluster, members, former, ran, lost, incarnations };
+  return { formatVersion, protocol, nodes, cluster, members, former, ran, lost, incarnations };
 }
 
 /**
@@ -96,7 +93,7 @@ function fieldsOfVersion1(path: string, nodes: unknown): Partial<Record<keyof Cl
 
 /** Replaces `cluster.json` atomically and durably. @throws a disk error. */
 export function writeClusterFile(path: string, content: ClusterFile): void {
-  writeCheckedJson(join(path, FILE), { formatVersion: FORMAT_VERSION, ...content });
+  writeCheckedJson(join(path, FILE), content);
 }
 
 function isClusterFile(content: object): content is ClusterFile {

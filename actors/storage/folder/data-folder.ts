@@ -13,7 +13,13 @@ import {
 } from '../../platform/thread-errors.ts';
 import { diskErrorOf } from '../disk/disk-errors.ts';
 import { closedIncarnation, type Incarnations, nextIncarnation } from '../lmdb/incarnation.ts';
-import { type ClusterFile, folderNameOf, readClusterFile, writeClusterFile } from './cluster-file.ts';
+import {
+  type ClusterFile,
+  FORMAT_VERSION,
+  folderNameOf,
+  readClusterFile,
+  writeClusterFile,
+} from './cluster-file.ts';
 import { flushNames, makeFolder, pathExists } from './files.ts';
 import { claimFolder, type FolderClaim, nameOfThisProcess } from './folder-lock.ts';
 
@@ -28,7 +34,8 @@ export interface ClusterIdentity {
 }
 
 /**
- * Opens a data folder, creating it if necessary.
+ * Opens a data folder, creating it if necessary. A folder of an earlier format gets the current one before any node writes
+ * to it, so that the earlier release rejects it from then on.
  *
  *   DIR/cluster.json     the cluster's identity, its current members, and which of them have run
  *   DIR/in-use...        lock files, present while a process has the folder open
@@ -48,7 +55,9 @@ export async function openDataFolder(directory: string, identity: ClusterIdentit
       throw new WrongNodeFolderError(path, known.nodes[0]!, identity.nodes[0]!);
     const difference = differenceOf(known, identity);
     if (difference !== undefined) throw new WrongFolderError(path, difference, remedyFor(known, identity));
-    return new DataFolder(path, claimed, known);
+    const folder = new DataFolder(path, claimed, known);
+    folder.raiseFormat(FORMAT_VERSION);
+    return folder;
   } catch (error) {
     claimed.release();
     throw diskErrorOf(path, error);
@@ -154,7 +163,7 @@ export class DataFolder implements AsyncDisposable {
 
   /** Durably makes the releases that do not know a format reject the folder. */
   raiseFormat(format: number): void {
-    if (format > (this.#known.formatVersion ?? 0)) this.#write({ ...this.#known, formatVersion: format });
+    if (format > this.#known.formatVersion) this.#write({ ...this.#known, formatVersion: format });
   }
 
   /** Releases the lock on the folder. */
@@ -228,6 +237,7 @@ function initialize(path: string, { protocol, nodes, cluster = freshId() }: Clus
     );
   }
   const content = {
+    formatVersion: FORMAT_VERSION,
     protocol,
     nodes: [...nodes],
     cluster,

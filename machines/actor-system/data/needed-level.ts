@@ -28,11 +28,3 @@ export function readNeededLevel(journal: JournalView): number {
     `the stored data has format ${level}, but this release of Synod reads formats up to ${STORED_LEVEL}. Upgrade Synod`,
   );
 }
-
-/** Finds the record in a piece of a backup without decoding that. User data can only make the result too high. */
-export function neededLevelIn({ buffer, byteOffset, byteLength }: Uint8Array): number {
-  const bytes = Buffer.from(buffer, byteOffset, byteLength);
-  let level = STORED_LEVEL;
-  while (level > OPEN_LEVEL && !bytes.includes(stampOf(level))) level--;
-  return level;
-}

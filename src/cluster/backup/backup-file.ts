@@ -1,16 +1,13 @@
 import { createHash, type Hash, randomUUID } from 'node:crypto';
-import { createReadStream } from 'node:fs';
 import { type FileHandle, open, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { pack, unpack } from '../../../actors/encoding/codec.ts';
 import type { Roster } from '../../../actors/network/identity/roster.ts';
 import { FolderNotWritableError } from '../../../actors/platform/thread-errors.ts';
 import { diskErrorOf } from '../../../actors/storage/disk/disk-errors.ts';
-import { RAISED_FORMATS } from '../../../actors/storage/folder/cluster-file.ts';
+import { FORMAT_VERSION, SHARED_FORMATS } from '../../../actors/storage/folder/cluster-file.ts';
 import { flushFolder, renameWithRetry } from '../../../actors/storage/folder/files.ts';
 import { isError } from '../../../actors/support/realms.ts';
-import { neededLevelIn } from '../../../machines/actor-system/data/needed-level.ts';
-import { OPEN_LEVEL } from '../../../machines/actor-system/messages/features.ts';
 import type { SnapshotChunk } from '../../../machines/replication/snapshots/snapshot.ts';
 import { BadBackupError, BadOptionError } from '../../errors.ts';
 import type { Keyring } from '../../support/keyring.ts';
@@ -20,21 +17,20 @@ import { type Progress, throwIfAborted } from './progress.ts';
 /*
  * The backup file format. Each frame is a 4-byte little-endian length followed by that many bytes.
  *
- *   synod backup 2\n | header, as JSON | chunk | chunk ... | 0 | SHA-256 of all preceding bytes (32 bytes)
+ *   synod backup 17 | header, as JSON | chunk | chunk ... | 0 | SHA-256 of all preceding bytes (32 bytes)
  *
  * The chunks are encoded with msgpack. For a cluster, they are the snapshot chunks that a node would send to a
  * lagging node. For an actor system without replication, they are pages of the journals of its threads.
  *
- * Format 1 has the same layout. Format 2 may hold the records of data format 8, which the restore of an earlier release
- * would drop. Format 3 is written only for encrypted data. Each frame after its header is encrypted, and bound to the
- * header and its position. The last of them is empty, so that missing frames are detected.
+ * If the header names a key, each frame after it is encrypted, and bound to the header and its position. The last of
+ * them is empty, so that missing frames are detected.
  *
- * If the data records a feature level that it needs, the format is that level, with either layout. Its
- * second digit replaces the line break.
+ * The format is that of the data folders of the release that has written the file, so that an earlier release rejects
+ * records that it would misread. All earlier formats have the same layout. A line break follows the digit of 1, 2 and 3.
  */
 const SIGNATURE = /^synod backup (\d+)/;
-const signatureOf = (format: number): string => `synod backup ${String(format).padEnd(2, '\n')}`;
-const FORMATS = { plain: 2, encrypted: 3 };
+const OWN_SIGNATURE = `synod backup ${FORMAT_VERSION}`;
+const FORMATS: readonly number[] = [1, 2, 3, ...SHARED_FORMATS];
 const LENGTH_BYTES = 4;
 const DIGEST_BYTES = 32;
 /** A chunk holds 1 MiB, or a single larger record of up to 16 MiB. */
@@ -102,20 +98,15 @@ export async function writeBackup(
       await write(bytes);
     };
     const header = Buffer.from(JSON.stringify({ ...description, key: keyring?.current }));
-    await write(Buffer.from(signatureOf(keyring ? FORMATS.encrypted : FORMATS.plain)));
+    await write(Buffer.from(OWN_SIGNATURE));
     await writeFrame(header);
     let position = 0;
     const writePiece = (bytes: Uint8Array) =>
       writeFrame(keyring?.encrypt(bytes, contextOf(header, position++)) ?? bytes);
-    let level = OPEN_LEVEL;
-    for await (const piece of pieces) {
-      const bytes = pack(piece);
-      level = Math.max(level, neededLevelIn(bytes));
-      await writePiece(bytes);
-    }
+    for await (const piece of pieces) await writePiece(pack(piece));
     if (keyring) await writePiece(new Uint8Array());
     await write(lengthOf(new Uint8Array()));
-    await file.appendFile(level > OPEN_LEVEL ? await changeFormat(draft, file, level) : hash.digest());
+    await file.appendFile(hash.digest());
     await file.sync();
     await file.close();
     throwIfAborted(signal, 'backup');
@@ -127,14 +118,6 @@ export async function writeBackup(
     await rm(draft, { force: true });
     throw fileError(path, error, 'write');
   }
-}
-
-/** Replaces the signature, which is written before the data is known. Returns the new digest. */
-async function changeFormat(draft: string, file: FileHandle, format: number): Promise<Buffer> {
-  await file.write(signatureOf(format), 0);
-  const hash = createHash('sha256');
-  for await (const bytes of createReadStream(draft)) hash.update(bytes);
-  return hash.digest();
 }
 
 function contextOf(header: Buffer, position: number): string {
@@ -155,8 +138,6 @@ async function openDraft(path: string): Promise<{ readonly draft: string; readon
 
 export interface Checked {
   readonly digest: string;
-  /** Set if the restored data must shut out the releases below a feature level. */
-  readonly neededLevel: number | undefined;
 }
 
 /**
@@ -216,11 +197,9 @@ async function* framesOf(
   try {
     const { size } = await file.stat();
     const reader = new CheckedReader(path, file);
-    const [, format] =
-      SIGNATURE.exec(Buffer.from(await reader.read(signatureOf(FORMATS.plain).length)).toString()) ?? [];
+    const [, format] = SIGNATURE.exec(Buffer.from(await reader.read(OWN_SIGNATURE.length)).toString()) ?? [];
     if (format === undefined) throw new BadBackupError(path, 'it does not start with a backup header');
-    const neededLevel = RAISED_FORMATS.includes(Number(format)) ? Number(format) : undefined;
-    if (neededLevel === undefined && !['1', '2', '3'].includes(format))
+    if (!FORMATS.includes(Number(format)))
       throw new BadBackupError(
         path,
         `it has format ${format}, which this release cannot read. Upgrade Synod`,
@@ -235,7 +214,7 @@ async function* framesOf(
       readBytes += LENGTH_BYTES + length;
     }
     const digest = await reader.checkDigest();
-    onChecked?.({ digest, neededLevel });
+    onChecked?.({ digest });
   } catch (error) {
     throw fileError(path, error, 'read');
   } finally {

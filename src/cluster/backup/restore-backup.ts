@@ -127,7 +127,7 @@ export async function restoreBackup(options: RestoreOptions): Promise<RestoredBa
   if (members !== undefined && !all.includes(String(node)))
     throw new BadOptionError('node', node, `one of members (${all})`);
   const source = await openSource(options, checkedEncryption(options.encryption, 'encryption'));
-  const { header, digest, neededLevel } = source;
+  const { header, digest } = source;
   const { time } = header;
   const description: BackupDescription =
     'threads' in header
@@ -138,9 +138,7 @@ export async function restoreBackup(options: RestoreOptions): Promise<RestoredBa
   if (threads !== undefined) {
     const names = numbered(threads);
     await createFolder(folder, names, options.signal, (draft) =>
-      writeNodes(draft, { protocol: ACTORS, nodes: names }, neededLevel, ({ journals }) =>
-        fillThreads(source, journals),
-      ),
+      writeNodes(draft, { protocol: ACTORS, nodes: names }, ({ journals }) => fillThreads(source, journals)),
     );
     return { ...description, threads };
   }
@@ -148,9 +146,7 @@ export async function restoreBackup(options: RestoreOptions): Promise<RestoredBa
   const own = node === undefined ? all : [String(node)];
   await createFolder(folder, own, options.signal, async (draft) => {
     const beginning = PROTOCOLS[protocol].beginAfter(description.position, all);
-    await writeNodes(draft, { protocol, nodes: own }, neededLevel, (writers) =>
-      fillReplicas(source, beginning, writers),
-    );
+    await writeNodes(draft, { protocol, nodes: own }, (writers) => fillReplicas(source, beginning, writers));
     if (node !== undefined)
       memberFileIn(join(draft, folderNameOf(String(node)))).write(
         restoredRecord(protocol, all, digest, 'threads' in header ? undefined : header.source),
@@ -244,7 +240,6 @@ async function createFolder(
 async function writeNodes(
   folder: string,
   identity: { readonly protocol: string; readonly nodes: readonly string[] },
-  format: number | undefined,
   fill: (writers: Writers) => Promise<void>,
 ): Promise<void> {
   const warnings: Error[] = [];
@@ -252,7 +247,6 @@ async function writeNodes(
     warnings.push(warning),
   );
   try {
-    if (format !== undefined) storage.raiseFormat(format);
     const prepared = await storage.prepare(identity.nodes, () => undefined);
     const disks = prepared.flatMap(({ disks }) => disks ?? []);
     try {

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
 import { seededRandom } from '../../../actors/core/world.ts';
-import { pack } from '../../../actors/encoding/codec.ts';
+import { pack, unpack } from '../../../actors/encoding/codec.ts';
 import { freeAddress } from '../../../actors/hosts/processes/free-address.ts';
 import { initialRecord, memberFileIn } from '../../../actors/network/identity/member-record.ts';
 import type { NodeNetwork } from '../../../actors/network/node-network.ts';
@@ -199,6 +199,28 @@ describe('NodeNetwork', () => {
     const stranger = await station('1', { transport: withTls('stranger', 'other-ca') });
     await until(() => one.warnings.length > 0);
     expect(one.network.reaches('1') || stranger.network.reaches('0')).to.equal(false);
+  });
+
+  it('refuses a later release by its wire version alone, and warns once', async () => {
+    const one = await station('0');
+    const hello = pack({
+      synod: 'hello',
+      versions: { min: 4, max: 4 },
+      from: '1',
+      standing: 'of a new kind',
+    });
+    const remedy =
+      'runs a release of Synod with wire version 4, which cannot run beside a release with wire version 3';
+    for (const _ of ['first attempt', 'second attempt']) {
+      const socket = connect(Number(addresses['0']!.split(':')[1]), '127.0.0.1');
+      socket.write(Buffer.concat([Buffer.of(0, 0, 0, hello.length), hello]));
+      const answer = unpack(Buffer.concat(await socket.toArray()).subarray(4));
+      expect(answer)
+        .to.include({ synod: 'refusal', version: 3 })
+        .and.property('reason')
+        .to.include(`node 1 ${remedy}`);
+    }
+    expect(one.warnings.filter((warning) => warning.includes(remedy))).to.have.length(1);
   });
 
   it('closes a connection that sends garbage, with at most one warning', async () => {

@@ -10,9 +10,12 @@ import {
 } from 'node:fs';
 import { join, relative } from 'node:path';
 import { expect } from 'chai';
+import { writeCheckedJson } from '../../../../actors/storage/folder/checked-json.ts';
+import { readFolderFormat } from '../../../../actors/storage/folder/cluster-file.ts';
 import { openDataFolder } from '../../../../actors/storage/folder/data-folder.ts';
 import { loadBinary, lockFile } from '../../../../actors/storage/folder/kernel-lock.ts';
 import { Child } from '../../../child.ts';
+import { rejectionOf } from '../../../errors.ts';
 import { needs } from '../../../requirements.ts';
 import { useTemporaryFolder } from '../../../temporary-folder.ts';
 
@@ -44,7 +47,7 @@ describe('data folder', () => {
       const { checksum, ...content } = JSON.parse(readFileSync(join(path, 'cluster.json'), 'utf8'));
       expect(checksum).to.be.a('number');
       expect(content).to.deep.equal({
-        formatVersion: 8,
+        formatVersion: 17,
         cluster,
         ...IDENTITY,
         members: IDENTITY.nodes,
@@ -149,6 +152,21 @@ describe('data folder', () => {
     expect(opened.former).to.deep.equal([]);
     expect(opened.identity).to.deep.equal({ ...IDENTITY, cluster: 'old' });
   });
+
+  for (const formatVersion of [1, 2, 3, 4, 5, 6, 7, 8, 11, 12, 14, 15])
+    it(`raises format ${formatVersion} as soon as it has accepted the folder`, async () => {
+      const lists = { members: IDENTITY.nodes, ran: [], lost: [] };
+      writeCheckedJson(join(folder(), 'cluster.json'), {
+        formatVersion,
+        ...IDENTITY,
+        cluster: 'old',
+        ...lists,
+      });
+      await rejectionOf(openDataFolder(folder(), { ...IDENTITY, protocol: 'another' }));
+      expect(readFolderFormat(folder())).to.equal(formatVersion);
+      await using _opened = await openDataFolder(folder(), IDENTITY);
+      expect(readFolderFormat(folder())).to.equal(17);
+    });
 
   it('opens after an interrupted membership change, and lets the change be repeated', async () => {
     await (await openDataFolder(folder(), IDENTITY))[Symbol.asyncDispose]();

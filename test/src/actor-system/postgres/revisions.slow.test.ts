@@ -63,7 +63,7 @@ describe('a revision of the PostgreSQL schema', () => {
     const report = async () => (await workplace.run(['status', '--postgres', server().url])).stdout;
     expect(await report()).to.equal('schema 4, revision 0\n');
     await using system = await open();
-    expect(await report()).to.equal('schema 15, revision 5\n');
+    expect(await report()).to.equal('schema 17, revision 5\n');
     const { version } = await system.status();
     await until(async () => (await rowsOf('SELECT version FROM synod.processes'))[0]?.version === version);
   });
@@ -79,11 +79,11 @@ describe('a revision of the PostgreSQL schema', () => {
     expect(await isRevised()).to.equal(true);
   });
 
-  it('is added later by a process that shares the shards with one of the previous release', async () => {
+  it('is added later by a process that shares the shards with another', async () => {
     await server().query(`
-      INSERT INTO synod.releases VALUES ('old.16', 0, '{}');
-      INSERT INTO synod.members VALUES ('old', 'old.16', false, now() + interval '1 hour');
-      UPDATE synod.shards SET owner = 'old', token = 'old' WHERE shard = 0`);
+      INSERT INTO synod.releases VALUES ('other.17', 0, '{}');
+      INSERT INTO synod.members VALUES ('other', 'other.17', false, now() + interval '1 hour');
+      UPDATE synod.shards SET owner = 'other', token = 'other' WHERE shard = 0`);
     await using transaction = await server().connect();
     await transaction.query(`BEGIN; ${SEND}`);
     await using _system = await open();

@@ -11,9 +11,9 @@ describe('the PostgreSQL schema', () => {
     const sql = schemaSql('synod', 2).replaceAll(/^ *--.*\n/gm, '');
     const hash = createHash('sha256').update(sql.replaceAll(/\s+/g, ' ')).digest('hex').slice(0, 16);
     expect({ version: SCHEMA_VERSION, revision: SCHEMA_REVISION, hash }).to.deep.equal({
-      version: 15,
+      version: 17,
       revision: 5,
-      hash: '0c2df7e75eb5ba0f',
+      hash: '9c4752c39ce6a6a3',
     });
   });
 });

@@ -10,13 +10,20 @@ import { usePostgres } from '../../../postgres-server.ts';
 import { until } from '../../../until.ts';
 import { Workplace } from '../../cli/synod-process.ts';
 import { temporaryPaths } from '../harness.ts';
-import { CURRENT, type Release, type ReleaseProcess, TOO_OLD, useProcesses, useRelease } from './releases.ts';
+import {
+  CURRENT,
+  PREVIOUS,
+  type Release,
+  type ReleaseProcess,
+  useProcesses,
+  useRelease,
+} from './releases.ts';
 
 const OLD_RELEASE = 'SYNOD_OLD_RELEASE';
-const MACHINES = fileURLToPath(moduleBeside('./rollback-machines', import.meta.url));
+const MACHINES = fileURLToPath(moduleBeside('./release-machines', import.meta.url));
 
-describe('a live process of release 0.3.0', () => {
-  const tooOld = useRelease(TOO_OLD);
+describe('a live process of release 0.5.0', () => {
+  const previous = useRelease(PREVIOUS);
   const server = usePostgres();
   const spawn = useProcesses();
   const newPath = temporaryPaths();
@@ -46,12 +53,12 @@ describe('a live process of release 0.3.0', () => {
     const options = newSchema();
     const { schema } = options.postgres;
     const current = spawn(CURRENT);
-    const oldClient = spawn(tooOld());
-    const old = await open(tooOld(), options);
+    const oldClient = spawn(previous());
+    const old = await open(previous(), options);
     await oldClient.call('connect', options);
     await old.call('start', 'ledger', 'a');
     const before = await dumpOf(schema);
-    const names = `the client with the pid ${oldClient.pid} on ${hostname()} (0.3.0), the worker with the pid ${old.pid} on`;
+    const names = `the client with the pid ${oldClient.pid} on ${hostname()} (0.5.0), the worker with the pid ${old.pid} on`;
     for (const method of ['open', 'connect'] as const) {
       const { code, message } = await rejectionOf(current.call(method, options));
       expect(code).to.equal(OLD_RELEASE);
@@ -78,11 +85,11 @@ describe('a live process of release 0.3.0', () => {
   it('cannot start after a client of this release, and gets no call from one that has left the version alone', async () => {
     const options = newSchema();
     const client = spawn(CURRENT);
-    const old = await open(tooOld(), options);
+    const old = await open(previous(), options);
     await old.call('close');
     await client.call('connect', options);
-    expect((await rejectionOf(old.call('open', options))).message).to.include('has version 15');
-    await server().query(`UPDATE ${options.postgres.schema}.settings SET version = 4`);
+    expect((await rejectionOf(old.call('open', options))).message).to.include('has version 17');
+    await server().query(`UPDATE ${options.postgres.schema}.settings SET version = 15`);
     await old.call('open', options);
     await until(() => client.warnings.includes(OLD_RELEASE));
     expect((await rejectionOf(client.call('tryStart', 'ledger', 'a'))).message).to.include(
@@ -96,42 +103,64 @@ describe('a live process of release 0.3.0', () => {
     const folder = { dataDir: newPath(), threads: 1 };
     const file = newPath();
     const current = spawn(CURRENT);
-    const old = await open(tooOld(), folder);
+    const old = await open(previous(), folder);
     await old.call('start', 'ledger', 'a');
     await old.call('close');
     await runReadingCommands('--data', folder.dataDir);
-    expect(readFolderFormat(folder.dataDir)).to.equal(8);
+    expect(readFolderFormat(folder.dataDir)).to.equal(15);
     await current.call('open', folder);
     await current.call('backUp', file);
     await current.call('close');
-    expect((await rejectionOf(old.call('open', folder))).message).to.include('format is 15');
+    expect((await rejectionOf(old.call('open', folder))).message).to.include('format is 17');
     expect(await codeOf(old.call('restore', { file, dataDir: newPath() }))).to.equal('SYNOD_BAD_BACKUP');
     await current.call('open', schema);
     for (const method of ['open', 'connect'] as const)
-      expect((await rejectionOf(old.call(method, schema))).message).to.include('has version 15');
+      expect((await rejectionOf(old.call(method, schema))).message).to.include('has version 17');
   });
 
-  it('keeps a cluster from running actors until it is killed, and loses its folder to format 15 if it returns', async () => {
+  it('cannot open the folder or the backup of a cluster without actors once this release has opened it', async () => {
+    const [dataDir, file] = [newPath(), newPath()];
+    const old = spawn(previous());
+    await old.call('openCluster', dataDir, file);
+    await spawn(CURRENT).call('openCluster', dataDir, file);
+    expect((await rejectionOf(old.call('openCluster', dataDir, file))).message).to.include('format is 17');
+    expect((await rejectionOf(old.call('restore', { file, dataDir: newPath() }))).message).to.include(
+      'format 17',
+    );
+  });
+
+  it('is refused and named by a cluster, as a node or a client, whichever side connects', async () => {
     const members = { 0: await freeAddress(), 1: await freeAddress(), 2: await freeAddress() };
-    // The old node must not become the leader.
-    const patient = { electionTimeoutMs: 600_000, quorumTimeoutMs: 1_200_000 };
     const places = [0, 1, 2].map((node) => ({
       dataDir: newPath(),
-      replicate: { protocol: 'raft', node, members, settings: node === 2 ? patient : {} },
+      replicate: { protocol: 'raft', node, members },
     }));
-    const formats = () => places.map(({ dataDir }) => readFolderFormat(dataDir));
-    const [first, old] = await Promise.all([open(CURRENT, places[0]!), open(tooOld(), places[2]!)]);
-    const second = await open(CURRENT, places[1]!);
-    await until(() => [first, second].every(({ warnings }) => warnings.includes(OLD_RELEASE)));
-    expect((await rejectionOf(second.call('tryStart', 'ledger', 'a'))).message).to.include('Stop node 2');
-    expect(formats()).to.deep.equal([8, 8, 8]);
-    await old.kill();
-    await first.call('start', 'ledger', 'b');
+    const founders = await Promise.all(places.map((place) => open(previous(), place)));
+    const old = founders[2]!;
+    await old.call('start', 'ledger', 'a');
+    await Promise.all(founders.slice(0, 2).map((founder) => founder.kill()));
+    const [first] = await Promise.all(places.slice(0, 2).map((place) => open(CURRENT, place)));
+    const refusal =
+      'runs Synod 0.5.0 or earlier, which cannot run beside a release with wire version 3. Stop all';
+    const hasWarned = ({ messages }: ReleaseProcess, peer: string) =>
+      until(() => messages.some((message) => new RegExp(`${peer} ${refusal}`).test(message)));
+    await hasWarned(first!, `^node 2 at ${members[2]}`);
+    await hasWarned(first!, `^node 2 at (?!${members[2]})\\S+`);
+    await hasWarned(old, 'was rejected: node 2');
+    expect(first!.warnings).to.include(OLD_RELEASE);
+    await first!.call('start', 'ledger', 'b');
+    expect(await codeOf(old.call('tryStart', 'ledger', 'c'))).to.match(/SYNOD_(TIMEOUT|NO_QUORUM)/);
 
-    const returned = await open(tooOld(), places[2]!);
-    await until(() => formats().every((format) => format === 15));
-    expect(await second.call('state', 'ledger', 'b')).to.equal('open');
-    await returned.call('close');
-    expect(await codeOf(returned.call('open', places[2]!))).to.equal('SYNOD_WRONG_FOLDER');
+    const connect = (release: Release, node: 0 | 2) =>
+      rejectionOf(spawn(release).call('connect', { members: [members[node]], timeoutMs: 2000 }));
+    const [ofOld, ofCurrent] = await Promise.all([connect(previous(), 0), connect(CURRENT, 2)]);
+    expect(ofOld.message).to.include(refusal);
+    expect(ofCurrent.code).to.equal(OLD_RELEASE);
+    expect(ofCurrent.message).to.include(`the node at ${members[2]} ${refusal}`);
+    await hasWarned(first!, '^the client \\S+ at \\S+');
+
+    await old.kill();
+    const upgraded = await open(CURRENT, places[2]!);
+    for (const id of ['a', 'b']) expect(await upgraded.call('state', 'ledger', id)).to.equal('open');
   });
 });

@@ -1,23 +1,20 @@
 // Runs a system of the release that `synod` resolves to, and executes the commands of its parent process.
 import { extname } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import {
   type ActorSystem,
-  chatroom,
   connectActorSystem,
-  connectCluster,
   createActorSystem,
   createCluster,
   kv,
-  openKeyValueStore,
   restoreBackup,
 } from 'synod';
 
-const machines = new URL(`./rollback-machines${extname(import.meta.url)}`, import.meta.url);
+const machines = new URL(`./release-machines${extname(import.meta.url)}`, import.meta.url);
 const PATIENT = { timeoutMs: 120_000 };
 let system: ActorSystem;
 
-const onWarning = ({ code }: Error & { code?: string }) => void process.send!({ warning: code });
+const onWarning = ({ code, message }: Error & { code?: string }) =>
+  void process.send!({ warning: { code, message } });
 
 const commands = {
   async open(options: object) {
@@ -57,51 +54,10 @@ const commands = {
     system.get(machine, id)[method](PATIENT),
   backUp: (file: string) => system.backUp(file, PATIENT),
   restore: (options: object) => restoreBackup(options as never),
-  /** Removes a node of a Raft cluster through a new connection. */
-  async removeNode(members: Record<number, string>, node: number) {
-    const cluster = await connectCluster({ members, onNodeEnded: () => {} });
-    try {
-      await cluster.removeNode(node, { timeoutMs: 20_000 });
-    } finally {
-      await cluster.close();
-    }
-  },
-  /** Puts a value into a cluster, and closes it while the operation is only in the log. */
-  async putUnsaved(protocol: 'raft' | 'paxos', dataDir: string, hasKv: boolean) {
-    const application = hasKv ? [chatroom, kv] : [chatroom];
-    const cluster = await createCluster({
-      protocol,
-      nodes: 1,
-      dataDir,
-      application,
-      settings: { writeBehindMs: 1e9 },
-    });
-    try {
-      await openKeyValueStore(await cluster.client()).put('colour', 'blue');
-    } finally {
-      await cluster.close();
-    }
-  },
-  /** Calls `kv` in a Raft cluster that lacks it, and closes the cluster once all nodes have saved the rejection. */
-  async putRejected(dataDir: string) {
-    const cluster = await createCluster({ protocol: 'raft', nodes: 3, dataDir, application: chatroom });
-    try {
-      await openKeyValueStore(await cluster.client()).put('colour', 'blue');
-    } finally {
-      await cluster.settled();
-      while ((await cluster.status()).nodes.some(({ applied, durable }) => applied !== durable))
-        await sleep(20);
-      await cluster.close();
-    }
-  },
-  /** Opens the cluster of {@link putUnsaved} with `kv`, and returns the value. */
-  async readValue(protocol: 'raft' | 'paxos', dataDir: string) {
-    const cluster = await createCluster({ protocol, nodes: 1, dataDir, application: [chatroom, kv] });
-    try {
-      return (await openKeyValueStore(await cluster.client()).get('colour')) ?? 'none';
-    } finally {
-      await cluster.close();
-    }
+  /** Opens and closes a cluster of one node that has no actors, and backs it up in between. */
+  async openCluster(dataDir: string, file: string) {
+    const cluster = await createCluster({ protocol: 'raft', nodes: 1, dataDir, application: kv });
+    await cluster.backUp(file).finally(() => cluster.close());
   },
 };
 

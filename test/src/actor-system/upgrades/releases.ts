@@ -9,16 +9,13 @@ import { needs } from '../../../requirements.ts';
 import { temporaryPaths } from '../harness.ts';
 import type { Commands } from './release-process.ts';
 
-/** Release 0.4.0, which runs beside this one. */
-export const PREVIOUS = '3e78fdb7';
-
-/** Release 0.3.0, the last one that must not. */
-export const TOO_OLD = 'dd82d683';
+/** Release 0.5.0. */
+export const PREVIOUS = '1b2fed2e';
 
 /** The files that are compiled with an earlier release. */
 const PORTABLE_FILES = [
   'actor-system/upgrades/release-process.ts',
-  'actor-system/upgrades/rollback-machines.ts',
+  'actor-system/upgrades/release-machines.ts',
   'cluster/killed-clusters.ts',
 ];
 
@@ -73,13 +70,15 @@ interface Response {
   readonly id: number;
   readonly result?: unknown;
   readonly error?: object;
-  readonly warning?: string;
+  readonly warning?: { readonly code: string; readonly message: string };
 }
 
 /** A child process that runs a release. */
 export class ReleaseProcess {
   /** The codes of its warnings. */
   readonly warnings: string[] = [];
+  /** The messages of those warnings. */
+  readonly messages: string[] = [];
   readonly #child: ChildProcess;
   readonly #exited: Promise<unknown>;
   readonly #pending = new Map<number, (response: Response) => void>();
@@ -90,9 +89,11 @@ export class ReleaseProcess {
       stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
       env: { ...process.env, ...env },
     });
-    this.#child.on('message', (response: Response) =>
-      response.warning ? this.warnings.push(response.warning) : this.#pending.get(response.id)?.(response),
-    );
+    this.#child.on('message', (response: Response) => {
+      if (response.warning === undefined) return this.#pending.get(response.id)?.(response);
+      this.warnings.push(response.warning.code);
+      this.messages.push(response.warning.message);
+    });
     this.#exited = once(this.#child, 'exit').then(() => {
       for (const [id, respond] of this.#pending) respond({ id, error: { code: 'EXITED' } });
     });

@@ -36,17 +36,10 @@ export class Processes implements AsyncDisposable {
   readonly #running = new Map<number, ChildProcess>();
   /** The warnings that the nodes have emitted. */
   readonly warnings: string[] = [];
-  /** Modules in this folder to preload in every node that starts from now on. */
-  preloaded: readonly string[] = [];
 
   constructor(options: ProcessesOptions) {
     this.#options = options;
     this.members = options.members;
-  }
-
-  /** The file in which {@link preloaded} modules record their observations. */
-  get sentFile(): string {
-    return join(this.#folder, 'sent');
   }
 
   static async start(
@@ -80,13 +73,9 @@ export class Processes implements AsyncDisposable {
     const dataDir = join(this.#folder, String(node));
     const more = { ...(joins && { joins }), ...optionsOf?.(node) };
     const options = { protocol, node, members, dataDir, transport, ...more };
-    const preloads = this.preloaded.map((file) => `--import=${new URL(file, import.meta.url)}`);
-    const program = [...NODE, ...preloads, ...PROGRAM, JSON.stringify(options)];
+    const program = [...NODE, ...PROGRAM, JSON.stringify(options)];
     const [file, ...args] = [...(prefixOf?.(node) ?? []), ...program];
-    const child = spawn(file!, args, {
-      stdio: ['pipe', 'pipe', 'inherit', 'pipe'],
-      env: { ...process.env, SYNOD_TEST_SENT: this.sentFile },
-    });
+    const child = spawn(file!, args, { stdio: ['pipe', 'pipe', 'inherit', 'pipe'] });
     child.stdio[3]!.on('data', (warning) => this.warnings.push(`node ${node}: ${warning}`));
     this.#running.set(node, child);
     child.once('exit', () => {

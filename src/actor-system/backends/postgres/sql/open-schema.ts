@@ -1,4 +1,4 @@
-import { RAISED_FORMATS } from '../../../../../actors/storage/folder/cluster-file.ts';
+import { SHARED_FORMATS } from '../../../../../actors/storage/folder/cluster-file.ts';
 import { BadOptionError } from '../../../../../actors/support/errors.ts';
 import { warningCallback } from '../../../../../actors/support/isolated-callback.ts';
 import { enableActorTable } from '../actor-table/switch.ts';
@@ -123,7 +123,7 @@ export async function findSchema(
   );
   if (stored === undefined && (await exists('shards'))) throw emptiedSchemaError(schema);
   if (typeof stored?.version !== 'number') throw foreignSchemaError(schema);
-  if (stored.version > TABLES_VERSION && !RAISED_FORMATS.includes(stored.version))
+  if (stored.version > TABLES_VERSION && !SHARED_FORMATS.includes(stored.version))
     throw new PostgresError(
       'SYNOD_POSTGRES_SCHEMA',
       `the schema ${schema} has version ${stored.version}, but this release of Synod uses version ${SCHEMA_VERSION}. Upgrade Synod`,

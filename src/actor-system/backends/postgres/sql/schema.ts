@@ -134,7 +134,7 @@ END $migration$;
 /** Returns the SQL that applies the missing revisions. If a table stays in use, it only warns, and changes nothing. */
 export function revisionSql(schema: string): string {
   const name = quoted(schema);
-  return `-- Adds revision ${SCHEMA_REVISION} to Synod's schema. Release ${OLDEST_PEER.release} can still use the schema afterwards.
+  return `-- Adds revision ${SCHEMA_REVISION} to Synod's schema.
 DO $revision$ DECLARE usual_timeout text := current_setting('lock_timeout'); BEGIN
 PERFORM set_config('lock_timeout', '${REVISION_LOCK_TIMEOUT}', true);
 -- This mode excludes another migration, but no reader or writer.
