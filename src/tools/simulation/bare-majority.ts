@@ -57,7 +57,7 @@ async function serveWith(
   if (majority.length === injector.nodes.length) return;
   await injector.healOnly(majority);
   await inTime(
-    majorities.serve(),
+    majorities.serve(majority),
     `the nodes ${majority.toSorted().join(', ')} to serve a client by themselves`,
   );
 }

@@ -102,8 +102,8 @@ export interface SystemOptions {
 export interface Majorities {
   /** Returns whether these nodes must serve clients without the others, given the files that they have now. */
   suffice(nodes: readonly string[]): boolean;
-  /** Resolves when the system has shown progress, for example when a new client has written and read. */
-  serve(): Promise<void>;
+  /** Resolves when these nodes have shown progress, for example when a new client has written and read. */
+  serve(nodes: readonly string[]): Promise<void>;
 }
 
 /** The names from the first release, kept for backward compatibility. */

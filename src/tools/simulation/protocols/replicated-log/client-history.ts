@@ -39,6 +39,12 @@ export class ClientHistory {
 
   /** @throws Violation if the history since the last restore, and before its copy, is not linearizable. */
   check(): void {
+    const { history, times } = this.surviving();
+    expectOk('linearizable', checkLinearizability(history, 'kv'), times);
+  }
+
+  /** Returns the events that no restore has undone, and their times. */
+  surviving(): { readonly history: History; readonly times: EventTimes } {
     let atMs = 0;
     const times = new EventTimes(() => atMs);
     const events: HistoryEvent[] = [];
@@ -48,6 +54,6 @@ export class ClientHistory {
       atMs = this.#timesMs[index]!;
       times.note();
     }
-    expectOk('linearizable', checkLinearizability(new History(events), 'kv'), times);
+    return { history: new History(events), times };
   }
 }
