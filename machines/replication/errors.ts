@@ -35,17 +35,6 @@ export class AbsentApplicationError extends SynodError {
   }
 }
 
-/** A release before 0.5.0 has requested a snapshot with deferred operations, which it would skip. */
-export class DeferredSnapshotError extends SynodError {
-  constructor(receiver: string) {
-    super(
-      'SYNOD_OLD_RELEASE',
-      `${receiver} needs a snapshot, but uses a release before 0.5.0, which cannot read this node's deferred operations. ` +
-        'Upgrade Synod there (docs/upgrading.md#while-both-releases-run)',
-    );
-  }
-}
-
 /** Two replicas applied the same operations but ended up with different data. */
 export class ReplicasDifferError extends SynodError {
   constructor(

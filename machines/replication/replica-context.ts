@@ -74,7 +74,13 @@ export interface ReplicaContext {
   /** The sender of the snapshot that is being installed. */
   snapshotFrom: Address | undefined;
   /** The variant of that snapshot; see `SnapshotVariant`. */
-  snapshotVariant: string | undefined;
+  snapshotVariant: number;
+  /** The id of the requests for pieces. It changes when a piece is lost. */
+  snapshotRequest: number;
+  /** How many times `snapshotIdleMs` has elapsed since the offer or the last piece. */
+  idlePeriods: number;
+  /** A transfer is abandoned after this many idle periods. The number doubles with each abandoned transfer. */
+  idlePeriodsMax: number;
   /** The number of snapshot pieces that are not on disk yet. */
   piecesInFlight: number;
   /**
@@ -105,7 +111,10 @@ export function newReplicaContext(
     watchers: [],
     sendingTo: new Set(),
     snapshotFrom: undefined,
-    snapshotVariant: undefined,
+    snapshotVariant: 0,
+    snapshotRequest: 0,
+    idlePeriods: 0,
+    idlePeriodsMax: 1,
     piecesInFlight: 0,
     unwritten: undefined,
     reportedAbsent: [],

@@ -27,17 +27,18 @@ export type ReadConfirmed = {
 export type WriteStore = { readonly type: 'writeStore' };
 
 // Messages between a snapshot sender and its receiver, which is either a replica too far behind to use the
-// log or a client making a backup. A client's requests have an id, which the responses repeat.
+// log or a client making a backup.
 
 /**
- * Set in all messages about a snapshot with deferred operations. Snapshots of one index have different records before,
- * during and after a replay, and their pieces must not be mixed. Releases before 0.5.0 never set it.
+ * Tells apart the snapshots of one index, whose pieces must not be mixed. Their records differ before, during and after
+ * a replay of deferred operations, and after a restore.
  */
-export type SnapshotVariant = { readonly variant?: string };
+export type SnapshotVariant = { readonly variant: number };
 /** Offers the state as of `index`. */
 export type SnapshotOffer = SnapshotVariant & {
   readonly type: 'snapshotOffer';
   readonly index: number;
+  /** The id of a client's backup request. */
   readonly id?: number;
 };
 /** Requests the piece at the cursor, or the first piece if the cursor is null. */
@@ -45,12 +46,19 @@ export type SnapshotRequest = SnapshotVariant & {
   readonly type: 'snapshotRequest';
   readonly index: number;
   readonly cursor: SnapshotCursor | null;
-  readonly id?: number;
+  /** A retry after a timeout has the same id. */
+  readonly id: number;
 };
+/** The response to the {@link SnapshotRequest} with this id. */
 export type SnapshotPiece = SnapshotVariant & {
   readonly type: 'snapshotPiece';
-  readonly piece: SnapshotChunk;
-  readonly id?: number;
+  readonly id: number;
+  readonly piece?: SnapshotChunk;
+  /**
+   * In the response to a retry, the piece's sequence number replaces the piece, which may still be queued on a slow link.
+   * This response travels behind the piece. If it arrives first, the piece is lost, and the receiver asks with a new id.
+   */
+  readonly alreadySent?: number;
 };
 /**
  * Sent by a replica to its snapshot sender when the receiver is still missing the slots after `applied`, so

@@ -21,7 +21,10 @@ export interface ReplicaSettings {
   readonly logCacheBytes?: number | undefined;
   /** Maximum bytes of log or snapshot data in one message to a lagging node. */
   readonly catchUpBytesMax: number;
-  /** Both sides abort a snapshot transfer that makes no progress for this long. */
+  /**
+   * Both sides abort a snapshot transfer that makes no progress for this long. The receiver doubles the time after each
+   * aborted transfer, up to 16 times this value.
+   */
   readonly snapshotIdleMs: number;
   /** Maximum number of queries waiting at a replica. */
   readonly queriesMax: number;

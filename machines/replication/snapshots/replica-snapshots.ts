@@ -1,11 +1,11 @@
-import { type Address, addressOf, nodeOf } from '../../../actors/core/address.ts';
+import { type Address, addressOf, nodeOf, type Received } from '../../../actors/core/address.ts';
 import { type Effect, persistBehind, send, spawn } from '../../../actors/core/effects.ts';
 import type { JournalWrite } from '../../../actors/storage/journal.ts';
 import { CorruptSnapshotError } from '../errors.ts';
 import { answerWaiting } from '../replica-clients.ts';
 import { assertReplicaEvent, type ReplicaArguments, type ReplicaContext } from '../replica-context.ts';
 import type { OfferAgain, SnapshotPiece, SnapshotRequest } from '../replica-messages.ts';
-import { variantField } from './snapshot.ts';
+import type { SnapshotChunk } from './snapshot.ts';
 import type { SnapshotSenderInput } from './snapshot-sender.ts';
 
 /** Tokens that identify background writes when they complete. */
@@ -14,6 +14,12 @@ const SWITCH = 3;
 
 /** Maximum number of snapshot pieces being written concurrently. */
 const PIECES_IN_FLIGHT_MAX = 16;
+
+/** Limits `idlePeriodsMax`, and so the time for which a replica waits for a sender that has crashed. */
+const IDLE_PERIODS_LIMIT = 16;
+
+/** A sender waits at least this long for a client, whose retries are up to two seconds apart. */
+const BACKUP_IDLE_MS_MIN = 5000;
 
 type OnlyContext = Pick<ReplicaArguments, 'context'>;
 
@@ -24,10 +30,21 @@ export const installing = {
     asking: {
       initial: 'asked',
       states: {
-        asked: { entry: 'askPiece', after: { retryMs: { target: 'asked', reenter: true } } },
+        asked: {
+          entry: 'askPiece',
+          after: { retryMs: { target: 'asked', reenter: true } },
+          on: {
+            snapshotPiece: { guard: 'isPieceLost', target: 'asked', reenter: true, actions: 'renewRequest' },
+          },
+        },
       },
       on: { snapshotPiece: { guard: 'isNextPiece', target: 'storing', actions: 'storePiece' } },
-      after: { snapshotIdleMs: { target: '#replica.log.catchingUp', actions: 'abortInstall' } },
+      after: {
+        snapshotIdleMs: [
+          { guard: 'mayWaitLonger', target: 'asking', reenter: true, actions: 'noteIdlePeriod' },
+          { target: '#replica.log.catchingUp', actions: 'abortInstall' },
+        ],
+      },
     },
     /** Requests pieces while earlier ones are being written, up to a limit. */
     storing: {
@@ -73,21 +90,29 @@ export const actions = {
     context.state.beginInstall(event.index);
     context.snapshotFrom = event.from;
     context.snapshotVariant = event.variant;
+    context.idlePeriods = 0;
   },
 
   askPiece({ context }: OnlyContext): Effect[] {
     const { installing: index, installCursor: cursor } = context.state;
     if (context.snapshotFrom === undefined || index === undefined || cursor === undefined) return [];
-    const variant = variantField(context.snapshotVariant);
-    return [
-      send<SnapshotRequest>(context.snapshotFrom, { type: 'snapshotRequest', index, cursor, ...variant }),
-    ];
+    const { snapshotFrom: from, snapshotVariant: variant, snapshotRequest: id } = context;
+    return [send<SnapshotRequest>(from, { type: 'snapshotRequest', index, variant, cursor, id })];
+  },
+
+  renewRequest({ context }: OnlyContext): void {
+    context.snapshotRequest += 1;
+  },
+
+  noteIdlePeriod({ context }: OnlyContext): void {
+    context.idlePeriods += 1;
   },
 
   storePiece({ context, event }: ReplicaArguments): Effect {
     assertReplicaEvent(event, 'snapshotPiece');
     context.piecesInFlight += 1;
-    return persistBehind(PIECE, writesOf(context, event));
+    context.idlePeriods = 0;
+    return persistBehind(PIECE, writesOf(context, event.piece!));
   },
 
   notePieceStored({ context }: OnlyContext): void {
@@ -97,6 +122,8 @@ export const actions = {
   abortInstall({ context }: OnlyContext): void {
     context.state.abortInstall();
     context.snapshotFrom = undefined;
+    // The link may be too slow to carry a piece in that time.
+    context.idlePeriodsMax = Math.min(2 * context.idlePeriodsMax, IDLE_PERIODS_LIMIT);
   },
 
   finishInstall({ context }: OnlyContext): Effect {
@@ -106,6 +133,7 @@ export const actions = {
   continueFromSnapshot({ context }: OnlyContext): Effect[] {
     context.state.installed();
     context.snapshotFrom = undefined;
+    context.idlePeriodsMax = 1;
     return answerWaiting(context);
   },
 };
@@ -117,8 +145,14 @@ export const guards = {
   },
   isNextPiece: ({ context, event }: ReplicaArguments) => {
     assertReplicaEvent(event, 'snapshotPiece');
-    return isNextPiece(context, event);
+    return isOfTransfer(context, event) && isNextPiece(context, event.piece);
   },
+  isPieceLost: ({ context, event }: ReplicaArguments) => {
+    assertReplicaEvent(event, 'snapshotPiece');
+    const isOfRequest = isOfTransfer(context, event) && event.id === context.snapshotRequest;
+    return isOfRequest && event.alreadySent === (context.state.installCursor?.sequence ?? 0);
+  },
+  mayWaitLonger: ({ context }: OnlyContext) => context.idlePeriods + 1 < context.idlePeriodsMax,
   hasWholeSnapshot: ({ context }: OnlyContext) => context.state.installCursor === undefined,
   hasRoomForPiece: ({ context }: OnlyContext) => context.piecesInFlight < PIECES_IN_FLIGHT_MAX,
   isPieceToken: ({ event }: ReplicaArguments) => 'token' in event && event.token === PIECE,
@@ -126,7 +160,7 @@ export const guards = {
 };
 
 /** Returns the writes for a piece. A corrupt piece is ignored, and will be requested again. */
-function writesOf({ state }: ReplicaContext, { piece }: SnapshotPiece): readonly JournalWrite[] {
+function writesOf({ state }: ReplicaContext, piece: SnapshotChunk): readonly JournalWrite[] {
   try {
     return state.install(piece);
   } catch (error) {
@@ -140,15 +174,15 @@ export function isSwitching({ state }: ReplicaContext): boolean {
   return state.installing !== undefined && state.installCursor === undefined;
 }
 
+function isOfTransfer(context: ReplicaContext, { from, variant }: Received<SnapshotPiece>): boolean {
+  return from === context.snapshotFrom && variant === context.snapshotVariant;
+}
+
 /** Returns whether a piece is the requested one, rather than a duplicate or part of an older snapshot. */
-function isNextPiece(
-  { state, snapshotFrom, snapshotVariant }: ReplicaContext,
-  event: SnapshotPiece & { from: Address },
-): boolean {
+function isNextPiece({ state }: ReplicaContext, piece: SnapshotChunk | undefined): boolean {
   const cursor = state.installCursor;
-  if (cursor === undefined || event.from !== snapshotFrom || event.piece.index !== state.installing)
-    return false;
-  return event.variant === snapshotVariant && event.piece.sequence === (cursor?.sequence ?? 0);
+  if (cursor === undefined || piece === undefined) return false;
+  return piece.index === state.installing && piece.sequence === (cursor?.sequence ?? 0);
 }
 
 /**
@@ -167,11 +201,12 @@ export function offerSnapshot(
     return [send(addressOf(context.node, 'snapshotSender', key), message)];
   }
   context.sendingTo.add(key);
+  const { catchUpBytesMax, snapshotIdleMs } = context.settings;
   const input: SnapshotSenderInput = {
     source: context.state.openSnapshot(),
     to,
-    pieceBytesMax: context.settings.catchUpBytesMax,
-    idleMs: context.settings.snapshotIdleMs,
+    pieceBytesMax: catchUpBytesMax,
+    idleMs: request === undefined ? snapshotIdleMs : Math.max(snapshotIdleMs, BACKUP_IDLE_MS_MIN),
     ...(request !== undefined && { request }),
   };
   return [spawn('snapshotSender', key, input)];

@@ -1,10 +1,9 @@
-import { type Address, nodeOf, type Received } from '../../../actors/core/address.ts';
-import { type Effect, send, warn } from '../../../actors/core/effects.ts';
-import { assertEvent, setup } from '../../../actors/xstate/library.ts';
+import type { Address, Received } from '../../../actors/core/address.ts';
+import { type Effect, send } from '../../../actors/core/effects.ts';
+import { and, assertEvent, setup } from '../../../actors/xstate/library.ts';
 import type { Statechart } from '../../shared/statechart.ts';
-import { DeferredSnapshotError } from '../errors.ts';
 import type { OfferAgain, SnapshotOffer, SnapshotPiece, SnapshotRequest } from '../replica-messages.ts';
-import { type SnapshotSource, variantField } from './snapshot.ts';
+import type { SnapshotSource } from './snapshot.ts';
 
 export interface SnapshotSenderInput {
   readonly source: SnapshotSource;
@@ -18,7 +17,8 @@ export interface SnapshotSenderInput {
 }
 
 interface SnapshotSenderContext extends SnapshotSenderInput {
-  hasWarned: boolean;
+  /** The request for which the last piece was sent. */
+  served: SnapshotRequest | undefined;
 }
 
 type SnapshotSenderEvent = Received<SnapshotRequest | OfferAgain>;
@@ -42,45 +42,43 @@ export const snapshotSender: Statechart<SnapshotSenderContext, SnapshotSenderEve
         event.type === 'snapshotRequest' &&
         event.index === context.source.index &&
         event.variant === context.source.variant,
+      isRetry: ({ context: { served }, event }: Arguments) =>
+        event.type === 'snapshotRequest' &&
+        event.id === served?.id &&
+        event.cursor?.sequence === served.cursor?.sequence,
     },
     actions: {
       offer: ({ context: { to, source, request } }: Pick<Arguments, 'context'>): Effect =>
         send<SnapshotOffer>(to, {
           type: 'snapshotOffer',
           index: source.index,
-          ...variantField(source.variant),
-          ...idField(request),
+          variant: source.variant,
+          ...(request !== undefined && { id: request }),
         }),
       sendPiece: ({ context, event }: Arguments): Effect => {
         assertEvent(event, 'snapshotRequest');
-        const piece = context.source.read(event.cursor, context.pieceBytesMax);
-        return send<SnapshotPiece>(event.from, {
-          type: 'snapshotPiece',
-          piece,
-          ...variantField(event.variant),
-          ...idField(event.id),
-        });
+        const { from, id, cursor, variant } = event;
+        context.served = event;
+        const piece = context.source.read(cursor, context.pieceBytesMax);
+        return send<SnapshotPiece>(from, { type: 'snapshotPiece', id, variant, piece });
       },
-      /** A receiver that ignores the variant would reject each piece, and request it again without a pause. */
-      warnOfOldReceiver: ({ context, event }: Arguments): Effect[] => {
+      /** On a slow link, another copy of the piece would delay the next piece. */
+      answerRetry: ({ event }: Arguments): Effect => {
         assertEvent(event, 'snapshotRequest');
-        const isOld = event.index === context.source.index && event.variant === undefined;
-        if (!isOld || context.hasWarned) return [];
-        context.hasWarned = true;
-        return [
-          warn(
-            new DeferredSnapshotError(
-              context.request === undefined ? `node ${nodeOf(context.to)}` : 'a backup',
-            ),
-          ),
-        ];
+        const { from, id, cursor, variant } = event;
+        return send<SnapshotPiece>(from, {
+          type: 'snapshotPiece',
+          id,
+          variant,
+          alreadySent: cursor?.sequence ?? 0,
+        });
       },
       close: ({ context }: Pick<Arguments, 'context'>): void => context.source[Symbol.dispose](),
     },
     delays: { idleMs: ({ context }: Pick<Arguments, 'context'>) => context.idleMs },
   }).createMachine({
     id: 'snapshotSender',
-    context: ({ input }) => ({ ...input, hasWarned: false }),
+    context: ({ input }) => ({ ...input, served: undefined }),
     initial: 'offering',
     states: {
       offering: {
@@ -96,12 +94,8 @@ export const snapshotSender: Statechart<SnapshotSenderContext, SnapshotSenderEve
         { target: '.offering', reenter: true },
       ],
       snapshotRequest: [
+        { guard: and(['isOfThis', 'isRetry']), target: '.sending', actions: 'answerRetry' },
         { guard: 'isOfThis', target: '.sending', actions: 'sendPiece' },
-        { actions: 'warnOfOldReceiver' },
       ],
     },
   });
-
-function idField(id: number | undefined): { readonly id?: number } {
-  return id === undefined ? {} : { id };
-}

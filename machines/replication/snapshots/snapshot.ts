@@ -44,14 +44,9 @@ const PIECE_RECORDS_MAX = 2048;
 export class SnapshotSource implements Disposable {
   /** The applied index, or 0 if nothing was durable. */
   readonly index: number;
-  /** Identifies the deferred operations, if there are any. */
-  readonly variant: string | undefined;
+  /** A checksum of the header, which includes the ranges of deferred operations and the digests of all writes. */
+  readonly variant: number;
   readonly #header: StateHeader;
-  /**
-   * Caches the last piece. Receivers retry when the sender is busy, and reading the piece again would keep it
-   * busy.
-   */
-  #last: { readonly request: string; readonly piece: SnapshotChunk } | undefined;
   readonly #view: JournalView & Disposable;
 
   constructor(journal: Journal) {
@@ -59,7 +54,7 @@ export class SnapshotSource implements Disposable {
     const header = this.#view.get(HEADER_KEY);
     this.#header = header === undefined ? EMPTY_HEADER : decodeHeader(header);
     this.index = this.#header.applied;
-    this.variant = this.#header.deferred?.join();
+    this.variant = header === undefined ? 0 : crc32(header);
   }
 
   /**
@@ -67,12 +62,6 @@ export class SnapshotSource implements Disposable {
    * bytes, or a single larger record.
    */
   read(cursor: SnapshotCursor | null, bytesMax: number): SnapshotChunk {
-    const request = JSON.stringify([cursor, bytesMax]);
-    if (this.#last?.request !== request) this.#last = { request, piece: this.#pieceAt(cursor, bytesMax) };
-    return this.#last.piece;
-  }
-
-  #pieceAt(cursor: SnapshotCursor | null, bytesMax: number): SnapshotChunk {
     const sequence = cursor?.sequence ?? 0;
     const entries: SnapshotEntry[] = [];
     let next: SnapshotCursor | null = null;
@@ -96,7 +85,6 @@ export class SnapshotSource implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    this.#last = undefined;
     this.#view[Symbol.dispose]();
   }
 
@@ -113,11 +101,6 @@ export class SnapshotSource implements Disposable {
       for (const [[, , ...rest], record] of this.#view.range(prefix, start)) yield [[table, ...rest], record];
     }
   }
-}
-
-/** Returns the `variant` field of a message about a snapshot, or no field if the snapshot has no variant. */
-export function variantField(variant: string | undefined): { readonly variant?: string } {
-  return variant === undefined ? {} : { variant };
 }
 
 /**

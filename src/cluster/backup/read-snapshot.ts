@@ -1,10 +1,6 @@
 import type { SnapshotOffer, SnapshotPiece } from '../../../machines/replication/replica-messages.ts';
 import type { Answers, ReplicaStatus } from '../../../machines/replication/sessions/client-messages.ts';
-import {
-  type SnapshotChunk,
-  type SnapshotCursor,
-  variantField,
-} from '../../../machines/replication/snapshots/snapshot.ts';
+import type { SnapshotChunk, SnapshotCursor } from '../../../machines/replication/snapshots/snapshot.ts';
 import type { Gateway } from '../../client/gateway.ts';
 import { Requests } from '../../client/requests.ts';
 
@@ -50,6 +46,8 @@ export async function* readSnapshot(
       const { piece }: SnapshotPiece = requireResponse(
         await requests.ask(node, request, 'snapshotPiece', timeoutMs, sender),
       );
+      // The piece is lost, and needs a new request.
+      if (piece === undefined) continue;
       yield piece;
       if (piece.next === null) return;
       cursor = piece.next;
@@ -62,7 +60,7 @@ export async function* readSnapshot(
 }
 
 function requestAt({ index, variant }: SnapshotOffer, cursor: SnapshotCursor | null) {
-  return (id: number) => ({ type: 'snapshotRequest', id, index, cursor, ...variantField(variant) }) as const;
+  return (id: number) => ({ type: 'snapshotRequest', id, index, variant, cursor }) as const;
 }
 
 function requireResponse<Answer>(answer: Answer | undefined): Answer {

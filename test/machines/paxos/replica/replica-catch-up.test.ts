@@ -411,10 +411,4 @@ describe('a request that was repeated because its reply was slow', () => {
       );
     expect([asked(), asked()]).to.deep.equal([['b/replica'], []]);
   });
-
-  it('gets the same snapshot piece without a second read', () => {
-    using source = new ReplicatedState(diskWith(3), [counter]).openSnapshot();
-    const cursor = source.read(null, 1).next;
-    expect(source.read(cursor, 1)).to.equal(source.read(structuredClone(cursor), 1));
-  });
 });

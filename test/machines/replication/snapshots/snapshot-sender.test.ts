@@ -13,10 +13,11 @@ import { addChunk, applyNext, counter, openChunk } from '../counter.ts';
 
 const IDLE_MS = 2000;
 const RECEIVER = 'c/replica';
-const OFFER = [[RECEIVER, { type: 'snapshotOffer', index: 2 }]];
+const VARIANT = 7;
+const OFFER = [[RECEIVER, { type: 'snapshotOffer', index: 2, variant: VARIANT }]];
 
 /** Starts a sender for a snapshot at slot 2, with one record per piece. */
-function sending(variant?: string) {
+function sending() {
   const journal = new MemoryJournal();
   const state = new ReplicatedState(journal, [counter]);
   applyNext(state, openChunk());
@@ -26,7 +27,7 @@ function sending(variant?: string) {
   const opened = state.openSnapshot();
   const source = {
     index: opened.index,
-    variant,
+    variant: VARIANT,
     read: (cursor: SnapshotCursor | null, bytesMax: number) => opened.read(cursor, bytesMax),
     [Symbol.dispose]: () => {
       disposed += 1;
@@ -37,8 +38,11 @@ function sending(variant?: string) {
   return {
     role,
     disposed: () => disposed,
-    request: (cursor: SnapshotCursor | null, index = 2) =>
-      role.receive({ type: 'snapshotRequest', index, cursor } as never, RECEIVER),
+    request: (cursor: SnapshotCursor | null, changes = {}) =>
+      role.receive(
+        { type: 'snapshotRequest', index: 2, variant: VARIANT, id: 1, cursor, ...changes } as never,
+        RECEIVER,
+      ),
     offerAgain: (applied: number) => role.receive({ type: 'offerAgain', applied } as never, 'b/replica'),
   };
 }
@@ -59,14 +63,14 @@ describe('snapshotSender', () => {
     expect(sent(sending().offerAgain(1))).to.deep.equal(OFFER);
   });
 
-  it('sends one piece per request, and the same piece for a repeated request', () => {
+  it('sends one piece per request, and the same piece for a request with a new id', () => {
     const { request, role } = sending();
     const first = pieceIn(request(null));
     expect(role.state).to.equal('sending');
     expect([first.index, first.sequence]).to.deep.equal([2, 0]);
     const second = pieceIn(request(first.next));
     expect(second.sequence).to.equal(1);
-    expect(pieceIn(request(first.next))).to.deep.equal(second);
+    expect(pieceIn(request(first.next, { id: 2 }))).to.deep.equal(second);
     let last = second;
     while (last.next !== null) last = pieceIn(request(last.next));
     expect(last.sequence).to.equal(2);
@@ -75,18 +79,18 @@ describe('snapshotSender', () => {
   it('ignores a late request for another snapshot, whose cursor would skip records', () => {
     const { request, role } = sending();
     const { next } = pieceIn(request(null));
-    expect(sent(request(next, 1))).to.deep.equal([]);
+    expect(sent(request(next, { index: 1 }))).to.deep.equal([]);
+    expect(sent(request(next, { variant: VARIANT + 1 }))).to.deep.equal([]);
     expect(role.state).to.equal('sending');
   });
 
-  it('serves only the requests that name its variant, and warns once about a receiver that names none', () => {
-    const { request, role } = sending('a');
-    const requestOf = (variant: string) =>
-      role.receive({ type: 'snapshotRequest', index: 2, cursor: null, variant } as never, RECEIVER);
-    expect(sent(role.started)[0]![1]).to.include({ variant: 'a' });
-    expect(requestOf('b')).to.deep.equal([]);
-    expect([...request(null), ...request(null)].map(({ effect }) => effect)).to.deep.equal(['warn']);
-    expect(sent(requestOf('a'), 'snapshotPiece')[0]![1]).to.include({ variant: 'a' });
+  it('answers a retry without the piece, which may still be on its way', () => {
+    const { request } = sending();
+    const { next } = pieceIn(request(null));
+    request(next);
+    expect(sent(request(next))).to.deep.equal([
+      [RECEIVER, { type: 'snapshotPiece', id: 1, variant: VARIANT, alreadySent: 1 }],
+    ]);
   });
 
   it('repeats the offer to a receiver that lost its progress in a crash', () => {

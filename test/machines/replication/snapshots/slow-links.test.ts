@@ -1,0 +1,82 @@
+import { expect } from 'chai';
+import { CLIENTS } from '../../../../actors/core/host.ts';
+import { unpackFrame } from '../../../../actors/encoding/codec.ts';
+import type { SimulatedHost } from '../../../../actors/hosts/simulated/simulated-host.ts';
+import type { SnapshotPiece } from '../../../../machines/replication/replica-messages.ts';
+import type { Gateway } from '../../../../src/client/gateway.ts';
+import { readSnapshot } from '../../../../src/cluster/backup/read-snapshot.ts';
+import { PROTOCOL_NAMES, type ProtocolName } from '../../../../src/cluster/protocols.ts';
+import { kv, openKeyValueStore } from '../../../../src/index.ts';
+import { createSimulatedCluster } from '../../../../src/tools/simulation/index.ts';
+
+const VALUES = 4;
+/** Each value fills one piece. */
+const VALUE_BYTES = 100_000;
+const KEEPING_NO_LOG = { raft: { logKeptBytes: 0 }, paxos: { decisionBytesMax: 1 } };
+
+async function filledCluster(protocol: ProtocolName) {
+  const settings = { ...KEEPING_NO_LOG[protocol], catchUpBytesMax: 1.5 * VALUE_BYTES };
+  const options = { protocol, nodes: 3, application: kv, seed: 1, settings, skipIdle: false };
+  const { cluster, world } = createSimulatedCluster(options);
+  const finish = <Value>(promise: Promise<Value>) => world.runWhile(promise, 60_000);
+  await finish(cluster.start());
+  const store = openKeyValueStore(await finish(cluster.client()));
+  for (let key = 0; key < VALUES; key++) await finish(store.put(`${key}`, '.'.repeat(VALUE_BYTES)));
+  await world.run(world.clock.now() + 500);
+  return { cluster, world, store, finish, [Symbol.asyncDispose]: () => finish(cluster.close()) };
+}
+
+/** Returns a list that receives the sequence number of each piece that arrives. */
+function arrivingPieces(world: SimulatedHost): number[] {
+  const sequences: number[] = [];
+  world.watchFrames((frame) => {
+    for (const { message } of unpackFrame(frame)) {
+      const { piece } = message as SnapshotPiece;
+      if (piece !== undefined) sequences.push(piece.sequence);
+    }
+  });
+  return sequences;
+}
+
+/** Wipes node 2, and repairs it over links that take `pieceMs` for a piece. Returns the pieces that have arrived. */
+async function repair(protocol: ProtocolName, pieceMs: number): Promise<number[]> {
+  await using filled = await filledCluster(protocol);
+  const { cluster, world, store, finish } = filled;
+  await finish(cluster.crash(2));
+  world.forget('2');
+  for (const node of ['0', '1']) world.throttle(node, '2', VALUE_BYTES / pieceMs);
+  const pieces = arrivingPieces(world);
+  await finish(cluster.restart(2));
+  const value = await finish(store.get('3', { consistency: 'stale', node: 2, timeoutMs: 50_000 }));
+  expect(value).to.have.length(VALUE_BYTES);
+  return pieces;
+}
+
+describe('a snapshot on a slow link', () => {
+  for (const protocol of PROTOCOL_NAMES) {
+    it(`repairs a ${protocol} node with one copy of each piece`, async () => {
+      expect(await repair(protocol, 800)).to.deep.equal([0, 1, 2, 3]);
+    });
+
+    it(`repairs a ${protocol} node although a piece takes longer than snapshotIdleMs`, async () => {
+      expect((await repair(protocol, 3000)).slice(-VALUES)).to.deep.equal([0, 1, 2, 3]);
+    });
+  }
+
+  it('reaches a backup with one copy of each piece, apart from a lost one', async () => {
+    await using filled = await filledCluster('raft');
+    const { cluster, world, finish } = filled;
+    const { gateway } = cluster as unknown as { gateway: Gateway };
+    world.throttle('0', CLIENTS, VALUE_BYTES / 6000);
+    const arrived = arrivingPieces(world);
+    const pieces = readSnapshot(gateway, '0');
+    await finish(pieces.next());
+    await world.changeLink('0', CLIENTS, { connected: false });
+    const second = pieces.next();
+    await world.run(world.clock.now() + 100);
+    await world.changeLink('0', CLIENTS, { connected: true });
+    expect((await finish(second)).value).to.include({ sequence: 1 });
+    while (!(await finish(pieces.next())).done);
+    expect(arrived).to.deep.equal([0, 1, 2, 3]);
+  });
+});
