@@ -14,6 +14,7 @@ import type { StatusRequest } from '../replication/sessions/client-messages.ts';
 import type { Page, Paged } from './acceptor/pvalue-pages.ts';
 import type { Ballot, Pvalue, Slot } from './ballot.ts';
 import type { Incarnations } from './leader/ack-set.ts';
+import type { Probe, ProbeReply } from './probes.ts';
 
 // Messages between acceptors and the scouts and commanders of leaders (PMMC, figures 4 and 6).
 
@@ -81,13 +82,22 @@ export type Recollection = Incarnations &
     readonly floor: Slot;
   };
 
+/** Asks the receiver to persist these incarnations, and to reply with those it knows (acceptor-renumbering.ts). */
+export type CompareLives = Incarnations & { readonly type: 'compareLives' };
+export type Lives = Incarnations & { readonly type: 'lives' };
+
 // Messages to and from the acceptor within one node.
 
 /**
- * Notifies the leader that the acceptor has recovered from a lost journal. This node has used no ballot
- * higher than `ballot`.
+ * Notifies the leader that the acceptor has recovered from a lost journal. No ballot of this node that is
+ * higher than `ballot` was adopted.
  */
-export type Recovered = { readonly type: 'recovered'; readonly ballot: Ballot; readonly floor: Slot };
+export type Recovered = {
+  readonly type: 'recovered';
+  readonly ballot: Ballot;
+  readonly floor: Slot;
+  readonly life: number;
+};
 
 /**
  * Passes an accepted pvalue to the local replica, so that the decision does not need to carry the batch
@@ -172,9 +182,13 @@ export type AcceptorMessage =
   | KnownLife
   | Readmit
   | Recollection
+  | CompareLives
+  | Lives
+  | Probe
+  | ProbeReply
   | ReadConfirmed;
-export type ScoutMessage = P1b;
-export type CommanderMessage = P2b;
+export type ScoutMessage = P1b | ProbeReply;
+export type CommanderMessage = P2b | ProbeReply;
 export type LeaderMessage =
   | Heartbeat
   | Objection
@@ -196,4 +210,13 @@ export type OpenSlots = { readonly type: 'openSlots' };
 
 /** The Paxos-specific messages that a replica receives. */
 export type PaxosReplicaMessage =
-  Accepted | Unloading | Decision | Progress | AskProgress | CatchUp | Decisions | WriteStore;
+  | Accepted
+  | Unloading
+  | Decision
+  | Progress
+  | AskProgress
+  | CatchUp
+  | Decisions
+  | WriteStore
+  | Probe
+  | ProbeReply;

@@ -108,6 +108,7 @@ export const program: LoadProgram = async (world, options) => {
           floor: records.floor,
           isFirstLeader: isNew && node === nodes[0],
           hasLostJournal,
+          life: records.life,
         } satisfies LeaderInput,
       },
       ...programs.start,

@@ -3,6 +3,7 @@ import type { Kept } from '../../replication/sessions/batch.ts';
 import type { Ballot, Pvalue, Slot } from '../ballot.ts';
 import type { AckSet } from '../leader/ack-set.ts';
 import type { AcceptorMessage } from '../messages.ts';
+import type { Requests } from '../probes.ts';
 import type { AcceptorBounds, PaxosSettings } from '../settings.ts';
 import type { AcceptorRecords, ReadBatch } from './acceptor-records.ts';
 import type { Cursor } from './pvalue-pages.ts';
@@ -61,12 +62,18 @@ export interface AcceptorContext {
    */
   life: number;
   lives: ReadonlyMap<string, number>;
+  /** The incarnations that other acceptors have reported for themselves since this acceptor started. */
+  reportedLives: ReadonlyMap<string, number>;
+  /** The acceptors that have recorded a higher number for this incarnation. */
+  recorders: AckSet;
   readonly hasLostJournal: boolean;
   readonly nonce: number;
   /** During recovery: the acceptors that have replied. */
   helpers: AckSet;
   /** During recovery: the next page of pvalues to request from each acceptor. */
   readonly cursors: Map<Address, Cursor>;
+  /** During recovery: the latest request for a page to each acceptor. */
+  requests: Requests;
   /** During recovery: the last slot that may already be decided, as reported by a leader. */
   decidedUpTo: Slot | undefined;
   /** During recovery: the last slot that the local replica has applied durably. */

@@ -6,6 +6,7 @@ import { bytesOf } from '../../replication/sessions/batch.ts';
 import { highestBallot } from '../ballot.ts';
 import { addAck, type Incarnations, isMajority, mergeIncarnations, NO_ACKS } from '../leader/ack-set.ts';
 import type { AskLife, KnownLife, Readmit, Recollection, Recovered } from '../messages.ts';
+import { followsLatestRequest, probe, withRequest } from '../probes.ts';
 import { supersedes } from '../rules/pmax.ts';
 import type { AcceptorContext, Arguments, OnlyContext } from './acceptor-context.ts';
 import {
@@ -15,7 +16,7 @@ import {
   loaded,
   promiseRecord,
 } from './acceptor-records.ts';
-import { advancesCursor, FIRST_PAGE, pageOf } from './pvalue-pages.ts';
+import { FIRST_PAGE, isAwaited, isFirstPage, pageOf } from './pvalue-pages.ts';
 
 /**
  * Recovery of an acceptor that has lost its journal, and with it promises and accepted pvalues that other
@@ -57,8 +58,14 @@ export const actions = {
   },
 
   askReadmission({ context }: OnlyContext): Effect[] {
-    return missingHelpers(context).map((acceptor) => askHelper(context, acceptor));
+    return missingHelpers(context).map((acceptor) =>
+      isFirstPage(context.cursors.get(acceptor))
+        ? askHelper(context, acceptor)
+        : probe(context.requests, acceptor),
+    );
   },
+
+  askHelperAgain: ({ context, event }: Arguments): Effect => askHelper(context, event.from),
 
   /**
    * Persists the sender's new incarnation before replying, so that every later reply from this acceptor also
@@ -97,8 +104,8 @@ export const actions = {
       context.acceptedBytes += bytesOf(pvalue.batch) - (known === undefined ? 0 : bytesOf(known.batch));
       context.accepted.set(pvalue.slot, pvalue);
     }
-    if (!advancesCursor(event, context.cursors.get(event.from))) return undefined;
-    context.cursors.set(event.from, event.next!);
+    if (event.next === undefined) return undefined;
+    context.cursors.set(event.from, event.next);
     return askHelper(context, event.from);
   },
 
@@ -146,7 +153,7 @@ export const actions = {
         ...[...accepted.values()].map((pvalue) => acceptedRecord(loaded(pvalue, context.readBatch))),
         incarnationsRecord(life, lives),
       ),
-      send<Recovered>(addressOf(node, 'leader'), { type: 'recovered', ballot, floor }),
+      send<Recovered>(addressOf(node, 'leader'), { type: 'recovered', ballot, floor, life }),
     ];
   },
 };
@@ -158,6 +165,12 @@ export const guards = {
     'nonce' in event
       ? event.nonce === context.nonce
       : event.type === 'readConfirmed' && event.ticket === ticketOf(context.nonce),
+  isAwaitedPage: ({ context, event }: Arguments) =>
+    event.type === 'recollection' && isAwaited(event, context.cursors.get(event.from)),
+  isPageLost: ({ context, event }: Arguments) =>
+    event.type === 'probeReply' &&
+    !context.helpers.answered.has(nodeOf(event.from)) &&
+    followsLatestRequest(context.requests, event),
   /**
    * The replica must also have every slot below the floor, because acceptors discard those slots and rely on
    * the replicas to have them.
@@ -174,7 +187,9 @@ export function incarnationsOf({ life, lives }: AcceptorContext): Incarnations {
   };
 }
 
-function askHelper({ nonce, life, cursors }: AcceptorContext, acceptor: Address): Effect {
+function askHelper(context: AcceptorContext, acceptor: Address): Effect {
+  const { nonce, life, cursors } = context;
+  context.requests = withRequest(context.requests, acceptor);
   return send<Readmit>(acceptor, {
     type: 'readmit',
     nonce,

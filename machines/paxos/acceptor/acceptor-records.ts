@@ -49,7 +49,7 @@ const ACCEPTED = 'accepted';
 
 /** Returns the write that persists a promised ballot. */
 export function promiseRecord(ballot: Ballot): JournalWrite {
-  return { key: BALLOT, value: pack([ballot.round, ballot.leader]) };
+  return { key: BALLOT, value: pack(partsOf(ballot)) };
 }
 
 /** Returns the write that persists the upper bound of the reserved ids, or deletes it if undefined. */
@@ -72,7 +72,7 @@ export function incarnationsRecord(
 export function acceptedRecord({ ballot, slot, batch }: Pvalue): JournalWrite {
   return {
     key: ringKey(slot),
-    value: pack([slot, ballot.round, ballot.leader, ...batch]),
+    value: pack([slot, ...partsOf(ballot), ...batch]),
     isTransient: true,
   };
 }
@@ -188,16 +188,22 @@ function ringKey(slot: Slot): JournalKey {
   return [ACCEPTED, slot % ACCEPTED_SLOTS_MAX];
 }
 
-function toPvalue(value: unknown): Pvalue {
+export function toPvalue(value: unknown): Pvalue {
   if (!Array.isArray(value)) throw corrupt('a pvalue that is not an array');
-  const [slot, round, leader, ...batch] = value as unknown[];
+  const [slot, ...parts] = value as unknown[];
+  const batch = parts.splice(typeof parts[2] === 'number' ? 3 : 2);
   if (!batch.every((chunk): chunk is Uint8Array => isBinary(chunk))) throw corrupt('an invalid batch');
-  return { slot: toCount(slot), ballot: toBallot([round, leader]), batch };
+  return { slot: toCount(slot), ballot: toBallot(parts), batch };
+}
+
+/** Returns the stored form of a ballot. */
+export function partsOf({ round, leader, life }: Ballot): (number | string)[] {
+  return life === undefined ? [round, leader] : [round, leader, life];
 }
 
 export function toBallot(value: unknown): Ballot {
   if (!Array.isArray(value) || typeof value[1] !== 'string') throw corrupt('an invalid ballot');
-  return { round: toCount(value[0]), leader: value[1] };
+  return { round: toCount(value[0]), leader: value[1], ...(value.length > 2 && { life: toCount(value[2]) }) };
 }
 
 export function toCount(value: unknown): number {

@@ -1,12 +1,13 @@
 import { addressOf } from '../../../actors/core/address.ts';
 import { type Effect, persist, send, sendEarly } from '../../../actors/core/effects.ts';
-import { assertEvent, setup } from '../../../actors/xstate/library.ts';
+import { and, assertEvent, setup } from '../../../actors/xstate/library.ts';
 import type { WriteStore } from '../../replication/replica-messages.ts';
 import { bytesOf } from '../../replication/sessions/batch.ts';
 import type { Statechart } from '../../shared/statechart.ts';
 import { compareBallots, LOWEST_BALLOT, type Pvalue, type Slot } from '../ballot.ts';
 import { NO_ACKS } from '../leader/ack-set.ts';
 import type { Accepted, P1b, P2b, ReadAck } from '../messages.ts';
+import { answerProbe, NO_REQUESTS } from '../probes.ts';
 import { preempts } from '../rules/preemption.ts';
 import { mayAccept, mayPromise } from '../rules/promise-and-accept.ts';
 import * as cache from './acceptor-cache.ts';
@@ -19,6 +20,7 @@ import {
   idsRecord,
   promiseRecord,
 } from './acceptor-records.ts';
+import * as renumbering from './acceptor-renumbering.ts';
 import { pageOf } from './pvalue-pages.ts';
 import { hasRoom } from './room.ts';
 
@@ -40,7 +42,12 @@ export const acceptor: Statechart<AcceptorContext, AcceptorEvent, AcceptorInput>
   },
   actions: {
     ...lostJournal.actions,
+    ...renumbering.actions,
     ...cache.actions,
+    answerProbe({ event }: Arguments): Effect {
+      assertEvent(event, 'probe');
+      return answerProbe(event);
+    },
     promise,
     accept,
     askForRoom,
@@ -72,10 +79,13 @@ export const acceptor: Statechart<AcceptorContext, AcceptorEvent, AcceptorInput>
     idsBelow: input.records.idsBelow,
     life: input.records.life,
     lives: input.records.lives,
+    reportedLives: new Map(),
+    recorders: NO_ACKS,
     hasLostJournal: input.hasLostJournal,
     nonce: input.nonce,
     helpers: NO_ACKS,
     cursors: new Map(),
+    requests: NO_REQUESTS,
     decidedUpTo: undefined,
     replicaDurable: 0,
   }),
@@ -110,7 +120,13 @@ export const acceptor: Statechart<AcceptorContext, AcceptorEvent, AcceptorInput>
             asking: { entry: 'askReadmission', after: { retryMs: { target: 'asking', reenter: true } } },
           },
           always: { guard: 'hasHelperMajority', target: 'repairing' },
-          on: { recollection: { guard: 'isForThisIncarnation', actions: 'mergeRecollection' } },
+          on: {
+            recollection: {
+              guard: and(['isForThisIncarnation', 'isAwaitedPage']),
+              actions: 'mergeRecollection',
+            },
+            probeReply: { guard: 'isPageLost', actions: 'askHelperAgain' },
+          },
         },
         repairing: {
           initial: 'asking',
@@ -143,11 +159,14 @@ export const acceptor: Statechart<AcceptorContext, AcceptorEvent, AcceptorInput>
     ],
     readCheck: { actions: 'answerReadCheck' },
     collect: { actions: 'collect' },
-    applied: { actions: 'chooseUnloaded' },
+    applied: { actions: ['chooseUnloaded', 'compareLives'] },
     needed: { actions: 'dropUnneeded' },
     persisted: { actions: 'unload' },
     askLife: { actions: 'answerAskLife' },
     readmit: { actions: 'readmit' },
+    compareLives: { actions: 'answerLives' },
+    lives: { actions: 'noteLives' },
+    probe: { actions: 'answerProbe' },
   },
 });
 
@@ -207,7 +226,9 @@ function answerP1a({ context, event }: Arguments): Effect {
   return send<P1b>(event.from, {
     type: 'p1b',
     ballot: context.ballot,
-    ...(isPromised ? pageOf(context, event, Math.max(event.fromSlot, keptFrom)) : { accepted: [] }),
+    ...(isPromised
+      ? pageOf(context, event, Math.max(event.fromSlot, keptFrom))
+      : { cursor: event.cursor, accepted: [] }),
     floor: context.floor,
     ...(keptFrom < context.floor ? { keptFrom } : {}),
     ...(context.idsBelow === undefined ? {} : { idsBelow: context.idsBelow }),

@@ -1,11 +1,12 @@
 import { bytesOf, type Kept } from '../../replication/sessions/batch.ts';
 import type { Pvalue, Slot } from '../ballot.ts';
+import { REPEATED_BYTES_MAX } from '../probes.ts';
 import { loaded, type ReadBatch } from './acceptor-records.ts';
 
 /*
  * An acceptor may hold more pvalues than fit in one frame, so it sends them in pages. Its reply counts only
- * when the last page arrives. Each page is requested with the cursor of the previous page, so no page can be
- * skipped.
+ * when the last page arrives. Each page echoes the cursor of its request, and is used only while the receiver
+ * waits for that cursor, so no page can be skipped.
  */
 
 /** A position in an acceptor's pvalues: incarnation `life` has sent all of its pvalues below `slot`. */
@@ -14,11 +15,12 @@ export interface Cursor {
   readonly life: number;
 }
 
-/** The paging field of a request. Older releases send no cursor and receive all pvalues in one reply. */
-export type Paged = { readonly cursor?: Cursor };
+/** The paging field of a request. */
+export type Paged = { readonly cursor: Cursor };
 /** The paging fields of a reply. The last page has no `next` cursor. */
-export type Page = { readonly accepted: readonly Pvalue[]; readonly next?: Cursor };
+export type Page = Paged & { readonly accepted: readonly Pvalue[]; readonly next?: Cursor };
 
+/** The first page is small, and may be empty, so that its request can be repeated without a probe. */
 export const FIRST_PAGE: Cursor = { slot: 0, life: 0 };
 
 /**
@@ -43,22 +45,25 @@ export function pageOf(
 ): Page {
   // Start over if the cursor belongs to another incarnation, because the pvalues may differ after a journal
   // loss.
-  const first = cursor?.life === life ? Math.max(fromSlot, cursor.slot) : fromSlot;
+  const first = cursor.life === life ? Math.max(fromSlot, cursor.slot) : fromSlot;
   const rest = [...accepted.values()].filter(({ slot }) => slot >= first).sort((a, b) => a.slot - b.slot);
   const load = (pvalue: Kept<Pvalue>) => loaded(pvalue, readBatch);
-  if (cursor === undefined) return { accepted: rest.map(load) };
-  let room = Math.min(PAGE_BYTES_MAX, CATCH_UPS_PER_PAGE * (settings.catchUpBytesMax ?? PAGE_BYTES_MAX));
+  const room = Math.min(PAGE_BYTES_MAX, CATCH_UPS_PER_PAGE * (settings.catchUpBytesMax ?? PAGE_BYTES_MAX));
+  let bytes = 0;
   for (const [index, { slot, batch }] of rest.entries()) {
-    if (room <= 0) return { accepted: rest.slice(0, index).map(load), next: { slot, life } };
-    room -= bytesOf(batch);
+    const isFull = bytes >= room;
+    bytes += bytesOf(batch);
+    if (isFull || (isFirstPage(cursor) && bytes > REPEATED_BYTES_MAX))
+      return { cursor, accepted: rest.slice(0, index).map(load), next: { slot, life } };
   }
-  return { accepted: rest.map(load) };
+  return { cursor, accepted: rest.map(load) };
 }
 
-/**
- * Returns whether a page advances the cursor. Requesting the next page after a duplicate would duplicate
- * every later page too.
- */
-export function advancesCursor({ next }: Page, last = FIRST_PAGE): boolean {
-  return next !== undefined && (next.life === last.life ? next.slot > last.slot : next.life > last.life);
+export function isFirstPage({ slot }: Cursor = FIRST_PAGE): boolean {
+  return slot === FIRST_PAGE.slot;
+}
+
+/** Returns whether a page answers the request with the cursor `awaited`, and not an earlier request. */
+export function isAwaited({ cursor }: Page, awaited: Cursor = FIRST_PAGE): boolean {
+  return cursor.slot === awaited.slot && cursor.life === awaited.life;
 }

@@ -1,11 +1,19 @@
-import { addressOf, type Received } from '../../../actors/core/address.ts';
+import { type Address, addressOf, nodeOf, type Received } from '../../../actors/core/address.ts';
 import { type Effect, send, sendEarly, sendLazily } from '../../../actors/core/effects.ts';
-import { assign, setup } from '../../../actors/xstate/library.ts';
+import { assertEvent, assign, setup } from '../../../actors/xstate/library.ts';
 import { bytesOf } from '../../replication/sessions/batch.ts';
 import { sizeMark } from '../../shared/limits.ts';
 import type { Statechart } from '../../shared/statechart.ts';
 import { type Ballot, compareBallots, type Pvalue, type Slot } from '../ballot.ts';
-import type { CommanderMessage, Decision, P2a } from '../messages.ts';
+import type { CommanderMessage, Decision, P2a, P2b } from '../messages.ts';
+import {
+  followsLatestRequest,
+  NO_REQUESTS,
+  probe,
+  REPEATED_BYTES_MAX,
+  type Requests,
+  withRequest,
+} from '../probes.ts';
 import { preempts } from '../rules/preemption.ts';
 import { type AckSet, addAck, isMajority, NO_ACKS } from './ack-set.ts';
 
@@ -28,6 +36,7 @@ export type CommanderOutcome =
 
 export interface CommanderContext extends CommanderInput {
   readonly accepted: AckSet;
+  readonly requests: Requests;
   readonly preemptedBy: Ballot | undefined;
 }
 
@@ -50,33 +59,48 @@ export const commander: Statechart<CommanderContext, CommanderEvent, CommanderIn
       output: CommanderOutcome;
     },
     guards: {
-      preempts: ({ context, event }: Arguments) => preempts(event.ballot, context.pvalue.ballot),
+      preempts: ({ context, event }: Arguments) =>
+        event.type === 'p2b' && preempts(event.ballot, context.pvalue.ballot),
       accepts: ({ context, event }: Arguments) => accepts(context, event),
       completesMajority: ({ context, event }: Arguments) =>
         accepts(context, event) && isMajority(addAck(context.accepted, event), context.nodes),
+      isProposalLost: ({ context, event }: Arguments) =>
+        event.type === 'probeReply' &&
+        !context.accepted.answered.has(nodeOf(event.from)) &&
+        followsLatestRequest(context.requests, event),
     },
     actions: {
       askAcceptors,
+      retry,
+      askAgain: ({ context, event }: Arguments) => sendEarly(event.from, proposalOf(context)),
+      noteRequest: assign({ requests: ({ context, event }) => withRequest(context.requests, event.from) }),
       notifyReplicas,
-      count: assign({ accepted: ({ context, event }) => addAck(context.accepted, event) }),
-      notePreemption: assign({ preemptedBy: ({ event }) => event.ballot }),
+      count: assign(({ context, event }) => {
+        assertEvent(event, 'p2b');
+        return { accepted: addAck(context.accepted, event) };
+      }),
+      notePreemption: assign(({ event }) => {
+        assertEvent(event, 'p2b');
+        return { preemptedBy: event.ballot };
+      }),
     },
     delays: { retryMs: ({ context }: { context: CommanderContext }) => context.retryMs },
   }).createMachine({
     id: 'commander',
-    context: ({ input }) => ({ ...input, accepted: NO_ACKS, preemptedBy: undefined }),
+    context: ({ input }) => ({ ...input, accepted: NO_ACKS, requests: NO_REQUESTS, preemptedBy: undefined }),
+    entry: 'askAcceptors',
     initial: 'gathering',
     states: {
       gathering: {
-        entry: 'askAcceptors',
         on: {
           p2b: [
             { guard: 'preempts', target: 'preempted', actions: 'notePreemption' },
             { guard: 'completesMajority', target: 'decided' },
             { guard: 'accepts', actions: 'count' },
           ],
+          probeReply: { guard: 'isProposalLost', actions: ['noteRequest', 'askAgain'] },
         },
-        after: { retryMs: { target: 'gathering', reenter: true } },
+        after: { retryMs: { target: 'gathering', reenter: true, actions: 'retry' } },
       },
       decided: { type: 'final', entry: 'notifyReplicas' },
       preempted: { type: 'final' },
@@ -87,8 +111,8 @@ export const commander: Statechart<CommanderContext, CommanderEvent, CommanderIn
 /**
  * Returns whether the acceptor accepted the pvalue, which it signals by replying with the pvalue's ballot.
  */
-function accepts({ pvalue }: CommanderContext, event: CommanderEvent): boolean {
-  return compareBallots(event.ballot, pvalue.ballot) === 0;
+function accepts({ pvalue }: CommanderContext, event: CommanderEvent): event is Received<P2b> {
+  return event.type === 'p2b' && compareBallots(event.ballot, pvalue.ballot) === 0;
 }
 
 /**
@@ -96,16 +120,27 @@ function accepts({ pvalue }: CommanderContext, event: CommanderEvent): boolean {
  * adopted its ballot.
  */
 function askAcceptors({ context }: { context: CommanderContext }): readonly Effect[] {
-  const { pvalue, idsBelow, isSettling } = context;
-  const message: P2a = {
+  const message = proposalOf(context);
+  return missingAcceptors(context).map((acceptor) => sendEarly(acceptor, message));
+}
+
+function retry({ context }: { context: CommanderContext }): readonly Effect[] {
+  return bytesOf(context.pvalue.batch) <= REPEATED_BYTES_MAX
+    ? askAcceptors({ context })
+    : missingAcceptors(context).map((acceptor) => probe(context.requests, acceptor));
+}
+
+function proposalOf({ pvalue, idsBelow, isSettling }: CommanderContext): P2a {
+  return {
     type: 'p2a',
     ...pvalue,
     ...(idsBelow === undefined ? {} : { idsBelow }),
     ...(isSettling && { isSettling }),
   };
-  return context.nodes
-    .filter((node) => !context.accepted.answered.has(node))
-    .map((node) => sendEarly(addressOf(node, 'acceptor'), message));
+}
+
+function missingAcceptors({ nodes, accepted }: CommanderContext): Address[] {
+  return nodes.filter((node) => !accepted.answered.has(node)).map((node) => addressOf(node, 'acceptor'));
 }
 
 /**

@@ -12,6 +12,7 @@ import {
   compareBallots,
   highestBallot,
   LOWEST_BALLOT,
+  nameOf,
   type Slot,
 } from '../ballot.ts';
 import type { Canvass, CanvassReply, Heartbeat, LeaderMessage, Objection } from '../messages.ts';
@@ -52,6 +53,8 @@ export interface ElectionContext {
   /** Returns the number of rounds that the leader currently adds to its limits for a missing quorum and missing progress. */
   readonly extraRounds?: (() => number) | undefined;
   hasLostJournal: boolean;
+  /** The node's incarnation, which is part of its ballots. Defaults to 0. */
+  life?: number;
   /** True once the host is closing. The node still grants pre-votes, but does not lead. */
   hasResigned: boolean;
   /** Returns whether the local replica is replaying deferred operations, during which it could serve no client. */
@@ -185,7 +188,7 @@ export const actions = {
   },
 
   startScout({ context }: OnlyContext): Effect {
-    context.ballot = ballotAbove(context.highestSeen, context.node);
+    context.ballot = ballotAbove(context.highestSeen, context.node, context.life);
     context.highestSeen = context.ballot;
     const { ballot, nodes, applied, floor, settings, reservesIds } = context;
     const input: ScoutInput = {
@@ -221,13 +224,11 @@ export const actions = {
     return send<Heartbeat>(event.from, heartbeatOf(context));
   },
 
-  /**
-   * Makes the next ballot exceed the recovered ballot, which this node may have used itself before it lost
-   * its journal.
-   */
+  /** Makes the next ballot exceed the recovered ballot, and marks it with the new incarnation. */
   handleRecovered({ context, event }: Arguments): void {
     assertEvent(event, 'recovered');
     context.hasLostJournal = false;
+    context.life = event.life;
     context.highestSeen = highestBallot(context.highestSeen, event.ballot);
     context.floor = Math.max(context.floor, event.floor);
   },
@@ -276,8 +277,8 @@ export function announceLeader(context: ElectionContext, ballot: Ballot | undefi
  * Returns the actor key of a ballot's scout or, given a slot, of its commander. Keys are unique per ballot,
  * so late replies never reach a newer actor.
  */
-export function keyOf({ round, leader: owner }: Ballot, slot?: Slot): string {
-  return slot === undefined ? `${round}.${owner}` : `${round}.${owner}.${slot}`;
+export function keyOf(ballot: Ballot, slot?: Slot): string {
+  return slot === undefined ? nameOf(ballot) : `${nameOf(ballot)}.${slot}`;
 }
 
 /** Returns the addresses of the same role on the other nodes. */

@@ -23,6 +23,8 @@ export interface LeaderInput extends Pick<ElectionContext, 'extraRounds' | 'isRe
   readonly isFirstLeader: boolean;
   /** True if the journal was lost, so the highest ballot that this leader has used is unknown. */
   readonly hasLostJournal: boolean;
+  /** The incarnation of the local acceptor. */
+  readonly life: number;
 }
 
 export interface LeaderContext extends ElectionContext {
@@ -32,8 +34,10 @@ export interface LeaderContext extends ElectionContext {
   slotsRequested: boolean;
   /** True if a slot was decided or a read was confirmed in this round. */
   hasProgressed: boolean;
-  /** The read index: every completed command is in this slot or an earlier one. */
+  /** The last slot known to be decided. Once it reaches `inheritedSlot`, it is the read index. */
   readSlot: Slot;
+  /** The last slot that an earlier ballot may have decided. */
+  inheritedSlot: Slot;
   readRound: number;
   readAcks: Set<Address>;
   /** The majority of acceptors that confirmed the last read round. */
@@ -64,10 +68,12 @@ export function newLeaderContext(input: LeaderInput): LeaderContext {
     self: addressOf(input.node, 'leader'),
     applied: input.applied,
     hasLostJournal: input.hasLostJournal,
+    life: input.life,
     proposals: proposalsAfter(new Map(), input.floor),
     slotsRequested: false,
     hasProgressed: false,
     readSlot: 0,
+    inheritedSlot: 0,
     readRound: 0,
     readAcks: new Set<Address>(),
     quickest: new Set(),

@@ -21,7 +21,12 @@ const FULL_ROUND_INTERVAL = 32;
 // Linearizable reads that use no slot (PMMC, section 4.5).
 
 export const guards = {
-  readsWait: ({ context }: OnlyContext) => context.readsWaiting.size > 0,
+  /**
+   * Reads wait until the last inherited slot is decided. If this leader failed before that, its successor might not
+   * find the slot, and a reader with that index would wait for the next write.
+   */
+  readsWait: ({ context }: OnlyContext) =>
+    context.readsWaiting.size > 0 && context.readSlot >= context.inheritedSlot,
   majorityConfirms: ({ context }: OnlyContext) => context.readAcks.size >= majorityOf(context.nodes.length),
 };
 

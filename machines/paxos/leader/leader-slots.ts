@@ -26,8 +26,8 @@ export const actions = {
     if (event.output.kind !== 'adopted') return;
     // The floor may have risen during phase 1. The replica reports each floor once, so slots below it would never be freed.
     context.proposals = proposalsAfter(event.output.accepted, Math.max(event.output.floor, context.floor));
-    // Earlier ballots may have decided these slots.
-    context.readSlot = context.proposals.nextSlot - 1;
+    context.readSlot = context.proposals.floor - 1;
+    context.inheritedSlot = context.proposals.nextSlot - 1;
     context.readRound = (context.ballot.round % BALLOTS_APART) * READ_ROUNDS_MAX;
     context.readsAsked = new Map();
     context.readsWaiting = new Map();

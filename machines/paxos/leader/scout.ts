@@ -1,10 +1,11 @@
-import { type Address, addressOf, type Received } from '../../../actors/core/address.ts';
+import { type Address, addressOf, nodeOf, type Received } from '../../../actors/core/address.ts';
 import { type Effect, send } from '../../../actors/core/effects.ts';
-import { assign, setup } from '../../../actors/xstate/library.ts';
+import { assertEvent, assign, setup } from '../../../actors/xstate/library.ts';
 import type { Statechart } from '../../shared/statechart.ts';
-import { advancesCursor, type Cursor, FIRST_PAGE } from '../acceptor/pvalue-pages.ts';
+import { type Cursor, FIRST_PAGE, isAwaited, isFirstPage } from '../acceptor/pvalue-pages.ts';
 import { type Ballot, compareBallots, type Pvalue, type Slot } from '../ballot.ts';
-import type { P1a, ScoutMessage } from '../messages.ts';
+import type { P1a, P1b, ScoutMessage } from '../messages.ts';
+import { followsLatestRequest, NO_REQUESTS, probe, type Requests, withRequest } from '../probes.ts';
 import { pmax } from '../rules/pmax.ts';
 import { preempts } from '../rules/preemption.ts';
 import { type AckSet, addAck, isMajority, NO_ACKS } from './ack-set.ts';
@@ -49,6 +50,7 @@ export interface ScoutContext extends ScoutInput {
   readonly promised: AckSet;
   /** The next page of pvalues to request from each acceptor. */
   readonly cursors: ReadonlyMap<Address, Cursor>;
+  readonly requests: Requests;
   readonly accepted: ReadonlyMap<Slot, Pvalue>;
   readonly floor: Slot;
   readonly keptFrom: Slot;
@@ -69,22 +71,31 @@ interface Arguments {
 export const scout: Statechart<ScoutContext, ScoutEvent, ScoutInput, ScoutOutcome> = setup({
   types: {} as { context: ScoutContext; events: ScoutEvent; input: ScoutInput; output: ScoutOutcome },
   guards: {
-    preempts: ({ context, event }: Arguments) => preempts(event.ballot, context.ballot),
+    preempts: ({ context, event }: Arguments) =>
+      event.type === 'p1b' && preempts(event.ballot, context.ballot),
     completesMajority: ({ context, event }: Arguments) =>
       promises(context, event) &&
       event.next === undefined &&
       isMajority(addAck(context.promised, event), context.nodes),
-    advancesCursor: ({ context, event }: Arguments) =>
-      promises(context, event) && advancesCursor(event, context.cursors.get(event.from)),
+    hasNextPage: ({ context, event }: Arguments) => promises(context, event) && event.next !== undefined,
+    promises: ({ context, event }: Arguments) => promises(context, event),
+    isPageLost: ({ context, event }: Arguments) =>
+      event.type === 'probeReply' &&
+      !context.promised.answered.has(nodeOf(event.from)) &&
+      followsLatestRequest(context.requests, event),
   },
   actions: {
     askAcceptors,
-    noteCursor: assign({
-      cursors: ({ context, event }) => new Map(context.cursors).set(event.from, event.next!),
+    noteRequest: assign({ requests: ({ context, event }) => withRequest(context.requests, event.from) }),
+    askPage: ({ context, event }: Arguments) => sendP1a(context, event.from),
+    gather: assign(({ context, event }) => {
+      assertEvent(event, 'p1b');
+      return mergeReply(context, event);
     }),
-    askNextPage: ({ context, event }: Arguments) => sendP1a(context, event.from),
-    gather: assign(({ context, event }) => mergeReply(context, event)),
-    notePreemption: assign({ preemptedBy: ({ event }) => event.ballot }),
+    notePreemption: assign(({ event }) => {
+      assertEvent(event, 'p1b');
+      return { preemptedBy: event.ballot };
+    }),
   },
   delays: { retryMs: ({ context }: { context: ScoutContext }) => context.retryMs },
 }).createMachine({
@@ -93,6 +104,7 @@ export const scout: Statechart<ScoutContext, ScoutEvent, ScoutInput, ScoutOutcom
     ...input,
     promised: NO_ACKS,
     cursors: new Map(),
+    requests: NO_REQUESTS,
     accepted: new Map(),
     floor: input.fromSlot,
     keptFrom: input.fromSlot,
@@ -107,9 +119,10 @@ export const scout: Statechart<ScoutContext, ScoutEvent, ScoutInput, ScoutOutcom
         p1b: [
           { guard: 'preempts', target: 'preempted', actions: 'notePreemption' },
           { guard: 'completesMajority', target: 'adopted', actions: 'gather' },
-          { guard: 'advancesCursor', actions: ['gather', 'noteCursor', 'askNextPage'] },
-          { actions: 'gather' },
+          { guard: 'hasNextPage', actions: ['gather', 'noteRequest', 'askPage'] },
+          { guard: 'promises', actions: 'gather' },
         ],
+        probeReply: { guard: 'isPageLost', actions: ['noteRequest', 'askPage'] },
       },
       after: { retryMs: { target: 'gathering', reenter: true } },
     },
@@ -124,9 +137,13 @@ export const scout: Statechart<ScoutContext, ScoutEvent, ScoutInput, ScoutOutcom
  * majority.
  */
 function askAcceptors({ context }: { context: ScoutContext }): readonly Effect[] {
-  return context.nodes
-    .filter((node) => !context.promised.answered.has(node))
-    .map((node) => sendP1a(context, addressOf(node, 'acceptor')));
+  const { nodes, promised, cursors, requests } = context;
+  return nodes
+    .filter((node) => !promised.answered.has(node))
+    .map((node) => addressOf(node, 'acceptor'))
+    .map((acceptor) =>
+      isFirstPage(cursors.get(acceptor)) ? sendP1a(context, acceptor) : probe(requests, acceptor),
+    );
 }
 
 function sendP1a({ ballot, fromSlot, reservesIds, cursors }: ScoutContext, acceptor: Address): Effect {
@@ -140,13 +157,13 @@ function sendP1a({ ballot, fromSlot, reservesIds, cursors }: ScoutContext, accep
   });
 }
 
-/** Returns whether the reply promises this ballot. A late reply to the p1a of an older ballot does not. */
-function promises({ ballot }: ScoutContext, event: ScoutEvent): boolean {
-  return compareBallots(event.ballot, ballot) === 0;
+/** Returns whether the reply promises this ballot, and is the page that the scout is waiting for. */
+function promises({ ballot, cursors }: ScoutContext, event: ScoutEvent): event is Received<P1b> {
+  if (event.type !== 'p1b') return false;
+  return compareBallots(event.ballot, ballot) === 0 && isAwaited(event, cursors.get(event.from));
 }
 
-function mergeReply(context: ScoutContext, event: ScoutEvent): Partial<ScoutContext> {
-  if (!promises(context, event)) return {};
+function mergeReply(context: ScoutContext, event: Received<P1b>): Partial<ScoutContext> {
   const accepted = pmax(context.accepted, event.accepted);
   const floor = Math.max(context.floor, event.floor);
   const keptFrom = Math.max(context.keptFrom, event.keptFrom ?? event.floor);
@@ -154,8 +171,9 @@ function mergeReply(context: ScoutContext, event: ScoutEvent): Partial<ScoutCont
     idsBelow: Math.max(context.ids.idsBelow, event.idsBelow ?? 0),
     areAllReserved: context.ids.areAllReserved && event.idsBelow !== undefined,
   };
-  const promised = event.next === undefined ? addAck(context.promised, event) : context.promised;
-  return { promised, accepted, floor, keptFrom, ids };
+  const merged = { accepted, floor, keptFrom, ids };
+  if (event.next === undefined) return { ...merged, promised: addAck(context.promised, event) };
+  return { ...merged, cursors: new Map(context.cursors).set(event.from, event.next) };
 }
 
 function outcomeOf({ ballot, accepted, floor, keptFrom, ids, preemptedBy }: ScoutContext): ScoutOutcome {

@@ -1,6 +1,6 @@
 import { pack, unpack } from '../../../actors/encoding/codec.ts';
 import type { JournalKey, JournalView, JournalWrite } from '../../../actors/storage/journal.ts';
-import { toBallot, toCount } from '../acceptor/acceptor-records.ts';
+import { partsOf, toBallot, toCount } from '../acceptor/acceptor-records.ts';
 import { type Ballot, LOWEST_BALLOT, type Pvalue, type Slot } from '../ballot.ts';
 import { holdsDecidedValue } from '../rules/decided-value.ts';
 
@@ -38,7 +38,7 @@ export function rangeAfter(slot: Slot): DecidedRange {
 }
 
 export function rangeRecord({ ballot, fromSlot }: DecidedRange, applied: Slot): JournalWrite {
-  return { key: RANGE, value: pack([fromSlot, applied, ballot.round, ballot.leader]) };
+  return { key: RANGE, value: pack([fromSlot, applied, ...partsOf(ballot)]) };
 }
 
 /**

@@ -1,4 +1,4 @@
-import { addressOf, nodeOf } from '../../../actors/core/address.ts';
+import { type Address, addressOf, nodeOf } from '../../../actors/core/address.ts';
 import { type Effect, send } from '../../../actors/core/effects.ts';
 import { assertEvent } from '../../../actors/xstate/library.ts';
 import { warnOfDifferences } from '../../replication/replica-digests.ts';
@@ -6,13 +6,18 @@ import type { WriteStore } from '../../replication/replica-messages.ts';
 import { majorityOf } from '../../replication/sessions/batch.ts';
 import { offerSnapshot } from '../../replication/snapshots/replica-snapshots.ts';
 import type { Applied, AskProgress, CatchUp, Collect, Decisions, Needed, Progress } from '../messages.ts';
+import { answerProbe, followsLatestRequest, probe, withRequest } from '../probes.ts';
 import { decisionsFrom } from './decisions.ts';
 import {
   type Arguments,
+  type CatchUpState,
   type OnlyContext,
   otherReplicas,
   type PaxosReplicaContext,
 } from './replica-context.ts';
+
+/** Limits how long a replica waits before it turns from a replica that has stopped to another one. */
+const PATIENCE_ROUNDS_MAX = 128;
 
 /**
  * A lagging replica catches up from another replica's decisions while they are available, and otherwise from
@@ -71,19 +76,45 @@ export const actions = {
   },
 
   /**
-   * Requests decisions from a replica that is ahead. Prefers the replica that has just replied. Otherwise
-   * rotates through the replicas, because one may be down.
+   * Requests decisions from a replica that is ahead. After a timeout, it probes the replicas that have not responded,
+   * and eventually turns to another one, because they may be down.
    */
-  askDecisions({ context, event }: Arguments): Effect[] {
-    const { nodes, peers, state, askedLast } = context;
-    const start = askedLast === undefined ? 0 : nodes.indexOf(askedLast) + 1;
-    const responder = event.type === 'decisions' ? [nodeOf(event.from)] : [];
-    const node = [...responder, ...nodes.slice(start), ...nodes.slice(0, start)].find(
-      (other) => (peers.get(other)?.applied ?? 0) > state.applied,
-    );
-    if (node === undefined) return [];
-    context.askedLast = node;
-    return [send<CatchUp>(addressOf(node, 'replica'), { type: 'catchUp', fromSlot: state.applied + 1 })];
+  askDecisions({ context }: OnlyContext): Effect[] {
+    const { catchUp } = context;
+    if (catchUp.awaited.size === 0) return askNext(context);
+    catchUp.waitedRounds += 1;
+    const probes = Array.from(catchUp.awaited, (other) => probe(catchUp.requests, other));
+    if (catchUp.waitedRounds < catchUp.patienceRounds) return probes;
+    const request = askNext(context);
+    if (request.length > 0)
+      catchUp.patienceRounds = catchUp.waitedRounds + Math.min(catchUp.waitedRounds * 2, PATIENCE_ROUNDS_MAX);
+    return [...probes, ...request];
+  },
+
+  /** Continues with the replica that has just sent decisions, and allows it twice the time that it took. */
+  askMoreDecisions({ context, event }: Arguments): Effect[] {
+    const { catchUp } = context;
+    assertEvent(event, 'decisions');
+    catchUp.awaited.delete(event.from);
+    catchUp.patienceRounds = Math.min(catchUp.waitedRounds * 2 + 1, PATIENCE_ROUNDS_MAX);
+    catchUp.waitedRounds = 0;
+    return askNext(context, event.from);
+  },
+
+  /** Notes that a request has brought no new decisions, so the next round may repeat it. */
+  noteUnanswered({ context, event }: Arguments): void {
+    assertEvent(event, 'probeReply');
+    const { catchUp } = context;
+    if (!followsLatestRequest(catchUp.requests, event)) return;
+    catchUp.awaited.delete(event.from);
+    if (catchUp.awaited.size === 0) resetCatchUp(catchUp);
+  },
+
+  endCatchUp: ({ context }: OnlyContext): void => resetCatchUp(context.catchUp),
+
+  answerProbe({ event }: Arguments): Effect {
+    assertEvent(event, 'probe');
+    return answerProbe(event);
   },
 
   sendDecisions({ context, event }: Arguments): Effect[] {
@@ -111,6 +142,29 @@ export const actions = {
     return isUntaken ? [send<WriteStore>(context.self, { type: 'writeStore' })] : [];
   },
 };
+
+/** Asks `preferred`, or else the next replica in turn, if it is ahead and has no unanswered request. */
+function askNext(context: PaxosReplicaContext, preferred?: Address): Effect[] {
+  const { peers, state, catchUp } = context;
+  const others = otherReplicas(context);
+  const start = catchUp.askedLast === undefined ? 0 : others.indexOf(catchUp.askedLast) + 1;
+  const source = [
+    ...(preferred === undefined ? [] : [preferred]),
+    ...others.slice(start),
+    ...others.slice(0, start),
+  ].find((other) => !catchUp.awaited.has(other) && (peers.get(nodeOf(other))?.applied ?? 0) > state.applied);
+  if (source === undefined) return [];
+  catchUp.askedLast = source;
+  catchUp.awaited.add(source);
+  catchUp.requests = withRequest(catchUp.requests, source);
+  return [send<CatchUp>(source, { type: 'catchUp', fromSlot: state.applied + 1 })];
+}
+
+function resetCatchUp(catchUp: CatchUpState): void {
+  catchUp.awaited.clear();
+  catchUp.waitedRounds = 0;
+  catchUp.patienceRounds = 1;
+}
 
 /**
  * Notifies the acceptor of the first slot that some replica needs. This matters only if some decisions exist

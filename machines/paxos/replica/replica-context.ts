@@ -4,6 +4,7 @@ import type { ReplicatedState } from '../../replication/replicated-state.ts';
 import type { ReadBatch } from '../acceptor/acceptor-records.ts';
 import type { Slot } from '../ballot.ts';
 import type { PaxosReplicaMessage, Progress } from '../messages.ts';
+import type { Requests } from '../probes.ts';
 import type { PaxosSettings } from '../settings.ts';
 import type { Recalled } from './decided-range.ts';
 import type { DecisionLog } from './decisions.ts';
@@ -38,7 +39,18 @@ export interface PaxosReplicaContext extends ReplicaContext {
   floor: Slot;
   /** All slots below this one are durably applied by every replica. */
   neededFrom: Slot;
-  askedLast: string | undefined;
+  readonly catchUp: CatchUpState;
+}
+
+/** The requests of a lagging replica for decisions. A round lasts `lagMs`. */
+export interface CatchUpState {
+  askedLast: Address | undefined;
+  requests: Requests;
+  /** The replicas whose response may still be on its way. They are only probed (probes.ts). */
+  readonly awaited: Set<Address>;
+  /** The rounds without a response. At `patienceRounds`, another replica is asked too. */
+  waitedRounds: number;
+  patienceRounds: number;
 }
 
 export type PaxosReplicaEvent = ReplicaEvent | Received<PaxosReplicaMessage>;

@@ -11,6 +11,7 @@ import * as writing from '../../replication/write-behind.ts';
 import { writeBehind } from '../../replication/write-behind.ts';
 import type { Statechart } from '../../shared/statechart.ts';
 import { ACCEPTED_SLOTS_MAX } from '../acceptor/acceptor-records.ts';
+import { NO_REQUESTS } from '../probes.ts';
 import { emptyDecisionLog, recalledDecisionLog } from './decisions.ts';
 import * as catchingUp from './replica-catch-up.ts';
 import {
@@ -80,7 +81,13 @@ export const replica: Statechart<PaxosReplicaContext, PaxosReplicaEvent, Replica
     peersSinceReport: new Set<string>(),
     floor: 1,
     neededFrom: 1,
-    askedLast: undefined,
+    catchUp: {
+      askedLast: undefined,
+      requests: NO_REQUESTS,
+      awaited: new Set(),
+      waitedRounds: 0,
+      patienceRounds: 1,
+    },
   }),
   states: {
     /** Learns decisions and applies them. */
@@ -101,12 +108,15 @@ export const replica: Statechart<PaxosReplicaContext, PaxosReplicaEvent, Replica
           on: {
             query: { actions: 'holdQuery' },
             decision: { actions: ['learn', 'applyDecided'] },
-            decisions: { guard: 'hasNewDecisions', actions: ['learnMany', 'applyDecided', 'askDecisions'] },
+            decisions: {
+              guard: 'hasNewDecisions',
+              actions: ['learnMany', 'applyDecided', 'askMoreDecisions'],
+            },
             snapshotOffer: { guard: 'isAhead', target: 'installing', actions: 'beginInstall' },
           },
         },
         current: {
-          entry: 'answerHeld',
+          entry: ['answerHeld', 'endCatchUp'],
           always: { guard: 'isBehind', target: 'lagging' },
           on: {
             query: { actions: 'answerOrConfirm' },
@@ -123,7 +133,10 @@ export const replica: Statechart<PaxosReplicaContext, PaxosReplicaEvent, Replica
             query: { actions: 'answerOrConfirm' },
             status: { actions: 'report' },
             decision: { actions: ['learn', 'applyDecided'] },
-            decisions: { guard: 'hasNewDecisions', actions: ['learnMany', 'applyDecided', 'askDecisions'] },
+            decisions: {
+              guard: 'hasNewDecisions',
+              actions: ['learnMany', 'applyDecided', 'askMoreDecisions'],
+            },
             snapshotOffer: { guard: 'isAhead', target: 'installing', actions: 'beginInstall' },
           },
         },
@@ -172,6 +185,8 @@ export const replica: Statechart<PaxosReplicaContext, PaxosReplicaEvent, Replica
     progress: { actions: 'noteProgress' },
     askProgress: { actions: 'answerProgress' },
     catchUp: { actions: 'sendDecisions' },
+    probe: { actions: 'answerProbe' },
+    probeReply: { actions: 'noteUnanswered' },
     done: { actions: 'removeSender' },
   },
 });

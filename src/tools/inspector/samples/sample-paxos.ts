@@ -1,7 +1,7 @@
 import type { NodeContents } from '../../../../actors/core/inspection/probe.ts';
 import type { AcceptorContext } from '../../../../machines/paxos/acceptor/acceptor-context.ts';
 import { loadAcceptorRecords, readAccepted } from '../../../../machines/paxos/acceptor/acceptor-records.ts';
-import type { Ballot, Pvalue } from '../../../../machines/paxos/ballot.ts';
+import { type Ballot, nameOf, type Pvalue } from '../../../../machines/paxos/ballot.ts';
 import type { AckSet } from '../../../../machines/paxos/leader/ack-set.ts';
 import type { CommanderContext } from '../../../../machines/paxos/leader/commander.ts';
 import type { ScoutContext } from '../../../../machines/paxos/leader/scout.ts';
@@ -65,6 +65,6 @@ export function repliesOf(contents: NodeContents): Replies[] {
   ];
 }
 
-function ballotText({ round, leader }: Ballot): string {
-  return leader === '' ? 'nothing' : `${round}.${leader}`;
+function ballotText(ballot: Ballot): string {
+  return ballot.leader === '' ? 'nothing' : nameOf(ballot);
 }

@@ -59,13 +59,22 @@ function acceptorOn({
       receive({ type: 'knownLife', nonce: of, life }, `${node}/acceptor`),
     recollection: (node: string, fields: Partial<Omit<Recollection, 'type'>> = {}) =>
       receive(
-        { type: 'recollection', nonce, ballot: LOWEST_BALLOT, accepted: [], floor: 1, ...fields },
+        {
+          type: 'recollection',
+          cursor: FIRST_PAGE,
+          nonce,
+          ballot: LOWEST_BALLOT,
+          accepted: [],
+          floor: 1,
+          ...fields,
+        },
         `${node}/acceptor`,
       ),
     confirmed: (index: Slot, ticket = TICKET) =>
       receive({ type: 'readConfirmed', ticket, index }, 'b/leader'),
     repaired: (durable: Slot) => receive({ type: 'applied', slot: durable, durable, heard: 2 }, 'a/replica'),
-    p1a: (number: Ballot) => receive({ type: 'p1a', ballot: number, fromSlot: 1 }, 'b/scout/x'),
+    p1a: (number: Ballot) =>
+      receive({ type: 'p1a', cursor: FIRST_PAGE, ballot: number, fromSlot: 1 }, 'b/scout/x'),
     p2a: (number: Ballot, slot: Slot, byte = slot) =>
       receive({ type: 'p2a', ...pvalue(number, slot, byte) }, 'b/commander/x'),
     records: () => loadAcceptorRecords(journal),
@@ -249,7 +258,9 @@ describe('an acceptor that has lost its journal', () => {
     confirmed(1);
     const effects = repaired(1);
     expect(persisted(effects)).to.have.length(4);
-    expect(sent(effects)).to.deep.equal([['a/leader', { type: 'recovered', ballot: NEW, floor: 1 }]]);
+    expect(sent(effects)).to.deep.equal([
+      ['a/leader', { type: 'recovered', ballot: NEW, floor: 1, life: 1 }],
+    ]);
     expect(early(effects)).to.deep.equal([]);
     expect(sent(p2a(OLD, 1))[0]![1], 'it keeps the recovered promise').to.deep.include({ ballot: NEW });
   });
@@ -284,14 +295,14 @@ describe('an acceptor that helps another to recover', () => {
     const { receive } = acceptorOn();
     const ask = () => sent(receive({ type: 'askLife', nonce: 3 }, 'b/acceptor'));
     expect(ask()).to.deep.equal([['b/acceptor', { type: 'knownLife', nonce: 3, life: 0 }]]);
-    receive({ type: 'readmit', nonce: 3, life: 4 }, 'b/acceptor');
+    receive({ type: 'readmit', cursor: FIRST_PAGE, nonce: 3, life: 4 }, 'b/acceptor');
     expect(ask()).to.deep.equal([['b/acceptor', { type: 'knownLife', nonce: 3, life: 4 }]]);
   });
 
   it("persists the sender's new incarnation before it sends its state", () => {
     const { receive, p2a, records } = acceptorOn();
     p2a(OLD, 1);
-    const effects = receive({ type: 'readmit', nonce: 3, life: 1 }, 'b/acceptor');
+    const effects = receive({ type: 'readmit', cursor: FIRST_PAGE, nonce: 3, life: 1 }, 'b/acceptor');
     expect([...records().lives]).to.deep.equal([['b', 1]]);
     expect(early(effects)).to.deep.equal([]);
     expect(sent(effects)).to.deep.equal([
@@ -299,6 +310,7 @@ describe('an acceptor that helps another to recover', () => {
         'b/acceptor',
         {
           type: 'recollection',
+          cursor: FIRST_PAGE,
           nonce: 3,
           ballot: OLD,
           accepted: [pvalue(OLD, 1, 1)],
@@ -312,7 +324,7 @@ describe('an acceptor that helps another to recover', () => {
   it('includes the new incarnation in every later p1b and p2b, including after a restart', () => {
     const { receive, p1a, p2a, journal } = acceptorOn();
     expect(sent(p1a(OLD))[0]![1], 'before').to.not.have.property('lives');
-    receive({ type: 'readmit', nonce: 3, life: 2 }, 'b/acceptor');
+    receive({ type: 'readmit', cursor: FIRST_PAGE, nonce: 3, life: 2 }, 'b/acceptor');
     const next = acceptorOn({ journal });
     const answers = [
       sent(p1a(OLD), 'p1b'),
@@ -325,7 +337,55 @@ describe('an acceptor that helps another to recover', () => {
 
   it('never reverts to an earlier incarnation of the sender', () => {
     const { receive, records } = acceptorOn();
-    for (const life of [2, 1]) receive({ type: 'readmit', nonce: 3, life }, 'b/acceptor');
+    for (const life of [2, 1]) receive({ type: 'readmit', cursor: FIRST_PAGE, nonce: 3, life }, 'b/acceptor');
     expect([...records().lives]).to.deep.equal([['b', 2]]);
+  });
+});
+
+describe('an acceptor that receives the state of a helper in pages', () => {
+  const next = { slot: 5, life: 0 };
+
+  it('does not count a last page that answers another request', () => {
+    const { role, recollection } = recollecting();
+    recollection('c');
+    recollection('b', { cursor: next });
+    expect(role.is('lostJournal.recollecting')).to.equal(true);
+    recollection('b', { next });
+    recollection('b', { cursor: next });
+    expect(role.is('lostJournal.repairing')).to.equal(true);
+  });
+
+  it('requests a later page again only after a probe has shown that it is lost', () => {
+    const { role, recollection, receive } = recollecting();
+    recollection('c');
+    recollection('b', { next });
+    const [[to, probe]] = sent(role.pass(retryMs)) as [[Address, Message]];
+    expect([to, probe.type]).to.deep.equal(['b/acceptor', 'probe']);
+    const answer = () => sent(receive({ ...probe, type: 'probeReply' }, to), 'readmit');
+    expect(answer()[0]![1]).to.deep.include({ cursor: next });
+    expect(answer(), 'the same probe again').to.deep.equal([]);
+  });
+});
+
+describe('an acceptor for which another has recorded a higher incarnation', () => {
+  it('adopts that number once a majority has recorded it', () => {
+    const { receive, repaired, records, p2a } = acceptorOn({ nodes: FIVE });
+    const report = (node: string) => receive({ type: 'lives', lives: { a: 2 } }, `${node}/acceptor`);
+    report('b');
+    expect(records().life).to.equal(0);
+    expect(receivers(repaired(0), 'compareLives')).to.have.length(4);
+    report('c');
+    expect(records().life).to.equal(2);
+    expect(sent(p2a(OLD, 1), 'p2b')[0]![1]).to.include({ life: 2 });
+    expect(sent(repaired(0), 'compareLives')).to.deep.equal([]);
+  });
+
+  it('is told so by the other acceptor until it has adopted the number', () => {
+    const { receive, repaired } = acceptorOn();
+    receive({ type: 'readmit', cursor: FIRST_PAGE, nonce: 3, life: 2 }, 'b/acceptor');
+    receive({ type: 'lives', life: 1, lives: { b: 2 } }, 'b/acceptor');
+    expect(receivers(repaired(0), 'compareLives')).to.deep.equal(['b/acceptor']);
+    receive({ type: 'lives', life: 2, lives: { b: 2 } }, 'b/acceptor');
+    expect(receivers(repaired(0), 'compareLives')).to.deep.equal([]);
   });
 });

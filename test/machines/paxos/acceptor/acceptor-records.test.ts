@@ -132,3 +132,13 @@ describe("the acceptor's records", () => {
     }
   });
 });
+
+describe('a stored ballot', () => {
+  it('keeps the incarnation of its leader, in a promise and in a pvalue', () => {
+    const journal = new MemoryJournal();
+    const marked = { ...ballot(3, 'a'), life: 2 };
+    const accepted = [pvalue(ballot(3, 'a'), 1, 1), pvalue(marked, 2, 2)];
+    journal.commit([promiseRecord(marked), ...accepted.map(acceptedRecord)], () => {});
+    expect(loadAcceptorRecords(journal)).to.deep.include({ ballot: marked, accepted });
+  });
+});

@@ -7,6 +7,7 @@ import {
   batchReader,
   loadAcceptorRecords,
 } from '../../../../machines/paxos/acceptor/acceptor-records.ts';
+import { FIRST_PAGE } from '../../../../machines/paxos/acceptor/pvalue-pages.ts';
 import type { Ballot, Slot } from '../../../../machines/paxos/ballot.ts';
 import type { AcceptorBounds, PaxosSettings } from '../../../../machines/paxos/settings.ts';
 import { bytesOf } from '../../../../machines/replication/sessions/batch.ts';
@@ -42,7 +43,7 @@ function acceptorOn(journal = new MemoryJournal(), overrides: Partial<PaxosSetti
     journal,
     receive,
     p1a: (number: Ballot, fromSlot: Slot = 1) =>
-      receive({ type: 'p1a', ballot: number, fromSlot } as never, SCOUT),
+      receive({ type: 'p1a', cursor: FIRST_PAGE, ballot: number, fromSlot } as never, SCOUT),
     p2a: (number: Ballot, slot: Slot, byte = slot) =>
       receive({ type: 'p2a', ...pvalue(number, slot, byte) } as never, COMMANDER),
     readCheck: (number: Ballot, round = 1) =>
@@ -61,7 +62,7 @@ describe('the acceptor', () => {
 
   describe('reserved ids', () => {
     const p1a = (number: Ballot) =>
-      ({ type: 'p1a', ballot: number, fromSlot: 9, reservesIds: true }) as const;
+      ({ type: 'p1a', cursor: FIRST_PAGE, ballot: number, fromSlot: 9, reservesIds: true }) as const;
     const p1bOf = (effects: readonly Effect[]) => sent(effects, 'p1b')[0]![1] as { idsBelow?: number };
 
     it('persists the highest reserved id bound from p2a and reports it in p1b', () => {
@@ -87,7 +88,9 @@ describe('the acceptor', () => {
       const { p1a, role, journal } = acceptorOn();
       const effects = p1a(HIGH);
       expect(persisted(effects)).to.have.length(1);
-      expect(sent(effects)).to.deep.equal([[SCOUT, { type: 'p1b', ballot: HIGH, accepted: [], floor: 1 }]]);
+      expect(sent(effects)).to.deep.equal([
+        [SCOUT, { type: 'p1b', cursor: FIRST_PAGE, ballot: HIGH, accepted: [], floor: 1 }],
+      ]);
       expect(early(effects), 'no promise is sent before the flush').to.deep.equal([]);
       expect(role.state).to.equal('promised');
       expect(loadAcceptorRecords(journal).ballot).to.deep.equal(HIGH);
@@ -96,12 +99,14 @@ describe('the acceptor', () => {
     it('rejects a lower ballot by replying with the promised ballot', () => {
       const { p1a, p2a } = acceptorOn();
       p1a(HIGH);
-      expect(sent(p1a(LOW))).to.deep.equal([[SCOUT, { type: 'p1b', ballot: HIGH, accepted: [], floor: 1 }]]);
+      expect(sent(p1a(LOW))).to.deep.equal([
+        [SCOUT, { type: 'p1b', cursor: FIRST_PAGE, ballot: HIGH, accepted: [], floor: 1 }],
+      ]);
       const refused = p2a(LOW, 1);
       expect(sent(refused)).to.deep.equal([[COMMANDER, { type: 'p2b', ballot: HIGH, slot: 1 }]]);
       expect(persisted(refused)).to.deep.equal([]);
       expect(sent(p1a(HIGH), 'p1b')).to.deep.equal([
-        [SCOUT, { type: 'p1b', ballot: HIGH, accepted: [], floor: 1 }],
+        [SCOUT, { type: 'p1b', cursor: FIRST_PAGE, ballot: HIGH, accepted: [], floor: 1 }],
       ]);
     });
 
@@ -165,10 +170,10 @@ describe('the acceptor', () => {
       for (const slot of [1, 2, 3, 5]) before.p2a(LOW, slot);
       const wanted = [pvalue(LOW, 3, 3), pvalue(LOW, 5, 5)];
       expect(sent(before.p1a(HIGH, 3))).to.deep.equal([
-        [SCOUT, { type: 'p1b', ballot: HIGH, accepted: wanted, floor: 1 }],
+        [SCOUT, { type: 'p1b', cursor: FIRST_PAGE, ballot: HIGH, accepted: wanted, floor: 1 }],
       ]);
       expect(sent(before.restart().p1a(HIGH, 3))).to.deep.equal([
-        [SCOUT, { type: 'p1b', ballot: HIGH, accepted: wanted, floor: 1 }],
+        [SCOUT, { type: 'p1b', cursor: FIRST_PAGE, ballot: HIGH, accepted: wanted, floor: 1 }],
       ]);
     });
 
@@ -253,7 +258,7 @@ describe('the acceptor', () => {
       expect(sent(before.collect(3))).to.deep.equal([]);
       for (const incarnation of [before, before.restart()]) {
         expect(sent(incarnation.p1a(HIGH))).to.deep.equal([
-          [SCOUT, { type: 'p1b', ballot: HIGH, accepted: [pvalue(LOW, 3, 3)], floor: 3 }],
+          [SCOUT, { type: 'p1b', cursor: FIRST_PAGE, ballot: HIGH, accepted: [pvalue(LOW, 3, 3)], floor: 3 }],
         ]);
       }
     });
@@ -265,7 +270,7 @@ describe('the acceptor', () => {
       for (const incarnation of [before, before.restart()]) {
         const accepted = [2, 3, 4].map((slot) => pvalue(LOW, slot, slot));
         expect(sent(incarnation.p1a(HIGH))).to.deep.equal([
-          [SCOUT, { type: 'p1b', ballot: HIGH, accepted, floor: 4, keptFrom: 2 }],
+          [SCOUT, { type: 'p1b', cursor: FIRST_PAGE, ballot: HIGH, accepted, floor: 4, keptFrom: 2 }],
         ]);
       }
     });
@@ -357,6 +362,7 @@ describe('pvalues that the replica has applied', () => {
     expect(loadAcceptorRecords(journal).accepted.map(({ slot }) => slot)).to.deep.equal([3, 4, 5]);
     expect(sent(p1a(HIGH), 'p1b')[0]![1]).to.deep.equal({
       type: 'p1b',
+      cursor: FIRST_PAGE,
       ballot: HIGH,
       floor: 5,
       accepted: [pvalue(LOW, 5, 5)],

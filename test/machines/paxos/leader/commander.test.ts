@@ -86,4 +86,16 @@ describe('the commander (PMMC, figure 6)', () => {
     expect(receivers(role.pass(RETRY_MS), 'p2a')).to.deep.equal(['a/acceptor', 'b/acceptor']);
     expect(receivers(role.pass(RETRY_MS), 'p2a')).to.deep.equal(['a/acceptor', 'b/acceptor']);
   });
+
+  it('sends a large proposal again only after a probe has shown that it is lost', () => {
+    const large = { ballot: MINE, slot: 3, batch: [new Uint8Array(5000)] };
+    const input = { node: 'a', nodes: NODES, pvalue: large, retryMs: RETRY_MS };
+    const role = new RoleDriver(commander, 'a/commander/5.a.3', input);
+    const effects = role.pass(RETRY_MS);
+    expect(receivers(effects, 'p2a')).to.deep.equal([]);
+    const [, probe] = sent(effects, 'probe')[0]!;
+    const answer = () => receivers(role.receive({ ...probe, type: 'probeReply' }, 'b/acceptor'), 'p2a');
+    expect(answer()).to.deep.equal(['b/acceptor']);
+    expect(answer(), 'the same probe again').to.deep.equal([]);
+  });
 });

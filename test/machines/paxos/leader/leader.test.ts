@@ -26,6 +26,7 @@ function leading(overrides: Partial<LeaderInput> = {}) {
     floor: 1,
     isFirstLeader: false,
     hasLostJournal: false,
+    life: 0,
     ...overrides,
   } satisfies LeaderInput);
   const receive = (message: Message & Record<string, unknown>, from: Address) => role.receive(message, from);
@@ -138,7 +139,14 @@ describe('the leader (PMMC, figure 7)', () => {
 
   describe('after its acceptor has lost the journal', () => {
     const recovered = (driver: ReturnType<typeof leading>, number: Ballot, floor: Slot = 1) =>
-      driver.receive({ type: 'recovered', ballot: number, floor }, 'a/acceptor');
+      driver.receive({ type: 'recovered', ballot: number, floor, life: 1 }, 'a/acceptor');
+
+    it('marks its ballots with the new incarnation, because it may have tried the same round before', () => {
+      const driver = leading({ hasLostJournal: true });
+      recovered(driver, ballot(4, 'b'));
+      driver.role.pass(SETTINGS.electionSpreadMs);
+      expect(scoutOf(driver.agree('b'))?.ballot).to.deep.equal({ ...ballot(5, 'a'), life: 1 });
+    });
 
     it('starts no pre-vote until the acceptor has recovered', () => {
       const { role } = leading({ hasLostJournal: true });
@@ -168,7 +176,7 @@ describe('the leader (PMMC, figure 7)', () => {
         expect(receivers(asked, 'canvass')).to.not.deep.equal([]);
         const { round } = sent(asked, 'canvass')[0]![1] as unknown as { readonly round: number };
         const scout = scoutOf(driver.agree('b', round));
-        expect(scout).to.deep.include({ ballot: ballot(5, 'a'), fromSlot: 9 });
+        expect(scout).to.deep.include({ ballot: { ...ballot(5, 'a'), life: 1 }, fromSlot: 9 });
       }
     });
 
@@ -178,7 +186,7 @@ describe('the leader (PMMC, figure 7)', () => {
       recovered(driver, ballot(4, 'b'));
       const asked = driver.role.pass(electionTimeoutMs + electionSpreadMs);
       const { round } = sent(asked, 'canvass')[0]![1] as unknown as { readonly round: number };
-      expect(scoutOf(driver.agree('b', round))?.ballot).to.deep.equal(ballot(9, 'a'));
+      expect(scoutOf(driver.agree('b', round))?.ballot).to.deep.equal({ ...ballot(9, 'a'), life: 1 });
     });
   });
 
@@ -450,7 +458,8 @@ describe('the leader (PMMC, figure 7)', () => {
 
   describe('linearizable reads (PMMC, section 4.5)', () => {
     it('sends read checks before the flush and confirms the read once a majority still follows its ballot', () => {
-      const { confirmRead, ack } = active({}, [pvalue(ballot(0, 'b'), 2, 7)]);
+      const { confirmRead, ack, decided } = active({}, [pvalue(ballot(0, 'b'), 2, 7)]);
+      decided(2);
       const asked = confirmRead('t1');
       expect(receivers(asked, 'readCheck')).to.deep.equal(['a/acceptor', 'b/acceptor', 'c/acceptor']);
       expect(early(asked)).to.have.length(3);
@@ -460,6 +469,12 @@ describe('the leader (PMMC, figure 7)', () => {
       expect(sent(ack('c', asked))).to.deep.equal([
         ['b/replica', { type: 'readConfirmed', ticket: 't1', index: 2 }],
       ]);
+    });
+
+    it('confirms no read with an inherited slot that may never be decided', () => {
+      const { confirmRead, decided } = active({}, [pvalue(ballot(0, 'b'), 2, 7)]);
+      expect(sent([...confirmRead('t1'), ...decided(1)], 'readCheck')).to.deep.equal([]);
+      expect(receivers(decided(2), 'readCheck')).to.have.length(3);
     });
 
     it('batches all reads that arrive during a round into one following round', () => {

@@ -16,7 +16,10 @@ function scouting(nodes: readonly string[] = NODES, fromSlot: Slot = 1) {
   return {
     role,
     p1b: (node: string, number: Ballot, accepted: readonly Pvalue[] = [], floor: Slot = 1) =>
-      role.receive<P1b>({ type: 'p1b', ballot: number, accepted, floor }, `${node}/acceptor`),
+      role.receive<P1b>(
+        { type: 'p1b', cursor: FIRST_PAGE, ballot: number, accepted, floor },
+        `${node}/acceptor`,
+      ),
     adopted: () => {
       const outcome = role.output as ScoutOutcome | undefined;
       if (outcome?.kind !== 'adopted')
@@ -109,7 +112,7 @@ describe('the scout (PMMC, figure 6)', () => {
 
   it('reports the first slot from which all replies are complete, even below the floor', () => {
     const { role, p1b, adopted } = scouting();
-    const reply = { type: 'p1b', ballot: MINE, accepted: [], floor: 9, keptFrom: 6 };
+    const reply = { type: 'p1b', cursor: FIRST_PAGE, ballot: MINE, accepted: [], floor: 9, keptFrom: 6 };
     role.receive(reply, 'b/acceptor');
     p1b('c', MINE, [], 4);
     expect(adopted()).to.deep.include({ floor: 9, keptFrom: 6 });
@@ -126,7 +129,7 @@ describe('the scout (PMMC, figure 6)', () => {
     const idsOf = (...known: readonly (number | undefined)[]) => {
       const { role, adopted } = scouting();
       known.forEach((idsBelow, index) => {
-        const reply = { type: 'p1b', ballot: MINE, accepted: [], floor: 1 };
+        const reply = { type: 'p1b', cursor: FIRST_PAGE, ballot: MINE, accepted: [], floor: 1 };
         role.receive(idsBelow === undefined ? reply : { ...reply, idsBelow }, `${NODES[index]!}/acceptor`);
       });
       return adopted().ids;

@@ -411,4 +411,14 @@ describe('a request that was repeated because its reply was slow', () => {
       );
     expect([asked(), asked()]).to.deep.equal([['b/replica'], []]);
   });
+
+  it('requests decisions from the same replica again only after a probe has shown that they are lost', () => {
+    const { progress, pass, receive } = currentReplica();
+    progress('b', 5);
+    expect(sent(pass(lagMs), 'catchUp')).to.have.length(1);
+    const waiting = pass(lagMs * 10);
+    expect(sent(waiting, 'catchUp')).to.deep.equal([]);
+    receive({ ...sent(waiting, 'probe')[0]![1], type: 'probeReply' }, 'b/replica');
+    expect(sent(pass(lagMs), 'catchUp')).to.have.length(1);
+  });
 });

@@ -1,4 +1,4 @@
-import type { Ballot, Slot } from '../../../../../machines/paxos/ballot.ts';
+import { type Ballot, nameOf, type Slot } from '../../../../../machines/paxos/ballot.ts';
 import { type Batch, majorityOf } from '../../../../../machines/replication/sessions/batch.ts';
 import type { AcceptorDiskListener, Incarnation } from '../../protocols/paxos/acceptor-disks.ts';
 import { Violation } from '../../violation.ts';
@@ -40,16 +40,10 @@ export class OneBatchASlot implements AcceptorDiskListener {
     return this.#chosen.size;
   }
 
-  accepted(
-    disk: string,
-    { round, leader }: Ballot,
-    slot: Slot,
-    batch: Batch,
-    incarnation: Incarnation,
-  ): void {
+  accepted(disk: string, number: Ballot, slot: Slot, batch: Batch, incarnation: Incarnation): void {
     const pvalues = this.#pvalues.get(slot) ?? new Map<string, Pvalue>();
     this.#pvalues.set(slot, pvalues);
-    const ballot = `${round}.${leader}`;
+    const ballot = nameOf(number);
     const identity = identityOf(batch);
     const pvalue: Pvalue = pvalues.get(ballot) ?? { batch: identity, votes: [] };
     pvalues.set(ballot, pvalue);

@@ -1,4 +1,4 @@
-import { type Ballot, compareBallots } from '../../../../../machines/paxos/ballot.ts';
+import { type Ballot, compareBallots, nameOf } from '../../../../../machines/paxos/ballot.ts';
 import type { AcceptorDiskListener } from '../../protocols/paxos/acceptor-disks.ts';
 import { Violation } from '../../violation.ts';
 
@@ -14,7 +14,7 @@ export class PromisesNeverGoBack implements AcceptorDiskListener {
     if (before !== undefined && compareBallots(ballot, before) < 0) {
       throw new Violation(
         'promises never go back',
-        `${node} promised ballot ${name(ballot)} after the higher ballot ${name(before)}`,
+        `${node} promised ballot ${nameOf(ballot)} after the higher ballot ${nameOf(before)}`,
       );
     }
     this.#promised.set(node, ballot);
@@ -24,12 +24,8 @@ export class PromisesNeverGoBack implements AcceptorDiskListener {
     const promised = this.#promised.get(node);
     // The promise and the acceptance of a turn are written together, with the promise first.
     if (promised === undefined || compareBallots(ballot, promised) !== 0) {
-      const message = `${node} accepted in ballot ${name(ballot)}, but promised ${promised && name(promised)}`;
+      const message = `${node} accepted in ballot ${nameOf(ballot)}, but promised ${promised && nameOf(promised)}`;
       throw new Violation('promises never go back', message);
     }
   }
-}
-
-function name({ round, leader }: Ballot): string {
-  return `${round}.${leader}`;
 }

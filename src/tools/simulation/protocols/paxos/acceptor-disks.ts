@@ -1,5 +1,6 @@
 import { unpack } from '../../../../../actors/encoding/codec.ts';
 import type { JournalKey } from '../../../../../actors/storage/journal.ts';
+import { toBallot, toPvalue } from '../../../../../machines/paxos/acceptor/acceptor-records.ts';
 import { type Ballot, compareBallots, type Pvalue, type Slot } from '../../../../../machines/paxos/ballot.ts';
 import type { Batch } from '../../../../../machines/replication/sessions/batch.ts';
 import type { DiskListener } from '../../watch/disk-watch.ts';
@@ -9,7 +10,8 @@ export interface AcceptorDiskListener {
   promised?(disk: string, ballot: Ballot): void;
   /**
    * Called for each accepted pvalue. A pvalue that a recovering acceptor copied from other acceptors counts
-   * as accepted only if it belongs to the ballot that the acceptor then joins.
+   * as accepted only if it belongs to the ballot that the acceptor then joins. When an acceptor adopts a
+   * higher incarnation, it confirms the pvalues of its ballot under that number, so they are reported again.
    */
   accepted?(disk: string, ballot: Ballot, slot: Slot, batch: Batch, incarnation: Incarnation): void;
 }
@@ -27,7 +29,8 @@ interface Acceptor {
   /** Undefined while the acceptor is recovering. */
   incarnation: Incarnation | undefined;
   promised: Ballot | undefined;
-  copied: Pvalue[];
+  /** The pvalues of the promised ballot. */
+  current: Pvalue[];
 }
 
 /** Decodes acceptor records as they reach the disks. */
@@ -57,33 +60,35 @@ export class AcceptorDisks implements DiskListener {
       return;
     }
     const incarnation = { number, others: new Map(others) };
+    const isSame = acceptor.incarnation?.number === number;
     acceptor.incarnation = incarnation;
-    for (const { ballot, slot, batch } of acceptor.copied.splice(0))
+    if (isSame) return;
+    for (const { ballot, slot, batch } of acceptor.current)
       for (const listener of this.#listeners) listener.accepted?.(disk, ballot, slot, batch, incarnation);
   }
 
   #promised(disk: string, value: Uint8Array): void {
-    const [round, leader] = unpack(value) as [number, string];
-    this.#acceptorOf(disk).promised = { round, leader };
-    for (const listener of this.#listeners) listener.promised?.(disk, { round, leader });
+    const acceptor = this.#acceptorOf(disk);
+    const ballot = toBallot(unpack(value));
+    acceptor.promised = ballot;
+    acceptor.current = [];
+    for (const listener of this.#listeners) listener.promised?.(disk, ballot);
   }
 
   #accepted(disk: string, value: Uint8Array): void {
-    const [slot, round, leader, ...batch] = unpack(value) as [number, number, string, ...Uint8Array[]];
-    const ballot: Ballot = { round, leader };
-    const { incarnation, promised, copied } = this.#acceptorOf(disk);
-    if (incarnation !== undefined) {
-      for (const listener of this.#listeners) listener.accepted?.(disk, ballot, slot, batch, incarnation);
-    } else if (promised !== undefined && compareBallots(ballot, promised) === 0) {
-      copied.push({ ballot, slot, batch });
-    }
+    const pvalue = toPvalue(unpack(value));
+    const { ballot, slot, batch } = pvalue;
+    const { incarnation, promised, current } = this.#acceptorOf(disk);
+    if (promised !== undefined && compareBallots(ballot, promised) === 0) current.push(pvalue);
+    if (incarnation === undefined) return;
+    for (const listener of this.#listeners) listener.accepted?.(disk, ballot, slot, batch, incarnation);
   }
 
   #acceptorOf(disk: string): Acceptor {
     const acceptor = this.#acceptors.get(disk) ?? {
       incarnation: { number: 0, others: new Map() },
       promised: undefined,
-      copied: [],
+      current: [],
     };
     this.#acceptors.set(disk, acceptor);
     return acceptor;
