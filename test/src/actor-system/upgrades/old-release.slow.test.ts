@@ -74,7 +74,7 @@ describe('a live process of release 0.5.0', () => {
     await current.call('open', options);
     for (const stalled of [old, oldClient]) stalled.signal('SIGCONT');
     await until(() =>
-      [old, oldClient].every(({ warnings }) => warnings.includes('SYNOD_POSTGRES_UNAVAILABLE')),
+      [old, oldClient].every(({ warnings }) => warnings.includes(OLD_RELEASE)),
     );
     expect((await server().query(`SELECT pid FROM ${schema}.processes`)).rows).to.deep.equal([
       { pid: current.pid },
