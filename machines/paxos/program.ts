@@ -51,7 +51,7 @@ export const program: LoadProgram = async (world, options) => {
   const programs = await programsOf(
     applications,
     () => nodes,
-    { leaderRole: 'leader', anyMemberCanLead: true, electionTimeoutMs: settings.electionTimeoutMs },
+    { leaderRole: 'leader', electionTimeoutMs: settings.electionTimeoutMs },
     state,
     world,
   );

@@ -72,7 +72,7 @@ export const program: LoadProgram = async (world, options) => {
   const programs = await programsOf(
     applications,
     current,
-    { leaderRole: 'server', anyMemberCanLead: false, electionTimeoutMs: settings.electionTimeoutMs },
+    { leaderRole: 'server', electionTimeoutMs: settings.electionTimeoutMs },
     state,
     world,
   );

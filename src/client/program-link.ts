@@ -1,12 +1,10 @@
 import type { Envelope, Message } from '../../actors/core/address.ts';
 import { packFrames } from '../../actors/encoding/codec.ts';
 import type { SynodError } from '../../actors/support/errors.ts';
-import { type OldestPeer, OldNodeError } from '../../machines/replication/application/oldest-peer.ts';
 import type {
   FromProgram,
   RunLost,
   ToProgram,
-  VersionReport,
   VersionRequest,
 } from '../../machines/replication/primary/messages.ts';
 import { HOSTED } from '../../machines/replication/primary/messages.ts';
@@ -31,9 +29,6 @@ export interface ProgramLinkOptions {
    * leadership.
    */
   readonly isRead: (message: Message) => boolean;
-  /** The link sends no frame to a node of an older release, which could misread it. */
-  readonly oldestPeer: OldestPeer;
-  readonly warn: (warning: Error) => void;
 }
 
 const NO_FRAME = new Uint8Array();
@@ -48,8 +43,8 @@ export class ProgramLink implements GatewayUser {
   readonly #cluster: Gateway;
   readonly #options: ProgramLinkOptions;
   readonly #backoff: Backoff;
-  /** The release of each node that has responded since its start. */
-  readonly #releases = new Map<string, 'supported' | 'old'>();
+  /** The nodes that have responded since their start, and therefore have the application. */
+  readonly #responded = new Set<string>();
   /** The latest known run, and the node that hosts it. */
   #run = 0;
   #node = '';
@@ -89,7 +84,7 @@ export class ProgramLink implements GatewayUser {
   receive(message: Message, node: string): void {
     if (message.type === 'runsElsewhere' && node === this.#node) this.#disconnect();
     if (message.type === 'runLost' && (message as RunLost).run === this.#run) this.#forgetRun();
-    if (message.type === 'versionReport') this.#noteVersion(node, message as VersionReport);
+    if (message.type === 'versionReport') this.#noteResponse(node);
     if (message.type !== 'fromProgram') return;
     const { run, envelopes } = message as FromProgram;
     // Ignore a late message from a previous run.
@@ -113,12 +108,12 @@ export class ProgramLink implements GatewayUser {
   }
 
   nodeStarted(node: string): void {
-    this.#releases.delete(node);
+    this.#responded.delete(node);
     this.#probe(node);
   }
 
   nodeEnded(node: string): void {
-    this.#releases.delete(node);
+    this.#responded.delete(node);
     if (node === this.#node) this.#disconnect();
   }
 
@@ -131,21 +126,16 @@ export class ProgramLink implements GatewayUser {
   readonly #causeOf = (needed: readonly string[], ms: number): SynodError | undefined => {
     if (this.#isConnected || !needed.includes(HOSTED)) return undefined;
     const { nodes, outages } = this.#cluster;
-    const old = nodes.find((node) => this.#releases.get(node) === 'old');
-    if (old !== undefined) return new OldNodeError(old, this.#options.oldestPeer);
     // These are likelier causes, which the caller reports.
     if (outages.voters?.isConnected() === false || outages.withStorageErrors(ms).length > 0) return undefined;
-    const silent = nodes.find((node) => this.#cluster.isUp(node) && !this.#releases.has(node));
+    const silent = nodes.find((node) => this.#cluster.isUp(node) && !this.#responded.has(node));
     return silent === undefined ? undefined : new SilentApplicationError(silent, this.#options.application);
   };
 
-  #noteVersion(node: string, { version }: VersionReport): void {
-    const { oldestPeer, warn } = this.#options;
-    const release = version >= oldestPeer.level ? 'supported' : 'old';
-    if (this.#releases.get(node) === release) return;
-    this.#releases.set(node, release);
-    if (release === 'old') warn(new OldNodeError(node, oldestPeer));
-    else this.#probe(node);
+  #noteResponse(node: string): void {
+    if (this.#responded.has(node)) return;
+    this.#responded.add(node);
+    this.#probe(node);
   }
 
   #forgetRun(): void {
@@ -170,7 +160,7 @@ export class ProgramLink implements GatewayUser {
   }
 
   #probe(node: string): void {
-    if (this.#releases.get(node) === 'supported')
+    if (this.#responded.has(node))
       this.#post(node, { type: 'toProgram', run: this.#run, frame: NO_FRAME, isRead: false });
     else this.#post(node, { type: 'versionRequest' });
   }

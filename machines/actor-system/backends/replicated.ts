@@ -11,7 +11,7 @@ import type { ActorKey } from '../messages/addresses.ts';
 import type { Reply } from '../messages/client-messages.ts';
 import { REPLY } from '../messages/client-messages.ts';
 import { FRAME_VERSION, packTasks } from '../messages/executor-frames.ts';
-import { FEATURE_LEVEL, OLDEST_PEER } from '../messages/features.ts';
+import { FEATURE_LEVEL } from '../messages/features.ts';
 import type { Encoded } from '../messages/format.ts';
 import { type ActorSettings, actorSettings } from '../settings.ts';
 import type { ShardBackend } from '../shard/backend.ts';
@@ -78,7 +78,6 @@ export function replicatedActors({
         : { version: FRAME_VERSION, stopFrame: (epoch) => packTasks({ kind: 'stop', epoch }) },
     graceMs: settings.closeGraceMs,
     journalVersion: FEATURE_LEVEL,
-    oldestPeer: OLDEST_PEER,
     program(context, isUpgraded) {
       // The crashes of a test system are not deaths, and its calls must take no time.
       const probation =

@@ -11,7 +11,7 @@ export const FEATURE_LEVEL: number = 17;
 export const STORED_LEVEL: number = FEATURE_LEVEL;
 
 /** The first release that announces this level. No earlier one may run beside it. */
-export const OLDEST_PEER = { release: '0.6.0', level: FEATURE_LEVEL, format: STORED_LEVEL } as const;
+export const OLDEST_PEER = { release: '0.6.0', level: FEATURE_LEVEL } as const;
 
 /** The level of data that has no record of a needed level. */
 export const OPEN_LEVEL: number = 10;

@@ -139,7 +139,7 @@ export interface ShardBackend {
   readonly mayHaveUnindexedRuns: boolean;
   /**
    * Returns whether every process that may own this shard has announced a feature level, or undefined if that depends on one
-   * that has not responded yet. A feature above the level of `OLDEST_PEER` must wait for this.
+   * that has not responded yet.
    */
   readonly supports: (level: number) => boolean | undefined;
   /** Returns whether the journal can store the records of an actor with this key. */

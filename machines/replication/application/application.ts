@@ -1,7 +1,6 @@
 import type { AnyStateMachine } from 'xstate';
 import type { Program, ProgramContext } from '../../../actors/core/program.ts';
 import type { WorkerReference } from '../../../actors/core/worker.ts';
-import type { OldestPeer } from './oldest-peer.ts';
 
 /**
  * Read access to an application's data. Keys are ordered by their UTF-8 bytes, and values are plain data that
@@ -91,8 +90,6 @@ export interface Application<Operation = unknown, Result = unknown, Query = unkn
   ) => Program;
   /** The latest version of the program's journal that this code reads, up to 255. Defaults to 0. */
   readonly journalVersion?: number;
-  /** Set if the program must not start beside a member of an older release. */
-  readonly oldestPeer?: OldestPeer | undefined;
   /** The workers that every node starts for the program, so that they are ready when the node becomes the leader. */
   readonly workers?: readonly WorkerReference[];
   /** If set, the program uses the workers of all members, and not only those of the leader. */

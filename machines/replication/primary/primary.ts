@@ -57,7 +57,6 @@ export const primary: Statechart<PrimaryContext, Arguments['event'], ProgramRunO
     leads: ({ context, event }: Arguments) =>
       event.type === 'leadership' && event.leader === context.options.node,
     hasBegun: ({ context }: OnlyContext) => context.run?.hasBegun === true,
-    mayStart: ({ context }: OnlyContext) => context.run?.mayStart === true,
     isOver: ({ context }: OnlyContext) => context.run?.isOver === true,
     isUnanswered: ({ context }: OnlyContext) => context.run?.isAnswered === false,
     isAnswered: ({ context }: OnlyContext) => context.run?.isAnswered === true,
@@ -158,9 +157,7 @@ export const primary: Statechart<PrimaryContext, Arguments['event'], ProgramRunO
             /**
              * Waits for the run number. Once it arrives, this node has applied all writes from previous runs.
              */
-            beginning: { always: { guard: 'hasBegun', target: 'checking' } },
-            /** Waits while a member of an older release may be up. */
-            checking: { always: { guard: 'mayStart', target: 'running' } },
+            beginning: { always: { guard: 'hasBegun', target: 'running' } },
             running: { entry: 'start' },
           },
         },

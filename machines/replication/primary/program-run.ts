@@ -118,11 +118,6 @@ export class ProgramRun {
     return this.#run !== undefined;
   }
 
-  /** Whether the run has begun, and no member of an older release keeps the program from starting. */
-  get mayStart(): boolean {
-    return this.#upgrade?.allowsStart === true;
-  }
-
   /** Whether a later run has begun, the cluster has dropped the session, or a snapshot has set the state back. */
   get isOver(): boolean {
     if (this.#isSuperseded) return true;
@@ -212,7 +207,6 @@ export class ProgramRun {
   }
 
   noteVersion(report: Received<VersionReport>): Effect[] {
-    this.#effects.push(...this.#upgrade!.rejectIfOld(report));
     const operation = this.#upgrade!.receive(report, this.#run!);
     if (operation !== undefined) this.#commit([operation], () => {});
     return this.#takeEffects();

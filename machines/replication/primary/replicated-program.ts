@@ -18,10 +18,7 @@ export const PROGRAM_KEEP_ALIVES = ['leaseHeartbeat', 'versionRequest', 'version
 
 /** A program that survives the loss of its node. */
 export interface ReplicatedProgram<Query, Answer>
-  extends Pick<
-    Application,
-    'name' | 'module' | 'workers' | 'sharedWorkers' | 'graceMs' | 'journalVersion' | 'oldestPeer'
-  > {
+  extends Pick<Application, 'name' | 'module' | 'workers' | 'sharedWorkers' | 'graceMs' | 'journalVersion'> {
   /** Creates the program, which runs only on the leader. Its journal is replicated. */
   readonly program: NonNullable<Application['program']>;
   /** Answers a query from the program's journal. Can run on any node. */
@@ -49,7 +46,7 @@ export function programRoleOf(application: string): string {
 }
 
 /** How a protocol elects its leader. */
-interface Elections extends Pick<ProgramRunOptions, 'leaderRole' | 'anyMemberCanLead'> {
+interface Elections extends Pick<ProgramRunOptions, 'leaderRole'> {
   readonly electionTimeoutMs: number;
 }
 
@@ -60,7 +57,7 @@ interface Elections extends Pick<ProgramRunOptions, 'leaderRole' | 'anyMemberCan
 export async function programsOf(
   applications: readonly Application[],
   members: ProgramRunOptions['members'],
-  { leaderRole, anyMemberCanLead, electionTimeoutMs }: Elections,
+  { leaderRole, electionTimeoutMs }: Elections,
   state: ReplicatedState,
   { node, clock, random, timeMs, alarm, inject, tracer, processId, startWorker }: ProgramContext,
 ): Promise<Pick<Program, 'roles' | 'start' | 'hosted' | 'drain'>> {
@@ -81,7 +78,6 @@ export async function programsOf(
         workers: references = [],
         sharedWorkers,
         journalVersion = 0,
-        oldestPeer,
       }): Promise<ProgramRunOptions> => {
         const role = programRoleOf(name);
         const runs = (hosted: HostedNode | undefined) => {
@@ -93,7 +89,6 @@ export async function programsOf(
         const data = {
           application: name,
           journalVersion,
-          oldestPeer,
           state: () => state.reader(name),
           version: () => state.version(name),
           isReplaying: () => state.isReplaying,
@@ -104,7 +99,6 @@ export async function programsOf(
           members,
           role,
           leaderRole,
-          anyMemberCanLead,
           ...data,
           program: program!,
           workers,

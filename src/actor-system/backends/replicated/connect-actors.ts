@@ -1,8 +1,6 @@
 import type { Message } from '../../../../actors/core/address.ts';
-import { warningCallback } from '../../../../actors/support/isolated-callback.ts';
 import type { ActorsApplication } from '../../../../machines/actor-system/backends/replicated.ts';
 import { REPLY, SHARD, type ToShard } from '../../../../machines/actor-system/messages/client-messages.ts';
-import { OLDEST_PEER } from '../../../../machines/actor-system/messages/features.ts';
 import { isReadOnly, OPERATION } from '../../../../machines/actor-system/messages/operations.ts';
 import { Client } from '../../../client/client.ts';
 import { CallScope } from '../../../cluster/call-scope.ts';
@@ -22,8 +20,7 @@ export function connectActors<Module>(client: Client, options: ConnectOptions): 
   const { application } = options;
   const queried = { name: application } as Pick<ActorsApplication, 'name' | 'query'>;
   const calls = new CallScope();
-  const warn = warningCallback(options.onWarning);
-  const link = { application, clientRole: SHARD, isRead, oldestPeer: OLDEST_PEER, warn };
+  const link = { application, clientRole: SHARD, isRead };
   const { gateway, name } = Client.connect(client, link, () => {
     calls.close();
     actors.close();
