@@ -42,7 +42,7 @@ async function startCluster(protocol: ProtocolName) {
   };
 }
 
-const codeOf = (call: Promise<unknown>) => call.catch(({ code }) => code);
+const resultOrCode = (call: Promise<unknown>) => call.catch(({ code }) => code);
 
 describe('a client that stays connected while the disks are restored from a copy', () => {
   for (const protocol of PROTOCOL_NAMES) {
@@ -55,7 +55,7 @@ describe('a client that stays connected while the disks are restored from a copy
       await restore();
       const later = await connect();
       await finish(later.put('lock', 'free'));
-      const attempt = codeOf(earlier.compareAndSet('lock', 'free', 'earlier'));
+      const attempt = resultOrCode(earlier.compareAndSet('lock', 'free', 'earlier'));
       expect(await finish(attempt)).to.equal('SYNOD_SESSION_EXPIRED');
       expect(await finish(later.compareAndSet('lock', 'free', 'later'))).to.equal(true);
       expect(await finish(earlier.compareAndSet('lock', 'free', 'earlier'))).to.equal(false);
@@ -69,7 +69,7 @@ describe('a client that stays connected while the disks are restored from a copy
       const restore = await copy();
       await finish(store.put('key', 'lost'));
       await restore();
-      expect(await finish(codeOf(store.put('key', 'expired')))).to.equal('SYNOD_SESSION_EXPIRED');
+      expect(await finish(resultOrCode(store.put('key', 'expired')))).to.equal('SYNOD_SESSION_EXPIRED');
       expect(await finish(store.compareAndSet('key', 'copied', 'new'))).to.equal(true);
     });
 

@@ -42,7 +42,8 @@ async function fill(store: Store, keys: readonly string[]): Promise<void> {
   await store.put('binary', BINARY);
 }
 
-async function until(condition: () => Promise<boolean>): Promise<void> {
+/** Replaces test/until.ts, which this file cannot import. */
+async function poll(condition: () => Promise<boolean>): Promise<void> {
   while (!(await condition())) await sleep(10);
 }
 
@@ -57,13 +58,11 @@ async function log(protocol: 'raft' | 'paxos', dataDir: string): Promise<void> {
   const cluster = await createCluster({ protocol, nodes: 3, application: kv, dataDir, ...QUIET });
   const newStore = async () => openKeyValueStore(await cluster.client(PATIENT));
   await fill(await newStore(), KEYS.slice(0, 50));
-  await until(async () =>
-    (await cluster.status()).nodes.every(({ applied, durable }) => applied === durable),
-  );
+  await poll(async () => (await cluster.status()).nodes.every(({ applied, durable }) => applied === durable));
   await cluster.crash(2);
   rmSync(join(dataDir, '2'), { recursive: true });
   await cluster.restart(2);
-  await until(() => isRepaired(cluster, 2));
+  await poll(() => isRepaired(cluster, 2));
   if (protocol === 'raft') await cluster.replaceNode(1);
   const store = await newStore();
   await fill(store, KEYS.slice(50, 90));
@@ -99,8 +98,8 @@ async function transactions(
   const transaction = client.begin();
   for (const key of ['left', 'right']) transaction.put(key, 'written');
   transaction.commit().catch(() => {});
-  if (stage === 'decided') return until(async () => !cluster.isUp(leader));
-  await until(async () => (await cluster.journal(1))!.length > 0 && !(await cluster.canRead('left')));
+  if (stage === 'decided') return poll(async () => !cluster.isUp(leader));
+  await poll(async () => (await cluster.journal(1))!.length > 0 && !(await cluster.canRead('left')));
 }
 
 /** Leaves writes that only server 0 or only server 2 has, among them a deletion and two values of `both`. */
@@ -126,7 +125,7 @@ async function hosts(key: ProtocolKey, folder: string, members: Members): Promis
   await last!.cluster.close();
   if (isLog) rmSync(join(folder, '2'), { recursive: true });
   const { cluster } = await startHost(key, folder, members, 2);
-  if (isLog) await until(() => isRepaired(cluster, 2));
+  if (isLog) await poll(() => isRepaired(cluster, 2));
   await fill(first!.store, KEYS.slice(50));
 }
 
