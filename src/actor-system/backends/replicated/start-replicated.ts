@@ -7,6 +7,7 @@ import {
   type Rule,
   required,
   whole,
+  withDefaults,
 } from '../../../../actors/support/options.ts';
 import { replicatedSystem } from '../../../../machines/actor-system/backends/replicated.ts';
 import { PARTITIONS_RULE } from '../../../../machines/actor-system/settings.ts';
@@ -76,7 +77,10 @@ export const REPLICATE_RULE: Rule = {
       ? optionsOf<ReplicateMemberOptions>({ ...ANY_SETTINGS, ...memberRules(options) })
       : ALL_NODES;
     rules.checkInside?.(value, name);
-    checkOption(SETTINGS[options.protocol], options.settings, `${name}.settings`);
+    const rule = SETTINGS[options.protocol];
+    // The timeouts are compared with the defaults that the nodes will use, not with those of the protocol.
+    const settings = rule.accepts(options.settings) ? settingsOf(options) : options.settings;
+    checkOption(rule, settings, `${name}.settings`);
   },
 };
 
@@ -94,16 +98,26 @@ const DEFAULTS: { readonly [Name in ProtocolName]: Partial<ProtocolSettings[Name
   raft: { ...TIMEOUTS, quorumTimeoutMs: 1000 },
 };
 
-/**
- * Returns the protocol settings for an in-process cluster. The timeouts depend on each other, so if the
- * caller sets any of them, the rest use the protocol's own defaults.
- */
+/** Returns the protocol settings for an in-process cluster. */
 export function settingsInProcess({
   protocol,
   settings = {},
 }: ReplicateOptions): Partial<ProtocolSettings[ProtocolName]> {
-  const defaults = DEFAULTS[protocol];
-  return Object.keys(defaults).some((name) => name in settings) ? settings : { ...defaults, ...settings };
+  return withDefaults({ ...DEFAULTS[protocol], heartbeatMs: heartbeatMsFor(settings) }, settings);
+}
+
+/** Returns the default heartbeat interval, which is shorter if three heartbeats would not fit into a timeout. */
+function heartbeatMsFor({ electionTimeoutMs, quorumTimeoutMs }: Partial<ProtocolSettings['raft']>): number {
+  const timeouts = [electionTimeoutMs, quorumTimeoutMs].filter((ms): ms is number => Number.isFinite(ms));
+  return Math.min(TIMEOUTS.heartbeatMs, ...timeouts.map((ms) => Math.max(1, 0.3 * ms)));
+}
+
+function settingsOf(
+  options: ReplicateOptions | ReplicateMemberOptions,
+): Partial<ProtocolSettings[ProtocolName]> {
+  return isMember(options)
+    ? settingsBetweenHosts(options.protocol, options.settings)
+    : settingsInProcess(options);
 }
 
 /**
@@ -118,9 +132,7 @@ export async function startReplicated<Module>(
     PROTOCOLS[protocol].program({
       nodes,
       applications: [replicatedSystem({ ...shards, partitions })],
-      settings: isMember(replicate)
-        ? settingsBetweenHosts(protocol, replicate.settings)
-        : settingsInProcess(replicate),
+      settings: settingsOf(replicate),
     });
   const cluster = isMember(replicate)
     ? await startNode(withListenMetrics(replicate, system), programOf, host)
