@@ -4,6 +4,7 @@ import { UnknownApplicationError } from '../../../machines/replication/errors.ts
 import { ReplicatedState } from '../../../machines/replication/replicated-state.ts';
 import type { Outcome } from '../../../machines/replication/sessions/client-messages.ts';
 import { encodeChunk } from '../../../machines/replication/sessions/command.ts';
+import { SESSIONS_MAX } from '../../../machines/replication/sessions/session-table.ts';
 import fc from '../../fast-check.ts';
 import { addChunk, applyNext, counter, openChunk } from './counter.ts';
 
@@ -116,6 +117,17 @@ describe('ReplicatedState', () => {
         { kind: 'closed', session: 1 },
       ]);
       expect(state.query('counter', '')).to.deep.equal([['x', 1]]);
+    });
+
+    it('never applies a late operation of an evicted session, even after a copy of the request that opened it', () => {
+      const state = onJournal();
+      const open = encodeChunk({ kind: 'open', nonce: 'first', offset: 2 ** 50 });
+      const late = addChunk(2 ** 50 + 1, 1, [['x', 1]]);
+      expect(applyNext(state, open)[0]).to.include({ session: 2 ** 50 + 1 });
+      state.apply(2, new Array(SESSIONS_MAX).fill(openChunk()));
+      const outcomes = applyNext(state, late, open, late);
+      expect(outcomes.map(({ kind }) => kind)).to.deep.equal(['expired', 'opened', 'expired']);
+      expect(state.query('counter', '')).to.deep.equal([]);
     });
 
     it('closes a session that is behind its client, unless an earlier release has opened it', () => {
