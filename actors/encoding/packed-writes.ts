@@ -126,12 +126,6 @@ export function* unpackWrites(run: Uint8Array): IterableIterator<PackedWrite> {
   }
 }
 
-/** Returns whether a run contains at least one put. */
-export function putsAnything(bytes: Uint8Array): boolean {
-  for (const { operation } of unpackWrites(bytes)) if (operation === 'put') return true;
-  return false;
-}
-
 /**
  * Returns a view of a record's payload, or undefined if the checksum does not match the key and the payload.
  */

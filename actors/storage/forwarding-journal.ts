@@ -26,6 +26,10 @@ export abstract class ForwardingJournal implements Journal {
     return this.inner.range(prefix, from, withDeletes);
   }
 
+  roomBytes(): number {
+    return this.inner.roomBytes?.() ?? Number.POSITIVE_INFINITY;
+  }
+
   snapshot(): JournalView & Disposable {
     return this.inner.snapshot();
   }

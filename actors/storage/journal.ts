@@ -93,6 +93,8 @@ export interface Journal extends JournalView {
    * even an empty one, before it sends a message without `isUnfenced`, so a previous owner does not answer a read.
    */
   readonly isFenced?: boolean;
+  /** Returns about how many more bytes fit within the size limit and on the disk. Undefined if nothing limits the size. */
+  roomBytes?(): number;
   /** The number of completed flushes. Transactions that share a flush count once. */
   readonly flushes: number;
 }

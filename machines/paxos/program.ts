@@ -5,6 +5,7 @@ import { type ApplicationReference, loadApplications } from '../replication/appl
 import { PROGRAM_KEEP_ALIVES, programsOf } from '../replication/primary/replicated-program.ts';
 import { ReplicatedState } from '../replication/replicated-state.ts';
 import { lastUnretainedSlot } from '../replication/retention.ts';
+import { makeRoom } from '../replication/snapshots/make-room.ts';
 import { snapshotSender } from '../replication/snapshots/snapshot-sender.ts';
 import { defaultsFor, SMALL_LOG_BYTES } from '../shared/small-journal.ts';
 import { acceptor } from './acceptor/acceptor.ts';
@@ -47,6 +48,7 @@ export const program: LoadProgram = async (world, options) => {
   const records = loadAcceptorRecords(journal);
   const readBatch = batchReader(journal.settled ?? journal);
   const applications = await loadApplications(references);
+  await makeRoom(store, settings);
   const state = new ReplicatedState(store, applications, world.raiseFormat, settings.discardDeferredUntil);
   const programs = await programsOf(
     applications,

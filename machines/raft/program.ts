@@ -5,6 +5,7 @@ import { type ApplicationReference, loadApplications } from '../replication/appl
 import { PROGRAM_KEEP_ALIVES, programsOf } from '../replication/primary/replicated-program.ts';
 import { ReplicatedState } from '../replication/replicated-state.ts';
 import { lastUnretainedSlot } from '../replication/retention.ts';
+import { makeRoom } from '../replication/snapshots/make-room.ts';
 import { snapshotSender } from '../replication/snapshots/snapshot-sender.ts';
 import { defaultsFor, SMALL_LOG_BYTES } from '../shared/small-journal.ts';
 import { type Configuration, initialConfiguration, membersOf, nodeOfMember } from './configuration.ts';
@@ -38,6 +39,7 @@ export const program: LoadProgram = async (world, options) => {
     overrides,
   );
   const applications = await loadApplications(references);
+  await makeRoom(store, settings);
   const state = new ReplicatedState(store, applications, world.raiseFormat, settings.discardDeferredUntil);
   const records = loadServerRecords(journal, state, nodes);
   const { base, entries } = records.log;

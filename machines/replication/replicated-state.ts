@@ -16,15 +16,14 @@ import type { Outcome } from './sessions/client-messages.ts';
 import { type Chunk, type ChunkNumbers, decodeChunk, OFFSET_MIN, scanChunk } from './sessions/command.ts';
 import { DISCARDED, resultOf, SessionTable } from './sessions/session-table.ts';
 import type { ReplicaSettings } from './settings.ts';
+import { arrivingRecords } from './snapshots/make-room.ts';
 import { type SnapshotChunk, type SnapshotCursor, SnapshotSource } from './snapshots/snapshot.ts';
-import { clearGeneration, SnapshotInstall } from './snapshots/snapshot-install.ts';
+import { clearGeneration, generationsIn, SnapshotInstall } from './snapshots/snapshot-install.ts';
 import {
-  DATA,
   decodeHeader,
   EMPTY_HEADER,
   encodeHeader,
   HEADER_KEY,
-  SESSION,
   sessionKey,
   sessionPrefix,
 } from './state-records.ts';
@@ -290,12 +289,16 @@ export class ReplicatedState {
     return new SnapshotSource(this.#journal);
   }
 
-  /** Starts to install a snapshot of a later index, aborting any installation in progress. */
-  beginInstall(index: number): void {
+  /**
+   * Starts to install a snapshot of a later index, aborting any installation in progress. Returns writes, which need a
+   * transaction of their own, because the store may have no room for the first piece.
+   */
+  beginInstall(index: number): JournalWrite[] {
     if (index <= this.#applied)
       throw new Error(`cannot install a snapshot at index ${index}: ${this.#applied} is already applied`);
     this.abortInstall();
     this.#install = new SnapshotInstall(index, this.newGeneration(this.#generation));
+    return arrivingRecords(this.#journal, index);
   }
 
   /**
@@ -477,15 +480,9 @@ export class ReplicatedState {
   /** Finds generations of records that a crash left behind. */
   #findOutdated(): void {
     this.#outdated.clear();
-    for (const table of [SESSION, DATA]) {
-      for (let next = 0; ; ) {
-        const [first] = this.#journal.range([table], [table, next]);
-        if (first === undefined) break;
-        const generation = Number(first[0][1]);
-        if (generation !== this.#generation) this.#outdated.add(generation);
-        this.#lastGeneration = Math.max(this.#lastGeneration, generation);
-        next = generation + 1;
-      }
+    for (const generation of generationsIn(this.#journal)) {
+      if (generation !== this.#generation) this.#outdated.add(generation);
+      this.#lastGeneration = Math.max(this.#lastGeneration, generation);
     }
   }
 

@@ -6,6 +6,7 @@ import { isNonNegativeInteger } from '../shared/integers.ts';
  * The keys of a replicated state's records:
  *
  *   state                                   the header (StateHeader)
+ *   arriving                                the index of the last snapshot that began to arrive (`make-room.ts`)
  *   session | generation | session          a client session
  *   data | generation | application | key   an application record
  *   data | generation | :deferred | key     a deferred operation (`deferred-operations.ts`)
@@ -17,6 +18,8 @@ export const DATA = 'data';
 /** No application can have this name. */
 export const DEFERRED = ':deferred';
 export const HEADER_KEY: JournalKey = ['state'];
+/** Sorts before the records of a snapshot, so that each of them is the last key when it is written. */
+export const ARRIVING_KEY: JournalKey = ['arriving'];
 
 /** The digests of all writes and results, per application. */
 export interface DigestTotals {

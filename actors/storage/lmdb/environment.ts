@@ -1,7 +1,7 @@
 import { closeSync, fstatSync, fsyncSync, openSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { boundsBelowBytes } from '../../encoding/key-bytes.ts';
-import { putsAnything, WriteCursor } from '../../encoding/packed-writes.ts';
+import { WriteCursor } from '../../encoding/packed-writes.ts';
 import { BorrowedArrays, Span } from '../../encoding/span.ts';
 import { ensureAddressSpace, freeAddressBytes, hasAmpleAddresses } from '../../platform/process-limits.ts';
 import { diskErrorOf } from '../disk/disk-errors.ts';
@@ -19,6 +19,7 @@ import { DATA_RECEIPT, Receipt } from '../integrity/receipt.ts';
 import { dataFileErrorOf, scanRecords } from '../integrity/verify-records.ts';
 import { MANIFEST_KEY, type Manifest, manifestOf, manifestRecord } from '../tables/manifest.ts';
 import { LOG_KEY, type LogMark, logMarkRecord, readLogMark } from '../wal/log-mark.ts';
+import { liveBytesOf, statsOf } from './environment-stats.ts';
 import { closedIncarnation, INCARNATION_KEY, type Incarnations, incarnationRecord } from './incarnation.ts';
 import { Database } from './lmdb.ts';
 import { ensureOwnFiles, OWNER_KEY, ownerRecord } from './ownership.ts';
@@ -44,7 +45,7 @@ const AMPLE_MAP_BYTES = 1024 * 1024 * 1024;
 
 /** Settings for writing to an environment. */
 export interface EnvironmentSettings {
-  /** The maximum size of the LMDB file. */
+  /** The maximum size of the pages in use. The file also holds the previous copies of recently changed pages. */
   readonly journalBytesMax: number;
 }
 
@@ -113,7 +114,7 @@ export class Environment {
 
   /** Whether the environment holds only internal records. */
   get isEmpty(): boolean {
-    const { entryCount } = this.#stats();
+    const { entryCount } = statsOf(this.#db);
     return (
       entryCount ===
       [OWNER_KEY, LOG_KEY, INCARNATION_KEY, DIGEST_KEY].filter((key) => this.#db.get(key) !== undefined)
@@ -204,10 +205,13 @@ export class Environment {
   /**
    * Returns whether the runs fit within the size limit. The limit is enforced here because LMDB's binding
    * grows the file past its map size.
-   * @param bytes the size of the runs plus everything that will be committed before them.
+   * @param earlierBytes the size of everything that will be committed before the runs.
    */
-  hasRoomFor(runs: readonly Uint8Array[], bytes: number): boolean {
-    return !runs.some(putsAnything) || this.hasRoom(bytes);
+  hasRoomFor(runs: readonly Uint8Array[], earlierBytes: number): boolean {
+    if (this.hasRoom(earlierBytes + bytesOf(runs))) return true;
+    const stats = statsOf(this.#db);
+    const growth = 2 * earlierBytes + this.#growthOf(runs, stats.pageSize);
+    return growth === 0 || liveBytesOf(stats) + growth <= this.#journalBytesMax;
   }
 
   /** Returns whether `bytes` more fit within the size limit. */
@@ -215,7 +219,7 @@ export class Environment {
     if (this.#fileBytes + bytes <= this.#journalBytesMax) return true;
     // The file never shrinks, so space freed inside it also counts. Half-full pages take twice the size of
     // their content.
-    return liveBytesOf(this.#stats()) + 2 * bytes <= this.#journalBytesMax;
+    return liveBytesOf(statsOf(this.#db)) + 2 * bytes <= this.#journalBytesMax;
   }
 
   /**
@@ -227,12 +231,25 @@ export class Environment {
   #ensureRoomToMap(bytes: number): void {
     const neededBytes = 2 * (this.#fileBytes + bytes);
     if (neededBytes < MAP_BYTES || freeAddressBytes() > 2 * neededBytes) return;
-    const { mapSize } = this.#stats();
+    const { mapSize } = statsOf(this.#db);
     if (mapSize < neededBytes) ensureAddressSpace(this.#folder, 2 * neededBytes);
   }
 
-  #stats(): EnvironmentStats {
-    return this.#db.stats() as EnvironmentStats;
+  /** Returns an estimate of the pages, in bytes, that the runs add. A put counts only as far as it enlarges its record. */
+  #growthOf(runs: readonly Uint8Array[], pageSize: number): number {
+    let growth = 0;
+    for (const run of runs) {
+      const write = new WriteCursor(run);
+      for (let start = 0; start < run.length; start = write.record.end) {
+        const { operation, key, record } = write.moveTo(start);
+        if (operation !== 'put') continue;
+        const storedBytes = this.recordBytesOf(key);
+        const added = storedBytes === 0 ? record.end - start : Math.max(0, record.length - storedBytes);
+        // Small records share pages that may be half full. A large record wastes less than one page.
+        growth += added + Math.min(added, pageSize);
+      }
+    }
+    return growth;
   }
 
   #transact(write: () => void): void {
@@ -321,26 +338,4 @@ function replaces(later: WriteCursor, earlier: WriteCursor): boolean {
     later.operation !== 'clear' &&
     earlier.operation !== 'clear'
   );
-}
-
-/** Returns the size of the pages in use by the record tree and the free list tree. */
-function liveBytesOf({ free, ...records }: EnvironmentStats): number {
-  return (pagesOf(records) + pagesOf(free)) * records.pageSize;
-}
-
-interface EnvironmentStats extends TreeStats {
-  readonly entryCount: number;
-  readonly mapSize: number;
-  readonly free: TreeStats;
-}
-
-interface TreeStats {
-  readonly pageSize: number;
-  readonly treeBranchPageCount: number;
-  readonly treeLeafPageCount: number;
-  readonly overflowPages: number;
-}
-
-function pagesOf({ treeBranchPageCount, treeLeafPageCount, overflowPages }: TreeStats): number {
-  return treeBranchPageCount + treeLeafPageCount + overflowPages;
 }

@@ -10,13 +10,15 @@ import {
   unpackError,
 } from '../../platform/thread-errors.ts';
 import { CorruptRecordError } from '../../support/errors.ts';
-import { diskErrorOf, isDamage } from '../disk/disk-errors.ts';
+import { diskErrorOf, freeBytesOf, isDamage } from '../disk/disk-errors.ts';
 import { type DiskPost, type DiskUpdate, SETTLED } from '../disk/disk-messages.ts';
 import { type FlushTimes, noteFlush } from '../disk/flush-times.ts';
+import { fileBytesOf } from '../folder/files.ts';
 import type { Journal, JournalKey, JournalView, JournalWrite } from '../journal.ts';
 import { readLogMark } from '../wal/log-mark.ts';
 import { LogSegments } from '../wal/log-segments.ts';
 import { type LogEntry, WriteAheadLog } from '../wal/write-ahead-log.ts';
+import { liveBytesOf, statsOf } from './environment-stats.ts';
 import { Database } from './lmdb.ts';
 import { LmdbView } from './lmdb-view.ts';
 import { bytesOf, type PackedTransaction, packTransaction } from './packed-transaction.ts';
@@ -43,6 +45,8 @@ export interface JournalSettings {
    * but blocks the thread until the disk responds. By default it does so as long as flushes are fast.
    */
   readonly flushesItself?: boolean | undefined;
+  /** The limit that the disk thread enforces. */
+  readonly journalBytesMax?: number | undefined;
   /** Records the durations of this thread's flushes. */
   readonly flushTimes?: FlushTimes;
   /** Called once if the journal fails. Transactions that are not durable by then are never acknowledged. */
@@ -72,6 +76,7 @@ export class LmdbJournal implements Journal {
   };
   readonly #folder: string;
   readonly #disk: MessagePort;
+  readonly #db: Database;
   readonly #view: LmdbView;
   readonly #settings: JournalSettings;
   readonly #log: Log | undefined;
@@ -105,6 +110,7 @@ export class LmdbJournal implements Journal {
     } catch (cause) {
       throw diskErrorOf(join(folder, 'data.mdb'), cause);
     }
+    this.#db = db;
     this.#view = new LmdbView(folder, db, (damage) => this.#failDamaged(damage));
     this.#view.refresh();
     this.#log = openLog(folder, db);
@@ -129,6 +135,12 @@ export class LmdbJournal implements Journal {
   ): IterableIterator<readonly [JournalKey, Uint8Array]> {
     this.#settle();
     return this.#view.range(prefix, from, withDeletes);
+  }
+
+  roomBytes(): number {
+    const { journalBytesMax = Number.POSITIVE_INFINITY } = this.#settings;
+    const diskBytes = fileBytesOf(this.#folder) + freeBytesOf(this.#folder);
+    return Math.min(journalBytesMax, diskBytes) - liveBytesOf(statsOf(this.#db));
   }
 
   /** @throws RecordTooLargeError, or RangeError for an invalid key. In both cases nothing is written. */

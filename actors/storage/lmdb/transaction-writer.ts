@@ -251,7 +251,7 @@ export class TransactionWriter {
     for (const write of this.#waiting) {
       const bytesAfter = bytes + bytesOf(runsOf(write));
       if (bytes >= COLLECTED_BYTES_MAX || isEntry(write) !== isForLog) break;
-      if (!isEntry(write) && !this.#environment.hasRoomFor(write, bytesAfter)) break;
+      if (!isEntry(write) && !this.#environment.hasRoomFor(write, bytes)) break;
       bytes = bytesAfter;
       count += 1;
     }

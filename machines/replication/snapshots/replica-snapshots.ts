@@ -11,6 +11,7 @@ import type { SnapshotSenderInput } from './snapshot-sender.ts';
 /** Tokens that identify background writes when they complete. */
 const PIECE = 2;
 const SWITCH = 3;
+const BEGIN = 4;
 
 /** Maximum number of snapshot pieces being written concurrently. */
 const PIECES_IN_FLIGHT_MAX = 16;
@@ -85,12 +86,13 @@ export const actions = {
     context.sendingTo.delete(keyOf(event.from));
   },
 
-  beginInstall({ context, event }: ReplicaArguments): void {
+  beginInstall({ context, event }: ReplicaArguments): Effect | undefined {
     assertReplicaEvent(event, 'snapshotOffer');
-    context.state.beginInstall(event.index);
+    const writes = context.state.beginInstall(event.index);
     context.snapshotFrom = event.from;
     context.snapshotVariant = event.variant;
     context.idlePeriods = 0;
+    return writes.length === 0 ? undefined : persistBehind(BEGIN, writes);
   },
 
   askPiece({ context }: OnlyContext): Effect[] {

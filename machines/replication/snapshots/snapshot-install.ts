@@ -1,4 +1,4 @@
-import type { JournalWrite } from '../../../actors/storage/journal.ts';
+import type { JournalView, JournalWrite } from '../../../actors/storage/journal.ts';
 import { CorruptSnapshotError } from '../errors.ts';
 import { DATA, decodeHeader, encodeHeader, HEADER_KEY, SESSION, type StateHeader } from '../state-records.ts';
 import { openChunk, type SnapshotChunk, type SnapshotCursor, type SnapshotEntry } from './snapshot.ts';
@@ -6,7 +6,7 @@ import { openChunk, type SnapshotChunk, type SnapshotCursor, type SnapshotEntry 
 /**
  * Installs a snapshot. Its pieces are written to a new generation of records, and a final write switches to
  * that generation. After a crash before the switch, the old state remains, and the incomplete generation is
- * deleted later.
+ * deleted later. If the store has no room for both generations, see `makeRoom`.
  */
 export class SnapshotInstall {
   readonly index: number;
@@ -67,6 +67,21 @@ export class SnapshotInstall {
 
 export function clearGeneration(generation: number): JournalWrite[] {
   return [{ clear: [SESSION, generation] }, { clear: [DATA, generation] }];
+}
+
+/** Returns the generations that have records. */
+export function generationsIn(store: JournalView): Set<number> {
+  const generations = new Set<number>();
+  for (const table of [SESSION, DATA]) {
+    for (let next = 0; ; ) {
+      const [first] = store.range([table], [table, next]);
+      if (first === undefined) break;
+      const generation = Number(first[0][1]);
+      generations.add(generation);
+      next = generation + 1;
+    }
+  }
+  return generations;
 }
 
 function headerOf(entries: readonly SnapshotEntry[], index: number): StateHeader {

@@ -29,8 +29,11 @@ export interface SnapshotChunk {
 /** A record's key, without the generation, and its bytes. The first entry of a snapshot is the header. */
 export type SnapshotEntry = readonly [key: JournalKey, record: Uint8Array];
 
-/** The tables of a snapshot, in the order in which they are sent after the header. */
-const TABLES = [SESSION, DATA];
+/**
+ * The tables of a snapshot, in the order in which they are sent after the header. It is the order of their keys, because
+ * LMDB fills its pages only if each record is appended. Half-full pages might not fit where the original did.
+ */
+const TABLES = [DATA, SESSION];
 /** The approximate overhead of a record in a piece: its key and lengths. */
 const ENTRY_OVERHEAD_BYTES = 32;
 

@@ -147,7 +147,11 @@ export class ThreadWorld implements World {
       const { journalFolder, journalDisk, storeFolder, storeDisk, flushTimes } = disks;
       const journal = new LmdbJournal(journalFolder, journalDisk, { flushesItself, flushTimes, failed });
       this.#journal = this.#traced('journal', journal);
-      const store = new LmdbJournal(storeFolder, storeDisk, { flushesItself: false, failed });
+      const store = new LmdbJournal(storeFolder, storeDisk, {
+        flushesItself: false,
+        journalBytesMax,
+        failed,
+      });
       this.#store = this.#traced('store', store);
     }
     this.sendToHost({ type: 'opened', awaitsAdmission: network !== undefined });

@@ -275,6 +275,16 @@ const journalSuite = (settings: Partial<BenchSettings>) => () => {
     expect(keysOf(journal, ['k'])).to.deep.equal([]);
   });
 
+  it('does not count an overwritten record as growth', async () => {
+    await using bench = new Bench(folder(), { ...settings, journalBytesMax: 4 * 1024 * 1024 });
+    const journal = await bench.open();
+    for (const letter of 'abc') {
+      const writes = Array.from({ length: 30 }, (_, index) => put(['k', index], letter.repeat(100_000)));
+      expect(await Promise.race([durably(journal, ...writes), bench.failed])).to.equal(undefined);
+    }
+    expect(text(journal.get(['k', 29]))).to.equal('c'.repeat(100_000));
+  });
+
   it('stays within its size limit across restarts', async () => {
     await using bench = new Bench(folder(), { ...settings, journalBytesMax: 3 * 1024 * 1024 });
     let last = 0;

@@ -1,11 +1,6 @@
 import { expect } from 'chai';
 import { keyBytes } from '../../../../actors/encoding/key-bytes.ts';
-import {
-  payloadOf,
-  putsAnything,
-  RECORD_BYTES_MAX,
-  unpackWrites,
-} from '../../../../actors/encoding/packed-writes.ts';
+import { payloadOf, RECORD_BYTES_MAX, unpackWrites } from '../../../../actors/encoding/packed-writes.ts';
 import { packRun, packTransaction } from '../../../../actors/storage/lmdb/packed-transaction.ts';
 
 const value = (text: string): Uint8Array => new TextEncoder().encode(text);
@@ -56,11 +51,6 @@ describe('packed transactions', () => {
       expect(payload.every((byte) => byte === index)).to.equal(true);
       expect(bytes.buffer.byteLength).to.equal(bytes.byteLength);
     });
-  });
-
-  it('reports whether a run contains a put', () => {
-    expect(putsAnything(packRun([{ clear: ['b'] }, { key: ['a'], value: value('x') }]))).to.equal(true);
-    expect(putsAnything(packRun([{ clear: ['b'] }, { key: ['a'], value: undefined }]))).to.equal(false);
   });
 
   it('rejects invalid keys and oversized keys or records, and reports the size', () => {
