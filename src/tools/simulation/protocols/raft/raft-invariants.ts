@@ -18,6 +18,7 @@ import { forRaft } from '../instruments.ts';
 import type { LogInvariants } from '../replicated-log/log-protocol.ts';
 import { StateDisks } from '../replicated-log/state-disks.ts';
 import { LogHistory } from './log-history.ts';
+import { ServerClaims } from './server-claims.ts';
 import { ServerDisks } from './server-disks.ts';
 
 /** The actions in which a server uses its configuration or changes its log. */
@@ -47,6 +48,7 @@ export function raftInvariants(
   const answers = new AnswersRestOnDisk(history);
   const entries = new CommittedEntriesStay(history);
   const transfers = new OneTryATransfer();
+  const claims = new ServerClaims(history, runCheck);
   const instrument = forRaft((program) => {
     const { node } = program;
     const watch = (actions: readonly string[], check: Parameters<typeof watchActions>[3]) =>
@@ -72,7 +74,7 @@ export function raftInvariants(
   });
   return {
     disks: [new ServerDisks([new TermsNeverGoBack(), history, entries, answers]), new StateDisks([entries])],
-    instruments: [instrument],
+    instruments: [instrument, claims.instrument],
     get decided() {
       return history.commits;
     },
@@ -83,6 +85,9 @@ export function raftInvariants(
       const { term, configuration } = toAnchor(anchor);
       stateMachines.apply(node, { index, term }, batch, configuration);
     },
-    crashed: (node) => stateMachines.crashed(node),
+    crashed: (node) => {
+      stateMachines.crashed(node);
+      claims.crashed(node);
+    },
   };
 }

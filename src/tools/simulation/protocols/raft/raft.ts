@@ -43,7 +43,8 @@ export const raftLog: LogProtocol<'raft'> = {
 
 /**
  * Abstracts a server to its state, its vote and its membership (in the latest configuration, only in the
- * committed one, or in neither), plus its term and log relative to the most advanced server.
+ * committed one, or in neither), plus its term and log relative to the most advanced server. It also shows
+ * whether the replica is installing a snapshot, which may replace the log in any state of the server.
  */
 const raftAbstraction: Abstraction = {
   mostAdvanced: (nodes) =>
@@ -72,12 +73,18 @@ const raftAbstraction: Abstraction = {
       vote,
       membership,
       compareLogs(log, first.log),
+      isInstalling(node) ? 'installing' : '',
     ].join(' ');
   },
 };
 
 function serverIn(node: LiveActors): LiveActor<ServerContext> {
   return node.get('server') as LiveActor<ServerContext>;
+}
+
+function isInstalling(node: LiveActors): boolean {
+  const replica = node.get('replica') as LiveActor<ReplicaContext> | undefined;
+  return replica?.context.state.installing !== undefined;
 }
 
 function lengthOf({ log }: ServerContext): number {
