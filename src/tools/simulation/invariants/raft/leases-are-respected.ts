@@ -24,6 +24,11 @@ export class LeasesAreRespected {
     if (settings.reads !== 'lease') this.#grantedMs.delete(node);
   }
 
+  /** A leader gives up its lease before it asks a successor to start an election. */
+  succeeds({ node }: ServerContext): void {
+    this.#grantedMs.delete(node);
+  }
+
   /** Checks a server's part in an election that no leader has asked for. */
   elects({ node, clock, settings }: ServerContext, deed: 'campaigns' | 'votes'): void {
     const grantedMs = this.#grantedMs.get(node);

@@ -75,7 +75,8 @@ export class ServerClaims {
     watch('forgetLeader', ({ context }) => this.#leases.losesLeader(context));
     watch('startPreVote', ({ context }) => this.#leases.elects(context, 'campaigns'));
     watch('startElection', ({ context, event }) => {
-      if (event.type !== 'timeoutNow') this.#leases.elects(context, 'votes');
+      if (event.type === 'timeoutNow') this.#leases.succeeds(context);
+      else this.#leases.elects(context, 'votes');
     });
     watch('becomeLeader', ({ context }) => {
       commits.becameLeader();
