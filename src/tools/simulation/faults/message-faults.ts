@@ -87,8 +87,17 @@ export const late: Fault = {
         host.changeNetwork({ reorderMsMax: CALM_NETWORK.reorderMsMax + random.next() ** 2 * ms }),
     ],
   ],
-  moves: (ms) => ({ repeat: async ({ host, random }) => host.repeatFrame(random, ms) }),
+  moves: (ms) => ({ repeat: (injector) => repeatFrames(injector, ms) }),
 };
+
+const REPEATED_FRAMES_MAX = 48;
+
+/** Repeats one old frame or many. A stale frame often does harm only in a state that another stale frame has caused. */
+async function repeatFrames({ host, random }: Injector, ageMsMax: number): Promise<void> {
+  host.repeatFrame(random, ageMsMax);
+  const others = Math.floor(random.next() ** 2 * REPEATED_FRAMES_MAX);
+  for (let count = 0; count < others; count++) host.repeatFrame(random, ageMsMax);
+}
 
 export const echo: Fault = {
   means: 'frames of every kind arrive again, up to seconds later',
