@@ -9,13 +9,15 @@ import { checkTransaction, TRANSACTION_BYTES_MAX, type Transaction, type Value }
  * is specialized because `pack` is slow for many small values.
  *
  *   transaction   93 | array | array | array    reads, conditions, writes
+ *                 94 | four arrays              the same, and the checksums of the reads
  *   array         dd | items 4 | item ...       keys alternate with their versions or values
  *   item          db | bytes 4 | UTF-8 ...      string
  *                 c6 | bytes 4 | ...            binary
- *                 cb | 8                        version
+ *                 cb | 8                        version or checksum
  *                 c0                            null
  */
 const LIST_OF_3 = 0x93;
+const LIST_OF_4 = 0x94;
 const LIST = 0xdd;
 const TEXT = 0xdb;
 const BINARY = 0xc6;
@@ -59,10 +61,14 @@ function checkSize(bytes: number): void {
     );
 }
 
-export function transactionBytes({ reads, conditions, writes }: Transaction): Uint8Array<ArrayBuffer> {
-  const bytes = Buffer.allocUnsafe(1 + listBytes(reads) + listBytes(conditions) + listBytes(writes));
-  bytes[0] = LIST_OF_3;
+export function transactionBytes(transaction: Transaction): Uint8Array<ArrayBuffer> {
+  const { reads, conditions, writes, checksums = NO_PAIRS } = transaction;
+  const hasChecksums = checksums.length > 0;
+  const size = 1 + listBytes(reads) + listBytes(conditions) + listBytes(writes);
+  const bytes = Buffer.allocUnsafe(hasChecksums ? size + listBytes(checksums) : size);
+  bytes[0] = hasChecksums ? LIST_OF_4 : LIST_OF_3;
   writeList(writes, bytes, writeList(conditions, bytes, writeList(reads, bytes, 1)));
+  if (hasChecksums) writeList(checksums, bytes, size);
   return bytes;
 }
 
@@ -153,13 +159,15 @@ class Reader {
   }
 
   transaction(): Transaction {
-    if (this.#bytes[this.#position] !== LIST_OF_3) throw malformed();
+    const kind = this.#bytes[this.#position];
+    if (kind !== LIST_OF_3 && kind !== LIST_OF_4) throw malformed();
     this.#position += 1;
-    return {
+    const transaction: Transaction = {
       reads: this.#pairs(isVersion),
       conditions: this.#pairs(isValueOrNone),
       writes: this.#pairs(isValueOrNone),
     };
+    return kind === LIST_OF_3 ? transaction : { ...transaction, checksums: this.#pairs(isVersion) };
   }
 
   /** Reads a header of the given kind, and returns the length that it declares. */

@@ -1,3 +1,4 @@
+import { crc32 } from 'node:zlib';
 import { isBinary, isWellFormedString } from '../../actors/encoding/plain-data.ts';
 import { BadTransactionError } from './errors.ts';
 import type { TransactionId } from './transaction-id.ts';
@@ -10,6 +11,11 @@ export type Value = string | Uint8Array;
  * the key had no value.
  */
 export type ReadVersion = readonly [key: string, version: TransactionId];
+/**
+ * A key and the checksum of the value that was read. A cluster that is restored from a copy assigns ids again, so a
+ * version from before the restore may have come to mean another value.
+ */
+export type ReadChecksum = readonly [key: string, checksum: number];
 /**
  * A key and the value that it must have when the participants vote. Null means that the key must be absent. A
  * string never equals a binary value.
@@ -26,6 +32,13 @@ export interface Transaction {
   readonly reads: readonly ReadVersion[];
   readonly conditions: readonly Condition[];
   readonly writes: readonly Write[];
+  /** One for each key of `reads` that had a value. */
+  readonly checksums?: readonly ReadChecksum[];
+}
+
+/** Returns the checksum of a value for {@link ReadChecksum}. */
+export function valueChecksum(value: Value): number {
+  return crc32(value, typeof value === 'string' ? 0 : 1);
 }
 
 /** Maximum key length in UTF-8 bytes. */
@@ -39,7 +52,8 @@ export const TRANSACTION_BYTES_MAX = 8 * 1024 * 1024;
  * Validates the keys, values and versions of a transaction.
  * @throws BadTransactionError if the transaction is invalid.
  */
-export function checkTransaction({ reads, conditions, writes }: Transaction): void {
+export function checkTransaction({ reads, conditions, writes, checksums }: Transaction): void {
+  if (checksums !== undefined) checkKeys('checksum', checksums);
   checkKeys('read', reads);
   for (const [, version] of reads) {
     if (!isVersion(version)) throw new BadTransactionError('a read has an invalid version');

@@ -8,7 +8,7 @@ import { isSameValue } from '../../shared/same-value.ts';
 import { WritePace } from '../../shared/write-pace.ts';
 import type { AbortReason } from '../client-messages.ts';
 import type { Decision } from '../presumption.ts';
-import type { Transaction, Value } from '../transaction.ts';
+import { type Transaction, type Value, valueChecksum } from '../transaction.ts';
 import { NO_VERSION, type TransactionId } from '../transaction-id.ts';
 
 /** The value of a key, with its version. */
@@ -102,12 +102,17 @@ export class VersionedStore {
    * Checks a transaction's conditions and read versions. Returns the abort reason, or undefined if it can
    * commit now.
    */
-  refusalOf({ reads, conditions }: Transaction): AbortReason | undefined {
+  refusalOf({ reads, conditions, checksums }: Transaction): AbortReason | undefined {
     for (const [key, expected] of conditions) {
       if (!isSameValue(this.get(key)?.[1] ?? null, expected)) return 'condition';
     }
     for (const [key, version] of reads) {
       if ((this.get(key)?.[0] ?? NO_VERSION) !== version) return 'conflict';
+    }
+    if (checksums === undefined) return undefined;
+    for (const [key, checksum] of checksums) {
+      const value = this.get(key)?.[1];
+      if (value === undefined || valueChecksum(value) !== checksum) return 'conflict';
     }
     return undefined;
   }

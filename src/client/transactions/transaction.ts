@@ -2,7 +2,7 @@ import { isBinary } from '../../../actors/encoding/plain-data.ts';
 import { checkOptions } from '../../../actors/support/options.ts';
 import { isSameValue } from '../../../machines/shared/same-value.ts';
 import type { AbortReason } from '../../../machines/two-phase-commit/client-messages.ts';
-import type { Value } from '../../../machines/two-phase-commit/transaction.ts';
+import { type Value, valueChecksum } from '../../../machines/two-phase-commit/transaction.ts';
 import { encodeTransaction } from '../../../machines/two-phase-commit/transaction-bytes.ts';
 import type { TransactionId } from '../../../machines/two-phase-commit/transaction-id.ts';
 import { UnknownTransactionError } from '../../errors.ts';
@@ -151,6 +151,9 @@ export class Transaction {
       reads: [...this.#reads].map(([key, [version]]) => [key, version]),
       conditions: [...this.#conditions],
       writes: [...this.#writes],
+      checksums: [...this.#reads].flatMap(([key, [, value]]) =>
+        value === null ? [] : [[key, valueChecksum(value)] as const],
+      ),
     });
     this.#end();
     const committed = await this.#decide(transaction, options);

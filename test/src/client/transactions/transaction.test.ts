@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import { valueChecksum } from '../../../../machines/two-phase-commit/transaction.ts';
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../../../src/client/limits.ts';
 import { thrownBy } from '../../../errors.ts';
 import { contents, TransactionStage, track } from './transaction-stage.ts';
@@ -54,6 +55,10 @@ describe('Transaction', () => {
         writes: [
           ['a', null],
           ['blind', 'x'],
+        ],
+        checksums: [
+          ['a', valueChecksum('old')],
+          ['b', valueChecksum('there')],
         ],
       },
     ]);
