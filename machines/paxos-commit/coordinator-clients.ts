@@ -1,6 +1,8 @@
 import type { Received } from '../../actors/core/address.ts';
 import { type Effect, send } from '../../actors/core/effects.ts';
 import { assertEvent } from '../../actors/xstate/library.ts';
+import { highestBallot } from '../paxos/ballot.ts';
+import { checks } from '../two-phase-commit/client-checks.ts';
 import type {
   Commit,
   CoordinatorStatus,
@@ -12,7 +14,7 @@ import { actions as plain } from '../two-phase-commit/coordinator/clients.ts';
 import { hasUndecided, type Session } from '../two-phase-commit/coordinator/sessions.ts';
 import { incarnationOf } from '../two-phase-commit/transaction-id.ts';
 import type { Arguments, CoordinatorContext } from './coordinator-context.ts';
-import { isLaterIncarnation } from './ids.ts';
+import { ballotOfIncarnation, isLaterIncarnation } from './ids.ts';
 import type { Redirect } from './messages.ts';
 
 /** The status of one replicated coordinator. */
@@ -20,8 +22,8 @@ export type ReplicatedCoordinatorStatus = CoordinatorStatus & {
   /** The current leader's node, if known. */
   readonly leader: string | undefined;
   readonly leads: boolean;
-  /** The highest round that the node has seen. Release 0.4.0 omits it. */
-  readonly round?: number;
+  /** The highest round that the node has seen. */
+  readonly round: number;
 };
 
 /**
@@ -75,7 +77,24 @@ function isRecalled(
   return isFromAnotherLeader && !sessions.hasEvicted && fromSlot !== undefined && fromSlot >= recalledFrom;
 }
 
+export const guards = {
+  /**
+   * True if a later leader opened the session. Either that leader has replaced this one, which cannot know what it has
+   * committed, or the cluster was restored from an earlier copy. Only a leader with a still higher ballot can respond.
+   */
+  isOfLaterLeader: ({ context, event }: Arguments) =>
+    event.type === 'commit' &&
+    isLaterIncarnation(incarnationOf(event.session), context.incarnation) &&
+    checks.isCommit({ event }),
+};
+
 export const actions = {
+  noteLaterLeader({ context, event }: Arguments): void {
+    assertEvent(event, 'commit');
+    const ballot = ballotOfIncarnation(incarnationOf(event.session), context.ballot, context.nodes);
+    context.highestSeen = highestBallot(context.highestSeen, ballot);
+  },
+
   openSession({ context, event }: Arguments): Effect {
     assertEvent(event, 'open');
     const { sessions, incarnation, groups } = context;
@@ -114,8 +133,6 @@ export const actions = {
     const { context, event } = args;
     assertEvent(event, 'commit');
     const { session: id, below, from } = event;
-    // This leader has been replaced without noticing, and cannot know what its successor has committed.
-    if (isLaterIncarnation(incarnationOf(id), context.incarnation)) return [];
     const session = context.sessions.use(id, from, below);
     if (session !== undefined && !session.isInherited) return plain.admitTransactions({ context, event });
     const previous = context.previousSessions?.use(id, from, below);

@@ -3,7 +3,7 @@ import { type Effect, send, sendLazily } from '../../actors/core/effects.ts';
 import { assertEvent } from '../../actors/xstate/library.ts';
 import type { Collect } from '../paxos/messages.ts';
 import { actions as plain, guards as plainGuards } from '../two-phase-commit/coordinator/groups.ts';
-import type { Arguments, OnlyContext } from './coordinator-context.ts';
+import type { Arguments, CoordinatorContext, OnlyContext } from './coordinator-context.ts';
 
 /**
  * The group actions of two-phase commit, adapted for a coordinator that may lose its leadership at any time.
@@ -55,7 +55,15 @@ export const actions = {
 export const guards = {
   isUntidy: ({ context }: OnlyContext) =>
     plainGuards.isUntidy({ context }) || context.groups.floor > context.groups.sentFloor,
+  lacksRoom: ({ context }: OnlyContext) => lacksRoom(context),
+  hasRoom: ({ context }: OnlyContext) => !lacksRoom(context),
 };
+
+/** Returns whether transactions wait for an open group to end. */
+function lacksRoom({ lockedTransactions, groups, settings, participants }: CoordinatorContext): boolean {
+  if (lockedTransactions.length === 0) return false;
+  return !groups.hasRoom(settings) || !groups.mayBegin(participants.length);
+}
 
 function sendToAcceptor(node: string, self: string, message: Collect): Effect {
   const acceptor = addressOf(node, 'acceptor');

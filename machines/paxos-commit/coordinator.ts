@@ -32,6 +32,7 @@ export const coordinator: Statechart<CoordinatorContext, CoordinatorEvent, Coord
     ...electing(elections.guards),
     ...ballots.guards,
     ...groups.guards,
+    ...clients.guards,
     ...followers.guards,
     ...slots.guards,
     ...checks,
@@ -51,6 +52,7 @@ export const coordinator: Statechart<CoordinatorContext, CoordinatorEvent, Coord
     electionSpreadMs: ({ context }: OnlyContext) =>
       context.random.next() * context.settings.electionSpreadMs * context.backOff,
     retryMs: ({ context }: OnlyContext) => context.settings.retryMs,
+    voteTimeoutMs: ({ context }: OnlyContext) => context.settings.voteTimeoutMs,
     firstLeaderMs: ({ context }: OnlyContext) =>
       Math.min(context.settings.electionTimeoutMs * 10, FIRST_LEADER_MS_MAX),
     scoutingMs: ({ context }: OnlyContext) => context.settings.retryMs * 5,
@@ -180,6 +182,15 @@ export const coordinator: Statechart<CoordinatorContext, CoordinatorEvent, Coord
             complete: {
               entry: ['resumeGroups', 'beginGroups'],
               always: { guard: 'lackIds', target: '#coordinator.scouting' },
+              initial: 'free',
+              states: {
+                free: { always: { guard: 'lacksRoom', target: 'full' } },
+                /** No group can start, so no missing vote would reveal a participant that is out of reach. */
+                full: {
+                  always: { guard: 'hasRoom', target: 'free' },
+                  after: { voteTimeoutMs: '#coordinator.active.followers.missing' },
+                },
+              },
             },
           },
         },
@@ -213,7 +224,10 @@ export const coordinator: Statechart<CoordinatorContext, CoordinatorEvent, Coord
       },
       on: {
         open: { actions: 'openSession' },
-        commit: { guard: 'isCommit', actions: 'admitTransactions' },
+        commit: [
+          { guard: 'isOfLaterLeader', target: 'preempted', actions: 'noteLaterLeader' },
+          { guard: 'isCommit', actions: 'admitTransactions' },
+        ],
         beginGroups: { actions: 'beginGroups' },
         'DECISION-REQ': { actions: 'answerDecisionReq' },
         'END-REQ': { actions: 'answerEndReq' },

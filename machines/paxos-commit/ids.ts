@@ -28,6 +28,18 @@ export function incarnationOfBallot(ballot: Ballot, nodes: readonly string[]): n
   return ordinalOf(ballot, nodes) % INCARNATIONS_MAX;
 }
 
+/** Returns the ballot after `known` that has this incarnation, or `known` itself if the incarnation is not later. */
+export function ballotOfIncarnation(incarnation: number, known: Ballot, nodes: readonly string[]): Ballot {
+  const knownIncarnation = incarnationOfBallot(known, nodes);
+  if (!isLaterIncarnation(incarnation, knownIncarnation)) return known;
+  const distance = (incarnation - knownIncarnation + INCARNATIONS_MAX) % INCARNATIONS_MAX;
+  const ordinal = ordinalOf(known, nodes) + distance;
+  return {
+    round: Math.floor(ordinal / nodes.length),
+    leader: [...nodes].sort(byName)[ordinal % nodes.length]!,
+  };
+}
+
 /** Returns whether an incarnation comes after another. Incarnations wrap around, so this goes by the shorter distance. */
 export function isLaterIncarnation(incarnation: number, other: number): boolean {
   const distance = (incarnation - other + INCARNATIONS_MAX) % INCARNATIONS_MAX;

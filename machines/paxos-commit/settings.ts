@@ -45,12 +45,8 @@ export const PAXOS_COMMIT_DEFAULTS: PaxosCommitSettings = {
   acceptedBytesMax,
 };
 
-/**
- * Lower bounds for the acceptor limits. With smaller limits, the votes of a few groups would fill the
- * acceptors.
- */
+/** Lower bound for `acceptedSlotsMax`: one recovery takes 32 slots, and new groups may use only half of the limit. */
 const ACCEPTED_SLOTS_LOWER_BOUND = 64;
-const ACCEPTED_BYTES_LOWER_BOUND = 16 * 1024;
 /** Upper bound for `groupTransactionsMax`, because transaction ids are reserved for whole groups. */
 const GROUP_TRANSACTIONS_UPPER_BOUND = 2 ** 32;
 
@@ -62,7 +58,7 @@ export const PAXOS_COMMIT_RULE = optionsOf<PaxosCommitSettings>(
     groupTransactionsMax: whole(1, GROUP_TRANSACTIONS_UPPER_BOUND),
     slotsRecalled: countMax(0),
     acceptedSlotsMax: whole(ACCEPTED_SLOTS_LOWER_BOUND, ACCEPTED_SLOTS_MAX),
-    acceptedBytesMax: number(ACCEPTED_BYTES_LOWER_BOUND),
+    acceptedBytesMax: number(1),
   },
   {
     defaults: PAXOS_COMMIT_DEFAULTS,

@@ -41,8 +41,8 @@ export interface TwoPhaseCommitSettings extends PaceSettings {
    */
   readonly groupsInFlightMax: number;
   /**
-   * Maximum number of groups that have started but not ended. At this limit, new transactions abort, or wait
-   * if a joining node is the cause.
+   * Maximum number of groups that have started but not ended. At this limit, new transactions wait. They
+   * abort if the followers end no group within `voteTimeoutMs`.
    */
   readonly groupsOpenMax: number;
   /** Maximum number of transactions in a group. */

@@ -39,6 +39,7 @@ export const coordinator: Statechart<CoordinatorContext, CoordinatorEvent, Coord
   actions: { ...clients.actions, ...groups.actions, ...members.actions, recover, beginNextIncarnation },
   delays: {
     tidyMs: ({ context }: OnlyContext) => context.settings.tidyMs,
+    voteTimeoutMs: ({ context }: OnlyContext) => context.settings.voteTimeoutMs,
     retryMs: ({ context }: OnlyContext) => context.settings.retryMs,
     learnerTimeoutMs: ({ context }: OnlyContext) => context.settings.learnerTimeoutMs,
   },
@@ -69,6 +70,17 @@ export const coordinator: Statechart<CoordinatorContext, CoordinatorEvent, Coord
       states: {
         tidy: { always: { guard: 'isUntidy', target: 'untidy' } },
         untidy: { after: { tidyMs: { target: 'tidy', actions: 'tidy' } } },
+      },
+    },
+    /** If no open group ends in time, a participant is down, and it would not vote on a new group either. */
+    room: {
+      initial: 'free',
+      states: {
+        free: { always: { guard: 'lacksRoom', target: 'full' } },
+        full: {
+          always: { guard: 'hasRoom', target: 'free' },
+          after: { voteTimeoutMs: { target: 'free', actions: 'abortWaiting' } },
+        },
       },
     },
     followers: {

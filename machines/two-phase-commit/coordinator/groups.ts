@@ -33,16 +33,16 @@ export const actions = {
       context.voting < inFlightMax(context) &&
       context.groups.mayBegin(context.participants.length)
     ) {
-      if (mayBegin(context)) effects.push(beginGroup(context));
-      // Wait instead of aborting: the open groups end once the joining node acknowledges them or is
-      // abandoned.
-      else if (context.participants.length > 0 && context.groups.isWaitingForLearner) break;
-      else effects.push(...abortWaiting(context));
+      if (context.participants.length === 0) effects.push(...abortWaiting(context));
+      else if (context.groups.hasRoom(context.settings)) effects.push(beginGroup(context));
+      else break;
     }
     if (context.participants.length === 0) effects.push(...abortUnvalidated(context));
     while (context.unvalidated.length > 0) effects.push(beginValidation(context));
     return effects;
   },
+
+  abortWaiting: ({ context }: OnlyContext): Effect[] => abortWaiting(context),
 
   noteDecided({ context, event }: Arguments): Effect[] {
     assertEvent(event, 'decided');
@@ -109,7 +109,17 @@ export const actions = {
 export const guards = {
   isUntidy: ({ context: { journal, groups } }: OnlyContext) =>
     journal.hasLazy || groups.mark > groups.sentMark,
+  lacksRoom: ({ context }: OnlyContext) => lacksRoom(context),
+  hasRoom: ({ context }: OnlyContext) => !lacksRoom(context),
 };
+
+/**
+ * Returns whether transactions wait for participants to end an open group. A joining node does not count, because it
+ * either acknowledges its groups or is abandoned.
+ */
+function lacksRoom({ lockedTransactions, groups, settings }: CoordinatorContext): boolean {
+  return lockedTransactions.length > 0 && !groups.hasRoom(settings) && !groups.isWaitingForLearner;
+}
 
 function inFlightMax({ settings }: CoordinatorContext): number {
   return settings.groupCommit ? settings.groupsInFlightMax : SINGLES_IN_FLIGHT_MAX;
@@ -184,14 +194,6 @@ export function recoverGroup(
     learner: undefined,
   };
   return spawnGroupCoordinator(context, coordinated, { decision });
-}
-
-/**
- * Returns whether a new group has a chance to commit. A large backlog of unacknowledged groups means that a
- * participant is down, and that participant would not vote on a new group either.
- */
-function mayBegin({ groups, participants, settings }: CoordinatorContext): boolean {
-  return participants.length > 0 && groups.hasRoom(settings);
 }
 
 function abortUnvalidated(context: CoordinatorContext): Effect[] {

@@ -295,11 +295,21 @@ describe('the two-phase commit coordinator', () => {
     ]);
   });
 
-  it('aborts new transactions while groupsOpenMax groups are unacknowledged', () => {
+  it('starts a transaction that has waited at groupsOpenMax as soon as a group ends', () => {
     const harness = new Harness({ groupsOpenMax: 1 });
     harness.commit(1, [put('a')]);
     harness.decide(ID(1));
-    const aborted = harness.commit(2, [put('a'), put('a')]);
+    expect(outcomes(harness.commit(2, [put('b')]))).to.deep.equal([]);
+    harness.end(ID(1));
+    expect(startedGroups([...harness.begin()])).to.deep.equal([[2]]);
+  });
+
+  it('aborts new transactions if groupsOpenMax groups stay unacknowledged for voteTimeoutMs', () => {
+    const harness = new Harness({ groupsOpenMax: 1 });
+    harness.commit(1, [put('a')]);
+    harness.decide(ID(1));
+    harness.commit(2, [put('a'), put('b')]);
+    const aborted = harness.role.pass(settingsWith({}).voteTimeoutMs);
     expect(outcomes(aborted)).to.deep.equal([
       [2, 'aborted', 'timeout'],
       [3, 'aborted', 'timeout'],

@@ -169,6 +169,14 @@ describe('Paxos Commit when the link between the leader and a follower stays cut
     expect(await world.leader()).to.equal('2');
   });
 
+  it('moves leadership even if an unacknowledged group keeps all new groups from starting', async () => {
+    await using world = await startedWorld({ groupsOpenMax: 1 });
+    expect(
+      (await world.runWhile(world.attempt('a', { writes: [['x', 'unacknowledged']] }), 1000))[1],
+    ).to.equal('committed');
+    expect(await oneLinkIsCut(world)).to.equal('committed');
+  });
+
   it(`commits nothing if ${NEVER_HANDS_OVER.what}`, async () => {
     await using world = await startedWorld({}, NEVER_HANDS_OVER);
     expect(await oneLinkIsCut(world)).to.equal('aborted');
