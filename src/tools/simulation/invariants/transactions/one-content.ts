@@ -16,6 +16,14 @@ export class OneContent {
     });
   }
 
+  /** Forgets all but the first `count` applied transactions, because the disks have been restored from a copy. */
+  goBack(count: number): void {
+    for (const id of [...this.applied.keys()].slice(count)) {
+      this.applied.delete(id);
+      this.#serialized.delete(id);
+    }
+  }
+
   /** Returns the expected content of the stores, which results from all applied transactions in id order. */
   state(): Map<string, readonly [TransactionId, Value]> {
     const state = new Map<string, readonly [TransactionId, Value]>();

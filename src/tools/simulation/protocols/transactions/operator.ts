@@ -59,7 +59,8 @@ export class Operator extends ClientLoop {
   }
 }
 
-async function attempt(change: Promise<unknown>): Promise<void> {
+/** Waits for a command, which may fail because of the faults. */
+export async function attempt(change: Promise<unknown>): Promise<void> {
   try {
     await change;
   } catch (error) {

@@ -1,11 +1,14 @@
 import type { AcceptorContext } from '../../../../../machines/paxos/acceptor/acceptor-context.ts';
-import { compareBallots } from '../../../../../machines/paxos/ballot.ts';
+import { compareBallots, LOWEST_BALLOT } from '../../../../../machines/paxos/ballot.ts';
 import type { CoordinatorContext } from '../../../../../machines/paxos-commit/coordinator-context.ts';
+import { guards as slotGuards } from '../../../../../machines/paxos-commit/coordinator-slots.ts';
 import { PAXOS_COMMIT_RULE } from '../../../../../machines/paxos-commit/settings.ts';
+import { unacknowledgedBy } from '../../../../../machines/paxos-commit/slotted-groups.ts';
 import type { ParticipantContext } from '../../../../../machines/two-phase-commit/participant/participant-context.ts';
 import { PromisesNeverGoBack } from '../../invariants/paxos/promises-never-go-back.ts';
 import { OneFaultForLong } from '../../invariants/transactions/one-fault-for-long.ts';
 import { VotesAreChosen } from '../../invariants/transactions/votes-are-chosen.ts';
+import { VotesWereCast } from '../../invariants/transactions/votes-were-cast.ts';
 import { type Abstraction, comparison, type LiveActors, maxBy, stateOf } from '../../search/abstraction.ts';
 import type { SimulatedProtocol } from '../../system.ts';
 import { watchActions } from '../../watch/instrumented-program.ts';
@@ -21,10 +24,11 @@ const replicated: TransactionProtocol = {
   settings: PAXOS_COMMIT_RULE,
   invariants: (nodes) => {
     const votes = new VotesAreChosen(nodes.length);
+    const cast = new VotesWereCast();
     const lastingFault = new OneFaultForLong();
     return {
-      disks: [new AcceptorDisks([new PromisesNeverGoBack(), votes, lastingFault])],
-      groups: [votes],
+      disks: [new AcceptorDisks([new PromisesNeverGoBack(), votes, cast, lastingFault])],
+      groups: [votes, cast],
       reportedCommitted: (id) => votes.reportedCommitted(id),
       exercise: (exercised) => lastingFault.exercise(exercised),
     };
@@ -67,11 +71,32 @@ function contextsOf(node: LiveActors) {
   };
 }
 
+const COORDINATOR_ACTIONS: readonly string[] = ['stepDown', 'startScout'];
+
 export class PaxosCommitRoles extends TransactionRoles {
   readonly #acceptors = new Map<string, AcceptorContext>();
+  readonly #coordinators = new Map<string, CoordinatorContext>();
 
   constructor() {
-    super(['stepDown', 'startScout']);
+    super(COORDINATOR_ACTIONS);
+  }
+
+  override leadershipAmong(nodes: readonly string[]): 'recovered' | 'full' | undefined {
+    const contexts = nodes.flatMap((node) => this.#coordinators.get(node) ?? []);
+    const context = contexts.find(
+      ({ isLeading, ballot }) =>
+        isLeading &&
+        contexts.every(
+          ({ announcedBallot }) => compareBallots(announcedBallot ?? LOWEST_BALLOT, ballot) === 0,
+        ),
+    );
+    if (context === undefined) return undefined;
+    if (context.recovery.waiting.length + context.recovery.open.size === 0) return 'recovered';
+    const awaited = [...context.groups.values()].flatMap((group) =>
+      group.decision?.commits === true ? unacknowledgedBy(group) : [],
+    );
+    const awaitsAbsent = awaited.some((node) => !nodes.includes(node));
+    return awaitsAbsent && slotGuards.areFull({ context }) ? 'full' : undefined;
   }
 
   override retained(): Record<string, number> {
@@ -87,6 +112,9 @@ export class PaxosCommitRoles extends TransactionRoles {
 
   protected override watch(program: OpenTwoPhaseCommit): void {
     super.watch(program);
+    watchActions(program, 'coordinator', COORDINATOR_ACTIONS, ({ context }) =>
+      this.#coordinators.set(program.node, context),
+    );
     watchActions(program, 'acceptor', ['promise', 'accept', 'collect'], ({ context }) =>
       this.#acceptors.set(program.node, context),
     );
@@ -94,7 +122,7 @@ export class PaxosCommitRoles extends TransactionRoles {
 }
 
 /**
- * Simulates Paxos Commit. Nodes never lose their files, because a node is bound by promises and votes that no
+ * Simulates Paxos Commit. No node loses its files by itself, because a node is bound by promises and votes that no
  * other node knows.
  */
 export const paxosCommit: SimulatedProtocol = {

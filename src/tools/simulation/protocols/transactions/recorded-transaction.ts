@@ -1,7 +1,8 @@
 import type { Random } from '../../../../../actors/core/world.ts';
 import type { Value, Write } from '../../../../../machines/two-phase-commit/transaction.ts';
 import type { Transaction, TransactionOptions } from '../../../../client/transactions/transaction.ts';
-import type { EndCall, HistoryRecorder } from '../../../checks/index.ts';
+import type { EndCall } from '../../../checks/index.ts';
+import type { ClientRecords } from './client-records.ts';
 
 /** The keys that clients use, grouped by the kind of value. */
 export interface Keys {
@@ -63,14 +64,6 @@ export function planForAll({ lists, registers, singles }: Keys): Plan {
   };
 }
 
-/** The histories of all clients. */
-export interface Recorders {
-  /** Records the transactions on lists and registers. */
-  readonly transactions: HistoryRecorder;
-  /** Records the operations on single keys. */
-  readonly singles: HistoryRecorder;
-}
-
 /** A step of a transaction in a history. */
 type Step = ['r' | 'append' | 'w', string, string[] | string | null];
 
@@ -82,19 +75,19 @@ export class RecordedTransaction {
   readonly #transaction: Transaction;
   readonly #name: string;
   readonly #plan: Plan;
-  readonly #recorders: Recorders;
+  readonly #records: ClientRecords;
   readonly #endSteps: EndCall;
   readonly #endSingles: EndCall[] = [];
   readonly #read: (string[] | string | null)[] = [];
   readonly #writes = new Map<string, string | null>();
 
   /** `name` must be unique, because the transaction writes it as its value. */
-  constructor(transaction: Transaction, name: string, plan: Plan, recorders: Recorders) {
+  constructor(transaction: Transaction, name: string, plan: Plan, records: ClientRecords) {
     this.#transaction = transaction;
     this.#name = name;
     this.#plan = plan;
-    this.#recorders = recorders;
-    this.#endSteps = recorders.transactions.invoke({ process: name, f: 'txn', value: this.#steps() });
+    this.#records = records;
+    this.#endSteps = records.transactions.invoke({ process: name, f: 'txn', value: this.#steps() });
   }
 
   /** The writes, in the order in which their keys were first written. */
@@ -150,7 +143,7 @@ export class RecordedTransaction {
 
   #change(does: Plan['singles'][number]['does'], key: string, expected: string | null): void {
     const call = { process: `${this.#name} ${key}`, key };
-    const { singles } = this.#recorders;
+    const { singles } = this.#records;
     if (does === 'put') {
       this.#endSingles.push(singles.invoke({ ...call, f: 'put', value: this.#name }));
       this.#put(key, this.#name);

@@ -30,9 +30,9 @@ export interface TransactionInvariants {
   exercise?(exercised: ExercisedCluster): Promise<void>;
 }
 
-/** All faults except membership changes and the faults that make nodes lose files. */
+/** All faults except membership changes and the faults that make only some nodes lose files. */
 export const TRANSACTION_FAULTS: readonly FaultName[] = FAULT_NAMES.filter(
-  (name) => name !== 'members' && !FILE_LOSSES.includes(name),
+  (name) => name !== 'members' && (name === 'restore' || !FILE_LOSSES.includes(name)),
 );
 
 /** Provides read access to the contexts of the roles on all nodes, as of each node's latest start. */
@@ -57,6 +57,17 @@ export class TransactionRoles {
   hasVote(leader: string, node: string): boolean {
     return this.#coordinators.get(leader)?.participants.includes(node) === true;
   }
+
+  /** Returns the groups whose decisions the followers among these nodes are waiting for. */
+  openGroupsOf(nodes: readonly string[]): number[] {
+    return nodes.flatMap((node) => [...(this.#participants.get(node)?.groups.keys() ?? [])]);
+  }
+
+  /**
+   * Returns whether these nodes have a leader that has recovered the earlier groups, or one that cannot go on until
+   * another follower returns. Only a replicated coordinator has this method.
+   */
+  leadershipAmong?(nodes: readonly string[]): 'recovered' | 'full' | undefined;
 
   /** Returns the sizes of the data that idle nodes should have released, keyed by node and name. */
   retained(): Record<string, number> {

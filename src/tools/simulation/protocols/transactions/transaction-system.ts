@@ -1,20 +1,22 @@
 import { pause } from '../../../../../actors/core/world.ts';
 import { derivedRandom } from '../../../../../actors/hosts/simulated/seed.ts';
+import { majorityOf } from '../../../../../machines/replication/sessions/batch.ts';
+import { TWO_PHASE_COMMIT_DEFAULTS } from '../../../../../machines/two-phase-commit/settings.ts';
 import type { TransactionClient } from '../../../../client/transactions/transaction-client.ts';
-import { EventTimes } from '../../../checks/event-times.ts';
-import { checkLinearizability, checkSerializability, HistoryRecorder } from '../../../checks/index.ts';
 import { drawSettings } from '../../draw-settings.ts';
-import { type Attempt, checkReportedOutcomes } from '../../invariants/transactions/clients-hear-the-truth.ts';
 import { addOverSlowLinks } from '../../invariants/transactions/newcomers-come-in.ts';
-import type { System, SystemOptions } from '../../system.ts';
-import { difference, expectOk, Violation } from '../../violation.ts';
+import type { Majorities, System, SystemOptions } from '../../system.ts';
+import { difference, Violation } from '../../violation.ts';
 import { CLIENTS_MAX, LONG_TIMEOUT_MS, until } from '../experiment-defaults.ts';
 import { ClusterSystem } from '../watched-world.ts';
+import { ClientRecords } from './client-records.ts';
+import { commitStrikes } from './commit-strikes.ts';
 import { storedOn } from './group-disks.ts';
 import { Operator } from './operator.ts';
 import { drawKeys, type Keys } from './recorded-transaction.ts';
+import { Restores } from './restores.ts';
 import type { TransactionProtocol, TransactionRoles } from './transaction-protocol.ts';
-import { TransactionWorkload } from './transaction-workload.ts';
+import { type Ending, TransactionWorkload } from './transaction-workload.ts';
 import { WatchedTransactions } from './watched-transactions.ts';
 
 const NODES_MAX = 6;
@@ -26,6 +28,11 @@ const IDLE_MS = 1200;
  */
 const TRIES_MAX = 4;
 
+type Behavior = Readonly<Record<'timeoutMs' | 'burstMax' | 'pauseMsMax' | 'stepMsMax', number>>;
+
+/** The behavior of a client that checks progress. */
+const PATIENT: Behavior = { timeoutMs: LONG_TIMEOUT_MS, burstMax: 0, pauseMsMax: 0, stepMsMax: 0 };
+
 /** A transaction cluster, together with the clients and the operator of an experiment. */
 export class TransactionSystem extends ClusterSystem<WatchedTransactions> implements System {
   readonly #roles: TransactionRoles;
@@ -33,31 +40,37 @@ export class TransactionSystem extends ClusterSystem<WatchedTransactions> implem
   readonly #operator: Operator | undefined;
   readonly #workloads: TransactionWorkload[] = [];
   readonly #clients: TransactionClient[] = [];
-  readonly #times = {
-    transactions: new EventTimes(() => this.host.clock.now()),
-    singles: new EventTimes(() => this.host.clock.now()),
-  };
-  readonly #recorders = {
-    transactions: new HistoryRecorder(this.#times.transactions.note),
-    singles: new HistoryRecorder(this.#times.singles.note),
-  };
-  readonly #attempts: Attempt[] = [];
-  #work: Promise<unknown> = Promise.resolve();
+  readonly #records = new ClientRecords(this.host.clock);
+  readonly #restores: Restores | undefined;
+  readonly #learnerTimeoutMs: number;
+  readonly majorities: Majorities | undefined;
+  readonly #work: Promise<void>[] = [];
   #operation: Promise<unknown> = Promise.resolve();
   #lastWorkload: TransactionWorkload | undefined;
 
   constructor(protocol: TransactionProtocol, options: SystemOptions) {
     const { seed, nodes, faults, world, instruments } = options;
     const roles = protocol.roles();
+    const settings = drawSettings(protocol.settings, options);
+    // A search may combine faults that no seed draws together.
+    const isCopied = faults.restore !== undefined && (faults.members ?? faults.volatile) === undefined;
     const watched = new WatchedTransactions({
       ...world,
       protocol,
       nodes,
-      settings: drawSettings(protocol.settings, options),
+      settings,
+      isCopied,
       instruments: [...instruments, roles.instrument],
     });
     super(options, watched);
     this.#roles = roles;
+    this.#learnerTimeoutMs = Number(settings.learnerTimeoutMs ?? TWO_PHASE_COMMIT_DEFAULTS.learnerTimeoutMs);
+    if (isCopied) this.#restores = new Restores(watched, this.#records);
+    if (protocol.coordinator === 'replicated')
+      this.majorities = {
+        suffice: ({ length }) => length >= majorityOf(nodes.length),
+        serve: (majority) => this.#serve(majority),
+      };
     const random = derivedRandom(seed, 'system');
     this.#keys = drawKeys(random);
     const spoilsVotes = random.next() < 0.5;
@@ -80,8 +93,17 @@ export class TransactionSystem extends ClusterSystem<WatchedTransactions> implem
       committed: sum('ok'),
       aborted: sum('fail'),
       unknown: sum('info'),
-      calls: this.#recorders.singles.history.operations.length,
+      calls: this.#records.singles.calls,
+      ...(this.#restores && { restores: this.#restores.count }),
       ...(this.options.faults.members === undefined ? {} : { added: this.#operator?.added ?? 0 }),
+    };
+  }
+
+  get strikes() {
+    const { faults } = this.options;
+    return {
+      ...commitStrikes(this.world, faults),
+      restore: this.#restores?.strikes(faults.restore ?? 0) ?? [],
     };
   }
 
@@ -106,6 +128,7 @@ export class TransactionSystem extends ClusterSystem<WatchedTransactions> implem
   async work(): Promise<void> {
     const { seed } = this.options;
     const random = derivedRandom(seed, 'clients');
+    this.#restores?.copy();
     for (let count = random.integer(1, CLIENTS_MAX); count > 0; count--) {
       const isDistant = random.next() < 0.4;
       const client = isDistant ? this.world.distantClient() : await this.world.cluster.client({});
@@ -117,7 +140,7 @@ export class TransactionSystem extends ClusterSystem<WatchedTransactions> implem
       });
       this.#workloads.push(workload);
     }
-    this.#work = this.violations.watch(Promise.all(this.#workloads.map((workload) => workload.run())));
+    for (const workload of this.#workloads) this.#work.push(this.violations.watch(workload.run()));
     if (this.#operator !== undefined) this.#operation = this.violations.watch(this.#operator.run());
   }
 
@@ -125,7 +148,7 @@ export class TransactionSystem extends ClusterSystem<WatchedTransactions> implem
     for (const workload of this.#workloads) workload.stop();
     this.#operator?.stop();
     await this.#operation;
-    await this.#work;
+    await Promise.all(this.#work);
     // Timed-out calls may still be executed.
     await until(this.host.clock, () => this.#clients.every(({ inFlight }) => inFlight === 0));
     await this.recovered();
@@ -181,12 +204,8 @@ export class TransactionSystem extends ClusterSystem<WatchedTransactions> implem
   /** Checks that a transaction on all keys commits and that new followers can join. */
   async exercise(): Promise<void> {
     const { cluster } = this.world;
-    this.#lastWorkload ??= this.#workloadOf(await cluster.client(), {
-      timeoutMs: LONG_TIMEOUT_MS,
-      burstMax: 0,
-      pauseMsMax: 0,
-      stepMsMax: 0,
-    });
+    await Promise.all(this.#work);
+    this.#lastWorkload ??= this.#workloadOf(await cluster.client(), PATIENT);
     const reasons: string[] = [];
     for (;;) {
       const reason = await this.#lastWorkload.touchAll();
@@ -202,7 +221,12 @@ export class TransactionSystem extends ClusterSystem<WatchedTransactions> implem
       commit: () => this.#lastWorkload!.touchAll(),
     });
     if (this.options.faults.members !== undefined)
-      await addOverSlowLinks(cluster, this.host, derivedRandom(this.options.seed, 'newcomer'));
+      await addOverSlowLinks(
+        cluster,
+        this.host,
+        derivedRandom(this.options.seed, 'newcomer'),
+        this.#learnerTimeoutMs,
+      );
     await this.recovered();
   }
 
@@ -225,31 +249,51 @@ export class TransactionSystem extends ClusterSystem<WatchedTransactions> implem
   }
 
   async judge(): Promise<void> {
-    checkReportedOutcomes(this.#attempts, this.world.contents.applied);
+    this.#records.checkOutcomes(this.world.contents.applied);
     await this.judgeUnfinished();
   }
 
   async judgeUnfinished(): Promise<void> {
-    const { singles, transactions } = this.#recorders;
-    expectOk('linearizable', checkLinearizability(singles.history, 'kv'), this.#times.singles);
-    expectOk(
-      'strictly serializable',
-      checkSerializability(transactions.history, { realTime: true }),
-      this.#times.transactions,
-    );
+    this.#records.checkHistories();
   }
 
-  #workloadOf(
-    client: TransactionClient,
-    behavior: Record<'timeoutMs' | 'burstMax' | 'pauseMsMax' | 'stepMsMax', number>,
-  ): TransactionWorkload {
+  /**
+   * Waits until a majority has decided the groups that its followers have open, and has then responded to a client. If
+   * the majority includes all followers, a write must commit. Otherwise, a write can only abort.
+   */
+  async #serve(nodes: readonly string[]): Promise<void> {
+    const roles = this.#roles;
+    const { cluster, followers } = this.world;
+    const isFull = () => roles.leadershipAmong?.(nodes) === 'full';
+    const open = roles.openGroupsOf(nodes);
+    const hasDecided = () =>
+      roles.leadershipAmong?.(nodes) === 'recovered' &&
+      !roles.openGroupsOf(nodes).some((group) => open.includes(group));
+    await until(this.host.clock, () => isFull() || hasDecided());
+
+    const expected = followers.every((node) => nodes.includes(node)) ? 'committed' : 'aborted';
+    const { attempts } = this.#records;
+    const earlier = attempts.length;
+    // The write of any client counts, because the new client may wait long behind the others.
+    const isServed = () =>
+      attempts.slice(earlier).some(({ writes, outcome }) => writes.length > 0 && outcome === expected);
+    const workload = this.#workloadOf(await cluster.client(), PATIENT);
+    const write = async () => {
+      let ending: Ending | undefined;
+      while (ending !== 'ok' && !isServed()) ending = await workload.writeRegister(this.#keys.registers[0]!);
+    };
+    this.#work.push(this.violations.watch(write()));
+    await until(this.host.clock, () => isFull() || isServed());
+  }
+
+  #workloadOf(client: TransactionClient, behavior: Behavior): TransactionWorkload {
     this.#clients.push(client);
     return new TransactionWorkload({
       client,
       name: client.name,
       random: derivedRandom(this.options.seed, 'workload', client.name),
-      recorders: this.#recorders,
-      attempts: this.#attempts,
+      records: this.#records,
+      onFinal: (writes, outcome) => this.world.outcomes.reported(writes, outcome),
       pause: (ms) => pause(this.host.clock, ms),
       keys: this.#keys,
       ...behavior,

@@ -2,9 +2,10 @@ import type { Random } from '../../../../../actors/core/world.ts';
 import type { Value, Write } from '../../../../../machines/two-phase-commit/transaction.ts';
 import type { TransactionClient } from '../../../../client/transactions/transaction-client.ts';
 import { NoFollowerError, NoLeaderError, TimeoutError, UnknownOutcomeError } from '../../../../errors.ts';
-import type { Attempt } from '../../invariants/transactions/clients-hear-the-truth.ts';
+import type { FinalOutcome } from '../../invariants/transactions/final-outcomes-stay.ts';
 import { pick } from '../../pick.ts';
 import { ClientLoop } from '../client-loop.ts';
+import type { ClientRecords } from './client-records.ts';
 import {
   drawPlan,
   type Keys,
@@ -12,7 +13,6 @@ import {
   type Plan,
   planForAll,
   RecordedTransaction,
-  type Recorders,
   stringIn,
 } from './recorded-transaction.ts';
 
@@ -21,8 +21,9 @@ export interface TransactionWorkloadOptions {
   /** A unique name for the client. */
   readonly name: string;
   readonly random: Random;
-  readonly recorders: Recorders;
-  readonly attempts: Attempt[];
+  readonly records: ClientRecords;
+  /** Called when the client is told that a transaction does not commit later. */
+  readonly onFinal: (writes: readonly Write[], outcome: FinalOutcome) => void;
   readonly pause: (ms: number) => Promise<void>;
   readonly keys: Keys;
   readonly timeoutMs: number;
@@ -39,7 +40,7 @@ export interface TransactionWorkloadOptions {
 /**
  * The outcome of a transaction as seen by its client: committed (`ok`), aborted (`fail`) or unknown (`info`).
  */
-type Ending = 'ok' | 'fail' | 'info';
+export type Ending = 'ok' | 'fail' | 'info';
 
 /**
  * Makes random calls from one client: a sequence of multi-step transactions, with concurrent single calls.
@@ -78,9 +79,9 @@ export class TransactionWorkload extends ClientLoop {
   }
 
   async #transact(plan: Plan): Promise<string | undefined> {
-    const { client, random, recorders, pause, stepMsMax, timeoutMs } = this.#options;
+    const { client, random, records, pause, stepMsMax, timeoutMs } = this.#options;
     const transaction = client.begin();
-    const recorded = new RecordedTransaction(transaction, this.#nextName(), plan, recorders);
+    const recorded = new RecordedTransaction(transaction, this.#nextName(), plan, records);
     try {
       await recorded.perform(
         { timeoutMs },
@@ -108,30 +109,33 @@ export class TransactionWorkload extends ClientLoop {
     const all = [...keys.lists, ...keys.registers, ...keys.singles, ...keys.singles];
     const key = pick(random, all);
     if (keys.singles.includes(key)) await this.#callSingle(key, random.next());
-    else if (keys.registers.includes(key) && random.next() < 0.5) await this.#writeRegister(key);
+    else if (keys.registers.includes(key) && random.next() < 0.5) await this.writeRegister(key);
     else await this.#readOne(key);
   }
 
   /** Reads one key. Single reads and puts are also recorded as transactions. */
   async #readOne(key: string): Promise<void> {
-    const { client, recorders, keys, timeoutMs } = this.#options;
-    const { transactions } = recorders;
+    const { client, records, keys, timeoutMs } = this.#options;
+    const { transactions } = records;
     const end = transactions.invoke({ process: this.#nextName(), f: 'txn', value: [['r', key, null]] });
     const value = await readOrUnread(client.get(key, { timeoutMs }));
     if (value === UNREAD) end('fail');
     else end('ok', { value: [['r', key, keys.lists.includes(key) ? listIn(value) : stringIn(value)]] });
   }
 
-  async #writeRegister(key: string): Promise<void> {
-    const { client, recorders, timeoutMs } = this.#options;
+  /** Writes a register without reading it, so that no other transaction can make the write abort. */
+  async writeRegister(key: string): Promise<Ending> {
+    const { client, records, timeoutMs } = this.#options;
     const name = this.#nextName();
-    const end = recorders.transactions.invoke({ process: name, f: 'txn', value: [['w', key, name]] });
-    end(await this.#recordOutcome(client.put(key, name, { timeoutMs }), [[key, name]]));
+    const end = records.transactions.invoke({ process: name, f: 'txn', value: [['w', key, name]] });
+    const ending = await this.#recordOutcome(client.put(key, name, { timeoutMs }), [[key, name]]);
+    end(ending);
+    return ending;
   }
 
   async #callSingle(key: string, roll: number): Promise<void> {
-    const { client, recorders, timeoutMs } = this.#options;
-    const { singles } = recorders;
+    const { client, records, timeoutMs } = this.#options;
+    const { singles } = records;
     const limit = { timeoutMs };
     const name = this.#nextName();
     const call = { process: name, key };
@@ -163,7 +167,9 @@ export class TransactionWorkload extends ClientLoop {
   /** Records the outcome of a commit. */
   async #recordOutcome(outcome: Promise<'committed' | 'aborted'>, writes: readonly Write[]): Promise<Ending> {
     const reported = await outcomeOf(outcome);
-    this.#options.attempts.push({ writes, outcome: reported });
+    const { records, onFinal } = this.#options;
+    if (reported === 'aborted' || reported === 'unknown') onFinal(writes, reported);
+    records.attempts.push({ writes, outcome: reported === 'unknown' ? undefined : reported });
     const ending = reported === 'committed' ? 'ok' : reported === 'aborted' ? 'fail' : 'info';
     this.#endings[ending] += 1;
     return ending;
@@ -186,13 +192,19 @@ async function readOrUnread(reading: Promise<Value | undefined>): Promise<Value 
   }
 }
 
-/** Returns the outcome reported to the client. A transaction that no leader received counts as aborted. */
-async function outcomeOf(outcome: Promise<'committed' | 'aborted'>): Promise<Attempt['outcome']> {
+/**
+ * Returns the outcome reported to the client, or undefined after a timeout. A transaction that no leader received counts
+ * as aborted.
+ */
+async function outcomeOf(
+  outcome: Promise<'committed' | 'aborted'>,
+): Promise<'committed' | FinalOutcome | undefined> {
   try {
     return await outcome;
   } catch (error) {
     if (error instanceof NoLeaderError) return 'aborted';
-    if (error instanceof TimeoutError || error instanceof UnknownOutcomeError) return undefined;
+    if (error instanceof UnknownOutcomeError) return 'unknown';
+    if (error instanceof TimeoutError) return undefined;
     throw error;
   }
 }

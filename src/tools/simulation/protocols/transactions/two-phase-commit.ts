@@ -67,7 +67,7 @@ function markOf(node: LiveActors): number {
 }
 
 /**
- * Simulates two-phase commit. Nodes never lose their files, because no other node has a copy of the lost
+ * Simulates two-phase commit. No node loses its files by itself, because no other node has a copy of the lost
  * data. If nodes run in memory, the leader never crashes.
  */
 export const twoPhaseCommit: SimulatedProtocol = {

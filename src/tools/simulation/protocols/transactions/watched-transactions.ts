@@ -1,15 +1,23 @@
 import type { Envelope } from '../../../../../actors/core/address.ts';
 import type { Effect, Effects } from '../../../../../actors/core/effects.ts';
 import { type LifeEvent, SimulatedHost } from '../../../../../actors/hosts/simulated/index.ts';
-import { type Outcomes, PARTICIPANT } from '../../../../../machines/two-phase-commit/client-messages.ts';
+import {
+  type Opened,
+  type Outcomes,
+  PARTICIPANT,
+} from '../../../../../machines/two-phase-commit/client-messages.ts';
 import { TransactionClient } from '../../../../client/transactions/transaction-client.ts';
 import { TransactionCluster } from '../../../../cluster/transactions/transaction-cluster.ts';
 import { transactionProgram } from '../../../../cluster/transactions/transaction-options.ts';
 import { CommitsHaveAllVotes } from '../../invariants/transactions/commits-have-all-votes.ts';
+import { FinalOutcomesStay } from '../../invariants/transactions/final-outcomes-stay.ts';
+import { SessionIdsAreNew, TransactionIdsAreNew } from '../../invariants/transactions/ids-are-new.ts';
 import { OneContent } from '../../invariants/transactions/one-content.ts';
 import { OneDecision } from '../../invariants/transactions/one-decision.ts';
 import { ReadyKeysAreLocked } from '../../invariants/transactions/ready-keys-are-locked.ts';
+import { SharedAbortsAreOnDisk } from '../../invariants/transactions/shared-aborts-are-on-disk.ts';
 import type { SimulatedWorld } from '../../system.ts';
+import { violationIn } from '../../violation.ts';
 import { type DiskListener, watchDisk } from '../../watch/disk-watch.ts';
 import {
   type Arguments,
@@ -18,7 +26,9 @@ import {
   replaceAction,
   watchActions,
 } from '../../watch/instrumented-program.ts';
+import type { RunCheck } from '../../watch/violation-recorder.ts';
 import { forTwoPhaseCommit, type OpenTwoPhaseCommit } from '../instruments.ts';
+import { type DiskCopy, DiskHistory } from '../replicated-log/disk-history.ts';
 import { WatchedWorld } from '../watched-world.ts';
 import { GroupDisks, TentativeDecisions } from './group-disks.ts';
 import type { TransactionInvariants, TransactionProtocol } from './transaction-protocol.ts';
@@ -28,29 +38,61 @@ export interface WatchedTransactionsOptions extends SimulatedWorld {
   readonly nodes: readonly string[];
   readonly settings: Readonly<Record<string, unknown>>;
   readonly instruments: readonly Instrument[];
+  /** Whether {@link WatchedTransactions.copy} may be called. Defaults to false. */
+  readonly isCopied?: boolean;
+}
+
+/** A copy of all disks, as a power failure would leave them. */
+export interface ClusterCopy {
+  readonly disks: DiskCopy;
+  /** The number of transactions that had been applied. */
+  readonly applied: number;
+}
+
+/** Everything that learns from the disks. A restore replaces all of it. */
+class Watchers {
+  readonly decisions = new OneDecision();
+  readonly locks = new ReadyKeysAreLocked();
+  readonly tentative = new TentativeDecisions();
+  readonly aborts = new SharedAbortsAreOnDisk();
+  readonly outcomes = new FinalOutcomesStay();
+  readonly invariants: TransactionInvariants;
+  readonly diskHistory: DiskHistory | undefined;
+  readonly journals: DiskListener[];
+
+  constructor(invariants: TransactionInvariants, diskHistory: DiskHistory | undefined) {
+    this.invariants = invariants;
+    this.diskHistory = diskHistory;
+    const groups = new GroupDisks([
+      this.decisions,
+      new CommitsHaveAllVotes(),
+      new TransactionIdsAreNew(),
+      this.locks,
+      this.aborts,
+      this.outcomes,
+      this.tentative,
+      ...invariants.groups,
+    ]);
+    this.journals = [...invariants.disks, groups];
+    if (diskHistory !== undefined) this.journals.push(diskHistory);
+  }
 }
 
 /** A simulated transaction cluster whose invariants are checked while it runs. */
 export class WatchedTransactions extends WatchedWorld {
   readonly host: SimulatedHost;
   readonly cluster: TransactionCluster;
-  readonly decisions = new OneDecision();
   readonly contents = new OneContent();
-  readonly #locks = new ReadyKeysAreLocked();
-  readonly #tentative = new TentativeDecisions();
-  readonly invariants: TransactionInvariants;
-  readonly #disks: readonly DiskListener[];
+  readonly #sessions = new SessionIdsAreNew();
   readonly #program: Disposable;
+  readonly #createWatchers: () => Watchers;
+  #watchers: Watchers;
+  /** While a restore repeats the writes of the past, which have been checked, the watchers only learn. */
+  #isRestoring = false;
 
   constructor(options: WatchedTransactionsOptions) {
     super();
-    const { protocol, nodes, settings, instruments, ...world } = options;
-    this.invariants = protocol.invariants(nodes);
-    const { disks, groups } = this.invariants;
-    this.#disks = [
-      ...disks,
-      new GroupDisks([this.decisions, new CommitsHaveAllVotes(), this.#locks, this.#tentative, ...groups]),
-    ];
+    const { protocol, nodes, settings, instruments, isCopied = false, ...world } = options;
     const reference = transactionProgram(protocol.coordinator, nodes, settings);
     const program = instrumentedProgram(reference, [
       ...instruments,
@@ -64,8 +106,11 @@ export class WatchedTransactions extends WatchedWorld {
       damaged: 'refuse',
       onLife: (event, error) => this.#onLifecycleEvent(event, error),
     });
+    this.#createWatchers = () =>
+      new Watchers(protocol.invariants(nodes), isCopied ? new DiskHistory(this.host) : undefined);
+    this.#watchers = this.#createWatchers();
     for (const name of nodes) this.#watchDisks(name);
-    this.routeToDistantClients((envelopes) => this.#checkCommitted(envelopes));
+    this.routeToDistantClients((envelopes) => this.#checkResponses(envelopes));
     const events = {
       onNodeEnded: (_node: number, error: Error | undefined) => {
         if (error !== undefined) this.violations.record(error);
@@ -79,12 +124,49 @@ export class WatchedTransactions extends WatchedWorld {
     return this.nodes.slice(1);
   }
 
+  get decisions(): OneDecision {
+    return this.#watchers.decisions;
+  }
+
+  get outcomes(): FinalOutcomesStay {
+    return this.#watchers.outcomes;
+  }
+
+  get invariants(): TransactionInvariants {
+    return this.#watchers.invariants;
+  }
+
+  copy(): ClusterCopy {
+    return { disks: this.#watchers.diskHistory!.copy(), applied: this.contents.applied.size };
+  }
+
+  /** Replaces all disks with a copy, and takes the invariants back to its moment. All nodes must be down. */
+  restore({ disks, applied }: ClusterCopy): void {
+    const { host } = this;
+    this.#isRestoring = true;
+    this.#watchers = this.#createWatchers();
+    for (const node of host.nodes) {
+      host.diskOf(node).erase();
+      host.storeDiskOf(node).erase();
+      this.#watchDisks(node);
+    }
+    for (const repeat of disks) repeat();
+    this.#isRestoring = false;
+    this.contents.goBack(applied);
+  }
+
+  /** Tells a distant client that has lost its connection to a node whether that node has exited. */
+  hasExited(node: string): boolean {
+    return !this.host.running.includes(node);
+  }
+
   distantClient(): TransactionClient {
     const name = this.nextDistantName;
     const isReplicated = this.cluster.coordinator === 'replicated';
     return new TransactionClient(name, this.distantGateway(name, PARTICIPANT), {
       leaders: isReplicated ? this.nodes : this.nodes.slice(0, 1),
       followers: () => this.followers,
+      hasExited: (node) => this.hasExited(node),
       closed: () => {},
     });
   }
@@ -96,7 +178,12 @@ export class WatchedTransactions extends WatchedWorld {
   }
 
   #watchDisks(name: string): void {
-    watchDisk(name, this.host.diskOf(name), this.#disks, this.violations.runCheck);
+    const runCheck: RunCheck = (check) =>
+      this.#isRestoring ? void violationIn(check) : this.violations.runCheck(check);
+    const { journals, diskHistory } = this.#watchers;
+    watchDisk(name, this.host.diskOf(name), journals, runCheck);
+    if (diskHistory !== undefined)
+      watchDisk(`${name}~store`, this.host.storeDiskOf(name), [diskHistory], runCheck);
   }
 
   #onLifecycleEvent(event: LifeEvent, error: unknown): void {
@@ -105,14 +192,16 @@ export class WatchedTransactions extends WatchedWorld {
       this.notifyDistantClients(event.node);
     }
     if (event.event !== 'crash') return;
-    this.#locks.crashed(event.node);
-    this.#tentative.crashed(event.node);
+    this.#watchers.locks.crashed(event.node);
+    this.#watchers.tentative.crashed(event.node);
     if (event.reason === 'failed') this.recordFailure(event.node, error);
   }
 
-  /** Checks every transaction that these envelopes report to a client as committed. */
-  #checkCommitted(envelopes: readonly Envelope[]): void {
-    for (const { message } of envelopes) {
+  /** Checks every session that these envelopes open, and every transaction that they report as committed. */
+  #checkResponses(envelopes: readonly Envelope[]): void {
+    for (const { to, message } of envelopes) {
+      if (message.type === 'opened')
+        this.violations.runCheck(() => this.#sessions.opened(to, message as Opened));
       if (message.type !== 'outcomes') continue;
       for (const [, outcome, id] of (message as Outcomes).outcomes)
         if (outcome === 'committed' && id > 0)
@@ -124,30 +213,35 @@ export class WatchedTransactions extends WatchedWorld {
     const { node, inputs } = program;
     const { runCheck } = this.violations;
     if (inputs.participant === undefined) return;
-    this.#tentative.watch(program);
+    const { tentative, locks, aborts, outcomes } = this.#watchers;
+    tentative.watch(program);
+    watchActions(program, 'follower', ['noteAbort'], ({ event }) => {
+      if (event.type === 'ABORT') runCheck(() => aborts.received(node, event));
+    });
     watchActions(program, 'follower', ['recordCommit', 'recordAbort'], ({ context, event }) => {
       // Check only a leader's decisions. A follower's own vote may be lost in a crash before any other node
       // learns of it.
       if (!['COMMIT', 'ABORT', 'END'].includes(event.type)) return;
       const { group, decision } = context;
-      this.#tentative.whenDurable(node, group.id, () =>
+      tentative.whenDurable(node, group.id, () =>
         runCheck(() => this.decisions.decided(node, group.id, decision)),
       );
     });
-    watchActions(program, 'follower', ['release'], ({ context }) =>
-      this.#locks.learned(node, context.group.id),
-    );
+    watchActions(program, 'follower', ['release'], ({ context }) => locks.learned(node, context.group.id));
     const { store } = inputs.participant.state;
     const applyGroup = store.applyGroup.bind(store);
     store.applyGroup = (id, contents, decision) => {
-      this.#tentative.whenDurable(node, id, () =>
-        runCheck(() => this.contents.wrote(id, contents, decision)),
+      tentative.whenDurable(node, id, () =>
+        runCheck(() => {
+          this.contents.wrote(id, contents, decision);
+          outcomes.wrote(id, contents, decision);
+        }),
       );
       applyGroup(id, contents, decision);
     };
     const checkRead = (effects: Effects, keys: () => readonly string[]) => {
       if (listOf(effects).some((effect) => effect.effect === 'send' && effect.message.type === 'values'))
-        runCheck(() => this.#locks.shown(node, keys()));
+        runCheck(() => locks.shown(node, keys()));
       return effects;
     };
     replaceAction(program, 'participant', 'read', (args, original) =>
