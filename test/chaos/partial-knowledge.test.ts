@@ -92,6 +92,25 @@ describe('a learner that is down', () => {
     }));
 });
 
+describe('a client that has seen the removal of nodes', () => {
+  it('uses these nodes again after a restore from a copy in which they are members', () =>
+    simulate('raft', 3, async (site) => {
+      await site.launch(0, 1, 2);
+      await site.halt(0, 1, 2);
+      const copies = [0, 1].map((node) => site.copy(hostOf(node)));
+      await site.launch(0, 1, 2);
+      await using cluster = await site.open();
+      for (const node of [0, 1]) await cluster.removeNode(node);
+      await site.pause(SETTLE_MS);
+      await site.halt(0, 1, 2);
+      for (const [node, copy] of copies.entries()) site.putBack(hostOf(node), copy);
+      await site.launch(0, 1);
+      await using client = await cluster.client();
+      await openKeyValueStore(client).put('key', 'restored');
+      expect(await site.swap('next')).to.equal('restored');
+    }));
+});
+
 for (const protocol of ['raft', 'paxos'] as const)
   describe(`a wiped ${protocol} node`, () => {
     it('is stopped by the only peer that had seen it, and that peer stays a member', () =>

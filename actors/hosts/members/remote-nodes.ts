@@ -32,6 +32,8 @@ export class RemoteNodes {
   /** The addresses that each node last announced. Nodes can disagree for a while after an address change. */
   readonly #announced = new Map<string, Addresses>();
   readonly #removed = new Set<string>();
+  /** The removals that each connected node announces. */
+  readonly #announcedRemovals = new Map<string, readonly string[]>();
   /** The connected nodes that are themselves connected to a majority. */
   readonly #withQuorum = new Set<string>();
   #replacement: SynodError | undefined;
@@ -78,9 +80,9 @@ export class RemoteNodes {
 
   /** Returns why a node is not connected, or undefined if it is connected or no attempt was made yet. */
   whyDown(node: string): string | undefined {
+    if (this.#removed.has(node) && !this.isUp(node)) return 'it was removed';
     const dialer = this.#dialers.get(node);
-    if (dialer === undefined) return this.#removed.has(node) ? 'it was removed' : undefined;
-    return dialer.failure && `${dialer.address}: ${dialer.failure}`;
+    return dialer?.failure && `${dialer.address}: ${dialer.failure}`;
   }
 
   open(transport: Transport): void {
@@ -138,7 +140,7 @@ export class RemoteNodes {
         this.#options.addresses[node],
       ],
       hello: () => this.#hello(node),
-      objection: (welcome) => this.#checkCluster(welcome, dialer.address),
+      objection: (welcome) => this.#checkCluster(welcome, dialer.address) ?? this.#checkRemoval(welcome),
       frame: (frame) => {
         if (this.#dialers.get(node) === dialer) this.#receive(frame, node);
       },
@@ -152,6 +154,8 @@ export class RemoteNodes {
       },
       down: (reason) => {
         this.#withQuorum.delete(node);
+        this.#announcedRemovals.delete(node);
+        if (!this.hasQuorum) this.#dialRemoved();
         this.#handlers().ended(node, new NotReachedError(`node ${node}`, undefined, reason));
       },
       warn: (error) => this.#handlers().warn(error),
@@ -164,6 +168,22 @@ export class RemoteNodes {
     this.#dialers.delete(node);
     this.#withQuorum.delete(node);
     this.#announced.delete(node);
+    this.#announcedRemovals.delete(node);
+  }
+
+  /**
+   * Dials the removed nodes that a new client with the same addresses would try. They are members again if all folders
+   * were restored from a copy. A process that runs a node is restarted by such a restore.
+   */
+  #dialRemoved(): void {
+    const { own, addresses } = this.#options;
+    if (own !== undefined) return;
+    for (const node of Object.keys(addresses)) if (this.#removed.has(node)) this.#connect(node);
+  }
+
+  #checkRemoval({ node, standing }: Welcome): Objection | undefined {
+    if (!this.#removed.has(node) || standing.hasQuorum) return undefined;
+    return { reason: 'it was removed', isTemporary: true };
   }
 
   #hello(to: string): Hello {
@@ -207,9 +227,7 @@ export class RemoteNodes {
     else this.#withQuorum.add(node);
     if (this.#withQuorum.size > 0) this.#replacement = undefined;
     this.#announced.set(node, addresses);
-    for (const name of removed) this.#removed.add(name);
-    // Removed nodes stay in `names` until the code that tracks membership calls `forget`.
-    for (const name of this.#removed) if (!this.isUp(name)) this.#disconnect(name);
+    this.#noteRemovals(node, removed);
     for (const [name, address] of Object.entries(addresses)) {
       if (name === node || this.isUp(name) || this.#removed.has(name)) continue;
       this.#addresses.set(name, address);
@@ -217,6 +235,16 @@ export class RemoteNodes {
       // The sender has just connected to another peer, possibly this one, so retry now.
       this.#dialers.get(name)?.retryNow();
     }
+  }
+
+  /** A restore from a copy undoes removals. So while a majority is running, only the announced removals count. */
+  #noteRemovals(node: string, removed: readonly string[]): void {
+    this.#announcedRemovals.set(node, removed);
+    if (this.hasQuorum) this.#removed.clear();
+    for (const name of [...this.#announcedRemovals.values()].flat()) this.#removed.add(name);
+    // Removed nodes stay in `names` until the code that tracks membership calls `forget`.
+    for (const name of this.#removed) if (!this.isUp(name)) this.#disconnect(name);
+    if (!this.hasQuorum) this.#dialRemoved();
   }
 
   #receive(frame: Uint8Array, from: string): void {
