@@ -16,7 +16,7 @@ async function simulate(protocol: ProtocolName, seed: number): Promise<string[]>
   const site = new SimulatedSite(protocol, seed);
   const operator = new Operator(site, seededRandom(seed));
   await site.run(() => operator.run(ROUNDS));
-  return operator.log;
+  return operator.log.lines;
 }
 
 type Plant = readonly [prototype: object, replacements: object];

@@ -1,17 +1,9 @@
 import type { Random } from '../../../../actors/core/world.ts';
-import { isSynodError } from '../../../../actors/support/errors.ts';
 import { openKeyValueStore } from '../../../../src/applications/key-value-store/client.ts';
 import type { Cluster } from '../../../../src/cluster/cluster.ts';
-import { Violation } from '../../../../src/tools/simulation/violation.ts';
+import { ATTEMPT_TIMEOUT_MS, keysOf, succeeds, unlessFailed } from './attempts.ts';
+import { EVENTUALLY_TIMEOUT_MS, Logbook } from './logbook.ts';
 import type { Launch, List, Site } from './site.ts';
-
-/** Timeout for a call that is allowed to fail. */
-const ATTEMPT_TIMEOUT_MS = 2000;
-/**
- * Timeout for a condition that must eventually hold. It is generous, because real processes share a busy
- * machine.
- */
-const EVENTUALLY_TIMEOUT_MS = 90_000;
 
 const NAMES_LOST_DATA =
   /older copy|has run in cluster|does not belong to the cluster|another cluster|founded separately/;
@@ -31,8 +23,7 @@ interface Connection {
  * must then be reported as soon as the witness is back.
  */
 export class Operator<Copy, Backup> {
-  /** The operator's actions so far, for the message of a violation. */
-  readonly log: string[] = [];
+  readonly log: Logbook;
   readonly #site: Site<Copy, Backup>;
   readonly #random: Random;
   #list: List = {};
@@ -46,7 +37,6 @@ export class Operator<Copy, Backup> {
   #witness = '';
   #wasWitnessStopped = false;
   #hasLoss = false;
-  #reportsBefore = 0;
   /** Nodes that lack data, or whose data belongs to another cluster. */
   readonly #damaged = new Set<string>();
   /** Nodes that may have started with the wrong list or folder, so that they cannot repair themselves. */
@@ -56,6 +46,7 @@ export class Operator<Copy, Backup> {
   constructor(site: Site<Copy, Backup>, random: Random) {
     this.#site = site;
     this.#random = random;
+    this.log = new Logbook(site);
   }
 
   async run(rounds: number): Promise<void> {
@@ -80,8 +71,8 @@ export class Operator<Copy, Backup> {
     this.#witness = this.#pick(this.#nodes);
     this.#wasWitnessStopped = false;
     this.#hasLoss = false;
-    this.#reportsBefore = this.#site.reports.length;
-    this.#record(`round: node ${this.#witness} keeps its data`);
+    this.log.beginRound();
+    this.log.record(`round: node ${this.#witness} keeps its data`);
     for (let steps = random.integer(2, 6); steps > 0; steps--) {
       await this.#act();
       if (random.next() < 0.7) await this.#probe();
@@ -110,7 +101,7 @@ export class Operator<Copy, Backup> {
   }
 
   async #stop(node: string): Promise<void> {
-    this.#record(`stop node ${node}`);
+    this.log.record(`stop node ${node}`);
     if (node === this.#witness) this.#wasWitnessStopped = true;
     await this.#site.stop(this.#list[node]!);
   }
@@ -121,7 +112,7 @@ export class Operator<Copy, Backup> {
   }
 
   #start(node: string, list = this.#list): void {
-    this.#record(`start node ${node} with the members ${Object.keys(list)}`);
+    this.log.record(`start node ${node} with the members ${Object.keys(list)}`);
     this.#site.start(list[node]!, { node, list });
   }
 
@@ -131,7 +122,7 @@ export class Operator<Copy, Backup> {
    */
   async #takeCopy(node: string): Promise<void> {
     if (this.#wasWitnessStopped || this.#damaged.size > 0 || !this.#site.isRunning(this.#list[node]!)) return;
-    this.#record(`copy the folder of node ${node}`);
+    this.log.record(`copy the folder of node ${node}`);
     this.#copies.set(node, [...(this.#copies.get(node) ?? []), this.#site.copy(this.#list[node]!)].slice(-2));
     await this.#probe();
     await this.#site.pause(500);
@@ -151,7 +142,7 @@ export class Operator<Copy, Backup> {
 
   async #putBack(node: string, copy: Copy | undefined): Promise<void> {
     await this.#stop(node);
-    this.#record(`${copy === undefined ? 'wipe' : 'roll back'} node ${node}`);
+    this.log.record(`${copy === undefined ? 'wipe' : 'roll back'} node ${node}`);
     this.#damaged.add(node);
     this.#site.putBack(this.#list[node]!, copy);
     this.#start(node);
@@ -196,7 +187,7 @@ export class Operator<Copy, Backup> {
   async #copyToAnotherHost(node: string): Promise<void> {
     if (this.#damaged.has(node)) return;
     const host = await this.#site.newHost();
-    this.#record(`run a copy of node ${node} on another host`);
+    this.log.record(`run a copy of node ${node} on another host`);
     this.#site.putBack(host, this.#site.copy(this.#list[node]!));
     this.#site.start(host, { node, list: { ...this.#list, [node]: host } });
     this.#strays.add(host);
@@ -206,7 +197,7 @@ export class Operator<Copy, Backup> {
   async #restoreOne(node: string): Promise<void> {
     await this.#stop(node);
     const index = this.#random.integer(0, this.#backups.length - 1);
-    this.#record(`restore backup ${index} on node ${node}`);
+    this.log.record(`restore backup ${index} on node ${node}`);
     this.#damaged.add(node);
     this.#misconfigured.add(node);
     await this.#site.restore(this.#list[node]!, this.#backups[index]!.backup, this.#launchOf(node));
@@ -219,30 +210,30 @@ export class Operator<Copy, Backup> {
     const [old, node] = [this.#pick(this.#nodes), String(++this.#highest)];
     const { [old]: oldHost, ...kept } = this.#list;
     const list = { ...kept, [node]: await site.newHost() };
-    this.#record(`replace node ${old} by node ${node}`);
+    this.log.record(`replace node ${old} by node ${node}`);
     const before = site.reports.length;
     site.start(list[node]!, { node, list, joins: true });
     const { cluster } = this.#pinned!;
-    await this.#eventually(
+    await this.log.eventually(
       'a new node is seen',
       async () => cluster.nodes.includes(Number(node)) && cluster.isUp(Number(node)),
     );
     const chosen = await cluster.replaceNode(Number(old), { timeoutMs: EVENTUALLY_TIMEOUT_MS });
     if (String(chosen) !== node)
-      throw this.#violation('a removed node is never a replacement', `node ${chosen}`);
+      throw this.log.violation('a removed node is never a replacement', `node ${chosen}`);
     this.#list = list;
     const hasLearned = ({ host, message }: Site['reports'][number]): boolean =>
       host === oldHost && /was removed/.test(message);
-    await this.#eventually(
+    await this.log.eventually(
       'a removed node stops',
       async () => !site.isRunning(oldHost!) && site.reports.slice(before).some(hasLearned),
     );
   }
 
   async #backUp(): Promise<void> {
-    this.#record('back up');
+    this.log.record('back up');
     // Write first, so that no two backups are identical.
-    await this.#eventually('the cluster serves', () => this.#use(this.#pinned!));
+    await this.log.eventually('the cluster serves', () => this.#use(this.#pinned!));
     const keys = new Set(this.#acknowledged);
     this.#backups = [
       ...this.#backups,
@@ -259,7 +250,7 @@ export class Operator<Copy, Backup> {
     const isHealthy = (node: string): boolean =>
       !this.#damaged.has(node) && !this.#misconfigured.has(node) && this.#site.isRunning(this.#list[node]!);
     if (!this.#wasWitnessStopped && this.#nodes.filter(isHealthy).length >= 2)
-      await this.#eventually('a healthy majority serves', () => this.#useNewConnection());
+      await this.log.eventually('a healthy majority serves', () => this.#useNewConnection());
     else await this.#useNewConnection();
   }
 
@@ -297,23 +288,23 @@ export class Operator<Copy, Backup> {
     )
       return false;
     if (missing.length > 0) {
-      this.#record(`a read lacks ${missing}`);
-      if (!this.#wasWitnessStopped) throw this.#violation('no acknowledged write is lost', `${missing}`);
+      this.log.record(`a read lacks ${missing}`);
+      if (!this.#wasWitnessStopped) throw this.log.violation('no acknowledged write is lost', `${missing}`);
       this.#hasLoss = true;
       return false;
     }
     const key = `key ${this.#writes++}`;
-    const isWritten = await unlessFailed(store.put(key, 'value').then(() => true));
+    const isWritten = await succeeds(store.put(key, 'value'));
     if (isWritten) this.#acknowledged.add(key);
-    return isWritten === true;
+    return isWritten;
   }
 
   async #repair(): Promise<void> {
     const site = this.#site;
-    this.#record('repair');
+    this.log.record('repair');
     if (!site.isRunning(this.#list[this.#witness]!)) this.#start(this.#witness);
     const isLossReported = (): boolean =>
-      site.reports.slice(this.#reportsBefore).some(({ message }) => NAMES_LOST_DATA.test(message));
+      this.log.reports.some(({ message }) => NAMES_LOST_DATA.test(message));
     for (const host of this.#strays) await site.stop(host);
     this.#strays.clear();
     const isBeyondRepair = this.#damaged.size > 1 || this.#hasLoss;
@@ -326,10 +317,9 @@ export class Operator<Copy, Backup> {
       const mayHaveForked = (): boolean =>
         this.#wasWitnessStopped &&
         this.#damaged.size > 0 &&
-        site.reports.slice(this.#reportsBefore).some(({ message }) => /may be lost/.test(message));
-      await this.#eventually('the cluster repairs a minority', async () => {
-        // Restart exited nodes, as a service manager would. A node that missed a replacement rejects the new
-        // list until a peer confirms it.
+        this.log.reports.some(({ message }) => /may be lost/.test(message));
+      await this.log.eventually('the cluster repairs a minority', async () => {
+        // Restart exited nodes, as a service manager would.
         for (const node of this.#nodes) if (!site.isRunning(this.#list[node]!)) this.#start(node);
         return this.#hasLoss || mayHaveForked() || this.#isHealthy();
       });
@@ -340,7 +330,7 @@ export class Operator<Copy, Backup> {
       }
     }
     if (this.#hasLoss)
-      await this.#eventually('a loss is named', async () => isLossReported() || this.#hasOtherCluster);
+      await this.log.eventually('a loss is named', async () => isLossReported() || this.#hasOtherCluster);
     await this.#restoreAll();
   }
 
@@ -355,7 +345,7 @@ export class Operator<Copy, Backup> {
     const other = this.#backups[1 - index]?.backup;
     const late = this.#pick(this.#nodes);
     const early = this.#nodes.filter((node) => node !== late);
-    this.#record(`restore backup ${index} on the nodes ${early}`);
+    this.log.record(`restore backup ${index} on the nodes ${early}`);
     const restore = async (node: string, from: Backup): Promise<void> => {
       await site.restore(this.#list[node]!, from, this.#launchOf(node));
       this.#start(node);
@@ -371,7 +361,7 @@ export class Operator<Copy, Backup> {
     await site.pause(1000);
     const isRefused = async (): Promise<boolean> =>
       site.reports.slice(before).some(({ message }) => /another backup/.test(message));
-    if (isMixedUp) await this.#eventually('nodes of different backups refuse each other', isRefused);
+    if (isMixedUp) await this.log.eventually('nodes of different backups refuse each other', isRefused);
     await this.#stop(late);
     await restore(late, backup);
     this.#acknowledged = new Set(keys);
@@ -385,7 +375,7 @@ export class Operator<Copy, Backup> {
   }
 
   #expectHealth(): Promise<void> {
-    return this.#eventually('the cluster serves, and all nodes have its data', () => this.#isHealthy());
+    return this.log.eventually('the cluster serves, and all nodes have its data', () => this.#isHealthy());
   }
 
   /** Returns whether every node may vote and has every acknowledged write. */
@@ -407,22 +397,6 @@ export class Operator<Copy, Backup> {
     return true;
   }
 
-  async #eventually(invariant: string, holds: () => Promise<boolean>): Promise<void> {
-    const deadlineMs = this.#site.now() + EVENTUALLY_TIMEOUT_MS;
-    while (!(await holds())) {
-      if (this.#site.now() > deadlineMs)
-        throw this.#violation(invariant, `not within ${EVENTUALLY_TIMEOUT_MS} ms`);
-      await this.#site.pause(200);
-    }
-  }
-
-  #violation(invariant: string, what: string): Violation {
-    const reports = this.#site.reports
-      .slice(this.#reportsBefore)
-      .map(({ host, message }) => `${host}: ${message}`);
-    return new Violation(invariant, [what, ...this.log.slice(-40), ...new Set(reports)].join('\n'));
-  }
-
   /**
    * Whether the operator may have created a new cluster, by restoring a backup or by editing the list of an
    * empty node.
@@ -439,25 +413,7 @@ export class Operator<Copy, Backup> {
     return { node, list: this.#list };
   }
 
-  #record(line: string): void {
-    this.log.push(`${Math.round(this.#site.now())} ms: ${line}`);
-  }
-
   #pick<Item>(items: readonly Item[]): Item {
     return items[this.#random.integer(0, items.length - 1)]!;
   }
-}
-
-/** Resolves with the result of the call, or with undefined if the call rejects with a Synod error. */
-function unlessFailed<Result>(call: Promise<Result>): Promise<Result | undefined> {
-  return call.catch((error: unknown) => {
-    if (!isSynodError(error)) throw error;
-    return undefined;
-  });
-}
-
-async function keysOf(entries: AsyncIterable<readonly [string, unknown]>): Promise<string[]> {
-  const keys: string[] = [];
-  for await (const [key] of entries) keys.push(key);
-  return keys;
 }

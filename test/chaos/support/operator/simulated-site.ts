@@ -32,7 +32,7 @@ import type { Launch, Report, Site } from './site.ts';
 
 const CLUSTER = 'synod';
 
-interface Folder {
+export interface Folder {
   readonly id: string;
   journal: MemoryDisk;
   store: MemoryDisk;
@@ -198,6 +198,11 @@ export class SimulatedSite implements Site<Folder, SimulatedBackup> {
 
   isRunning(host: string): boolean {
     return this.#kills.has(host);
+  }
+
+  /** Returns what the host's `member.json` would contain. */
+  recordOf(host: string): MemberRecord | undefined {
+    return this.#folders.get(host)?.record;
   }
 
   copy(host: string): Folder {

@@ -28,7 +28,7 @@ export async function timeSearch(bug: PlantedBug, seed: number, secondsMax: numb
   return result;
 }
 
-function processorSeconds(): number {
+export function processorSeconds(): number {
   const { user, system } = process.cpuUsage();
   return (user + system) / 1e6;
 }
