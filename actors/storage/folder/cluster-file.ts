@@ -14,7 +14,7 @@ import { pathExists } from './files.ts';
  * - Version 8 added the patches of large snapshots, and replies that refer to them.
  * - Only actor systems have the versions 11 to 15, which added the data of functions and queues.
  * - Version 17 changed the meaning of sessions, snapshot generations, run numbers, ballots and rosters, and added the
- *   record of an arriving snapshot.
+ *   record of an arriving snapshot and the checksums of a transaction's reads.
  */
 export const FORMAT_VERSION: number = 17;
 
