@@ -32,7 +32,7 @@ import {
 export const actions = {
   enqueueProposal({ context, event }: Arguments): Effect | undefined {
     assertEvent(event, 'propose');
-    if (enqueue(context.pending, event.chunk, context.settings)) return requestAppend(context);
+    if (enqueue(context.pending, event.client, event.chunk, context.settings)) return requestAppend(context);
     return send<RefusedMessage>(event.client, { type: 'refused' });
   },
 

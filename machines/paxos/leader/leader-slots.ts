@@ -39,7 +39,7 @@ export const actions = {
 
   enqueueProposal({ context, event }: Arguments): Effect | undefined {
     assertEvent(event, 'propose');
-    if (enqueue(context.proposals.pending, event.chunk, context.settings)) return undefined;
+    if (enqueue(context.proposals.pending, event.client, event.chunk, context.settings)) return undefined;
     return send<RefusedMessage>(event.client, { type: 'refused' });
   },
 

@@ -1,3 +1,4 @@
+import type { Address } from '../../../actors/core/address.ts';
 import type { PendingSettings } from '../settings.ts';
 
 /**
@@ -42,15 +43,34 @@ export function majorityOf(nodes: number): number {
 export interface Pending {
   chunks: Uint8Array[];
   bytes: number;
+  /** The queued chunks that were admitted although the queue was full, by client. */
+  readonly reserved: Map<Address, Uint8Array>;
 }
 
+/**
+ * A full queue still admits one small chunk from each of a few clients. Otherwise a busy client, which sends as soon as
+ * it gets a reply, would take every place that becomes free, and the retries of other clients would never succeed.
+ */
+const RESERVE = { clientsMax: 64, chunkBytesMax: 64 * 1024 };
+
 export function nothingPending(): Pending {
-  return { chunks: [], bytes: 0 };
+  return { chunks: [], bytes: 0, reserved: new Map() };
 }
 
 /** Queues a chunk. Returns false if the queue is full. */
-export function enqueue(pending: Pending, chunk: Uint8Array, settings: PendingSettings): boolean {
-  if (pending.bytes > 0 && pending.bytes + chunk.byteLength > settings.pendingBytesMax) return false;
+export function enqueue(
+  pending: Pending,
+  client: Address,
+  chunk: Uint8Array,
+  settings: PendingSettings,
+): boolean {
+  const isFull = pending.bytes > 0 && pending.bytes + chunk.byteLength > settings.pendingBytesMax;
+  if (isFull) {
+    const { reserved } = pending;
+    if (reserved.has(client) || reserved.size >= RESERVE.clientsMax) return false;
+    if (chunk.byteLength > RESERVE.chunkBytesMax) return false;
+    reserved.set(client, chunk);
+  }
   pending.chunks.push(chunk);
   pending.bytes += chunk.byteLength;
   return true;
@@ -67,5 +87,7 @@ export function takeBatch(pending: Pending, settings: PendingSettings): Batch | 
   }
   if (count === 0) return undefined;
   pending.bytes -= bytes;
-  return pending.chunks.splice(0, count);
+  const batch = pending.chunks.splice(0, count);
+  for (const [client, chunk] of pending.reserved) if (batch.includes(chunk)) pending.reserved.delete(client);
+  return batch;
 }

@@ -152,7 +152,8 @@ describe('a Raft leader', () => {
     it('rejects commands beyond `pendingBytesMax`', () => {
       const driver = leading({ settings: { uncommittedMax: 0, pendingBytesMax: 1 } });
       expect(receivers(driver.propose(1), 'refused')).to.deep.equal([]);
-      expect(receivers(driver.propose(2), 'refused')).to.deep.equal([CLIENT]);
+      expect(receivers(driver.propose(2), 'refused'), 'the reserve').to.deep.equal([]);
+      expect(receivers(driver.propose(3), 'refused')).to.deep.equal([CLIENT]);
     });
 
     it('appends pending commands once compaction frees space in the log', () => {

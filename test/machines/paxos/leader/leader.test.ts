@@ -446,7 +446,8 @@ describe('the leader (PMMC, figure 7)', () => {
     it('rejects commands beyond `pendingBytesMax`', () => {
       const { propose } = active({ settings: settings({ windowSlots: 0, pendingBytesMax: 1 }) });
       expect(receivers(propose(1), 'refused')).to.deep.equal([]);
-      expect(receivers(propose(2), 'refused')).to.deep.equal([CLIENT]);
+      expect(receivers(propose(2), 'refused'), 'the reserve').to.deep.equal([]);
+      expect(receivers(propose(3), 'refused')).to.deep.equal([CLIENT]);
     });
 
     it('rejects commands while it is not the active leader', () => {

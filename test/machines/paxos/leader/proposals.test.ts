@@ -24,8 +24,13 @@ function adopted(floor: Slot, ...accepted: Pvalue[]): Proposals {
   return proposalsAfter(new Map(accepted.map((value) => [value.slot, value])), floor);
 }
 
-function enqueue(proposals: Proposals, chunk: Uint8Array, bounds: PaxosSettings): boolean {
-  return enqueueChunk(proposals.pending, chunk, bounds);
+function enqueue(
+  proposals: Proposals,
+  chunk: Uint8Array,
+  bounds: PaxosSettings,
+  client = 'clients/busy',
+): boolean {
+  return enqueueChunk(proposals.pending, client, chunk, bounds);
 }
 
 /** Opens slots with a one-byte chunk each until a limit is reached, and returns them. */
@@ -90,9 +95,22 @@ describe("a leader's proposals", () => {
     const proposals = fresh();
     const bounds = settings({ pendingBytesMax: 4 });
     expect(enqueue(proposals, new Uint8Array(9), bounds)).to.equal(true);
-    expect(enqueue(proposals, new Uint8Array(1), bounds)).to.equal(false);
+    expect(enqueue(proposals, new Uint8Array(100_000), bounds)).to.equal(false);
     openSlot(proposals, bounds);
-    expect(enqueue(proposals, new Uint8Array(1), bounds)).to.equal(true);
+    expect(enqueue(proposals, new Uint8Array(100_000), bounds)).to.equal(true);
+  });
+
+  it('admit one small command of each client while a busy client keeps the queue full', () => {
+    const proposals = fresh();
+    const bounds = settings({ pendingBytesMax: 1, slotBytesMax: 1 });
+    const send = (client?: string): boolean => enqueue(proposals, new Uint8Array(1), bounds, client);
+    expect([send(), send(), send()]).to.deep.equal([true, true, false]);
+    expect([send('clients/other'), send('clients/other')]).to.deep.equal([true, false]);
+    openSlot(proposals, bounds);
+    openSlot(proposals, bounds);
+    expect([send('clients/other'), send()]).to.deep.equal([false, true]);
+    const admitted = Array.from({ length: 100 }, (_, client) => send(`clients/${client}`)).filter(Boolean);
+    expect(admitted).to.have.length(62);
   });
 
   describe('limits', () => {
