@@ -9,7 +9,7 @@ import {
 } from '../../traces/experiment-record.ts';
 import type { Fault, Injector, MoveName, Strike } from './faults/fault.ts';
 import { FAULT_NAMES, FAULTS, type Strengths } from './faults/index.ts';
-import type { TargetedTypes } from './message-types.ts';
+import { type TargetedTypes, typeOfRank } from './message-types.ts';
 import { pick, pickWeighted, takeRandom } from './pick.ts';
 import { RecordedRandom } from './recorded-random.ts';
 import type { Runner } from './runner.ts';
@@ -54,6 +54,10 @@ const RESTART_MS_MAX = 2000;
 const REMAINDER_MS = 60_000;
 /** A busy node starts a flush within this many events. */
 const FLUSH_STEPS_MAX = 100;
+/** An interrupted recovery ends at one of this many first types of message, if it gets there within `RECOVERY_MS`. */
+const RECOVERY_TYPES_MAX = 5;
+const RECOVERY_MS = 100;
+const RECOVERY_CRASHES_MAX = 3;
 const NOTHING: PossibleInjection = { fault: 'nothing', kind: 0, weight: 0, strike: async () => {} };
 const CALM_PACE: Pace = { turnMsMax: 0, flushMsMax: 1 };
 const CALM: Parameters<SimulatedHost['changeNetwork']>[0] = {
@@ -295,6 +299,23 @@ export class FaultInjector implements Injector {
 
   loseFilesAgain(): Promise<void> {
     return this.loseFiles(this.#emptied ?? this.randomNode());
+  }
+
+  async interruptRecovery(name: string): Promise<void> {
+    const { runner, markedForCrash } = this.#options;
+    if (!this.#mayLoseFiles(name)) return;
+    await this.loseFiles(name);
+    const rank = this.random.integer(0, RECOVERY_TYPES_MAX - 1);
+    const messages = this.random.integer(1, Math.ceil(this.nodes.length / 3));
+    for (let crashes = this.random.integer(1, RECOVERY_CRASHES_MAX); crashes > 0; crashes--) {
+      if (!this.host.running.includes(name) || !this.#mayCrash(name)) return;
+      markedForCrash.add(name);
+      this.host.killAfter(name, messages, typeOfRank(rank));
+      for (let ms = 0; ms < RECOVERY_MS && this.host.running.includes(name); ms++) await runner.run(1);
+      // The system notices a crash that has just happened only after time advances.
+      await runner.run(1);
+      await this.restart(name);
+    }
   }
 
   disconnect(name: string, ms: number): void {

@@ -35,3 +35,14 @@ export function observedTypes({ fromNodes, fromClients }: Traffic): TargetedType
     },
   };
 }
+
+/** Matches one type only: the first that a node sends from now on for rank 0, the second for rank 1, and so on. */
+export function typeOfRank(rank: number): MessageTypes {
+  const seen: string[] = [];
+  return {
+    includes(type) {
+      if (!seen.includes(type)) seen.push(type);
+      return seen[rank] === type;
+    },
+  };
+}

@@ -38,7 +38,10 @@ export const repeatedAmnesia: Fault = {
   unit: OFTEN,
   strengthMax: 6,
   probability: 0.1,
-  strikes: (weight) => [[weight, (injector) => injector.loseFilesAgain()]],
+  strikes: (weight) => [
+    [weight, (injector) => injector.loseFilesAgain()],
+    [weight, (injector) => injector.interruptRecovery(injector.randomNode())],
+  ],
 };
 
 export const torn: Fault = {

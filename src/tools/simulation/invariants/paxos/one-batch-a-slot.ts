@@ -30,6 +30,8 @@ export class OneBatchASlot implements AcceptorDiskListener {
   readonly #chosen = new Map<Slot, string>();
   /** Batches that nodes have applied before they were chosen, by slot and node. */
   readonly #early = new Map<Slot, Map<string, string>>();
+  #lastChosen: Slot = 0;
+  #lastCompleted: Slot = 0;
 
   constructor(nodes: number) {
     this.#majority = majorityOf(nodes);
@@ -38,6 +40,15 @@ export class OneBatchASlot implements AcceptorDiskListener {
   /** The number of slots with a chosen batch. */
   get slots(): number {
     return this.#chosen.size;
+  }
+
+  get lastChosen(): Slot {
+    return this.#lastChosen;
+  }
+
+  /** The last slot that is both chosen and applied, so that a client may know of it. */
+  get lastCompleted(): Slot {
+    return this.#lastCompleted;
   }
 
   accepted(disk: string, number: Ballot, slot: Slot, batch: Batch, incarnation: Incarnation): void {
@@ -63,6 +74,7 @@ export class OneBatchASlot implements AcceptorDiskListener {
     if (chosen !== undefined) {
       if (chosen !== identity)
         throw new Violation(NAME, `${node} applied ${identity} in slot ${slot}, but ${chosen} was chosen`);
+      this.#lastCompleted = Math.max(this.#lastCompleted, slot);
       return;
     }
     const isNearlyChosen = [...(this.#pvalues.get(slot)?.values() ?? [])].some(({ batch: other, votes }) => {
@@ -88,9 +100,11 @@ export class OneBatchASlot implements AcceptorDiskListener {
     if (before !== identity)
       throw new Violation(NAME, `slot ${slot}: both ${before} and ${identity} were chosen`);
     this.#chosen.set(slot, identity);
+    this.#lastChosen = Math.max(this.#lastChosen, slot);
     for (const [node, early] of this.#early.get(slot) ?? []) {
       if (early !== identity)
         throw new Violation(NAME, `${node} applied ${early} in slot ${slot}, but ${identity} was chosen`);
+      this.#lastCompleted = Math.max(this.#lastCompleted, slot);
     }
     this.#early.delete(slot);
   }

@@ -4,8 +4,6 @@ import { compareBallots } from '../../../../../machines/paxos/ballot.ts';
 import type { LeaderContext } from '../../../../../machines/paxos/leader/leader-context.ts';
 import type { PaxosReplicaContext } from '../../../../../machines/paxos/replica/replica-context.ts';
 import { PAXOS_RULE } from '../../../../../machines/paxos/settings.ts';
-import { OneBatchASlot } from '../../invariants/paxos/one-batch-a-slot.ts';
-import { PromisesNeverGoBack } from '../../invariants/paxos/promises-never-go-back.ts';
 import { type Abstraction, comparison, type LiveActors, maxBy, stateOf } from '../../search/abstraction.ts';
 import type { SimulatedProtocol } from '../../system.ts';
 import { watchActions } from '../../watch/instrumented-program.ts';
@@ -14,7 +12,6 @@ import { forPaxos } from '../instruments.ts';
 import {
   type Leadership,
   LOG_FAULTS,
-  type LogInvariants,
   type LogProtocol,
   type LogRoles,
   retainedByReplica,
@@ -22,7 +19,7 @@ import {
 } from '../replicated-log/log-protocol.ts';
 import { ReplicatedLogSystem } from '../replicated-log/replicated-log-system.ts';
 import { nonZero } from '../watched-world.ts';
-import { AcceptorDisks } from './acceptor-disks.ts';
+import { paxosInvariants } from './paxos-invariants.ts';
 
 export const paxosLog: LogProtocol<'paxos'> = {
   name: 'paxos',
@@ -30,20 +27,6 @@ export const paxosLog: LogProtocol<'paxos'> = {
   invariants: paxosInvariants,
   roles: () => new PaxosRoles(),
 };
-
-function paxosInvariants(nodes: readonly string[]): LogInvariants {
-  const agreement = new OneBatchASlot(nodes.length);
-  return {
-    disks: [new AcceptorDisks([new PromisesNeverGoBack(), agreement])],
-    instruments: [],
-    get decided() {
-      return agreement.slots;
-    },
-    voters: undefined,
-    apply: (node, index, batch) => agreement.apply(node, index, batch),
-    crashed: (node) => agreement.crashed(node),
-  };
-}
 
 class PaxosRoles implements LogRoles {
   readonly replicas = new Map<string, PaxosReplicaContext>();
@@ -56,7 +39,7 @@ class PaxosRoles implements LogRoles {
   readonly instrument = forPaxos((program) => {
     const { node, inputs } = program;
     if (inputs.acceptor.hasLostJournal) this.#withoutJournal.add(node);
-    const acceptorActions = ['accept', 'promise', 'answerReadCheck', 'collect', 'recover'];
+    const acceptorActions = ['accept', 'promise', 'answerReadCheck', 'collect', 'recover', 'compareLives'];
     watchActions(program, 'acceptor', acceptorActions, ({ context }) => this.#acceptors.set(node, context));
     watchActions(program, 'leader', ['handleRecovered'], () => this.#withoutJournal.delete(node));
     watchActions(program, 'replica', ['reportProgress'], ({ context }) => this.replicas.set(node, context));
@@ -89,19 +72,26 @@ class PaxosRoles implements LogRoles {
 
   retained(): Record<string, number> {
     return nonZero([
-      ...Array.from(this.#acceptors, ([node, { accepted, acceptedBytes, floor, keptFrom, cached }]) => {
-        // A previous leader's proposal that later leaders never learned of is retained until its slot is
-        // used.
-        const applied = this.replicas.get(node)?.state.applied ?? 0;
-        const forOthers = countUpTo(accepted.keys(), floor - 1) - countUpTo(accepted.keys(), keptFrom - 1);
-        const sizes = {
-          accepted: countUpTo(accepted.keys(), applied) - forOthers,
-          acceptedBytes: accepted.size === forOthers ? acceptedBytes : 0,
-          'kept over the bound': floor - keptFrom - KEPT_SLOTS_MAX,
-          cached: cached.size - accepted.size,
-        };
-        return [node, sizes] as const;
-      }),
+      ...Array.from(
+        this.#acceptors,
+        ([node, { accepted, acceptedBytes, floor, keptFrom, cached, lives }]) => {
+          // A previous leader's proposal that later leaders never learned of is retained until its slot is
+          // used.
+          const applied = this.replicas.get(node)?.state.applied ?? 0;
+          const forOthers = countUpTo(accepted.keys(), floor - 1) - countUpTo(accepted.keys(), keptFrom - 1);
+          const sizes = {
+            accepted: countUpTo(accepted.keys(), applied) - forOthers,
+            acceptedBytes: accepted.size === forOthers ? acceptedBytes : 0,
+            'kept over the bound': floor - keptFrom - KEPT_SLOTS_MAX,
+            cached: cached.size - accepted.size,
+            // Each reply of this acceptor would cancel the votes of such a node.
+            'incarnations that their nodes have not reached': [...lives].filter(
+              ([other, life]) => life > (this.#acceptors.get(other)?.life ?? life),
+            ).length,
+          };
+          return [node, sizes] as const;
+        },
+      ),
       ...Array.from(this.replicas, ([node, replica]) => {
         const { log, settings, state } = replica;
         const sizes = {

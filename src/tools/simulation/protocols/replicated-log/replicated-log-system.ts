@@ -147,14 +147,21 @@ export class ReplicatedLogSystem extends ClusterSystem<WatchedCluster> implement
         const present = quorum.filter((node) => nodes.includes(node) && this.#isIntact(node));
         return 2 * present.length > quorum.length;
       }),
-    serve: async () => {
-      await using client = await this.world.cluster.client();
-      const store = openKeyValueStore(client);
-      await store.put('served', client.name, CHANGE);
-      if ((await store.get('served', CHANGE)) !== client.name)
-        throw new Violation('linearizable', `${client.name} does not read what it has just written`);
+    serve: () => {
+      const served = this.#serveNewClient();
+      // An overloaded leader rejects commands, and may reject those of the same client for as long as the load lasts.
+      for (const workload of this.#workloads) workload.holdUntil(served);
+      return served;
     },
   };
+
+  async #serveNewClient(): Promise<void> {
+    await using client = await this.world.cluster.client();
+    const store = openKeyValueStore(client);
+    await store.put('served', client.name, CHANGE);
+    if ((await store.get('served', CHANGE)) !== client.name)
+      throw new Violation('linearizable', `${client.name} does not read what it has just written`);
+  }
 
   mayLoseFiles(node: string): boolean {
     const leaving = this.#administrator?.leaving ?? [];

@@ -1,3 +1,58 @@
+import type { AcceptorContext } from '../../../../../../machines/paxos/acceptor/acceptor-context.ts';
+import { mayAccept } from '../../../../../../machines/paxos/rules/promise-and-accept.ts';
+import { forPaxos } from '../../../../../../src/tools/simulation/protocols/instruments.ts';
+import {
+  type Arguments,
+  replaceAction,
+  replaceGuard,
+} from '../../../../../../src/tools/simulation/watch/instrumented-program.ts';
 import type { FixedBug } from './fixed-bug.ts';
 
-export const FIXED_PAXOS_BUGS: readonly FixedBug[] = [];
+export const FIXED_PAXOS_BUGS: readonly FixedBug[] = [
+  {
+    what: 'a wiped node reuses a ballot',
+    protocol: 'paxos',
+    instrument: forPaxos((program) => {
+      replaceAction(program, 'leader', 'startScout', (args, original) => {
+        args.context.life = 0;
+        return original(args);
+      });
+    }),
+  },
+  {
+    what: 'a repaired node never counts, because it keeps a lower incarnation than another node has recorded',
+    protocol: 'paxos',
+    instrument: forPaxos((program) => replaceAction(program, 'acceptor', 'compareLives', () => [])),
+  },
+  {
+    what: 'full acceptors never fill a gap',
+    protocol: 'paxos',
+    instrument: forPaxos((program) => {
+      replaceGuard(
+        program,
+        'acceptor',
+        'mayAccept',
+        (args, original) => original(args) && !isOverLimit(args),
+      );
+      replaceGuard(program, 'acceptor', 'isFull', (args, original) => original(args) || isOverLimit(args));
+    }),
+  },
+  {
+    what: 'a read index names an inherited slot that may never be decided',
+    protocol: 'paxos',
+    instrument: forPaxos((program) => {
+      replaceAction(program, 'leader', 'adopt', (args, original) => {
+        const effects = original(args);
+        args.context.readSlot = args.context.inheritedSlot;
+        return effects;
+      });
+    }),
+  },
+];
+
+/** Returns whether a proposal that the acceptor may accept is for a new slot, and the acceptor has reached its limit. */
+function isOverLimit({ context, event }: Arguments): boolean {
+  const { ballot, floor, accepted, acceptedBytes, settings } = context as AcceptorContext;
+  if (!mayAccept(event.ballot, ballot) || event.slot < floor || accepted.has(event.slot)) return false;
+  return acceptedBytes >= settings.acceptedBytesMax;
+}
