@@ -93,6 +93,7 @@ export const program: LoadProgram = async (world, options) => {
           readBatch,
           unretainedSlot: lastUnretainedSlot(records.accepted, state, settings),
           recalled: recall(store, state.applied, records.accepted),
+          floorAtStart: records.floor,
           programs: Object.keys(programs.roles),
         } satisfies ReplicaInput,
       },

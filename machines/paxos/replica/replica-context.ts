@@ -17,6 +17,8 @@ export interface ReplicaInput {
   /** Reads batches from the local acceptor's journal. */
   readonly readBatch?: ReadBatch;
   readonly recalled?: Recalled;
+  /** The local acceptor's floor at startup. */
+  readonly floorAtStart: Slot;
   /** A lagging replica gets a snapshot instead of the decisions up to this slot; see `lastUnretainedSlot`. */
   readonly unretainedSlot?: Slot;
   /** Roles to notify when the leader changes. */
@@ -29,6 +31,7 @@ export interface PaxosReplicaContext extends ReplicaContext {
   readonly log: DecisionLog;
   readonly readBatch: ReadBatch | undefined;
   readonly unretainedSlot: Slot;
+  readonly floorAtStart: Slot;
   /** The last known progress of the other replicas. */
   readonly peers: Map<string, Pick<Progress, 'applied' | 'durable'>>;
   /** The nodes whose replicas have reported their progress since this replica started. */

@@ -32,8 +32,12 @@ import * as learning from './replica-decisions.ts';
 export const replica: Statechart<PaxosReplicaContext, PaxosReplicaEvent, ReplicaInput> = setup({
   types: {} as { context: PaxosReplicaContext; events: PaxosReplicaEvent; input: ReplicaInput },
   guards: {
+    // Some replica of every majority has reached the floor, unless a store was lost. Then the slots below the floor
+    // may exist on a single node, and this node must not look ready until it has copied them.
     hasCaughtUp: ({ context }: OnlyContext) =>
-      context.peersSinceStart.size + 1 >= majorityOf(context.nodes.length) && !isBehind(context),
+      context.peersSinceStart.size + 1 >= majorityOf(context.nodes.length) &&
+      context.state.applied >= context.floorAtStart - 1 &&
+      !isBehind(context),
     isBehind: ({ context }: OnlyContext) => isBehind(context),
     // Ignore duplicate replies. Requesting more after a duplicate would duplicate every later reply too.
     hasNewDecisions: ({ context, event }: Arguments) =>
@@ -80,6 +84,7 @@ export const replica: Statechart<PaxosReplicaContext, PaxosReplicaEvent, Replica
     peersSinceStart: new Set<string>(),
     peersSinceReport: new Set<string>(),
     floor: 1,
+    floorAtStart: input.floorAtStart,
     neededFrom: 1,
     catchUp: {
       askedLast: undefined,

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import type { Effect } from '../../../../actors/core/effects.ts';
 import { MemoryJournal } from '../../../../actors/storage/memory-journal.ts';
-import { acceptedRecord } from '../../../../machines/paxos/acceptor/acceptor-records.ts';
+import { acceptedRecord, floorRecords } from '../../../../machines/paxos/acceptor/acceptor-records.ts';
 import { ReplicatedState } from '../../../../machines/replication/replicated-state.ts';
 import { bytesOf } from '../../../../machines/replication/sessions/batch.ts';
 import type { SnapshotChunk, SnapshotCursor } from '../../../../machines/replication/snapshots/snapshot.ts';
@@ -420,5 +420,17 @@ describe('a request that was repeated because its reply was slow', () => {
     expect(sent(waiting, 'catchUp')).to.deep.equal([]);
     receive({ ...sent(waiting, 'probe')[0]![1], type: 'probeReply' }, 'b/replica');
     expect(sent(pass(lagMs), 'catchUp')).to.have.length(1);
+  });
+});
+
+describe('a replica that has lost its store, but not the journal', () => {
+  it('is not current until it has regained the slots that its acceptor has discarded', () => {
+    const journal = new MemoryJournal();
+    journal.commit(floorRecords(3, []), () => {});
+    const { role, decide } = currentReplica({}, journal);
+    decide(1);
+    expect(role.is('log.catchingUp')).to.equal(true);
+    decide(2);
+    expect(role.is('log.current')).to.equal(true);
   });
 });

@@ -28,6 +28,7 @@ export function replicaOn(journal = new MemoryJournal(), overrides: Partial<Paxo
     settings: settings(overrides),
     state,
     readBatch: batchReader(journal),
+    floorAtStart: loadAcceptorRecords(journal).floor,
     recalled: recall(journal, state.applied, loadAcceptorRecords(journal).accepted),
   };
   const role = new RoleDriver(replica, 'a/replica', input);
