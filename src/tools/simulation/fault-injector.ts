@@ -301,10 +301,11 @@ export class FaultInjector implements Injector {
     return this.loseFiles(this.#emptied ?? this.randomNode());
   }
 
-  async interruptRecovery(name: string): Promise<void> {
+  async interruptRecovery(): Promise<void> {
+    const name = this.#emptied ?? this.randomNode();
     const { runner, markedForCrash } = this.#options;
-    if (!this.#mayLoseFiles(name)) return;
     await this.loseFiles(name);
+    if (this.host.memoryOf(name) !== 'lost') return;
     const rank = this.random.integer(0, RECOVERY_TYPES_MAX - 1);
     const messages = this.random.integer(1, Math.ceil(this.nodes.length / 3));
     for (let crashes = this.random.integer(1, RECOVERY_CRASHES_MAX); crashes > 0; crashes--) {

@@ -40,7 +40,7 @@ export const repeatedAmnesia: Fault = {
   probability: 0.1,
   strikes: (weight) => [
     [weight, (injector) => injector.loseFilesAgain()],
-    [weight, (injector) => injector.interruptRecovery(injector.randomNode())],
+    [weight, (injector) => injector.interruptRecovery()],
   ],
 };
 

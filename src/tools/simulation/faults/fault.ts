@@ -26,8 +26,8 @@ export interface Injector {
   loseFiles(node: string): Promise<void>;
   /** Like {@link loseFiles}, for the node that was its last target, or else for a random node. */
   loseFilesAgain(): Promise<void>;
-  /** Like {@link loseFiles}, and then crashes the node a few times at the same point of its recovery. */
-  interruptRecovery(node: string): Promise<void>;
+  /** Like {@link loseFilesAgain}, and then crashes the node a few times at the same point of its recovery. */
+  interruptRecovery(): Promise<void>;
   /** Breaks the connection between a node and some clients for `ms`. The node keeps running. */
   disconnect(node: string, ms: number): void;
   /** Crashes a node during a write, which corrupts its disks, and restarts it. */

@@ -4,8 +4,9 @@ import { OneBatchASlot } from '../../invariants/paxos/one-batch-a-slot.ts';
 import { PromisesAreWhole } from '../../invariants/paxos/promises-are-whole.ts';
 import { PromisesNeverGoBack } from '../../invariants/paxos/promises-never-go-back.ts';
 import { ReadsAreConfirmed } from '../../invariants/paxos/reads-are-confirmed.ts';
-import { type Arguments, type Instrument, replaceAction } from '../../watch/instrumented-program.ts';
+import { type Arguments, replaceAction } from '../../watch/instrumented-program.ts';
 import type { RunCheck } from '../../watch/violation-recorder.ts';
+import { forPaxos } from '../instruments.ts';
 import type { LogInvariants } from '../replicated-log/log-protocol.ts';
 import { AcceptorDisks } from './acceptor-disks.ts';
 
@@ -17,7 +18,8 @@ export function paxosInvariants(nodes: readonly string[], runCheck: RunCheck): L
   const votes = new DecisionsHaveVotes(nodes.length);
   const reads = new ReadsAreConfirmed(nodes.length);
 
-  const claims: Instrument = (program) => {
+  const claims = forPaxos((program) => {
+    if (program.inputs.acceptor.hasLostJournal) ballots.lostJournal(program.node);
     const after = (role: string, action: string, check: (args: Arguments) => void): void =>
       replaceAction(program, role, action, (args, original) => {
         const effects = original(args);
@@ -38,7 +40,7 @@ export function paxosInvariants(nodes: readonly string[], runCheck: RunCheck): L
     after('leader', 'startReadRound', () => reads.began(program.node, agreement.lastCompleted));
     after('acceptor', 'answerReadCheck', ({ context, event }) => reads.answered(context, event));
     after('leader', 'confirmReads', ({ context }) => reads.confirmed(context, agreement.lastChosen));
-  };
+  });
 
   return {
     disks: [new AcceptorDisks([new PromisesNeverGoBack(), ballots, agreement])],
