@@ -55,9 +55,9 @@ const REMAINDER_MS = 60_000;
 /** A busy node starts a flush within this many events. */
 const FLUSH_STEPS_MAX = 100;
 /** An interrupted recovery ends at one of this many first types of message, if it gets there within `RECOVERY_MS`. */
-const RECOVERY_TYPES_MAX = 5;
-const RECOVERY_MS = 100;
-const RECOVERY_CRASHES_MAX = 3;
+const RECOVERY_TYPES_MAX = 3;
+const RECOVERY_MS = 50;
+const RECOVERY_CRASHES_MAX = 5;
 const NOTHING: PossibleInjection = { fault: 'nothing', kind: 0, weight: 0, strike: async () => {} };
 const CALM_PACE: Pace = { turnMsMax: 0, flushMsMax: 1 };
 const CALM: Parameters<SimulatedHost['changeNetwork']>[0] = {
@@ -307,16 +307,23 @@ export class FaultInjector implements Injector {
     await this.loseFiles(name);
     if (this.host.memoryOf(name) !== 'lost') return;
     const rank = this.random.integer(0, RECOVERY_TYPES_MAX - 1);
-    const messages = this.random.integer(1, Math.ceil(this.nodes.length / 3));
+    const others = this.nodes.filter((other) => other !== name);
+    // Nodes send to their peers in order, so only these hear the last message of each interrupted attempt.
+    const witnesses = others.slice(0, this.random.integer(1, Math.max(1, Math.floor(others.length / 3))));
     for (let crashes = this.random.integer(1, RECOVERY_CRASHES_MAX); crashes > 0; crashes--) {
       if (!this.host.running.includes(name) || !this.#mayCrash(name)) return;
       markedForCrash.add(name);
-      this.host.killAfter(name, messages, typeOfRank(rank));
+      this.host.killAfter(name, witnesses.length, typeOfRank(rank));
       for (let ms = 0; ms < RECOVERY_MS && this.host.running.includes(name); ms++) await runner.run(1);
       // The system notices a crash that has just happened only after time advances.
       await runner.run(1);
+      if (crashes === 1) for (const witness of witnesses) this.cutOneWay(name, witness);
       await this.restart(name);
     }
+    await runner.run(RECOVERY_MS);
+    for (const witness of witnesses)
+      if (this.nodes.includes(name) && this.nodes.includes(witness))
+        this.host.linkOneWay(name, witness, true);
   }
 
   disconnect(name: string, ms: number): void {

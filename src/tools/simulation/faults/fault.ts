@@ -26,7 +26,10 @@ export interface Injector {
   loseFiles(node: string): Promise<void>;
   /** Like {@link loseFiles}, for the node that was its last target, or else for a random node. */
   loseFilesAgain(): Promise<void>;
-  /** Like {@link loseFilesAgain}, and then crashes the node a few times at the same point of its recovery. */
+  /**
+   * Like {@link loseFilesAgain}, and then crashes the node a few times at the same message of its recovery. The last
+   * attempt cannot reach the nodes that have received that message.
+   */
   interruptRecovery(): Promise<void>;
   /** Breaks the connection between a node and some clients for `ms`. The node keeps running. */
   disconnect(node: string, ms: number): void;

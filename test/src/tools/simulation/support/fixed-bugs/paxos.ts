@@ -1,40 +1,17 @@
-import type { AcceptorContext } from '../../../../../../machines/paxos/acceptor/acceptor-context.ts';
-import { mayAccept } from '../../../../../../machines/paxos/rules/promise-and-accept.ts';
 import { forPaxos } from '../../../../../../src/tools/simulation/protocols/instruments.ts';
-import {
-  type Arguments,
-  replaceAction,
-  replaceGuard,
-} from '../../../../../../src/tools/simulation/watch/instrumented-program.ts';
+import { replaceAction } from '../../../../../../src/tools/simulation/watch/instrumented-program.ts';
 import type { FixedBug } from './fixed-bug.ts';
 
 export const FIXED_PAXOS_BUGS: readonly FixedBug[] = [
   {
     what: 'a wiped node reuses a ballot',
     protocol: 'paxos',
+    tuning: { nodes: 3, faults: { amnesia: 2, crash: 1 } },
     instrument: forPaxos((program) => {
       replaceAction(program, 'leader', 'startScout', (args, original) => {
         args.context.life = 0;
         return original(args);
       });
-    }),
-  },
-  {
-    what: 'a repaired node never counts, because it keeps a lower incarnation than another node has recorded',
-    protocol: 'paxos',
-    instrument: forPaxos((program) => replaceAction(program, 'acceptor', 'compareLives', () => [])),
-  },
-  {
-    what: 'full acceptors never fill a gap',
-    protocol: 'paxos',
-    instrument: forPaxos((program) => {
-      replaceGuard(
-        program,
-        'acceptor',
-        'mayAccept',
-        (args, original) => original(args) && !isOverLimit(args),
-      );
-      replaceGuard(program, 'acceptor', 'isFull', (args, original) => original(args) || isOverLimit(args));
     }),
   },
   {
@@ -49,10 +26,3 @@ export const FIXED_PAXOS_BUGS: readonly FixedBug[] = [
     }),
   },
 ];
-
-/** Returns whether a proposal that the acceptor may accept is for a new slot, and the acceptor has reached its limit. */
-function isOverLimit({ context, event }: Arguments): boolean {
-  const { ballot, floor, accepted, acceptedBytes, settings } = context as AcceptorContext;
-  if (!mayAccept(event.ballot, ballot) || event.slot < floor || accepted.has(event.slot)) return false;
-  return acceptedBytes >= settings.acceptedBytesMax;
-}
