@@ -43,7 +43,13 @@ export const actions = {
     }
     const { writes, match } = storeEntries(context, previous.index, entries);
     context.matched = Math.max(context.matched, match);
-    const reply: Appended = { type: 'appended', term, match, ...memberField(context) };
+    const reply: Appended = {
+      type: 'appended',
+      term,
+      match,
+      ...(log.base.index > match && { base: log.base }),
+      ...memberField(context),
+    };
     return [
       ...(writes.length === 0 ? [] : [persist(...writes)]),
       send(event.from, reply),

@@ -5,8 +5,8 @@ import { bytesOf, enqueue, takeBatch } from '../replication/sessions/batch.ts';
 import { latestOf, type Member, membersOf, nodeOfMember } from './configuration.ts';
 import { commitUpTo, notifyCaughtUp } from './delivery-and-compaction.ts';
 import { confirmReads, sendCommitIndex } from './leader-heartbeats.ts';
-import { append, configurationOf, type Entry, entriesFrom, lastIndex, termAt } from './log.ts';
-import type { AppendEntries, AppendPending, SendSnapshot } from './messages.ts';
+import { append, configurationOf, type Entry, entriesFrom, type Log, lastIndex, termAt } from './log.ts';
+import type { AppendEntries, Appended, AppendPending, SendSnapshot } from './messages.ts';
 import {
   acknowledgeUpTo,
   firstUnacknowledged,
@@ -54,7 +54,7 @@ export const actions = {
     progress.isOverdue = false;
     progress.isActive = true;
     progress.lastActiveMs = context.clock.now();
-    acknowledgeUpTo(progress, event.match);
+    acknowledgeUpTo(progress, matchOf(context.log, event));
     return [...commitAndAppend(context), ...sendEntries(context, member, progress)];
   },
 
@@ -93,6 +93,14 @@ export const actions = {
     return effects;
   },
 };
+
+/**
+ * Returns the index up to which a follower's log matches. A snapshot usually reaches beyond the leader's base, and the
+ * follower does not need the entries in between. A deposed leader may have another entry at the snapshot's index.
+ */
+function matchOf(log: Log, { match, base }: Appended): number {
+  return base !== undefined && termAt(log, base.index) === base.term ? base.index : match;
+}
 
 /** Appends an entry to the leader's log and replicates it. A sole voter commits it immediately. */
 export function appendEntry(context: ServerContext, entry: Entry): Effect[] {

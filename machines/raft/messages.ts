@@ -74,6 +74,8 @@ export type Appended = FromMember & {
   readonly type: 'appended';
   readonly term: number;
   readonly match: number;
+  /** The base of the follower's log, if it lies beyond `match`, as after a snapshot. */
+  readonly base?: Position;
 };
 /** AppendEntries failed: the follower's log does not match at `previous`. */
 export type Mismatched = FromMember & {

@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import { nodeOf } from '../../../../actors/core/address.ts';
 import { CLIENTS } from '../../../../actors/core/host.ts';
 import { unpackFrame } from '../../../../actors/encoding/codec.ts';
 import type { SimulatedHost } from '../../../../actors/hosts/simulated/simulated-host.ts';
@@ -12,10 +13,12 @@ import { createSimulatedCluster } from '../../../../src/tools/simulation/index.t
 const VALUES = 4;
 /** Each value fills one piece. */
 const VALUE_BYTES = 100_000;
-const KEEPING_NO_LOG = { raft: { logKeptBytes: 0 }, paxos: { decisionBytesMax: 1 } };
+/** As with the defaults, the other nodes keep the end of the log, which the snapshot also covers. */
+const KEPT_BYTES = 2.5 * VALUE_BYTES;
+const KEEPING_HALF = { raft: { logKeptBytes: KEPT_BYTES }, paxos: { decisionBytesMax: KEPT_BYTES } };
 
 async function filledCluster(protocol: ProtocolName) {
-  const settings = { ...KEEPING_NO_LOG[protocol], catchUpBytesMax: 1.5 * VALUE_BYTES };
+  const settings = { ...KEEPING_HALF[protocol], catchUpBytesMax: 1.5 * VALUE_BYTES };
   const options = { protocol, nodes: 3, application: kv, seed: 1, settings, skipIdle: false };
   const { cluster, world } = createSimulatedCluster(options);
   const finish = <Value>(promise: Promise<Value>) => world.runWhile(promise, 60_000);
@@ -26,40 +29,45 @@ async function filledCluster(protocol: ProtocolName) {
   return { cluster, world, store, finish, [Symbol.asyncDispose]: () => finish(cluster.close()) };
 }
 
-/** Returns a list that receives the sequence number of each piece that arrives. */
-function arrivingPieces(world: SimulatedHost): number[] {
-  const sequences: number[] = [];
+/** Records the sequence number of each piece that arrives at a node, and the size of all its frames. */
+function watchArrivals(world: SimulatedHost, node: string): { pieces: number[]; bytes: number } {
+  const arrived = { pieces: [] as number[], bytes: 0 };
   world.watchFrames((frame) => {
-    for (const { message } of unpackFrame(frame)) {
+    const envelopes = unpackFrame(frame).filter(({ to }) => nodeOf(to) === node);
+    if (envelopes.length > 0) arrived.bytes += frame.length;
+    for (const { message } of envelopes) {
       const { piece } = message as SnapshotPiece;
-      if (piece !== undefined) sequences.push(piece.sequence);
+      if (piece !== undefined) arrived.pieces.push(piece.sequence);
     }
   });
-  return sequences;
+  return arrived;
 }
 
-/** Wipes node 2, and repairs it over links that take `pieceMs` for a piece. Returns the pieces that have arrived. */
-async function repair(protocol: ProtocolName, pieceMs: number): Promise<number[]> {
+/** Wipes node 2, and repairs it over links that take `pieceMs` for a piece. Returns what has arrived. */
+async function repair(protocol: ProtocolName, pieceMs: number) {
   await using filled = await filledCluster(protocol);
   const { cluster, world, store, finish } = filled;
   await finish(cluster.crash(2));
   world.forget('2');
   for (const node of ['0', '1']) world.throttle(node, '2', VALUE_BYTES / pieceMs);
-  const pieces = arrivingPieces(world);
+  const arrived = watchArrivals(world, '2');
   await finish(cluster.restart(2));
   const value = await finish(store.get('3', { consistency: 'stale', node: 2, timeoutMs: 50_000 }));
   expect(value).to.have.length(VALUE_BYTES);
-  return pieces;
+  await world.run(world.clock.now() + VALUES * pieceMs);
+  return arrived;
 }
 
 describe('a snapshot on a slow link', () => {
   for (const protocol of PROTOCOL_NAMES) {
-    it(`repairs a ${protocol} node with one copy of each piece`, async () => {
-      expect(await repair(protocol, 800)).to.deep.equal([0, 1, 2, 3]);
+    it(`repairs a ${protocol} node with at most 1.3 times its data`, async () => {
+      const { pieces, bytes } = await repair(protocol, 800);
+      expect(pieces).to.deep.equal([0, 1, 2, 3]);
+      expect(bytes / (VALUES * VALUE_BYTES)).to.be.within(1, 1.3);
     });
 
     it(`repairs a ${protocol} node although a piece takes longer than snapshotIdleMs`, async () => {
-      expect((await repair(protocol, 3000)).slice(-VALUES)).to.deep.equal([0, 1, 2, 3]);
+      expect((await repair(protocol, 3000)).pieces.slice(-VALUES)).to.deep.equal([0, 1, 2, 3]);
     });
   }
 
@@ -68,7 +76,7 @@ describe('a snapshot on a slow link', () => {
     const { cluster, world, finish } = filled;
     const { gateway } = cluster as unknown as { gateway: Gateway };
     world.throttle('0', CLIENTS, VALUE_BYTES / 6000);
-    const arrived = arrivingPieces(world);
+    const arrived = watchArrivals(world, CLIENTS);
     const pieces = readSnapshot(gateway, '0');
     await finish(pieces.next());
     await world.changeLink('0', CLIENTS, { connected: false });
@@ -77,6 +85,7 @@ describe('a snapshot on a slow link', () => {
     await world.changeLink('0', CLIENTS, { connected: true });
     expect((await finish(second)).value).to.include({ sequence: 1 });
     while (!(await finish(pieces.next())).done);
-    expect(arrived).to.deep.equal([0, 1, 2, 3]);
+    expect(arrived.pieces).to.deep.equal([0, 1, 2, 3]);
+    expect(arrived.bytes / (VALUES * VALUE_BYTES)).to.be.within(1, 1.3);
   });
 });
