@@ -10,7 +10,7 @@ const NAME = 'leases are respected';
  * if no read relies on it.
  */
 export class LeasesAreRespected {
-  /** When each node last heard from a leader, on its own clock. */
+  /** When each node last supported a leader, which may be itself, on its own clock. */
   readonly #grantedMs = new Map<string, number>();
   /** The running servers that consider themselves leaders. */
   readonly #leaders = new Map<string, ServerContext>();
@@ -37,7 +37,7 @@ export class LeasesAreRespected {
     if (elapsedMs >= settings.electionTimeoutMs) return;
     throw new Violation(
       NAME,
-      `${node} ${deed} ${elapsedMs.toFixed(1)} ms after it heard from a leader, but must wait ${settings.electionTimeoutMs} ms`,
+      `${node} ${deed} ${elapsedMs.toFixed(1)} ms after it granted a lease, but must wait ${settings.electionTimeoutMs} ms`,
     );
   }
 

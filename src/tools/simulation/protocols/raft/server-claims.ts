@@ -72,6 +72,8 @@ export class ServerClaims {
     watch('queueRead', ({ context, event }) => this.#reads.readArrives(context, event.from, event.ticket));
     watch('becomeMember', ({ context, event }) => this.#ids.takes(event.member, context.incarnationNonce));
     watch('followLeader', ({ context }) => this.#leases.grants(context));
+    // A leader counts itself in each round, so it grants its own lease too.
+    watch('sendHeartbeats', ({ context }) => this.#leases.grants(context));
     watch('forgetLeader', ({ context }) => this.#leases.losesLeader(context));
     watch('startPreVote', ({ context }) => this.#leases.elects(context, 'campaigns'));
     watch('startElection', ({ context, event }) => {

@@ -1,3 +1,56 @@
+import { send } from '../../../../../../actors/core/effects.ts';
+import { lastIndex } from '../../../../../../machines/raft/log.ts';
+import type { HeartbeatReply } from '../../../../../../machines/raft/messages.ts';
+import { memberField } from '../../../../../../machines/raft/server-context.ts';
+import { forRaft } from '../../../../../../src/tools/simulation/protocols/instruments.ts';
+import {
+  replaceAction,
+  replaceGuard,
+} from '../../../../../../src/tools/simulation/watch/instrumented-program.ts';
 import type { FixedBug } from './fixed-bug.ts';
 
-export const FIXED_RAFT_BUGS: readonly FixedBug[] = [];
+export const FIXED_RAFT_BUGS: readonly FixedBug[] = [
+  {
+    what: 'a leader hands out a member id that is not committed',
+    protocol: 'raft',
+    instrument: forRaft((program) =>
+      replaceAction(program, 'server', 'replaceMember', (args, original) => {
+        const { log } = args.context;
+        const { commitIndex } = log;
+        log.commitIndex = lastIndex(log);
+        const effects = original(args);
+        log.commitIndex = commitIndex;
+        return effects;
+      }),
+    ),
+  },
+  {
+    what: 'a late heartbeat is answered with the new term and the old round',
+    protocol: 'raft',
+    instrument: forRaft((program) =>
+      replaceAction(program, 'server', 'refuseOlderTerm', ({ context, event }, original) => {
+        const refusal = original({ context, event });
+        if (event.type !== 'heartbeat') return refusal;
+        const { term, log, leaderCommit } = context;
+        const reply: HeartbeatReply = {
+          type: 'heartbeatReply',
+          term,
+          round: event.round,
+          commit: log.commitIndex,
+          leaderCommit,
+          ...memberField(context),
+        };
+        return [refusal ?? [], send(event.from, reply)].flat();
+      }),
+    ),
+  },
+  {
+    what: 'a server campaigns during the lease that it has granted',
+    protocol: 'raft',
+    instrument: forRaft((program) =>
+      replaceGuard(program, 'server', 'mayBeCandidate', ({ context, event }, original) =>
+        original({ context: { ...context, leaderContactMs: Number.NEGATIVE_INFINITY }, event }),
+      ),
+    ),
+  },
+];
