@@ -27,7 +27,7 @@ function splitVotes(world: WatchedTransactions, { host, nodes, random }: Injecto
 /** Pauses a node, so that transactions wait. Meanwhile, clients lose their connections to the leader. */
 function stall(world: WatchedTransactions, injector: Injector, msMax: number): void {
   const { host, nodes, random } = injector;
-  const ms = random.next() * msMax;
+  const ms = ((1 + random.next()) * msMax) / 2;
   host.pause(injector.randomNode(), ms);
   host.clock.after((random.next() * ms) / 2, () => world.disconnect(nodes[0]!, ms, random));
 }

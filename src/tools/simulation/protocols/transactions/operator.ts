@@ -11,11 +11,11 @@ export interface OperatorOptions {
   readonly pauseMsMax: number;
   /** Whether the operator makes followers vote no or delay their votes. */
   readonly spoilsVotes: boolean;
+  readonly voteDelayMsMax: number;
   /** The operator adds nodes until the cluster has this many. */
   readonly nodesMax: number;
 }
 
-const VOTE_DELAY_MS_MAX = 300;
 const ADD_TIMEOUT_MS_MAX = 1000;
 /**
  * Expected errors: a command may time out, the leader may be down, or a new node may crash while starting.
@@ -46,7 +46,7 @@ export class Operator extends ClientLoop {
   }
 
   async #issueRandomCommand(): Promise<void> {
-    const { cluster, random, spoilsVotes, nodesMax } = this.#options;
+    const { cluster, random, spoilsVotes, voteDelayMsMax, nodesMax } = this.#options;
     const { nodes } = cluster;
     if (nodes.length < nodesMax && random.next() < 0.3) {
       this.#added += 1;
@@ -54,7 +54,7 @@ export class Operator extends ClientLoop {
     } else if (spoilsVotes) {
       const follower = nodes[random.integer(1, nodes.length - 1)]!;
       if (random.next() < 0.5) await attempt(cluster.voteNo(follower));
-      else await attempt(cluster.delayVote(follower, random.integer(1, VOTE_DELAY_MS_MAX)));
+      else await attempt(cluster.delayVote(follower, random.integer(1, voteDelayMsMax)));
     }
   }
 }

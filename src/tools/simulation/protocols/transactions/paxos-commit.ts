@@ -130,7 +130,7 @@ export const paxosCommit: SimulatedProtocol = {
   name: 'paxos-commit',
   faults: TRANSACTION_FAULTS,
   recoveryMsMax: RECOVERY_MS_MAX,
-  sizes: () => [2, 2, 3, 3, 3, 3, 4, 4, 5, 5, 7],
+  sizes: () => [2, 2, 2, 3, 3, 3, 3, 4, 4, 5, 5, 7],
   abstraction: paxosCommitAbstraction,
   settings: PAXOS_COMMIT_RULE,
   create: (options) => new TransactionSystem(replicated, options),

@@ -20,6 +20,9 @@ import { type Ending, TransactionWorkload } from './transaction-workload.ts';
 import { WatchedTransactions } from './watched-transactions.ts';
 
 const NODES_MAX = 6;
+const VOTE_DELAY_MS_MAX = 300;
+/** The share of the operators whose delays exceed `voteTimeoutMs` half of the time, whatever its value. */
+const OVERDUE_VOTES_SHARE = 0.4;
 /** Within this time after the last call, nodes have written everything to disk and released it. */
 const IDLE_MS = 1200;
 /**
@@ -75,12 +78,14 @@ export class TransactionSystem extends ClusterSystem<WatchedTransactions> implem
     this.#keys = drawKeys(random);
     const spoilsVotes = random.next() < 0.5;
     if (!spoilsVotes && faults.members === undefined) return;
+    const voteTimeoutMs = Number(settings.voteTimeoutMs ?? TWO_PHASE_COMMIT_DEFAULTS.voteTimeoutMs);
     this.#operator = new Operator({
       cluster: watched.cluster,
       random: derivedRandom(seed, 'operator'),
       pause: (ms) => pause(this.host.clock, ms),
       pauseMsMax: random.integer(10, 200),
       spoilsVotes,
+      voteDelayMsMax: random.next() < OVERDUE_VOTES_SHARE ? 2 * voteTimeoutMs : VOTE_DELAY_MS_MAX,
       nodesMax: faults.members === undefined ? 0 : NODES_MAX,
     });
   }
@@ -126,11 +131,13 @@ export class TransactionSystem extends ClusterSystem<WatchedTransactions> implem
   }
 
   async work(): Promise<void> {
-    const { seed } = this.options;
+    const { seed, faults } = this.options;
+    // Only distant clients have connections that can break.
+    const distantShare = faults.disconnect === undefined ? 0.4 : 0.8;
     const random = derivedRandom(seed, 'clients');
     this.#restores?.copy();
     for (let count = random.integer(1, CLIENTS_MAX); count > 0; count--) {
-      const isDistant = random.next() < 0.4;
+      const isDistant = random.next() < distantShare;
       const client = isDistant ? this.world.distantClient() : await this.world.cluster.client({});
       const workload = this.#workloadOf(client, {
         timeoutMs: random.next() < 0.2 ? random.integer(50, 500) : LONG_TIMEOUT_MS,
@@ -264,6 +271,8 @@ export class TransactionSystem extends ClusterSystem<WatchedTransactions> implem
   async #serve(nodes: readonly string[]): Promise<void> {
     const roles = this.#roles;
     const { cluster, followers } = this.world;
+    // Spoiled votes could abort every write.
+    this.#operator?.stop();
     const isFull = () => roles.leadershipAmong?.(nodes) === 'full';
     const open = roles.openGroupsOf(nodes);
     const hasDecided = () =>
