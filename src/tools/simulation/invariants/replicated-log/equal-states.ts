@@ -32,6 +32,10 @@ export class EqualStates implements StateDiskListener {
       );
     }
   }
+
+  discarded(node: string): void {
+    this.#applied.delete(node);
+  }
 }
 
 /** Every write of a header compares all records, of which few have changed. */

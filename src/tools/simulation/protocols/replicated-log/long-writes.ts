@@ -5,6 +5,8 @@ import { forReplicas } from '../instruments.ts';
 
 export interface LongWritesOptions {
   readonly random: Random;
+  /** Returns whether the writes of a node are long now. */
+  readonly isLong: (node: string) => boolean;
   /** Keeps a node busy for the time that it needs to encode a part. */
   readonly work: (node: string) => void;
 }
@@ -16,7 +18,7 @@ const EXTRA_PARTS_MAX = 12;
  * Makes the store writes of a replica span many turns, as those of many megabytes do. A part has only a few bytes, and
  * some parts stand for records that the small state of an experiment lacks.
  */
-export function longWrites({ random, work }: LongWritesOptions): Instrument {
+export function longWrites({ random, isLong, work }: LongWritesOptions): Instrument {
   const partBytes = drawMagnitude(random, 1, PART_BYTES_MAX);
   return forReplicas(({ node, inputs }) => {
     const { state } = inputs.replica;
@@ -24,7 +26,7 @@ export function longWrites({ random, work }: LongWritesOptions): Instrument {
     let extraParts = EXTRA_PARTS_MAX;
     state.packTaken = (bytesMax) => {
       // Without a limit, the caller needs the whole transaction at once.
-      if (bytesMax === undefined) return packTaken();
+      if (bytesMax === undefined || !isLong(node)) return packTaken(bytesMax);
       const writes = extraParts > 0 ? undefined : packTaken(partBytes);
       extraParts = writes === undefined ? extraParts - 1 : random.integer(0, EXTRA_PARTS_MAX);
       if (writes === undefined) work(node);

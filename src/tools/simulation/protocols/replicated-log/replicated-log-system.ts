@@ -7,7 +7,7 @@ import type { Client } from '../../../../client/client.ts';
 import { drawSettings } from '../../draw-settings.ts';
 import type { Injector } from '../../faults/fault.ts';
 import { checkExactlyOnceInOrder } from '../../invariants/replicated-log/exactly-once-in-order.ts';
-import { drawMagnitude } from '../../pick.ts';
+import { drawMagnitude, pick } from '../../pick.ts';
 import type { Majorities, System, SystemOptions } from '../../system.ts';
 import { difference, Violation } from '../../violation.ts';
 import { hasDamagedDisk } from '../../watch/disk-watch.ts';
@@ -16,9 +16,11 @@ import { CLIENTS_MAX, LONG_TIMEOUT_MS, mayFilesBeLost, POLL_MS, until } from '..
 import { ClusterSystem } from '../watched-world.ts';
 import { Administrator } from './administrator.ts';
 import { ClientHistory } from './client-history.ts';
+import { HardRepair } from './hard-repair.ts';
 import { ledger } from './ledger.ts';
 import type { LogProtocol, LogRoles } from './log-protocol.ts';
 import { longWrites } from './long-writes.ts';
+import { miniatureLimits } from './miniature.ts';
 import { Restores } from './restores.ts';
 import { WatchedCluster } from './watched-cluster.ts';
 import { Workload } from './workload.ts';
@@ -38,6 +40,10 @@ const CHANGE = { timeoutMs: 60_000 };
 const LARGE_VALUES = { share: 0.2, lengthMin: 50, lengthMax: 3000 };
 /** The share of the runs with slow nodes in which store writes span many turns. */
 const LONG_WRITES_SHARE = 0.4;
+/** The share of the runs with slow links whose byte limits are all small. */
+const MINIATURE_SHARE = 0.6;
+/** The longest time for one part of a store write at a node that is being repaired, as a share of `snapshotIdleMs`. */
+const REPAIR_PART_SHARE = 0.01;
 
 /** A cluster with a replicated log, together with the clients and the administrator of an experiment. */
 export class ReplicatedLogSystem extends ClusterSystem<WatchedCluster> implements System {
@@ -56,6 +62,8 @@ export class ReplicatedLogSystem extends ClusterSystem<WatchedCluster> implement
   #reader: Client | undefined;
   readonly #work: Promise<void>[] = [];
   #isFinishing = false;
+  /** The node that is being repaired over slow links. */
+  #repaired: string | undefined;
   #administration: Promise<unknown> = Promise.resolve();
   #entries = 0;
 
@@ -65,13 +73,21 @@ export class ReplicatedLogSystem extends ClusterSystem<WatchedCluster> implement
     const removed = derivedRandom(seed, 'ghosts');
     // With this interval, stores are written only when a log is nearly full, so a crash loses many changes.
     const neverWritten = random.next() < 0.05 && { writeBehindMs: NEVER_MS };
-    const drawn = { ...drawSettings(protocol.settings, options), ...neverWritten, ...settings };
+    const scale = derivedRandom(seed, 'scale');
+    const isMiniature = faults.bandwidth !== undefined && scale.next() < MINIATURE_SHARE;
+    const limits = isMiniature && miniatureLimits(protocol.settings, scale);
+    const drawn = { ...limits, ...drawSettings(protocol.settings, options), ...neverWritten, ...settings };
     const sizes = derivedRandom(seed, 'sizes');
     const watchers: Instrument[] = [(open, context) => this.#roles.instrument(open, context)];
     const slowMs = faults['slow-node'];
-    if (sizes.next() < LONG_WRITES_SHARE && slowMs !== undefined)
+    const partMsMax = sizes.next() < LONG_WRITES_SHARE ? slowMs : undefined;
+    if ((partMsMax ?? faults.bandwidth) !== undefined)
       watchers.push(
-        longWrites({ random: sizes, work: (node) => this.#encodePart(node, slowMs * sizes.next()) }),
+        longWrites({
+          random: sizes,
+          isLong: (node) => partMsMax !== undefined || node === this.#repaired,
+          work: (node) => this.#encodePart(node, partMsMax ?? 0, sizes.next()),
+        }),
       );
     // A search may combine faults that no seed draws together.
     const isCopied = faults.restore !== undefined && (faults.members ?? faults.volatile) === undefined;
@@ -83,6 +99,7 @@ export class ReplicatedLogSystem extends ClusterSystem<WatchedCluster> implement
       keepsRemoved: () => removed.next() < 0.5,
       instruments: [...instruments, ...watchers],
       isCopied,
+      isComplete: true,
     });
     super(options, cluster);
     this.#roles = protocol.roles();
@@ -309,9 +326,32 @@ export class ReplicatedLogSystem extends ClusterSystem<WatchedCluster> implement
     return view;
   }
 
-  /** Checks that the membership can still be changed, even if earlier changes were left unfinished. */
   async exercise(): Promise<void> {
-    if (this.#administrator === undefined) return;
+    if (this.options.faults.bandwidth !== undefined) await this.#repairSlowly();
+    if (this.#administrator !== undefined) await this.#changeMembers();
+  }
+
+  async #repairSlowly(): Promise<void> {
+    const { host, nodes } = this;
+    // A search varies the faults of a seed. With the time, each variation gets another repair.
+    const random = derivedRandom(this.options.seed, 'repair', host.clock.now());
+    const node = pick(random, nodes);
+    // The check begins when the stores are written, because the node would otherwise need a snapshot and a log.
+    if (this.#isWrittenLate || !this.majorities.suffice(nodes.filter((other) => other !== node))) return;
+    const isVolatile = this.options.faults.volatile !== undefined;
+    // The host counts a repaired node as one without files until it restarts.
+    const mayBeWiped = this.mayLoseFiles(node) && nodes.every((other) => host.memoryOf(other) !== 'lost');
+    const isWiped = isVolatile || (mayBeWiped && random.next() < 0.5);
+    const store = openKeyValueStore(this.#reader!);
+    this.#repaired = node;
+    const repair = { simulated: this.world, roles: this.#roles, store, random, node, isWiped, isVolatile };
+    await new HardRepair(repair).run();
+    this.#repaired = undefined;
+    await this.recovered();
+  }
+
+  /** Checks that the membership can still be changed, even if earlier changes were left unfinished. */
+  async #changeMembers(): Promise<void> {
     const { cluster } = this.world;
     const added = await cluster.addNode(CHANGE);
     const { leader } = await cluster.status();
@@ -364,9 +404,12 @@ export class ReplicatedLogSystem extends ClusterSystem<WatchedCluster> implement
     this.#history.check();
   }
 
-  /** Keeps a node busy with one part of a long write, as long as there are faults. */
-  #encodePart(node: string, ms: number): void {
-    if (this.#workloads.length > 0 && !this.#isFinishing) this.host.pause(node, ms);
+  /** Keeps a node busy with one part of a long write, as long as there are faults or it is being repaired. */
+  #encodePart(node: string, partMsMax: number, share: number): void {
+    if (node === this.#repaired) {
+      const { snapshotIdleMs } = this.#roles.replicas.get(node)!.settings;
+      this.host.pause(node, share * REPAIR_PART_SHARE * snapshotIdleMs);
+    } else if (this.#workloads.length > 0 && !this.#isFinishing) this.host.pause(node, share * partMsMax);
   }
 
   /** Removes the nodes that are not voters because their membership change timed out or completed late. */

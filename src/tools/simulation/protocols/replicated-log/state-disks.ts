@@ -7,6 +7,8 @@ import { type DiskListener, nodeOfDisk } from '../../watch/disk-watch.ts';
 export interface StateDiskListener {
   /** Called with the header, which is the last record of a transaction that advances the state to a slot. */
   applied(disk: string, header: StateHeader, on: MemoryDisk): void;
+  /** Called when a replica deletes its whole state, to make room for a snapshot. */
+  discarded?(disk: string): void;
 }
 
 /** Decodes the headers of replicated states as they reach the disks. */
@@ -20,6 +22,10 @@ export class StateDisks implements DiskListener {
   put(disk: string, [table]: JournalKey, value: Uint8Array, on: MemoryDisk): void {
     if (table !== 'state') return;
     for (const listener of this.#listeners) listener.applied(disk, decodeHeader(value), on);
+  }
+
+  deleted(disk: string, [table]: JournalKey): void {
+    if (table === 'state') for (const listener of this.#listeners) listener.discarded?.(disk);
   }
 }
 

@@ -1,3 +1,4 @@
+import { loadProgram, type ProgramContext } from '../../../../../actors/core/program.ts';
 import {
   type LifeEvent,
   SimulatedHost,
@@ -6,6 +7,7 @@ import {
 import type { PaxosSettings } from '../../../../../machines/paxos/settings.ts';
 import type { RaftSettings } from '../../../../../machines/raft/settings.ts';
 import type { Application } from '../../../../../machines/replication/application/application.ts';
+import type { Reply } from '../../../../../machines/replication/sessions/client-messages.ts';
 import { chatroom } from '../../../../applications/chatroom/application.ts';
 import { kv } from '../../../../applications/key-value-store/application.ts';
 import { Client } from '../../../../client/client.ts';
@@ -14,6 +16,7 @@ import { Cluster } from '../../../../cluster/cluster.ts';
 import { PROTOCOLS } from '../../../../cluster/protocols.ts';
 import { TimeoutError } from '../../../../errors.ts';
 import { EqualStates } from '../../invariants/replicated-log/equal-states.ts';
+import { FinalOutcomes } from '../../invariants/replicated-log/final-outcomes.ts';
 import { StatesFollowTheLog } from '../../invariants/replicated-log/states-follow-the-log.ts';
 import { Runner } from '../../runner.ts';
 import type { SimulatedWorld } from '../../system.ts';
@@ -27,6 +30,7 @@ import { type DiskCopy, DiskHistory } from './disk-history.ts';
 import { ledger } from './ledger.ts';
 import type { LogInvariants, LogProtocol } from './log-protocol.ts';
 import { LostStores, StateDisks } from './state-disks.ts';
+import type { StoreLimit } from './store-limit.ts';
 
 export interface WatchedClusterOptions extends SimulatedWorld {
   readonly protocol: LogProtocol;
@@ -40,6 +44,11 @@ export interface WatchedClusterOptions extends SimulatedWorld {
   readonly keepsRemoved?: (node: string) => boolean;
   /** Whether {@link WatchedCluster.copyDisks} may be called. Defaults to false. */
   readonly isCopied?: boolean;
+  /**
+   * Whether the nodes also react to lost connections and to large messages, as real nodes do. Defaults to false, so that a
+   * script alone decides when an election begins.
+   */
+  readonly isComplete?: boolean;
 }
 
 const APPLICATIONS = [kv, chatroom, ledger] as readonly Application[];
@@ -60,8 +69,10 @@ export class WatchedCluster extends WatchedWorld {
   readonly #program: Disposable;
   readonly #createWatchers: () => Watchers;
   readonly #states = new StatesFollowTheLog(APPLICATIONS);
+  readonly #outcomes = new FinalOutcomes();
   /** The nodes that have installed a snapshot. */
   readonly #installed = new Set<string>();
+  readonly #storeLimits = new Map<string, StoreLimit | undefined>();
   #watchers: Watchers;
   /** While a restore repeats the writes of the past, which have been checked, the watchers only learn. */
   #isRestoring = false;
@@ -75,19 +86,28 @@ export class WatchedCluster extends WatchedWorld {
       instruments = [],
       keepsRemoved = () => false,
       isCopied = false,
+      isComplete = false,
       ...world
     } = options;
     const names = Array.from({ length: nodes }, (_, node) => String(node));
     const { runCheck } = this.violations;
     const applications = APPLICATIONS.map(({ name, module }) => ({ name, module }));
     const reference = PROTOCOLS[protocol.name].program({ nodes: names, applications, settings });
-    const program = instrumentedProgram(reference, [
+    const watchers: Instrument[] = [
       ...instruments,
       (open, context) => {
         for (const instrument of this.invariants.instruments) instrument(open, context);
       },
       forReplicas((open) => this.#watchState(open)),
-    ]);
+    ];
+    const load = (context: ProgramContext) => {
+      const { node, store } = context;
+      const loadPlain = () => loadProgram(structuredClone(reference), context);
+      return (
+        this.#storeLimits.get(node)?.impose(store, this.host.storeDiskOf(node), loadPlain) ?? loadPlain()
+      );
+    };
+    const program = instrumentedProgram(() => load, watchers, { isComplete });
     this.#program = program;
     this.host = new HostWithRemovedNodes(
       {
@@ -109,7 +129,10 @@ export class WatchedCluster extends WatchedWorld {
     };
     this.#watchers = this.#createWatchers();
     for (const name of names) this.#watchDisks(name);
-    this.routeToDistantClients();
+    this.routeToDistantClients((envelopes) => {
+      for (const { message } of envelopes)
+        if (message.type === 'reply') runCheck(() => this.#outcomes.told((message as Reply).outcome));
+    });
     this.cluster = new Cluster(protocol.name, this.host, {
       onNodeEnded: (node, error) => {
         if (error !== undefined && !this.hasReadDamage(String(node), error)) this.violations.record(error);
@@ -123,6 +146,12 @@ export class WatchedCluster extends WatchedWorld {
 
   get lostStores(): LostStores {
     return this.#watchers.lostStores;
+  }
+
+  /** Lifts the limit of a node's store. A new limit applies from the node's next start. */
+  limitStore(node: string, limit: StoreLimit | undefined): void {
+    this.#storeLimits.get(node)?.lift();
+    this.#storeLimits.set(node, limit);
   }
 
   /** Copies all disks, as a power failure would leave them. None may be damaged. */
@@ -144,6 +173,7 @@ export class WatchedCluster extends WatchedWorld {
     for (const repeat of copy) repeat();
     this.#isRestoring = false;
     this.#states.discardModel();
+    this.#outcomes.goBack();
   }
 
   /**
@@ -199,7 +229,9 @@ export class WatchedCluster extends WatchedWorld {
     state.apply = (slot, batch, anchor) => {
       runCheck(() => this.invariants.apply(node, slot, batch, anchor));
       this.#states.applied(slot, batch);
-      return apply(slot, batch, anchor);
+      const outcomes = apply(slot, batch, anchor);
+      runCheck(() => this.#outcomes.applied(slot, outcomes));
+      return outcomes;
     };
     const check = (occasion: string) => {
       const disk = this.host.storeDiskOf(node);

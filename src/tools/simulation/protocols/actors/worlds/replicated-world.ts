@@ -1,4 +1,5 @@
 import { pause } from '../../../../../../actors/core/world.ts';
+import { derivedRandom } from '../../../../../../actors/hosts/simulated/seed.ts';
 import { ACTORS, replicatedSystem } from '../../../../../../machines/actor-system/backends/replicated.ts';
 import type { ExecutorStatus } from '../../../../../../machines/actor-system/messages/client-messages.ts';
 import { connectActors } from '../../../../../actor-system/backends/replicated/connect-actors.ts';
@@ -41,6 +42,12 @@ const SLOW_TIMES: { readonly [Name in ProtocolName]: Partial<ProtocolSettings[Na
 };
 
 /**
+ * The share of the runs with restores in which stores are written early. A replica serves a backup only after it has
+ * written its store, and with the default delay the faults are often over by then.
+ */
+const EARLY_WRITES_SHARE = 0.75;
+
+/**
  * A replicated actor system. Connected processes are not notified of crashes and must discover each new
  * leader themselves.
  */
@@ -64,8 +71,9 @@ export class ReplicatedWorld extends ActorWorld {
       partitioned || settings.overload
         ? { settings: settingsBetweenHosts(protocol.name, SLOW_TIMES[protocol.name]) }
         : {};
-    // A replica serves a backup only after it has written its store, by which time the faults would be over.
-    const writes = settings.restores ? { settings: { writeBehindMs: 20 } } : {};
+    const isWrittenEarly =
+      settings.restores && derivedRandom(options.seed, 'writes').next() < EARLY_WRITES_SHARE;
+    const writes = isWrittenEarly ? { settings: { writeBehindMs: 20 } } : {};
     const programOf = (node: string) => {
       const applications = [
         replicatedSystem({ ...programOptions(settings, rollout?.codeOf(node)), threads, partitions }),
