@@ -102,7 +102,10 @@ describe('a client that has seen the removal of nodes', () => {
       await using cluster = await site.open();
       for (const node of [0, 1]) await cluster.removeNode(node);
       await site.pause(SETTLE_MS);
+      // The client stops dialing the removed nodes at its next handshake.
       await site.halt(0, 1, 2);
+      await site.launch(2);
+      await site.halt(2);
       for (const [node, copy] of copies.entries()) site.putBack(hostOf(node), copy);
       await site.launch(0, 1);
       await using client = await cluster.client();

@@ -161,6 +161,7 @@ export class SimulatedSite implements Site<Folder, SimulatedBackup> {
       });
     };
     const records = {
+      isVolatile: false,
       read: () => folder.record,
       readEarlierPeers: () => ({}),
       write: (record: MemberRecord) => void Object.assign(folder, { record }),
