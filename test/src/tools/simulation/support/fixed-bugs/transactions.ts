@@ -62,6 +62,7 @@ export const FIXED_TRANSACTION_BUGS: readonly FixedBug[] = [
         !context.accepted.has(event.slot) &&
         context.acceptedBytes >= acceptedBytesMax!;
       replaceGuard(program, 'acceptor', 'mayAccept', (args, original) => original(args) && !isFull(args));
+      replaceGuard(program, 'acceptor', 'isFull', (args, original) => original(args) || isFull(args));
     }),
     tuning: { settings: { acceptedBytesMax: 100 } },
   },
