@@ -306,14 +306,14 @@ export class FaultInjector implements Injector {
     const { runner, markedForCrash } = this.#options;
     await this.loseFiles(name);
     if (this.host.memoryOf(name) !== 'lost') return;
-    const rank = this.random.integer(0, RECOVERY_TYPES_MAX - 1);
+    const type = typeOfRank(this.random.integer(0, RECOVERY_TYPES_MAX - 1));
     const others = this.nodes.filter((other) => other !== name);
     // Nodes send to their peers in order, so only these hear the last message of each interrupted attempt.
     const witnesses = others.slice(0, this.random.integer(1, Math.max(1, Math.floor(others.length / 3))));
     for (let crashes = this.random.integer(1, RECOVERY_CRASHES_MAX); crashes > 0; crashes--) {
       if (!this.host.running.includes(name) || !this.#mayCrash(name)) return;
       markedForCrash.add(name);
-      this.host.killAfter(name, witnesses.length, typeOfRank(rank));
+      this.host.killAfter(name, witnesses.length, type);
       for (let ms = 0; ms < RECOVERY_MS && this.host.running.includes(name); ms++) await runner.run(1);
       // The system notices a crash that has just happened only after time advances.
       await runner.run(1);

@@ -1,5 +1,6 @@
 import { BallotsAreUsedOnce } from '../../invariants/paxos/ballots-are-used-once.ts';
 import { DecisionsHaveVotes } from '../../invariants/paxos/decisions-have-votes.ts';
+import { checkRefusal } from '../../invariants/paxos/gaps-have-room.ts';
 import { OneBatchASlot } from '../../invariants/paxos/one-batch-a-slot.ts';
 import { PromisesAreWhole } from '../../invariants/paxos/promises-are-whole.ts';
 import { PromisesNeverGoBack } from '../../invariants/paxos/promises-never-go-back.ts';
@@ -33,6 +34,7 @@ export function paxosInvariants(nodes: readonly string[], runCheck: RunCheck): L
     after('acceptor', 'answerP1a', ({ context }) => promises.answered(context));
     after('leader', 'adopt', ({ event }) => promises.adopted(event.output));
     after('acceptor', 'answerP2a', ({ context, event }) => votes.answered(context, event.slot));
+    after('acceptor', 'askForRoom', ({ context, event }) => checkRefusal(context, event.slot));
     after('commander', 'notifyReplicas', ({ context }) => {
       reads.decided(context.pvalue.slot);
       votes.decided(context.pvalue);

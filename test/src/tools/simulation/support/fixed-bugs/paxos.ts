@@ -15,6 +15,12 @@ export const FIXED_PAXOS_BUGS: readonly FixedBug[] = [
     }),
   },
   {
+    what: 'a repaired node never counts, because it keeps a lower incarnation than another node has recorded',
+    protocol: 'paxos',
+    tuning: { nodes: 5, faults: { 'repeated-amnesia': 6, volatile: 0, amnesia: 0 } },
+    instrument: forPaxos((program) => replaceAction(program, 'acceptor', 'compareLives', () => [])),
+  },
+  {
     what: 'a read index names an inherited slot that may never be decided',
     protocol: 'paxos',
     instrument: forPaxos((program) => {
