@@ -53,4 +53,16 @@ export const FIXED_RAFT_BUGS: readonly FixedBug[] = [
       ),
     ),
   },
+  {
+    what: 'a leader takes the index of a snapshot as its commit index',
+    protocol: 'raft',
+    instrument: forRaft((program) =>
+      replaceGuard(
+        program,
+        'server',
+        'replacesLog',
+        (args, original) => args.context.leader !== program.node && original(args),
+      ),
+    ),
+  },
 ];
