@@ -94,9 +94,9 @@ export class Transaction {
     this.#assertOpen('a read');
     checkKey(key);
     const written = this.#writes.get(key);
-    if (written !== undefined) return written ?? undefined;
+    if (written !== undefined) return copyOf(written) ?? undefined;
     const [, value] = this.#reads.get(key) ?? (await this.#read(key, options));
-    return value ?? undefined;
+    return copyOf(value) ?? undefined;
   }
 
   /** Sets a key unconditionally. */

@@ -1,11 +1,11 @@
 import { expect } from 'chai';
-import { valueChecksum } from '../../../../machines/two-phase-commit/transaction.ts';
+import { type Value, valueChecksum } from '../../../../machines/two-phase-commit/transaction.ts';
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../../../src/client/limits.ts';
 import { thrownBy } from '../../../errors.ts';
 import { contents, TransactionStage, track } from './transaction-stage.ts';
 
 /** Creates a test harness whose client has an open session. Reads are answered from `values`. */
-async function opened(values: Readonly<Record<string, readonly [number, string]>> = {}) {
+async function opened(values: Readonly<Record<string, readonly [number, Value]>> = {}) {
   const stage = new TransactionStage();
   await stage.open(7);
   /** Runs a read, responds to it, and returns its result. */
@@ -116,6 +116,18 @@ describe('Transaction', () => {
     void transaction.commit();
     const [{ writes } = { writes: [] }] = await submitted(stage);
     expect(writes.map(([key, value]) => [key, [...(value as Uint8Array)]])).to.deep.equal([['a', [3]]]);
+  });
+
+  it('is not affected by changes to a binary value that it has returned', async () => {
+    const { stage, client, get } = await opened({ a: [3, Uint8Array.of(1)] });
+    const transaction = client.begin();
+    transaction.put('b', Uint8Array.of(2));
+    for (const key of ['a', 'b']) ((await get(() => transaction.get(key))) as Uint8Array).fill(9);
+    expect(await transaction.get('a')).to.deep.equal(Uint8Array.of(1));
+    void transaction.commit();
+    const [sent] = await submitted(stage);
+    expect(sent?.checksums).to.deep.equal([['a', valueChecksum(Uint8Array.of(1))]]);
+    expect(sent?.writes).to.deep.equal([['b', Uint8Array.of(2)]]);
   });
 
   it('reports the reason for an abort in abortReason', async () => {
