@@ -43,13 +43,16 @@ export const actions = {
     // A reply to an older request may start beyond the commit index.
     if (previous.index > context.log.commitIndex) return [];
     const { writes, match } = storeEntries(context, previous.index, entries);
-    context.leaderCommit = Math.max(context.leaderCommit, commit);
+    // The sender's commit index says nothing about the entries of this server's leader. It may come from a snapshot,
+    // which a leader of a later term has committed.
+    if (context.leader === undefined) context.leaderCommit = Math.max(context.leaderCommit, commit);
     return [...(writes.length === 0 ? [] : [persist(...writes)]), ...commitUpTo(context, match)];
   },
 
   /**
    * Requests a snapshot if the replica's state was lost and the entries needed to rebuild it are already
-   * compacted.
+   * compacted. Without a leader, the server asks a candidate, because its own log may be the only one that can win an
+   * election.
    */
   askSnapshot({ context, event }: Arguments): Effect[] {
     const { deliveredIndex, log, clock, settings } = context;
@@ -83,6 +86,7 @@ function awaitsFetched({ lastFetch, log, clock, settings }: ServerContext, peer:
 }
 
 export const guards = {
+  hasLeader: ({ context }: Arguments) => context.leader !== undefined,
   /** True if the sender has a newer committed configuration that does not include this server. */
   isKnownRemoved: ({ context, event }: Arguments) =>
     event.type === 'preVoteReply' &&

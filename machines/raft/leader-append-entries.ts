@@ -54,6 +54,7 @@ export const actions = {
     progress.isOverdue = false;
     progress.isActive = true;
     progress.lastActiveMs = context.clock.now();
+    progress.appendedRound = context.round;
     acknowledgeUpTo(progress, matchOf(context.log, event));
     return [...commitAndAppend(context), ...sendEntries(context, member, progress)];
   },

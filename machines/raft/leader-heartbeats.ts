@@ -102,7 +102,10 @@ export function sendCommitIndex(context: ServerContext): Effect[] {
   const index = log.commitIndex;
   return [...context.progress].flatMap(([member, progress]) => {
     const matchTerm = termAt(log, progress.matchIndex);
-    if (progress.leaderCommit >= index || matchTerm === undefined) return [];
+    // A follower that has suspected this leader has forgotten how far its log matches, and cannot commit beyond that.
+    const isInformed =
+      progress.leaderCommit >= index && progress.commitIndex >= Math.min(index, progress.matchIndex);
+    if (isInformed || matchTerm === undefined) return [];
     const match = { index: progress.matchIndex, term: matchTerm };
     return [sendLazily<Commit>(serverOf(member), { type: 'commit', term, index, match })];
   });

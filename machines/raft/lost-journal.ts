@@ -47,6 +47,9 @@ export const actions = {
     const all = membersOf(configurationOf(context.log));
     const current = latestOf(all, node);
     if (current === undefined) return [];
+    // Ignore a report that the member's acknowledgements have overtaken. The node may have got its id from an earlier
+    // leader, and a new id would cost it its vote.
+    if (event.round <= (context.progress.get(current)?.appendedRound ?? 0)) return [];
     const known = readmissions.get(node);
     // Ignore a delayed message from an earlier incarnation.
     if (known !== undefined && event.round < known.round) return [];

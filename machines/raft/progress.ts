@@ -31,6 +31,8 @@ export interface Progress {
   lastActiveMs: number;
   /** The latest heartbeat round that the follower has acknowledged. */
   round: number;
+  /** The latest round that had started when the follower last acknowledged entries. */
+  appendedRound: number;
   /**
    * The follower's commit index. `leaderCommit` is the last commit index that it received from this leader.
    */
@@ -59,6 +61,7 @@ export function unknownProgress(last: number, nowMs: number): Progress {
     isActive: true,
     lastActiveMs: nowMs,
     round: 0,
+    appendedRound: 0,
     commitIndex: 0,
     learning: undefined,
     leaderCommit: 0,

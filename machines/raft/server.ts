@@ -277,7 +277,10 @@ export const server: Statechart<ServerContext, ServerEvent, ServerInput> = setup
   on: {
     // The replica does not know yet that this server has stepped down.
     propose: { actions: 'refuseProposal' },
-    preVote: { actions: 'answerPreVote' },
+    preVote: [
+      { guard: 'hasLeader', actions: 'answerPreVote' },
+      { actions: ['answerPreVote', 'askSnapshot'] },
+    ],
     requestVote: [
       { guard: 'isDisruptive' },
       { guard: 'isNewerTerm', target: '.follower.following', actions: ['adoptTerm', 'answerVote'] },

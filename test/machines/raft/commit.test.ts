@@ -80,6 +80,19 @@ describe('the Raft commit rule (thesis, sections 3.5 and 3.6.2)', () => {
     expect(receivers(driver.pass(heartbeatMs), 'commit')).to.deep.equal(['1/server', '2/server']);
   });
 
+  it('resends the commit index to a follower that has received it, but not how far its log matches', () => {
+    const driver = new ServerDriver();
+    driver.lead();
+    driver.appended('1', 1, 1);
+    for (const node of ['1', '2'])
+      driver.beatReply(node, 1, 1, { commit: node === '1' ? 1 : 0, leaderCommit: 1 });
+    expect(receivers(driver.pass(heartbeatMs), 'commit'), 'nothing is known to match').to.deep.equal([]);
+    driver.appended('2', 1, 1);
+    expect(sent(driver.pass(heartbeatMs), 'commit')).to.deep.equal([
+      ['2/server', { type: 'commit', term: 1, index: 1, match: at(1, 1) }],
+    ]);
+  });
+
   it('never lowers the commit index on a late or lower acknowledgement', () => {
     const driver = new ServerDriver();
     driver.lead();

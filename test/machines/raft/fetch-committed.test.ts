@@ -86,6 +86,21 @@ describe('a server that is partitioned from the leader', () => {
     expect(fetched(driver, 4, [3])).to.deep.equal([]);
   });
 
+  it("does not apply the sender's commit index to the entries of a deposed leader", () => {
+    const driver = new ServerDriver({ term: 2, log: logOf([1, 1]), applied: 1 });
+    driver.append(2, at(2, 1), entriesOf([2]));
+    // The sender is still in term 2. It has entry 3 from a snapshot, because the leader of term 3 has committed it.
+    const reply = {
+      type: 'fetched',
+      term: 2,
+      previous: at(1, 1),
+      entries: entriesOf([1]),
+      commit: 3,
+    } as const;
+    expect(deliveredIndices(driver.receive(reply, '2/server'))).to.deep.equal([2]);
+    expect(deliveredIndices(driver.append(2, at(3, 2), entriesOf([2])))).to.deep.equal([]);
+  });
+
   it('ignores fetched entries while it is the leader (section 3.6.3)', () => {
     const driver = new ServerDriver({ term: 3 });
     driver.lead();
@@ -161,6 +176,16 @@ describe("a server that has lost its replica's state", () => {
       asked.push(...driver.heartbeat(3, ms + 1), ...driver.pass(heartbeatMs));
     }
     expect(receivers(asked, 'needSnapshot')).to.deep.equal(['1/server']);
+  });
+
+  it('requests a snapshot from a candidate if there is no leader, because its own log may be the only one that can win', () => {
+    const driver = lost();
+    driver.append(3, at(8, 3), []);
+    expect(sent(driver.preVote('2', 4, at(7, 2)), 'needSnapshot'), 'it has a leader').to.deep.equal([]);
+    driver.pass(electionTimeoutMs);
+    expect(sent(driver.preVote('2', 4, at(7, 2)), 'needSnapshot')).to.deep.equal([
+      ['2/server', { type: 'needSnapshot', applied: 0 }],
+    ]);
   });
 
   it('gets a snapshot from the replica of the server that it asks', () => {

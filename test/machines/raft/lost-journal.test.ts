@@ -302,6 +302,21 @@ describe('a leader that is notified of a lost journal', () => {
     expect(changesOf(driver), 'a report from an earlier incarnation').to.deep.equal(changes);
   });
 
+  it('ignores a delayed report from a node that has since got its id from the previous leader', () => {
+    const log = logWith([changeTo(1, ['0', '1', '2'], { learners: ['2#1'] })]);
+    const driver = new ServerDriver({ log, term: 1 });
+    driver.lead();
+    for (const index of [2, 3, 4]) {
+      driver.appended('1', 2, index);
+      appendedAs(driver, '2#1', index, 2);
+    }
+    driver.forgot('2', 5, { round: 1 });
+    expect(changesOf(driver)).to.deep.equal([WITH_LEARNER, JOINT, REPLACED]);
+    driver.pass(heartbeatMs);
+    driver.forgot('2', 6, { round: 2 });
+    expect(changesOf(driver).at(-1)?.learners, 'another loss').to.deep.equal(['2#2']);
+  });
+
   it('readmits two nodes concurrently', () => {
     const driver = readmittingTwo();
     expect(changesOf(driver).at(-1)?.learners).to.deep.equal(['3#1', '4#1']);

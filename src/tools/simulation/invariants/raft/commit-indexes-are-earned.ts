@@ -7,10 +7,11 @@ const NAME = 'commit indexes are earned';
 /**
  * Checks one run of a server. Its commit index lies within its log and never decreases. While the server leads, the
  * index moves only to entries of its own term, because its followers take the index as a statement about the
- * leader's log (Raft thesis, section 3.6.2).
+ * leader's log (Raft thesis, section 3.6.2). For the same reason, a follower takes that statement only from its leader.
  */
 export class CommitIndexesAreEarned {
   #commitIndex = 0;
+  #leaderCommit = 0;
   #isLeading = false;
 
   becameLeader(): void {
@@ -21,7 +22,14 @@ export class CommitIndexesAreEarned {
     this.#isLeading = false;
   }
 
-  acted({ node, term, log }: ServerContext): void {
+  /** `cause` is the type of the event that the server has handled. */
+  acted({ node, term, log, leader, leaderCommit }: ServerContext, cause: string): void {
+    if (leaderCommit > this.#leaderCommit && leader !== undefined && cause !== 'commit')
+      throw new Violation(
+        NAME,
+        `${node} follows ${leader}, but takes the leader's commit index from \`${cause}\``,
+      );
+    this.#leaderCommit = leaderCommit;
     const { base, commitIndex } = log;
     const previous = this.#commitIndex;
     this.#commitIndex = commitIndex;

@@ -42,7 +42,7 @@ export class ServerClaims {
       replaceAction(program, 'server', action, (args, original) => {
         const effects = original(args);
         this.#runCheck(() => {
-          commits.acted(args.context);
+          commits.acted(args.context, args.event.type);
           this.#checkEffects(args, effects);
           this.#reads.acted(args.context);
         });
@@ -71,6 +71,16 @@ export class ServerClaims {
     );
     watch('queueRead', ({ context, event }) => this.#reads.readArrives(context, event.from, event.ticket));
     watch('becomeMember', ({ context, event }) => this.#ids.takes(event.member, context.incarnationNonce));
+    watch('writeRepairs', ({ context }) => this.#ids.starts(context));
+    replaceAction(program, 'server', 'replaceMember', (args, original) => {
+      const { readmissions } = args.context;
+      const from = nodeOf(args.event.from);
+      const before = readmissions.get(from)?.member;
+      const effects = original(args);
+      if (readmissions.get(from)?.member !== before)
+        this.#runCheck(() => this.#ids.replaces(args.context, from));
+      return effects;
+    });
     watch('followLeader', ({ context }) => this.#leases.grants(context));
     // A leader counts itself in each round, so it grants its own lease too.
     watch('sendHeartbeats', ({ context }) => this.#leases.grants(context));

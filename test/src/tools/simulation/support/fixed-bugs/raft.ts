@@ -65,4 +65,16 @@ export const FIXED_RAFT_BUGS: readonly FixedBug[] = [
       ),
     ),
   },
+  {
+    what: "a follower takes a peer's commit index for that of its leader",
+    protocol: 'raft',
+    instrument: forRaft((program) =>
+      replaceAction(program, 'server', 'appendFetched', (args, original) => {
+        const { context, event } = args;
+        if (event.previous.index <= context.log.commitIndex)
+          context.leaderCommit = Math.max(context.leaderCommit, event.commit);
+        return original(args);
+      }),
+    ),
+  },
 ];
