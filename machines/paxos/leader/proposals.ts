@@ -62,6 +62,8 @@ export function openSlot(
   const bytes = bytesOf(next.batch);
   proposals.open.set(next.slot, bytes);
   proposals.openBytes += bytes;
+  // The floor can pass an adopted slot before it is opened. Nothing would free its bytes until the floor rises again.
+  if (next.slot < proposals.floor) return next;
   proposals.kept.set(next.slot, bytes);
   proposals.keptBytes += bytes;
   return next;

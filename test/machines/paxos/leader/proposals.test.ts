@@ -46,6 +46,14 @@ function openAll(proposals: Proposals, overrides: Partial<PaxosSettings>): Slot[
 }
 
 describe("a leader's proposals", () => {
+  it('do not count an adopted slot that the floor has passed before it was opened', () => {
+    const bounds = settings({ acceptedBytesMax: SLOT_BYTES });
+    const proposals = adopted(1, pvalue(OLD, 1, 1), pvalue(OLD, 2, 2));
+    expect(openAll(proposals, bounds)).to.deep.equal([1]);
+    collectSlots(proposals, 3);
+    expect(openAll(proposals, bounds)).to.deep.equal([2, 3]);
+  });
+
   it('start with the values accepted in earlier ballots, with no-ops in the gaps (PMMC, figure 7)', () => {
     const proposals = adopted(3, pvalue(OLD, 4, 4), pvalue(OLD, 7, 7));
     const opened = Array.from({ length: 5 }, () => openSlot(proposals, settings()));
