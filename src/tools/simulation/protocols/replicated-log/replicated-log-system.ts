@@ -7,7 +7,7 @@ import type { Client } from '../../../../client/client.ts';
 import { drawSettings } from '../../draw-settings.ts';
 import type { Injector } from '../../faults/fault.ts';
 import { checkExactlyOnceInOrder } from '../../invariants/replicated-log/exactly-once-in-order.ts';
-import { drawMagnitude, pick } from '../../pick.ts';
+import { pick } from '../../pick.ts';
 import type { Majorities, System, SystemOptions } from '../../system.ts';
 import { difference, Violation } from '../../violation.ts';
 import { hasDamagedDisk } from '../../watch/disk-watch.ts';
@@ -22,6 +22,7 @@ import type { LogProtocol, LogRoles } from './log-protocol.ts';
 import { longWrites } from './long-writes.ts';
 import { miniatureLimits } from './miniature.ts';
 import { Restores } from './restores.ts';
+import { drawValueLength } from './value-length.ts';
 import { WatchedCluster } from './watched-cluster.ts';
 import { Workload } from './workload.ts';
 
@@ -36,8 +37,6 @@ const UNWRITTEN = /undurable|accepted|kept|log over the bound/;
 const NEVER_MS = 60_000_000;
 /** This timeout never expires, because the experiment has a shorter time limit. */
 const CHANGE = { timeoutMs: 60_000 };
-/** The share of the runs whose values may exceed the small limits, and the length of the longest values. */
-const LARGE_VALUES = { share: 0.2, lengthMin: 50, lengthMax: 3000 };
 /** The share of the runs with slow nodes in which store writes span many turns. */
 const LONG_WRITES_SHARE = 0.4;
 /** The share of the runs with slow links whose byte limits are all small. */
@@ -103,8 +102,7 @@ export class ReplicatedLogSystem extends ClusterSystem<WatchedCluster> implement
     });
     super(options, cluster);
     this.#roles = protocol.roles();
-    const { share, lengthMin, lengthMax } = LARGE_VALUES;
-    this.#valueLength = sizes.next() < share ? Math.round(drawMagnitude(sizes, lengthMin, lengthMax)) : 0;
+    this.#valueLength = drawValueLength(drawn, sizes);
     this.#random = random;
     this.#isWrittenLate = drawn.writeBehindMs === NEVER_MS || Number(settings.writeBehindMs) >= IDLE_MS;
     if (isCopied)

@@ -27,7 +27,7 @@ export interface WorkloadOptions {
    */
   readonly burstMax: number;
   readonly pauseMsMax: number;
-  /** Values are padded to this length. Workloads that share keys must agree on it. Defaults to 0. */
+  /** Every other value is padded to this length. Workloads that share keys must agree on it. Defaults to 0. */
   readonly valueLength?: number;
 }
 
@@ -151,7 +151,7 @@ export class Workload extends ClientLoop {
   }
 
   async #callRegister(key: string, roll: number): Promise<void> {
-    const { timeoutMs, random, valueLength = 0 } = this.#options;
+    const { timeoutMs, random } = this.#options;
     const limit = { timeoutMs };
     const value = `${this.#author}.${++this.#values}`;
     if (roll < 0.65) {
@@ -162,7 +162,7 @@ export class Workload extends ClientLoop {
         'put',
         key,
         value,
-        () => this.#store.put(key, value.padEnd(valueLength), limit),
+        () => this.#store.put(key, this.#padded(value), limit),
         () => ({}),
       );
       this.#known.set(key, value);
@@ -171,10 +171,21 @@ export class Workload extends ClientLoop {
     } else {
       const expected = this.#expectedValue(key, random);
       const call = () =>
-        this.#store.compareAndSet(key, expected?.padEnd(valueLength), value.padEnd(valueLength), limit);
+        this.#store.compareAndSet(
+          key,
+          expected === null ? undefined : this.#padded(expected),
+          this.#padded(value),
+          limit,
+        );
       await this.#record('cas', key, [expected, value], call, toApplied);
       this.#known.set(key, value);
     }
+  }
+
+  /** Returns a value as it is stored. Sizes must differ, so that a large value can pass a limit behind a small one. */
+  #padded(value: string): string {
+    const isLarge = Number(value.at(-1)) % 2 === 0;
+    return isLarge ? value.padEnd(this.#options.valueLength ?? 0) : value;
   }
 
   /**

@@ -1,5 +1,11 @@
+import type { AcceptorContext } from '../../../../../../machines/paxos/acceptor/acceptor-context.ts';
+import { mayAccept } from '../../../../../../machines/paxos/rules/promise-and-accept.ts';
 import { forPaxos } from '../../../../../../src/tools/simulation/protocols/instruments.ts';
-import { replaceAction } from '../../../../../../src/tools/simulation/watch/instrumented-program.ts';
+import {
+  type Arguments,
+  replaceAction,
+  replaceGuard,
+} from '../../../../../../src/tools/simulation/watch/instrumented-program.ts';
 import type { FixedBug } from './fixed-bug.ts';
 
 export const FIXED_PAXOS_BUGS: readonly FixedBug[] = [
@@ -21,6 +27,30 @@ export const FIXED_PAXOS_BUGS: readonly FixedBug[] = [
     instrument: forPaxos((program) => replaceAction(program, 'acceptor', 'compareLives', () => [])),
   },
   {
+    what: 'full acceptors never fill a gap',
+    protocol: 'paxos',
+    tuning: {
+      nodes: 3,
+      faults: { loss: 0.2 },
+      settings: {
+        acceptedBytesMax: 2000,
+        windowSlots: 64,
+        slotBytesMax: 4096,
+        windowBytesMax: 65_536,
+        pendingBytesMax: 65_536,
+      },
+    },
+    instrument: forPaxos((program) => {
+      replaceGuard(
+        program,
+        'acceptor',
+        'mayAccept',
+        (args, original) => original(args) && !isOverLimit(args),
+      );
+      replaceGuard(program, 'acceptor', 'isFull', (args, original) => original(args) || isOverLimit(args));
+    }),
+  },
+  {
     what: 'a read index names an inherited slot that may never be decided',
     protocol: 'paxos',
     instrument: forPaxos((program) => {
@@ -32,3 +62,10 @@ export const FIXED_PAXOS_BUGS: readonly FixedBug[] = [
     }),
   },
 ];
+
+/** Returns whether a proposal that the acceptor may accept is for a new slot, and the acceptor has reached its limit. */
+function isOverLimit({ context, event }: Arguments): boolean {
+  const { ballot, floor, accepted, acceptedBytes, settings } = context as AcceptorContext;
+  if (!mayAccept(event.ballot, ballot) || event.slot < floor || accepted.has(event.slot)) return false;
+  return acceptedBytes >= settings.acceptedBytesMax;
+}
