@@ -73,9 +73,7 @@ describe('a live process of release 0.5.0', () => {
     await until(async () => (await server().query(renewing)).rowCount === 0);
     await current.call('open', options);
     for (const stalled of [old, oldClient]) stalled.signal('SIGCONT');
-    await until(() =>
-      [old, oldClient].every(({ warnings }) => warnings.includes(OLD_RELEASE)),
-    );
+    await until(() => [old, oldClient].every(({ warnings }) => warnings.includes(OLD_RELEASE)));
     expect((await server().query(`SELECT pid FROM ${schema}.processes`)).rows).to.deep.equal([
       { pid: current.pid },
     ]);
