@@ -2,6 +2,7 @@ import type { Received } from '../../actors/core/address.ts';
 import { type Effect, send } from '../../actors/core/effects.ts';
 import { assertEvent } from '../../actors/xstate/library.ts';
 import { highestBallot } from '../paxos/ballot.ts';
+import { answerProbe } from '../paxos/probes.ts';
 import { checks } from '../two-phase-commit/client-checks.ts';
 import type {
   Commit,
@@ -108,6 +109,11 @@ export const actions = {
       nextSlot,
       leadership: sessions.name,
     });
+  },
+
+  answerProbe({ event }: Arguments): Effect {
+    assertEvent(event, 'probe');
+    return answerProbe(event);
   },
 
   showJournal({ context, event }: Arguments): Effect {

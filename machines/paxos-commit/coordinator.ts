@@ -244,6 +244,7 @@ export const coordinator: Statechart<CoordinatorContext, CoordinatorEvent, Coord
     survey: { actions: 'answerSurvey' },
     decided: { actions: 'noteDecided' },
     done: { actions: 'noteDone' },
+    probe: { actions: 'answerProbe' },
     status: { actions: 'report' },
     journal: { guard: 'isJournalRequest', actions: 'showJournal' },
   },

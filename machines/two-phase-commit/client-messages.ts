@@ -1,3 +1,4 @@
+import type { Probe } from '../paxos/probes.ts';
 import type { Value, Write } from './transaction.ts';
 import type { TransactionId } from './transaction-id.ts';
 
@@ -228,5 +229,5 @@ export type VoteNoNext = { readonly type: 'voteNo'; readonly id: number };
 export type DelayVoteNext = { readonly type: 'delayVote'; readonly id: number; readonly ms: number };
 export type Noted = { readonly type: 'noted'; readonly id: number };
 
-export type CoordinatorRequest = Open | Commit | StatusRequest | JournalRequest;
+export type CoordinatorRequest = Open | Commit | Probe | StatusRequest | JournalRequest;
 export type ParticipantRequest = Read | Scan | StatusRequest | JournalRequest | VoteNoNext | DelayVoteNext;

@@ -2,6 +2,7 @@ import type { Address } from '../../../actors/core/address.ts';
 import { type Effect, send } from '../../../actors/core/effects.ts';
 import type { RefusedMessage } from '../../../actors/core/node.ts';
 import { assertEvent } from '../../../actors/xstate/library.ts';
+import { answerProbe } from '../../paxos/probes.ts';
 import type { CoordinatorStatus, JournalPage, Opened, Outcome, Outcomes } from '../client-messages.ts';
 import { BadTransactionError } from '../errors.ts';
 import { journalPage } from '../journal-page.ts';
@@ -45,6 +46,11 @@ export const actions = {
       ...(hasRoom ? [] : [send<RefusedMessage>(from, { type: 'refused' })]),
       ...requestGroups(context),
     ];
+  },
+
+  answerProbe({ event }: Arguments): Effect {
+    assertEvent(event, 'probe');
+    return answerProbe(event);
   },
 
   report({ context, event }: Arguments): Effect {

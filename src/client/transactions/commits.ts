@@ -1,6 +1,8 @@
 import type { Message } from '../../../actors/core/address.ts';
 import type { SynodError } from '../../../actors/support/errors.ts';
+import { type Probe, type ProbeReply, REPEATED_BYTES_MAX } from '../../../machines/paxos/probes.ts';
 import type { Redirect } from '../../../machines/paxos-commit/messages.ts';
+import { bytesOf } from '../../../machines/replication/sessions/batch.ts';
 import {
   COORDINATOR,
   type Commit,
@@ -66,6 +68,9 @@ export class Commits implements GatewayUser {
   #nonce: string | undefined;
   #nonces = 0;
   readonly #backoff: Backoff;
+  #probes = 0;
+  /** The latest probe that each node has replied to. Everything sent before it has arrived or is lost. */
+  readonly #probeReplies = new Map<string, number>();
 
   constructor(
     name: string,
@@ -101,7 +106,14 @@ export class Commits implements GatewayUser {
     const call = new Call<Committed>('a commit', this.#gateway.clock.now(), timeoutMs);
     if (this.inFlight >= this.#inFlightMax)
       return Promise.reject(new OverloadedError(call.what, this.#inFlightMax));
-    this.#waiting.push({ transaction, call, fromSlot: undefined, sentMs: NEVER });
+    this.#waiting.push({
+      transaction,
+      call,
+      fromSlot: undefined,
+      sentMs: NEVER,
+      copies: undefined,
+      isHeld: false,
+    });
     this.#gateway.noteWaiting();
     return call.promise;
   }
@@ -132,6 +144,7 @@ export class Commits implements GatewayUser {
   receive(message: Message, node: string): void {
     if (message.type === 'opened') this.#noteOpened(message as Opened, node);
     else if (message.type === 'outcomes') this.#noteOutcomes(message as Outcomes);
+    else if (message.type === 'probeReply') this.#noteProbeReply(message as ProbeReply, node);
     else if (node !== this.#leader) return;
     else if (message.type === 'redirect') {
       const { leader } = message as Redirect;
@@ -210,6 +223,23 @@ export class Commits implements GatewayUser {
     this.#gateway.requestFlush();
   }
 
+  #noteProbeReply({ request }: ProbeReply, node: string): void {
+    this.#probeReplies.set(node, Math.max(request, this.#probeReplies.get(node) ?? 0));
+    if (node !== this.#leader) return;
+    for (const session of this.#sessions) {
+      session.commits.forEach((commit) => {
+        if (commit.isHeld && !this.#mayBeUnderway(commit)) commit.sentMs = NEVER;
+      });
+      this.#sendDue(session, this.#gateway.clock.now());
+    }
+  }
+
+  /** Returns whether a copy of the commit may still be on its way to the leader. */
+  #mayBeUnderway({ copies }: PendingCommit): boolean {
+    const probes = copies?.get(this.#leader);
+    return probes !== undefined && probes >= (this.#probeReplies.get(this.#leader) ?? 0);
+  }
+
   /** Schedules an early retry of everything sent to the leader, which is overloaded. */
   #noteRejection(): void {
     const nowMs = this.#gateway.clock.now();
@@ -230,22 +260,41 @@ export class Commits implements GatewayUser {
     return nowMs - sentMs >= this.#backoff.waitMs;
   }
 
-  /** Sends the due commits from `from` on, in as many messages as needed. Returns whether any were sent. */
+  /**
+   * Sends the due commits from `from` on, in as many messages as needed. Returns whether any were due. A probe takes
+   * the place of large messages that may still be on their way, because copies would fill a slow link.
+   */
   #sendDue({ number, commits }: CommitSession, nowMs: number, from = commits.first): boolean {
     const below = commits.first;
     let hasSent = false;
+    let needsProbe = false;
     for (let first = from; first < commits.next; ) {
       const transactions = this.#takeDue(commits, first, nowMs);
       if (transactions.length > 0) {
-        const { fromSlot } = commits.at(first)!;
+        const oldest = commits.at(first)!;
+        const isHeld = this.#mayBeUnderway(oldest) && bytesOf(transactions) > REPEATED_BYTES_MAX;
+        const copies = isHeld ? oldest.copies : new Map(oldest.copies).set(this.#leader, this.#probes);
+        for (let index = 0; index < transactions.length; index++) {
+          const commit = commits.at(first + index)!;
+          commit.copies = copies;
+          commit.isHeld = isHeld;
+        }
+        const { fromSlot } = oldest;
         const slot = fromSlot === undefined ? {} : { fromSlot };
         const message: Commit = { type: 'commit', session: number, first, below, transactions, ...slot };
-        this.#gateway.send(this.#name, this.#leader, message, COORDINATOR);
+        if (isHeld) needsProbe = true;
+        else this.#gateway.send(this.#name, this.#leader, message, COORDINATOR);
         hasSent = true;
       }
       first += Math.max(transactions.length, 1);
     }
+    if (needsProbe) this.#sendProbe();
     return hasSent;
+  }
+
+  #sendProbe(): void {
+    const message: Probe = { type: 'probe', request: ++this.#probes };
+    this.#gateway.send(this.#name, this.#leader, message, COORDINATOR);
   }
 
   /** Returns the consecutive due transactions that fit in one message, and marks them as sent. */
