@@ -55,8 +55,10 @@ export class Session implements GatewayUser {
   readonly #unanswered: Unanswered;
   /** The id that the cluster assigned to the session, or undefined until the session is open. */
   #session: number | undefined;
+  /** Names the request for a session. Retries keep it, because a response may take longer than any retry delay. */
   #nonce: string | undefined;
-  #openAttempts = 0;
+  #isOpenSent = false;
+  #nonces = 0;
   /** The groups from the oldest unanswered operation on. */
   readonly #groups = new RetransmissionWindow<PendingGroup>();
   /** The newest group, while it still accepts operations. */
@@ -131,7 +133,7 @@ export class Session implements GatewayUser {
     this.#open?.seal(this.#gateway.clock.now());
     this.#open = undefined;
     if (this.#session === undefined) {
-      if (this.#nonce === undefined && this.#isWaiting) this.#sendOpen();
+      if (!this.#isOpenSent && this.#isWaiting) this.#sendOpen();
       return;
     }
     const groups = this.#groups;
@@ -246,7 +248,8 @@ export class Session implements GatewayUser {
   }
 
   #sendOpen(): void {
-    this.#nonce = `${this.#name}.${++this.#openAttempts}.${this.#gateway.random.integer(0, 2 ** 31 - 1)}`;
+    this.#nonce ??= `${this.#name}.${++this.#nonces}.${this.#gateway.random.integer(0, 2 ** 31 - 1)}`;
+    this.#isOpenSent = true;
     this.#sendRequest(encodeChunk(newOpenChunk(this.#nonce, this.#gateway.random)), this.#nonce);
   }
 
@@ -318,7 +321,7 @@ export class Session implements GatewayUser {
   }
 
   #resendAll(): void {
-    if (this.#session === undefined) this.#nonce = undefined;
+    this.#isOpenSent = false;
     this.#groups.rewind();
     this.#gateway.requestFlush();
   }
@@ -330,6 +333,7 @@ export class Session implements GatewayUser {
   #expire(): void {
     this.#session = undefined;
     this.#nonce = undefined;
+    this.#isOpenSent = false;
     this.#failAll((what) => new SessionExpiredError(what));
     this.#nextOperation = 1;
     this.#acknowledged = 0;

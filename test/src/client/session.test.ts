@@ -33,6 +33,23 @@ async function openSession() {
   };
 }
 
+describe('a request for a session', () => {
+  it('succeeds although each response arrives after the next retry', async () => {
+    const { host, client } = openStore();
+    let isOpen = false;
+    void client.open().then(() => {
+      isOpen = true;
+    });
+    await host.pass(5000);
+    const [first, ...retries] = host.arrived.filter(({ message }) => message.type === 'request');
+    expect(retries).to.have.length.above(2);
+    const outcome = { kind: 'opened', session: 1, nonce: (first!.message as Request).key };
+    host.answer(first!, { type: 'reply', outcome });
+    await host.pass(1);
+    expect(isOpen).to.equal(true);
+  });
+});
+
 describe('concurrent operations', () => {
   it('share a chunk and settle in call order, before `idle` resolves', async () => {
     const { client, execute, received, reply, sentWithin } = await openSession();
