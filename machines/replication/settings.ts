@@ -22,8 +22,8 @@ export interface ReplicaSettings {
   /** Maximum bytes of log or snapshot data in one message to a lagging node. */
   readonly catchUpBytesMax: number;
   /**
-   * Both sides abort a snapshot transfer that makes no progress for this long. The receiver doubles the time after each
-   * aborted transfer, up to 16 times this value.
+   * A receiver aborts a snapshot transfer that makes no progress for this long. It doubles the time after each aborted
+   * transfer, up to 16 times this value. A sender waits that maximum for the request for the next piece.
    */
   readonly snapshotIdleMs: number;
   /** Maximum number of queries waiting at a replica. */

@@ -16,7 +16,7 @@ const BEGIN = 4;
 /** Maximum number of snapshot pieces being written concurrently. */
 const PIECES_IN_FLIGHT_MAX = 16;
 
-/** Limits `idlePeriodsMax`, and so the time for which a replica waits for a sender that has crashed. */
+/** Limits `idlePeriodsMax`, and so the time for which either side of a transfer waits if the other has crashed. */
 const IDLE_PERIODS_LIMIT = 16;
 
 /** A sender waits at least this long for a client, whose retries are up to two seconds apart. */
@@ -204,11 +204,13 @@ export function offerSnapshot(
   }
   context.sendingTo.add(key);
   const { catchUpBytesMax, snapshotIdleMs } = context.settings;
+  const idleMs = request === undefined ? snapshotIdleMs : Math.max(snapshotIdleMs, BACKUP_IDLE_MS_MIN);
   const input: SnapshotSenderInput = {
     source: context.state.openSnapshot(),
     to,
     pieceBytesMax: catchUpBytesMax,
-    idleMs: request === undefined ? snapshotIdleMs : Math.max(snapshotIdleMs, BACKUP_IDLE_MS_MIN),
+    idleMs,
+    pauseMs: Math.max(idleMs, snapshotIdleMs * IDLE_PERIODS_LIMIT),
     ...(request !== undefined && { request }),
   };
   return [spawn('snapshotSender', key, input)];

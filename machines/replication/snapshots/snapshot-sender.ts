@@ -14,11 +14,15 @@ export interface SnapshotSenderInput {
   readonly pieceBytesMax: number;
   /** The sender stops after this long without a request. */
   readonly idleMs: number;
+  /** Replaces `idleMs` between the first and the last piece, because a receiver is silent while it waits for its disk. */
+  readonly pauseMs: number;
 }
 
 interface SnapshotSenderContext extends SnapshotSenderInput {
   /** The request for which the last piece was sent. */
   served: SnapshotRequest | undefined;
+  /** Whether a piece has been sent, and more pieces follow it. */
+  isUnderWay: boolean;
 }
 
 type SnapshotSenderEvent = Received<SnapshotRequest | OfferAgain>;
@@ -60,6 +64,7 @@ export const snapshotSender: Statechart<SnapshotSenderContext, SnapshotSenderEve
         const { from, id, cursor, variant } = event;
         context.served = event;
         const piece = context.source.read(cursor, context.pieceBytesMax);
+        context.isUnderWay = piece.next !== null;
         return send<SnapshotPiece>(from, { type: 'snapshotPiece', id, variant, piece });
       },
       /** On a slow link, another copy of the piece would delay the next piece. */
@@ -75,10 +80,13 @@ export const snapshotSender: Statechart<SnapshotSenderContext, SnapshotSenderEve
       },
       close: ({ context }: Pick<Arguments, 'context'>): void => context.source[Symbol.dispose](),
     },
-    delays: { idleMs: ({ context }: Pick<Arguments, 'context'>) => context.idleMs },
+    delays: {
+      idleMs: ({ context }: Pick<Arguments, 'context'>) =>
+        context.isUnderWay ? context.pauseMs : context.idleMs,
+    },
   }).createMachine({
     id: 'snapshotSender',
-    context: ({ input }) => ({ ...input, served: undefined }),
+    context: ({ input }) => ({ ...input, served: undefined, isUnderWay: false }),
     initial: 'offering',
     states: {
       offering: {

@@ -58,6 +58,34 @@ async function repair(protocol: ProtocolName, pieceMs: number) {
   return arrived;
 }
 
+describe('a snapshot for a slow disk', () => {
+  it('is not abandoned while the receiver waits for its store for longer than snapshotIdleMs', async () => {
+    const settings = { decisionBytesMax: 0, catchUpBytesMax: 1, snapshotIdleMs: 100 };
+    const options = {
+      protocol: 'paxos',
+      nodes: 3,
+      application: kv,
+      seed: 1,
+      settings,
+      skipIdle: false,
+    } as const;
+    const { cluster, world } = createSimulatedCluster(options);
+    const finish = <Value>(promise: Promise<Value>) => world.runWhile(promise, 60_000);
+    await finish(cluster.start());
+    const store = openKeyValueStore(await finish(cluster.client()));
+    await finish(Promise.all(Array.from({ length: 100 }, (_, key) => store.put(`${key}`, 'value'))));
+    await world.run(world.clock.now() + 500);
+    await finish(cluster.crash(2));
+    world.forget('2');
+    const arrived = watchArrivals(world, '2');
+    await finish(cluster.restart(2));
+    world.changePace('2', { flushMsMax: 500 });
+    expect(await finish(store.get('99', { consistency: 'stale', node: 2 }))).to.equal('value');
+    expect(arrived.pieces.filter((sequence) => sequence === 0)).to.have.length(1);
+    await finish(cluster.close());
+  });
+});
+
 describe('a snapshot on a slow link', () => {
   for (const protocol of PROTOCOL_NAMES) {
     it(`repairs a ${protocol} node with at most 1.3 times its data`, async () => {

@@ -12,6 +12,7 @@ import { early, RoleDriver, sent } from '../../role-driver.ts';
 import { addChunk, applyNext, counter, openChunk } from '../counter.ts';
 
 const IDLE_MS = 2000;
+const PAUSE_MS = 32_000;
 const RECEIVER = 'c/replica';
 const VARIANT = 7;
 const OFFER = [[RECEIVER, { type: 'snapshotOffer', index: 2, variant: VARIANT }]];
@@ -33,7 +34,7 @@ function sending() {
       disposed += 1;
     },
   } as unknown as SnapshotSource;
-  const input = { source, to: RECEIVER, pieceBytesMax: 1, idleMs: IDLE_MS };
+  const input = { source, to: RECEIVER, pieceBytesMax: 1, idleMs: IDLE_MS, pauseMs: PAUSE_MS };
   const role = new RoleDriver(snapshotSender, 'b/snapshotSender/c', input);
   return {
     role,
@@ -109,12 +110,22 @@ describe('snapshotSender', () => {
     }
   });
 
+  it('waits pauseMs for the request for the next piece, even after it has repeated the offer', () => {
+    const { request, offerAgain, role, disposed } = sending();
+    const { next } = pieceIn(request(null));
+    role.pass(PAUSE_MS - 1);
+    request(next);
+    offerAgain(0);
+    role.pass(PAUSE_MS - 1);
+    expect(disposed()).to.equal(0);
+    role.pass(1);
+    expect(disposed()).to.equal(1);
+  });
+
   it('stops and releases its snapshot after idleMs without a request', () => {
     const { request, role, disposed } = sending();
     role.pass(IDLE_MS - 1);
-    const first = pieceIn(request(null));
-    role.pass(IDLE_MS - 1);
-    request(first.next);
+    for (let piece = pieceIn(request(null)); piece.next !== null; ) piece = pieceIn(request(piece.next));
     role.pass(IDLE_MS - 1);
     expect(disposed()).to.equal(0);
     role.pass(1);
