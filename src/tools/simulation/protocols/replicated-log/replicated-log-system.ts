@@ -22,6 +22,7 @@ import type { LogProtocol, LogRoles } from './log-protocol.ts';
 import { longWrites } from './long-writes.ts';
 import { miniatureLimits } from './miniature.ts';
 import { Restores } from './restores.ts';
+import { connectSlowly } from './slow-client.ts';
 import { drawValueLength } from './value-length.ts';
 import { WatchedCluster } from './watched-cluster.ts';
 import { Workload } from './workload.ts';
@@ -43,6 +44,8 @@ const LONG_WRITES_SHARE = 0.4;
 const MINIATURE_SHARE = 0.6;
 /** The longest time for one part of a store write at a node that is being repaired, as a share of `snapshotIdleMs`. */
 const REPAIR_PART_SHARE = 0.01;
+/** The share of the runs with slow links that end with a slow client, which takes seconds of virtual time. */
+const SLOW_CLIENT_SHARE = 0.2;
 
 /** A cluster with a replicated log, together with the clients and the administrator of an experiment. */
 export class ReplicatedLogSystem extends ClusterSystem<WatchedCluster> implements System {
@@ -327,6 +330,13 @@ export class ReplicatedLogSystem extends ClusterSystem<WatchedCluster> implement
   async exercise(): Promise<void> {
     if (this.options.faults.bandwidth !== undefined) await this.#repairSlowly();
     if (this.#administrator !== undefined) await this.#changeMembers();
+    if (this.#hasSlowClient) await connectSlowly(this.world);
+  }
+
+  get #hasSlowClient(): boolean {
+    const { faults, seed } = this.options;
+    const random = derivedRandom(seed, 'slow client', this.host.clock.now());
+    return faults.bandwidth !== undefined && random.next() < SLOW_CLIENT_SHARE;
   }
 
   async #repairSlowly(): Promise<void> {

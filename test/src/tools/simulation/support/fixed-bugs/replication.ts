@@ -1,5 +1,13 @@
+import type { Reply, Request } from '../../../../../../machines/replication/sessions/client-messages.ts';
+import {
+  decodeChunk,
+  encodeChunk,
+  type OpenChunk,
+} from '../../../../../../machines/replication/sessions/command.ts';
 import { SessionTable } from '../../../../../../machines/replication/sessions/session-table.ts';
 import { clearGeneration } from '../../../../../../machines/replication/snapshots/snapshot-install.ts';
+import { Gateway } from '../../../../../../src/client/gateway.ts';
+import { Session } from '../../../../../../src/client/session.ts';
 import { forReplicas } from '../../../../../../src/tools/simulation/protocols/instruments.ts';
 import { replaceGuard } from '../../../../../../src/tools/simulation/watch/instrumented-program.ts';
 import type { FixedBug } from './fixed-bug.ts';
@@ -48,6 +56,39 @@ function ignoreSessionOffset(): Disposable {
   return { [Symbol.dispose]: () => void Object.assign(SessionTable.prototype, { open }) };
 }
 
+/** Each retry of a request for a session has a new nonce, and the client accepts only the response to the latest. */
+function renameRetriedOpen(): Disposable {
+  const { send } = Gateway.prototype;
+  const { receive } = Session.prototype;
+  const latest = new Map<string, string>();
+  let count = 0;
+  Gateway.prototype.send = function (user, node, message, role) {
+    const { type, key, chunk } = message as Request;
+    if (type !== 'request' || typeof key !== 'string') return send.call(this, user, node, message, role);
+    const nonce = `${key} ${++count}`;
+    latest.set(key, nonce);
+    const renamed: Request = {
+      type,
+      key: nonce,
+      chunk: encodeChunk({ ...(decodeChunk(chunk) as OpenChunk), nonce }),
+    };
+    send.call(this, user, node, renamed, role);
+  };
+  Session.prototype.receive = function (message) {
+    const { type, outcome } = message as Reply;
+    if (type !== 'reply' || outcome.kind !== 'opened') return receive.call(this, message);
+    const nonce = outcome.nonce.split(' ')[0]!;
+    const reply: Reply = { type, outcome: { ...outcome, nonce } };
+    if (latest.get(nonce) === outcome.nonce) receive.call(this, reply);
+  };
+  return {
+    [Symbol.dispose]() {
+      Object.assign(Gateway.prototype, { send });
+      Object.assign(Session.prototype, { receive });
+    },
+  };
+}
+
 /** The store does not record that a snapshot is arriving, so a restart never deletes the old state. */
 const keepOldState = forReplicas(({ inputs }) => {
   const { state } = inputs.replica;
@@ -92,5 +133,11 @@ export const FIXED_REPLICATION_BUGS: readonly FixedBug[] = [
     protocol: 'raft',
     instrument: keepOldState,
     tuning: repairBySnapshot({ logKeptBytes: 0 }),
+  },
+  {
+    what: 'slow client never gets a session: each retry has a new nonce, and earlier responses are ignored',
+    protocol: 'raft',
+    patch: renameRetriedOpen,
+    tuning: { faults: { bandwidth: 1, members: 0 }, nodes: 1, stormMs: 100 },
   },
 ];
