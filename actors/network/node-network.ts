@@ -324,9 +324,18 @@ export class NodeNetwork {
     const { standing, folder } = welcome;
     this.#noteStanding(peer.name, standing);
     if (this.#status !== 'serving') return this.#notServing;
-    const reason = this.member.objectionTo(peer.name, folder, standing);
+    return this.#acceptPeer(peer.name, folder, standing);
+  }
+
+  /** Accepts a peer, or returns why this node must not exchange messages with it. */
+  #acceptPeer(name: string, folder: string, standing: Standing): Objection | undefined {
+    const reason = this.member.objectionTo(name, folder, standing);
     if (reason !== undefined) return { reason };
-    this.member.accept(peer.name, folder, standing);
+    if (this.#peers.get(name)?.hasConnection && this.member.rivalOf(name, standing) !== undefined)
+      return {
+        reason: `node ${this.#options.name} is connected to another process that runs node ${name}. Stop one of the two`,
+      };
+    this.member.accept(name, folder, standing);
     return undefined;
   }
 
@@ -420,10 +429,7 @@ export class NodeNetwork {
     this.#react();
     if (this.#status !== 'serving') return this.#notServing;
     if (standing.status !== 'serving') return { reason: `node ${from} is still starting`, isTemporary: true };
-    const reason = this.member.objectionTo(from, folder, standing);
-    if (reason !== undefined) return { reason };
-    this.member.accept(from, folder, standing);
-    return undefined;
+    return this.#acceptPeer(from, folder, standing);
   }
 
   #opened({ from, address, standing }: Hello, connection: FrameSocket): void {

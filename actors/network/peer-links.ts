@@ -39,6 +39,11 @@ export class PeerLinks {
     return this.#incoming?.run;
   }
 
+  /** Whether at least one of the two connections exists. */
+  get hasConnection(): boolean {
+    return this.dialer.isUp || this.#incoming !== undefined;
+  }
+
   /** Whether the peer responds, but one of the two connections is still missing. */
   get isConnecting(): boolean {
     if (this.standing === undefined) return false;

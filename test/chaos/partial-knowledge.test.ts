@@ -14,8 +14,8 @@ const hostOf = (node: number): string => `host${node}:7400`;
 class Site extends SimulatedSite {
   readonly #founders: readonly number[];
 
-  constructor(protocol: ProtocolName, size: number) {
-    super(protocol, 1);
+  constructor(protocol: ProtocolName, size: number, seed: number) {
+    super(protocol, seed);
     this.#founders = Array.from({ length: size }, (_, node) => node);
   }
 
@@ -25,6 +25,12 @@ class Site extends SimulatedSite {
       this.start(hostOf(node), { node: String(node), list, joins: !this.#founders.includes(node) });
     }
     await this.pause(SETTLE_MS);
+  }
+
+  /** Starts a second process for an initial member, on the host of the unused number `host`. */
+  startTwin(node: number, host: number): void {
+    const list = Object.fromEntries(this.#founders.map((one) => [one, hostOf(one === node ? host : one)]));
+    this.start(hostOf(host), { node: String(node), list });
   }
 
   async halt(...nodes: number[]): Promise<void> {
@@ -68,8 +74,13 @@ class Site extends SimulatedSite {
   }
 }
 
-function simulate(protocol: ProtocolName, size: number, work: (site: Site) => Promise<void>): Promise<void> {
-  const site = new Site(protocol, size);
+function simulate(
+  protocol: ProtocolName,
+  size: number,
+  work: (site: Site) => Promise<void>,
+  seed = 1,
+): Promise<void> {
+  const site = new Site(protocol, size, seed);
   return site.run(() => work(site));
 }
 
@@ -160,6 +171,28 @@ for (const protocol of ['raft', 'paxos'] as const)
         expect(site.logOf(2)).to.match(/SYNOD_REJOINING.*older copy/);
       }));
 
+    it('rejoins if it runs from such a copy, although the peers that saw the first repair were repaired too', () =>
+      simulate(protocol, 5, async (site) => {
+        await site.launch(0, 1, 2, 3, 4);
+        await site.halt(3);
+        await site.wipe(4);
+        await site.launch(4);
+        await site.halt(4);
+        const copy = site.copy(hostOf(4));
+        await site.launch(3);
+        for (const node of [0, 1]) {
+          await site.wipe(node);
+          await site.launch(node);
+        }
+        await site.halt(2);
+        await site.wipe(4);
+        await site.launch(4);
+        await site.halt(4);
+        site.putBack(hostOf(4), copy);
+        await site.launch(4);
+        expect(site.logOf(4)).to.match(/SYNOD_REJOINING.*older copy/);
+      }));
+
     it('does not count as having data until it is repaired, so an older copy of another node stays untouched', () =>
       simulate(protocol, 3, async (site) => {
         await site.launch(0, 1, 2);
@@ -175,3 +208,34 @@ for (const protocol of ['raft', 'paxos'] as const)
         expect(site.copy(hostOf(1)).journal.size).to.equal(copy.journal.size);
       }));
   });
+
+describe('two processes that rejoin as one node at the same time', () => {
+  it('do not both count as that node', async () => {
+    let hasRaced = false;
+    for (let seed = 1; !hasRaced; seed++)
+      await simulate(
+        'paxos',
+        3,
+        async (site) => {
+          await site.launch(0, 1, 2);
+          await site.swap('first');
+          await site.halt(1);
+          await site.wipe(2);
+          site.startTwin(2, 9);
+          await site.launch(2);
+          await site.launch(1);
+          if ([2, 9].some((host) => site.recordOf(hostOf(host)) === undefined)) return;
+          hasRaced = true;
+          await site.halt(9);
+          await site.pause(SETTLE_MS);
+          await site.halt(1);
+          expect(await site.swap('second')).to.equal('first');
+          await site.halt(0, 2);
+          site.startTwin(2, 9);
+          await site.launch(1);
+          await rejectionOf(site.swap('written over the first value'));
+        },
+        seed,
+      );
+  });
+});

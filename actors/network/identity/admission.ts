@@ -3,7 +3,7 @@ import { NodeRemovedError, OutdatedNodeError, RejoinRequest } from './errors.ts'
 import { contradictionOf, type MemberList } from './member-list.ts';
 import type { ClusterView, MemberRecord } from './member-record.ts';
 import { differenceOf, isSameCluster, sortedNames } from './roster.ts';
-import { lifeOf, reaches } from './runs.ts';
+import { lifeOf, mergeLives, reaches } from './runs.ts';
 import { isEstablished, type NodeStatus, type Standing } from './standing.ts';
 import { isQuorum, votersOf } from './voters.ts';
 
@@ -187,7 +187,7 @@ function enter(
   // A member that does not respond may be the only one that has seen an earlier run of a volatile node.
   const isSilent = (member: string): boolean => member !== name && !hasResponded(member, peers);
   const mayHaveRun = witness !== undefined || isLost || (isVolatile && view.members.some(isSilent));
-  if (!mayHaveRun && damage === undefined) return { kind: 'start', cluster: view };
+  if (!mayHaveRun && damage === undefined) return { kind: 'start', cluster: withKnownLives(view, cluster) };
   if (isVolatile) return rejoin(candidate, `node ${name} keeps its journal in memory`, view, cluster, peers);
   const reason =
     damage?.message ??
@@ -222,11 +222,18 @@ function rejoin(
     return wait('waiting', `${reason}. To rejoin it needs a majority with data, ${obstacle}`);
   }
   if (damage !== undefined || !(isLost || state === 'empty')) return fail(new RejoinRequest(reason));
-  const endedLives = cluster.flatMap(({ standing: { endedLives, remembered } }) => [
+  const endedLives = cluster.flatMap(({ standing: { endedLives, knownLives, remembered } }) => [
+    ...(knownLives?.[name] ?? []),
     ...(endedLives?.[name] ?? []),
     ...(remembered === undefined ? [] : [lifeOf(remembered)]),
   ]);
-  return { kind: 'start', cluster: view, endedLives };
+  return { kind: 'start', cluster: withKnownLives(view, cluster), endedLives };
+}
+
+/** Adds the lives that any of the peers knows to a view. */
+function withKnownLives(view: ClusterView, cluster: readonly RespondingPeer[]): ClusterView {
+  const knownLives = mergeLives([view.knownLives, ...cluster.map(({ standing }) => standing.knownLives)]);
+  return { ...view, ...(knownLives && { knownLives }) };
 }
 
 const START_EMPTY =

@@ -16,7 +16,7 @@ import {
   sortedNames,
   upgradedClusterId,
 } from './roster.ts';
-import { lifeOf, lossOf, markOf, withEndedLives, withNextRun } from './runs.ts';
+import { lifeOf, lossOf, markOf, withLives, withNextRun } from './runs.ts';
 import { isEstablished, type Standing } from './standing.ts';
 import { isQuorum } from './voters.ts';
 
@@ -125,7 +125,8 @@ export class LocalMember {
     const history = this.nextHistory(record, endedLives);
     this.#isAdmitted = true;
     this.#state = 'established';
-    this.#update({ ...record, roster, ...history });
+    const knownLives = cluster?.knownLives;
+    this.#update({ ...record, roster, ...history, ...(knownLives && { knownLives }) });
     return {
       memory: endedLives === undefined ? memory : 'lost',
       founders: policy.membership === 'changing' ? record.founders : undefined,
@@ -140,7 +141,7 @@ export class LocalMember {
     return {
       life: id,
       runs: withNextRun([], id, 0),
-      endedLives: withEndedLives(record.endedLives, name, [...endedLives, lifeOf(record)]),
+      endedLives: withLives(record.endedLives, name, [...endedLives, lifeOf(record)]),
       hasRejoined: true,
     };
   }
@@ -203,16 +204,29 @@ export class LocalMember {
     return `node ${peer} runs on ${folder}. ${RAN_OUTDATED}`;
   }
 
+  /** Returns the life in which this node has last seen a peer, if the peer now has another life that does not name it. */
+  rivalOf(peer: string, standing: Standing): number | undefined {
+    const mark = this.#options.journal?.markOf(peer);
+    if (mark === undefined) return undefined;
+    const named = [lifeOf(standing), ...(standing.endedLives?.[peer] ?? [])];
+    return named.includes(lifeOf(mark)) ? undefined : lifeOf(mark);
+  }
+
   /** Records a peer's identity. Must be called before any of its messages is processed. */
   accept(peer: string, id: string, standing: Standing): void {
     const { cluster, nodes } = mergeRosters(this.#record.roster, {
       nodes: { ...standing.roster.nodes, [peer]: id },
     });
-    const ended = standing.endedLives?.[peer];
+    const { endedLives, knownLives } = this.#record;
+    const rival = this.rivalOf(peer, standing);
+    const ended = [...(standing.endedLives?.[peer] ?? []), ...(rival === undefined ? [] : [rival])];
     this.#update({
       ...this.#record,
       roster: { cluster, nodes: { ...nodes, [peer]: id } },
-      ...(ended && { endedLives: withEndedLives(this.#record.endedLives, peer, ended) }),
+      ...(ended.length > 0 && {
+        endedLives: withLives(endedLives, peer, ended),
+        knownLives: withLives(knownLives, peer, [...ended, lifeOf(standing)]),
+      }),
     });
     this.#options.journal?.noteMark(peer, markOf(standing, standing.writes));
   }
@@ -311,7 +325,7 @@ function viewOf(view: ClusterView): ClusterView {
  * stay: they distinguish the cluster from another one with the same initial members.
  */
 function withoutRemoved(record: MemberRecord, own: string): MemberRecord {
-  const { roster, founders, addresses, endedLives } = record;
+  const { roster, founders, addresses, endedLives, knownLives } = record;
   const removed = new Set(record.removed);
   const kept = <Value>(
     byNode: Readonly<Record<string, Value>>,
@@ -325,5 +339,6 @@ function withoutRemoved(record: MemberRecord, own: string): MemberRecord {
     roster: { ...roster, nodes: kept(roster.nodes, [...founders, own]) },
     addresses: kept(addresses),
     ...(endedLives && { endedLives: kept(endedLives) }),
+    ...(knownLives && { knownLives: kept(knownLives) }),
   };
 }

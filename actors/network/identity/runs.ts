@@ -9,7 +9,11 @@
  *
  * The counts are valid only within one life of the node. A node that rejoins without its journal cannot learn how far
  * it had counted, because the only peer that saw its last run may be down. So it begins a life with a random id, counts
- * from 1 again, and names the earlier lives that it knows. Lives have no other order.
+ * from 1 again, and names the earlier lives that it knows. It learns them from a majority, together with the lives of all
+ * other nodes, so that repairs do not make the cluster forget a life.
+ *
+ * Two processes that rejoin as one node at the same time do not name each other. A peer talks to only one of these lives at
+ * a time, and never returns to one that it has left. To that peer, they are one node that has lost its journal twice.
  */
 
 /** The life that begins with a node's first start. Records and marks omit it. */
@@ -38,28 +42,32 @@ export interface History {
   readonly runs: readonly Run[];
 }
 
-/** For each node, the lives that a later life has replaced, oldest first. */
-export type EndedLives = Readonly<Record<string, readonly number[]>>;
+/** Some lives of each node, oldest first. */
+export type Lives = Readonly<Record<string, readonly number[]>>;
 
 /**
  * Bounds the size of the handshake. A peer that has missed more runs than this cannot detect an older copy.
  */
 const RUNS_MAX = 256;
 /** Bounds the handshake too, because a node without a disk begins a life at every start. */
-const ENDED_LIVES_MAX = 32;
+const LIVES_MAX = 32;
 
 export function withNextRun(runs: readonly Run[], id: number, writesBefore: number): Run[] {
   return [...runs, { number: (runs.at(-1)?.number ?? 0) + 1, id, writesBefore }].slice(-RUNS_MAX);
 }
 
-/** Adds ended lives of a node. */
-export function withEndedLives(
-  ended: EndedLives | undefined,
-  node: string,
-  lives: readonly number[],
-): EndedLives {
-  const all = new Set([...(ended?.[node] ?? []), ...lives]);
-  return { ...ended, [node]: [...all].slice(-ENDED_LIVES_MAX) };
+/** Adds lives of a node. */
+export function withLives(known: Lives | undefined, node: string, lives: readonly number[]): Lives {
+  const all = new Set([...(known?.[node] ?? []), ...lives]);
+  return { ...known, [node]: [...all].slice(-LIVES_MAX) };
+}
+
+/** Returns the lives that occur in any of the lists, or undefined if there are none. */
+export function mergeLives(lists: readonly (Lives | undefined)[]): Lives | undefined {
+  let merged: Lives | undefined;
+  for (const list of lists)
+    for (const [node, lives] of Object.entries(list ?? {})) merged = withLives(merged, node, lives);
+  return merged;
 }
 
 export function lifeOf({ life = FIRST_LIFE }: History | Mark): number {

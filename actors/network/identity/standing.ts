@@ -1,5 +1,5 @@
 import type { ClusterView } from './member-record.ts';
-import type { EndedLives, History, Mark } from './runs.ts';
+import type { History, Lives, Mark } from './runs.ts';
 
 const STATUSES = ['checking', 'founding', 'waiting', 'serving'] as const;
 
@@ -25,7 +25,7 @@ export interface Standing extends ClusterView, History {
   readonly hasQuorum: boolean;
   /** Whether the sender has lost its journal, and does not vote again yet. */
   readonly isRepairing?: boolean;
-  readonly endedLives?: EndedLives;
+  readonly endedLives?: Lives;
   readonly writes: number;
   /** The sender's latest mark of the receiver. */
   readonly remembered?: Mark;
@@ -43,7 +43,7 @@ export function isStanding(value: unknown): value is Standing {
   if (!isObject(value)) return false;
   const { status, roster, founders, members, removed, addresses, restoredFrom } = value;
   const { hasData, hasQuorum, runs, writes, remembered, connectedRun } = value;
-  const { voterSets = [], isRepairing = false, life = 0, endedLives = {} } = value;
+  const { voterSets = [], isRepairing = false, life = 0, endedLives = {}, knownLives = {} } = value;
   return (
     STATUSES.includes(status as NodeStatus) &&
     isRoster(roster) &&
@@ -56,8 +56,7 @@ export function isStanding(value: unknown): value is Standing {
     runs.every((run) => hasCounts(run, 'number', 'id', 'writesBefore')) &&
     (status !== 'serving' || runs.length > 0) &&
     [writes, life].every(Number.isSafeInteger) &&
-    isObject(endedLives) &&
-    Object.values(endedLives).every((lives) => isListOf(lives, Number.isSafeInteger)) &&
+    [endedLives, knownLives].every(isLives) &&
     (remembered === undefined || hasCounts(remembered, 'run', 'id', 'writes')) &&
     (connectedRun === undefined || Number.isSafeInteger(connectedRun))
   );
@@ -73,6 +72,10 @@ export function isStringRecord(value: unknown): value is Readonly<Record<string,
 
 function isListOf(value: unknown, isItem: (item: unknown) => boolean): boolean {
   return Array.isArray(value) && value.every(isItem);
+}
+
+function isLives(value: unknown): boolean {
+  return isObject(value) && Object.values(value).every((lives) => isListOf(lives, Number.isSafeInteger));
 }
 
 function isRoster(value: unknown): boolean {

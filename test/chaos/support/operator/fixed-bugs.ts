@@ -110,4 +110,9 @@ export const FIXED_BUGS: readonly FixedBug[] = [
         },
       }),
   },
+  {
+    what: 'two processes that rejoin at the same time both count as the node',
+    invariant: 'one process counts as a node',
+    plant: () => patch(LocalMember.prototype, { rivalOf: () => undefined }),
+  },
 ];

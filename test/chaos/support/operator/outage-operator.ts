@@ -11,6 +11,7 @@ import type { List } from './site.ts';
 const STEPS = 12;
 /** Long enough for the running nodes to connect to each other. */
 const MEETING_MS = 2500;
+const SAMPLE_MS = 20;
 
 const BLAMES_OWN_FOLDER = /^the data folder of node|rejoins the cluster|older copy: node/;
 const NAMES_STRANGER = /does not belong to the cluster/;
@@ -24,6 +25,8 @@ interface Expectation {
   /** The voters that have been wiped, and are not known to be repaired. */
   readonly wiped: Set<string>;
   readonly acknowledged: Set<string>;
+  /** The lives in which each node has completed a repair. */
+  readonly lives: Map<string, Set<number>>;
 }
 
 /**
@@ -37,7 +40,7 @@ class OutageOperator {
   readonly log: Logbook;
   readonly #site: SimulatedSite;
   readonly #random: Random;
-  #expected: Expectation = { voters: {}, wiped: new Set(), acknowledged: new Set() };
+  #expected: Expectation = { voters: {}, wiped: new Set(), acknowledged: new Set(), lives: new Map() };
   #copy: { readonly expected: Expectation; readonly folders: ReadonlyMap<string, Folder> } | undefined;
   /** The voters that the operator has started, in that order, and has not stopped since. */
   #running: string[] = [];
@@ -83,6 +86,8 @@ class OutageOperator {
       () => this.#wipe(),
       () => (this.#copy === undefined ? this.#copyAll() : this.#restoreAll()),
     ];
+    if (this.#hasIntactMajority && this.#running.length > this.#majority)
+      actions.push(() => this.#rejoinTwice());
     if (this.#site.protocol === 'raft' && this.#hasIntactMajority)
       actions.push(
         () => this.#leaveDeadLearner(),
@@ -124,6 +129,32 @@ class OutageOperator {
     if (this.#isIntact(node)) this.#expected.wiped.add(node);
     this.#site.putBack(this.#expected.voters[node]!, undefined);
     await this.#runOnly([...peers, node]);
+  }
+
+  /** Wipes a voter, and starts it on two hosts at once. No peer may alternate between the two processes. */
+  async #rejoinTwice(): Promise<void> {
+    await this.#expectService();
+    const { voters, wiped } = this.#expected;
+    const node = this.#pick(this.#running);
+    const peers = this.#running.filter((other) => other !== node);
+    const twin = await this.#site.newHost();
+    await this.#runOnly(peers);
+    this.log.record(`wipe node ${node}, and start it on ${twin} too`);
+    wiped.add(node);
+    this.#site.putBack(voters[node]!, undefined);
+    this.#site.start(twin, { node, list: { ...voters, [node]: twin } });
+    await this.#runOnly([...peers, node]);
+    const visited = new Map(peers.map((peer) => [peer, [] as unknown[]]));
+    for (let ms = 0; ms < MEETING_MS; ms += SAMPLE_MS) {
+      await this.#site.pause(SAMPLE_MS);
+      for (const [peer, addresses] of visited) {
+        const address = this.#site.recordOf(voters[peer]!)?.addresses[node];
+        if (address !== addresses.at(-1)) addresses.push(address);
+        // The address from before the wipe comes first, and each process may follow once.
+        if (addresses.length > 3) throw this.log.violation('one process counts as a node', `node ${node}`);
+      }
+    }
+    await this.#site.stop(twin);
   }
 
   async #copyAll(): Promise<void> {
@@ -196,12 +227,24 @@ class OutageOperator {
     for (const node of this.#running) {
       await log.eventually('an intact majority repairs a node', () => this.#canVote(node));
       this.#expected.wiped.delete(node);
+      this.#expectEarlierLivesEnded(node);
     }
     if (this.#site.protocol !== 'raft') return;
     const successor = Number(this.#pick(this.#running));
     await log.eventually('an old client changes the leader', () =>
       succeeds(cluster.transferLeadership(successor, { timeoutMs: ATTEMPT_TIMEOUT_MS })),
     );
+  }
+
+  /** The peers would take a copy of the node's folder for intact if it came from a life that the node does not name. */
+  #expectEarlierLivesEnded(node: string): void {
+    const { voters, lives } = this.#expected;
+    const { life, endedLives } = this.#site.recordOf(voters[node]!)!;
+    if (life === undefined) return;
+    const all = (lives.get(node) ?? new Set<number>()).add(life);
+    lives.set(node, all);
+    if ([...all].some((one) => one !== life && !endedLives?.[node]?.includes(one)))
+      throw this.log.violation('a repaired node names its earlier lives', `node ${node}`);
   }
 
   async #canVote(node: string): Promise<boolean> {
