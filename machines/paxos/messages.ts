@@ -82,9 +82,14 @@ export type Recollection = Incarnations &
     readonly floor: Slot;
   };
 
-/** Asks the receiver to persist these incarnations, and to reply with those it knows (acceptor-renumbering.ts). */
-export type CompareLives = Incarnations & { readonly type: 'compareLives' };
-export type Lives = Incarnations & { readonly type: 'lives' };
+/** The acceptors that have recorded the number `life` for a node, each with the incarnation in which it said so. */
+export type Recorders = { readonly life: number; readonly nodes: Readonly<Record<string, number>> };
+/**
+ * Asks the receiver to persist these incarnations, and to reply with those it knows (acceptor-renumbering.ts). The
+ * reply echoes `recorders`.
+ */
+export type CompareLives = Incarnations & { readonly type: 'compareLives'; readonly recorders?: Recorders };
+export type Lives = Incarnations & { readonly type: 'lives'; readonly recorders?: Recorders };
 
 // Messages to and from the acceptor within one node.
 

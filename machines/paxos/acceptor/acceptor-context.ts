@@ -2,7 +2,7 @@ import type { Address, Received } from '../../../actors/core/address.ts';
 import type { Kept } from '../../replication/sessions/batch.ts';
 import type { Ballot, Pvalue, Slot } from '../ballot.ts';
 import type { AckSet } from '../leader/ack-set.ts';
-import type { AcceptorMessage } from '../messages.ts';
+import type { AcceptorMessage, Recorders } from '../messages.ts';
 import type { Requests } from '../probes.ts';
 import type { AcceptorBounds, PaxosSettings } from '../settings.ts';
 import type { AcceptorRecords, ReadBatch } from './acceptor-records.ts';
@@ -65,7 +65,9 @@ export interface AcceptorContext {
   /** The incarnations that other acceptors have reported for themselves since this acceptor started. */
   reportedLives: ReadonlyMap<string, number>;
   /** The acceptors that have recorded a higher number for this incarnation. */
-  recorders: AckSet;
+  recorders: Recorders | undefined;
+  /** The recorders that have replied again in the same incarnation since `recorders` last changed. */
+  readonly confirmers: Set<string>;
   readonly hasLostJournal: boolean;
   readonly nonce: number;
   /** During recovery: the acceptors that have replied. */

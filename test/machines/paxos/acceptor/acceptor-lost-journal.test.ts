@@ -6,7 +6,7 @@ import type { AcceptorInput } from '../../../../machines/paxos/acceptor/acceptor
 import { loadAcceptorRecords } from '../../../../machines/paxos/acceptor/acceptor-records.ts';
 import { FIRST_PAGE } from '../../../../machines/paxos/acceptor/pvalue-pages.ts';
 import { type Ballot, LOWEST_BALLOT, type Slot } from '../../../../machines/paxos/ballot.ts';
-import type { Recollection } from '../../../../machines/paxos/messages.ts';
+import type { CompareLives, Lives, Recollection } from '../../../../machines/paxos/messages.ts';
 import { early, persisted, RoleDriver, receivers, sent } from '../../role-driver.ts';
 import { ballot, NODES, pvalue, settings } from '../values.ts';
 
@@ -368,13 +368,39 @@ describe('an acceptor that receives the state of a helper in pages', () => {
 });
 
 describe('an acceptor for which another has recorded a higher incarnation', () => {
-  it('adopts that number once a majority has recorded it', () => {
-    const { receive, repaired, records, p2a } = acceptorOn({ nodes: FIVE });
-    const report = (node: string) => receive({ type: 'lives', lives: { a: 2 } }, `${node}/acceptor`);
+  function renumbering() {
+    const driver = acceptorOn({ nodes: FIVE });
+    return {
+      ...driver,
+      report: (node: string, fields: Partial<Lives> = {}) =>
+        driver.receive({ type: 'lives', lives: { a: 2 }, ...fields }, `${node}/acceptor`),
+      /** Sends the next requests, and returns the field that their replies echo. */
+      ask: () => ({
+        recorders: (sent(driver.repaired(0), 'compareLives')[0]![1] as CompareLives).recorders!,
+      }),
+    };
+  }
+
+  it('does not count a recorder that has lost its journal before it replies again', () => {
+    const { report, ask, records } = renumbering();
     report('b');
+    report('c');
+    const echo = ask();
+    report('b', echo);
+    report('c', { ...echo, life: 1 });
+    for (const node of ['b', 'c']) report(node, echo);
     expect(records().life).to.equal(0);
+  });
+
+  it('adopts that number once a majority has recorded it and has replied again', () => {
+    const { report, ask, repaired, records, p2a } = renumbering();
+    report('b');
     expect(receivers(repaired(0), 'compareLives')).to.have.length(4);
     report('c');
+    const echo = ask();
+    report('b', echo);
+    expect(records().life).to.equal(0);
+    report('c', echo);
     expect(records().life).to.equal(2);
     expect(sent(p2a(OLD, 1), 'p2b')[0]![1]).to.include({ life: 2 });
     expect(sent(repaired(0), 'compareLives')).to.deep.equal([]);
