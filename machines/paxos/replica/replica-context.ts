@@ -31,7 +31,11 @@ export interface PaxosReplicaContext extends ReplicaContext {
   readonly log: DecisionLog;
   readonly readBatch: ReadBatch | undefined;
   readonly unretainedSlot: Slot;
-  readonly floorAtStart: Slot;
+  /**
+   * The highest floor of the local acceptor at startup, and of each other node in its first report. These floors may
+   * rest on a store that this node has lost, so the node is not ready until its store has reached them.
+   */
+  floorAtStart: Slot;
   /** The last known progress of the other replicas. */
   readonly peers: Map<string, Pick<Progress, 'applied' | 'durable'>>;
   /** The nodes whose replicas have reported their progress since this replica started. */

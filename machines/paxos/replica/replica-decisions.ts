@@ -48,7 +48,8 @@ export const actions = {
 
   report({ context, event }: Arguments): Effect {
     assertEvent(event, 'status');
-    return report(context, event, context.log.highest <= context.state.applied, false);
+    const { log, state, floorAtStart } = context;
+    return report(context, event, log.highest <= state.applied, state.durable < floorAtStart - 1);
   },
 
   reportCatchingUp({ context, event }: Arguments): Effect {

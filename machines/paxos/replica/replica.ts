@@ -45,6 +45,7 @@ export const replica: Statechart<PaxosReplicaContext, PaxosReplicaEvent, Replica
     ...replay.guards,
     ...snapshots.guards,
     ...writing.guards,
+    isVeryDirty: (args: OnlyContext) => writing.guards.isVeryDirty(args) || wouldWriteMakeReady(args),
   },
   actions: {
     ...replay.actions,
@@ -195,6 +196,11 @@ export const replica: Statechart<PaxosReplicaContext, PaxosReplicaEvent, Replica
     done: { actions: 'removeSender' },
   },
 });
+
+/** Returns whether the next write of the store is the one that reaches `floorAtStart`. */
+function wouldWriteMakeReady({ context: { state, floorAtStart } }: OnlyContext): boolean {
+  return state.applied >= floorAtStart - 1 && state.applied - state.untakenSlots < floorAtStart - 1;
+}
 
 /**
  * Returns how much applied log may be missing from the store. A decision must reach the store before it is
