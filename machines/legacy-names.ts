@@ -4,7 +4,6 @@ import { replica as eventualReplica } from './eventual/replica/replica.ts';
 import { syncSender } from './eventual/replica/sync-sender.ts';
 import { router } from './eventual/routing/router.ts';
 import { commander } from './paxos/leader/commander.ts';
-import { scout } from './paxos/leader/scout.ts';
 import { replica } from './paxos/replica/replica.ts';
 import { watchdog } from './shared/watchdog.ts';
 import { coordinator } from './two-phase-commit/coordinator/coordinator.ts';
@@ -19,7 +18,6 @@ type Renames = Readonly<Record<string, string>>;
 
 export const LEGACY_NAMES = new Map<AnyStateMachine, Renames>([
   [commander, { tellReplicas: 'notifyReplicas' }],
-  [scout, { leadsOn: 'advancesCursor' }],
   [replica, { tellProgress: 'reportProgress', hasNews: 'hasNewDecisions' }],
   [watchdog, { tellRunning: 'reportRunning', tellStopped: 'reportStopped', tellFailed: 'reportFailed' }],
   [coordinator, { takeTransactions: 'admitTransactions' }],

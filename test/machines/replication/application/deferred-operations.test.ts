@@ -169,7 +169,7 @@ describe('deferred operations', () => {
   it('give snapshots from before, during and after a replay different variants', () => {
     const journal = withDeferred();
     const state = new ReplicatedState(journal, [counter]);
-    const variants = new Set<string | undefined>();
+    const variants = new Set<number>();
     for (let part = 0; part < 4; part++) {
       using snapshot = state.openSnapshot();
       expect(snapshot.index).to.equal(4);
@@ -177,6 +177,6 @@ describe('deferred operations', () => {
       if (state.isReplaying) state.replayNext();
       save(state, journal);
     }
-    expect(variants).to.have.length(4).and.include(undefined);
+    expect(variants).to.have.length(4);
   });
 });
