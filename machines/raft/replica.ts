@@ -74,7 +74,6 @@ export const replica: Statechart<
   delays: {
     retryMs: ({ context }: OnlyContext) => context.settings.retryMs,
     ...writing.delays,
-    snapshotIdleMs: ({ context }: OnlyContext) => context.settings.snapshotIdleMs,
     /** The interval at which forwarded requests and unconfirmed queries age toward expiry. */
     ageingMs: ({ context }: OnlyContext) => (context.settings.retryMs * 2) / 3,
   },

@@ -77,9 +77,9 @@ export interface ReplicaContext {
   snapshotVariant: number;
   /** The id of the requests for pieces. It changes when a piece is lost. */
   snapshotRequest: number;
-  /** How many times `snapshotIdleMs` has elapsed since the offer or the last piece. */
-  idlePeriods: number;
-  /** A transfer is abandoned after this many idle periods. The number doubles with each abandoned transfer. */
+  /** The sum of the retry intervals that have elapsed since the offer or the last piece. */
+  pieceWaitMs: number;
+  /** A transfer is abandoned after this many times `snapshotIdleMs`. The number doubles with each abandoned transfer. */
   idlePeriodsMax: number;
   /** The number of snapshot pieces that are not on disk yet. */
   piecesInFlight: number;
@@ -113,7 +113,7 @@ export function newReplicaContext(
     snapshotFrom: undefined,
     snapshotVariant: 0,
     snapshotRequest: 0,
-    idlePeriods: 0,
+    pieceWaitMs: 0,
     idlePeriodsMax: 1,
     piecesInFlight: 0,
     unwritten: undefined,

@@ -61,7 +61,6 @@ export const replica: Statechart<PaxosReplicaContext, PaxosReplicaEvent, Replica
     retryMs: ({ context }: OnlyContext) => context.settings.retryMs,
     progressMs: ({ context }: OnlyContext) => context.settings.progressMs,
     ...writing.delays,
-    snapshotIdleMs: ({ context }: OnlyContext) => context.settings.snapshotIdleMs,
   },
 }).createMachine({
   id: 'replica',

@@ -29,20 +29,16 @@ export const installing = {
   initial: 'asking',
   states: {
     asking: {
-      initial: 'asked',
-      states: {
-        asked: {
-          entry: 'askPiece',
-          after: { retryMs: { target: 'asked', reenter: true } },
-          on: {
-            snapshotPiece: { guard: 'isPieceLost', target: 'asked', reenter: true, actions: 'renewRequest' },
-          },
-        },
+      entry: 'askPiece',
+      on: {
+        snapshotPiece: [
+          { guard: 'isPieceLost', target: 'asking', reenter: true, actions: 'renewRequest' },
+          { guard: 'isNextPiece', target: 'storing', actions: 'storePiece' },
+        ],
       },
-      on: { snapshotPiece: { guard: 'isNextPiece', target: 'storing', actions: 'storePiece' } },
       after: {
-        snapshotIdleMs: [
-          { guard: 'mayWaitLonger', target: 'asking', reenter: true, actions: 'noteIdlePeriod' },
+        retryMs: [
+          { guard: 'mayWaitLonger', target: 'asking', reenter: true, actions: 'noteWait' },
           { target: '#replica.log.catchingUp', actions: 'abortInstall' },
         ],
       },
@@ -91,7 +87,7 @@ export const actions = {
     const writes = context.state.beginInstall(event.index);
     context.snapshotFrom = event.from;
     context.snapshotVariant = event.variant;
-    context.idlePeriods = 0;
+    context.pieceWaitMs = 0;
     return writes.length === 0 ? undefined : persistBehind(BEGIN, writes);
   },
 
@@ -106,14 +102,14 @@ export const actions = {
     context.snapshotRequest += 1;
   },
 
-  noteIdlePeriod({ context }: OnlyContext): void {
-    context.idlePeriods += 1;
+  noteWait({ context }: OnlyContext): void {
+    context.pieceWaitMs += context.settings.retryMs;
   },
 
   storePiece({ context, event }: ReplicaArguments): Effect {
     assertReplicaEvent(event, 'snapshotPiece');
     context.piecesInFlight += 1;
-    context.idlePeriods = 0;
+    context.pieceWaitMs = 0;
     return persistBehind(PIECE, writesOf(context, event.piece!));
   },
 
@@ -154,7 +150,8 @@ export const guards = {
     const isOfRequest = isOfTransfer(context, event) && event.id === context.snapshotRequest;
     return isOfRequest && event.alreadySent === (context.state.installCursor?.sequence ?? 0);
   },
-  mayWaitLonger: ({ context }: OnlyContext) => context.idlePeriods + 1 < context.idlePeriodsMax,
+  mayWaitLonger: ({ context: { pieceWaitMs, idlePeriodsMax, settings } }: OnlyContext) =>
+    pieceWaitMs + settings.retryMs < idlePeriodsMax * settings.snapshotIdleMs,
   hasWholeSnapshot: ({ context }: OnlyContext) => context.state.installCursor === undefined,
   hasRoomForPiece: ({ context }: OnlyContext) => context.piecesInFlight < PIECES_IN_FLIGHT_MAX,
   isPieceToken: ({ event }: ReplicaArguments) => 'token' in event && event.token === PIECE,

@@ -321,7 +321,7 @@ describe('the replica of a Raft node', () => {
 
     it('abandons a stalled snapshot and requests entries from the server again', () => {
       const { pass, role, offer, state } = installing();
-      const effects = pass(snapshotIdleMs);
+      const effects = pass(Math.ceil(snapshotIdleMs / retryMs) * retryMs);
       expect(role.is('log.catchingUp')).to.equal(true);
       expect(state.installing).to.equal(undefined);
       expect(sent(effects, 'handOver')).to.deep.equal([['0/server', { type: 'handOver', index: 0 }]]);

@@ -223,7 +223,7 @@ describe('catch-up of a Multi-Paxos replica', () => {
 
     it('abandons a stalled snapshot and accepts another offer', () => {
       const { pass, role, receive, state } = installing();
-      pass(snapshotIdleMs);
+      pass(Math.ceil(snapshotIdleMs / retryMs) * retryMs);
       expect(role.is('log.catchingUp')).to.equal(true);
       expect(state.installing).to.equal(undefined);
       receive({ type: 'snapshotOffer', index: 5 }, 'c/snapshotSender/a');
