@@ -166,7 +166,8 @@ function hasRoom({ log, settings, transferTo }: ServerContext): boolean {
  * Sends a follower the entries starting at its nextIndex, within the in-flight limits. Entries are sent
  * before the leader's own flush, because they promise nothing until followers acknowledge them. A
  * configuration entry waits for the flush: it implies that the previous configuration is committed, and that
- * commit may count an entry that the leader is still writing.
+ * commit may count an entry that the leader is still writing. The entries behind it wait too, because the follower
+ * would reject them if they arrived first.
  */
 function sendEntries(context: ServerContext, member: Member, progress: Progress): Effect[] {
   const { log, settings, term } = context;
@@ -189,11 +190,11 @@ function sendEntries(context: ServerContext, member: Member, progress: Progress)
       previous: { index: previous, term: previousTerm },
       entries,
     };
-    const isChange = entries.some(({ configuration }) => configuration !== undefined);
-    effects.push(
-      isChange ? send(serverOf(member), message) : sendEarlyInTerm(context, serverOf(member), message),
-    );
     noteSent(progress, previous + entries.length, sizeOf(entries), context.round);
+    const to = serverOf(member);
+    effects.push(
+      hasChangeInFlight(log, progress) ? send(to, message) : sendEarlyInTerm(context, to, message),
+    );
   }
   return effects;
 }
@@ -210,6 +211,11 @@ function offerSnapshot(context: ServerContext, member: Member, progress: Progres
     to: nodeOfMember(member),
     applied: Math.max(progress.matchIndex, progress.commitIndex),
   });
+}
+
+function hasChangeInFlight({ configurations }: Log, progress: Progress): boolean {
+  const first = firstUnacknowledged(progress);
+  return configurations.some(({ index }) => index >= first && index < progress.nextIndex);
 }
 
 function sizeOf(entries: readonly Entry[]): number {

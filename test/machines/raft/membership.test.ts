@@ -285,6 +285,17 @@ describe('joint consensus (section 4.3)', () => {
     expect(early(again)).to.not.include('appendEntries');
   });
 
+  it('lets no later entry overtake a configuration that waits for the flush', () => {
+    const driver = joint();
+    driver.appended('1', 1, 3);
+    driver.appended('3', 1, 3);
+    const behind = driver.propose(1);
+    expect(receivers(behind, 'appendEntries')).to.include('3/server');
+    expect(early(behind)).to.deep.equal([]);
+    driver.appended('3', 1, 5);
+    expect(early(driver.propose(2))).to.include('appendEntries');
+  });
+
   it('is completed by a new leader without a new order', () => {
     const driver = withLog(changeTo(1, ['0', '1', '2'], { next: ['0', '1', '2', '3'] }));
     driver.lead('1', '3');
