@@ -146,12 +146,11 @@ export type Decision = {
   readonly slot: Slot;
   readonly batch?: Batch;
 };
-/** A replica's last applied slot, its last durably applied slot, its node's floor, and digests of its recent changes. */
+/** A replica's last applied slot, its last durably applied slot, and digests of its recent changes. */
 export type Progress = {
   readonly type: 'progress';
   readonly applied: Slot;
   readonly durable: Slot;
-  readonly floor: Slot;
   readonly changes?: ChangeReport;
 };
 export type AskProgress = { readonly type: 'askProgress' };

@@ -58,7 +58,7 @@ export const program: LoadProgram = async (world, options) => {
     world,
   );
   const hasLostJournal = memory === 'lost' || records.hasLostJournal;
-  const nonce = hasLostJournal ? random.integer(1, NONCE_MAX) : 0;
+  const nonce = memory === 'new' && !hasLostJournal ? 0 : random.integer(1, NONCE_MAX);
   const isNew = !hasLostJournal && compareBallots(records.ballot, LOWEST_BALLOT) === 0;
   const timeouts = new Timeouts({
     clock,
@@ -93,6 +93,7 @@ export const program: LoadProgram = async (world, options) => {
           readBatch,
           unretainedSlot: lastUnretainedSlot(records.accepted, state, settings),
           recalled: recall(store, state.applied, records.accepted),
+          nonce,
           floorAtStart: records.floor,
           programs: Object.keys(programs.roles),
         } satisfies ReplicaInput,

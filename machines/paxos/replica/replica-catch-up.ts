@@ -37,8 +37,6 @@ export const actions = {
     assertEvent(event, 'progress');
     const { applied, durable } = event;
     context.peers.set(nodeOf(event.from), { applied, durable });
-    if (!context.peersSinceStart.has(nodeOf(event.from)))
-      context.floorAtStart = Math.max(context.floorAtStart, event.floor);
     context.peersSinceStart.add(nodeOf(event.from));
     context.peersSinceReport.add(nodeOf(event.from));
     // Only the leader's replica compares digests, so that each difference is reported once.
@@ -178,13 +176,12 @@ function reportNeeded(context: PaxosReplicaContext, fromSlot: number): Effect[] 
   return [send<Needed>(addressOf(context.node, 'acceptor'), { type: 'needed', fromSlot })];
 }
 
-function progressOf({ state, floor, floorAtStart }: PaxosReplicaContext): Progress {
+function progressOf({ state }: PaxosReplicaContext): Progress {
   const changes = state.digests.report;
   return {
     type: 'progress',
     applied: state.applied,
     durable: state.durable,
-    floor: Math.max(floor, floorAtStart),
     ...(changes && { changes }),
   };
 }

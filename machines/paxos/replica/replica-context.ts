@@ -17,6 +17,8 @@ export interface ReplicaInput {
   /** Reads batches from the local acceptor's journal. */
   readonly readBatch?: ReadBatch;
   readonly recalled?: Recalled;
+  /** Distinguishes this start from the node's other starts. It is 0 if the node has never run. */
+  readonly nonce: number;
   /** The local acceptor's floor at startup. */
   readonly floorAtStart: Slot;
   /** A lagging replica gets a snapshot instead of the decisions up to this slot; see `lastUnretainedSlot`. */
@@ -31,11 +33,10 @@ export interface PaxosReplicaContext extends ReplicaContext {
   readonly log: DecisionLog;
   readonly readBatch: ReadBatch | undefined;
   readonly unretainedSlot: Slot;
-  /**
-   * The highest floor of the local acceptor at startup, and of each other node in its first report. These floors may
-   * rest on a store that this node has lost, so the node is not ready until its store has reached them.
-   */
-  floorAtStart: Slot;
+  readonly floorAtStart: Slot;
+  readonly nonce: number;
+  /** The last slot that may have been decided before this start, once a leader has reported it (replica-readiness.ts). */
+  decidedAtStart: Slot | undefined;
   /** The last known progress of the other replicas. */
   readonly peers: Map<string, Pick<Progress, 'applied' | 'durable'>>;
   /** The nodes whose replicas have reported their progress since this replica started. */

@@ -14,6 +14,7 @@ import {
   unload,
 } from './decisions.ts';
 import type { Arguments, OnlyContext } from './replica-context.ts';
+import { isStoreRestored } from './replica-readiness.ts';
 
 /** Actions with which a replica learns decisions and applies them in slot order. */
 export const actions = {
@@ -48,8 +49,7 @@ export const actions = {
 
   report({ context, event }: Arguments): Effect {
     assertEvent(event, 'status');
-    const { log, state, floorAtStart } = context;
-    return report(context, event, log.highest <= state.applied, state.durable < floorAtStart - 1);
+    return report(context, event, context.log.highest <= context.state.applied, !isStoreRestored(context));
   },
 
   reportCatchingUp({ context, event }: Arguments): Effect {

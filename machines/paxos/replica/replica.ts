@@ -23,6 +23,7 @@ import {
   type ReplicaInput,
 } from './replica-context.ts';
 import * as learning from './replica-decisions.ts';
+import * as readiness from './replica-readiness.ts';
 
 /**
  * The statechart of a Multi-Paxos replica (PMMC, figure 1). It applies decided commands in slot order and
@@ -45,7 +46,9 @@ export const replica: Statechart<PaxosReplicaContext, PaxosReplicaEvent, Replica
     ...replay.guards,
     ...snapshots.guards,
     ...writing.guards,
-    isVeryDirty: (args: OnlyContext) => writing.guards.isVeryDirty(args) || wouldWriteMakeReady(args),
+    ...readiness.guards,
+    isVeryDirty: (args: OnlyContext) =>
+      writing.guards.isVeryDirty(args) || readiness.wouldWriteRestoreStore(args.context),
   },
   actions: {
     ...replay.actions,
@@ -54,6 +57,7 @@ export const replica: Statechart<PaxosReplicaContext, PaxosReplicaEvent, Replica
     // Must follow `writing.actions`, because it overrides two of them.
     ...learning.actions,
     ...catchingUp.actions,
+    ...readiness.actions,
     ...snapshots.actions,
   },
   delays: {
@@ -85,6 +89,8 @@ export const replica: Statechart<PaxosReplicaContext, PaxosReplicaEvent, Replica
     peersSinceReport: new Set<string>(),
     floor: 1,
     floorAtStart: input.floorAtStart,
+    nonce: input.nonce,
+    decidedAtStart: input.nonce === 0 ? 0 : undefined,
     neededFrom: 1,
     catchUp: {
       askedLast: undefined,
@@ -165,6 +171,7 @@ export const replica: Statechart<PaxosReplicaContext, PaxosReplicaEvent, Replica
               actions: [
                 'reportProgress',
                 'collect',
+                'askDecidedAtStart',
                 'admitHeld',
                 'expireForwarded',
                 'expireUnconfirmed',
@@ -182,8 +189,8 @@ export const replica: Statechart<PaxosReplicaContext, PaxosReplicaEvent, Replica
     persisted: { guard: 'isPieceToken', actions: 'notePieceStored' },
     status: { actions: 'reportCatchingUp' },
     backup: { actions: 'offerBackup' },
-    leadership: { actions: 'noteLeadership' },
-    readConfirmed: { actions: 'confirm' },
+    leadership: { actions: ['noteLeadership', 'askDecidedAtStart'] },
+    readConfirmed: [{ guard: 'isForThisStart', actions: 'noteDecidedAtStart' }, { actions: 'confirm' }],
     accepted: { actions: 'noteAccepted' },
     unloading: { actions: 'unloadDecided' },
     writeStore: { guard: 'mayWrite', actions: 'writeDirty' },
@@ -195,11 +202,6 @@ export const replica: Statechart<PaxosReplicaContext, PaxosReplicaEvent, Replica
     done: { actions: 'removeSender' },
   },
 });
-
-/** Returns whether the next write of the store is the one that reaches `floorAtStart`. */
-function wouldWriteMakeReady({ context: { state, floorAtStart } }: OnlyContext): boolean {
-  return state.applied >= floorAtStart - 1 && state.applied - state.untakenSlots < floorAtStart - 1;
-}
 
 /**
  * Returns how much applied log may be missing from the store. A decision must reach the store before it is

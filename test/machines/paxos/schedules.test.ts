@@ -117,4 +117,43 @@ describe('a Multi-Paxos cluster', () => {
       expect(await finish(store.get('a'))).to.equal('new');
     });
   }
+
+  it('can lose a node once a node without its store is ready, if a floor rises later on its old progress', async () => {
+    // The node catches up one slot at a time.
+    await using run = await startedCluster(3, { catchUpBytesMax: 1 });
+    const { cluster, world, store, finish, pass, cut } = run;
+    const statusOf1 = async () => (await finish(cluster.status())).nodes[1]!;
+    const keep2Behind = () =>
+      world.dropMessages({ types: ['decision', 'decisions', 'snapshotOffer'], receiver: '2' });
+    // Nodes 0 and 2 accept the slot. Nodes 0 and 1 store it, and only node 2 hears of it, from node 1.
+    world.linkOneWay('0', '1', false);
+    keep2Behind();
+    await finish(store.put('a', 'new'));
+    world.mendLinks();
+    await pass(70);
+    world.dropMessages({ types: ['progress', 'decisions', 'snapshotOffer'] });
+    const { applied } = await statusOf1();
+    while ((await statusOf1()).durable !== applied) await pass(2);
+    keep2Behind();
+    cut(0, 1);
+    world.linkOneWay('0', '2', false);
+    await pass(42);
+
+    await finish(cluster.crash(1));
+    world.rot('1', 'store', 0);
+    world.mendLinks();
+    for (const node of ['0', '1']) world.linkOneWay(node, '2', false);
+    await finish(cluster.restart(1));
+    await pass(10);
+    world.linkOneWay('0', '2', true);
+    while (!(await statusOf1()).ready) await pass(2);
+    await pass(90);
+
+    for (const node of [0, 1, 2]) await finish(cluster.crash(node));
+    world.forget('0');
+    world.mendLinks();
+    world.dropMessages({ types: [] });
+    for (const node of [1, 2, 0]) await finish(cluster.restart(node));
+    expect(await finish(store.get('a'))).to.equal('new');
+  });
 });

@@ -5,6 +5,7 @@ import { OneBatchASlot } from '../../invariants/paxos/one-batch-a-slot.ts';
 import { PromisesAreWhole } from '../../invariants/paxos/promises-are-whole.ts';
 import { PromisesNeverGoBack } from '../../invariants/paxos/promises-never-go-back.ts';
 import { ReadsAreConfirmed } from '../../invariants/paxos/reads-are-confirmed.ts';
+import { ReadyStoresAreRestored } from '../../invariants/paxos/ready-stores-are-restored.ts';
 import { type Arguments, replaceAction } from '../../watch/instrumented-program.ts';
 import type { RunCheck } from '../../watch/violation-recorder.ts';
 import { forPaxos } from '../instruments.ts';
@@ -18,6 +19,7 @@ export function paxosInvariants(nodes: readonly string[], runCheck: RunCheck): L
   const promises = new PromisesAreWhole(nodes.length);
   const votes = new DecisionsHaveVotes(nodes.length);
   const reads = new ReadsAreConfirmed(nodes.length);
+  const stores = new ReadyStoresAreRestored();
 
   const claims = forPaxos((program) => {
     if (program.inputs.acceptor.hasLostJournal) ballots.lostJournal(program.node);
@@ -42,6 +44,8 @@ export function paxosInvariants(nodes: readonly string[], runCheck: RunCheck): L
     after('leader', 'startReadRound', () => reads.began(program.node, agreement.lastCompleted));
     after('acceptor', 'answerReadCheck', ({ context, event }) => reads.answered(context, event));
     after('leader', 'confirmReads', ({ context }) => reads.confirmed(context, agreement.lastChosen));
+    after('replica', 'reportProgress', ({ context }) => stores.reported(context));
+    after('replica', 'noteDecidedAtStart', ({ context }) => stores.check(context));
   });
 
   return {

@@ -61,6 +61,17 @@ export const FIXED_PAXOS_BUGS: readonly FixedBug[] = [
       });
     }),
   },
+  {
+    what: 'a node without its store is ready once it has the slots below its floor',
+    protocol: 'paxos',
+    tuning: { nodes: 3, faults: { rot: 2, crash: 2 } },
+    instrument: forPaxos((program) => {
+      replaceAction(program, 'replica', 'noteDecidedAtStart', ({ context }) => {
+        context.decidedAtStart = context.floorAtStart - 1;
+        return [];
+      });
+    }),
+  },
 ];
 
 /** Returns whether a proposal that the acceptor may accept is for a new slot, and the acceptor has reached its limit. */
