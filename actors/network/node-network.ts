@@ -14,7 +14,7 @@ import {
   unpackProgress,
   type Welcome,
 } from './handshake.ts';
-import { describePeers } from './identity/admission.ts';
+import { describePeers, type PeerReport } from './identity/admission.ts';
 import { RejoiningError, WaitingError } from './identity/errors.ts';
 import { type Admission, LocalMember, type LocalMemberOptions } from './identity/local-member.ts';
 import type { MemberPolicy } from './identity/member-list.ts';
@@ -86,6 +86,9 @@ export class NodeNetwork {
   #status: NodeStatus = 'checking';
   #reason = 'it is starting';
   #isAdmitted = false;
+  #doubtsList = false;
+  /** Set from the call of {@link serve} until the node serves. */
+  #onServing: (() => void) | undefined;
   #isClosed = false;
   #program: Pick<Program, 'members' | 'isRepairing'> | undefined;
   #removalSeenMs: number | undefined;
@@ -133,12 +136,16 @@ export class NodeNetwork {
     this.#guarded(() => this.#check());
   }
 
-  /** Starts delivering messages for the program of an admitted node. @throws MembersDifferError. */
-  serve(program: Pick<Program, 'members' | 'isRepairing'>): void {
+  /**
+   * Starts delivering messages for the program of an admitted node, and then calls `onServing`. If the member list
+   * contradicts the program's members, that waits until a peer confirms the list. @throws MembersDifferError.
+   */
+  serve(program: Pick<Program, 'members' | 'isRepairing'>, onServing: () => void): void {
     this.#program = program;
     this.#updateMembers(0);
     this.member.confirmList();
-    this.#setStatus('serving', '');
+    this.#onServing = onServing;
+    this.#serveIfConfirmed();
   }
 
   /** The number of connected peers. */
@@ -213,7 +220,7 @@ export class NodeNetwork {
     // Followers send each other no frames, but each may be the only node that can later detect an older copy
     // of the other.
     for (const peer of this.#peers.values()) peer.sendProgress(this.member.writes);
-    const reason = this.#isAdmitted ? this.#missingQuorum() : this.#reason;
+    const reason = this.#isAdmitted && !this.#onServing ? this.#missingQuorum() : this.#reason;
     if (this.#waitingLog.isDue(reason, clock.now()))
       this.#handlers.warn(new WaitingError(this.#options.name, reason));
   }
@@ -228,17 +235,21 @@ export class NodeNetwork {
       this.#peers.get(peer)?.close();
       this.#peers.delete(peer);
     }
-    if (!this.#isAdmitted) this.#decide();
+    if (this.#isAdmitted) this.#serveIfConfirmed();
+    else this.#decide();
     const announcement = JSON.stringify([this.member.view, this.#hasQuorum]);
     if (announcement === this.#lastAnnouncement) return;
     this.#lastAnnouncement = announcement;
     for (const [client, connection] of this.#clients) connection.send(packHandshake(this.#welcome(client)));
   }
 
+  get #reports(): PeerReport[] {
+    return Array.from(this.#peers.values(), ({ report }) => report);
+  }
+
   #decide(): void {
-    const reports = Array.from(this.#peers.values(), ({ report }) => report);
     const nowMs = this.#world.clock.now();
-    const verdict = this.member.decide(reports, nowMs - this.#openedMs, nowMs - this.#quietSinceMs);
+    const verdict = this.member.decide(this.#reports, nowMs - this.#openedMs, nowMs - this.#quietSinceMs);
     if (verdict.kind === 'fail') throw verdict.error;
     if (verdict.kind === 'wait') {
       this.#setStatus(verdict.status, verdict.reason);
@@ -246,9 +257,24 @@ export class NodeNetwork {
     }
     const admission = this.member.begin(verdict);
     this.#isAdmitted = true;
-    this.#setStatus('waiting', 'it is loading its program');
+    this.#doubtsList = verdict.doubtsList === true;
+    this.#setStatus('checking', 'it is loading its program');
     if (verdict.endedLives !== undefined) this.#handlers.warn(new RejoiningError(this.#options.name));
     this.#handlers.admitted(admission);
+  }
+
+  #serveIfConfirmed(): void {
+    const onServing = this.#onServing;
+    if (onServing === undefined) return;
+    const verdict = this.#doubtsList ? this.member.judgeList(this.#reports) : undefined;
+    if (verdict?.kind === 'fail') throw verdict.error;
+    if (verdict?.kind === 'wait') {
+      this.#setStatus(verdict.status, verdict.reason);
+      return;
+    }
+    this.#onServing = undefined;
+    this.#setStatus('serving', '');
+    onServing();
   }
 
   #setStatus(status: NodeStatus, reason: string): void {

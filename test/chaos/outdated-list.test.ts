@@ -111,6 +111,32 @@ describe('a node with a newer list of members than it has stored', () => {
       expect(site.logOf(3)).to.contain('SYNOD_REJOINING');
     }));
 
+  for (const restarted of [
+    [1, 2],
+    [0, 1, 2],
+  ])
+    it(`starts after a crash that directly follows a removal, together with the nodes ${restarted}`, async () => {
+      for (const seed of [1, 2, 3])
+        await simulate(seed, async (site) => {
+          site.launchWiped(0, 1, 2);
+          await using first = await site.connect([hostOf(1)], TIMEOUT_MS, () => {});
+          await site.pause(1000);
+          await first.removeNode(0);
+          for (const node of [0, 1, 2]) await site.stop(hostOf(node));
+          for (const node of restarted) site.launch(node, node === 0 ? listOf(0, 1, 2) : listOf(1, 2));
+          await using cluster = await site.connect([hostOf(1)], TIMEOUT_MS, () => {});
+          await using _client = await cluster.client();
+        });
+    });
+
+  it('fails if the journals of all voters contradict the list', () =>
+    simulate(1, async (site) => {
+      await replaceWithoutTwo(site);
+      for (const node of [1, 2, 3]) site.launch(node, listOf(1, 2, 3, 9));
+      await site.pause(10_000);
+      expect([1, 2, 3].map((node) => site.logOf(node)).join()).to.contain('SYNOD_MEMBERS_DIFFER');
+    }));
+
   it('fails once a running majority contradicts the list', () =>
     simulate(1, async (site) => {
       await replaceWithoutTwo(site);

@@ -53,9 +53,15 @@ export type Verdict =
   | { readonly kind: 'fail'; readonly error: Error }
   /**
    * `cluster` is a peer's view of the cluster that the node enters. `endedLives` is set if the node rejoins
-   * without its journal, and lists its lives that the peers know.
+   * without its journal, and lists its lives that the peers know. `doubtsList` is set if the node must pass
+   * {@link judgeList} after it has loaded its program.
    */
-  | { readonly kind: 'start'; readonly cluster?: ClusterView; readonly endedLives?: readonly number[] };
+  | {
+      readonly kind: 'start';
+      readonly cluster?: ClusterView;
+      readonly endedLives?: readonly number[];
+      readonly doubtsList?: boolean;
+    };
 
 type RespondingPeer = PeerReport & { readonly standing: Standing };
 
@@ -75,29 +81,50 @@ export function admit(candidate: Candidate, peers: readonly PeerReport[]): Verdi
   const untried = peers.filter(({ standing, failure }) => standing === undefined && failure === undefined);
   if (untried.length > 0 && (state !== 'established' || waitedMs < CHECK_MS_MAX))
     return wait('checking', `it has no response yet from ${describePeers(untried)}`);
-  const responding = peers.filter((peer): peer is RespondingPeer => peer.standing !== undefined);
-  const established = responding.filter((peer) => isEstablished(peer.name, peer.standing));
+  const established = establishedOf(peers);
   const cluster = clusterOf(candidate, established);
   if (state === 'empty' && cluster.length < established.length && !established.some(hasQuorum))
     return wait('waiting', `${describePeers(established)} do not belong to the same cluster`);
   if (cluster.some(({ standing }) => standing.removed.includes(name)))
     return fail(new NodeRemovedError(name));
-  if (contradiction !== undefined && cluster.every(({ standing }) => contradictionOf(candidate, standing)))
-    return rejectList(candidate, contradiction, cluster, peers);
+  const rejection = state === 'empty' ? undefined : judgeList(candidate, peers);
+  if (rejection !== undefined && !mayHaveNewerMembers(candidate, cluster)) return rejection;
   const witness = cluster.find(({ standing }) => standing.connectedRun !== undefined);
   if (witness !== undefined)
     return wait(
       'waiting',
       `node ${witness.name} is connected to another process that runs node ${name}. Stop one of the two`,
     );
+  if (rejection !== undefined) return { kind: 'start', doubtsList: true };
   if (state === 'established') return resume(candidate, cluster, peers);
   if (cluster.length > 0) return enter(candidate, cluster, peers);
-  return bootstrap(candidate, responding, peers);
+  return bootstrap(candidate, peers);
+}
+
+/** Decides for a node with data. Returns undefined if its member list fits its own view or that of a peer. */
+export function judgeList(candidate: Candidate, peers: readonly PeerReport[]): Verdict | undefined {
+  const contradiction = contradictionOf(candidate, candidate.record);
+  const cluster = clusterOf(candidate, establishedOf(peers));
+  if (contradiction === undefined || cluster.some(({ standing }) => !contradictionOf(candidate, standing)))
+    return undefined;
+  return rejectList(candidate, contradiction, cluster, peers);
+}
+
+/**
+ * Returns whether only the node's journal can tell the current members. The record follows the journal with a delay, so
+ * a crash can leave a committed change out of the records of all nodes.
+ */
+function mayHaveNewerMembers(
+  { state, record, isLost, damage }: Candidate,
+  cluster: readonly RespondingPeer[],
+): boolean {
+  const isIntact = !isLost && damage === undefined && record.outdated === undefined;
+  return state === 'established' && isIntact && !cluster.some(hasQuorum);
 }
 
 /**
  * Decides for a node whose member list contradicts every view that it knows. If members can change, all these views may
- * predate a change, so the node fails only when a majority is running or every voter has responded.
+ * predate a change, so the node fails only when a majority is running or every voter has finished checking.
  */
 function rejectList(
   { name, state, record, policy }: Candidate,
@@ -106,7 +133,8 @@ function rejectList(
   peers: readonly PeerReport[],
 ): Verdict {
   const views = [...(state === 'empty' ? [] : [record]), ...cluster.map(({ standing }) => standing)];
-  const isSilent = (voter: string): boolean => voter !== name && !hasResponded(voter, peers);
+  const checked = peers.filter(({ standing }) => standing?.status !== 'checking');
+  const isSilent = (voter: string): boolean => voter !== name && !hasResponded(voter, checked);
   const silent = currentVotersOf(views).filter(isSilent);
   if (policy.membership !== 'changing' || cluster.some(hasQuorum) || silent.length === 0)
     return fail(contradiction);
@@ -266,11 +294,8 @@ function obstacleToRejoin(
 }
 
 /** Decides for a node that has no identity and has discovered no cluster, and so may bootstrap one. */
-function bootstrap(
-  candidate: Candidate,
-  responding: readonly RespondingPeer[],
-  peers: readonly PeerReport[],
-): Verdict {
+function bootstrap(candidate: Candidate, peers: readonly PeerReport[]): Verdict {
+  const responding = respondingOf(peers);
   const { name, state, record, joins, policy, isLost, isVolatile, damage, quietMs } = candidate;
   if (damage !== undefined && (peers.length === 0 || !policy.canRejoin)) return fail(damage);
   if (joins || isLost || damage !== undefined)
@@ -342,6 +367,14 @@ function currentVotersOf(views: readonly ClusterView[]): string[] {
 function reportsOf(names: readonly string[], peers: readonly PeerReport[]): PeerReport[] {
   const unknown = { address: 'an unknown address', failure: 'it is not in the list of members' };
   return names.map((name) => peers.find((peer) => peer.name === name) ?? { name, ...unknown });
+}
+
+function respondingOf(peers: readonly PeerReport[]): RespondingPeer[] {
+  return peers.filter((peer): peer is RespondingPeer => peer.standing !== undefined);
+}
+
+function establishedOf(peers: readonly PeerReport[]): RespondingPeer[] {
+  return respondingOf(peers).filter(({ name, standing }) => isEstablished(name, standing));
 }
 
 function hasResponded(name: string, peers: readonly PeerReport[]): boolean {

@@ -3,7 +3,7 @@ import type { Members } from '../../core/program.ts';
 import type { Random } from '../../core/world.ts';
 import type { Memory } from '../../storage/memory.ts';
 import { SynodError } from '../../support/errors.ts';
-import { admit, type Candidate, type PeerReport, type Verdict } from './admission.ts';
+import { admit, type Candidate, judgeList, type PeerReport, type Verdict } from './admission.ts';
 import { MembersDifferError, NodeRemovedError, OutdatedNodeError } from './errors.ts';
 import type { MarkedJournal } from './marked-journal.ts';
 import type { MemberPolicy } from './member-list.ts';
@@ -101,6 +101,15 @@ export class LocalMember {
   }
 
   decide(peers: readonly PeerReport[], waitedMs: number, quietMs: number): Verdict {
+    return admit(this.#candidate(waitedMs, quietMs), peers);
+  }
+
+  /** Returns why an admitted node must not serve with its member list. */
+  judgeList(peers: readonly PeerReport[]): Verdict | undefined {
+    return judgeList(this.#candidate(0, 0), peers);
+  }
+
+  #candidate(waitedMs: number, quietMs: number): Candidate {
     const { name, listed, joins, policy, damage, store } = this.#options;
     const own = {
       record: this.#record,
@@ -110,7 +119,7 @@ export class LocalMember {
       writes: this.writes,
     };
     const listedFirst = own.state === 'empty' ? undefined : (own.record.listed ?? listed);
-    return admit({ ...own, name, listed, listedFirst, policy, joins, damage, waitedMs, quietMs }, peers);
+    return { ...own, name, listed, listedFirst, policy, joins, damage, waitedMs, quietMs };
   }
 
   /** Stores the node's identity and its new run. */

@@ -6,10 +6,10 @@ const STATUSES = ['checking', 'founding', 'waiting', 'serving'] as const;
 /**
  * The startup phase of a node.
  *
- * - `checking`: the node has not tried all of its peers yet.
+ * - `checking`: the node has not tried all of its peers yet, or is loading its program, which may know newer members.
  * - `founding`: the node has never run, has discovered no cluster to join, and will bootstrap one with enough
  *   other nodes.
- * - `waiting`: the node is waiting for another reason, or is loading its program.
+ * - `waiting`: the node is waiting for another reason.
  * - `serving`: the node exchanges messages.
  */
 export type NodeStatus = (typeof STATUSES)[number];

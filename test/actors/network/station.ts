@@ -37,7 +37,7 @@ export function stationNetwork(
     world,
     {
       ...handlers,
-      admitted: () => network.serve({ members }),
+      admitted: () => network.serve({ members }, () => {}),
       failed: handlers.warn,
     },
   );

@@ -428,7 +428,8 @@ export class ThreadWorld implements World {
     for (const [peer, end] of this.#unlinked ?? []) this.#connect(peer, end);
     this.#unlinked = undefined;
     try {
-      this.#network?.serve(this.#program!);
+      const network = this.#network;
+      if (network !== undefined) await new Promise<void>((resolve) => network.serve(this.#program!, resolve));
       if (this.#isUserProgramOnHosts) await this.#awaitConnections();
       this.#node.begin();
     } catch (error) {

@@ -13,7 +13,7 @@ export interface FixedBug {
   readonly plant: () => Disposable;
 }
 
-const { decide, nextHistory, noteStanding, objectionTo } = LocalMember.prototype;
+const { decide, judgeList, nextHistory, noteStanding, objectionTo } = LocalMember.prototype;
 const { observe } = Observer.prototype;
 
 function hasDifferingId({ view }: LocalMember, { roster }: Standing): boolean {
@@ -103,10 +103,21 @@ export const FIXED_BUGS: readonly FixedBug[] = [
     invariant: 'an intact node keeps running',
     plant: () =>
       patch(LocalMember.prototype, {
-        decide(this: LocalMember, ...args) {
-          const verdict = decide.apply(this, args);
-          if (verdict.kind !== 'wait' || !verdict.reason.includes('confirms its list')) return verdict;
+        judgeList(this: LocalMember, peers) {
+          const verdict = judgeList.call(this, peers);
+          if (verdict?.kind !== 'wait') return verdict;
           return { kind: 'fail', error: new MembersDifferError(verdict.reason, 'Correct the list') };
+        },
+      }),
+  },
+  {
+    what: 'a node judges its member list without the members in its journal',
+    invariant: 'an intact majority serves a new client',
+    plant: () =>
+      patch(LocalMember.prototype, {
+        decide(this: LocalMember, peers, ...times) {
+          const verdict = decide.call(this, peers, ...times);
+          return verdict.kind === 'start' && verdict.doubtsList ? this.judgeList(peers)! : verdict;
         },
       }),
   },

@@ -185,7 +185,7 @@ class OutageOperator {
     await this.#site.stop(host);
   }
 
-  /** Replaces a voter. The voters that are down get the new member list at their next start. */
+  /** Replaces a voter. The voters that are down get the new member list at their next start. The power may fail at once. */
   async #replace(): Promise<void> {
     await this.#expectService();
     const old = this.#pick(this.#voters);
@@ -200,6 +200,7 @@ class OutageOperator {
     this.#running = [...this.#running.filter((other) => other !== old), node];
     this.#expected.voters = { ...kept, [node]: host };
     this.#expected.wiped.delete(old);
+    if (this.#pick([true, false])) await this.#powerCycle();
   }
 
   async #startJoining(peers: List): Promise<[node: string, host: string]> {

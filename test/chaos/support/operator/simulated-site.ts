@@ -155,9 +155,14 @@ export class SimulatedSite implements Site<Folder, SimulatedBackup> {
       node.load(program);
       clock.after(random.next() * 200, () => {
         folder.hasRun = true;
-        network.serve(program);
-        node.begin();
-        isRunning = true;
+        try {
+          network.serve(program, () => {
+            node.begin();
+            isRunning = true;
+          });
+        } catch (error) {
+          failed(error);
+        }
       });
     };
     const records = {
