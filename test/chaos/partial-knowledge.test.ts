@@ -209,6 +209,62 @@ for (const protocol of ['raft', 'paxos'] as const)
       }));
   });
 
+describe('a node that crashes during the bootstrap, before it has met a peer', () => {
+  /** Leaves node 0 with a roster that names only itself. Returns false if the seed leads to another roster. */
+  async function crashFirst(site: Site): Promise<boolean> {
+    const launched = site.launch(0, 1);
+    while ([0, 1].some((node) => site.recordOf(hostOf(node)) === undefined)) await site.pause(1);
+    await site.halt(0);
+    await launched;
+    return site.recordOf(hostOf(0))!.roster.nodes[1] === undefined;
+  }
+
+  function afterCrash(work: (site: Site) => Promise<void>): () => Promise<void> {
+    return async () => {
+      let hasCrashed = false;
+      for (let seed = 1; !hasCrashed; seed++)
+        await simulate(
+          'raft',
+          3,
+          async (site) => {
+            hasCrashed = await crashFirst(site);
+            if (!hasCrashed) return;
+            await site.launch(2);
+            await site.swap('first');
+            await work(site);
+          },
+          seed,
+        );
+    };
+  }
+
+  it(
+    'returns to its cluster',
+    afterCrash(async (site) => {
+      await site.halt(1);
+      await site.launch(0);
+      expect(await site.swap('second')).to.equal('first');
+    }),
+  );
+
+  it(
+    'does not connect its cluster with another one that has the same members',
+    afterCrash(async (site) => {
+      await site.halt(1, 2);
+      const ofFirstCluster = site.copy(hostOf(1));
+      for (const node of [1, 2]) await site.wipe(node);
+      await site.launch(1, 2);
+      await site.launch(0);
+      expect(site.logOf(0)).to.contain('does not belong to the cluster');
+      await site.halt(1);
+      site.putBack(hostOf(1), ofFirstCluster);
+      await site.launch(1);
+      expect(site.logOf(2)).not.to.contain('SYNOD_OLD_COPY');
+      expect(await site.swap('second')).to.equal('first');
+    }),
+  );
+});
+
 describe('two processes that rejoin as one node at the same time', () => {
   it('do not both count as that node', async () => {
     let hasRaced = false;

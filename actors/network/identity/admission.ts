@@ -2,7 +2,7 @@ import { RETRY_MS_MAX } from '../retries.ts';
 import { NodeRemovedError, OutdatedNodeError, RejoinRequest } from './errors.ts';
 import { contradictionOf, type MemberList } from './member-list.ts';
 import type { ClusterView, MemberRecord } from './member-record.ts';
-import { differenceOf, isSameCluster, sortedNames } from './roster.ts';
+import { differenceOf, isSameCluster, type Roster, sortedNames } from './roster.ts';
 import { lifeOf, mergeLives, reaches } from './runs.ts';
 import { isEstablished, type NodeStatus, type Standing } from './standing.ts';
 import { isQuorum, votersOf } from './voters.ts';
@@ -54,13 +54,14 @@ export type Verdict =
   /**
    * `cluster` is a peer's view of the cluster that the node enters. `endedLives` is set if the node rejoins
    * without its journal, and lists its lives that the peers know. `doubtsList` is set if the node must pass
-   * {@link judgeList} after it has loaded its program.
+   * {@link judgeList} after it has loaded its program. `partners` is set if the node bootstraps a cluster.
    */
   | {
       readonly kind: 'start';
       readonly cluster?: ClusterView;
       readonly endedLives?: readonly number[];
       readonly doubtsList?: boolean;
+      readonly partners?: Roster['nodes'];
     };
 
 type RespondingPeer = PeerReport & { readonly standing: Standing };
@@ -326,7 +327,12 @@ function bootstrap(candidate: Candidate, peers: readonly PeerReport[]): Verdict 
   );
   const founders = [name, ...partners.map((peer) => peer.name)];
   const { length } = record.founders;
-  if (needsAll ? founders.length >= length : founders.length > length / 2) return { kind: 'start' };
+  if (needsAll ? founders.length >= length : founders.length > length / 2) {
+    const ids = partners.flatMap(({ name, standing: { proposedId } }) =>
+      proposedId ? [[name, proposedId]] : [],
+    );
+    return { kind: 'start', ...(ids.length > 0 && { partners: Object.fromEntries(ids) }) };
+  }
   const missing = describePeers(
     peers.filter((peer) => !founders.includes(peer.name)),
     record,

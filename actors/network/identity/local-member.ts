@@ -84,6 +84,7 @@ export class LocalMember {
     const remembered = this.#options.journal?.markOf(peer);
     return {
       ...shared,
+      ...(this.#state !== 'established' && { proposedId: this.id }),
       hasData: this.#state !== 'empty',
       writes: this.writes,
       ...(remembered && { remembered }),
@@ -123,13 +124,14 @@ export class LocalMember {
   }
 
   /** Stores the node's identity and its new run. */
-  begin({ cluster, endedLives }: Extract<Verdict, { kind: 'start' }>): Admission {
+  begin({ cluster, endedLives, partners }: Extract<Verdict, { kind: 'start' }>): Admission {
     const { name, folder, listed, policy, memory } = this.#options;
     const { outdated: _, ...own } = this.#record;
     const record: MemberRecord =
       this.#state === 'empty' && cluster !== undefined ? { ...viewOf(cluster), listed, runs: [] } : own;
     const roster = mergeRosters(mergeRosters(record.roster, cluster?.roster ?? record.roster), {
       nodes: { [name]: folder },
+      ...(partners && { partners }),
     });
     const history = this.nextHistory(record, endedLives);
     this.#isAdmitted = true;
@@ -223,7 +225,7 @@ export class LocalMember {
 
   /** Records a peer's identity. Must be called before any of its messages is processed. */
   accept(peer: string, id: string, standing: Standing): void {
-    const { cluster, nodes } = mergeRosters(this.#record.roster, {
+    const roster = mergeRosters(this.#record.roster, {
       nodes: { ...standing.roster.nodes, [peer]: id },
     });
     const { endedLives, knownLives } = this.#record;
@@ -231,7 +233,7 @@ export class LocalMember {
     const ended = [...(standing.endedLives?.[peer] ?? []), ...(rival === undefined ? [] : [rival])];
     this.#update({
       ...this.#record,
-      roster: { cluster, nodes: { ...nodes, [peer]: id } },
+      roster: { ...roster, nodes: { ...roster.nodes, [peer]: id } },
       ...(ended.length > 0 && {
         endedLives: withLives(endedLives, peer, ended),
         knownLives: withLives(knownLives, peer, [...ended, lifeOf(standing)]),

@@ -12,6 +12,11 @@ export interface Roster {
    * reaches no peer that knows the id.
    */
   readonly nodes: Readonly<Record<string, string>>;
+  /**
+   * The ids of the nodes that agreed to bootstrap the cluster, although they may never have run. Together with `nodes`
+   * they name a majority, so any two rosters with the same initial members have a name in common.
+   */
+  readonly partners?: Readonly<Record<string, string>>;
 }
 
 /** Derives a cluster id from plain data. */
@@ -30,12 +35,21 @@ export function upgradedClusterId(nodes: Roster['nodes']): string {
 /**
  * Returns whether two rosters describe the same cluster. Node ids take precedence over the cluster id,
  * because they are random and are only recorded after a successful handshake. One common id is proof: another id
- * differs if that node was wiped, and started again among peers that had never seen it.
+ * differs if that node was wiped, and started again among peers that had never seen it. Partners count only
+ * if no node is in both rosters, because a partner that never ran may have bootstrapped another cluster later.
  */
 export function isSameCluster(one: Roster, other: Roster): boolean {
-  const shared = Object.keys(one.nodes).filter((name) => Object.hasOwn(other.nodes, name));
-  if (shared.length === 0) return one.cluster === other.cluster;
-  return shared.some((name) => one.nodes[name] === other.nodes[name]);
+  const allOf = ({ partners, nodes }: Roster): Roster['nodes'] => ({ ...partners, ...nodes });
+  return (
+    haveCommonId(one.nodes, other.nodes) ??
+    (one.cluster === other.cluster && (haveCommonId(allOf(one), allOf(other)) ?? true))
+  );
+}
+
+/** Returns undefined if the two have no name in common. */
+function haveCommonId(one: Roster['nodes'], other: Roster['nodes']): boolean | undefined {
+  const shared = Object.keys(one).filter((name) => Object.hasOwn(other, name));
+  return shared.length === 0 ? undefined : shared.some((name) => one[name] === other[name]);
 }
 
 /** Explains why `other` is not the cluster `own`. */
@@ -46,13 +60,15 @@ export function differenceOf(own: Roster, other: Roster): string {
 }
 
 /** Adds the nodes that only `other` knows. */
-export function mergeRosters(own: Roster, other: Pick<Roster, 'nodes'>): Roster {
+export function mergeRosters(own: Roster, other: Omit<Roster, 'cluster'>): Roster {
   const nodes = { ...other.nodes, ...own.nodes };
+  const partners = own.partners ?? other.partners;
   // Each upgraded node may have connected to only some of the others. Their cluster ids agree once their
   // rosters do.
   return {
     cluster: own.cluster === upgradedClusterId(own.nodes) ? upgradedClusterId(nodes) : own.cluster,
     nodes,
+    ...(partners && { partners }),
   };
 }
 

@@ -19,6 +19,8 @@ export type NodeStatus = (typeof STATUSES)[number];
  */
 export interface Standing extends ClusterView, History {
   readonly status: NodeStatus;
+  /** The id that the sender will have. Set only until its first admission. */
+  readonly proposedId?: string;
   /** Whether the sender has run, or was restored from a backup. */
   readonly hasData: boolean;
   /** Whether the sender is connected to a majority of the voters. */
@@ -42,10 +44,11 @@ export function isEstablished(name: string, { roster }: ClusterView): boolean {
 export function isStanding(value: unknown): value is Standing {
   if (!isObject(value)) return false;
   const { status, roster, founders, members, removed, addresses, restoredFrom } = value;
-  const { hasData, hasQuorum, runs, writes, remembered, connectedRun } = value;
+  const { hasData, hasQuorum, runs, writes, remembered, connectedRun, proposedId } = value;
   const { voterSets = [], isRepairing = false, life = 0, endedLives = {}, knownLives = {} } = value;
   return (
     STATUSES.includes(status as NodeStatus) &&
+    (proposedId === undefined || isNonEmptyString(proposedId)) &&
     isRoster(roster) &&
     (restoredFrom === undefined || isRoster(restoredFrom)) &&
     Array.isArray(voterSets) &&
@@ -79,7 +82,11 @@ function isLives(value: unknown): boolean {
 }
 
 function isRoster(value: unknown): boolean {
-  return isObject(value) && isNonEmptyString(value.cluster) && isStringRecord(value.nodes);
+  return (
+    isObject(value) &&
+    isNonEmptyString(value.cluster) &&
+    [value.nodes, value.partners ?? {}].every(isStringRecord)
+  );
 }
 
 function hasCounts(value: unknown, ...names: readonly string[]): boolean {
