@@ -103,8 +103,8 @@ export const actions = {
   },
 
   /**
-   * Replies to PreVote without waiting for the flush. The reply depends on no persistent state and promises
-   * nothing.
+   * Replies to PreVote without waiting for the flush, because a pre-vote promises nothing. A notice of removal does
+   * wait: it ends the receiver's elections, and a leader's commit index may count entries that it is still writing.
    */
   answerPreVote({ context, event }: Arguments): Effect {
     assertEvent(event, 'preVote');
@@ -117,7 +117,7 @@ export const actions = {
       ...memberField(context),
       isMember: isMember(context, senderOf(event)),
     };
-    return sendEarly(event.from, reply);
+    return reply.isMember ? sendEarly(event.from, reply) : send(event.from, reply);
   },
 
   /** Handles the RequestVote RPC. A new vote is persisted before the reply is sent (sections 3.4 and 3.8). */

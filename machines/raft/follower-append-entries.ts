@@ -7,7 +7,7 @@ import { append, type Entry, lastIndex, termAt, truncate } from './log.ts';
 import type { Appended, HeartbeatReply, Mismatched, Outdated } from './messages.ts';
 import { entryRecord, hasRoomInRing, LOG_ENTRIES_MAX, truncationRecords } from './records.ts';
 import { followerCommitIndex } from './rules/commit.ts';
-import { conflictAt, mustTruncateAt } from './rules/log-matching.ts';
+import { conflictAt, contradictsCommitted, mustTruncateAt } from './rules/log-matching.ts';
 import { type Arguments, memberField, type ServerContext } from './server-context.ts';
 
 /** Minimum interval between two digest reports from a follower to the leader. */
@@ -114,13 +114,13 @@ function commitMatched(context: ServerContext): Effect[] {
 /** The outcome of {@link storeEntries}. */
 interface StoredEntries {
   readonly writes: readonly JournalWrite[];
-  /** Index of the last accepted entry. The logs match up to this index, and any later entries did not fit. */
+  /** Index of the last accepted entry. The logs match up to this index, and any later entries were refused. */
   readonly match: number;
 }
 
 /**
  * AppendEntries RPC, steps 3 and 4. Appends entries after index `previous`, where the logs are known to
- * match, and first deletes any conflicting suffix, which is never committed. If the log is nearly full, only
+ * match, and first deletes any conflicting suffix, unless that is committed. If the log is nearly full, only
  * the first entries are accepted. Those can then be committed and compacted, which frees space.
  */
 export function storeEntries(
@@ -133,8 +133,7 @@ export function storeEntries(
   let match = previous;
   for (const entry of entries) {
     const index = match + 1;
-    // The sender is deposed: a later leader has committed another entry, which arrived here in a snapshot.
-    if (index === log.base.index && entry.term !== log.base.term) break;
+    if (contradictsCommitted(log, index, entry)) break;
     if (mustTruncateAt(log, index, entry)) {
       writes.push(...truncationRecords(index, lastIndex(log)));
       truncate(log, index);

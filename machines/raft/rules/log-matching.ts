@@ -39,6 +39,15 @@ export function nextAfterConflict(log: Log, { index, term }: Conflict): number {
 }
 
 /**
+ * Returns whether the log has another committed entry at `index`. The leader that sent `entry` is then deposed, even if
+ * its term is current here: a snapshot does not tell in which term its entries were committed (figure 3.7). The log may
+ * still hold those entries after a restart, or have them from a server that passed them on.
+ */
+export function contradictsCommitted(log: Log, index: number, entry: Entry): boolean {
+  return index >= log.base.index && index <= log.commitIndex && termAt(log, index) !== entry.term;
+}
+
+/**
  * Conflict truncation (thesis, section 3.5; AppendEntries RPC, step 3). Returns whether the log has an entry
  * at `index` with a different term than the leader's `entry`. If so, the follower must delete that entry and
  * all that follow it.

@@ -108,13 +108,13 @@ describe('a Raft follower (thesis, section 3.5)', () => {
       expect(driver.termsOnDisk()).to.deep.equal([1, 2, 2]);
     });
 
-    it('throws instead of overwriting a committed entry', () => {
-      const driver = new ServerDriver({ term: 3 });
-      driver.append(3, at(0, 0), entriesOf([3, 3]));
-      driver.commit(3, 1, at(2, 3));
-      expect(() => driver.append(4, at(0, 0), entriesOf([4]))).to.throw(
-        'cannot overwrite entry 1: it is already committed',
-      );
+    it('acknowledges the entries of a deposed leader only up to the first that contradicts a committed entry', () => {
+      const driver = new ServerDriver({ term: 2, log: logOf([1, 1, 1]), applied: 3 });
+      const effects = driver.append(2, at(1, 1), entriesOf([1, 2, 2]));
+      expect(sent(effects, 'appended')).to.deep.equal([
+        ['1/server', { type: 'appended', term: 2, match: 2 }],
+      ]);
+      expect(driver.termsOnDisk()).to.deep.equal([1, 1, 1]);
     });
   });
 

@@ -6,7 +6,7 @@ import { Violation } from '../../violation.ts';
 
 const NAME = 'answers rest on the disk';
 
-/** A vote or an acknowledgement is on its sender's disk by the time it arrives. */
+/** A vote, an acknowledgement or a reported removal is on its sender's disk by the time it arrives. */
 export class AnswersRestOnDisk implements ServerDiskListener {
   readonly #history: LogHistory;
   readonly #votes = new Map<string, { readonly term: number; readonly votedFor: string | undefined }>();
@@ -33,6 +33,14 @@ export class AnswersRestOnDisk implements ServerDiskListener {
     const disk = this.#history.diskOf(follower);
     if (this.#isInLaterTerm(disk, term) || this.#history.isOnDisk(disk, entry)) return;
     throw new Violation(NAME, `${follower} acknowledged ${nameOf(entry)}, which is not on its disk`);
+  }
+
+  removalArrives(sender: Member, commitIndex: number): void {
+    if (commitIndex <= this.#history.commits) return;
+    throw new Violation(
+      NAME,
+      `${sender} reported a removal as of entry ${commitIndex}, which is not committed`,
+    );
   }
 
   /** A server that has moved to a later term may have discarded the entry or the vote. */

@@ -67,6 +67,10 @@ export function raftInvariants(
       if (term === undefined) return;
       answers.acknowledgementArrives(senderOf(event), event.term, { index: event.match, term });
     });
+    watch(['clearLeader'], ({ event }) => {
+      if (event.type === 'preVoteReply' && !event.isMember)
+        answers.removalArrives(senderOf(event), event.commit);
+    });
     watch(['beginTransfer'], ({ event }) => transfers.begins(node, event.order));
     watch(['startElection'], ({ context }) => {
       if (isRemoved(node)) checkRemoved(context);

@@ -1,4 +1,4 @@
-import { send } from '../../../../../../actors/core/effects.ts';
+import { type Effect, send, sendEarly } from '../../../../../../actors/core/effects.ts';
 import { lastIndex } from '../../../../../../machines/raft/log.ts';
 import type { HeartbeatReply } from '../../../../../../machines/raft/messages.ts';
 import { memberField } from '../../../../../../machines/raft/server-context.ts';
@@ -74,6 +74,16 @@ export const FIXED_RAFT_BUGS: readonly FixedBug[] = [
         if (event.previous.index <= context.log.commitIndex)
           context.leaderCommit = Math.max(context.leaderCommit, event.commit);
         return original(args);
+      }),
+    ),
+  },
+  {
+    what: 'a leader reports a removal that is not on its disk',
+    protocol: 'raft',
+    instrument: forRaft((program) =>
+      replaceAction(program, 'server', 'answerPreVote', (args, original) => {
+        const { to, message } = original(args) as Extract<Effect, { effect: 'send' }>;
+        return sendEarly(to, message);
       }),
     ),
   },
