@@ -305,7 +305,7 @@ export class FaultInjector implements Injector {
     const name = this.#emptied ?? this.randomNode();
     const { runner, markedForCrash } = this.#options;
     await this.loseFiles(name);
-    if (this.host.memoryOf(name) !== 'lost') return;
+    if (!this.nodes.includes(name) || this.host.memoryOf(name) !== 'lost') return;
     const type = typeOfRank(this.random.integer(0, RECOVERY_TYPES_MAX - 1));
     const others = this.nodes.filter((other) => other !== name);
     // Nodes send to their peers in order, so only these hear the last message of each interrupted attempt.
@@ -317,13 +317,11 @@ export class FaultInjector implements Injector {
       for (let ms = 0; ms < RECOVERY_MS && this.host.running.includes(name); ms++) await runner.run(1);
       // The system notices a crash that has just happened only after time advances.
       await runner.run(1);
-      if (crashes === 1) for (const witness of witnesses) this.cutOneWay(name, witness);
+      if (crashes === 1) for (const witness of witnesses) this.#linkNodes(name, witness, false);
       await this.restart(name);
     }
     await runner.run(RECOVERY_MS);
-    for (const witness of witnesses)
-      if (this.nodes.includes(name) && this.nodes.includes(witness))
-        this.host.linkOneWay(name, witness, true);
+    for (const witness of witnesses) this.#linkNodes(name, witness, true);
   }
 
   disconnect(name: string, ms: number): void {
@@ -350,6 +348,11 @@ export class FaultInjector implements Injector {
 
   cutOneWay(from: string, to: string): void {
     if (from !== to) this.host.linkOneWay(from, to, false);
+  }
+
+  /** Cuts or restores one direction of a link, unless one of its nodes has been removed. */
+  #linkNodes(from: string, to: string, isConnected: boolean): void {
+    if (this.nodes.includes(from) && this.nodes.includes(to)) this.host.linkOneWay(from, to, isConnected);
   }
 
   /** Returns whether a node may crash. For an in-memory node, a crash is equivalent to losing its files. */

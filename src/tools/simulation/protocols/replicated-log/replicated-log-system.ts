@@ -369,6 +369,8 @@ export class ReplicatedLogSystem extends ClusterSystem<WatchedCluster> implement
     }
     await cluster.replaceNode(cluster.nodes[0]!, CHANGE);
     await cluster.addNode(CHANGE);
+    // A transfer fails while the successor lags, for example because the sender of its snapshot was removed.
+    await cluster.settled();
     await cluster.transferLeadership(cluster.nodes[0], CHANGE);
     await cluster.transferLeadership(undefined, CHANGE);
   }
