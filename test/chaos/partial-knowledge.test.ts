@@ -209,6 +209,33 @@ for (const protocol of ['raft', 'paxos'] as const)
       }));
   });
 
+describe('a peer that has missed 32 repairs of a node', () => {
+  it('does not make the cluster forget the more recent ones', () =>
+    simulate('raft', 5, async (site) => {
+      const repair = async (times: number): Promise<void> => {
+        for (let count = 0; count < times; count++) {
+          await site.wipe(4);
+          site.startTwin(4, 4);
+          while (site.recordOf(hostOf(4)) === undefined) await site.pause(100);
+          await site.pause(1000);
+        }
+      };
+      await site.launch(0, 1, 2, 3, 4);
+      await repair(12);
+      await site.halt(3);
+      await repair(6);
+      const copy = site.copy(hostOf(4));
+      await repair(26);
+      await site.wipe(4);
+      await site.launch(3);
+      await repair(1);
+      await site.halt(4);
+      site.putBack(hostOf(4), copy);
+      await site.launch(4);
+      expect(site.logOf(4)).to.match(/SYNOD_REJOINING.*older copy/);
+    }));
+});
+
 describe('a node that crashes during the bootstrap, before it has met a peer', () => {
   /** Leaves node 0 with a roster that names only itself. Returns false if the seed leads to another roster. */
   async function crashFirst(site: Site): Promise<boolean> {

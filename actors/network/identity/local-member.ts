@@ -16,7 +16,7 @@ import {
   sortedNames,
   upgradedClusterId,
 } from './roster.ts';
-import { lifeOf, lossOf, markOf, withLives, withNextRun } from './runs.ts';
+import { lifeOf, lossOf, markOf, nextLife, withLives, withNextRun } from './runs.ts';
 import { isEstablished, type Standing } from './standing.ts';
 import { isQuorum } from './voters.ts';
 
@@ -149,10 +149,11 @@ export class LocalMember {
     const { name, random } = this.#options;
     const id = random.integer(1, 2 ** 31 - 1);
     if (endedLives === undefined) return { runs: withNextRun(record.runs, id, this.writes) };
+    const ended = [...endedLives, lifeOf(record)];
     return {
-      life: id,
+      life: nextLife(ended, id),
       runs: withNextRun([], id, 0),
-      endedLives: withLives(record.endedLives, name, [...endedLives, lifeOf(record)]),
+      endedLives: withLives(record.endedLives, name, ended),
       hasRejoined: true,
     };
   }

@@ -56,10 +56,20 @@ export function withNextRun(runs: readonly Run[], id: number, writesBefore: numb
   return [...runs, { number: (runs.at(-1)?.number ?? 0) + 1, id, writesBefore }].slice(-RUNS_MAX);
 }
 
-/** Adds lives of a node. */
+/**
+ * Returns the id of a new life. It exceeds the ids of the earlier lives by a random step, because the lists of two peers
+ * may have no life in common, and then only the ids tell which are the recent ones.
+ */
+export function nextLife(earlier: readonly number[], step: number): number {
+  const life = Math.max(FIRST_LIFE, ...earlier) + step;
+  // This takes millions of repairs, but peers would reject the handshake.
+  return Number.isSafeInteger(life) ? life : step;
+}
+
+/** Adds lives of a node, and keeps the most recent ones. */
 export function withLives(known: Lives | undefined, node: string, lives: readonly number[]): Lives {
   const all = new Set([...(known?.[node] ?? []), ...lives]);
-  return { ...known, [node]: [...all].slice(-LIVES_MAX) };
+  return { ...known, [node]: [...all].sort((a, b) => a - b).slice(-LIVES_MAX) };
 }
 
 /** Returns the lives that occur in any of the lists, or undefined if there are none. */

@@ -6,6 +6,7 @@ import {
   type History,
   lossOf,
   markOf,
+  nextLife,
   reaches,
   withNextRun,
 } from '../../../../actors/network/identity/runs.ts';
@@ -48,6 +49,11 @@ describe("detecting an older copy from a node's runs", () => {
     expect(lossOf('id', rejoined(55), 1, evidence)).to.equal(undefined);
   });
 
+  it('gives a new life a higher id than the earlier ones, unless that is no safe integer', () => {
+    expect(nextLife([55, 44], 7)).to.equal(62);
+    expect(nextLife([Number.MAX_SAFE_INTEGER], 7)).to.equal(7);
+  });
+
   it('detects a first start of a node that has had another id, until the node has rejoined', () => {
     const evidence = { id: 'earlier', mark: undefined, endedLives: undefined };
     expect(lossOf('id', first, 0, evidence)).to.contain('another data folder');
@@ -62,7 +68,7 @@ describe("detecting an older copy from a node's runs", () => {
 });
 
 describe('MarkedJournal', () => {
-  const mark = { life: 44, run: 2, id: 22, writes: 7 };
+  const mark = { life: 2 ** 52 + 1, run: 2, id: 22, writes: 7 };
   const open = (disk: MemoryDisk, hasRecords: boolean) => {
     const clock = new VirtualClock();
     const journal = new MarkedJournal(
