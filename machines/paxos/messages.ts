@@ -151,6 +151,8 @@ export type Progress = {
   readonly type: 'progress';
   readonly applied: Slot;
   readonly durable: Slot;
+  /** The sender's floor. A follower that reaches the leader, but no majority, cannot compute it. */
+  readonly floor: Slot;
   readonly changes?: ChangeReport;
 };
 export type AskProgress = { readonly type: 'askProgress' };

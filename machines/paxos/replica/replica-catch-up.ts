@@ -35,8 +35,8 @@ export const actions = {
 
   noteProgress({ context, event }: Arguments): Effect[] {
     assertEvent(event, 'progress');
-    const { applied, durable } = event;
-    context.peers.set(nodeOf(event.from), { applied, durable });
+    const { applied, durable, floor } = event;
+    context.peers.set(nodeOf(event.from), { applied, durable, floor });
     context.peersSinceStart.add(nodeOf(event.from));
     context.peersSinceReport.add(nodeOf(event.from));
     // Only the leader's replica compares digests, so that each difference is reported once.
@@ -67,7 +67,8 @@ export const actions = {
       node === context.node ? context.state.durable : (context.peers.get(node)?.durable ?? 0),
     );
     durable.sort((a, b) => b - a);
-    const floor = durable[majorityOf(context.nodes.length) - 1]! + 1;
+    const reported = Array.from(context.peers.values(), ({ floor }) => floor);
+    const floor = Math.max(durable[majorityOf(context.nodes.length) - 1]! + 1, ...reported);
     const needed = reportNeeded(context, durable.at(-1)! + 1);
     if (floor <= context.floor) return needed;
     context.floor = floor;
@@ -176,12 +177,13 @@ function reportNeeded(context: PaxosReplicaContext, fromSlot: number): Effect[] 
   return [send<Needed>(addressOf(context.node, 'acceptor'), { type: 'needed', fromSlot })];
 }
 
-function progressOf({ state }: PaxosReplicaContext): Progress {
+function progressOf({ state, floor }: PaxosReplicaContext): Progress {
   const changes = state.digests.report;
   return {
     type: 'progress',
     applied: state.applied,
     durable: state.durable,
+    floor,
     ...(changes && { changes }),
   };
 }

@@ -38,7 +38,7 @@ export interface PaxosReplicaContext extends ReplicaContext {
   /** The last slot that may have been decided before this start, once a leader has reported it (replica-readiness.ts). */
   decidedAtStart: Slot | undefined;
   /** The last known progress of the other replicas. */
-  readonly peers: Map<string, Pick<Progress, 'applied' | 'durable'>>;
+  readonly peers: Map<string, Pick<Progress, 'applied' | 'durable' | 'floor'>>;
   /** The nodes whose replicas have reported their progress since this replica started. */
   readonly peersSinceStart: Set<string>;
   /** The nodes whose replicas have reported their progress since this replica's last report. */

@@ -108,12 +108,12 @@ export const replica: Statechart<PaxosReplicaContext, PaxosReplicaEvent, Replica
         /** Replays deferred operations, if there are any. */
         replaying: {
           ...replaying,
-          always: { ...replaying.always, actions: 'applyDecided' },
           on: { ...replaying.on, decision: { actions: 'learn' } },
         },
         /** After startup, holds queries until the replica has caught up with a majority. */
         catchingUp: {
-          entry: 'askProgress',
+          // A replay, or a snapshot transfer that was abandoned, may have left decisions to apply.
+          entry: ['applyDecided', 'askProgress'],
           always: { guard: 'hasCaughtUp', target: 'current' },
           after: { lagMs: { target: 'catchingUp', reenter: true, actions: 'askDecisions' } },
           on: {

@@ -94,6 +94,29 @@ describe('a Multi-Paxos cluster', () => {
     expect(await finish(store.get('a'))).to.equal('new');
   });
 
+  it('accepts writes if the followers in its majority reach only the leader', async () => {
+    await using run = await startedCluster(5, { acceptedBytesMax: 1024 * 1024 });
+    const { cluster, store, finish, cut } = run;
+    for (const node of [3, 4]) await finish(cluster.crash(node));
+    cut(1, 2);
+    for (let count = 0; count < 15; count++) await finish(store.put('large', '.'.repeat(100_000)));
+    await finish(store.put('a', 'new'));
+    expect(await finish(store.get('a'))).to.equal('new');
+  });
+
+  it('answers a read with the slots that were decided during an abandoned snapshot transfer', async () => {
+    await using run = await startedCluster(3, { decisionBytesMax: 0 });
+    const { cluster, world, store, finish, pass } = run;
+    // Only node 0 learns the slot, and the other nodes wait for its snapshot.
+    world.dropMessages({ types: ['decision', 'decisions', 'snapshotPiece'] });
+    await finish(store.put('a', 'new'));
+    await pass(200);
+    await finish(cluster.crash(0));
+    await pass(2);
+    world.dropMessages({ types: [] });
+    expect(await finish(store.get('a'))).to.equal('new');
+  });
+
   for (const knowsFloor of [true, false]) {
     const floor = knowsFloor ? 'its own floor' : "only its peers' floor";
     it(`can lose a node once a node without its store is ready, if ${floor} rests on that store`, async () => {

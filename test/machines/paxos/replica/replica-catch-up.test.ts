@@ -324,7 +324,7 @@ describe('catch-up of a Multi-Paxos replica', () => {
       const { decide, pass, state } = currentReplica();
       decide(1);
       const effects = pass(progressMs);
-      const progress = { type: 'progress', applied: 1, durable: 0, changes: state.digests.report };
+      const progress = { type: 'progress', applied: 1, durable: 0, floor: 1, changes: state.digests.report };
       expect(sent(effects, 'progress')).to.deep.equal([
         ['b/replica', progress],
         ['c/replica', progress],

@@ -58,7 +58,7 @@ export function replicaOn(journal = new MemoryJournal(), overrides: Partial<Paxo
       return effects;
     },
     progress: (node: string, applied: Slot, durable = 0) =>
-      receive({ type: 'progress', applied, durable }, `${node}/replica`),
+      receive({ type: 'progress', applied, durable, floor: 1 }, `${node}/replica`),
     /** Delivers a decision that includes its batch. */
     decide: (slot: Slot, chunk = chunkOf(slot)) =>
       receive({ type: 'decision', ballot: BALLOT, slot, batch: [chunk] }, 'b/commander/x'),

@@ -1,4 +1,5 @@
 import { BallotsAreUsedOnce } from '../../invariants/paxos/ballots-are-used-once.ts';
+import { checkCatchUp } from '../../invariants/paxos/decisions-are-applied.ts';
 import { DecisionsHaveVotes } from '../../invariants/paxos/decisions-have-votes.ts';
 import { checkRefusal } from '../../invariants/paxos/gaps-have-room.ts';
 import { OneBatchASlot } from '../../invariants/paxos/one-batch-a-slot.ts';
@@ -44,6 +45,7 @@ export function paxosInvariants(nodes: readonly string[], runCheck: RunCheck): L
     after('leader', 'startReadRound', () => reads.began(program.node, agreement.lastCompleted));
     after('acceptor', 'answerReadCheck', ({ context, event }) => reads.answered(context, event));
     after('leader', 'confirmReads', ({ context }) => reads.confirmed(context, agreement.lastChosen));
+    after('replica', 'askProgress', ({ context }) => checkCatchUp(context));
     after('replica', 'reportProgress', ({ context }) => stores.reported(context));
     after('replica', 'noteDecidedAtStart', ({ context }) => stores.check(context));
   });

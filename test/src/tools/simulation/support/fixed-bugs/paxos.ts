@@ -62,6 +62,15 @@ export const FIXED_PAXOS_BUGS: readonly FixedBug[] = [
     }),
   },
   {
+    what: 'a replica does not apply the slots that it has learned during an abandoned snapshot transfer',
+    protocol: 'paxos',
+    instrument: forPaxos((program) => {
+      replaceAction(program, 'replica', 'applyDecided', (args, original) =>
+        args.event.type.startsWith('xstate.after.retryMs') ? [] : original(args),
+      );
+    }),
+  },
+  {
     what: 'a node without its store is ready once it has the slots below its floor',
     protocol: 'paxos',
     tuning: { nodes: 3, faults: { rot: 2, crash: 2 } },
