@@ -160,6 +160,7 @@ export class Client extends BaseClient {
    * change nothing, so they are always safe to retry.
    *
    * @throws TimeoutError or NoQuorumError if no response arrives in time.
+   * @throws NoSuchNodeError instead, if `options.node` is not a node of the cluster.
    * @throws RefusedError if the application rejected the query.
    */
   query<Query, Answer>(

@@ -1,6 +1,7 @@
 import type { Message } from '../../actors/core/address.ts';
 import { pack, unpack } from '../../actors/encoding/codec.ts';
 import { isBinary } from '../../actors/encoding/plain-data.ts';
+import { NoSuchNodeError } from '../../actors/support/errors.ts';
 import type {
   Answer,
   Answers,
@@ -105,7 +106,8 @@ export class Queries implements GatewayUser {
 
   tick(nowMs: number): boolean {
     for (const [id, batch] of this.#batches) {
-      for (const calls of batch.groups) calls.expire(nowMs, this.#unanswered);
+      const unanswered = this.#unansweredBy(batch.node);
+      for (const calls of batch.groups) calls.expire(nowMs, unanswered);
       if (batch.groups.every((calls) => calls.isSettled)) this.#removeBatch(id, batch);
       else if (batch.sentTo !== undefined && batch.backoff.isDue(nowMs)) {
         if (batch.node === undefined) this.#gateway.noteSilent(batch.sentTo, nowMs);
@@ -123,6 +125,13 @@ export class Queries implements GatewayUser {
   close(): void {
     const batched = [...this.#batches.values()].flatMap(({ groups }) => groups);
     for (const calls of [...batched, ...this.#waiting]) calls.rejectRest(() => new ClosedError('a query'));
+  }
+
+  /** An unknown node is reported only after the timeout, because this client may not yet have heard of a new node. */
+  #unansweredBy(node: string | undefined): Unanswered {
+    const { nodes } = this.#gateway;
+    if (node === undefined || nodes.includes(node)) return this.#unanswered;
+    return () => new NoSuchNodeError(Number(node), nodes);
   }
 
   #send(linearizable: boolean, all: readonly CallGroup[], node: string | undefined): void {

@@ -1,4 +1,6 @@
 import { expect } from 'chai';
+import { kv, openKeyValueStore } from 'synod';
+import { createSimulatedCluster } from 'synod/simulation';
 import { pack, unpack } from '../../../actors/encoding/codec.ts';
 import type {
   Answers,
@@ -10,6 +12,7 @@ import { openStore } from './eventual/staged-store.ts';
 
 /** The interval at which the gateway checks for pending calls. */
 const TICK_MS = 25;
+const LIMIT_MS = 60_000;
 
 describe('a query', () => {
   it('is resent after being lost, even if it was made just before a tick that found nothing pending', async () => {
@@ -47,6 +50,28 @@ describe('a query', () => {
     const unanswered = getWhileBusy();
     await host.pass(200);
     expect(await unanswered).to.be.instanceOf(TimeoutError);
+  });
+});
+
+describe('a stale query', () => {
+  it('names the node if it never existed or was removed', async () => {
+    const { cluster, world } = createSimulatedCluster({
+      protocol: 'raft',
+      application: kv,
+      nodes: 4,
+      seed: 1,
+    });
+    await world.runWhile(cluster.start(), LIMIT_MS);
+    const store = openKeyValueStore(await world.runWhile(cluster.client(), LIMIT_MS));
+    await world.runWhile(cluster.removeNode(3), LIMIT_MS);
+    for (const node of [3, 7]) {
+      const failed = store.get('key', { consistency: 'stale', node }).catch((error: unknown) => error);
+      expect(await world.runWhile(failed, LIMIT_MS)).to.include({
+        code: 'SYNOD_NO_SUCH_NODE',
+        message: `unknown node ${node}; the nodes are 0, 1, 2`,
+      });
+    }
+    await world.runWhile(cluster[Symbol.asyncDispose](), LIMIT_MS);
   });
 });
 
