@@ -5,7 +5,8 @@ import type { Session } from '../../tools/inspector/sessions/session.ts';
 import { simulatedClusterSession } from '../../tools/inspector/sessions/simulated-cluster-session.ts';
 import { simulatedProgramSession } from '../../tools/inspector/sessions/simulated-program-session.ts';
 import { pagePrompt } from '../../tools/shell/page-prompt.ts';
-import { FAULT_NAMES, type Strengths } from '../../tools/simulation/faults/index.ts';
+import { faultThatExcludes } from '../../tools/simulation/draw.ts';
+import { FAULT_NAMES, type FaultName, type Strengths } from '../../tools/simulation/faults/index.ts';
 import { isDefinedProtocol } from '../../tools/simulation/own-protocol/define-protocol.ts';
 import { SIMULATED_PROTOCOL_NAMES } from '../../tools/simulation/protocols/index.ts';
 import { type RecordOptions, recordExperiment } from '../../tools/simulation/record.ts';
@@ -105,9 +106,7 @@ async function simulate(options: SimulateArguments, signal: AbortSignal): Promis
     ...(options.settings && { settings: options.settings }),
   };
   const { name, settings: rule, faults: tolerated } = await protocolOf(protocol);
-  const ignored = FAULT_NAMES.filter((fault) => faults?.[fault] && !tolerated.includes(fault));
-  if (ignored.length > 0)
-    writeError(`synod: --faults: ignoring ${ignored.join(', ')}, which ${name} does not claim to tolerate\n`);
+  if (faults !== undefined) reportIgnored(faults, name, tolerated);
   if (rule !== undefined) checkOption(rule, options.settings, '--settings');
   const commandsFor = (failed: number) =>
     [simulateCommandFor(options, failed), inspectCommandFor(options, failed)] as const;
@@ -143,6 +142,19 @@ async function simulate(options: SimulateArguments, signal: AbortSignal): Promis
   if (tally.seeds === 0) return EXIT_UNKNOWN;
   if (trace !== undefined) await record(trace, { ...settings, seed: recorded, signal });
   return tally.violated === 0 ? EXIT_OK : EXIT_FAILED;
+}
+
+/** Names the requested faults that no run will inject. */
+function reportIgnored(faults: Strengths, protocol: string, tolerated: readonly FaultName[]): void {
+  const report = (what: string): void => writeError(`synod: --faults: ignoring ${what}\n`);
+  const requested = FAULT_NAMES.filter((fault) => faults[fault]);
+  const ignored = requested.filter((fault) => !tolerated.includes(fault));
+  if (ignored.length > 0) report(`${ignored.join(', ')}, which ${protocol} does not claim to tolerate`);
+  const possible = requested.filter((fault) => tolerated.includes(fault));
+  for (const fault of possible) {
+    const other = faultThatExcludes(fault, possible);
+    if (other !== undefined) report(`${fault}, which cannot be combined with ${other}`);
+  }
 }
 
 async function record(

@@ -34,6 +34,11 @@ export function drawFaults(
   return strengths;
 }
 
+/** Returns the fault among `enabled` that disables the fault `name`, if there is one. */
+export function faultThatExcludes(name: FaultName, enabled: readonly FaultName[]): FaultName | undefined {
+  return enabled.find((other) => EXCLUDES[other]?.includes(name));
+}
+
 /** Returns how long faults are injected: for `stormMs`, plus the time that the slowest of these faults takes. */
 export function stormMsWith(stormMs: number, strengths: Strengths): number {
   const slow = FAULT_NAMES.filter((name) => (FAULTS[name] as Fault).takesTime);

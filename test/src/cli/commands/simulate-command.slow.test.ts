@@ -42,6 +42,18 @@ describe('synod simulate', () => {
     expect(runs[1]?.stdout).to.equal(stdout);
   });
 
+  it('names each requested fault that it will not inject', async () => {
+    const faults = ['--seed', '1', '--nodes', '3', '--faults', 'members,restore'];
+    const raft = await workplace.run(['simulate', '--protocol', 'raft', ...faults]);
+    expect(raft.stderr).to.equal(
+      'synod: --faults: ignoring restore, which cannot be combined with members\n',
+    );
+    const paxos = await workplace.run(['simulate', '--protocol', 'paxos', ...faults]);
+    expect(paxos.stderr).to.equal(
+      'synod: --faults: ignoring members, which paxos does not claim to tolerate\n',
+    );
+  });
+
   it('prints the totals as one JSON line with --json', async () => {
     const { status, stdout } = await workplace.run(['simulate', '--seeds', '2', '--json', '--nodes', '3']);
     expect(status).to.equal(0);
