@@ -322,6 +322,8 @@ export class FaultInjector implements Injector {
     }
     await runner.run(RECOVERY_MS);
     for (const witness of witnesses) this.#linkNodes(name, witness, true);
+    // Another loss of the same node would erase what the interrupted attempts have left behind.
+    this.#emptied = undefined;
   }
 
   disconnect(name: string, ms: number): void {

@@ -28,7 +28,7 @@ export interface Injector {
   loseFilesAgain(): Promise<void>;
   /**
    * Like {@link loseFilesAgain}, and then crashes the node a few times at the same message of its recovery. The last
-   * attempt cannot reach the nodes that have received that message.
+   * attempt cannot reach the nodes that have received that message. The next loss has a random target again.
    */
   interruptRecovery(): Promise<void>;
   /** Breaks the connection between a node and some clients for `ms`. The node keeps running. */
