@@ -55,8 +55,11 @@ for (const protocol of ['raft', 'paxos'] as const)
 
     it('warns once on each follower that lacks an application in use, and keeps its operations there', async () => {
       await using deployments = await started();
-      await deployments.deploy([1], false);
-      await deployments.deploy([2], false);
+      for (const follower of [1, 2]) {
+        await deployments.deploy([follower], false);
+        // Node 0 steps down if the next follower stops before this one has answered a heartbeat.
+        await deployments.wait(SAVE_MS);
+      }
       for (let count = 1; count <= 3; count++) {
         expect(await add(deployments, 'a')).to.equal(count);
         await deployments.wait(SAVE_MS);
@@ -197,7 +200,7 @@ for (const protocol of ['raft', 'paxos'] as const)
 
     it('keeps all nodes running and the actors intact, whichever nodes have a fromMachine application', async () => {
       let runsWithAbsence = 0;
-      for (const seed of seeds(10, 200)) {
+      for (const seed of seeds(12, 200)) {
         const random = seededRandom(seed);
         await using deployments = new Deployments(protocol, seed, { ...UNRELIABLE, isMachine: true });
         const { cluster, drive } = deployments;
