@@ -39,6 +39,11 @@ export const writeBehind = {
   on: { persisted: { guard: 'isBehindToken', actions: 'noteDurable' } },
 } as const;
 
+/** Returns the delay `quietMs`. While no write may start, a delay of 0 would check again in a busy loop. */
+export function checkDelayMs(ms: number, mayWrite: boolean): number {
+  return mayWrite ? ms : Math.max(1, ms);
+}
+
 /** The minimum time without applied commands after which a log counts as idle. */
 const QUIET_MS = 20;
 /**
@@ -52,7 +57,8 @@ export const PART_BYTES = 384 * 1024;
 type OnlyContext = Pick<ReplicaArguments, 'context'>;
 
 export const delays = {
-  quietMs: ({ context: { settings } }: OnlyContext) => quietMs(settings),
+  quietMs: ({ context }: OnlyContext) =>
+    checkDelayMs(quietMs(context.settings), guards.mayWrite({ context })),
 };
 
 /**

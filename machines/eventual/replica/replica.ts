@@ -1,5 +1,5 @@
 import { not, setup } from '../../../actors/xstate/library.ts';
-import { writeBehind } from '../../replication/write-behind.ts';
+import { checkDelayMs, writeBehind } from '../../replication/write-behind.ts';
 import type { Statechart } from '../../shared/statechart.ts';
 import * as clients from './replica-clients.ts';
 import {
@@ -40,7 +40,8 @@ export const replica: Statechart<ReplicaContext, ReplicaEvent, ReplicaInput> = s
   delays: {
     learnMs: ({ context }: OnlyContext) => context.settings.learnMs,
     exchangeMs: ({ context }: OnlyContext) => context.settings.exchangeMs,
-    quietMs: ({ context }: OnlyContext) => context.settings.writeBehindMs,
+    quietMs: ({ context }: OnlyContext) =>
+      checkDelayMs(context.settings.writeBehindMs, context.state.mayTake),
     gossipMs: ({ context }: OnlyContext) => context.settings.gossipMs,
     retryMs: ({ context }: OnlyContext) => context.settings.retryMsMin,
     syncRetryMs: ({ context }: OnlyContext) => syncing.pieceTimeoutMs(context),

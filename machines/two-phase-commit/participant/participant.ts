@@ -1,6 +1,6 @@
 import { addressOf } from '../../../actors/core/address.ts';
 import { setup } from '../../../actors/xstate/library.ts';
-import { writeBehind } from '../../replication/write-behind.ts';
+import { checkDelayMs, writeBehind } from '../../replication/write-behind.ts';
 import type { Statechart } from '../../shared/statechart.ts';
 import { checks } from '../client-checks.ts';
 import * as groups from './groups.ts';
@@ -28,7 +28,8 @@ export const participant: Statechart<ParticipantContext, ParticipantEvent, Parti
   },
   actions: { ...groups.actions, ...reads.actions, ...upkeep.actions },
   delays: {
-    quietMs: ({ context: { state } }: OnlyContext) => state.settings.writeBehindMs,
+    quietMs: ({ context }: OnlyContext) =>
+      checkDelayMs(context.state.settings.writeBehindMs, upkeep.guards.mayWrite({ context })),
     tidyMs: ({ context: { state } }: OnlyContext) => state.settings.tidyMs,
     decisionTimeoutMs: ({ context: { state } }: OnlyContext) => state.settings.decisionTimeoutMs,
   },
