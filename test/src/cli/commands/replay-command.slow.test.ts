@@ -31,10 +31,10 @@ describe('synod replay', () => {
     const failed = workplace.file('failed.jsonl', '');
     const swarm = ['--protocol', FAULTY, '--seeds', '3', '--nodes', '3', '--faults', 'crash,bomb,cut'];
     const simulated = await workplace.run(['simulate', ...swarm, '--trace', failed]);
-    const [, message] = /\n {2}(one batch a slot: .*)\n/.exec(simulated.stdout) ?? [];
+    const [, message] = /\n {2}(reads are confirmed: .*)\n/.exec(simulated.stdout) ?? [];
     expect(message).to.be.a('string');
     const { status, stdout } = await workplace.run(['replay', failed]);
-    expect(stdout).to.match(/\nthe violation recurred:\n {2}one batch a slot: /);
+    expect(stdout).to.match(/\nthe violation recurred:\n {2}reads are confirmed: /);
     expect(simulated.stdout).to.contain(stdout.trimEnd().split('\n').at(-1)!);
     expect(status).to.equal(1);
   });

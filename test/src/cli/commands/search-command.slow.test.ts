@@ -64,7 +64,7 @@ describe('synod search', () => {
     const { status, stdout } = await workplace.run(args);
     expect(status).to.equal(1);
     const lines = stdout.trimEnd().split('\n');
-    expect(lines[0]).to.match(/^one batch a slot: /);
+    expect(lines[0]).to.match(/^reads are confirmed: /);
     expect(lines.filter((line) => line.startsWith('  '))).to.have.length.within(2, 20);
     expect(lines.at(-2)).to.match(/^\d+ of \d+ injected faults are needed; reproduce: npx synod replay /);
     const replayed = await workplace.run(['replay', file]);
