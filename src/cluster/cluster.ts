@@ -261,7 +261,7 @@ export class Cluster extends NodeGroup {
   removeNode(node: number, options?: ChangeOptions): Promise<void> {
     return this.calls.run('removing a node', async () => {
       this.#beginChange('removing a node', options);
-      if (this.#removals.hasCompleted(String(node))) return;
+      if (Number.isInteger(node) && this.#removals.hasCompleted(String(node))) return;
       const name = this.nameOf(node);
       if (this.host.nodes.length === 1) throw lastNode(name);
       await this.#remove(name, options);
