@@ -9,7 +9,7 @@ import {
   nextIncarnationOf,
   nodeOfMember,
 } from './configuration.ts';
-import { configurationOf } from './log.ts';
+import { configurationAt, configurationOf } from './log.ts';
 import type { Forgot, Welcome } from './messages.ts';
 import { memberRecord } from './records.ts';
 import { type Arguments, isMember, type OnlyContext } from './server-context.ts';
@@ -59,9 +59,12 @@ export const actions = {
       return [send<Welcome>(event.from, { type: 'welcome', term, nonce: event.nonce, member: known.member })];
     }
     // Never reuse the id of another incarnation, even one that has left the configuration.
-    const member = isKnown
-      ? known.member
-      : nextIncarnationOf(latestOf([current, known?.member ?? current], node) ?? current);
+    const used = [
+      current,
+      known?.member ?? current,
+      ...membersOf(configurationAt(context.log, context.log.commitIndex)),
+    ];
+    const member = isKnown ? known.member : nextIncarnationOf(latestOf(used, node) ?? current);
     readmissions.set(node, { nonce: event.nonce, member, round: event.round });
     const { voters, learners } = context.target ?? defaultTarget(configurationOf(context.log));
     const replace = (other: Member): Member => (nodeOfMember(other) === node ? member : other);

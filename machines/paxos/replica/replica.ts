@@ -11,7 +11,6 @@ import * as writing from '../../replication/write-behind.ts';
 import { writeBehind } from '../../replication/write-behind.ts';
 import type { Statechart } from '../../shared/statechart.ts';
 import { ACCEPTED_SLOTS_MAX } from '../acceptor/acceptor-records.ts';
-import { NO_REQUESTS } from '../probes.ts';
 import { emptyDecisionLog, recalledDecisionLog } from './decisions.ts';
 import * as catchingUp from './replica-catch-up.ts';
 import {
@@ -94,7 +93,8 @@ export const replica: Statechart<PaxosReplicaContext, PaxosReplicaEvent, Replica
     neededFrom: 1,
     catchUp: {
       askedLast: undefined,
-      requests: NO_REQUESTS,
+      // A reply to a probe from before the restart must not match a new request.
+      requests: new Map(input.nodes.map((node) => [addressOf(node, 'replica'), input.nonce])),
       awaited: new Set(),
       waitedRounds: 0,
       patienceRounds: 1,

@@ -18,6 +18,8 @@ const REGRESSIONS: readonly (readonly [protocol: SimulatedProtocolName, seed: nu
     4274,
     'a removed node that kept running without its state counted as a member that had lost state',
   ],
+  ['raft', 500684, 'a leader gave out a member id again after an uncommitted configuration had dropped it'],
+  ['paxos', 500148, 'a restarted replica took the reply to an earlier probe for a lost request'],
   ['paxos-commit', 324, 'the cluster never settled after a follower missed the last mark'],
   [
     'paxos-commit',
