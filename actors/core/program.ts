@@ -10,6 +10,15 @@ import type { Timeouts } from './timeouts.ts';
 import type { NodeWorker, StartWorker, WorkerPool } from './worker.ts';
 import type { Alarm, Clock, Random } from './world.ts';
 
+/**
+ * Unique ids of a node's starts, which a copy of the node's files does not preserve. A program stores `current`. If the
+ * stored id differs from `previous` at the next start, the files may be empty or a copy, and the node may have run since.
+ */
+export interface Starts {
+  readonly previous: string | undefined;
+  readonly current: string;
+}
+
 /** The environment that a program receives to build a node's actors. */
 export interface ProgramContext {
   /** The maximum journal size in bytes, if one is configured. */
@@ -25,6 +34,8 @@ export interface ProgramContext {
    * reject `lost`.
    */
   readonly memory: Memory;
+  /** Set if the host accepts files that are not those of the node's last run, although `memory` is not `lost`. */
+  readonly starts?: Starts | undefined;
   /** The node's journal, as its previous incarnation left it. */
   readonly journal: Journal;
   /** The node's store, as its previous incarnation left it. `persistBehind` writes to the store. */

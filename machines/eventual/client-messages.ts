@@ -130,6 +130,7 @@ export type EventualStatus = {
    */
   readonly versions: string;
   readonly keys: number;
+  /** The number of tombstones that the server has not removed yet. */
   readonly tombstones: number;
   /** The number of local writes that some member has not acknowledged. */
   readonly logEntries: number;
